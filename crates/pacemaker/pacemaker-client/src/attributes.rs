@@ -51,7 +51,7 @@ pub struct Attributes {
 
 impl Attributes {
     /// # Errors
-    /// [`Error::NotConnected`] when it does not run.
+    /// [`Error::NotConnected`] if the attribute manager is not running.
     pub fn open(client: &str, place: &Place) -> Result<Attributes, Error> {
         let connection = Connection::open("attrd")?;
         Ok(Attributes { connection, client: client.to_string(), place: place.clone() })
@@ -99,7 +99,7 @@ impl Attributes {
         .map(|_| ())
     }
 
-    /// The same of an operation by its interval.
+    /// Clears failures, selecting the operation by its interval.
     ///
     /// # Errors
     /// On a connection error.
@@ -136,7 +136,7 @@ impl Attributes {
         self.send(&[("task", Some("refresh"))]).map(|_| ())
     }
 
-    /// Forgets a node.
+    /// Removes a node's attributes.
     ///
     /// # Errors
     /// On a connection error.
@@ -177,7 +177,7 @@ mod tests {
     fn an_acknowledgement_is_no_refusal() {
         let is_denied = |text: &str| is_denied(&Document::parse(text).unwrap());
         assert!(is_denied("<ack status='4'/>"));
-        // As Pacemaker 2.1.5 answers an update.
+        // Pacemaker 2.1.5's reply to an update.
         assert!(!is_denied("<ack function='attrd_ipc_dispatch' line='640' status='112'/>"));
         assert!(!is_denied("<ack status='0'/>") && !is_denied("<attrd_response/>"));
     }

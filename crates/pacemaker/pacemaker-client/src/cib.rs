@@ -14,24 +14,24 @@ use crate::file::{FileCib, acting_user};
 use crate::place::Place;
 use crate::shadow;
 
-/// Time for one call. (Pacemaker: PCMK__IPC_TIMEOUT.)
+/// Timeout of one call (upstream: PCMK__IPC_TIMEOUT).
 const CALL_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// A change to be made.
+/// A change request.
 #[derive(Debug, Clone, Copy)]
 pub struct Change<'a> {
     pub operation: Operation,
-    /// Section name, or an XPath when the option says so.
+    /// Section name, or an XPath if that option is set.
     pub section: Option<&'a str>,
     pub input: Option<&'a Document>,
     /// Bits of [`cib::options`]; the synchronous bit is set by the call.
     pub options: u32,
 }
 
-/// Answer to a call: what it found, or nothing.
+/// The data returned by a call, if any.
 pub type Answer = Option<Document>;
 
-/// A configuration, wherever it is.
+/// A CIB, either live or in a file.
 #[derive(Debug)]
 pub enum Cib {
     Live(LiveCib),
@@ -39,7 +39,7 @@ pub enum Cib {
 }
 
 impl Cib {
-    /// The configuration at this place. `client` is the name that changes are recorded under.
+    /// Opens the CIB at `place`. Changes are attributed to `client`.
     ///
     /// # Errors
     /// When Pacemaker does not answer or the file cannot be read.
@@ -54,7 +54,7 @@ impl Cib {
         FileCib::open(path, client).map(Cib::File)
     }
 
-    /// Queries a section or XPath; without, the whole configuration.
+    /// Queries a section or XPath, or the whole CIB if none is given.
     ///
     /// # Errors
     /// When nothing matches, or on a connection error.
@@ -148,7 +148,7 @@ pub struct LiveCib {
     client_id: String,
     call_id: i32,
     acts_for: String,
-    /// Time for one call.
+    /// Timeout of one call.
     limit: Duration,
 }
 
@@ -156,7 +156,7 @@ impl LiveCib {
     /// Connects and registers under a name.
     ///
     /// # Errors
-    /// [`Error::NotConnected`] when there is no manager.
+    /// [`Error::NotConnected`] if the CIB manager is not running.
     pub fn open(client: &str) -> Result<LiveCib, Error> {
         let mut connection = Connection::open("cib_rw")?;
         let mut hello = Document::new("cib_command");
@@ -216,15 +216,15 @@ impl LiveCib {
         self.connection.request(&message, CALL_TIMEOUT).map(|_| ())
     }
 
-    /// Waits for a change: the notification, or nothing when the time is up.
+    /// Waits for a change notification; `None` on timeout.
     ///
     /// # Errors
-    /// [`Error::NotConnected`] when Pacemaker goes away.
+    /// [`Error::NotConnected`] if Pacemaker disconnects.
     pub fn next_change(&mut self, timeout: Duration) -> Result<Option<Document>, Error> {
         self.connection.event(timeout)
     }
 
-    /// Readable when a notification waits.
+    /// Readable when a notification is pending.
     pub fn event_fd(&self) -> BorrowedFd<'_> {
         self.connection.event_fd()
     }
@@ -265,7 +265,7 @@ impl LiveCib {
     }
 }
 
-/// What the reply to a call says.
+/// Parses the reply to a call.
 fn answer(reply: Element<'_>, call_id: &str) -> Result<Answer, Error> {
     if reply.attr("cib_callid") != Some(call_id) {
         return Err(Error::Protocol(format!("the reply <{}> belongs to another call", reply.name())));

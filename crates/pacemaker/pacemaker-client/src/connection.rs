@@ -1,4 +1,4 @@
-//! A connection to one daemon: requests with numbers, responses, events.
+//! A connection to one daemon: numbered requests, responses and events.
 
 use std::os::fd::BorrowedFd;
 use std::time::{Duration, Instant};
@@ -8,9 +8,9 @@ use xml::Document;
 
 use crate::error::Error;
 
-/// Message size asked for, in bytes: what Pacemaker's clients ask for at least.
+/// Requested buffer size in bytes: the minimum that upstream's clients request.
 const MESSAGE_BYTES: usize = 128 * 1024;
-/// Pause before a request is tried again that met flow control.
+/// Delay before retrying a request that was blocked by flow control.
 const RETRY: Duration = Duration::from_millis(10);
 
 /// A connected client.
@@ -47,7 +47,7 @@ impl Connection {
     /// Sends a request and waits for the response to it.
     ///
     /// # Errors
-    /// When the daemon goes away, does not answer in time, or answers no XML.
+    /// If the daemon disconnects, times out, or replies with invalid XML.
     pub fn request(&mut self, message: &Document, timeout: Duration) -> Result<Document, Error> {
         let deadline = Instant::now() + timeout;
         let id = self.send(message, FLAG_CLIENT_RESPONSE, deadline)?;
@@ -64,7 +64,7 @@ impl Connection {
     /// Sends a request that has no reply.
     ///
     /// # Errors
-    /// When the daemon goes away or stays busy.
+    /// If the daemon disconnects or stays busy.
     pub fn post(&mut self, message: &Document, timeout: Duration) -> Result<(), Error> {
         self.send(message, 0, Instant::now() + timeout).map(|_| ())
     }
@@ -72,7 +72,7 @@ impl Connection {
     /// The next event, waiting at most `timeout`.
     ///
     /// # Errors
-    /// When the daemon goes away or sends no XML.
+    /// If the daemon disconnects or sends invalid XML.
     pub fn event(&mut self, timeout: Duration) -> Result<Option<Document>, Error> {
         match self.client.recv_event(timeout)? {
             Some(bytes) => Ok(Some(parse(&ClientMessage::decode(&bytes)?.text)?)),
@@ -80,7 +80,7 @@ impl Connection {
         }
     }
 
-    /// Readable when an event waits.
+    /// Readable when an event is pending.
     pub fn event_fd(&self) -> BorrowedFd<'_> {
         self.client.event_fd()
     }

@@ -11,7 +11,7 @@ use crate::error::Error;
 use crate::history::online_nodes;
 use crate::place::Place;
 
-/// Time for one call.
+/// Timeout of one call.
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The local node as the controller knows it.
@@ -33,22 +33,22 @@ pub struct ClusterNode {
     pub state: String,
 }
 
-/// Answer of a controller to a ping.
+/// A controller's reply to a ping.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct DcInfo {
     pub host: Option<String>,
     pub subsystem: String,
-    /// State of its machine, `S_IDLE` when there is nothing to do.
+    /// The controller's state; `S_IDLE` if there is nothing to do.
     pub state: String,
     pub result: String,
 }
 
-/// A resource as requests to the controller name it.
+/// Identifies a resource in controller requests.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ResourceRef {
     /// Id with the instance number, as in the history.
     pub id: String,
-    /// Id of the configuration, when it differs.
+    /// The id in the configuration, if different.
     pub long_id: Option<String>,
     pub class: String,
     pub provider: Option<String>,
@@ -68,7 +68,7 @@ pub struct Controller {
 }
 
 impl Controller {
-    /// Connects and introduces itself.
+    /// Connects and registers.
     ///
     /// # Errors
     /// [`Error::NotConnected`] when there is no controller.
@@ -92,7 +92,7 @@ impl Controller {
         Ok(controller)
     }
 
-    /// From now on a call may take so long.
+    /// Sets the timeout of subsequent calls.
     pub fn limit(&mut self, limit: Duration) {
         self.limit = limit;
     }
@@ -138,7 +138,7 @@ impl Controller {
             .collect())
     }
 
-    /// Asks the controller of a node, or without one the DC's.
+    /// Pings a node's controller, or the DC's if no node is given.
     ///
     /// # Errors
     /// [`Error::Timeout`] when there is no DC.
@@ -183,7 +183,7 @@ impl Controller {
         self.resource("lrm_delete", node, resource, Some(node))
     }
 
-    /// Lifts the shutdown lock that keeps a resource for a node that is away.
+    /// Clears the shutdown lock that ties a resource to an offline node.
     ///
     /// # Errors
     /// On a connection error.
@@ -191,7 +191,7 @@ impl Controller {
         self.resource("lrm_delete", node, resource, None)
     }
 
-    /// Makes a resource count as failed on a node.
+    /// Marks a resource as failed on a node.
     ///
     /// # Errors
     /// On a connection error.
@@ -199,7 +199,7 @@ impl Controller {
         self.resource("lrm_fail", node, resource, Some(node))
     }
 
-    /// Removes a node from the controller's memory.
+    /// Removes a node from the controller's cache.
     ///
     /// # Errors
     /// On a connection error.

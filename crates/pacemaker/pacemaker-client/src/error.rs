@@ -4,27 +4,27 @@ use base::{CibError, ExitCode};
 
 use crate::fencing::FenceError;
 
-/// Failure of a call; [`Error::exit`] is the status the tools leave with.
+/// A failed call. [`Error::exit`] gives the tools' exit status.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The daemon is not there.
+    /// The daemon is not running.
     #[error("Transport endpoint is not connected")]
     NotConnected,
-    /// The daemon refuses this user.
+    /// The daemon denied access to this user.
     #[error("Permission denied")]
     Denied,
     #[error("Timer expired")]
     Timeout,
-    /// The peer speaks something else.
+    /// The daemon's reply violates the protocol.
     #[error("Protocol error: {0}")]
     Protocol(String),
-    /// The configuration refused the operation; details tell which objects.
+    /// The CIB rejected the operation; `details` lists the offending objects.
     #[error("{error}")]
     Refused { error: CibError, details: Option<Box<xml::Document>> },
     /// The fencer refused, or could not fence.
     #[error("{}", .0.failure)]
     Fencing(FenceError),
-    /// The environment does not say clearly which configuration is meant.
+    /// The environment does not identify the target CIB unambiguously.
     #[error("{0}")]
     Place(String),
     /// The operation needs the live cluster, but the user is working on a copy.
@@ -42,7 +42,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// Status of a tool that fails for this reason.
+    /// The exit status for this error.
     pub fn exit(&self) -> ExitCode {
         match self {
             Error::NotConnected => ExitCode::DISCONNECT,
@@ -58,7 +58,7 @@ impl Error {
         }
     }
 
-    /// The error; with the fencer's reason, or below it each place where the changed configuration would not conform, if that is why.
+    /// The error message, followed by the fencer's reason or the list of validation errors, if any.
     #[must_use]
     pub fn explained(&self) -> String {
         let mut text = self.to_string();
@@ -77,7 +77,7 @@ impl Error {
         text
     }
 
-    /// The configuration's own reason, when it was that which refused.
+    /// The CIB error, if the CIB rejected the operation.
     pub fn cib(&self) -> Option<CibError> {
         match self {
             Error::Refused { error, .. } => Some(*error),

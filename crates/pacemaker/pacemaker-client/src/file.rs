@@ -1,4 +1,4 @@
-//! A configuration in a file: the same operations, on a file that nobody else changes.
+//! A CIB in a file: the same operations as on the live CIB, assuming no concurrent writer.
 
 use std::io::Write;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt};
@@ -10,10 +10,10 @@ use xml::Document;
 use crate::cib::{Answer, Change};
 use crate::error::Error;
 
-/// In the place of a file's name: the configuration is read from standard input.
+/// The file name that selects standard input.
 const STANDARD_INPUT: &str = "-";
 
-/// A configuration in a file. Changes are written at once, through a temporary file beside it.
+/// A CIB in a file. Changes are written immediately, through a temporary file in the same directory.
 #[derive(Debug)]
 pub struct FileCib {
     path: PathBuf,
@@ -21,9 +21,9 @@ pub struct FileCib {
     content: Document,
     /// The user whose ACLs apply; none if empty.
     pub(crate) acts_for: String,
-    /// The file is packed: it can be read, and is not changed.
+    /// The file is compressed, and therefore read-only.
     packed: bool,
-    /// What the file was like when it was read.
+    /// The file's state when it was read.
     state: Option<State>,
 }
 
@@ -35,15 +35,15 @@ fn state(path: &Path) -> Option<State> {
     Some((found.ino(), found.len(), found.mtime(), found.mtime_nsec()))
 }
 
-/// Reads XML from a file in whatever form it is; `-` is standard input.
+/// Reads XML from a file in any supported format; `-` is standard input.
 ///
 /// # Errors
-/// When it cannot be read or is no XML.
+/// If the file cannot be read or is not XML.
 pub fn read_document(path: &Path) -> Result<Document, Error> {
     read(path).map(|(document, _)| document)
 }
 
-/// The document, and whether the file is packed.
+/// The document, and whether the file is compressed.
 fn read(path: &Path) -> Result<(Document, bool), Error> {
     let fault = |cause: String| Error::File { path: path.display().to_string(), cause };
     let bytes = if path.as_os_str() == STANDARD_INPUT {
@@ -56,14 +56,14 @@ fn read(path: &Path) -> Result<(Document, bool), Error> {
     Ok((document, xml::is_packed(&bytes)))
 }
 
-/// Writes a configuration to a file, through a temporary one beside it. A new file is for its owner alone, as a
-/// configuration may hold passwords.
+/// Writes a CIB to a file, through a temporary file in the same directory. A new file is accessible only to its owner,
+/// because a CIB may contain passwords.
 ///
 /// # Errors
 /// When it cannot be written.
 pub fn write_document(path: &Path, content: &Document) -> Result<(), Error> {
     let fault = |e: std::io::Error| Error::File { path: path.display().to_string(), cause: e.to_string() };
-    // A link stays one: what it leads to is written.
+    // Preserve a symbolic link by writing to its target.
     let path = &std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
     let beside = |ending: &str| {
         let mut name = path.as_os_str().to_os_string();
@@ -82,17 +82,17 @@ pub fn write_document(path: &Path, content: &Document) -> Result<(), Error> {
     let aside = beside(".new.former");
     let _ = std::fs::remove_file(&aside);
     let written = new.and_then(|mut file| file.write_all(text.as_bytes())).and_then(|()| {
-        // Not every file system has links; the former file cannot come back there.
+        // On file systems without hard links, the old file cannot be restored.
         let _ = old.as_ref().map(|_| std::fs::hard_link(path, &aside));
         std::fs::rename(&temporary, path)
     });
     if let (Ok(()), Some(old)) = (&written, old) {
-        // The change has been made already, whether they see it or not.
+        // The change has succeeded even if holders of the old file do not see it.
         let _ = keep_for_holders(old, &text, &aside, path);
     }
     let _ = std::fs::remove_file(&aside);
     written.map_err(|error| {
-        // Half a file would only take the room that is missing.
+        // A partial file would only waste scarce disk space.
         let _ = std::fs::remove_file(&temporary);
         fault(error)
     })
@@ -110,7 +110,7 @@ impl FileCib {
     /// Reads the file.
     ///
     /// # Errors
-    /// When it cannot be read or is no XML.
+    /// If the file cannot be read or is not XML.
     pub fn open(path: PathBuf, client: &str) -> Result<FileCib, Error> {
         let state = state(&path);
         let (mut content, packed) = read(&path)?;
@@ -119,13 +119,13 @@ impl FileCib {
         Ok(FileCib { path, client: client.to_string(), content, acts_for: acting_user(), packed, state })
     }
 
-    /// Whether the file is still as it was read. Standard input can be read once only.
+    /// Whether the file is unchanged since it was read. Standard input can be read only once.
     pub fn is_current(&self) -> bool {
         self.path.as_os_str() == STANDARD_INPUT || (self.state.is_some() && self.state == state(&self.path))
     }
 
-    /// Puts `after` in the place of the whole configuration, if that is `before` still. `None` when it is not, or when more
-    /// is needed than that: nothing has changed then.
+    /// Replaces the whole CIB with `after`, provided that it still equals `before`. Returns `None` and changes nothing if it
+    /// does not, or if a plain replacement is not enough.
     pub(crate) fn replace(&mut self, before: &Document, after: &Document) -> Option<Result<(), Error>> {
         let is = |one: &Document, other: &Document| one.is_same(one.root(), other, other.root());
         let has_own_words = !before.attrs(before.root()).eq(after.attrs(after.root()));

@@ -11,15 +11,15 @@ use crate::error::Error;
 pub struct History {
     pub node: String,
     pub resource: ResourceRef,
-    /// An operation failed there, or failures are counted.
+    /// An operation failed on this node, or the fail count is set.
     pub failed: bool,
-    /// The operations that failed there, as far as it is remembered.
+    /// The failed operations that are still in the history.
     pub failures: Vec<(String, u64)>,
-    /// The node has left, and a shutdown lock keeps the resource for it.
+    /// The node is offline, and the resource is shutdown-locked to it.
     pub is_away: bool,
 }
 
-/// An operation whose failures are meant.
+/// Selects an operation's failures.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FailedOperation<'a> {
     pub name: &'a str,
@@ -37,7 +37,7 @@ impl History {
         ask(controller, &self.node, &self.resource)
     }
 
-    /// Whether this operation failed there; without one, any.
+    /// Whether the given operation failed, or any operation if `None`.
     pub fn has_failed(&self, operation: Option<FailedOperation<'_>>) -> bool {
         self.failures
             .iter()
@@ -54,8 +54,8 @@ pub fn online_nodes(cib: &Document) -> Vec<String> {
         .collect()
 }
 
-/// Histories on nodes that are members; of one resource (or any instance of it), or of all. Where both resources and node
-/// are named, also those that are locked to that node while it is away.
+/// The histories on member nodes, of the given resources (including their instances) or of all. If both resources and node
+/// are given, histories that are shutdown-locked to that offline node are included.
 pub fn histories(cib: &Document, resources: Option<&[String]>, node: Option<&str>) -> Vec<History> {
     let mut found = Vec::new();
     let states = cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
@@ -113,7 +113,7 @@ fn named(operation: Element<'_>) -> (String, u64) {
     (text("operation").to_string(), text("interval").parse().unwrap_or(0))
 }
 
-/// An operation whose result is not the expected one. Probes may find anything.
+/// Whether an operation had an unexpected result. Any probe result is acceptable.
 fn is_failed(operation: Element<'_>) -> bool {
     let text = |name: &str| operation.attr(name).unwrap_or_default();
     let probe = text("operation") == "monitor" && text("interval") == "0";

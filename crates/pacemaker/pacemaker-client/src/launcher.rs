@@ -1,4 +1,4 @@
-//! The launcher (`pacemakerd`): is everything up?
+//! Client for the launcher (`pacemakerd`): status and shutdown.
 
 use std::time::{Duration, Instant};
 
@@ -10,14 +10,14 @@ use crate::error::Error;
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Answer of the launcher.
+/// The launcher's reply to a ping.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Ping {
     /// `init`, `starting_daemons`, `wait_for_ping`, `running`, `shutting_down`, `shutdown_complete`.
     pub state: String,
     pub from: String,
     pub result: String,
-    /// When it last saw all its daemons well, in seconds since 1970.
+    /// When all its daemons were last known to be healthy, in seconds since the epoch.
     pub last_good_s: i64,
 }
 
@@ -30,7 +30,7 @@ pub struct Launcher {
 
 impl Launcher {
     /// # Errors
-    /// [`Error::NotConnected`] when it does not run.
+    /// [`Error::NotConnected`] if the launcher is not running.
     pub fn open(client: &str) -> Result<Launcher, Error> {
         Ok(Launcher { connection: Connection::open("pacemakerd")?, client: client.to_string() })
     }
@@ -52,7 +52,7 @@ impl Launcher {
     /// Asks Pacemaker to stop its resources and exit, and waits until it has.
     ///
     /// # Errors
-    /// When this user may not, or it still runs after `patience`.
+    /// If this user lacks permission, or Pacemaker is still running after `patience`.
     pub fn shut_down(mut self, patience: Duration) -> Result<(), Error> {
         let deadline = Instant::now() + patience;
         let reply = self.ask("quit")?;
@@ -71,7 +71,7 @@ impl Launcher {
         }
     }
 
-    /// Sends a request. What comes first only says that it has arrived.
+    /// Sends a request. The first reply is only an acknowledgement.
     fn ask(&mut self, task: &str) -> Result<Document, Error> {
         let from = format!("{}_{}", std::process::id(), self.client);
         let reference = format!("{task}-{}-0-0", self.client);

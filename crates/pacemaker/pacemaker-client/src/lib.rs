@@ -1,8 +1,8 @@
 //! Clients of Pacemaker's IPC: CIB, controller, attribute manager, `pacemakerd` and fencer.
 //!
-//! The same calls work with Pacemaker's own daemons (2.1 and newer): frames and XML are theirs.
-//! Read [`Place`] first: where the configuration is; then [`Cib`]. All calls block, with a time limit; there is no
-//! thread and no runtime.
+//! The calls also work with upstream's daemons (2.1 and later), since the framing and XML are the same. Start with
+//! [`Place`], which selects the CIB, then [`Cib`]. All calls block with a timeout; there is no background thread or async
+//! runtime.
 
 mod attributes;
 mod cib;

@@ -1,4 +1,4 @@
-//! What a status display needs, fetched at one time.
+//! Fetches everything that a status display needs.
 
 use std::sync::Mutex;
 use std::thread::JoinHandle;
@@ -23,7 +23,7 @@ pub struct Overview {
     history: Mutex<Option<JoinHandle<History>>>,
 }
 
-/// What the fencer answers, or why it does not.
+/// The fencing history, or why it is unavailable.
 type History = Result<Document, ExitCode>;
 
 impl Overview {
@@ -55,12 +55,12 @@ fn ask<T: Send + 'static>(client: &str, question: fn(&str) -> T) -> Option<JoinH
     std::thread::Builder::new().spawn(move || question(&client)).ok()
 }
 
-/// The answer, asked for now if nobody has asked yet.
+/// The query's result. Runs the query now if it was not started earlier.
 fn answer<T>(asked: Option<JoinHandle<T>>, client: &str, question: fn(&str) -> T) -> T {
     asked.and_then(|asked| asked.join().ok()).unwrap_or_else(|| question(client))
 }
 
-/// Fetches everything. The fencer is asked as well: its answer is there when [`Overview::fence_history`] is called.
+/// Fetches everything, and starts the fencer query so that its result is ready for [`Overview::fence_history`].
 ///
 /// # Errors
 /// When Pacemaker does not answer or the file cannot be read.
@@ -75,7 +75,7 @@ pub fn overview(client: &str, place: &Place) -> Result<Overview, Error> {
 }
 
 impl Ping {
-    /// The state as people read it.
+    /// The state in human-readable form.
     pub fn state_text(&self) -> &str {
         match self.state.as_str() {
             "init" => "Initializing pacemaker",

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use crate::error::Error;
 use crate::shadow;
 
-/// Names a shadow CIB, as `crm_shadow` makes them.
+/// Names a shadow CIB, as created by `crm_shadow`.
 const SHADOW: &str = "CIB_shadow";
 /// Names a file.
 const FILE: &str = "CIB_file";
@@ -17,18 +17,18 @@ const PORT: &str = "CIB_port";
 /// The configuration that a program works on.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Place {
-    /// The running cluster's.
+    /// The live CIB.
     #[default]
     Live,
-    /// One in a file; `-` is standard input.
+    /// A file; `-` is standard input.
     File(PathBuf),
     /// A shadow CIB, by its name.
     Shadow(String),
 }
 
 impl Place {
-    /// The file that the user named with an option; without one, what the environment names: a shadow CIB (`CIB_shadow`)
-    /// before a file (`CIB_file`); without that, the running cluster.
+    /// Selects the target, in order of precedence: the file given as an option, a shadow CIB (`CIB_shadow`), a file
+    /// (`CIB_file`), or the live cluster.
     ///
     /// # Errors
     /// When the environment names something that cannot be used.
@@ -39,7 +39,8 @@ impl Place {
         }
     }
 
-    /// What shadow CIBs are made of and committed to: the file of the environment, or else the running cluster.
+    /// The CIB that shadow CIBs are created from and committed to: the file named in the environment, or else the live
+    /// cluster.
     ///
     /// # Errors
     /// As [`Place::chosen`].
@@ -70,7 +71,7 @@ impl Place {
     /// A shadow CIB, whether it exists or not.
     ///
     /// # Errors
-    /// When this cannot be the name of one.
+    /// If the name is invalid.
     pub fn shadow(name: &str) -> Result<Place, Error> {
         if name.is_empty() || name.contains(['/', '\0', '\n']) {
             return Err(Error::Place(format!("'{name}' cannot be the name of a trial copy ({SHADOW})")));
@@ -90,7 +91,7 @@ impl Place {
         }
     }
 
-    /// The file in which the configuration is, unless it is the running cluster's.
+    /// The file that holds the CIB; `None` for the live cluster.
     pub fn path(&self) -> Option<PathBuf> {
         match self {
             Place::Live => None,
@@ -99,11 +100,11 @@ impl Place {
         }
     }
 
-    /// Makes a program that is about to be started work on this place too.
+    /// Makes a child process use the same target.
     pub fn hand_on(&self, program: &mut std::process::Command) {
         program.env_remove(SHADOW);
         if !matches!(self, Place::Shadow(_)) {
-            // What is behind a shadow CIB stays what it is.
+            // The CIB underlying a shadow CIB is inherited unchanged.
             program.env_remove(FILE).env_remove(PORT);
         }
         if let Some((name, value)) = self.variable() {
@@ -111,7 +112,7 @@ impl Place {
         }
     }
 
-    /// What other programs find this place by: a variable for their environment and its value.
+    /// The environment variable and value that select this target in other programs.
     pub fn variable(&self) -> Option<(&'static str, OsString)> {
         match self {
             Place::Live => None,
@@ -123,7 +124,7 @@ impl Place {
     /// Fails unless the target is the live cluster; `what` describes the operation.
     ///
     /// # Errors
-    /// [`Error::TrialCopy`] for all others.
+    /// [`Error::TrialCopy`] for any other target.
     pub fn must_be_live(&self, what: &str) -> Result<(), Error> {
         match self.variable() {
             None => Ok(()),

@@ -1,4 +1,4 @@
-//! Trial copies of the configuration ("shadow CIBs"): files that Pacemaker's own tools know too.
+//! Shadow CIBs: working copies of the configuration, in files that are compatible with upstream's tools.
 
 use std::path::{Path, PathBuf};
 
@@ -11,14 +11,14 @@ use crate::file::{read_document, write_document};
 
 /// Overrides the directory of shadow CIBs.
 const DIR: &str = "CIB_shadow_dir";
-/// Directory of shadow CIBs that root and the cluster's user make.
+/// Directory of the shadow CIBs of root and the cluster user.
 const CLUSTER_DIR: &str = "/var/lib/pacemaker/cib";
 /// The cluster's own user.
 const CLUSTER_USER: &str = "hacluster";
-/// File names start so.
+/// File name prefix.
 const PREFIX: &str = "shadow.";
 
-/// Names of the shadow CIBs that there are, sorted.
+/// Names of the existing shadow CIBs, sorted.
 pub fn names() -> Vec<String> {
     let Ok(entries) = std::fs::read_dir(dir()) else { return Vec::new() };
     let mut names: Vec<String> = entries
@@ -36,16 +36,16 @@ pub fn file(name: &str) -> PathBuf {
 }
 
 /// # Errors
-/// When there is none of this name, or it is damaged.
+/// If it does not exist or is corrupt.
 pub fn read(name: &str) -> Result<Document, Error> {
     let path = file(name);
     if path.exists() { read_document(&path) } else { Err(Error::NoShadow(name.to_string())) }
 }
 
-/// Makes a shadow CIB with this content.
+/// Creates a shadow CIB with this content.
 ///
 /// # Errors
-/// [`Error::ShadowExists`] when there is one of this name and `replace` is false.
+/// [`Error::ShadowExists`] if it already exists and `replace` is false.
 pub fn create(name: &str, content: &Document, replace: bool) -> Result<(), Error> {
     let path = file(name);
     if path.exists() && !replace {
@@ -54,7 +54,7 @@ pub fn create(name: &str, content: &Document, replace: bool) -> Result<(), Error
     write_document(&path, content)
 }
 
-/// Removes a shadow CIB; tells whether there was one.
+/// Removes a shadow CIB; returns whether it existed.
 ///
 /// # Errors
 /// When its file cannot be removed.
@@ -67,10 +67,10 @@ pub fn delete(name: &str) -> Result<bool, Error> {
     }
 }
 
-/// Puts a shadow CIB in the place of the configuration, with `everything` of the state as well.
+/// Replaces the configuration with a shadow CIB. With `everything`, the status is replaced too.
 ///
 /// # Errors
-/// When there is no such copy, or the configuration refuses it.
+/// If the shadow CIB does not exist, or the target rejects it.
 pub fn commit(name: &str, target: &mut Cib, everything: bool) -> Result<(), Error> {
     let copy = read(name)?;
     let (section, input) = if everything {
@@ -87,7 +87,7 @@ pub fn commit(name: &str, target: &mut Cib, everything: bool) -> Result<(), Erro
     target.change(&change).map(|_| ())
 }
 
-/// Where this user's shadow CIBs are. (Pacemaker: `get_shadow_file`.)
+/// This user's shadow CIB directory (upstream: `get_shadow_file`).
 fn dir() -> PathBuf {
     if let Some(dir) = std::env::var_os(DIR) {
         return dir.into();
@@ -104,7 +104,7 @@ fn dir() -> PathBuf {
     }
 }
 
-/// Others must not read what may hold passwords.
+/// Restricts access, because shadow CIBs may contain passwords.
 fn make_private(dir: &Path) -> std::io::Result<()> {
     use std::os::unix::fs::DirBuilderExt;
     std::fs::DirBuilder::new().mode(0o700).create(dir)
@@ -120,7 +120,7 @@ mod tests {
         let name = format!("test-{}", std::process::id());
         let path = file(&name);
         if !path.parent().is_some_and(Path::is_dir) {
-            // root's copies lie where Pacemaker keeps them.
+            // root's shadow CIBs are in Pacemaker's own directory.
             return;
         }
         let content = Document::parse("<cib><configuration/></cib>").unwrap();

@@ -1,23 +1,23 @@
-//! Changes that one side of a split had made and that are not in the cluster's configuration.
+//! Changes made in one partition that are missing from the cluster's configuration.
 
 use std::path::Path;
 
 use cib::Note;
 
-/// Where the managers keep them.
+/// The directory in which the daemon archives them.
 const DIRECTORY: &str = "/var/lib/pacemaker/cib";
 
 /// Local changes that were discarded in favour of another partition's configuration; listed until their file is removed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LostChanges {
     pub file: String,
-    /// Shows what was changed.
+    /// The command that shows the changes.
     pub show_command: String,
-    /// Makes the same changes in the present configuration.
+    /// The command that applies the changes to the current configuration.
     pub apply_command: String,
 }
 
-/// The changes that are kept on this node, oldest first; nothing where the directory cannot be read.
+/// The changes archived on this node, oldest first; empty if the directory is unreadable.
 pub fn lost_changes() -> Vec<LostChanges> {
     lost_changes_in(Path::new(DIRECTORY))
 }

@@ -1,4 +1,4 @@
-//! Versions that we stand in for: scripts decide by them which commands and options there are.
+//! The upstream versions that Relevo reports. Scripts use them to detect the available commands and options.
 
 pub use base::PACEMAKER_VERSION as PACEMAKER;
 
@@ -8,7 +8,7 @@ pub const PCS: &str = "0.12.3";
 /// The version of crmsh whose language is understood.
 pub const CRMSH: &str = "4.4.1";
 
-/// What the tools of Pacemaker answer to `--version`, `pacemakerd` among them.
+/// The `--version` output of Pacemaker's tools, including `pacemakerd`.
 pub fn pacemaker() -> String {
     format!("Pacemaker {PACEMAKER}\nWritten afresh as Relevo")
 }
@@ -20,13 +20,13 @@ pub enum Part {
     Pcsd,
 }
 
-/// What `pcs --version` and `pcsd --version` answer; `full` adds the line of capabilities that scripts look at.
+/// The output of `pcs --version` and `pcsd --version`; `full` adds the capabilities line that scripts check.
 pub fn pcs(part: Part, full: bool) -> String {
     if full { format!("{PCS}\n{}", capabilities(part).join(" ")) } else { PCS.to_string() }
 }
 
-/// What a part can do here, in the words in which pcs 0.12 says it, sorted. A command or a call that is added or taken
-/// away adds or takes away its words in `capabilities.txt`. (pcs: `pcsd/capabilities.xml`.)
+/// A part's supported capabilities under their pcs 0.12 names, sorted. Update `capabilities.txt` when a command or call is
+/// added or removed (pcs: `pcsd/capabilities.xml`).
 pub fn capabilities(part: Part) -> Vec<&'static str> {
     let other = if part == Part::Pcs { "pcsd" } else { "pcs" };
     let lines = include_str!("capabilities.txt").lines().filter_map(|line| line.split_once(' '));
@@ -46,7 +46,7 @@ mod tests {
         let numbers: Vec<u32> = version.split('.').map(|part| part.parse().unwrap()).collect();
         assert!(numbers.as_slice() >= [0, 11, 5].as_slice(), "{version}");
         assert!(words.split(' ').any(|word| word == "pcmk.resource.create"));
-        // Nobody connects to such a node.
+        // Remote nodes are not supported.
         assert!(!words.split(' ').any(|word| word == "node.remote"));
         assert!(capabilities(Part::Pcs).is_sorted());
         let daemon = capabilities(Part::Pcsd);

@@ -1,4 +1,4 @@
-//! The fencer: devices, levels, fencing, and what was fenced. (Pacemaker `lib/fencing/st_client.c`.)
+//! Client for the fencer: devices, levels, fencing and history (upstream: `lib/fencing/st_client.c`).
 
 mod outcome;
 
@@ -11,7 +11,7 @@ use crate::error::Error;
 use outcome::outcome;
 pub use outcome::{FenceError, FenceFailure};
 
-/// Options of a call, as bits.
+/// Call option flags.
 mod bits {
     pub const ALLOW_SELF: u32 = 1 << 1;
     pub const MANUAL: u32 = 1 << 3;
@@ -21,10 +21,10 @@ mod bits {
     pub const BROADCAST: u32 = 1 << 20;
 }
 
-/// Time that the fencer has for its answer, beyond the time that an action may take.
+/// Grace period for the fencer's reply, in addition to the action's timeout.
 const GRACE: Duration = Duration::from_secs(60);
 
-/// What a fencing level is for.
+/// The target of a fencing level.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LevelTarget {
     Node(String),
@@ -59,27 +59,27 @@ impl LevelTarget {
     }
 }
 
-/// An order to fence, or to unfence.
+/// A fencing or unfencing request.
 #[derive(Debug, Clone, Copy)]
 pub struct FenceOrder<'a> {
     pub target: &'a str,
     /// `off`, `reboot` or `on`.
     pub action: &'a str,
     pub timeout_s: u32,
-    /// An equal fencing that succeeded so short a time ago counts.
+    /// An identical operation that succeeded within this many seconds satisfies the request.
     pub tolerance_s: u32,
-    /// Delay; -1 switches all configured delays off as well.
+    /// The delay; -1 also disables all configured delays.
     pub delay_s: i32,
 }
 
-/// Which part of the history is meant.
+/// Selects part of the fencing history.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct HistoryOf<'a> {
-    /// One target; all without.
+    /// One target, or all if `None`.
     pub target: Option<&'a str>,
-    /// The target is the number of a cluster node.
+    /// The target is a node id.
     pub is_node_id: bool,
-    /// The nodes exchange what they know first.
+    /// Synchronize the history between the nodes first.
     pub broadcast: bool,
 }
 
@@ -92,7 +92,7 @@ pub struct Fencer {
 }
 
 impl Fencer {
-    /// Connects and introduces itself.
+    /// Connects and registers.
     ///
     /// # Errors
     /// [`Error::NotConnected`] when there is no fencer.
@@ -110,7 +110,7 @@ impl Fencer {
         Ok(Fencer { connection, token: token.to_string(), call_id: 0 })
     }
 
-    /// Ids of the devices that can fence a target; of all devices without one.
+    /// Ids of the devices that can fence a target, or of all devices if none is given.
     ///
     /// # Errors
     /// On a connection error, or if the fencer rejects the request.
@@ -125,7 +125,7 @@ impl Fencer {
         Ok(devices.filter_map(|e| e.attr("id")).map(str::to_string).collect())
     }
 
-    /// Lets a device do an action that fences nobody (`monitor`, `list`); returns what it printed.
+    /// Runs a non-fencing action (`monitor`, `list`) on a device, and returns its output.
     ///
     /// # Errors
     /// On a connection or device error.
@@ -135,7 +135,7 @@ impl Fencer {
         Ok(reply.root_element().attr("st_output").unwrap_or_default().to_string())
     }
 
-    /// Makes a device known until the fencer ends.
+    /// Registers a device until the fencer exits.
     ///
     /// # Errors
     /// On a connection error, or if the fencer rejects the request.
@@ -161,7 +161,7 @@ impl Fencer {
         self.call("st_device_remove", Some(&data), 0, 0).map(|_| ())
     }
 
-    /// Makes a level known until the fencer ends; its devices are added to those that it has.
+    /// Registers a level until the fencer exits. The devices are appended to the level's existing ones.
     ///
     /// # Errors
     /// On a connection error, or if the fencer rejects the request.
@@ -202,7 +202,7 @@ impl Fencer {
         }
     }
 
-    /// What was and is being fenced: a document with an element for each fencing.
+    /// The fencing history: a document with one element per completed or pending operation.
     ///
     /// # Errors
     /// On a connection error, or if the fencer rejects the request.
@@ -282,7 +282,7 @@ impl Fencer {
         command
     }
 
-    /// A request whose reply is waited for.
+    /// Sends a request and waits for the reply.
     fn call(
         &mut self,
         operation: &str,
@@ -318,11 +318,11 @@ impl FenceOrder<'_> {
     }
 }
 
-/// What an event says about a fencing that was asked for.
+/// The meaning of an event for a pending fencing request.
 #[derive(Debug, PartialEq, Eq)]
 enum Verdict {
     Done(Result<(), FenceError>),
-    /// It takes longer: so many seconds from now.
+    /// The timeout was extended to this many seconds from now.
     Longer(u32),
     Nothing,
 }

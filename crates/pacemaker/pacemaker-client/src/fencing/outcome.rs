@@ -1,4 +1,4 @@
-//! How a request to the fencer went: an execution status and an exit status, with a reason in words.
+//! The result of a fencer request: an execution status, an exit status and an exit reason.
 
 use base::{ExitCode, OpStatus};
 use fencer::{Outcome, exit};
@@ -33,7 +33,7 @@ pub enum FenceFailure {
     Failed,
 }
 
-/// Failures with the numbers that an old fencer gives instead of a full result, and the tools' exit status.
+/// Each failure with the legacy error code that old fencers send instead of a full result, and the tools' exit status.
 const FAILURES: &[(FenceFailure, i32, ExitCode)] = &[
     (FenceFailure::Pending, 115, ExitCode::ERROR),
     (FenceFailure::Cancelled, 125, ExitCode::ERROR),
@@ -51,7 +51,7 @@ const FAILURES: &[(FenceFailure, i32, ExitCode)] = &[
 ];
 
 impl FenceFailure {
-    /// Status of a tool that fails for this reason.
+    /// The exit status for this failure.
     pub fn exit(self) -> ExitCode {
         FAILURES.iter().find(|(failure, ..)| *failure == self).map_or(ExitCode::ERROR, |(.., exit)| *exit)
     }
@@ -62,15 +62,15 @@ impl FenceFailure {
     }
 }
 
-/// A result that is none of success.
+/// An unsuccessful result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FenceError {
     pub failure: FenceFailure,
-    /// What the fencer, or the agent, said about it.
+    /// The reason given by the fencer or the agent.
     pub reason: Option<String>,
 }
 
-/// Why an action that did not succeed failed.
+/// Classifies a failed action.
 fn failure(outcome: &Outcome) -> FenceFailure {
     match (outcome.status, outcome.exit) {
         (OpStatus::Pending, _) => FenceFailure::Pending,
@@ -95,7 +95,7 @@ pub(super) fn outcome(element: Element<'_>) -> Result<(), FenceError> {
     let failure = match (Outcome::of(element), legacy()) {
         (Some(outcome), _) if outcome.is_success() => return Ok(()),
         (Some(outcome), _) => failure(&outcome),
-        // Fencers before 2.1.3 give nothing but an error number. In progress means: taken over.
+        // Fencers before 2.1.3 send only an error code. "In progress" means that the request was accepted.
         (None, Some(0 | -115)) => return Ok(()),
         (None, Some(legacy)) => FenceFailure::of_errno(legacy.saturating_abs()),
         (None, None) => FenceFailure::Protocol,
