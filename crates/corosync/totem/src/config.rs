@@ -7,7 +7,7 @@ use base::NodeId;
 
 /// Shortest value that any timeout may have, in ms.
 pub const TIMEOUT_MIN_MS: u32 = 30;
-/// Shortest hold time, in ms: what follows from the shortest retransmit time.
+/// Minimum hold time in ms, derived from the minimum retransmit time.
 const HOLD_MIN_MS: u32 = TIMEOUT_MIN_MS * 8 / 10 - 10;
 /// Token retransmissions within the short token timeout. Twice upstream's number, because a ring that loses every fifth
 /// packet must not break.
@@ -17,7 +17,7 @@ const OWN_RETRANSMITS: u32 = 8;
 pub const OWN_TOKEN_MS: u32 = 500;
 /// Rings with more nodes than this get a longer timeout, because the token can be delayed at each node.
 const OWN_TOKEN_NODES: usize = 8;
-/// How much more for each further node, in ms (upstream: 650).
+/// Extra timeout per additional node, in ms (upstream: 650).
 const OWN_TOKEN_PER_NODE_MS: u32 = 50;
 /// Confirmation time among Relevo peers, in ms: sixteen joins remain unanswered in it.
 pub const OWN_CONSENSUS_MS: u32 = 250;
@@ -48,7 +48,7 @@ pub struct TimingSettings {
     pub merge_ms: Option<u32>,
 }
 
-/// A setting that cannot work.
+/// An invalid timing setting.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TimingError {
     #[error("The {key} parameter ({value_ms} ms) may not be less than ({min_ms} ms).")]
@@ -70,7 +70,7 @@ pub struct Timing {
     pub join: Duration,
     pub send_join: Duration,
     pub consensus: Duration,
-    /// The configuration sets `consensus`, so the whole of it is waited for among Relevo peers too.
+    /// The configuration sets `consensus`, so the full timeout also applies among Relevo peers.
     pub is_consensus_configured: bool,
     /// Replaces `token` while all members agree that a false failure verdict can do no damage. `None` if the
     /// configuration sets a timeout.
@@ -205,7 +205,7 @@ fn times_1_2(value_ms: u32) -> u32 {
 /// The configuration of a ring member.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Own node id, not 0.
+    /// The local node id; never 0.
     pub nodeid: NodeId,
     pub timing: Timing,
     /// Largest packet in bytes (totem.netmtu).

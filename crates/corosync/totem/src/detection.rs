@@ -103,7 +103,7 @@ impl Totem {
         Timeouts { token: self.token_timeout(), consensus, source }
     }
 
-    /// How long the token may stay away.
+    /// The token timeout in force.
     pub(crate) fn token_timeout(&self) -> Duration {
         let timing = &self.config.timing;
         match timing.short_token {
@@ -114,7 +114,7 @@ impl Totem {
         }
     }
 
-    /// How long an answer to our joins is awaited at least. With an upstream node it is the consensus timeout.
+    /// The minimum wait for an answer to this node's joins. With an upstream node it is the consensus timeout.
     pub(crate) fn confirmation_time(&self) -> Duration {
         let timing = &self.config.timing;
         if !self.has_only_relevo_peers() {
@@ -138,7 +138,7 @@ impl Totem {
         self.update_consensus_timer();
     }
 
-    /// Begins an attempt to reach consensus. `had_token`: the ring was running until the token was here last.
+    /// Begins an attempt to reach consensus. `had_token`: the ring was operational until the last token visit.
     pub(crate) fn begin_consensus_round(&mut self, had_token: bool) {
         let heard = &mut self.detector.heard;
         heard.retain(|node, _| self.nodes.proc.contains(node));

@@ -32,7 +32,7 @@ pub struct Transmit {
 /// A change of the membership.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Configuration {
-    /// True: the members that come with us from the old ring. False: the new ring.
+    /// True for the transitional configuration (the members that come from this node's old ring), false for the new ring.
     pub transitional: bool,
     pub members: Vec<NodeId>,
     pub left: Vec<NodeId>,
@@ -86,7 +86,7 @@ pub struct Note {
 /// Why a message was not accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SendError {
-    /// The send queue is full; repeat when the ring has moved on.
+    /// The send queue is full; retry after it has drained.
     #[error("send queue is full, try again")]
     Full,
     /// Larger than [`crate::MESSAGE_MAX`].
@@ -123,7 +123,7 @@ pub struct Stats {
     pub continuous_gather: u32,
     pub pauses: u64,
     pub longest_pause: Duration,
-    /// Smoothed over the last hundred visits or so of the token.
+    /// Moving average over about the last hundred token visits.
     pub mean_token_interval: Duration,
     pub mean_backlog: u32,
 }

@@ -8,8 +8,8 @@ use crate::state::{State, Totem};
 use crate::timer::Timer;
 use crate::wire::Join;
 
-/// How long a node that was just started waits for the others of its list before it forms a ring without them, and
-/// at most this share of the consensus timeout.
+/// How long a newly started node waits for the other configured nodes before it forms a ring without them. The wait is also
+/// limited to a fraction of the consensus timeout.
 const ASSEMBLY: Duration = Duration::from_millis(30);
 const CONSENSUS_SHARE: u32 = 4;
 /// Each node that appears makes the rest likely to follow soon, so the wait restarts, up to this multiple of it in total.

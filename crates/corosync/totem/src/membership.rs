@@ -121,8 +121,7 @@ impl Totem {
         self.nodes.memb.len() > 2 && self.has_only_relevo_peers()
     }
 
-    /// True if most of the ring have declared this node failed: they are about to form a quorate ring, so waiting is
-    /// pointless.
+    /// True if most members have declared this node failed: they are about to form a quorate ring, so waiting is pointless.
     fn is_deserted(&self) -> bool {
         self.can_be_outvoted()
             && 2 * self.nodes.accusers.intersection(&self.nodes.memb).count() > self.nodes.memb.len()
@@ -191,7 +190,7 @@ impl Totem {
         }
     }
 
-    /// A message of another ring, sent by `from`.
+    /// Handles a message that `from` sent on another ring.
     pub(crate) fn handle_foreign(&mut self, ring: RingId, from: NodeId, what: &str) {
         if ring == self.ring {
             return;

@@ -82,7 +82,7 @@ impl Totem {
         !left.is_empty() && (has_paused || is_smaller_side && are_back)
     }
 
-    /// A packet that is partly filled belongs to the traffic before the switch.
+    /// Flushes the partly filled packet, which belongs to the traffic before the switch.
     fn flush_before_switch(&mut self) {
         if self.waiting_trans_ack {
             return;
@@ -92,7 +92,7 @@ impl Totem {
         }
     }
 
-    /// The queue of RECOVERY becomes the ring's queue; what was encapsulated counts as delivered.
+    /// Makes the recovery queue the regular queue; encapsulated messages count as delivered.
     fn install_new_queue(&mut self) {
         self.regular = core::mem::replace(&mut self.recovery, SortQueue::new());
         self.seqs.last_aru = 0;

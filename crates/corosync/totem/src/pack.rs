@@ -1,8 +1,7 @@
-//! Process-group messages to packet bodies and back: packing, fragmentation, reassembly.
+//! Conversion between process-group messages and packet bodies: packing, fragmentation and reassembly.
 //!
-//! Body of an mcast: version:i16=0, type:i16=0, fragmented:u8, continuation:u8, count:u16,
-//! lengths:u16[count], data. The last piece of a packet whose `fragmented` is not 0 goes on in the
-//! sender's next packet, whose `continuation` has the same value.
+//! Body of an mcast: version:i16=0, type:i16=0, fragmented:u8, continuation:u8, count:u16, lengths:u16[count], data. If
+//! `fragmented` is not 0, the last piece continues in the sender's next packet, whose `continuation` has the same value.
 
 use core::ops::Range;
 use std::collections::BTreeMap;
@@ -12,7 +11,7 @@ use bytes::Bytes;
 
 use crate::wire::{ByteOrder, DecodeError, MCAST_HEADER_LEN, Reader, Writer};
 
-/// Largest message of the applications, in bytes.
+/// Maximum size of an application message, in bytes.
 pub const MESSAGE_MAX: usize = 1024 * 1024;
 /// Largest assembled message: what an application may send plus the headers around it.
 const ASSEMBLY_MAX: usize = MESSAGE_MAX + 65_536;
@@ -50,7 +49,7 @@ impl<'a> Rest<'a> {
     }
 }
 
-/// Bytes of all parts.
+/// The total length of all parts.
 pub(crate) fn total(parts: &[&[u8]]) -> usize {
     parts.iter().map(|part| part.len()).sum()
 }
@@ -84,8 +83,8 @@ impl Packer {
         len / (self.room - 16) + 1
     }
 
-    /// Adds a message, given in parts; hands out each packet body that became full. The next message follows in the
-    /// packet that the end of this one has begun.
+    /// Adds a message, given in parts, and emits each packet body that fills up. The next message starts in the packet that
+    /// holds the end of this one.
     pub(crate) fn add(&mut self, head: &[u8], parts: &[&[u8]], emit: impl FnMut(Body)) {
         self.fill(Rest::new(head, parts), false, emit);
     }
@@ -102,7 +101,7 @@ impl Packer {
         self.fill(message, is_large, emit);
     }
 
-    /// Bytes of data that a body takes with one more piece in it.
+    /// The space left for data in the body after adding one more piece.
     fn space(&self) -> usize {
         self.room - FRAGMENT_LEN_BYTES * (self.lens.len() + 1)
     }
@@ -210,9 +209,9 @@ pub fn split(body: &[u8], order: ByteOrder) -> Result<Pieces<'_>, DecodeError> {
 #[derive(Debug, Default)]
 struct Assembly {
     partial: Vec<u8>,
-    /// Size of the sender's last message that came in pieces: the next one may be as large.
+    /// Size of the sender's last fragmented message, as an estimate for the next one.
     last_len: usize,
-    /// Fragment number that must go on; 0 = at a boundary; None = inside a message whose start was missed.
+    /// The expected continuation number: 0 at a message boundary, `None` inside a message whose start was missed.
     expect: Option<u8>,
 }
 
@@ -223,13 +222,13 @@ pub(crate) struct Assembler {
 }
 
 impl Assembler {
-    /// Forgets what a node has sent so far.
+    /// Discards the buffered fragments of a node.
     pub(crate) fn forget(&mut self, node: NodeId) {
         self.senders.remove(&node);
     }
 
-    /// Takes one packet body; returns the messages that it completes, in order. Messages that came whole are parts of
-    /// the body.
+    /// Adds one packet body and returns the messages that it completes, in order. Unfragmented messages are slices of the
+    /// body.
     pub(crate) fn add(
         &mut self,
         sender: NodeId,
@@ -246,7 +245,7 @@ impl Assembler {
         if !in_step {
             assembly.partial.clear();
         }
-        // The start of the first piece is known only in step or at a message boundary.
+        // The first piece is usable only if it is the expected continuation or starts a message.
         let mut usable = in_step || packet.continuation == 0;
         let mut messages = Vec::new();
         for piece in whole {
@@ -303,8 +302,7 @@ pub(crate) fn write_group_header(out: &mut Vec<u8>, group: &[u8]) {
     out.extend_from_slice(group);
 }
 
-/// Where the first group's name lies in an assembled message, and where its body begins: [`split_groups`] for every
-/// message that is delivered.
+/// Locates the first group name and the body in an assembled message: the form of [`split_groups`] used on every delivery.
 pub(crate) fn group_and_body(message: &[u8], order: ByteOrder) -> Result<(Range<usize>, usize), DecodeError> {
     let mut r = Reader::new(message, order);
     let count = usize::from(r.u16()?);

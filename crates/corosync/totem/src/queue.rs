@@ -1,10 +1,10 @@
-//! Received messages of one ring in sequence order, with holes.
+//! The received messages of one ring in sequence order, possibly with gaps.
 
 use std::collections::VecDeque;
 
 use bytes::Bytes;
 
-/// Most messages of a ring that are kept unreleased.
+/// Maximum number of unreleased messages per ring.
 pub(crate) const WINDOW: u32 = 16_384;
 
 /// Serial-number comparison of sequence numbers.
@@ -67,7 +67,7 @@ impl SortQueue {
         }
     }
 
-    /// Counts one more visit of the token that found this number missing.
+    /// Counts another token visit at which this message was missing.
     pub(crate) fn raise_miss_count(&mut self, seq: u32) -> u32 {
         let Some(slot) = self.slot_mut(seq) else {
             return 0;

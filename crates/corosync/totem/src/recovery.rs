@@ -1,4 +1,4 @@
-//! RECOVERY: members of one old ring exchange what some of them lack, then install the new ring.
+//! RECOVERY: members of the same old ring exchange missing messages, then install the new ring.
 
 use std::collections::BTreeSet;
 
@@ -9,9 +9,9 @@ use crate::queue::{SortQueue, WINDOW, before};
 use crate::state::{State, Totem};
 use crate::wire::{self, CommitEntry, CommitToken, OrfToken, Packet};
 
-/// Quiet visits of the token before the end of the old messages is fixed.
+/// Token visits without retransmissions before the last recovered sequence number is fixed.
 const QUIET_FOR_INSTALL: u32 = 2;
-/// Quiet visits before rotations count.
+/// Token visits without retransmissions before rotations are counted.
 const QUIET_FOR_ROTATIONS: u32 = 3;
 /// Rotations in which every member had every message.
 const ROTATIONS_TO_INSTALL: u32 = 2;
@@ -128,7 +128,7 @@ impl Totem {
         }
     }
 
-    /// Moves the old ring's messages that came encapsulated into the old ring's queue.
+    /// Moves the encapsulated messages of the old ring into the old ring's queue.
     pub(crate) fn unpack_recovered(&mut self) {
         for seq in 1..=self.seqs.aru {
             let Some(packet) = self.recovery.get(seq) else { continue };
@@ -148,7 +148,7 @@ impl Totem {
         }
     }
 
-    /// Members of a set that another one lacks, in ascending order.
+    /// The set difference `a - b`, in ascending order.
     pub(crate) fn difference(a: &BTreeSet<NodeId>, b: &BTreeSet<NodeId>) -> Vec<NodeId> {
         a.difference(b).copied().collect()
     }

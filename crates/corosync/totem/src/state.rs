@@ -22,11 +22,11 @@ use crate::wire::{self, Header, MCAST_HEADER_LEN, Packet};
 
 /// Bytes of messages that may wait for the token.
 const SEND_QUEUE_BYTES: usize = 4 * MESSAGE_MAX;
-/// Packets from ourselves that one call handles.
+/// Maximum number of loopback packets handled per call.
 const LOOPBACK_BATCH: usize = 64;
-/// Timers that one call fires.
+/// Maximum number of timers fired per call.
 const TIMER_BATCH: usize = 32;
-/// How long a probe's answer is awaited.
+/// The timeout of a probe.
 const PROBE_WINDOW: Duration = Duration::from_millis(100);
 
 /// Phase of the membership protocol.
@@ -50,7 +50,7 @@ pub(crate) struct OldRing {
 #[derive(Debug)]
 pub(crate) enum Raw {
     Configuration(Configuration),
-    /// From here on synchronisation traffic: fresh assembly buffers.
+    /// Marks the start of synchronisation traffic, which uses fresh assembly buffers.
     Switch,
     Packet(Stored),
 }
@@ -120,7 +120,7 @@ pub struct Totem {
     pub(crate) detector: Detector,
     pub(crate) backoff: Backoff,
     pub(crate) stalls: Stalls,
-    /// When the token of the last ring was last here.
+    /// When this node last received the previous ring's token.
     pub(crate) silent_since: Instant,
     /// How long the last membership change interrupted the ring.
     pub(crate) interruption: Duration,
@@ -145,8 +145,8 @@ pub struct Totem {
 }
 
 impl Totem {
-    /// A member that has just started and enters GATHER. `stored_ring_seq` is the number that was
-    /// last handed out by [`Totem::poll_persist`], 0 if there is none.
+    /// Creates a member, which starts in GATHER. `stored_ring_seq` is the last number returned by [`Totem::poll_persist`],
+    /// or 0 if there is none.
     #[must_use]
     pub fn new(config: Config, stored_ring_seq: u64, now: Instant) -> Self {
         let me = config.nodeid;
@@ -331,7 +331,7 @@ impl Totem {
         }
     }
 
-    /// Fires what is due. To be called when [`Totem::poll_timeout`] has passed.
+    /// Fires the expired timers. Call it when [`Totem::poll_timeout`] has passed.
     pub fn handle_timeout(&mut self, now: Instant) {
         self.now = now;
         for _ in 0..LOOPBACK_BATCH {
@@ -453,7 +453,7 @@ impl Totem {
         Ok(())
     }
 
-    /// Packets that the send queue still takes.
+    /// The free space in the send queue, in packets.
     #[must_use]
     pub fn room(&self) -> usize {
         let used = if self.waiting_trans_ack { self.queue_trans.len() } else { self.queue.len() };
@@ -470,7 +470,7 @@ impl Totem {
         (SEND_QUEUE_BYTES / self.config.net_mtu.max(1)).max(1)
     }
 
-    /// True if the next visit of the token could send more than what waits for it.
+    /// True if the next token visit could send more than is queued.
     #[must_use]
     pub fn wants_more(&self) -> bool {
         let queue = if self.waiting_trans_ack { &self.queue_trans } else { &self.queue };
@@ -478,13 +478,13 @@ impl Totem {
             && queue.iter().map(Body::len).sum::<usize>() + self.packer.len() < self.visit_bytes()
     }
 
-    /// True while the token goes round without pause, from one node to the next.
+    /// True while the token rotates without being held.
     #[must_use]
     pub fn is_rotating(&self) -> bool {
         self.state == State::Operational && !self.flow.held && self.nodes.memb.len() > 1
     }
 
-    /// Nothing of our own waits to be sent.
+    /// True if no local messages are waiting to be sent.
     #[must_use]
     pub fn is_drained(&self) -> bool {
         self.queue.is_empty() && self.queue_trans.is_empty() && self.packer.is_empty()
@@ -503,7 +503,7 @@ impl Totem {
         if let Some(body) = self.packer.flush() {
             self.queue_trans.push_back(body);
         }
-        // What is left of the synchronisation traffic goes out before anything else.
+        // The remaining synchronisation traffic is sent first.
         self.queue_trans.append(&mut self.queue);
         core::mem::swap(&mut self.queue, &mut self.queue_trans);
         self.waiting_trans_ack = false;
@@ -515,7 +515,7 @@ impl Totem {
         self.send_leave();
     }
 
-    /// New times after a reload of the configuration.
+    /// Applies new timeouts after a configuration reload.
     pub fn set_timing(&mut self, timing: Timing) {
         self.config.timing = timing;
         self.extend_token_timer();
@@ -624,7 +624,7 @@ impl Totem {
         self.ring
     }
 
-    /// Members of the ring that packets to [`Destination::Members`] go to, the own node included.
+    /// The recipients of packets sent to [`Destination::Members`], including the local node.
     #[must_use]
     pub fn ring_members(&self) -> &BTreeSet<NodeId> {
         match self.state {
@@ -645,7 +645,7 @@ impl Totem {
         self.stalls.own = Duration::ZERO;
     }
 
-    /// Time since the token was here last.
+    /// The time since the token was last received.
     #[must_use]
     pub fn since_token(&self, now: Instant) -> Duration {
         now.since(self.last_token_at)
@@ -657,7 +657,7 @@ impl Totem {
         self.interruption
     }
 
-    /// Own node id.
+    /// The local node id.
     #[must_use]
     pub fn nodeid(&self) -> NodeId {
         self.me
@@ -715,7 +715,7 @@ impl Totem {
         self.transmits.push_back(Transmit { to, bytes, is_reached: false });
     }
 
-    /// Next number of a small generator (xorshift); enough to spread joins.
+    /// The next pseudo-random number (xorshift), which is good enough to stagger joins.
     pub(crate) fn random_below(&mut self, limit: u64) -> u64 {
         self.random ^= self.random << 13;
         self.random ^= self.random >> 7;

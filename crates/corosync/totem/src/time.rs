@@ -1,4 +1,4 @@
-//! Time as an argument: nanoseconds of a monotonic clock that the caller owns.
+//! Time values in nanoseconds, from a monotonic clock that the caller owns.
 
 use core::time::Duration;
 

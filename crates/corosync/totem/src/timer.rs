@@ -13,11 +13,11 @@ pub(crate) enum Timer {
     Warning,
     /// Send the last token again.
     Retransmit,
-    /// The representative lets the held token go.
+    /// The representative releases the held token.
     Hold,
-    /// The representative sends a busy token on.
+    /// The representative forwards a paced token.
     Pace,
-    /// Tell other rings that we exist.
+    /// Announce this ring to other rings.
     Merge,
     /// Repeat the join.
     Join,
@@ -25,9 +25,9 @@ pub(crate) enum Timer {
     SendJoin,
     /// Nodes that have not agreed by now are declared failed.
     Consensus,
-    /// Heartbeat of our own loop.
+    /// Detects stalls of the local event loop.
     Pause,
-    /// Ask the representative to move a held token.
+    /// Ask the representative to release a held token.
     Nudge,
     /// Form the first ring with the nodes that are present.
     Assembly,

@@ -18,13 +18,13 @@ use crate::wire::{
 /// Token retransmissions per upstream retransmission, whatever the recipient runs. They never declare a node failed, and a
 /// ring that stalls for long builds up a backlog that a lossy link can no longer carry.
 const OWN_REPEATS: u32 = 4;
-/// Shortest time between two repeats of a token.
+/// Minimum interval between two token retransmissions.
 const REPEAT_MIN: Duration = Duration::from_millis(5);
-/// Shortest time from one visit of the token at the representative to the next, while packets are sent.
+/// Minimum token rotation time, enforced by the representative while packets are being sent.
 const ROTATION_MIN: Duration = Duration::from_micros(250);
 /// Average packets per rotation from which pacing the token pays off.
 const LOADED: u32 = 2;
-/// Each rotation counts for this share of the average.
+/// Each rotation has a weight of one over this value in the moving average.
 const CARRIED_SHARE: u32 = 8;
 
 impl Totem {
@@ -102,7 +102,7 @@ impl Totem {
         self.ring.rep == self.me
     }
 
-    /// Something to send: a held token must move on.
+    /// Cancels the token hold, because there is something to send.
     pub(crate) fn cancel_hold(&mut self) {
         if !self.flow.held {
             return;
@@ -188,7 +188,7 @@ impl Totem {
         self.forward_token(token);
     }
 
-    /// Averages for the statistics: each visit counts for a hundredth.
+    /// Updates the moving averages for the statistics; each visit has a weight of 1/100.
     fn note_visit(&mut self) {
         const VISITS: u32 = 100;
         let interval = self.now.since(self.last_token_at);
@@ -222,7 +222,7 @@ impl Totem {
         is_paced
     }
 
-    /// The token has been here for long enough.
+    /// Forwards the token after the pacing delay.
     pub(crate) fn let_token_go(&mut self) {
         if self.state == State::Operational {
             self.let_go_at = self.now;
@@ -299,7 +299,7 @@ impl Totem {
         }
     }
 
-    /// Frees what every member has.
+    /// Frees the messages that all members have received.
     fn release_messages(&mut self, token_aru: u32) {
         let earlier = |a: u32, b: u32| if before(b, a) { b } else { a };
         let to = earlier(earlier(token_aru, self.seqs.last_aru), self.seqs.high_delivered);
@@ -365,7 +365,7 @@ impl Totem {
         count
     }
 
-    /// Asks for holes that several visits of the token have found.
+    /// Requests messages that have been missing for several token visits.
     fn request_retransmits(&mut self, token: &mut OrfToken) {
         let ring = self.ring;
         let miss_limit = self.config.miss_count_const;
@@ -471,7 +471,7 @@ impl Totem {
         }
         let encapsulated = header.encapsulated == ENCAPSULATED;
         let acceptable = match self.state {
-            // Late messages of the ring that we are about to leave.
+            // Late messages of the ring that this node is about to leave.
             State::Gather => self.old.is_none() && !encapsulated,
             State::Commit => false,
             State::Recovery => true,
@@ -524,7 +524,7 @@ mod tests {
         delivered
     }
 
-    /// A ring of one member that has nothing to do and holds its token.
+    /// An idle single-member ring that holds its token.
     fn resting() -> (Totem, Instant) {
         let timing = Timing::derive(&TimingSettings::default(), 1).expect("the defaults are valid");
         let mut now = Instant(1_000_000_000);
@@ -547,7 +547,7 @@ mod tests {
         ring.send(now, GROUP, &[b"two"]).expect("there is room");
         assert!(!ring.flow.held);
         assert_eq!((ring.stats.orf_token_tx, &ring.token_copy), (sent + 1, &held));
-        // It comes round without any waiting, and takes both messages.
+        // The token returns immediately and picks up both messages.
         ring.handle_timeout(now);
         assert_eq!(drain(&mut ring), [b"one".to_vec(), b"two".to_vec()]);
     }

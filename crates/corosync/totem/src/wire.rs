@@ -1,7 +1,7 @@
-//! Totem packets as they travel: layouts, both byte orders, strict length checks.
+//! The Totem wire format: packet layouts in both byte orders, with strict length checks.
 //!
-//! Layouts are those of corosync 3.x (protocol version 3). Integers are in the byte order of the
-//! sender; the magic tells which one. Everything we send is in the native order.
+//! Layouts are those of Corosync 3.x (protocol version 3). Integers are in the sender's byte order, which the magic number
+//! identifies. Relevo always sends in native order.
 
 use base::NodeId;
 
@@ -13,9 +13,9 @@ pub const HEADER_LEN: usize = 13;
 pub const MCAST_HEADER_LEN: usize = 45;
 /// Protocol version in each header.
 pub const VERSION: u8 = 3;
-/// Most nodes that any list may name.
+/// Maximum number of nodes in a list.
 pub const NODES_MAX: usize = 384;
-/// Most retransmission requests in one token.
+/// Maximum number of retransmission requests in one token.
 pub const RETRANSMITS_MAX: usize = 30;
 /// Largest packet.
 pub const PACKET_MAX: usize = 65_536;
@@ -87,12 +87,12 @@ pub struct Header {
     pub encapsulated: u8,
     /// Sender; 0 only in a leave.
     pub nodeid: NodeId,
-    /// Destination over knet; udp and udpu leave rubbish here.
+    /// The destination with knet; undefined with udp and udpu.
     pub target: NodeId,
 }
 
 impl Header {
-    /// A header of our own.
+    /// A header in native byte order.
     #[must_use]
     pub fn native(nodeid: NodeId, encapsulated: u8) -> Self {
         Self { order: ByteOrder::NATIVE, encapsulated, nodeid, target: NodeId::NONE }
@@ -124,7 +124,7 @@ pub struct Mcast {
     pub guarantee: u32,
 }
 
-/// "Here is another ring."
+/// Announces a ring to nodes outside it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MergeDetect {
     pub system_from: NodeId,
@@ -140,7 +140,7 @@ pub struct Join {
     pub failed: Vec<NodeId>,
 }
 
-/// What one member tells the others of its old ring.
+/// A member's report on its old ring.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CommitEntry {
     pub ring: RingId,
@@ -171,8 +171,8 @@ pub enum Packet {
     HoldCancel(RingId),
 }
 
-/// True if the bytes look like an orf_token: a driver hands these over after everything else that
-/// it has received, since the messages which a token counts were sent before it.
+/// True if the bytes look like an orf_token. A driver passes tokens in after all other received packets, because the
+/// messages that a token counts were sent before it.
 #[must_use]
 pub fn is_token(bytes: &[u8]) -> bool {
     bytes.get(3) == Some(&0)
@@ -235,7 +235,7 @@ impl<'a> Reader<'a> {
 /// Decodes the header and the typed part of a packet.
 ///
 /// # Errors
-/// Anything that is not exactly a packet of this protocol version; the caller drops and logs it.
+/// The bytes are not a valid packet of this protocol version; the caller logs and drops them.
 pub fn decode(bytes: &[u8]) -> Result<(Header, Packet), DecodeError> {
     let (header, kind) = decode_header(bytes)?;
     let body = bytes.get(HEADER_LEN..).ok_or(DecodeError::Short)?;
@@ -389,7 +389,7 @@ pub fn encode(header: Header, packet: &Packet, body: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// Writes an mcast's header into the room before its body, the first [`MCAST_HEADER_LEN`] bytes.
+/// Writes an mcast header into the first [`MCAST_HEADER_LEN`] bytes, which are reserved for it.
 pub(crate) fn encode_before(body: &mut [u8], header: Header, mcast: Mcast) {
     let mut bytes = Vec::with_capacity(MCAST_HEADER_LEN);
     encode_into(&mut bytes, header, &Packet::Mcast(mcast));

@@ -10,10 +10,10 @@ use totem::{Config, Destination, Event, Instant, State, Timing, TimingSettings, 
 
 const LATENCY: Duration = Duration::from_micros(50);
 const START: Instant = Instant(1_000_000_000);
-/// Packets that a node takes at one turn, as the daemon does.
+/// Packets that a node handles per loop iteration, as in the daemon.
 const BATCH: usize = 64;
 
-/// What things cost, in µs of a processor.
+/// The cost of each operation, in µs of CPU time.
 #[derive(Clone, Copy)]
 struct Cost {
     turn_us: u64,
@@ -25,12 +25,12 @@ struct Node {
     ring: Totem,
     members: Vec<NodeId>,
     inbox: VecDeque<(Instant, Bytes)>,
-    /// It has a processor until then.
+    /// The node occupies a processor until this time.
     busy_until: Instant,
 }
 
 impl Node {
-    /// When it wants a processor next.
+    /// When the node next needs a processor.
     fn wants_at(&self) -> Option<Instant> {
         let packet = self.inbox.front().map(|(at, _)| *at);
         packet.into_iter().chain(self.ring.poll_timeout()).min().map(|at| at.max(self.busy_until))
@@ -60,7 +60,7 @@ impl Machine {
         self.nodes.insert(id, Node { ring, members: Vec::new(), inbox: VecDeque::new(), busy_until: now });
     }
 
-    /// Gives processors to those who want them, first come, first served.
+    /// Schedules the nodes on the processors, first come, first served.
     fn run_until(&mut self, end: Instant) {
         loop {
             let next = self.nodes.iter().filter_map(|(id, node)| Some((node.wants_at()?, *id))).min();
@@ -74,7 +74,7 @@ impl Machine {
         }
     }
 
-    /// One turn of a daemon; how long it took.
+    /// Runs one iteration of a daemon's loop and returns its duration.
     fn turn(&mut self, id: NodeId, now: Instant) -> Duration {
         let node = self.nodes.get_mut(&id).unwrap();
         let mut cost_us = self.cost.turn_us;
@@ -98,7 +98,7 @@ impl Machine {
         for (to, bytes) in outgoing {
             match to {
                 Destination::Node(to) => copies.push((to, bytes)),
-                // Over knet a copy for each host that is configured.
+                // knet sends a copy to each configured host.
                 Destination::Members | Destination::Everybody => {
                     copies.extend(others().map(|to| (to, bytes.clone())));
                 }

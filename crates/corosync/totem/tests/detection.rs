@@ -100,7 +100,7 @@ fn the_short_timeouts_apply_only_while_they_are_permitted() {
     allow(&mut net, true);
     wait(&mut net, 100);
     assert_eq!(net.nodes[&NodeId(1)].timeouts().source, TimeoutSource::Short);
-    // Withdrawn while the token is already late.
+    // The permission is withdrawn while the token is already late.
     net.cut.insert(NodeId(2));
     wait(&mut net, 300);
     allow(&mut net, false);

@@ -1,4 +1,4 @@
-//! How nodes that are started one after the other come together, in virtual time.
+//! Ring formation among nodes that start one after the other, in virtual time.
 #![allow(clippy::unwrap_used)]
 
 use std::time::Duration;

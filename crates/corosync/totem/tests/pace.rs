@@ -1,4 +1,4 @@
-//! How often the token goes round on a network that takes no time.
+//! The token rotation rate on a network without latency.
 #![allow(clippy::unwrap_used)]
 
 use std::time::Duration;

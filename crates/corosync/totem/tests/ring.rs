@@ -30,7 +30,7 @@ struct Net {
     in_flight: BTreeMap<(Instant, u64), InFlight>,
     sent: u64,
     cut: BTreeSet<(NodeId, NodeId)>,
-    /// What was sent over cut links: hosts keep it until they know the address behind the link again.
+    /// Packets sent over cut links: hosts queue them until address resolution succeeds again.
     kept: Vec<InFlight>,
     refusing: BTreeSet<NodeId>,
     lose_every: u64,
@@ -166,7 +166,7 @@ impl Net {
         self.now = end;
     }
 
-    /// One turn of a node that stalled, with everything that has come meanwhile.
+    /// Resumes a stalled node and delivers the packets that arrived meanwhile.
     fn wake(&mut self, id: NodeId) {
         let packets = self.asleep.remove(&id).unwrap();
         self.nodes.get_mut(&id).unwrap().handle_wakeup(self.now);
@@ -180,7 +180,7 @@ impl Net {
         self.drain(id);
     }
 
-    /// A node and the others lose each other.
+    /// Partitions a node from the others.
     fn cut_off(&mut self, id: NodeId) {
         let others: Vec<NodeId> = self.nodes.keys().copied().filter(|other| *other != id).collect();
         self.cut.extend(others.into_iter().flat_map(|other| [(id, other), (other, id)]));
@@ -424,7 +424,7 @@ fn a_local_stall_declares_no_node_failed() {
     let mut net = Net::new(&[NodeId(1), NodeId(2)]);
     net.run(Duration::from_millis(1500));
     let configurations = net.logs[&NodeId(1)].configurations;
-    // Node 1 stalls for 350 ms; then everything that is due is handed in at one time.
+    // Node 1 stalls for 350 ms; all pending input then arrives at the same instant.
     let mut paused = net.nodes.remove(&NodeId(1)).unwrap();
     net.run(Duration::from_millis(350));
     assert!(paused.handle_wakeup(net.now).is_some());
@@ -440,7 +440,7 @@ fn a_local_stall_declares_no_node_failed() {
 fn messages_that_some_lack_are_recovered() {
     let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
     net.run(Duration::from_millis(1500));
-    // Node 3 hears node 1 no more, node 2 does; then node 1 dies before it can repeat anything.
+    // Node 3 stops receiving from node 1, while node 2 still does; node 1 then dies before it can retransmit.
     net.cut.insert((NodeId(1), NodeId(3)));
     for _ in 0..5 {
         net.send(NodeId(1), b"precious");
@@ -453,7 +453,7 @@ fn messages_that_some_lack_are_recovered() {
     assert_eq!(net.logs[&NodeId(2)].messages.len(), 5);
 }
 
-/// The token comes to node 2 first, which has what node 1 asks for, and is not heard there.
+/// The token reaches node 2 first, which has the messages that node 1 requests but cannot reach it.
 #[test]
 fn a_node_cut_off_from_its_neighbour_gets_retransmits_from_others() {
     let mut net = Net::new(&[NodeId(1), NodeId(2), NodeId(3)]);
@@ -507,7 +507,7 @@ mod fuzz {
         prop_oneof![0u32..40, any::<u32>(), Just(u32::MAX)]
     }
 
-    /// Mostly the ring that the member is in.
+    /// Usually the member's current ring.
     fn ring() -> impl Strategy<Value = RingId> {
         let other = (node(), prop_oneof![0u64..40, any::<u64>()]).prop_map(|(rep, seq)| RingId { rep, seq });
         prop_oneof![Just(RingId { rep: NodeId(1), seq: 9 }), Just(RingId { rep: NodeId(1), seq: 5 }), other]
@@ -566,7 +566,7 @@ mod fuzz {
 
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(400))]
-        /// Well-formed packets with any content, from anybody, at any time.
+        /// Well-formed packets with arbitrary content, sender and timing.
         #[test]
         fn no_packet_makes_a_member_panic(
             packets in proptest::collection::vec(

@@ -1,4 +1,4 @@
-//! Joins, accusations and commit tokens.
+//! Joins, failure reports and commit tokens.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ fn the_failed_list_of_a_non_member_is_ignored() {
     assert_eq!(hand.node.state(), State::Gather);
     let join = hand.own_join();
     assert_eq!((join.proc, join.failed), (vec![NodeId(1), NodeId(2), NodeId(3), NodeId(4)], vec![]));
-    // A member's list is.
+    // A member's failed list is merged.
     hand.join(NodeId(1), OLD.seq, &[NodeId(1), ME, NodeId(3), NodeId(4)], &[NodeId(3)]);
     let join = hand.own_join();
     assert_eq!((join.proc, join.failed), (vec![NodeId(1), NodeId(2), NodeId(3), NodeId(4)], vec![NodeId(3)]));
@@ -32,7 +32,7 @@ fn only_the_node_that_declares_us_failed_is_declared_failed() {
 #[test]
 fn a_node_that_cannot_receive_leaves_the_ring_and_reports_it() {
     let mut hand = Hand::in_ring();
-    // A message that we never get, and that the ring does not get rid of because of us.
+    // A message that this node never receives, so the ring can never release it.
     let mut visits = 0;
     while hand.node.state() == State::Operational {
         visits += 1;
@@ -41,7 +41,7 @@ fn a_node_that_cannot_receive_leaves_the_ring_and_reports_it() {
     }
     assert!(visits > FAIL_RECV, "after {visits} visits");
     assert_eq!(hand.own_join().failed, [ME]);
-    // Alone, it forms a ring of its own.
+    // The node forms a single-node ring.
     hand.wait(Duration::from_millis(4400));
     hand.wait(Duration::from_millis(4400));
     assert_eq!(hand.memberships().last().unwrap(), &[ME]);
@@ -94,11 +94,11 @@ fn a_node_behaves_normally_after_failing_to_receive() {
     assert_eq!(hand.memberships().last().unwrap(), &[ME]);
     let ring = hand.node.ring();
     hand.agree(ring.seq, &[NodeId(1), ME], &[]);
-    // Node 1 is the one to send a commit token.
+    // Node 1 must send the commit token.
     assert_eq!((hand.node.state(), hand.node.ring()), (State::Gather, ring));
 }
 
-/// Has agreed with node 1 on a ring without node 3.
+/// A member that has agreed with node 1 on a ring without node 3.
 fn agreed() -> Hand {
     let mut hand = Hand::in_ring();
     hand.agree(OLD.seq, &[NodeId(1), ME], &[NodeId(3)]);
@@ -171,7 +171,7 @@ fn the_representative_alone_starts_the_token_and_once() {
 fn foreign_messages_reveal_other_nodes() {
     let other = RingId { rep: NodeId(4), seq: 4 };
     let mut hand = Hand::in_ring();
-    // What a member sent in a ring that it has left is nothing new.
+    // A message from a ring that its sender has since left is ignored.
     hand.mcast(RingId { rep: NodeId(1), seq: OLD.seq - 4 }, NodeId(3), 7);
     assert_eq!(hand.node.state(), State::Operational);
     hand.mcast(other, NodeId(4), 7);
@@ -187,7 +187,7 @@ fn agreement_holds_only_while_it_is_repeated() {
     let mut hand = Hand::in_ring();
     hand.join(NodeId(3), OLD.seq, &[NodeId(1), ME, NodeId(3), NodeId(4)], &[]);
     hand.agree(OLD.seq, &[NodeId(1), ME, NodeId(3), NodeId(4)], &[]);
-    // Node 1 would have to send the commit token, and nobody speaks any more.
+    // Node 1 should send the commit token, but all nodes fall silent.
     let totem::Timeouts { token, consensus, .. } = hand.node.timeouts();
     hand.wait(consensus + token + Duration::from_millis(100));
     assert_eq!(hand.own_join().failed, [1, 3, 4].map(NodeId));

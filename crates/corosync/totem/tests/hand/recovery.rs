@@ -39,7 +39,7 @@ fn a_ring_is_installed_at_the_second_visit_that_finds_everything_everywhere() {
 #[test]
 fn a_member_with_missing_messages_resets_the_visit_count() {
     let mut hand = quiet();
-    // The end of the old messages is fixed at the second visit, with one message that we lack.
+    // The last recovered sequence number is fixed at the second visit, while this node lacks one message.
     for _ in 0..4 {
         hand.visit(&hand.token(NEXT, 1, 0));
     }
@@ -77,11 +77,11 @@ fn hole() -> CommitEntry {
     CommitEntry { received_flg: 0, ..old(3) }
 }
 
-/// Ways in which a recovery ends without a ring.
+/// Ways in which a recovery fails.
 const BREAKS: [fn(&mut Hand); 2] =
     [|hand| hand.wait(TOKEN_LOST), |hand| hand.join(NodeId(1), NEXT.seq, &[NodeId(1), ME], &[NodeId(3)])];
 
-/// … and in which the member is alone after it.
+/// Ways in which the member ends up alone after a failed recovery.
 const ENDS: [fn(&mut Hand, u32); 2] = [
     |hand, _| {
         let now = hand.now;
@@ -104,7 +104,7 @@ const ENDS: [fn(&mut Hand, u32); 2] = [
 #[test]
 fn a_broken_recovery_leaves_the_position_in_the_old_ring() {
     for (way, break_it) in BREAKS.into_iter().enumerate() {
-        // The messages of the recovery may look like any position in the old ring.
+        // The sequence numbers of the recovery may coincide with any position in the old ring.
         for received in 0..7 {
             let mut hand = recovering(with_a_hole(), hole(), old(3));
             (1..=received).for_each(|seq| hand.mcast(NEXT, NodeId(1), seq));
@@ -125,7 +125,7 @@ fn a_node_left_alone_in_recovery_knows_what_it_lacks() {
             (1..=received).for_each(|seq| hand.mcast(NEXT, NodeId(1), seq));
             end(&mut hand, received);
             assert_eq!(hand.memberships().last().unwrap(), &[ME], "way {way}, {received} messages");
-            // Message 5 is node 1's, and what that sent before it is lost.
+            // Message 5 is from node 1, whose preceding message is lost.
             assert_eq!(hand.messages(), [1, 2, 3], "way {way}, {received} messages");
         }
     }
@@ -149,7 +149,7 @@ fn a_node_without_gaps_reports_that_after_a_failed_recovery_too() {
 fn what_we_lack_is_taken_from_the_recovery_and_delivered_in_its_place() {
     let mut hand = recovering(with_a_hole(), hole(), old(5));
     let sent = hand.visit(&hand.token(NEXT, 0, 0)).unwrap();
-    // Messages 4 and 5 may be lacking; we have 5.
+    // Messages 4 and 5 may be missing elsewhere; this node has 5.
     assert_eq!((sent.seq, sent.retrans_flg), (1, 0), "sent at once, so nothing more to come");
     hand.recovered(NEXT, NodeId(1), 2, (OLD, 1, 4));
     hand.recovered(NEXT, NodeId(1), 3, (OLD, 1, 5));
@@ -173,7 +173,7 @@ fn messages_of_another_ring_in_a_recovery_are_left_out() {
         hand.visit(&hand.token(NEXT, 3, 3));
     }
     assert_eq!(hand.node.state(), State::Operational);
-    // Nobody has message 4; what node 1 sent after it follows in the transitional configuration.
+    // No node has message 4; node 1's later messages are delivered in the transitional configuration.
     assert_eq!(hand.messages(), [1, 2, 3, 5]);
 }
 
@@ -181,7 +181,7 @@ fn messages_of_another_ring_in_a_recovery_are_left_out() {
 fn the_end_of_the_old_messages_is_fixed_at_the_second_quiet_visit() {
     let mut hand = quiet();
     hand.visit(&hand.token(NEXT, 0, 0));
-    // One more was sent; we never get it.
+    // One more message was sent, which this node never receives.
     for _ in 0..2 * FAIL_RECV {
         hand.visit(&OrfToken { aru_addr: NodeId(3), ..hand.token(NEXT, 1, 0) });
         assert_eq!(hand.node.state(), State::Recovery);
@@ -198,7 +198,7 @@ fn the_end_of_the_old_messages_is_fixed_at_the_second_quiet_visit() {
 fn only_who_was_in_the_same_ring_can_have_more_than_we() {
     let other = CommitEntry { ring: RingId { rep: NodeId(1), seq: 4 }, ..old(9) };
     recovering(Hand::in_ring(), old(0), other);
-    // Of the same ring somebody can.
+    // A node from the same ring can have more messages.
     recovering(Hand::in_ring(), CommitEntry { received_flg: 0, ..old(0) }, old(9));
 }
 
@@ -207,7 +207,7 @@ fn only_who_was_in_the_same_ring_can_have_more_than_we() {
 fn a_node_without_gaps_still_delivers_past_the_gaps_of_others() {
     let mut hand = Hand::in_ring();
     (1..=3).for_each(|seq| hand.mcast(OLD, NodeId(1), seq));
-    // Node 1 has message 5 of its own, and nobody has 4.
+    // Node 1 has its own message 5, and no node has message 4.
     let mut hand = recovering(hand, old(3), CommitEntry { received_flg: 0, ..old(3) });
     hand.recovered(NEXT, NodeId(1), 1, (OLD, 1, 5));
     hand.install(NEXT, 1);
@@ -256,14 +256,14 @@ fn a_node_reports_messages_left_over_after_a_visit() {
 
 #[test]
 fn a_ring_that_is_not_there_yet_has_no_messages() {
-    // Before the second round of the commit token …
+    // Before the second round of the commit token.
     let mut hand = with_a_hole();
     hand.agree(OLD.seq, &[NodeId(1), ME], &[NodeId(3)]);
     hand.first_round(NEXT, &[(NodeId(1), old(3)), (ME, CommitEntry::default())]);
     hand.mcast(NEXT, NodeId(1), 4);
     hand.second_round(NEXT, &[(NodeId(1), old(3)), (ME, hole())]);
     hand.wait(TOKEN_LOST);
-    // … and after a recovery that failed, number 4 is not that of the old ring.
+    // After a failed recovery, number 4 must not be mistaken for message 4 of the old ring either.
     hand.mcast(NEXT, NodeId(1), 4);
     hand.agree(NEXT.seq, &[NodeId(1), ME], &[NodeId(3)]);
     assert_eq!(hand.first_round(THIRD, &[(NodeId(1), old(3)), (ME, CommitEntry::default())]), hole());
@@ -287,7 +287,7 @@ fn a_late_packet_of_the_recovery_is_no_message_of_the_ring() {
         }
         hand.recovered(OLD, NodeId(1), 1, (earlier, 1, 9));
         hand.mcast(OLD, NodeId(1), 1);
-        // What comes while a ring is sought is delivered at the end of the old one.
+        // Messages that arrive during GATHER are delivered at the end of the old ring.
         let mine = CommitEntry { high_delivered: u32::from(!gathers), ..old(1) };
         let mut hand = recovering(hand, mine, old(1));
         hand.install(NEXT, 0);
@@ -333,7 +333,7 @@ fn a_node_that_fails_to_receive_in_recovery_keeps_its_own_messages() {
     hand.mcast(OLD, NodeId(1), 6);
     let mut hand = recovering(hand, hole(), old(3));
     hand.mcast(NEXT, NodeId(1), 1);
-    // It tells what it has, 5 and 6, and nothing that it has heard of is missing; but it gets no more.
+    // The member resends messages 5 and 6 and knows of no missing ones, but receives nothing further.
     assert_eq!(hand.visit(&hand.token(NEXT, 1, 1)).unwrap().seq, 3);
     for _ in 0..2 * FAIL_RECV {
         if hand.node.state() != State::Recovery {

@@ -17,7 +17,7 @@ pub const OLD: RingId = RingId { rep: NodeId(1), seq: 8 };
 pub const NEXT: RingId = RingId { rep: NodeId(1), seq: 12 };
 pub const FAIL_RECV: u32 = 10;
 
-/// The member, and what it has sent and handed out.
+/// The member under test, with its sent packets and delivered events.
 pub struct Hand {
     pub now: Instant,
     pub node: Totem,
@@ -74,7 +74,7 @@ impl Hand {
         self.settle();
     }
 
-    /// Lets time pass in steps that are no pause of the process.
+    /// Advances time in steps too short to count as a stall.
     pub fn wait(&mut self, duration: Duration) {
         let end = self.now.after(duration);
         while self.now < end {
@@ -121,7 +121,7 @@ impl Hand {
         self.get(NodeId(1), 0, &Packet::CommitToken(token.clone()), &[]);
     }
 
-    /// The commit token of the representative goes round once; what the member wrote into it.
+    /// Runs the first round of the commit token and returns the member's entry.
     pub fn first_round(&mut self, ring: RingId, members: &[(NodeId, CommitEntry)]) -> CommitEntry {
         self.sent.clear();
         self.commit(&commit_token(ring, members, 1));
@@ -131,7 +131,7 @@ impl Hand {
         sent.members.iter().find(|(id, _)| *id == ME).unwrap().1
     }
 
-    /// … and a second time, with everybody's entry in it.
+    /// Runs the second round of the commit token, with all entries filled in.
     pub fn second_round(&mut self, ring: RingId, members: &[(NodeId, CommitEntry)]) {
         let count = u32::try_from(members.len()).unwrap();
         self.commit(&commit_token(ring, members, count));
@@ -207,7 +207,7 @@ impl Hand {
         self.payloads().map(|payload| payload.iter().map(|byte| u32::from(*byte)).sum()).collect()
     }
 
-    /// Members of the regular configurations that were handed out.
+    /// The members of each regular configuration that was delivered.
     pub fn memberships(&self) -> Vec<Vec<NodeId>> {
         let members = |event: &Event| match event {
             Event::Configuration(it) if !it.transitional => Some(it.members.clone()),
@@ -241,7 +241,7 @@ pub fn commit_token(ring: RingId, members: &[(NodeId, CommitEntry)], memb_index:
 
 /// A whole message whose payload is its sequence number.
 pub fn message(ring: RingId, from: NodeId, seq: u32) -> (Packet, Vec<u8>) {
-    // A group of one letter, and the payload; before it what totempg adds for one whole message.
+    // A one-letter group name and the payload, preceded by the totempg header for one unfragmented message.
     let text = [&1u16.to_ne_bytes()[..], &1u16.to_ne_bytes(), b"g", &[u8::try_from(seq).unwrap()]].concat();
     let head =
         [&[0u8; 6][..], &1u16.to_ne_bytes(), &u16::try_from(text.len()).unwrap().to_ne_bytes()].concat();

@@ -1,4 +1,4 @@
-//! What a visit of the token may send, repeats and asks for (`exec/totemsrp.c` of upstream: fcc_calculate, orf_token_rtr,
+//! What a node sends, retransmits and requests at a token visit (upstream's `exec/totemsrp.c`: fcc_calculate, orf_token_rtr,
 //! orf_token_mcast, message_handler_orf_token).
 
 use base::NodeId;
@@ -7,10 +7,10 @@ use totem::{RingId, State};
 
 use crate::stage::{FAIL_RECV, Hand, ME, OLD};
 
-/// Packets that are being repeated, and of a visit's own messages, in flight at most; and of one visit.
+/// The maximum number of new and retransmitted packets in flight, and per visit.
 const WINDOW_SIZE: u32 = 50;
 const MAX_MESSAGES: u32 = 17;
-/// Messages of a ring that are kept at most.
+/// Maximum number of messages kept per ring.
 const KEPT_MAX: u32 = 16_384;
 
 impl Hand {
@@ -40,7 +40,7 @@ fn a_visit_sends_what_the_window_leaves() {
         let mut hand = Hand::in_ring();
         let room = hand.node.room();
         hand.queue(30);
-        // The last packet is not full and closed by the visit.
+        // The last packet is partly filled, and the visit flushes it.
         let waiting = u32::try_from(room - hand.node.room() + 1).unwrap();
         let token = hand.visit_with(0, 0, |token| OrfToken { fcc, ..token });
         assert_eq!(hand.sent_messages(), (1..=most).collect::<Vec<u32>>());
@@ -52,7 +52,7 @@ fn a_visit_sends_what_the_window_leaves() {
 fn a_smaller_backlog_gets_a_smaller_share() {
     let mut hand = Hand::in_ring();
     hand.queue(10);
-    // Nobody may send: the visit tells only what waits.
+    // The window is full, so the visit only reports the backlog.
     hand.visit_with(0, 0, |token| OrfToken { fcc: WINDOW_SIZE, ..token });
     let token = hand.visit_with(0, 0, |token| OrfToken { backlog: 100, ..token });
     assert_eq!(hand.sent_messages().len(), 5, "a tenth of the window");

@@ -127,7 +127,7 @@ impl Net {
         self.now = self.now.max(end);
     }
 
-    /// Queues a message of this many bytes; a full queue takes none.
+    /// Queues a message of this many bytes, unless the queue is full.
     pub fn send(&mut self, id: NodeId, bytes: usize) {
         let now = self.now;
         let _ = self.nodes.get_mut(&id).unwrap().send(now, b"a", &[&vec![0; bytes]]);

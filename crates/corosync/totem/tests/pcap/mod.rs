@@ -16,7 +16,7 @@ pub fn captures() -> Vec<PathBuf> {
     files
 }
 
-/// UDP payloads of a pcap file with Ethernet frames, IP fragments put together.
+/// The UDP payloads of a pcap file with Ethernet frames, after IP reassembly.
 pub fn udp_payloads(file: &[u8]) -> Vec<Vec<u8>> {
     let u32_at = |at: usize| u32::from_le_bytes(file[at..at + 4].try_into().unwrap());
     assert!(matches!(u32_at(0), 0xa1b2_c3d4 | 0xa1b2_3c4d), "little-endian pcap");
