@@ -54,18 +54,18 @@ impl Method {
     }
 }
 
-/// What is compressed, and how.
+/// The compression settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Compression {
     pub method: Method,
-    /// 1 to 9 (zstd: to 22); anything else is the method's usual level. LZ4 has none.
+    /// 1 to 9 (zstd: to 22); any other value selects the method's default. LZ4 has no levels.
     pub level: i32,
-    /// Messages up to this length stay as they are, in bytes.
+    /// Messages up to this length in bytes are not compressed.
     pub threshold_bytes: usize,
 }
 
 impl Compression {
-    /// The shorter form of a message, if it is worth it.
+    /// Compresses a message; `None` if compression is not worthwhile.
     #[must_use]
     pub fn pack(&self, message: &[u8]) -> Option<Vec<u8>> {
         if message.len() <= self.threshold_bytes {
@@ -102,7 +102,7 @@ impl Compression {
     }
 }
 
-/// Undoes the compression that a packet names. `None`: unknown method, damaged, or longer than a message may be.
+/// Decompresses a message. `None` if the method is unknown, the data is corrupt, or the result is too long.
 #[must_use]
 pub fn unpack(number: u8, packed: &[u8]) -> Option<Vec<u8>> {
     match Method::from_number(number)? {

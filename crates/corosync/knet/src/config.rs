@@ -6,15 +6,15 @@ use std::net::SocketAddr;
 
 use crate::compress::Compression;
 
-/// Which of a host's links that are up carry a message (`totem.link_mode`).
+/// Selects which of a host's working links carry a message (`totem.link_mode`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Policy {
     /// The one with the highest priority.
     #[default]
     Passive,
-    /// All.
+    /// All links.
     Active,
-    /// One after the other.
+    /// Each link in turn.
     RoundRobin,
 }
 
@@ -34,21 +34,21 @@ impl Policy {
 /// Parameters of one link, the same towards all hosts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LinkConfig {
-    /// The higher, the better, in [`Policy::Passive`].
+    /// With [`Policy::Passive`], the link with the highest priority is used.
     pub priority: u8,
     pub ping_interval: Duration,
     /// A link without a pong for this long is down.
     pub ping_timeout: Duration,
     /// Samples in the average of the latency, at least 1.
     pub ping_precision: u32,
-    /// Pongs that a link needs before the one that brings it up.
+    /// The number of pongs required before the one that brings the link up.
     pub pong_count: u32,
 }
 
 /// Everything that a reload may change.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Config {
-    /// Own node id.
+    /// The local node id.
     pub node: u16,
     pub policy: Policy,
     pub links: BTreeMap<u8, LinkConfig>,
@@ -56,7 +56,7 @@ pub struct Config {
     pub hosts: BTreeMap<u16, BTreeMap<u8, SocketAddr>>,
     /// Size of the largest IP packet in bytes; 0 enables path MTU discovery.
     pub fixed_mtu: usize,
-    /// Pause between two searches for the path MTU.
+    /// The interval between two path MTU discoveries.
     pub mtu_interval: Duration,
     pub compression: Option<Compression>,
     /// Accept heartbeats of known hosts from any address (`block_unlisted_ips: no`).

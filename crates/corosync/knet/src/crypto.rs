@@ -1,7 +1,6 @@
-//! Encryption and authentication of packets, byte for byte what libknet's nss and openssl modules make:
-//! salt ‖ AES-CBC(packet, PKCS#7) ‖ HMAC(salt ‖ ciphertext); without cipher: packet ‖ HMAC(packet).
-//! The salt is the initialisation vector. Keys are used as they are: the cipher takes the first bytes
-//! of the key file, the HMAC all of it.
+//! Packet encryption and authentication, byte-compatible with libknet's nss and openssl modules: salt ‖ AES-CBC(packet,
+//! PKCS#7) ‖ HMAC(salt ‖ ciphertext), or packet ‖ HMAC(packet) without a cipher. The salt is the initialisation vector.
+//! There is no key derivation: the cipher uses the first bytes of the key file, and the HMAC uses all of it.
 
 use aes::cipher::block_padding::Pkcs7;
 use aes::cipher::{BlockCipherEncrypt, BlockModeDecrypt, BlockModeEncrypt, InnerIvInit, KeyInit};
@@ -64,7 +63,7 @@ impl HashKind {
     }
 }
 
-/// A way to protect packets, with its key.
+/// A cipher and a hash, with their key.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Keys {
     pub cipher: CipherKind,
@@ -106,7 +105,7 @@ enum Signer {
     Sha512(Hmac<sha2::Sha512>),
 }
 
-/// Protects and opens packets with one key.
+/// Seals and opens packets with one key.
 #[derive(Clone)]
 pub struct Crypto {
     cipher: Cipher,
@@ -132,7 +131,7 @@ macro_rules! with_signer {
 }
 
 impl Crypto {
-    /// Takes a key.
+    /// Initialises the cipher and the HMAC from a key.
     ///
     /// # Errors
     /// A key that is too short or too long.
@@ -159,7 +158,7 @@ impl Crypto {
         Ok(Self { cipher, signer })
     }
 
-    /// What protection adds to sizes.
+    /// The size overhead of encryption and authentication.
     #[must_use]
     pub fn overhead(&self) -> Overhead {
         let hash = match self.signer {
@@ -227,8 +226,7 @@ impl Crypto {
         }
     }
 
-    /// Checks and opens a packet; `None` if it was not made with this key. Nothing is decrypted that was not
-    /// authenticated before.
+    /// Authenticates a packet, and only then decrypts it; `None` if it was not sealed with this key.
     #[must_use]
     pub fn open(&self, bytes: &[u8]) -> Option<Vec<u8>> {
         let overhead = self.overhead();
@@ -247,11 +245,11 @@ impl Crypto {
     }
 }
 
-/// Where the parts of a packet lie that is being protected.
+/// The position of a packet's parts in the output buffer.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Layout {
     start: usize,
-    /// Bytes of the text, without the salt before it and the padding behind it.
+    /// The length of the plaintext, excluding salt and padding.
     text_bytes: usize,
     hash: usize,
     pub(crate) end: usize,
@@ -275,7 +273,7 @@ where
         let mode = cbc::Encryptor::<C>::inner_iv_slice_init(cipher.clone(), salt).ok()?;
         mode.encrypt_padded::<Pkcs7>(text, packet.text_bytes).ok().map(|_| ())
     });
-    // `lay_out` leaves the room that is needed. If it ever did not, nothing readable may leave this host.
+    // `lay_out` reserves enough space. Should that ever fail, plaintext must not leave this host.
     if sealed.is_none() {
         debug_assert!(false, "no room for the padding of {packet:?}");
         out.get_mut(packet.start..packet.end).unwrap_or_default().fill(0);
@@ -298,7 +296,7 @@ where
 /// Bytes that protection adds to a packet.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Overhead {
-    /// Packets grow to a multiple of this, by at least one byte; 0: they do not grow.
+    /// Packets are padded to a multiple of this, by at least one byte; 0 means no padding.
     pub block: usize,
     pub salt: usize,
     pub hash: usize,

@@ -20,16 +20,16 @@ pub enum Destination {
 pub enum Content {
     Data,
     Beat,
-    /// A probe of the path MTU: it may be larger than the interface takes.
+    /// A path MTU probe, which may exceed the interface's MTU.
     Probe,
 }
 
 /// A datagram to send, unfragmented by IP.
 #[derive(Clone, Debug)]
 pub struct Transmit {
-    /// Number of the link, so of the own socket.
+    /// The link number, which selects the local socket.
     pub link: u8,
-    /// Host that it is for.
+    /// The destination host.
     pub host: u16,
     pub to: SocketAddr,
     pub content: Content,
@@ -45,7 +45,7 @@ pub struct Delivery {
     pub bytes: Vec<u8>,
 }
 
-/// A change that others may want to know.
+/// A state change that is reported to the caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
     LinkUp {
@@ -65,7 +65,7 @@ pub enum Event {
 /// The error that the operating system reported for a datagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SendFailure {
-    /// Larger than what the interface or the path takes, in bytes of the IP packet (0: not known).
+    /// The datagram exceeds the interface or path MTU, given as an IP packet size in bytes (0 if unknown).
     TooBig(usize),
     /// The host reports that the port is closed.
     Refused,
@@ -116,7 +116,7 @@ pub struct Stats {
     pub rx_crypt_packets: u64,
     /// Datagrams that were not authentic, not understood, or not from a known address.
     pub rx_refused_packets: u64,
-    /// Encrypted datagrams that had arrived before: copies sent on lossy links, or old ones sent again.
+    /// Duplicate encrypted datagrams: copies sent on lossy links, or replays.
     pub rx_repeated_packets: u64,
     pub tx_compress_time: Times,
     pub rx_compress_time: Times,
@@ -127,16 +127,16 @@ pub struct Stats {
 /// What is wrong with a link that is down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// Its pings arrive here, but nothing of ours is answered: packets from here to there are lost.
+    /// The peer's pings arrive, but local pings go unanswered: outgoing packets are lost.
     Outgoing,
     /// The host is alive on another link, but nothing arrives on this one.
     Incoming,
-    /// Nothing is heard of the host.
+    /// Nothing arrives from the host on any link.
     Silent,
 }
 
 impl Fault {
-    /// In words, from the own node's point of view.
+    /// A description from the local node's point of view.
     #[must_use]
     pub fn text(self) -> &'static str {
         match self {

@@ -9,11 +9,11 @@ pub(crate) const BUFFERS: usize = 32;
 /// such fragment belong to the same message.
 const IDENTIFYING_BYTES: usize = 128;
 
-/// Where a fragment lies among those that have arrived.
+/// The position of a fragment in the receive buffer.
 #[derive(Clone, Copy, Debug, Default)]
 struct Piece {
     start: usize,
-    /// 0: it is missing.
+    /// 0 if the fragment is missing.
     len: usize,
 }
 
@@ -22,10 +22,10 @@ struct Partial {
     seq: u16,
     /// Method of compression.
     compress: u8,
-    /// Fragments by number less one.
+    /// The fragments, indexed by fragment number minus one.
     pieces: Vec<Piece>,
     missing: usize,
-    /// What has arrived, in that order: nearly always the message's own.
+    /// The fragments in order of arrival, which is nearly always message order.
     bytes: Vec<u8>,
     is_in_order: bool,
 }
@@ -36,12 +36,12 @@ pub(crate) struct Reassembly {
     partials: Vec<Partial>,
 }
 
-/// What a fragment led to.
+/// The result of adding a fragment.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
     Complete(Vec<u8>),
     Incomplete,
-    /// A duplicate, or it contradicts its siblings.
+    /// The fragment is a duplicate, or is inconsistent with the other fragments.
     Dropped,
 }
 
@@ -50,18 +50,18 @@ impl Reassembly {
         self.partials.clear();
     }
 
-    /// True if a message with this number is being put together.
+    /// True if the message with this number is being reassembled.
     pub(crate) fn has(&self, seq: u16) -> bool {
         self.partials.iter().any(|partial| partial.seq == seq)
     }
 
-    /// Gives up messages too old to become complete.
+    /// Discards messages that are too old to be completed.
     pub(crate) fn expire(&mut self, highest: u16) {
         let limit = u16::try_from(BUFFERS).unwrap_or(u16::MAX);
         self.partials.retain(|partial| highest.wrapping_sub(partial.seq) <= limit);
     }
 
-    /// Takes one fragment of a message with more than one.
+    /// Adds one fragment of a fragmented message.
     pub(crate) fn add(&mut self, data: &Data<'_>) -> Outcome {
         let count = usize::from(data.fragments);
         let mut partial = match self.partials.iter().position(|partial| partial.seq == data.seq) {
@@ -84,7 +84,7 @@ impl Reassembly {
         outcome
     }
 
-    /// What earlier tries of the same message brought.
+    /// Merges in the fragments from earlier attempts to send the same message.
     fn add_earlier_tries(&mut self, partial: &mut Partial) -> Outcome {
         while let Some(at) = self.partials.iter().position(|other| other.is_same_message(partial)) {
             let other = self.partials.remove(at);
@@ -149,7 +149,7 @@ impl Partial {
             && (self.pieces.len(), self.compress) == (other.pieces.len(), other.compress)
     }
 
-    /// Takes over what is missing here. Both have their first fragment, so all sizes fit.
+    /// Copies the missing fragments from `other`. Both have their first fragment, so the sizes match.
     fn adopt(&mut self, other: &Self) {
         for (at, theirs) in other.pieces.iter().enumerate() {
             if theirs.len > 0 && self.pieces.get(at).is_some_and(|mine| mine.len == 0) {
@@ -185,7 +185,7 @@ mod tests {
         assert!(!all.has(7));
     }
 
-    /// `count` fragments of a message whose header says `head`.
+    /// `count` fragments of a message whose header is derived from `head`.
     fn message(head: u8, count: u8) -> Vec<Vec<u8>> {
         let piece = |number: u8| if number == 1 { vec![head; 200] } else { vec![number ^ head; 200] };
         (1..=count).map(piece).collect()
@@ -246,7 +246,7 @@ mod tests {
     }
 
     proptest! {
-        /// However much of each try is lost: what comes out is one of the messages that were sent.
+        /// Whichever fragments are lost, the result is one of the messages that were sent.
         #[test]
         fn lossy_tries_give_the_message(heads in proptest::collection::vec(1..4u8, 1..20),
                                         kept in proptest::collection::vec(any::<bool>(), 200)) {

@@ -1,4 +1,4 @@
-//! One other host: its links, and what was received of it.
+//! A remote host: its links and receive state.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::link::Link;
 use crate::window::{WINDOW, Window};
 use crate::wire::Beat;
 
-/// Messages that a sender may have sent since its last ping: two periods of the pings that it sends for that.
+/// The maximum number of messages that a sender may have sent since its last ping: two periods of its sequence pings.
 const AHEAD_MAX: u16 = u16::MAX / 4;
 
 /// State of one host.
@@ -20,7 +20,7 @@ pub(crate) struct Host {
     pub(crate) window: Window,
     pub(crate) reassembly: Reassembly,
     pub(crate) is_reachable: bool,
-    /// Its pings carry our mark.
+    /// The host's pings carry the Relevo mark.
     pub(crate) is_relevo: bool,
     /// Best link of the passive policy, to notice a change.
     pub(crate) best: Option<u8>,
@@ -31,7 +31,7 @@ pub(crate) struct Host {
     /// Sequence in the newest ping.
     ping_seq: Option<u16>,
     got_data: bool,
-    /// Where round robin goes on.
+    /// The next position in round-robin mode.
     turn: usize,
 }
 
@@ -75,7 +75,7 @@ impl Host {
         self.links.get(&number).is_some_and(|link| link.is_suspect(now))
     }
 
-    /// Forgets what was received, when no link is left.
+    /// Resets the receive state after the last link has gone down.
     pub(crate) fn forget_received(&mut self) {
         self.window.clear();
         self.reassembly.clear();
@@ -124,8 +124,8 @@ impl Host {
     }
 }
 
-/// Seconds and nanoseconds as every implementation lays them out, in the sender's byte order. The last four bytes
-/// are a nonce of ours or zero.
+/// Parses seconds and nanoseconds, which all implementations store in the sender's byte order. The last four bytes are
+/// Relevo's nonce, or zero.
 fn clock_of(time: [u8; 16]) -> (u64, u64) {
     let [a, b, c, d, e, f, g, h, i, j, k, l, ..] = time;
     let nanos = u32::from_ne_bytes([i, j, k, l]);

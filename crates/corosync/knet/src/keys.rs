@@ -1,4 +1,4 @@
-//! The two slots for keys: while a new key is introduced, packets of both are understood.
+//! The two key slots. During a key change, packets sealed with either key are accepted.
 
 use std::borrow::Cow;
 
@@ -8,18 +8,18 @@ use crate::crypto::{Crypto, KeyError, Keys, Layout, Overhead, Salts};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Protection {
     None,
-    /// Equal packets look equal.
+    /// Authenticated only: identical packets are identical on the wire.
     Signed,
-    /// No two packets look the same.
+    /// Encrypted with a salt: every packet is unique on the wire.
     Salted,
 }
 
-/// A packet without its protection.
+/// A packet after authentication and decryption.
 #[derive(Debug)]
 pub(crate) struct Opened<'a> {
     pub(crate) bytes: Cow<'a, [u8]>,
     pub(crate) protection: Protection,
-    /// It was protected as the newest configuration wants it.
+    /// The packet was protected according to the newest configuration.
     pub(crate) is_newest: bool,
 }
 
@@ -29,9 +29,9 @@ pub(crate) struct KeyRing {
     slots: [Option<Crypto>; 2],
     /// Slot of the newest configuration.
     newest: usize,
-    /// Slot that protects what is sent; `None`: nothing does.
+    /// The slot used for sending; `None` if packets are sent unprotected.
     in_use: Option<usize>,
-    /// Packets without protection are understood.
+    /// Unprotected packets are accepted.
     accepts_clear: bool,
     salts: Salts,
 }
@@ -48,7 +48,7 @@ impl KeyRing {
         })
     }
 
-    /// Takes a new key (or none) in the other slot: from now on packets of both are understood.
+    /// Stores a new key (or none) in the other slot; both are accepted from now on.
     pub(crate) fn prepare(&mut self, keys: Option<&Keys>) -> Result<(), KeyError> {
         let crypto = keys.map(Crypto::new).transpose()?;
         self.accepts_clear |= crypto.is_none();
@@ -78,7 +78,7 @@ impl KeyRing {
         self.in_use = self.get(self.newest).map(|_| self.newest);
     }
 
-    /// There is a newer configuration than the one in use.
+    /// True if a newer configuration is waiting to be activated.
     pub(crate) fn is_waiting(&self) -> bool {
         self.in_use != self.get(self.newest).map(|_| self.newest)
     }
@@ -100,8 +100,8 @@ impl KeyRing {
         self.in_use.is_some()
     }
 
-    /// Writes packets one behind the other, protected with the key in use. `write` is called `count` times. Returns
-    /// where each of them ends.
+    /// Writes consecutive packets, sealed with the active key, and returns their end offsets. `write` is called `count`
+    /// times.
     pub(crate) fn seal(
         &mut self,
         out: &mut Vec<u8>,
@@ -169,7 +169,7 @@ mod tests {
         receiver.open(&sealed).is_some_and(|opened| *opened.bytes == *b"hello")
     }
 
-    /// Both nodes pass through a change, one always a step ahead: they never lose each other.
+    /// Both nodes change keys, one always a step ahead, and never lose contact.
     fn change(before: Option<u8>, after: Option<u8>) {
         let (mut a, mut b) = (ring(before), ring(before));
         let after = after.map(keys);

@@ -1,8 +1,8 @@
 //! Multi-link transport as a sans-IO core, compatible with libknet 1.2x and 1.3x on the wire.
 //!
-//! [`Knet`] carries messages of up to 64 KiB between hosts over up to eight links: heartbeats tell which
-//! links work, messages are compressed, cut into fragments of the path MTU, encrypted and authenticated.
-//! Messages may be lost, never damaged or doubled.
+//! [`Knet`] carries messages of up to 64 KiB between hosts over up to eight links. Heartbeats determine which links work.
+//! Messages are compressed, fragmented to the path MTU, encrypted and authenticated. They may be lost, but are never
+//! corrupted or duplicated.
 //!
 //! It is driven with datagrams, timeouts and messages. After every call drain [`Knet::poll_deliver`],
 //! [`Knet::poll_event`], [`Knet::poll_transmit`] and [`Knet::poll_note`], in any order, then ask for

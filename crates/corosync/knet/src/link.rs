@@ -16,16 +16,16 @@ const FAST_PING: Duration = Duration::from_millis(10);
 /// pings in total than at this size. With 32 nodes, the pings would otherwise use all processor time and links would go down
 /// again.
 const LINKS_AT_FULL_PACE: u32 = 8;
-/// A regular ping may go out earlier by this share of the interval, together with those to other hosts: then the answers
-/// come together, too, and a node with many links sleeps most of the time.
+/// A regular ping may be sent early by this fraction of the interval, together with those to other hosts. The answers then
+/// arrive together too, so a node with many links sleeps most of the time.
 const EARLIER_SHARE: u32 = 8;
-/// How long a link is pinged fast: after it was made, went down, or was heard of.
+/// How long the fast ping rate applies after a link is created, goes down, or receives a packet.
 const FAST_FOR: Duration = Duration::from_secs(1);
 /// Timeout multiplier for a new or failed link; decreases by one each second (upstream's KNET_LINK_PONG_TIMEOUT_BACKOFF).
 const BACKOFF: u32 = 10;
 /// A ping unanswered for longer than this many round trips makes a link suspect.
 const SUSPECT_ROUND_TRIPS: u32 = 4;
-/// Copies of a datagram on a link that loses many.
+/// Maximum number of copies of a datagram on a lossy link.
 const COPIES_MAX: u8 = 4;
 /// Bounds of the time after which a link is suspect.
 const SUSPECT_MIN: Duration = Duration::from_millis(20);
@@ -56,7 +56,7 @@ pub(crate) struct Link {
     fast_ping: Duration,
 }
 
-/// How many pings come back.
+/// Ping loss statistics.
 #[derive(Clone, Copy, Debug, Default)]
 struct Loss {
     sent: u32,
@@ -68,7 +68,7 @@ impl Loss {
     const WINDOW: u32 = 64;
     /// Minimum number of pings for a loss estimate.
     const LEAST: u32 = 12;
-    /// Round trips that may fail before the link is called lossy.
+    /// The fraction of round trips that may fail before the link counts as lossy.
     const TOLERATED: f64 = 0.05;
     /// The target probability of losing a message.
     const WANTED: f64 = 0.1;
@@ -95,7 +95,7 @@ impl Loss {
         (round_trip > Self::TOLERATED).then(|| 1.0 - (1.0 - round_trip).sqrt())
     }
 
-    /// How often each of `fragments` is to be sent so that the message arrives in most cases.
+    /// How many copies of each fragment to send so that the message usually arrives.
     fn copies(self, fragments: u8) -> u8 {
         let Some(lost) = self.one_way() else { return 1 };
         let wanted = Self::WANTED / f64::from(fragments.max(1));
@@ -153,7 +153,7 @@ impl Link {
         self.fast_ping = FAST_PING.saturating_mul(links.saturating_mul(links)) / full;
     }
 
-    /// How often each datagram of a message is to be sent. Receivers drop copies.
+    /// How many copies of each datagram to send. Receivers drop duplicates.
     pub(crate) fn copies(&self, fragments: u8) -> u8 {
         self.loss.copies(fragments)
     }
@@ -185,7 +185,7 @@ impl Link {
         next
     }
 
-    /// Once a second.
+    /// Decreases the timeout backoff; called once per second.
     pub(crate) fn relax(&mut self) {
         self.backoff = self.backoff.saturating_sub(1).max(1);
     }
@@ -217,7 +217,7 @@ impl Link {
         true
     }
 
-    /// Up, and no ping waits for its answer.
+    /// True if the link is up and no ping is outstanding.
     pub(crate) fn is_answered(&self) -> bool {
         self.is_up && self.unanswered_since.is_none()
     }
@@ -301,7 +301,7 @@ impl Link {
         }
     }
 
-    /// The answer to one of our pings arrived after `round_trip`.
+    /// Handles the answer to a local ping, received after `round_trip`.
     pub(crate) fn handle_pong(&mut self, now: Instant, round_trip: Duration) -> Change {
         self.unanswered_since = None;
         self.refused_at = None;
@@ -338,7 +338,7 @@ impl Link {
         self.stats.latency_min_us = self.stats.latency_min_us.min(micros);
     }
 
-    /// What is wrong, if the link is down.
+    /// The reason why the link is down, if it is.
     fn fault(&self, now: Instant, host_is_reachable: bool) -> Option<Fault> {
         if self.is_up {
             return None;
@@ -397,7 +397,7 @@ mod tests {
         link
     }
 
-    /// A host that stalled is back: its first ping is answered with one, and each answer with the next.
+    /// A stalled host resumes: its first ping triggers a ping back, and each pong triggers the next ping.
     #[test]
     fn a_peer_that_answers_is_not_kept_waiting() {
         let mut link = link();
@@ -421,7 +421,7 @@ mod tests {
         assert!(up().is_up);
     }
 
-    /// 32 nodes that start together: the pings of one node stay as many as with three.
+    /// When 32 nodes start together, each sends no more pings than with three.
     #[test]
     fn many_links_share_the_pace() {
         let sent = |links: usize| {
@@ -505,7 +505,7 @@ mod tests {
         assert_eq!(loss(5, 0).copies(46), 1);
         assert_eq!(loss(60, 59).copies(46), 1);
         assert_eq!(loss(60, 58).copies(255), 1);
-        // A fifth lost each way: 36 of 100 round trips fail.
+        // With 20% loss each way, 36 of 100 round trips fail.
         assert_eq!(loss(60, 38).copies(1), 2);
         assert_eq!(loss(60, 38).copies(46), 4);
         assert_eq!(loss(60, 52).copies(46), 3);

@@ -10,19 +10,18 @@ use crate::wire::HEADER_ROOM_BYTES;
 
 /// Largest IP packet.
 const SIZE_MAX: usize = 65_535;
-/// Probes of one size before it is taken as too big: on a link that loses every fifth packet, one search
-/// in a hundred misses a size.
+/// Unanswered probes before a size counts as too big. With 20% packet loss, one search in a hundred misjudges a size.
 const TRIES: u8 = 5;
-/// Sizes of one search; halving needs 17.
+/// Maximum number of sizes per search; bisection needs 17.
 const STEPS_MAX: u8 = 40;
 /// Shortest and longest wait for a reply.
 const WAIT_MIN: Duration = Duration::from_millis(50);
 const WAIT_MAX: Duration = Duration::from_millis(1000);
 
-/// What is to be done next.
+/// The next step of the search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
-    /// Send a packet of `plain` bytes before protection that says `size`.
+    /// Send a probe of `plain` plaintext bytes whose size field is `size`.
     Probe {
         plain: usize,
         size: u16,
@@ -43,7 +42,7 @@ struct Search {
     tries: u8,
     steps: u8,
     deadline: Instant,
-    /// What passed was confirmed by a reply.
+    /// The largest passing size was confirmed by a reply.
     is_confirmed: bool,
 }
 
@@ -62,7 +61,7 @@ impl Discovery {
         Self { ip_overhead: if is_ipv6 { 48 } else { 28 }, search: None, due: None }
     }
 
-    /// User data that surely fits: the smallest packet that each IP must carry.
+    /// The payload size that always fits, based on the minimum MTU that IP guarantees.
     pub(crate) fn least(&self, overhead: Overhead) -> usize {
         let packet = if self.ip_overhead == 28 { 576 } else { 1280 };
         overhead.data_room(packet - self.ip_overhead)
@@ -125,7 +124,7 @@ impl Discovery {
         }
     }
 
-    /// The system says that the probe is larger than what the interface takes.
+    /// Handles the operating system's report that the probe exceeds the interface MTU.
     pub(crate) fn handle_too_big(
         &mut self,
         now: Instant,
@@ -144,7 +143,7 @@ impl Discovery {
         self.halve(now, overhead, latency)
     }
 
-    /// A reply that names the size of the probe.
+    /// Handles a reply, which contains the size of the probe.
     pub(crate) fn handle_reply(
         &mut self,
         now: Instant,
@@ -208,7 +207,7 @@ mod tests {
 
     const LATENCY: Duration = Duration::from_micros(200);
 
-    /// Searches on a path that carries `path` bytes, behind an interface of `interface` bytes.
+    /// Runs a search with a path MTU of `path` bytes and an interface MTU of `interface` bytes.
     fn search(overhead: Overhead, interface: usize, path: usize) -> (Step, usize) {
         let mut discovery = Discovery::new(false);
         let mut now = Instant(1);

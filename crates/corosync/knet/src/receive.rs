@@ -14,8 +14,8 @@ use crate::state::{Knet, OWN_MARK, time_of};
 use crate::wire::{self, Beat, Data, Header, Packet};
 
 impl Knet {
-    /// Handles one datagram. What is not authentic, not from a known address, or not understood is counted
-    /// and dropped.
+    /// Handles one datagram. Unauthenticated or malformed datagrams, and those from unknown addresses, are counted and
+    /// dropped.
     pub fn handle_datagram(&mut self, now: Instant, from: SocketAddr, bytes: &[u8]) {
         self.excuse_pause(now);
         if self.take(now, from, bytes).is_none() {
@@ -80,8 +80,8 @@ impl Knet {
         self.hosts.values().any(|host| host.links.values().any(|link| link.peer == from))
     }
 
-    /// The link of a known host that the datagram came over. Heartbeats name their link, data are known by
-    /// their source address.
+    /// The link over which the datagram arrived. Heartbeats contain their link number; data packets are identified by their
+    /// source address.
     fn source_link(&self, node: u16, from: SocketAddr, packet: &Packet<'_>) -> Option<u8> {
         let host = self.hosts.get(&node)?;
         let named = match packet {

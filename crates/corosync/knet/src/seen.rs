@@ -6,7 +6,7 @@
 use std::collections::HashSet;
 use std::hash::{BuildHasherDefault, Hasher};
 
-/// Datagrams that are remembered at least; up to twice as many are. One cycle of sequence numbers.
+/// The minimum number of datagrams remembered: one cycle of sequence numbers. The maximum is twice that.
 const REMEMBERED_MIN: usize = 65_536;
 /// Bytes of a tag that are kept.
 const TAG_BYTES: usize = 8;
@@ -33,7 +33,7 @@ impl Hasher for AsItIs {
 
 type Tags = HashSet<u64, BuildHasherDefault<AsItIs>>;
 
-/// The tags of the last datagrams, in two halves: when one is full the older one is forgotten.
+/// The tags of recent datagrams, in two generations: when the newer one is full, the older one is discarded.
 #[derive(Default)]
 pub(crate) struct Seen {
     recent: Tags,
@@ -41,7 +41,7 @@ pub(crate) struct Seen {
 }
 
 impl Seen {
-    /// Notes an authentic datagram; false if it was here before.
+    /// Records an authenticated datagram; false if it is a duplicate.
     pub(crate) fn is_new(&mut self, datagram: &[u8]) -> bool {
         let Some(tag) = datagram.last_chunk::<TAG_BYTES>() else { return true };
         let tag = u64::from_ne_bytes(*tag);

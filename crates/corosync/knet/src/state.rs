@@ -19,20 +19,20 @@ use crate::seen::Seen;
 use crate::stopwatch::{Stopwatch, no_stopwatch};
 use crate::wire::{self, Beat, Data, FRAGMENTS_MAX, Header, MESSAGE_MAX, Packet};
 
-/// Data packets between two pings that carry the sequence to everybody.
+/// The number of data packets between two pings that announce the sequence number to all hosts.
 const UNTIMED_PING_EVERY: u16 = u16::MAX / 8;
-/// A timer that fires later than this after its time means that this process did not run.
+/// A timer that fires this much too late indicates that the process stalled.
 const LATE: Duration = Duration::from_millis(50);
-/// Pause of the slow housekeeping.
+/// The housekeeping interval.
 const RELAX_EVERY: Duration = Duration::from_secs(1);
 /// Datagrams that may wait for the driver; more are dropped, as a full socket would.
 const TRANSMITS_MAX: usize = 65_536;
-/// Lines for the log that may wait.
+/// Maximum number of queued log lines.
 const NOTES_MAX: usize = 1024;
 /// Bandwidth budget for copies on lossy links: 4 MB/s, with bursts of 1 MB.
 const SPARE_BYTES_PER_MS: usize = 4000;
 const SPARE_BYTES_MAX: usize = 1_000_000;
-/// In the second spare byte of our own pings. Upstream sets 0, ignores it, and echoes it in pongs.
+/// Stored in the second spare byte of Relevo's pings. Upstream sets 0, ignores it, and echoes it in pongs.
 pub(crate) const OWN_MARK: u8 = 0x52;
 
 /// Why a message was not sent.
@@ -73,7 +73,7 @@ pub struct Knet {
 }
 
 impl Knet {
-    /// Starts with all links down. The seed must be unpredictable: salts of encryption are made of it.
+    /// Starts with all links down. The seed must be unpredictable, because encryption salts are derived from it.
     ///
     /// # Errors
     /// A key that cannot be used.
@@ -108,8 +108,8 @@ impl Knet {
         self.stopwatch = stopwatch;
     }
 
-    /// Takes over a new configuration. Links that are in both keep their state; one whose address changed starts again. The
-    /// own id never changes.
+    /// Applies a new configuration. Existing links keep their state unless their address has changed. The local id never
+    /// changes.
     pub fn reconfigure(&mut self, now: Instant, config: Config) {
         let old: Vec<(u16, u8)> =
             self.hosts.iter().flat_map(|(id, host)| host.links.keys().map(|link| (*id, *link))).collect();
@@ -158,10 +158,10 @@ impl Knet {
 
     // ---- keys
 
-    /// Takes a new key in addition to the one in use; `None`: no protection. See [`Knet::activate_key`].
+    /// Adds a new key alongside the active one; `None` means no protection. See [`Knet::activate_key`].
     ///
     /// # Errors
-    /// A key that cannot be used; nothing has changed then.
+    /// The key is invalid; nothing has changed.
     pub fn prepare_key(&mut self, keys: Option<&Keys>) -> Result<(), KeyError> {
         self.keys.prepare(keys)
     }
@@ -236,7 +236,7 @@ impl Knet {
         Ok(())
     }
 
-    /// On a lossy link messages are sent more than once, as long as that does not make a congestion worse.
+    /// On a lossy link, messages are sent several times, as long as that does not worsen congestion.
     fn copies(&mut self, now: Instant, host: u16, number: u8, datagrams: &[Bytes]) -> u8 {
         let count = u8::try_from(datagrams.len()).unwrap_or(u8::MAX);
         let wanted = self.link(host, number).map_or(1, |link| link.copies(count));
@@ -295,7 +295,7 @@ impl Knet {
         }
     }
 
-    /// Number 0 stands for a sender that has not sent yet, so it is left out.
+    /// Skips sequence number 0, which denotes a sender that has not sent anything yet.
     fn advance_seq(&mut self, now: Instant) {
         self.seq = self.seq.checked_add(1).unwrap_or(1);
         if self.seq.is_multiple_of(UNTIMED_PING_EVERY) {
@@ -375,7 +375,7 @@ impl Knet {
 
     // ---- time
 
-    /// Fires what is due.
+    /// Fires the expired timers.
     pub fn handle_timeout(&mut self, now: Instant) {
         self.excuse_pause(now);
         self.fire(now);
@@ -427,7 +427,7 @@ impl Knet {
         links.map(Link::deadline).fold(Some(self.next_relax), earlier)
     }
 
-    /// The system could not send a datagram, or another host's system sent one back.
+    /// Handles a send error, reported by the local or the remote operating system.
     pub fn handle_send_failure(
         &mut self,
         now: Instant,
@@ -667,8 +667,8 @@ fn split_at_all(mut all: Bytes, ends: &[usize]) -> Vec<Bytes> {
     pieces.collect()
 }
 
-/// The sixteen bytes that a ping brings back: seconds, nanoseconds, nonce. The first twelve are laid out as upstream has
-/// them; nobody but the sender reads them.
+/// The sixteen bytes that a pong echoes: seconds, nanoseconds and nonce. The first twelve use upstream's layout; only the
+/// sender reads them.
 pub(crate) fn time_bytes(now: Instant, nonce: u32) -> [u8; 16] {
     const NANOS: u64 = 1_000_000_000;
     let mut bytes = [0; 16];

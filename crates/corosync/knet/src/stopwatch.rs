@@ -1,6 +1,6 @@
-//! How long encryption and compression take: for statistics only, nothing is decided by it.
+//! Timing of encryption and compression, for statistics only.
 
-/// A reading of some clock that only goes forward, in nanoseconds. The core has none of its own.
+/// Reads a monotonic clock, in nanoseconds. The core has no clock of its own.
 pub type Stopwatch = fn() -> u64;
 
 /// A clock that never advances.
@@ -39,7 +39,7 @@ impl Times {
         self.count = self.count.saturating_add(1);
     }
 
-    /// Does some work and counts how long it took.
+    /// Runs `work` and records its duration.
     pub(crate) fn measure<T>(&mut self, stopwatch: Stopwatch, work: impl FnOnce() -> T) -> T {
         let start = stopwatch();
         let result = work();

@@ -9,7 +9,7 @@ const WORDS: usize = WINDOW as usize / 64;
 pub(crate) struct Window {
     highest: Option<u16>,
     delivered: [u64; WORDS],
-    /// Messages of which a fragment was seen: one that was given up is not begun again.
+    /// Messages of which a fragment has arrived, so that an abandoned reassembly is not restarted.
     begun: [u64; WORDS],
 }
 
@@ -25,12 +25,12 @@ fn place(seq: u16) -> (usize, u64) {
 }
 
 impl Window {
-    /// Forgets everything; the next number is taken as it comes.
+    /// Resets the window; any next number is accepted.
     pub(crate) fn clear(&mut self) {
         *self = Self::default();
     }
 
-    /// Starts again at a number that the sender named in a ping.
+    /// Restarts the window at the number that the sender reported in a ping.
     pub(crate) fn restart(&mut self, seq: u16) {
         self.clear();
         self.highest = Some(seq);
@@ -138,7 +138,7 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever the order within the window, each number is taken exactly once.
+        /// Each number is accepted exactly once, in any order within the window.
         #[test]
         fn each_number_once(start: u16, mut offsets in proptest::collection::vec(0..2000u16, 1..300)) {
             let mut window = Window::default();

@@ -1,5 +1,5 @@
-//! Packets of the knet protocol: header version 1 as libknet 1.2x and 1.3x speak it (`onwire.h` there).
-//! Decoding never panics, keeps every byte that has no meaning yet, and so encodes what it decoded.
+//! Packets of the knet protocol, header version 1, as in libknet 1.2x and 1.3x (`onwire.h`). Decoding never panics and
+//! preserves unused bytes, so a decoded packet re-encodes identically.
 
 /// Version of the header.
 pub const VERSION: u8 = 1;
@@ -39,12 +39,12 @@ pub enum WireError {
     Fragment(u8, u8),
 }
 
-/// What is the same in all packets.
+/// The header common to all packets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Header {
     /// Sender.
     pub node: u16,
-    /// Bytes without meaning in version 1. The first one is the highest version spoken in newer releases.
+    /// Unused in version 1. Newer releases store their highest supported version in the first byte.
     pub pads: [u8; 2],
 }
 
@@ -58,7 +58,7 @@ pub struct Data<'a> {
     pub broadcast: u8,
     /// Number of fragments, at least 1.
     pub fragments: u8,
-    /// 1 to `fragments`; 0 in a message that is in one piece.
+    /// 1 to `fragments`; 0 in an unfragmented message.
     pub fragment: u8,
     pub channel: u8,
     pub payload: &'a [u8],
@@ -72,7 +72,7 @@ pub struct Beat {
     pub time: [u8; 16],
     /// Last data sequence that the pinging host has sent.
     pub seq: u16,
-    /// 1 in the regular pings, 0 in those sent because of the sequence.
+    /// 1 in regular pings, 0 in those sent to announce the sequence number.
     pub timed: u8,
 }
 
@@ -82,7 +82,7 @@ pub enum Packet<'a> {
     Data(Data<'a>),
     Ping(Beat),
     Pong(Beat),
-    /// Does a packet of this size arrive? `size` is in the sender's byte order, so it is opaque to others.
+    /// Tests whether a packet of this size arrives. `size` is in the sender's byte order, so it is opaque to others.
     Probe {
         link: u8,
         size: [u8; 2],
@@ -120,7 +120,7 @@ impl<'a> Reader<'a> {
 /// Reads one packet (after decryption).
 ///
 /// # Errors
-/// Anything that no sender of version 1 writes.
+/// The bytes are not a valid version 1 packet.
 pub fn decode(bytes: &[u8]) -> Result<(Header, Packet<'_>), WireError> {
     let mut r = Reader(bytes);
     let version = r.u8()?;

@@ -1,5 +1,5 @@
-//! Recorded traffic of upstream (libknet 1.25): every packet is understood and written again byte for byte, and our core
-//! answers as the recorded host did.
+//! Captures of upstream traffic (libknet 1.25): every packet must decode and re-encode identically, and Relevo must answer
+//! as the recorded host did.
 
 #![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
 
@@ -67,8 +67,8 @@ fn config(node: u16, hosts: &[u16]) -> Config {
     }
 }
 
-/// We take the place of host 1: what host 2 sent is handed in at its time, and our answers to its pings and
-/// probes are those that the real host 1 gave.
+/// Relevo replaces host 1: it receives host 2's packets at their recorded times, and must answer pings and probes as the
+/// real host 1 did.
 #[test]
 fn pings_and_probes_are_answered_like_upstream() {
     let dir = test_support::captures();
@@ -92,7 +92,7 @@ fn pings_and_probes_are_answered_like_upstream() {
                 }
             }
         }
-        // A host that was away (stopped, killed, cut off) did not answer; we did.
+        // The recorded host did not answer while it was stopped, killed or cut off; Relevo did.
         let mut ours = ours.into_iter();
         for answer in real {
             assert!(ours.any(|own| own == *answer), "{}: no such answer of ours", file.display());
@@ -100,7 +100,7 @@ fn pings_and_probes_are_answered_like_upstream() {
     }
 }
 
-/// All messages that hosts 2 and 3 sent are put together as upstream did; each is a Totem packet.
+/// All messages from hosts 2 and 3 are reassembled as upstream did; each is a Totem packet.
 #[test]
 fn messages_are_put_together_from_recorded_fragments() {
     let dir = test_support::captures();

@@ -1,5 +1,5 @@
-//! Some hosts on a network in virtual time that loses, delays, doubles and reorders, with links that are cut;
-//! and a hostile host that replays, truncates and forges.
+//! Hosts on a simulated network with loss, delay, duplication, reordering and cut links, and a hostile host that replays,
+//! truncates and forges packets.
 
 #![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
 
@@ -59,7 +59,7 @@ type Datagram = (u16, u16, u8, Vec<u8>);
 struct World {
     now: Instant,
     hosts: BTreeMap<u16, Knet>,
-    /// Datagrams under way, by arrival and order of sending.
+    /// Datagrams in flight, by arrival time and send order.
     wire: BTreeMap<(Instant, u64), Datagram>,
     sent: u64,
     /// Timers that woke a host.
@@ -70,10 +70,10 @@ struct World {
     random: Random,
     loss_percent: u64,
     jitter_us: u64,
-    /// Cut ways: from, to, link.
+    /// Cut directions: source, destination and link.
     cuts: BTreeSet<(u16, u16, u8)>,
     mtu: usize,
-    /// What each host got: from, message.
+    /// The messages that each host received, with their senders.
     got: BTreeMap<u16, Vec<(u16, Vec<u8>)>>,
     events: BTreeMap<u16, Vec<Event>>,
     record: Vec<(SocketAddr, Vec<u8>)>,
@@ -147,7 +147,7 @@ impl World {
         }
     }
 
-    /// A host has something to do. What comes within a millisecond finds it awake.
+    /// Counts a wake-up, unless the host was awake within the last millisecond.
     fn wake(&mut self, host: u16) {
         let last = self.awake_at.insert(host, self.now);
         self.wakeups += u64::from(last.is_none_or(|at| self.now.since(at) > MS));
@@ -367,7 +367,7 @@ fn a_refusal_followed_by_silence_confirms_a_closed_port() {
 fn a_local_stall_takes_no_link_down() {
     let mut world = World::plain(2, 1, Policy::Passive);
     world.run(Duration::from_secs(15));
-    // Host 1 stalls: first shorter than the timeout of host 2 less one ping, then longer.
+    // Host 1 stalls, first for less than host 2's timeout minus one ping interval, then for longer.
     let frozen = world.hosts.remove(&1).unwrap();
     world.run(MS * 90);
     world.hosts.insert(1, frozen);
@@ -431,8 +431,8 @@ fn a_late_host_follows_the_key_that_it_hears() {
     }
 }
 
-/// Everything that was ever on the wire is sent again, whole, cut short, changed, and under other addresses:
-/// nothing is delivered a second time and no link suffers.
+/// All recorded packets are replayed intact, truncated, modified and from other addresses: nothing is delivered twice and no
+/// link goes down.
 #[test]
 fn a_hostile_host_gets_nothing_in() {
     let mut world = World::new(2, 1, Policy::Passive, |_| Some(keys(1)));
@@ -460,7 +460,7 @@ fn a_hostile_host_gets_nothing_in() {
     }
     world.run(MS * 50);
     assert_eq!(world.got(2).len(), 40, "nothing new was delivered");
-    // The same, long after: what is far behind is not taken for a new beginning.
+    // The same much later: very old packets must not be mistaken for a restart.
     for number in 40..6000 {
         world.send(1, Destination::Host(2), &message(number, 4));
         world.run(MS / 2);
@@ -502,7 +502,7 @@ fn links_are_added_and_removed() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
-    /// Whatever the network does: no message is damaged or doubled, and on a sound link none is lost.
+    /// Under any network faults, no message is corrupted or duplicated, and none is lost on a healthy link.
     #[test]
     fn never_damaged_never_doubled(seed: u64, loss in 0..40u64, jitter_us in 1..30_000u64, links in 1..4u8,
                                    policy in prop::sample::select(vec![Policy::Passive, Policy::Active, Policy::RoundRobin])) {
@@ -535,7 +535,7 @@ proptest! {
         }
     }
 
-    /// Whatever arrives, sealed with the right key or not, from a known address or not.
+    /// Arbitrary datagrams, with or without the right key, from known or unknown addresses.
     #[test]
     fn arbitrary_datagrams_never_panic(bodies in proptest::collection::vec(proptest::collection::vec(any::<u8>(), 0..80), 1..40), kind: u8) {
         let mut world = World::plain(2, 1, Policy::Passive);

@@ -1,18 +1,19 @@
-//! Our core in the place of each recorded host in turn, in virtual time: it gets the datagrams that reached the host,
-//! at their times, and the messages that the host sent, and must send what the host sent.
+//! Replaces each recorded host in turn with Relevo's core, in virtual time. The core receives the host's incoming datagrams
+//! at their recorded times and its outgoing messages, and must send the same packets.
 //!
-//! Compared byte for byte (after decryption: salts are random): every data packet with its sequence, fragments and
-//! flags, every pong, every answer to a probe of the path MTU; in pings what has no time in it; which links go up and
-//! down, and when, by the recorded host's log. What differs, and why (a test shows that each is needed):
-//! - pings carry a time that only their sender reads, and our mark in a byte that upstream ignores. The recorded host looks
-//!   every 200 ms whether a ping is due, ours come when they are due, and more often towards a host that does not answer. So
-//!   a pong of the other host is taken as the answer to our newest ping, and while the link is up our pings are answered as
-//!   long as the other host is heard;
-//! - what goes to a host while one of the two takes the link for up and the other one for down (`disputed`);
-//! - the recorded host searches the path MTU up to 200 ms after a link came up, cuts messages to the least size
-//!   until then (`cut`), and searches again on all links when any host comes; ours searches at once, on that link.
-//!   Our probes must be among the recorded ones; those too large for the interface are refused here as there;
-//! - copies on links that seem to lose many (`copies`): receivers drop them.
+//! The following are compared byte for byte after decryption, since salts are random: data packets with their sequence
+//! numbers, fragments and flags, pongs, replies to path MTU probes, and pings apart from their timestamps. Link state
+//! changes and their times are compared with the recorded host's log. The permitted differences are these (a test shows that
+//! each is needed):
+//! - pings carry a timestamp that only their sender reads, and Relevo's mark in a byte that upstream ignores. The recorded
+//!   host checks every 200 ms whether a ping is due; Relevo pings on time, and more often if a host does not answer. A
+//!   recorded pong is therefore treated as the answer to Relevo's newest ping, and while the link is up, pings are answered
+//!   as long as the other host is heard;
+//! - packets sent to a host while the two implementations disagree on the link state (`disputed`);
+//! - the recorded host starts path MTU discovery up to 200 ms after a link comes up, fragments messages to the minimum size
+//!   until then (`cut`), and repeats discovery on all links when any host appears; Relevo probes immediately, on that link
+//!   only. Its probes must be among the recorded ones; those too large for the interface are refused in both cases;
+//! - extra copies on links that appear lossy (`copies`), which receivers drop.
 //!
 //! No capture is compressed: compressed messages are compared in rings with upstream only.
 #![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
@@ -31,20 +32,21 @@ use recorded::{datagrams, files, keys};
 
 mod recorded;
 
-/// Largest IP packet of the recorded hosts' interfaces, and what IP and UDP take of it.
+/// The MTU of the recorded hosts' interfaces, and the size of the IP and UDP headers.
 const INTERFACE_MTU: usize = 1500;
 const IP_AND_UDP_BYTES: usize = 28;
-/// A host that sent nothing for longer than the longest pause between two pings is not heard.
+/// A host counts as silent after this time, which exceeds the longest interval between two pings.
 const HEARD: Duration = Duration::from_millis(960);
-/// A datagram full of user data before the path MTU is known: plain, and what the protection of the captures leaves.
+/// The payload of a full datagram before the path MTU is known, without and with encryption.
 const LEAST_BYTES: [usize; 2] = [496, 435];
-/// A recorded host answers so soon.
+/// The maximum response time of a recorded host.
 const ANSWERS_WITHIN: Duration = Duration::from_millis(5);
 /// How long the core runs before a capture that starts mid-run, so that its initial timeout backoff is over.
 const SETTLED: Duration = Duration::from_secs(24);
 /// The log's clock ticks every 4 ms, on a loaded machine.
 const LOG_LATE: Duration = Duration::from_millis(20);
-/// Links go up with the third pong and down after silence: when that is depends on when pings are due.
+/// Tolerance for link state changes: a link goes up with the third pong and down after silence, so the time depends on the
+/// ping schedule.
 const TURN_WITHIN: Duration = Duration::from_millis(1500);
 
 /// A recorded packet, decrypted.
@@ -102,13 +104,13 @@ fn config(node: u16, hosts: u16) -> Config {
         node,
         links: [(0, link)].into(),
         hosts: others.map(|id| (id, [(0, address(id))].into())).collect(),
-        // No capture is that long: a search is due only when a link came up.
+        // Longer than any capture, so discovery runs only when a link comes up.
         mtu_interval: Duration::from_secs(300),
         ..Config::default()
     }
 }
 
-/// What was done to a host, from the description of the captures.
+/// An operator action on a host, from the description of the captures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Deed {
     Start,
@@ -188,7 +190,7 @@ fn log(dir: &Path, capture: &str, node: u16, start: Instant, end: Instant) -> Lo
     log
 }
 
-/// Our core with what surrounds it.
+/// Relevo's core and its simulated environment.
 struct Place<'a> {
     knet: Knet,
     node: u16,
@@ -223,7 +225,7 @@ impl Place<'_> {
     fn hears(&self, host: u16) -> bool {
         let heard = self.heard.get(&host).map(Vec::as_slice).unwrap_or_default();
         let is_near = |at: &Instant| *at >= self.now && at.since(self.now) < HEARD;
-        // Where there are no heartbeats in a capture, they were left out of it.
+        // A capture without heartbeats had them filtered out.
         let is_near = |at: &Instant| !self.has_beats || is_near(at);
         let is_last = |at: &Instant| *at <= self.now && self.end.since(*at) < HEARD;
         (self.now < self.start && self.answering.contains(&host))
@@ -237,7 +239,7 @@ impl Place<'_> {
         }
     }
 
-    /// Carries everything out of the core, and what answers at once back in.
+    /// Drains the core's outputs and feeds immediate responses back in.
     fn drain(&mut self) {
         loop {
             while let Some(event) = self.knet.poll_event() {
@@ -289,7 +291,7 @@ impl Place<'_> {
         self.now = to;
     }
 
-    /// As if it had run for long: it has sent messages up to this number, and its links to these hosts are up.
+    /// Simulates a long-running host that has sent messages up to this number and whose links to these hosts are up.
     fn settle(&mut self, up: &BTreeSet<u16>, until: Instant, seq: u16) {
         let half = self.now.after(SETTLED / 2);
         while self.now < until {
@@ -316,7 +318,7 @@ impl Place<'_> {
     }
 }
 
-/// One life of a recorded host, from its start or the first packet that it sent to the last one.
+/// One run of a recorded host, from its start or its first sent packet to its last.
 struct Life {
     is_fresh: bool,
     packets: Vec<Recorded>,
@@ -342,7 +344,7 @@ fn lives(all: &[Recorded], node: u16, deeds: &[(Instant, Deed)]) -> Vec<Life> {
             life.packets.push(packet.clone());
         }
         if lives.len() > begins {
-            // What it answers first came before its first packet.
+            // The packets that it answers first arrived before its first sent packet.
             before.retain(|earlier| packet.at.since(earlier.at) < ANSWERS_WITHIN);
             if let Some(life) = lives.last_mut() {
                 life.packets.splice(0..0, before.drain(..));
@@ -376,8 +378,8 @@ fn messages(life: &[Recorded], from: u16) -> Vec<(Instant, u16, Destination, Vec
     found
 }
 
-/// Numbers that were given to messages which the capture does not have (the host was cut off), each with the time of
-/// the last packet before it.
+/// Sequence numbers of messages that are missing from the capture because the host was cut off, each with the time of the
+/// preceding packet.
 fn unseen(life: &[Recorded], from: u16) -> Vec<(Instant, u16)> {
     let mut newest: Option<(Instant, u16)> = None;
     let mut found = Vec::new();
@@ -395,7 +397,7 @@ fn unseen(life: &[Recorded], from: u16) -> Vec<(Instant, u16)> {
     found
 }
 
-/// Plays one life of one host.
+/// Replays one run of one host.
 fn replay(
     life: &Life,
     node: u16,
@@ -452,7 +454,8 @@ fn replay(
         }
         while let Some((_, seq, to, bytes)) = own.next_if(|(at, ..)| *at <= packet.at) {
             if place.knet.send(place.now, to, &bytes).is_err() {
-                // The link was still up there, and is no longer here: see `is_disputed`. The number is used up.
+                // The link was still up in the recording but is down here (see `is_disputed`). The sequence number is
+                // consumed.
                 let before = place.sent.len();
                 if place.knet.send(place.now, Destination::Everybody, b"x").is_err() {
                     outcome.differences.push(format!("message {seq} cannot be sent"));
@@ -486,7 +489,7 @@ fn kind(plain: &[u8]) -> &'static str {
     }
 }
 
-/// True if at some moment around `at` one of the two took the link to the host for up and the other one for down.
+/// True if the two implementations disagreed on the state of the link to the host at some moment around `at`.
 fn is_disputed(at: Instant, host: u16, log: &Log, ours: &[Turn]) -> bool {
     let is_up = |turns: &[Turn], time: Instant| {
         let last = turns.iter().rfind(|(turn, id, _)| *id == host && *turn <= time);
@@ -522,7 +525,7 @@ fn data_seq(plain: &[u8]) -> Option<u16> {
     }
 }
 
-/// Messages that were cut to the least that fits any path.
+/// Messages that were fragmented to the minimum MTU.
 fn cut_messages(real: &[&Vec<u8>]) -> BTreeSet<u16> {
     let is_cut = |plain: &&&Vec<u8>| match wire::decode(plain).unwrap().1 {
         Packet::Data(data) => data.fragments > 1 && LEAST_BYTES.contains(&plain.len()),
@@ -652,7 +655,7 @@ impl Outcome {
     }
 }
 
-/// Plays all captures whose name starts so; at least so many data packets and answers must have been compared.
+/// Replays all captures whose name has this prefix; `least` is the minimum number of data packets and replies to compare.
 fn play(start: &str, is_sealed: bool, least: (usize, usize)) {
     let dir = test_support::captures();
     let keys = is_sealed.then(|| keys(&dir));
