@@ -1,4 +1,4 @@
-//! Service cfg: status of the links, shutdown by agreement, reload, removal of nodes.
+//! The cfg service: link status, negotiated shutdown, reload and node removal.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -19,12 +19,12 @@ const FLAG_REGARDLESS: u32 = 1;
 const FLAG_IMMEDIATE: u32 = 2;
 const RING_STATUS_SIZE: usize = 10_272;
 const NODE_STATUS_SIZE: usize = 24 + 16 + 8 * 520;
-/// Places in the answer about the own links: name and status of each.
+/// Field sizes in the ring status reply, which has a name and a status for each local link.
 const RING_NAME_SIZE: usize = 128;
 const RING_STATUS_AT: usize = 32 + 16 * RING_NAME_SIZE;
 const RING_TEXT_SIZE: usize = 512;
 const LINKS_MAX: usize = 8;
-/// Phases of a change of keys.
+/// The phases of a key change.
 const CRYPTO_ACTIVATE: u32 = 1;
 const CRYPTO_CLEANUP: u32 = 2;
 /// How long the old keys are still accepted from nodes that lack the new ones.
@@ -45,7 +45,7 @@ pub struct NodeLinks {
 pub struct NodeLink {
     /// Address of the node on this link.
     pub address: IpAddr,
-    /// Own address on this link, where links have two ends (knet).
+    /// The local address on this link, for point-to-point links (knet).
     pub source: Option<IpAddr>,
     /// Whether the link works; if the transport does not know, the membership decides.
     pub connected: Option<bool>,
@@ -60,7 +60,7 @@ impl NodeLinks {
         self.links.values().next().map(|link| link.address)
     }
 
-    /// All addresses as the membership's keys have them.
+    /// All addresses, formatted for the membership keys.
     pub(crate) fn text(&self) -> String {
         self.links.iter().map(|(number, link)| format!("r({number}) ip({}) ", link.address)).collect()
     }
@@ -91,12 +91,12 @@ struct Shutdown {
     deadline: Instant,
 }
 
-/// A change of keys: the nodes that are ready for the new ones, and the local progress.
+/// A key change: the nodes that are ready for the new keys, and the local progress.
 #[derive(Debug, Default)]
 struct CryptoChange {
-    /// Nodes that understand the new keys.
+    /// Nodes that accept the new keys.
     ready: BTreeSet<NodeId>,
-    /// Our transport understands them.
+    /// The local transport accepts the new keys.
     is_prepared: bool,
     is_active: bool,
     /// When the old keys are discarded, even if a node still uses them.
@@ -233,12 +233,12 @@ impl Cfg {
         response.done()
     }
 
-    /// True if links have two ends (knet).
+    /// True if links are point-to-point (knet).
     fn has_ends(&self) -> bool {
         self.nodes.values().any(|node| node.links.values().any(|link| link.source.is_some()))
     }
 
-    /// A character for each node: n for the own one, else 1 for a link that is enabled, plus 2 when it works.
+    /// One character per node: n for the local node, otherwise 1 if the link is enabled, plus 2 if it is connected.
     fn ring_text(&self, me: NodeId, number: u8) -> String {
         if !self.has_ends() {
             return "OK".to_owned();
@@ -303,12 +303,12 @@ impl Cfg {
         response.done()
     }
 
-    // ---- change of keys
+    // ---- key change
 
     /// Announces that this node can use the new keys alongside the old ones. Each node drives the phases with its own
     /// messages, so that none depends on another.
     pub(crate) fn begin_crypto_change(&mut self, ctx: &mut Ctx<'_>) {
-        // A change before this one may not have come to its end.
+        // A previous change may not have completed.
         let ready = std::mem::take(&mut self.change.ready);
         self.change = CryptoChange { ready, is_prepared: true, ..CryptoChange::default() };
         send_crypto_phase(ctx, CRYPTO_ACTIVATE);
@@ -344,7 +344,7 @@ impl Cfg {
         }
     }
 
-    // ---- shutdown by agreement
+    // ---- negotiated shutdown
 
     fn start_tracking(&mut self, ctx: &mut Ctx<'_>, client: Client) {
         let connection = self.clients.entry(client).or_default();
@@ -365,7 +365,7 @@ impl Cfg {
         }
         let reply = core::mem::take(&mut connection.reply);
         if let Some(shutdown) = self.shutdown.as_mut().filter(|shutdown| shutdown.asker != client) {
-            // A client that goes away counts as agreeing.
+            // A client that disconnects counts as agreeing.
             if reply == Reply::No {
                 shutdown.no -= 1;
             }
@@ -440,7 +440,7 @@ impl Cfg {
         let Some(shutdown) = self.shutdown.as_mut().filter(|shutdown| shutdown.deadline <= now) else {
             return;
         };
-        // The undecided count as refusals.
+        // Clients that have not answered count as refusing.
         shutdown.no = shutdown.expected;
         self.decide(ctx);
     }
@@ -460,7 +460,7 @@ fn send_shutdown(ctx: &mut Ctx<'_>) {
 
 fn kill(ctx: &mut Ctx<'_>, m: View<'_>) -> Option<CsError> {
     let id = m.u32(16)?;
-    // The library's name has no padding after its length, the executive's has.
+    // The name has no padding after its length in the library request, but does in the executive message.
     let reason = m.text(26, 256)?;
     if ctx.map.text(&format!("runtime.members.{id}.status")) != Some("joined") {
         return Some(CsError::NotExist);

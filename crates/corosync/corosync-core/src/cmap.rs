@@ -95,7 +95,7 @@ impl Cmap {
         Some(())
     }
 
-    /// True if somebody tracks statistics.
+    /// True if any client tracks statistics.
     pub(crate) fn tracks_stats(&self) -> bool {
         self.clients.values().any(|connection| connection.uses_stats && !connection.trackers.is_empty())
     }
@@ -133,7 +133,7 @@ impl Cmap {
     pub(crate) fn sync_init(&mut self, map: &Map, members: &[NodeId]) {
         self.own_version = map.number(CONFIG_VERSION).unwrap_or(0);
         self.highest_version = self.own_version;
-        // The first ring may have others in it already.
+        // The first ring may already contain other nodes.
         self.alone = members.len() < 2;
     }
 
@@ -166,7 +166,7 @@ impl Cmap {
         ctx.out.push_back(Output::Shutdown);
     }
 
-    /// A state message of a node.
+    /// Handles a node's state message.
     pub(crate) fn deliver(
         &mut self,
         ctx: &mut Ctx<'_>,

@@ -16,7 +16,7 @@ const SERVICE: u32 = 2 << 16;
 const NAME_MAX: usize = 128;
 const DOWNLIST_SIZE: usize = 1568;
 const JOINLIST_ENTRY: usize = 144;
-/// Most addresses in an answer to a membership request.
+/// Maximum number of addresses in a membership reply.
 const MEMBERS_MAX: usize = 128;
 
 /// Follows the list of departed nodes in a downlist, and precedes the count and ids of those whose hosts are still up.
@@ -58,7 +58,7 @@ struct Connection {
     group: Group,
     wants_totem: bool,
     totem_sent: bool,
-    /// Counts configuration changes that this client saw; a message in fragments must not span one.
+    /// Counts the configuration changes that this client has seen; a fragmented message must not span one.
     transitions: u64,
     transitions_at_start: u64,
     next_handle: u64,
@@ -69,14 +69,14 @@ struct Connection {
 #[derive(Debug, Default)]
 pub(crate) struct Cpg {
     clients: BTreeMap<Client, Connection>,
-    /// Everybody in any group, in (node, pid) order.
+    /// All processes in all groups, in (node, pid) order.
     processes: BTreeSet<(Process, Group)>,
     old_members: BTreeSet<NodeId>,
     members: Vec<NodeId>,
     left: Vec<NodeId>,
     /// Nodes whose Corosync has exited while the host is still up, as far as any member knows.
     hosts_up: BTreeSet<NodeId>,
-    /// The others have left because they went on without this node.
+    /// The other nodes left because they continued without this one.
     after_pause: bool,
     ring: RingId,
     joinlists: Vec<(Process, Group)>,
@@ -104,7 +104,7 @@ impl Cpg {
         self.clients.insert(client, Connection::default());
     }
 
-    /// A client that is gone leaves its group.
+    /// Removes a disconnected client from its group.
     pub(crate) fn disconnect(&mut self, ctx: &mut Ctx<'_>, client: Client) {
         let Some(connection) = self.clients.remove(&client) else { return };
         if matches!(connection.phase, Phase::JoinStarted | Phase::Joined) {
@@ -211,7 +211,7 @@ impl Cpg {
         }
     }
 
-    /// Adds what other nodes listed and drops what they no longer list.
+    /// Adds the processes in the other nodes' join lists, and removes those no longer listed.
     fn take_joinlists(&mut self, ctx: &mut Ctx<'_>) {
         let me = ctx.me;
         let mut listed: BTreeSet<(Process, Group)> =
@@ -432,7 +432,7 @@ pub(crate) fn needs_ring(id: u32) -> bool {
     matches!(id, 0 | 1 | 2 | 8 | 11 | 12)
 }
 
-/// True if a request has no answer (it is kept until the ring can take it).
+/// True if a request has no reply; it is queued until the ring can accept it.
 pub(crate) fn is_async(id: u32) -> bool {
     id == 2
 }

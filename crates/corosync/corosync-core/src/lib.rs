@@ -1,8 +1,8 @@
 //! The services on the ring as sans-IO cores: sync, CPG, votequorum, quorum, cmap, cfg.
 //!
-//! [`Services`] takes the ring's events and the clients' requests and hands out [`Output`]s. After
-//! every call drain [`Services::poll_output`] in order. `Multicast` goes to [`totem::Totem::send`],
-//! `Synchronised` to [`totem::Totem::synchronised`], and that before the next event is polled.
+//! [`Services`] takes ring events and client requests, and produces [`Output`]s. After every call, drain
+//! [`Services::poll_output`] in order. Pass `Multicast` to [`totem::Totem::send`] and `Synchronised` to
+//! [`totem::Totem::synchronised`] before polling the next event.
 
 mod cfg;
 mod cmap;
@@ -35,7 +35,7 @@ use wire::{Msg, RESPONSE_HEADER, View};
 
 /// Asynchronous requests that wait for the ring, over all clients, in bytes.
 const DEFERRED_MAX: usize = 64 * 1024 * 1024;
-/// A client that sets this key wants the last lines of the log in a file.
+/// Setting this key dumps the most recent log lines to a file.
 pub const DUMP_KEY: &str = "runtime.blackbox.dump_flight_data";
 /// Functions of a service that are counted (cmap runtime.services).
 const FUNCTIONS: [(Service, u32); 5] = [
@@ -58,9 +58,9 @@ pub enum ConfigError {
 /// The startup configuration of the services.
 #[derive(Clone, Debug, Default)]
 pub struct Config {
-    /// Own node id.
+    /// The local node id.
     pub nodeid: NodeId,
-    /// Links to the configured nodes, the own one included.
+    /// Links to the configured nodes, including the local one.
     pub nodes: BTreeMap<NodeId, NodeLinks>,
     /// What [`Output::StoreEvTracking`] stored last, else 0.
     pub stored_ev_tracking: u32,
@@ -99,7 +99,7 @@ impl Services {
     /// Starts the services on a map that holds the configuration file's keys.
     ///
     /// # Errors
-    /// The text of a configuration error of the quorum provider.
+    /// The quorum provider's configuration is invalid.
     pub fn new(config: Config, map: Map, now: Instant) -> Result<Self, ConfigError> {
         let provider = map.text("quorum.provider").map(str::to_owned);
         let mut engine = Self {
@@ -160,7 +160,7 @@ impl Services {
         &self.map
     }
 
-    /// What the links are like now, for clients that are about to ask.
+    /// Updates the link status that is reported to clients.
     pub fn set_links(&mut self, nodes: BTreeMap<NodeId, NodeLinks>) {
         self.cfg.nodes = nodes;
     }
@@ -200,7 +200,7 @@ impl Services {
         self.cpg.agreement()
     }
 
-    /// Next thing to do.
+    /// The next output for the driver.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()
     }
@@ -211,7 +211,7 @@ impl Services {
 
     // ---- the ring
 
-    /// Takes one event of the ring.
+    /// Handles one ring event.
     pub fn handle_event(&mut self, now: Instant, event: Event) {
         self.now = now;
         match event {
@@ -374,14 +374,14 @@ impl Services {
 
     // ---- time
 
-    /// When [`Services::handle_timeout`] wants to be called.
+    /// When [`Services::handle_timeout`] must be called.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Instant> {
         let votequorum = self.votequorum.as_ref().and_then(votequorum::VoteQuorum::deadline);
         votequorum.into_iter().chain(self.cfg.deadline()).min()
     }
 
-    /// Fires what is due.
+    /// Fires the expired timers.
     pub fn handle_timeout(&mut self, now: Instant) {
         self.now = now;
         if let Some(votequorum) = &mut self.votequorum {
@@ -391,7 +391,7 @@ impl Services {
         self.settle();
     }
 
-    /// To be called once before the daemon leaves: the last messages to the other nodes.
+    /// Sends the final messages to the other nodes. Call it once before the daemon leaves.
     pub fn announce_leave(&mut self, now: Instant) {
         self.now = now;
         if let Some(votequorum) = &mut self.votequorum {
@@ -413,14 +413,14 @@ impl Services {
         }
     }
 
-    /// A client is gone.
+    /// A client has disconnected.
     pub fn handle_disconnect(&mut self, now: Instant, client: Client) {
         self.now = now;
         match client.service {
             Service::Cmap => self.cmap.disconnect(client),
             Service::Cfg => self.cfg.disconnect(&mut ctx!(self), client),
             Service::Cpg => {
-                // Its messages come before its leave.
+                // The client's messages must precede its leave.
                 self.flush_deferred_of(client);
                 self.cpg.disconnect(&mut ctx!(self), client);
             }
@@ -440,7 +440,7 @@ impl Services {
         self.cmap.uses_stats(client)
     }
 
-    /// True if clients want to hear of changes of the statistics, so that the driver refreshes them by itself.
+    /// True if clients track statistics, in which case the driver must refresh them unprompted.
     #[must_use]
     pub fn tracks_stats(&self) -> bool {
         self.cmap.tracks_stats()
@@ -465,7 +465,7 @@ impl Services {
         }
     }
 
-    /// Takes one request of a client.
+    /// Handles one client request.
     pub fn handle_request(&mut self, now: Instant, client: Client, bytes: &Bytes) {
         self.now = now;
         let m = View::native(bytes);
@@ -558,7 +558,7 @@ impl Services {
         }
     }
 
-    /// Keys that steer the services while the daemon runs.
+    /// Applies a change to a key that controls the services at run time.
     fn react(&mut self, key: &str) {
         if key.starts_with("uidgid.") && self.out.back() != Some(&Output::AccessChanged) {
             self.out.push_back(Output::AccessChanged);

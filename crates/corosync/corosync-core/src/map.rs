@@ -11,7 +11,7 @@ pub const KEY_MIN: usize = 3;
 /// Longest value in bytes.
 pub const VALUE_MAX: usize = 16 * 1024;
 
-/// Type of a value; the numbers are those of the wire.
+/// The type of a value, numbered as on the wire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ValueType {
     I8 = 1,
@@ -123,7 +123,7 @@ impl From<&str> for Value {
     }
 }
 
-/// What happened to a key.
+/// A change to a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Change {
     pub(crate) key: String,
@@ -240,7 +240,7 @@ impl Map {
         }
     }
 
-    /// Sets a value from outside.
+    /// Sets a value from an external source, after validating it.
     ///
     /// # Errors
     /// Bad key, unknown type, or a length that does not fit the type.
@@ -278,7 +278,7 @@ impl Map {
     /// Adds to an integer of any type; it wraps around.
     ///
     /// # Errors
-    /// The key is missing or no integer.
+    /// The key is missing or is not an integer.
     pub fn adjust(&mut self, key: &str, step: i32) -> Result<(), CsError> {
         let value = self.get(key).ok_or(CsError::NotExist)?;
         let mut wide = match value.kind {
@@ -315,7 +315,7 @@ impl Map {
         self.changes.clear();
     }
 
-    /// What will be different with these values.
+    /// The changes that replacing the contents with these values would make.
     pub(crate) fn changes_to(&self, values: &BTreeMap<String, Value>) -> Vec<Change> {
         let gone = self.values.keys().filter(|key| !values.contains_key(*key));
         let change = |key: &String| {

@@ -7,7 +7,7 @@ use totem::{Instant, Level, Note, SendError, Totem, Transmit};
 
 use crate::{Agreement, Message, Output, Services};
 
-/// Use of the send queue above which clients wait, and below which they go on, in percent.
+/// Send queue usage, in percent, above which clients are blocked and below which they resume.
 const QUEUE_HIGH_PERCENT: usize = 70;
 const QUEUE_LOW_PERCENT: usize = 30;
 
@@ -16,7 +16,7 @@ const QUEUE_LOW_PERCENT: usize = 30;
 pub enum Action {
     /// An output of the services. Never a message to other nodes: those have already been passed to the ring.
     Service(Output),
-    /// Make clients that send messages wait (true) or let them go on (false).
+    /// Block (true) or unblock (false) clients that send messages.
     Flow {
         stop: bool,
     },
@@ -27,9 +27,9 @@ pub enum Action {
     Note(Note),
 }
 
-/// The ring and the services. The driver hands packets and time to `ring`, requests and time to `engine`. After each
-/// of them it calls [`Node::poll_action`] until nothing is left, and then gives one event of the ring, if there is
-/// one, to the services, and begins again: the ring must not see its next packet before.
+/// The ring and the services. The driver passes packets and time to `ring`, and requests and time to `engine`. After each
+/// input it drains [`Node::poll_action`], passes one pending ring event to the services, and repeats. The ring must not
+/// receive its next packet until that is done.
 #[derive(Debug)]
 pub struct Node {
     pub ring: Totem,
@@ -38,13 +38,13 @@ pub struct Node {
     waiting: VecDeque<(&'static [u8], Message)>,
     /// The send queue is long.
     backlogged: bool,
-    /// The services do not want messages of clients while they synchronise.
+    /// The services do not accept client messages while they synchronise.
     synchronising: bool,
-    /// A client that reads cannot keep up.
+    /// A receiving client cannot keep up.
     lagging: bool,
-    /// What the driver was last told of the flow.
+    /// The flow control state last reported to the driver.
     stopped: bool,
-    /// What the ring was last told about the short timeouts.
+    /// The agreement on short timeouts last passed to the ring.
     agreement: Agreement,
 }
 
@@ -70,7 +70,7 @@ impl Node {
                 match output {
                     Output::Multicast { group, message } => self.waiting.push_back((group, message)),
                     Output::Synchronised(ring) => {
-                        // Everything that belongs to the synchronisation must be queued before.
+                        // All synchronisation messages must be queued first.
                         self.send_waiting(now);
                         self.ring.synchronised(ring);
                     }
@@ -98,7 +98,7 @@ impl Node {
             .or_else(|| self.ring.poll_note().map(Action::Note))
     }
 
-    /// When the node is to be called again, even if nothing comes.
+    /// When the node must be called again, even without input.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Instant> {
         self.ring.poll_timeout().into_iter().chain(self.engine.poll_timeout()).min()
@@ -114,7 +114,7 @@ impl Node {
         }
     }
 
-    /// Whether a client that reads its messages cannot keep up: the others wait for it.
+    /// Sets whether a receiving client cannot keep up, which blocks the senders.
     pub fn set_lagging(&mut self, lagging: bool) {
         self.lagging = lagging;
     }
@@ -125,7 +125,7 @@ impl Node {
         self.stopped
     }
 
-    /// Nothing waits to be sent.
+    /// True if nothing is waiting to be sent.
     #[must_use]
     pub fn is_drained(&self) -> bool {
         self.waiting.is_empty() && self.ring.is_drained()
@@ -148,7 +148,8 @@ impl Node {
         }
     }
 
-    /// Clients wait while the send queue is long. True if that changed, which the services may answer.
+    /// Blocks clients while the send queue is long. Returns true if that state changed, since the services may then have
+    /// output.
     fn watch_queue(&mut self, now: Instant) -> bool {
         let limit = if self.backlogged { QUEUE_LOW_PERCENT } else { QUEUE_HIGH_PERCENT };
         let backlogged = self.ring.queue_used_percent() > limit || !self.waiting.is_empty();

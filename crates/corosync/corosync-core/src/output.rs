@@ -54,7 +54,7 @@ pub enum Counters {
 }
 
 impl Counters {
-    /// What a key means; None if it is not one of those.
+    /// The counters that a key selects; `None` for any other key.
     pub(crate) fn from_key(key: &str) -> Option<Self> {
         Some(match key.strip_prefix("stats.clear.")? {
             "knet" => Self::Links,
@@ -66,7 +66,7 @@ impl Counters {
         })
     }
 
-    /// True if `part` is meant.
+    /// True if this selection includes `part`.
     #[must_use]
     pub fn has(self, part: Self) -> bool {
         self == part || self == Self::All
@@ -88,7 +88,7 @@ impl Message {
         [&self.head, &self.body]
     }
 
-    /// All of it in one piece.
+    /// Head and body in one buffer.
     #[must_use]
     pub fn to_vec(&self) -> Vec<u8> {
         self.parts().concat()
@@ -112,7 +112,7 @@ pub enum Output {
     Event { client: Client, message: Message },
     /// Tell the ring that this configuration is synchronised.
     Synchronised(RingId),
-    /// Make clients wait (true) or let them go on (false).
+    /// Block (true) or unblock (false) clients.
     Flow { stop: bool },
     /// A line for the log.
     Log { level: Level, subsystem: &'static str, text: String },
@@ -128,9 +128,9 @@ pub enum Output {
     ForgetOldKey,
     /// Close and open the log files.
     ReopenLogs,
-    /// Write the last lines of the log into a file of their own, whatever the log's settings are.
+    /// Write the most recent log lines to a separate file, regardless of the log settings.
     DumpLog,
-    /// Keys under `uidgid.` have changed: others may connect now.
+    /// Keys under `uidgid.` have changed, and with them the users that may connect.
     AccessChanged,
     /// Reset statistics.
     ClearStats(Counters),

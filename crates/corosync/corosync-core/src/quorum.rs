@@ -26,7 +26,7 @@ pub(crate) struct Quorum {
     /// A provider is configured.
     has_provider: bool,
     quorate: bool,
-    /// Members and ring of the last verdict.
+    /// The members and ring of the last quorum decision.
     view: Vec<NodeId>,
     view_ring: RingId,
     members: Vec<NodeId>,
@@ -53,7 +53,7 @@ impl Quorum {
         self.clients.remove(&client);
     }
 
-    /// The provider's verdict.
+    /// Records the provider's quorum decision.
     pub(crate) fn set_quorum(&mut self, ctx: &mut Ctx<'_>, members: &[NodeId], quorate: bool, ring: RingId) {
         if quorate && !self.quorate {
             let text = "This node is within the primary component and will provide service.";
@@ -108,7 +108,7 @@ impl Quorum {
         let response = match id {
             0 => Msg::response(0, 32, CsError::Ok).u32(24, u32::from(self.quorate)).done(),
             1 => plain(1, self.track_start(ctx, client, m.u32(16)?)),
-            // Stopping what was never started is no error to upstream's clients.
+            // As upstream, stopping tracking that was never started is not an error.
             2 => {
                 self.clients.entry(client).or_default().tracks = false;
                 plain(2, CsError::Ok)

@@ -14,11 +14,11 @@ use crate::{NodeLinks, Services};
 const PREFIXES: [&str; 7] =
     ["logging.", "totem.", "nodelist.", "quorum.", "uidgid.config.", "nozzle.", "system."];
 
-/// Values that the driver worked out from them.
+/// Effective values that the driver derives from them.
 const EFFECTIVE: &str = "runtime.config.";
 
-/// What the new file means for the next start of the daemon, for whoever asked for the reload. The driver sets it in the
-/// map that it hands over.
+/// A warning about the new file's effect on the next daemon start, for the client that requested the reload. The driver sets
+/// it in the map that it passes in.
 pub const RELOAD_WARNING: &str = "config.reload_warning";
 
 /// Keys that need a restart of the daemon.
@@ -49,7 +49,7 @@ pub fn config_prefixes() -> &'static [&'static str] {
 }
 
 impl Services {
-    /// Ends a reload: the keys of the new file, or why it cannot be used.
+    /// Completes a reload with the keys of the new file, or with the reason why it is invalid.
     pub fn apply_reload(&mut self, outcome: Result<(Map, BTreeMap<NodeId, NodeLinks>), String>) {
         self.map.remove("config.reload_error_message");
         self.map.remove(RELOAD_WARNING);

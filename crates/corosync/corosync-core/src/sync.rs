@@ -1,5 +1,5 @@
-//! Synchronisation of the services after each change of the membership: all nodes agree on the list
-//! of services, then for each service everybody sends its state and a barrier.
+//! Service synchronisation after each membership change: all nodes agree on the list of services, then each node sends its
+//! state and a barrier for each service.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,9 +19,10 @@ const SERVICES_MAX: u32 = 128;
 /// What the caller must do next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
-    /// Send the state of this service, then call [`Sync::barrier_message`]. None: not ours.
+    /// Send the state of this service, then call [`Sync::barrier_message`]. `None` for a service that Relevo does not
+    /// implement.
     Send(Option<Service>),
-    /// Everybody's state of this service is here.
+    /// All nodes' states for this service have arrived.
     Activate(Option<Service>),
     /// All services are done.
     Complete,
@@ -30,17 +31,17 @@ pub(crate) enum Step {
 /// Progress of one synchronisation.
 #[derive(Debug, Default)]
 pub(crate) struct Sync {
-    /// Rounds that are over: first that of the lists of services, then one for each service. None: nothing to do.
+    /// Completed rounds: one for the service lists, then one for each service. `None` if no synchronisation is in progress.
     rounds: Option<usize>,
     ring: RingId,
-    /// Each member of the new ring, with how many rounds it has sent everything for.
+    /// Each member of the new ring, with the number of rounds that it has finished sending.
     members: BTreeMap<NodeId, usize>,
-    /// Members that come with us from the last configuration that was synchronised.
+    /// Members that were with this node in the last synchronised configuration.
     trans: BTreeSet<NodeId>,
     unfinished: bool,
-    /// Those whose states are not complete yet.
+    /// Services whose states are still incomplete.
     services: BTreeMap<u32, Option<Service>>,
-    /// Services whose states we have sent.
+    /// The number of services whose state this node has sent.
     sent: usize,
 }
 
@@ -95,7 +96,7 @@ impl Sync {
     }
 
     fn ring_header(&self, id: u32, size: usize) -> Msg {
-        // The ring id is packed here: u32 and u64 without a hole.
+        // The ring id is packed here: a u32 and a u64 without padding.
         Msg::request(id, size).node(16, self.ring.rep).u64(20, self.ring.seq)
     }
 
@@ -129,7 +130,7 @@ impl Sync {
         Some(self.advance())
     }
 
-    /// What is to be done now that somebody's round is complete.
+    /// The steps to take after a member has completed a round.
     fn advance(&mut self) -> Vec<Step> {
         let mut steps = Vec::new();
         while let Some(over) = self.rounds.filter(|over| self.members.values().all(|sent| sent > over)) {

@@ -20,7 +20,7 @@ mod vqsim;
 
 const SUBSYSTEM: &str = "VOTEQ";
 const SERVICE: u32 = 5 << 16;
-/// Node id under which the quorum device's votes travel.
+/// The node id used for the quorum device's votes.
 const DEVICE: NodeId = NodeId::NONE;
 /// Lowest and highest member of a partition that was never quorate: it cannot win a tie.
 const NOBODY: NodeId = NodeId::NONE;
@@ -141,7 +141,7 @@ impl VoteQuorum {
     /// Reads the options. `stored_barrier` is what [`Output::StoreEvTracking`] stored last.
     ///
     /// # Errors
-    /// The text of a configuration error that forbids the start.
+    /// The configuration is invalid, so the daemon must not start.
     pub(crate) fn new(ctx: &mut Ctx<'_>, stored_barrier: u32) -> Result<Self, crate::ConfigError> {
         let mut service = Self {
             me: ctx.me,
@@ -224,7 +224,7 @@ impl VoteQuorum {
         ctx.multicast(message.done());
     }
 
-    /// The last message of a daemon that stops, so that the others can shrink.
+    /// Announces a clean leave, so that the other nodes can lower their expected votes.
     pub(crate) fn announce_leave(&mut self, ctx: &mut Ctx<'_>) {
         if self.options.allow_downscale {
             self.set_flag(FLAG_LEAVING, true);
@@ -322,7 +322,7 @@ impl VoteQuorum {
         if changed || id == self.me || node.flags & FLAG_FIRST != 0 {
             self.recalculate(ctx, quorum, allow_decrease, by_current);
         }
-        // Our own flags may just have changed.
+        // The local node's flags may just have changed.
         let flags = self.nodes.get(&id).map_or(0, |node| node.flags);
         let releases = flags & FLAG_WFA_STATUS == 0 && flags & FLAG_QUORATE != 0;
         if self.options.wait_for_all && releases {
@@ -406,9 +406,9 @@ impl VoteQuorum {
         ctx.respond(client, requests::status(error));
     }
 
-    // ---- the verdict
+    // ---- the quorum decision
 
-    /// Votes that would be needed, and votes that are there.
+    /// Returns the quorum and the current total of votes.
     fn calculate(&self, allow_decrease: bool, max_expected: u32, downscale: bool) -> (u32, u32) {
         let mut max_expected = max_expected;
         if downscale && allow_decrease && max_expected > 0 {
@@ -543,7 +543,7 @@ impl VoteQuorum {
                 let Some(position) = list.iter().position(|id| self.members.contains(id)) else {
                     return false;
                 };
-                // An earlier node of the list that was with us may be alive on the other side.
+                // A former member that is earlier in the list may be alive in the other partition.
                 !list.iter().take(position).any(|id| self.previous_members.contains(id))
             }
         }
@@ -624,7 +624,7 @@ impl VoteQuorum {
         self.notify_nodes(ctx);
     }
 
-    /// False while the quorum device has not been heard in the new ring.
+    /// False until the quorum device has polled in the new ring.
     pub(crate) fn sync_may_end(&self) -> bool {
         !(self.waits_for_device && self.own().flags & FLAG_DEVICE_REGISTERED != 0)
     }

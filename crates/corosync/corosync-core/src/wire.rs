@@ -1,4 +1,4 @@
-//! Messages as the C structures lay them out: fields at fixed offsets, everything zero between them.
+//! Messages in the layout of the C structures: fields at fixed offsets, with zero padding.
 
 use base::NodeId;
 use bytes::Bytes;
@@ -29,7 +29,7 @@ impl Msg {
         Self(vec![0; size.max(RESPONSE_HEADER)]).u32(0, id).u32(8, length(size)).u32(16, error as u32)
     }
 
-    /// `size` zero bytes with a number, before a body of this many bytes ([`Msg::before`]).
+    /// `size` zero bytes with a message id, to precede a body of `body` bytes ([`Msg::before`]).
     pub(crate) fn head(id: u32, size: usize, body: usize) -> Self {
         let mut bytes = Vec::with_capacity(size + if body <= COPIED_MAX { body } else { 0 });
         bytes.resize(size, 0);
@@ -94,7 +94,7 @@ impl Msg {
     }
 }
 
-/// A length as the wire has it.
+/// Converts a length to its wire type.
 pub(crate) fn length(size: usize) -> u32 {
     u32::try_from(size).unwrap_or(u32::MAX)
 }

@@ -12,7 +12,7 @@ use totem::{Delivery, Event, Instant};
 #[path = "../../totem/tests/pcap/mod.rs"]
 mod pcap;
 
-/// Whole messages of one packet: those that neither continue an earlier one nor go on in a later one.
+/// The unfragmented messages of one packet.
 fn whole_messages(payload: &[u8]) -> Vec<Delivery> {
     let Ok((header, Packet::Mcast(_))) = wire::decode(payload) else { return Vec::new() };
     if header.encapsulated != wire::NOT_ENCAPSULATED {

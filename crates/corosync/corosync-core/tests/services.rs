@@ -1,4 +1,4 @@
-//! Several nodes' services on a bus that delivers everything to everybody in one order.
+//! The services of several nodes on a bus that delivers all messages to all nodes in total order.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -66,7 +66,7 @@ impl Bus {
         }
     }
 
-    /// A new configuration of these members; `old` says who comes with whom.
+    /// Installs a configuration of these members; `old` groups them by their previous ring.
     fn configure(&mut self, members: &[NodeId], old: &[&[NodeId]]) {
         self.queue.clear();
         self.ring = RingId { rep: members[0], seq: self.ring.seq + 4 };
@@ -292,7 +292,7 @@ fn messages_sent_while_synchronising_are_kept() {
     assert!(bus.events(NodeId(1), CPG).iter().any(|event| event.ends_with(b"early")));
 }
 
-/// Its daemon registers once, when the nodes may not have found each other yet, and gives up if it is refused.
+/// The device's daemon registers only once, possibly before the ring has formed, and gives up if it is refused.
 #[test]
 fn a_quorum_device_registers_while_the_ring_is_busy() {
     const DEVICE: Client = Client { service: Service::Votequorum, conn: 9 };
@@ -341,7 +341,7 @@ fn cmap_sets_gets_iterates_and_tracks() {
 
 #[test]
 fn an_older_configuration_ends_the_daemon() {
-    // They meet after each was alone, or form their first ring together.
+    // The nodes either merge from single-node rings or form their first ring together.
     for were_alone in [true, false] {
         let mut bus = Bus::new(&[NodeId(1), NodeId(2)], &[]);
         for (id, version) in [(1, 7u64), (2, 8)] {
@@ -372,7 +372,7 @@ fn keys_that_change_again_before_everybody_is_ready_are_used_as_well() {
         outputs.filter(|output| matches!(output, Output::ActivateKey)).count()
     };
     for change in 1..=3 {
-        // The other node never says that it is ready, so no change comes to its end.
+        // The other node never reports that it is ready, so no change completes.
         bus.nodes.get_mut(&NodeId(1)).expect("a node").begin_crypto_change();
         bus.drain(NodeId(1));
         bus.deliver(&[NodeId(1), NodeId(2)]);
@@ -430,7 +430,7 @@ fn votes_announced_after_a_reload_apply_after_it() {
                 .expect("a node")
                 .apply_reload(Ok((file(NodeId(id), votes), BTreeMap::new())));
             bus.drain(NodeId(id));
-            // What it tells comes to everybody before the next one has read.
+            // Its announcement reaches all nodes before the next node reloads.
             bus.deliver(&[NodeId(1), NodeId(2), NodeId(3)]);
         }
         expected(&bus)

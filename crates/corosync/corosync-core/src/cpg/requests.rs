@@ -44,7 +44,7 @@ impl Cpg {
                 plain(12, CsError::Ok)
             }
             12 => plain(18, self.partial_mcast(ctx, client, m)?),
-            // Memory shared with the client is the driver's business.
+            // The driver handles memory shared with the client.
             9 | 10 => plain(id, CsError::Ok),
             11 => plain(11, self.mcast(ctx, client, m).unwrap_or(CsError::InvalidParam)),
             _ => plain(id, CsError::NotSupported),
@@ -63,7 +63,7 @@ impl Cpg {
         if self.clients.values().any(|c| c.pid == pid && c.group == group) {
             return Some(CsError::Exist);
         }
-        // A leave of this process may still be on its way.
+        // A leave of this process may still be in flight.
         if self.processes.contains(&(Process { node: ctx.me, pid }, group.clone())) {
             return Some(CsError::TryAgain);
         }

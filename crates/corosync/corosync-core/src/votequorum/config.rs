@@ -1,4 +1,4 @@
-//! Options of votequorum out of the configuration map, at the start and after a reload.
+//! Reads the votequorum options from the configuration map, at startup and after a reload.
 
 use base::NodeId;
 use totem::Level;
@@ -46,7 +46,7 @@ fn read_node_list(map: &Map) -> Option<NodeList> {
     Some(list)
 }
 
-/// What a configuration means at run time, where it cannot be refused any more.
+/// A configuration problem found at run time, when it can no longer be rejected.
 type Problem = &'static str;
 
 const TWO_NODE_AND_DEVICE: Problem = "two_node and quorum device cannot be configured at the same time!";
@@ -92,7 +92,7 @@ impl VoteQuorum {
         }
     }
 
-    /// Takes over what may change while the daemon runs, and tells the other nodes.
+    /// Applies the settings that may change at run time, and notifies the other nodes.
     pub(crate) fn reload_config(&mut self, ctx: &mut Ctx<'_>) {
         let before = self.own();
         self.options.tie_breaker = self.options.initial_tie_breaker.clone();
@@ -127,7 +127,7 @@ impl VoteQuorum {
         waiting.map(|waiting| waiting.push(told)).is_some()
     }
 
-    /// The configuration was read and is in force, or cannot be used.
+    /// Called when a reload has ended, successfully or not.
     pub(crate) fn reread_ends(&mut self, ctx: &mut Ctx<'_>, quorum: &mut Quorum) {
         for told in self.postponed.take().unwrap_or_default() {
             self.take_reconfigure(ctx, quorum, told);

@@ -59,7 +59,7 @@ impl VoteQuorum {
                 let name = m.text(16, NAME_FIELD)?;
                 match self.register_device(ctx, client, &name) {
                     Some(error) => error,
-                    // Answered when the registration has come round the ring.
+                    // The reply is sent when the ring delivers the registration.
                     None => return Some(()),
                 }
             }
@@ -218,7 +218,7 @@ impl VoteQuorum {
             return Some(CsError::NotExist);
         }
         if (NodeId(ring_node), ring_seq) != (self.ring.rep, self.ring.seq) {
-            // A verdict about an older membership.
+            // The poll refers to an older membership.
             return Some(CsError::MessageError);
         }
         if name != self.device_name {

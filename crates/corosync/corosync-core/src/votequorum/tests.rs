@@ -22,7 +22,7 @@ fn member(votes: u32) -> Node {
     Node { votes, expected: 3, ..Node::default() }
 }
 
-/// Three nodes that are listed.
+/// A node list with three nodes.
 fn three(options: &[&str]) -> Map {
     let mut map = Map::default();
     map.set("nodelist.local_node_pos", 0u32);
@@ -35,7 +35,7 @@ fn three(options: &[&str]) -> Map {
     map
 }
 
-/// … with a quorum device that may be given votes.
+/// The same with a quorum device, optionally with configured votes.
 fn with_device(options: &[&str], votes: Option<u32>) -> Map {
     let mut map = three(options);
     map.set("quorum.device.model", "net");
@@ -67,14 +67,14 @@ impl One {
         one
     }
 
-    /// A ring of these nodes comes next, and they are those that are left.
+    /// Installs a new ring with these remaining members.
     fn ring(&mut self, members: &[NodeId]) {
         let ring = RingId { seq: self.service.ring.seq + 4, ..RING };
         self.act(|service, ctx, _| service.sync_init(ctx, members, ring));
         self.act(VoteQuorum::sync_activate);
     }
 
-    /// … and they tell of themselves.
+    /// Installs a new ring with these members and delivers their node information.
     fn merge(&mut self, members: &[NodeId]) {
         let ring = RingId { seq: self.service.ring.seq + 4, ..RING };
         self.act(|service, ctx, _| service.sync_init(ctx, members, ring));
@@ -101,7 +101,7 @@ impl One {
         self.service.timeout(&mut ctx, &mut self.quorum);
     }
 
-    /// What was told to the other nodes with a message of this function: three numbers of it.
+    /// Three fields of each message of this function that was sent to the other nodes.
     fn told(&self, function: u32) -> Vec<[u32; 3]> {
         let numbers = |message: &Message| {
             let bytes = message.to_vec().into();
@@ -128,7 +128,7 @@ impl One {
         self.act(|service, ctx, quorum| service.deliver(ctx, quorum, 0, sender, view)).expect("whole");
     }
 
-    /// The error with which a request is answered; its messages come back as the ring would bring them.
+    /// Sends a request and returns its error code; the resulting messages are looped back as the ring would.
     fn ask(&mut self, request: Msg) -> u32 {
         self.out.clear();
         let bytes = request.done().into();
@@ -252,7 +252,7 @@ fn a_device_of_another_name_than_the_others_is_refused() {
     assert_eq!(one.ask(register(b"theirs")), CsError::Ok as u32);
 }
 
-/// are_we_quorate: the master wins only where that is allowed, and a change is told at once.
+/// are_we_quorate: master_wins applies only where it is allowed, and a change is reported immediately.
 #[test]
 fn the_devices_master_wins_alone() {
     let mut one = One::new(&[], 0);
@@ -267,8 +267,8 @@ fn the_devices_master_wins_alone() {
     assert_eq!((one.service.is_quorate, one.quorum.is_quorate()), (true, true));
 }
 
-/// sync_init and last_man_standing_timer_fn: the window opens where exactly the quorum is there and the lowest node of
-/// the last quorate partition is a member, though nobody has left.
+/// sync_init and last_man_standing_timer_fn: the window opens if the votes exactly meet the quorum and the lowest node of
+/// the last quorate partition is a member, even though no node has left.
 #[test]
 fn a_window_opens_at_the_quorum_with_the_tie_breaker() {
     let mut map = three(&["quorum.last_man_standing", "quorum.auto_tie_breaker"]);
@@ -283,7 +283,7 @@ fn a_window_opens_at_the_quorum_with_the_tie_breaker() {
     assert_eq!((one.service.own().expected, one.service.quorum), (3, 2));
 }
 
-/// message_handler_req_exec_votequorum_nodeinfo: without equals, a window that is open is closed.
+/// message_handler_req_exec_votequorum_nodeinfo: an open window is closed if the nodes' votes differ.
 #[test]
 fn the_window_closes_where_votes_differ() {
     let mut one = One::new(&["quorum.last_man_standing"], 0);
@@ -307,8 +307,8 @@ fn the_device_counts_as_a_remaining_member() {
     assert_eq!(one.service.own().expected, 4, "three nodes and the device");
 }
 
-/// message_handler_req_exec_votequorum_reconfigure: an administrator may lower what was counted, down to what was
-/// tracked, and the quorum with it.
+/// message_handler_req_exec_votequorum_reconfigure: an administrator may lower the expected votes, and thus the quorum, down
+/// to the tracked value.
 #[test]
 fn run_time_changes_may_lower_the_quorum() {
     let mut one = One::new(&[], 0);
@@ -331,7 +331,7 @@ fn run_time_changes_may_lower_the_quorum() {
     assert_eq!(one.service.quorum, 2);
 }
 
-/// … and what it cancels.
+/// An administrator can cancel wait_for_all.
 #[test]
 fn waiting_for_all_can_be_cancelled() {
     let mut map = three(&["quorum.wait_for_all"]);
@@ -370,7 +370,7 @@ fn a_leave_is_announced_if_others_downscale() {
     }
 }
 
-/// message_handler_req_exec_votequorum_qdevice_reg: the name is free when nobody has the device any more.
+/// message_handler_req_exec_votequorum_qdevice_reg: the name is released when no node has the device registered.
 #[test]
 fn the_devices_name_is_kept_while_somebody_has_it() {
     let mut one = One::new(&[], 0);
@@ -421,7 +421,7 @@ fn the_devices_master_must_have_its_vote() {
     }
 }
 
-/// votequorum_readconfig: a device without votes has one less than the nodes, and they are expected.
+/// votequorum_readconfig: by default a device has one vote less than there are nodes, and these count as expected votes.
 #[test]
 fn a_device_has_the_votes_of_all_nodes_but_one() {
     let one = One::of(with_device(&[], None), 0);
@@ -470,7 +470,7 @@ fn a_tie_breaker_ends_the_special_case_of_two() {
     assert_eq!((service.options.two_node, service.quorum), (false, 2));
 }
 
-/// votequorum_refresh_config and votequorum_readconfig: what a reload changes, and tells.
+/// votequorum_refresh_config and votequorum_readconfig: what a reload changes and announces.
 #[test]
 fn a_reload_takes_over_votes() {
     let mut map = three(&[]);
@@ -500,7 +500,7 @@ fn a_reload_ends_the_waiting_that_two_nodes_brought() {
     assert_eq!(one.map.number("runtime.votequorum.wait_for_all_status"), Some(0));
 }
 
-/// … where two nodes and a device are not possible together, the device that is there wins.
+/// If a reload makes two_node conflict with a device, the existing device wins.
 #[test]
 fn a_reload_decides_between_two_nodes_and_the_device() {
     for registered in [true, false] {
@@ -526,7 +526,7 @@ fn a_reload_with_an_even_number_of_nodes_brings_the_tie_breaker_back() {
     assert_eq!((&one.service.options.tie_breaker, kind(&one)), (&TieBreaker::Lowest, Some(1)));
 }
 
-/// message_handler_req_lib_votequorum_getinfo: the highest of what the members expect.
+/// message_handler_req_lib_votequorum_getinfo: reports the highest expected votes of any member.
 #[test]
 fn the_highest_expected_votes_are_reported() {
     let mut one = One::new(&[], 0);

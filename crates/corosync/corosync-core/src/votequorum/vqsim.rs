@@ -25,14 +25,14 @@ use scripts::{Random, fixed_scripts, random_script};
 use theirs::Theirs;
 
 const PARTITIONS: usize = 4;
-/// Window that has always passed before the next step.
+/// A window that always expires before the next step.
 const SHORT_WINDOW_MS: u32 = 150;
-/// Window that never passes.
+/// A window that never expires.
 const LONG_WINDOW_MS: u32 = 600_000;
 /// Scripts that run at once: the simulated nodes mostly sleep.
 const PARALLEL: usize = 24;
 const SEEDS: u64 = 300;
-/// Scripts whose answers are recorded, and what stands above them.
+/// The number of scripts with recorded answers, and the header of the recording.
 const RECORDED_SEEDS: u64 = 900;
 const HEAD: &str = "# Answers of corosync-vqsim 3.1.7, written with VQSIM_RECORD (see vqsim.rs).\n";
 /// A difference counts only if it recurs: once in ten thousand situations a simulated node is so late that it acts on the
@@ -45,9 +45,9 @@ enum Step {
     Up(usize, u32),
     /// A node stops without announcing it.
     Down(u32),
-    /// Nodes change over to a partition.
+    /// Move nodes to a partition.
     Move(usize, Vec<u32>),
-    /// The nodes of the second partition come into the first.
+    /// Merge the second partition into the first.
     Join(usize, usize),
 }
 
@@ -139,7 +139,7 @@ impl Script {
     }
 }
 
-/// What one node says about itself.
+/// The state that one node reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Verdict {
     partition: usize,
@@ -157,7 +157,7 @@ struct Ours {
     out: VecDeque<Output>,
     /// Messages of its partition that it has read.
     read: usize,
-    /// How often it will still act on what it has.
+    /// The number of pending activations.
     activations: u32,
     has_sent: bool,
 }
@@ -234,7 +234,7 @@ impl Stage {
         }
     }
 
-    /// Lets everything happen that has to, in some order.
+    /// Runs all pending events in a random order.
     fn run(&mut self, random: &mut Random) {
         let acts_first = random.one_in(2);
         for partition in 0..PARTITIONS {
@@ -346,13 +346,13 @@ impl Stage {
     }
 }
 
-/// Courses of events that each step keeps, and how many are tried at most to find one that fits.
+/// The number of interleavings kept per step, and the maximum tried to find a match.
 const COURSES: usize = 96;
-/// So few are kept at first of a script whose answers are recorded.
+/// The smaller number kept at first for a script with recorded answers.
 const COURSES_AT_FIRST: usize = 8;
 const TRIES: usize = 8000;
 
-/// Courses of events up to and including `step` that end as `seen`.
+/// Interleavings up to and including `step` that end in `seen`.
 fn courses(
     script: &Script,
     before: &[Stage],
@@ -431,7 +431,7 @@ fn scripts(seeds: u64) -> Vec<Script> {
     fixed_scripts().into_iter().chain((0..seeds).map(random_script)).collect()
 }
 
-/// Does something with every script, on several threads; the results in the scripts' order.
+/// Applies `act` to every script on several threads, and returns the results in script order.
 fn on_all<T: Send>(scripts: &[Script], threads: usize, act: impl Fn(&Script, usize) -> T + Sync) -> Vec<T> {
     let next = std::sync::atomic::AtomicUsize::new(0);
     let results = std::sync::Mutex::new(BTreeMap::new());
@@ -466,7 +466,7 @@ fn verdicts_are_those_that_vqsim_gave() {
     assert!(differences.is_empty(), "{} differences:\n{}", differences.len(), differences.join("\n"));
 }
 
-/// `VQSIM_RECORD=FILE` asks about all scripts that are recorded and writes the answers down.
+/// `VQSIM_RECORD=FILE` runs all recorded scripts again and writes the answers to the file.
 #[test]
 fn verdicts_are_those_of_vqsim() {
     if Command::new("corosync-vqsim").arg("-h").output().is_err() {

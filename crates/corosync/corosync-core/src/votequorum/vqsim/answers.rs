@@ -1,7 +1,7 @@
 //! The simulator's answers as they are recorded: for each script a line with its name, and one for each situation.
 //!
-//! `1,2:0+ 3:1-=3,4`: nodes 1 and 2 are in partition 0, quorate, and each other's members; node 3 in partition 1 is not
-//! and counts node 4 as a member.
+//! `1,2:0+ 3:1-=3,4`: nodes 1 and 2 are in partition 0, are quorate and see each other as members; node 3 is in partition 1,
+//! is not quorate and counts node 4 as a member.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

@@ -149,7 +149,7 @@ impl Random {
 pub(super) fn random_options(random: &mut Random, nodes: usize) -> Vec<(&'static str, String)> {
     let mut options: Vec<(&'static str, String)> = Vec::new();
     let mut on = |key, value: String| options.push((key, value));
-    // With more nodes it means nothing until no more than two are left.
+    // With more nodes, two_node has no effect until at most two are left.
     let two_node = random.one_in(if nodes == 2 { 2 } else { 12 });
     if two_node {
         on("two_node", "1".to_owned());

@@ -14,7 +14,7 @@ pub(super) struct Theirs {
     _directory: Directory,
 }
 
-/// A directory of its own: the simulator keeps the file of expected_votes_tracking where it runs.
+/// A private working directory, because the simulator stores the expected_votes_tracking file there.
 pub(super) struct Directory(std::path::PathBuf);
 
 impl Drop for Directory {
@@ -23,7 +23,7 @@ impl Drop for Directory {
     }
 }
 
-/// What cannot be compared: a node of the simulator died.
+/// A simulated node died, so there is nothing to compare.
 pub(super) struct Crashed;
 
 impl Theirs {
@@ -58,7 +58,7 @@ impl Theirs {
         writeln!(stdin, "{line}").and_then(|()| stdin.flush()).map_err(|_| Crashed)
     }
 
-    /// Everything that the nodes say now: what is between the command's echo and the line about fencing.
+    /// The current state of all nodes: the output between the command's echo and the line about fencing.
     pub(super) fn show(&mut self) -> Result<Verdicts, Crashed> {
         self.say("show")?;
         let mut echoed = false;
@@ -82,8 +82,7 @@ impl Theirs {
         Err(Crashed)
     }
 
-    /// Waits until the answers stay the same and are found possible, or until time is up.
-    /// Err: the last ones, which are not.
+    /// Waits until the answers are stable and possible. On timeout, returns the last answers as an error.
     pub(super) fn settle(
         &mut self,
         at_least: Duration,
@@ -111,7 +110,7 @@ impl Theirs {
 
 impl Drop for Theirs {
     fn drop(&mut self) {
-        // Its nodes end with it only if it is asked.
+        // The simulator's nodes exit with it only if it is asked to exit.
         if let Some(mut stdin) = self.child.stdin.take() {
             let _ = writeln!(stdin, "exit");
         }
