@@ -23,7 +23,7 @@ const AF_INET6: u32 = 10;
 /// One interface of the ring.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RingStatus {
-    /// Link number, address or both, as the transport says it.
+    /// The link number, address or both, as the transport reports them.
     pub name: String,
     pub status: String,
 }
@@ -57,15 +57,15 @@ pub struct NodeStatus {
 /// How forcefully to request a shutdown of Corosync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ShutdownKind {
-    /// Clients that track may refuse.
+    /// Tracking clients may refuse.
     Request = 0,
-    /// Clients are told but cannot refuse.
+    /// Clients are notified but cannot refuse.
     Regardless = 1,
-    /// At once.
+    /// Shut down immediately.
     Immediate = 2,
 }
 
-/// What trackers are asked.
+/// An event for tracking clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CfgEvent {
     /// Asks whether Corosync may shut down. Answer with [`Cfg::reply_to_shutdown`]. The number is that of [`ShutdownKind`].
@@ -81,7 +81,7 @@ impl Cfg {
         Ok(Cfg(Connection::open("cfg")?))
     }
 
-    /// How long calls are repeated while Corosync says "try again" (default 20 s; zero: not at all).
+    /// Sets how long calls are retried on TRY_AGAIN (default 20 s; zero disables retries).
     pub fn set_retry(&mut self, retry_for: std::time::Duration) {
         self.0.set_retry(retry_for);
     }
@@ -139,7 +139,7 @@ impl Cfg {
         Reader::new(&answer, "cfg local node").node(24)
     }
 
-    /// Has all nodes read their configuration files again.
+    /// Makes all nodes reload their configuration files.
     pub fn reload(&mut self) -> Result<(), Error> {
         self.0.call(7, Writer::new(16)).map(drop)
     }

@@ -9,7 +9,7 @@ use std::os::fd::BorrowedFd;
 pub const MAX_KEY_BYTES: usize = 255;
 const KEY_VALUE_BYTES: usize = 256;
 
-/// Which table.
+/// Selects a map.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Map {
     #[default]
@@ -22,7 +22,7 @@ pub mod track {
     pub const DELETE: i32 = 1;
     pub const MODIFY: i32 = 2;
     pub const ADD: i32 = 4;
-    /// The key is the start of the keys that are meant.
+    /// Track all keys that have the given key as a prefix.
     pub const PREFIX: i32 = 8;
 }
 
@@ -39,13 +39,13 @@ pub enum Value {
     U64(u64),
     Float(f32),
     Double(f64),
-    /// Without the NUL that ends it in Corosync.
+    /// Without Corosync's terminating NUL.
     String(String),
     Binary(Vec<u8>),
 }
 
 impl Value {
-    /// Corosync's number of the type.
+    /// Corosync's type code.
     pub fn type_code(&self) -> u8 {
         match self {
             Value::I8(_) => 1,
@@ -63,7 +63,7 @@ impl Value {
         }
     }
 
-    /// Corosync's bytes of the value.
+    /// The value in Corosync's encoding.
     pub fn to_bytes(&self) -> Vec<u8> {
         match self {
             Value::I8(v) => v.to_ne_bytes().to_vec(),
@@ -85,7 +85,7 @@ impl Value {
         }
     }
 
-    /// The value of a type code and bytes; `None` if they do not fit together.
+    /// Decodes a value; `None` if the bytes do not match the type code.
     pub fn from_bytes(type_code: u8, bytes: &[u8]) -> Option<Value> {
         Some(match type_code {
             1 => Value::I8(i8::from_ne_bytes(bytes.try_into().ok()?)),
@@ -107,7 +107,7 @@ impl Value {
         })
     }
 
-    /// The number, if it is a whole one that is not negative.
+    /// The value, if it is a non-negative integer.
     pub fn as_u64(&self) -> Option<u64> {
         match self {
             Value::I8(v) => u64::try_from(*v).ok(),
@@ -130,14 +130,14 @@ impl Value {
     }
 }
 
-/// Names a subscription.
+/// Identifies a subscription.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct TrackId(u64);
 
 /// A key changed. `event` is one of [`track::ADD`], [`track::DELETE`], [`track::MODIFY`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct CmapEvent {
-    /// What was given to [`Cmap::track`].
+    /// The value passed to [`Cmap::track`].
     pub instance: u64,
     pub key: String,
     pub event: i32,
@@ -154,7 +154,7 @@ impl Cmap {
         Ok(Cmap(Connection::open("cmap")?))
     }
 
-    /// Opens another table than the configuration.
+    /// Opens the given map instead of the configuration map.
     pub fn open_map(map: Map) -> Result<Cmap, Error> {
         let mut cmap = Cmap::open()?;
         if map != Map::Configuration {
@@ -163,7 +163,7 @@ impl Cmap {
         Ok(cmap)
     }
 
-    /// How long calls are repeated while Corosync says "try again" (default 20 s; zero: not at all).
+    /// Sets how long calls are retried on TRY_AGAIN (default 20 s; zero disables retries).
     pub fn set_retry(&mut self, retry_for: std::time::Duration) {
         self.0.set_retry(retry_for);
     }
@@ -202,7 +202,7 @@ impl Cmap {
         self.0.call(1, key_field(Writer::new(280), key)?).map(drop)
     }
 
-    /// Adds to a whole number.
+    /// Adds `step` to an integer value.
     pub fn adjust(&mut self, key: &str, step: i32) -> Result<(), Error> {
         self.0.call(3, key_field(Writer::new(288), key)?.put(280, &step.to_ne_bytes())).map(drop)
     }
@@ -223,7 +223,7 @@ impl Cmap {
         outcome
     }
 
-    /// Asks for events about a key. `kinds`: bits of [`track`]; `instance` comes back in the events.
+    /// Subscribes to changes of a key. `kinds` is a mask of [`track`] bits; `instance` is returned in the events.
     pub fn track(&mut self, key: &str, kinds: i32, instance: u64) -> Result<TrackId, Error> {
         let request = key_field(Writer::new(296), key)?.put(280, &kinds.to_ne_bytes()).u64(288, instance);
         let answer = self.0.call(7, request)?;

@@ -6,11 +6,11 @@ use qb::ResponseHeader;
 use std::os::fd::BorrowedFd;
 use std::time::{Duration, Instant};
 
-/// Requests that the services themselves allow are at most this long.
+/// The maximum request size that the services accept.
 pub(crate) const MAX_REQUEST_BYTES: usize = 8192 * 128;
-/// Longest wait for one answer.
+/// The timeout of one call.
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
-/// How long a call that is answered with "try again" is repeated: Corosync says so while it synchronises.
+/// How long a call is retried on TRY_AGAIN, which Corosync returns while it synchronises.
 const RETRY_FOR: Duration = Duration::from_secs(20);
 const RETRY_PAUSE_MIN: Duration = Duration::from_millis(1);
 const RETRY_PAUSE_MAX: Duration = Duration::from_millis(50);
@@ -22,7 +22,7 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    /// Connects, repeating while the service says that it is not ready.
+    /// Connects, retrying while the service is not ready.
     pub(crate) fn open(service: &str) -> Result<Connection, Error> {
         let start = Instant::now();
         let mut pause = RETRY_PAUSE_MIN;

@@ -14,7 +14,7 @@ use crate::wire::{Reader, Writer};
 pub const MAX_NAME_BYTES: usize = 128;
 /// Largest message sent in one piece; larger ones go in fragments.
 pub const MAX_FRAGMENT_BYTES: usize = MAX_REQUEST_BYTES - 1024;
-/// Largest message that is put together from fragments.
+/// Maximum size of a reassembled message.
 pub const MAX_ASSEMBLED_BYTES: usize = 256 * 1024 * 1024;
 
 const NAME_FIELD_BYTES: usize = 136;
@@ -89,11 +89,11 @@ pub struct CpgAddress {
     pub node: NodeId,
     pub pid: u32,
     pub reason: Reason,
-    /// More about [`Reason::NodeDown`].
+    /// Details for [`Reason::NodeDown`].
     pub departure: Departure,
 }
 
-/// What happens in the groups that were joined.
+/// An event in a joined group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CpgEvent {
     Message {
@@ -116,7 +116,7 @@ pub enum CpgEvent {
 }
 
 impl CpgEvent {
-    /// Reads an event that came whole; `None` if it is none of this service, or a part of a long message.
+    /// Parses an event; `None` if it is not a CPG event or is a fragment of a long message.
     pub fn read(bytes: &[u8]) -> Result<Option<CpgEvent>, Error> {
         decode(Reader::new(bytes, "a cpg event").i32(0)?, bytes, &mut HashMap::new())
     }
@@ -125,9 +125,9 @@ impl CpgEvent {
 /// What is known of nodes that have left a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Losses {
-    /// They have left as a whole.
+    /// Nodes that have left entirely.
     pub dead: Vec<NodeId>,
-    /// Those of them on which only Corosync has exited.
+    /// The departed nodes on which only Corosync has exited.
     pub hosts_up: Vec<NodeId>,
     /// They have left because this node stalled.
     pub after_pause: bool,
@@ -144,7 +144,7 @@ impl Losses {
     }
 }
 
-/// What [`Cpg::list`] walks through.
+/// What [`Cpg::list`] iterates over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope<'a> {
     /// Each group once.
@@ -175,7 +175,7 @@ impl Cpg {
         Ok(Cpg { connection: Connection::open("cpg")?, fragments: HashMap::new() })
     }
 
-    /// How long calls are repeated while Corosync says "try again" (default 20 s; zero: not at all).
+    /// Sets how long calls are retried on TRY_AGAIN (default 20 s; zero disables retries).
     pub fn set_retry(&mut self, retry_for: std::time::Duration) {
         self.connection.set_retry(retry_for);
     }
@@ -196,8 +196,8 @@ impl Cpg {
         Reader::new(&answer, "cpg local node").node(24)
     }
 
-    /// Joins a group. The name's bytes count, also a NUL at its end (Pacemaker's groups have one).
-    /// `ring_changes`: a first [`CpgEvent::Ring`] follows at once.
+    /// Joins a group. All bytes of the name are significant, including a trailing NUL (Pacemaker's groups have one). With
+    /// `ring_changes`, a first [`CpgEvent::Ring`] follows immediately.
     pub fn join(&mut self, group: &[u8], ring_changes: bool) -> Result<(), Error> {
         let flags = if ring_changes { FLAG_INITIAL_TOTEM_CONFCHG } else { 0 };
         let request = name(Writer::new(168), 16, group)?.u32(152, std::process::id()).u32(160, flags);
@@ -214,8 +214,8 @@ impl Cpg {
         self.connection.call(8, Writer::new(16)).map(drop)
     }
 
-    /// Sends a message to the group that was joined. Does not repeat: [`Error::TryAgain`] means that nothing was
-    /// sent and the caller should serve its events, then try again.
+    /// Sends a message to the joined group, without retrying. [`Error::TryAgain`] means that nothing was sent; the caller
+    /// should handle its events and then retry.
     pub fn mcast(&mut self, guarantee: Guarantee, parts: &[&[u8]]) -> Result<(), Error> {
         let length: usize = parts.iter().map(|p| p.len()).sum();
         if length > MAX_FRAGMENT_BYTES {
@@ -233,8 +233,8 @@ impl Cpg {
         self.connection.send(&pieces)
     }
 
-    /// As [`Cpg::mcast`] of one message, which may need several attempts: `sent` tells how much of it Corosync has taken, 0
-    /// at first. After [`Error::TryAgain`] the same message is to be sent on before any other.
+    /// Like [`Cpg::mcast`], for a message that may need several attempts. `sent` starts at 0 and counts the bytes that
+    /// Corosync has accepted. After [`Error::TryAgain`], the same message must be resumed before any other is sent.
     pub fn mcast_on(&mut self, guarantee: Guarantee, data: &[u8], sent: &mut usize) -> Result<(), Error> {
         if data.len() <= MAX_FRAGMENT_BYTES {
             return self.mcast(guarantee, &[data]);
@@ -255,7 +255,7 @@ impl Cpg {
                 .u32(48, kind)
                 .put(56, fragment);
             match self.connection.call(12, request) {
-                // The members have changed: some have not seen the beginning.
+                // The membership has changed, and some members have missed the start of the message.
                 Err(Error::Status(Status::INTERRUPT)) => {
                     *sent = 0;
                     return Err(Error::TryAgain);

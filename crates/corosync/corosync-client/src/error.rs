@@ -88,7 +88,7 @@ pub enum Error {
     /// Corosync exited or closed the connection; open a new one.
     #[error("the engine has closed the connection")]
     Disconnected,
-    /// Corosync is busy (it synchronises, or flow control is on) and was so for the whole time of retrying.
+    /// Corosync was busy (synchronising, or under flow control) for the whole retry period.
     #[error("the engine is busy, try again")]
     TryAgain,
     #[error("the engine does not answer")]
@@ -99,7 +99,7 @@ pub enum Error {
     /// Corosync's message violates the protocol.
     #[error("unexpected message of the engine in {0}")]
     Protocol(&'static str),
-    /// A name or value is longer than Corosync takes.
+    /// A name or value exceeds Corosync's limit.
     #[error("{what} is longer than {limit} bytes")]
     TooLong { what: &'static str, limit: usize },
     #[error("cannot talk to the engine: {0}")]
@@ -107,7 +107,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// The status code that upstream's libraries have for it, if there is one.
+    /// The equivalent status code of upstream's libraries, if any.
     pub fn status(&self) -> Option<Status> {
         match self {
             Error::Status(status) => Some(*status),
@@ -118,7 +118,7 @@ impl Error {
         }
     }
 
-    /// True if nothing answers under the service's name: Corosync is not running.
+    /// True if the service is not listening, which means that Corosync is not running.
     pub fn is_not_running(&self) -> bool {
         matches!(self, Error::Connect(ConnectError::NotRunning { .. }))
     }

@@ -13,7 +13,7 @@ const TRACK_CURRENT: u32 = 1;
 const TRACK_CHANGES: u32 = 2;
 const TRACK_STOP: u32 = 4;
 
-/// Something changed.
+/// A change of quorum or membership.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum QuorumEvent {
     /// Quorum and members (model 0).
@@ -48,7 +48,7 @@ impl Quorum {
         Ok(Quorum { connection, enabled })
     }
 
-    /// How long calls are repeated while Corosync says "try again" (default 20 s; zero: not at all).
+    /// Sets how long calls are retried on TRY_AGAIN (default 20 s; zero disables retries).
     pub fn set_retry(&mut self, retry_for: std::time::Duration) {
         self.connection.set_retry(retry_for);
     }
@@ -95,7 +95,7 @@ impl Quorum {
 }
 
 impl QuorumEvent {
-    /// Reads an event; `None` if it is none of this service.
+    /// Parses an event; `None` if it is not a quorum event.
     pub fn read(bytes: &[u8]) -> Result<Option<QuorumEvent>, Error> {
         decode(Reader::new(bytes, "a quorum event").i32(0)?, bytes)
     }

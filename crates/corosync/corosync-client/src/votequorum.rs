@@ -1,4 +1,4 @@
-//! Votes behind the quorum (`votequorum_overview(3)`).
+//! The votes that determine quorum (`votequorum_overview(3)`).
 
 use std::os::fd::BorrowedFd;
 
@@ -62,7 +62,7 @@ pub struct NodeInfo {
     pub device_name: String,
 }
 
-/// Something changed. `context` is what was given to [`VoteQuorum::track`].
+/// A votequorum notification. `context` is the value passed to [`VoteQuorum::track`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum VoteQuorumEvent {
     Quorum { quorate: bool, context: u64, nodes: Vec<(NodeId, NodeState)> },
@@ -79,7 +79,7 @@ impl VoteQuorum {
         Ok(VoteQuorum(Connection::open("votequorum")?))
     }
 
-    /// How long calls are repeated while Corosync says "try again" (default 20 s; zero: not at all).
+    /// Sets how long calls are retried on TRY_AGAIN (default 20 s; zero disables retries).
     pub fn set_retry(&mut self, retry_for: std::time::Duration) {
         self.0.set_retry(retry_for);
     }

@@ -1,4 +1,4 @@
-//! Fields at fixed places of a message.
+//! Message fields at fixed offsets.
 
 use base::NodeId;
 
@@ -104,7 +104,7 @@ impl Writer {
         self.put(0, &id.to_ne_bytes()).put(8, &size.to_ne_bytes()).bytes
     }
 
-    /// The bytes as they are.
+    /// The raw bytes.
     pub(crate) fn into_bytes(self) -> Vec<u8> {
         self.bytes
     }

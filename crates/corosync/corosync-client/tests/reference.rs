@@ -1,4 +1,4 @@
-//! All clients against upstream Corosync, alone in namespaces of this test's own.
+//! Tests all clients against a single upstream Corosync in private namespaces.
 
 #![allow(clippy::unwrap_used)]
 
@@ -41,7 +41,7 @@ fn start() -> Option<Services> {
     Some(Services(child))
 }
 
-/// Ends Corosync also when the test fails.
+/// Stops Corosync even if the test fails.
 struct Services(Child);
 
 impl Drop for Services {
@@ -230,7 +230,7 @@ fn check_cfg() {
     assert_eq!(cfg.node_status(NodeId(7)).unwrap().node, NodeId(7));
     cfg.reload().unwrap();
     cfg.track().unwrap();
-    // A tracker is asked before a polite shutdown and may refuse; the program then says so on standard error.
+    // A tracking client is consulted before a shutdown request and may refuse; the tool then reports that on standard error.
     let mut asking = Command::new("corosync-cfgtool");
     let asking = asking.arg("-H").stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
     until("the question", || cfg.poll_event().unwrap());
