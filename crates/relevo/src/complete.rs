@@ -39,18 +39,18 @@ fn possible(program: &str, before: &[&str], is_option: bool) -> Words {
     }
 }
 
-/// What may follow `relevo`.
+/// The subcommands of `relevo`.
 fn own_words() -> impl Iterator<Item = (&'static str, &'static str)> {
     crate::names().map(|name| (name, "")).chain(crate::COMMANDS.iter().copied())
 }
 
-/// The beginning of a description, without its further sentences.
+/// The first sentence of a description.
 fn short(about: &str) -> String {
     let sentence = about.split(". ").next().unwrap_or_default().trim_end_matches('.');
     sentence.chars().take(ABOUT_LENGTH).collect()
 }
 
-/// Commands of pcs as words without options. One option has its value in a word of its own.
+/// The arguments of a pcs command without its options. One option takes its value as a separate argument.
 fn plain<'a>(before: &[&'a str]) -> Vec<&'a str> {
     let is_value = |at: usize| at > 0 && before.get(at - 1) == Some(&"-f");
     let words = before.iter().enumerate().filter(|(at, word)| !word.starts_with('-') && !is_value(*at));
@@ -76,7 +76,7 @@ fn pcs_words(before: &[&str]) -> Words {
     if words.is_empty() { named_by_synopsis(&before) } else { words }
 }
 
-/// The command that the words begin with, if its path is complete.
+/// The command that the arguments begin with, if its path is complete.
 fn pcs_command(before: &[&str]) -> Option<&'static pcs::router::Command> {
     let fits = |command: &&pcs::router::Command| {
         let path: Vec<&str> = command.path.split(' ').collect();
@@ -90,7 +90,7 @@ fn pcs_options(before: &[&str]) -> Words {
     own.iter().chain(&["--help", "--debug"]).map(|option| ((*option).to_owned(), String::new())).collect()
 }
 
-/// Resources and nodes of the cluster, where the command asks for some.
+/// The cluster's resources and nodes, if the command's synopsis expects them.
 fn named_by_synopsis(before: &[&str]) -> Words {
     let Some(command) = pcs_command(before) else { return Words::new() };
     let asks_for = |what: &str| command.synopsis.contains(what);
@@ -113,7 +113,7 @@ fn named_by_synopsis(before: &[&str]) -> Words {
     named.collect()
 }
 
-/// What `crm help` lists for the levels that were entered.
+/// The commands that `crm help` lists for the current level.
 fn crm_words(before: &[&str]) -> Words {
     let text = said(&[&["crm", "help"], before].concat());
     let line = text.lines().next().and_then(|line| line.split_once(": ")).map_or("", |(_, words)| words);

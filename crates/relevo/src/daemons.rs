@@ -5,7 +5,7 @@ use std::ffi::OsString;
 
 const EXIT_USAGE: i32 = 64;
 
-/// What an option takes.
+/// The value type of an option.
 enum Takes {
     Boolean,
     Integer,
@@ -17,7 +17,7 @@ enum Takes {
 
 use Takes::{Boolean, Integer, OneOf, Percentage, Text, Time};
 
-/// Name, kind and default.
+/// Name, type and default.
 type Described = (&'static str, Takes, &'static str);
 
 const QUORUM_POLICIES: Takes = OneOf(&["stop", "freeze", "ignore", "demote", "suicide"]);
@@ -57,7 +57,7 @@ const SCHEDULER: &[Described] = &[
     ("stonith-action", OneOf(&["reboot", "off", "poweroff"]), "reboot"),
     ("stonith-timeout", Time, "60s"),
     ("have-watchdog", Boolean, "false"),
-    // As in newer releases; it was "false".
+    // As in newer Pacemaker releases; the default used to be "false".
     ("concurrent-fencing", Boolean, "true"),
     ("startup-fencing", Boolean, "true"),
     ("priority-fencing-delay", Time, "0"),

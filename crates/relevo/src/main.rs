@@ -12,14 +12,14 @@ use std::process::ExitCode;
 /// An entry point: takes the arguments and returns an exit status.
 type Entry = fn(Vec<OsString>) -> i32;
 
-/// Exit status of a wrong command line (EX_USAGE).
+/// Exit status for an invalid command line (EX_USAGE).
 const USAGE: u8 = 64;
 /// Exit status when the output could not be written (EX_IOERR).
 const OUTPUT_LOST: u8 = 74;
 /// The same for the commands that are Python programs upstream.
 const PYTHON_OUTPUT_LOST: u8 = 120;
 
-/// Names that no crate of tools groups.
+/// Entry points that no tools crate provides.
 const DAEMONS: &[(&str, Entry)] = &[
     ("pacemakerd", manager::main),
     ("pacemaker-fenced", pacemakerd::fenced_main),
@@ -48,7 +48,7 @@ const WORDS: &[(&str, Entry)] = &[
     ("doctor", doctor::main),
 ];
 
-/// The user-facing ones, with their descriptions.
+/// The user-facing subcommands, with their descriptions.
 const COMMANDS: &[(&str, &str)] = &[
     ("status", "The state of the cluster"),
     ("events", "What happened, in plain words"),
@@ -67,7 +67,7 @@ fn main() -> ExitCode {
     run().into()
 }
 
-/// The program, to its exit status.
+/// Runs the program and returns its exit status.
 fn run() -> u8 {
     let mut words = std::env::args_os();
     let own = words.next().unwrap_or_default();
@@ -125,7 +125,7 @@ fn delivered(name: &str, status: u8) -> u8 {
     }
 }
 
-/// Commands of a node, under their usual names.
+/// A node's commands, under their upstream names.
 fn commands() -> impl Iterator<Item = (&'static str, Entry)> {
     DAEMONS
         .iter()

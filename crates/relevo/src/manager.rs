@@ -21,14 +21,14 @@ const TOOL: Tool = Tool {
             opt("shutdown", Some('S'), Value::None, "Stop the manager that runs here, with all that it runs"),
             opt("standby", Some('s'), Value::None, "Join the cluster in standby"),
             opt("features", Some('F'), Value::None, "Show the version of the protocol between nodes"),
-            // It always runs in the foreground.
+            // The daemon always runs in the foreground.
             opt("foreground", Some('f'), Value::None, ""),
             opt("pid-file", Some('p'), Value::Required("FILE"), ""),
         ],
     )],
 };
 
-/// A resource may take long to stop.
+/// The shutdown timeout; a resource may take a long time to stop.
 const PATIENCE: Duration = Duration::from_secs(30 * 60);
 /// Equivalent to `--standby`; overrides the settings files.
 const START_STATE: &str = "PCMK_node_start_state";

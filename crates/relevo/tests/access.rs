@@ -1,4 +1,4 @@
-//! Who gets into the node daemon, and what they may do there: asked over HTTPS, as nodes and browsers do.
+//! Authentication and authorisation in the node daemon, tested over HTTPS as nodes and browsers use it.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use common::{Cluster, PASSWORD, cluster};
 
-/// Makes `alice`, a member of haclient, `bob`, who is none, and gives root a password.
+/// Creates `alice`, who is in haclient, and `bob`, who is not, and gives root a password.
 const USERS: &str = "useradd alice -G haclient 2>/dev/null; useradd bob 2>/dev/null; \
     printf 'alice:a1\\nbob:b1\\nroot:r1\\n' | chpasswd && id alice bob";
 
@@ -27,7 +27,7 @@ impl Cluster {
         self.ask("remote/auth", &format!("-d username={user} -d password={password}")).1
     }
 
-    /// The status of a call with somebody's token.
+    /// The HTTP status of a call with this token.
     fn call(&self, token: &str, name: &str, more: &str) -> String {
         self.ask(&format!("remote/{name}"), &format!("-b 'token={token}' {more}")).0
     }
@@ -38,7 +38,7 @@ fn permissions_hold_for_every_call() {
     let Some(c) = cluster("rights", 2) else { return };
     c.ok("nodo1", USERS);
 
-    // Only members of haclient get a token: root with its password does not.
+    // Only members of haclient get a token; root does not, even with its password.
     assert_eq!(c.token("root", "r1"), "");
     assert_eq!(c.token("bob", "b1"), "");
     assert_eq!(c.token("alice", "wrong"), "");
@@ -46,18 +46,18 @@ fn permissions_hold_for_every_call() {
     let hacluster = c.token("hacluster", PASSWORD);
     assert!(alice.len() >= 32 && hacluster.len() >= 32, "{alice} {hacluster}");
 
-    // Without a file members may read and write, but get no secrets.
+    // Without a settings file, members may read and write, but cannot read secrets.
     assert_eq!(c.call(&alice, "get_corosync_conf", ""), "200");
     assert_eq!(c.call(&alice, "cluster_enable", ""), "200");
     assert_eq!(c.call(&alice, "get_cluster_known_hosts", ""), "403");
     assert_eq!(c.call(&hacluster, "get_cluster_known_hosts", ""), "200");
     assert_eq!(c.call("0123", "get_corosync_conf", ""), "401");
 
-    // The superuser may act for others, with their rights; nobody else may.
+    // Only the superuser may act on behalf of other users, with their permissions.
     assert_eq!(c.call(&format!("{hacluster};CIB_user=alice"), "get_cluster_known_hosts", ""), "403");
     assert_eq!(c.call(&format!("{alice};CIB_user=hacluster"), "get_cluster_known_hosts", ""), "403");
 
-    // What the file gives holds from the next call on.
+    // Permissions from the file apply from the next call on.
     let settings = r#"{"format_version": 2, "data_version": 1, "clusters": [], "permissions": {"local_cluster":
         [{"type": "user", "name": "alice", "allow": ["read"]}]}}"#;
     c.ok("nodo1", &format!("printf %s '{settings}' > /var/lib/pcsd/pcs_settings.conf"));
@@ -67,7 +67,7 @@ fn permissions_hold_for_every_call() {
     }
     assert_eq!(c.call(&hacluster, "cluster_enable", ""), "200");
 
-    // Who may change resources does not get at rights by taking the settings away: there are defaults without them.
+    // A user with write permission cannot gain more by deleting the settings, which would restore the defaults.
     c.ok("nodo1", "sed -i s/read/write/ /var/lib/pcsd/pcs_settings.conf");
     let file = |kind: &str, more: &str| format!("-d 'data_json={{\"f\":{{\"type\":\"{kind}\"{more}}}}}'");
     assert_eq!(c.call(&alice, "remove_file", &file("pcsd_settings", "")), "403");
@@ -75,7 +75,7 @@ fn permissions_hold_for_every_call() {
     assert_eq!(c.call(&alice, "put_file", &file("pcmk_remote_authkey", ",\"data\":\"eA==\"")), "200");
     assert_eq!(c.call(&alice, "get_permissions", ""), "403");
 
-    // Who leaves the group is out at once, with an old token too.
+    // A user who leaves the group loses access immediately, even with an existing token.
     c.ok("nodo1", "gpasswd -d alice haclient 2>/dev/null; id -Gn alice");
     assert_eq!(c.call(&alice, "get_corosync_conf", ""), "401");
 
@@ -107,7 +107,7 @@ fn other_nodes_ask_for_the_rights_of_who_began_it() {
     c.all_online();
     c.ok("nodo1", "su alice -s /bin/sh -c 'pcs cluster corosync nodo2.example.com'");
 
-    // With access rules, the answers of all nodes together hold no more than one of them would say.
+    // With ACLs, the combined answers of all nodes reveal no more than a single node would.
     c.ok("nodo1", "pcs resource create HIDDEN ocf:pacemaker:Dummy && pcs acl enable");
     let alice = c.token("alice", "a1");
     let text = c.ask("remote/cluster_status", &format!("-b token={alice}")).1;
@@ -135,7 +135,7 @@ fn sessions_of_browsers() {
     assert_eq!(log_in("-H 'Sec-Fetch-Site: same-origin'"), "303");
     assert_eq!(c.ask("manage/state.json", "-b /run/jar").0, "200");
 
-    // The event stream speaks several times a second and ends with the session.
+    // The event stream sends several times a second and ends with the session.
     let stream = "timeout 20 curl -skN -b /run/jar https://nodo1.example.com:2224/manage/events > /run/events & p=$!; \
         sleep 2; curl -sk -b /run/jar -X POST https://nodo1.example.com:2224/logout; wait $p; echo ended $?; cat /run/events";
     let text = c.run("host", stream).1;
@@ -143,7 +143,7 @@ fn sessions_of_browsers() {
     assert!(text.matches("event: beat").count() >= 3 && text.contains("\"running\":true"), "{text}");
     assert_eq!(c.ask("manage/state.json", "-b /run/jar").0, "401");
 
-    // Every answer carries the headers that protect a browser, errors and redirects too.
+    // Every response has the browser security headers, including errors and redirects.
     for path in ["", "login", "manage/state.json", "remote/nothing", "nothing", "assets/icon.svg"] {
         let headers = c.ask(path, "-D - -o /dev/null").1.to_lowercase();
         for name in [
@@ -155,7 +155,7 @@ fn sessions_of_browsers() {
             assert!(headers.contains(name), "{name} is missing at /{path}: {headers}");
         }
     }
-    // An address that leads nowhere stands in the log, with no more than its beginning.
+    // An unknown URL is logged in truncated form.
     assert_eq!(c.ask(&"x".repeat(1_000), "").0, "404");
     for path in ["nothing".to_string(), "x".repeat(199)] {
         let line = format!(" /{path} from 172.31.0.1: 404");
@@ -163,7 +163,7 @@ fn sessions_of_browsers() {
     }
 }
 
-/// Opens requests that never end, and says how many there are.
+/// Opens requests that never complete, and prints their number.
 const HOLD: &str = r#"
 import socket, ssl, time
 context = ssl._create_unverified_context()
@@ -178,7 +178,7 @@ open("/run/held", "w").write(str(len(held)))
 time.sleep(12)
 "#;
 
-/// Strangers hold open more half-sent requests than the daemon has places; people and nodes get in all the same.
+/// Unauthenticated clients hold more half-sent requests than the daemon has slots; users and nodes can still connect.
 #[test]
 fn half_sent_requests_keep_nobody_out() {
     let Some(c) = cluster("half", 2) else { return };
@@ -192,7 +192,7 @@ fn half_sent_requests_keep_nobody_out() {
     assert!(begun.elapsed() < Duration::from_secs(10), "the requests were no longer held open");
 }
 
-/// `nobody` may read everything and set one role, `daemon` has no rule at all; both may connect.
+/// The user `nobody` may read everything and set one role, and `daemon` has no ACL; both may connect.
 #[test]
 fn access_rules_of_the_configuration_hold_on_every_way_into_it() {
     const RULES: &str = "<acls><acl_role id=\"watch\"><acl_permission id=\"w1\" kind=\"read\" xpath=\"/cib\"/>\
@@ -207,7 +207,7 @@ fn access_rules_of_the_configuration_hold_on_every_way_into_it() {
     let by =
         |user: &str, line: &str| format!("setpriv --reuid={user} --regid=haclient --clear-groups {line}");
     let set_role = "crm_resource -r CLUSTER_IP --meta -p target-role -v Started";
-    // Until they are enabled, everybody who may connect may do everything.
+    // Until ACLs are enabled, any user who may connect has full access.
     c.ok("nodo1", &format!("cibadmin -M -c -o configuration -X '{RULES}'"));
     c.ok("nodo1", &by("daemon", "crm_attribute -n batch-limit -v 7"));
     c.ok("nodo1", &by("nobody", set_role));

@@ -55,7 +55,7 @@ impl Agents {
         found
     }
 
-    /// `None` where no namespaces can be made.
+    /// `None` if namespaces cannot be created.
     fn run(&self, ours: bool, before: &str, parameters: &[(&str, &str)]) -> Option<Seen> {
         let agent = match ours {
             true => format!("{PROGRAM} {}", self.name),
@@ -143,11 +143,11 @@ fn addresses_in_all_forms() {
     ] {
         ADDRESS.compare(false, "", &[&[ip], more].concat());
     }
-    // Other networks, and none that leads there.
+    // Addresses in other networks, with or without a route.
     ADDRESS.compare(false, "", &[("ip", "10.9.0.7")]);
     ADDRESS.compare(false, "", &[("ip", "192.0.2.7"), ("nic", "eth1"), ("cidr_netmask", "24")]);
     ADDRESS.compare(false, "", &[("ip", "192.0.2.7")]);
-    // Of direct routing and anycast: the address is on the loop-back interface already, and stays there.
+    // As with direct routing and anycast, the address is already on the loopback interface and stays there.
     ADDRESS.compare(false, "ip addr add 172.31.0.100/32 dev lo", &[ip]);
     ADDRESS.compare(false, "ip addr add 172.31.0.100/24 dev eth1", &[ip]);
     ADDRESS.compare(false, "ip link set eth0 down; ip link set eth0 up", &[ip]);
@@ -166,7 +166,7 @@ fn addresses_of_ipv6() {
     ] {
         ADDRESS.compare(false, "", parameters);
     }
-    // The neighbour has it already.
+    // A neighbour already has the address.
     let taken = "ip addr add fd00::100/64 dev far0 nodad";
     ADDRESS.compare(false, taken, &[("ip", "fd00::100"), ("nic", "eth0"), ("cidr_netmask", "64")]);
 }

@@ -77,7 +77,7 @@ fn nodes_that_are_cut_off_killed_frozen_or_disturbed() {
     std::thread::sleep(Duration::from_secs(2));
     assert_eq!(c.ring(&other), ring, "a short pause changed the ring");
 
-    // A longer one does; and when it is over there is still one address.
+    // A longer pause does, and afterwards the address is still on only one node.
     c.lab.freeze(&active).unwrap();
     c.until("the other node takes over", |c| {
         c.lab
@@ -88,7 +88,7 @@ fn nodes_that_are_cut_off_killed_frozen_or_disturbed() {
     c.all_online();
     c.until("one node has the address", |c| c.holders().len() == 1);
 
-    // A fifth of all frames lost: slow, and no change of the ring.
+    // With 20% frame loss, the ring is slow but its membership does not change.
     let ring = c.ring("nodo1");
     c.lab.loss("nodo2", 20.0).unwrap();
     std::thread::sleep(Duration::from_secs(10));
@@ -173,7 +173,7 @@ fn who_was_away_hears_what_has_happened() {
     assert!(at("batch-limit=17") < at("was started on nodo2"), "{text}");
 }
 
-/// On the DC's own node and on another one; the first failure of all, of which nothing is on record yet.
+/// On the DC and on another node, including the very first failure, which has no history yet.
 #[test]
 fn a_failure_is_counted_once() {
     let Some(c) = cluster("counted", 2) else { return };
@@ -216,7 +216,7 @@ fn daemons_that_crash_leave_the_address_where_it_is() {
     assert!(c.has_address(&active), "{}", c.state());
     assert!(report.longest_gap_us() < 100_000, "the address was away: {report:?}");
 
-    // An address that somebody deletes is back within a second, long before the next monitor.
+    // A manually deleted address is restored within a second, long before the next monitor.
     let watch = c.lab.watch(&WatchOptions { seconds: 60, ..WatchOptions::default() }).unwrap();
     std::thread::sleep(Duration::from_millis(300));
     c.ok(&active, "ip addr del 172.31.0.100/16 dev eth0");
@@ -258,13 +258,13 @@ fn five_nodes() {
             }
         });
     }
-    // Two of five have no quorum: they must stop what they run.
+    // Two of five nodes have no quorum and must stop their resources.
     c.lab.kill("nodo3").unwrap();
     c.until("two of five have no quorum", |c| {
         c.run("nodo5", "corosync-quorumtool").1.contains("Quorate:          No")
     });
     c.until("without quorum nobody has the address", |c| !c.has_address("nodo4") && !c.has_address("nodo5"));
-    // And nobody takes it later.
+    // No node takes the address later either.
     std::thread::sleep(Duration::from_secs(2));
     assert!(!c.has_address("nodo4") && !c.has_address("nodo5"), "{}", c.state());
 }
@@ -354,7 +354,7 @@ fn corosync_negotiates_shutdown_and_rejects_other_configurations() {
     c.run("nodo2", "systemctl start corosync");
     c.until("the other version leaves", |c| {
         c.run("nodo2", "grep 'Received config version (5) is different than my config version (3)' /var/log/corosync/corosync.log").0 == 0
-            // "failed" if it has ended before it could say that it is ready.
+            // The state is "failed" if Corosync exited before it signalled readiness.
             && ["inactive", "failed"].contains(&c.run("nodo2", "systemctl is-active corosync").1.trim())
     });
     assert!(c.ok("nodo1", "systemctl is-active corosync").contains("active"));

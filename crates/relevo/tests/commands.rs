@@ -77,7 +77,7 @@ fn run(case: &Case, format: Format, group: &Group, suite: &Path) -> (String, i32
     let mut words = split(&command).into_iter();
     let mut process = Command::new(PROGRAM);
     process.arg(words.next().unwrap());
-    // `@FILE`: its content.
+    // `@FILE` is replaced with the file's contents.
     process.args(words.map(|word| match word.strip_prefix('@') {
         Some(file) => std::fs::read_to_string(suite.join(file)).unwrap(),
         None => word,
@@ -102,7 +102,7 @@ fn run(case: &Case, format: Format, group: &Group, suite: &Path) -> (String, i32
     )
 }
 
-/// Words of a command line; `'` quotes.
+/// Splits a command line into arguments; `'` quotes.
 fn split(command: &str) -> Vec<String> {
     let quoted = command.split('\'').enumerate();
     let mut words = Vec::new();
@@ -179,7 +179,7 @@ fn iso8601() {
 fn crm_rule() {
     let file = std::env::temp_dir().join(format!("relevo-rules-{}.xml", std::process::id()));
     std::fs::write(&file, dates::configuration()).unwrap();
-    // A full path stands for itself, not for a file of the suite.
+    // An absolute path is used as it is, not relative to the suite.
     check(&[dates::rules(file.to_string_lossy().into_owned().leak())]);
     let _ = std::fs::remove_file(&file);
 }
@@ -193,7 +193,7 @@ fn printed(words: &[&str]) -> String {
 /// Debian's pcs and crmsh learn the cluster's options from these programs.
 #[test]
 fn daemons_describe_the_upstream_options() {
-    // Newer releases fence several nodes at a time, and so do we.
+    // Like newer Pacemaker releases, Relevo fences nodes concurrently by default.
     let describe = |text: &str| {
         let doc = xml::Document::parse(text).unwrap();
         let all = doc.root_element().descendants().filter(|element| element.name() == "parameter");

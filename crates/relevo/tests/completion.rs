@@ -1,4 +1,4 @@
-//! The completions of bash, fish and zsh, as the packages bring them, in these shells themselves.
+//! Tests the packaged bash, fish and zsh completions in the real shells.
 
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
@@ -7,7 +7,7 @@ use std::process::Command;
 
 const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../packaging/files/relevo/usr/share");
 
-/// What is typed, and what the shell makes of it.
+/// Typed input and its expected completion.
 const TYPED: &[(&str, &str)] = &[
     ("pcs reso", "resource"),
     ("pcs resource creat", "create"),
@@ -20,7 +20,7 @@ const TYPED: &[(&str, &str)] = &[
     ("relevo pcsd --po", "--port"),
 ];
 
-/// A folder with the program under its names and the completions for them; it goes with this value.
+/// A directory with the program's links and their completions; removed on drop.
 struct Desk(PathBuf);
 
 impl Desk {
@@ -69,7 +69,7 @@ fn bash() {
     let desk = Desk::new("bash");
     for (line, word) in TYPED {
         let (program, last) = (line.split(' ').next().unwrap(), line.split(' ').count() - 1);
-        // The file knows the program by its own name, so it is called as the package links it.
+        // The completion file derives the program from its own name, so it is loaded through a link, as packaged.
         let script = format!(
             "cd {0}; mkdir -p c; cp {program}.bash c/{program}; source c/{program}; COMP_WORDS=({line}); COMP_CWORD={last}; \
              _relevo; printf '%s\\n' \"${{COMPREPLY[@]}}\"; complete -p {program}",

@@ -16,12 +16,12 @@ impl Cluster {
         (1..=self.nodes).map(|n| format!("nodo{n}")).collect()
     }
 
-    /// How often a word is in the options of the cluster, as a node knows them.
+    /// Counts the occurrences of a word in a node's copy of the cluster options.
     fn count(&self, node: &str, word: &str) -> usize {
         self.run(node, "cibadmin -Q -o crm_config").1.matches(word).count()
     }
 
-    /// The configuration section, and the versions of the whole.
+    /// The configuration section and the CIB's version numbers.
     fn configuration(&self, node: &str) -> String {
         let text = self.run(node, "cibadmin -Q").1;
         let root = text.lines().next().unwrap_or_default().to_string();
@@ -107,7 +107,7 @@ fn the_side_with_quorum_goes_on_and_the_other_ones_changes_are_kept() {
     c.ok("nodo1", "pcs resource config D");
 }
 
-/// Debian's Pacemaker on one node, on the files that ours has left there.
+/// One node runs Debian's Pacemaker on the files that Relevo left there.
 #[test]
 fn a_real_pacemaker_gets_every_change() {
     if !Path::new(THEIR_MANAGER).exists() {
@@ -115,13 +115,13 @@ fn a_real_pacemaker_gets_every_change() {
         return;
     }
     let Some(c) = cluster("mixed", 2) else { return };
-    // No copy fits into one message of the ring from now on.
+    // From now on the CIB is too large for one ring message.
     c.ok(
         "nodo1",
         "x=$(head -c 1500000 /dev/zero | tr '\\0' x); echo \"<nodes><node id='1' description='$x'/></nodes>\" > /run/long; \
          cibadmin -M -o nodes -x /run/long",
     );
-    // Each version has its own way to count such characters in a digest.
+    // Versions differ in how such characters enter the digest.
     c.ok("nodo1", "crm_attribute --name note --update \"it's <its> José's\"");
     c.ok("nodo2", "systemctl stop pacemaker");
     let owners = c.ok(
@@ -157,7 +157,7 @@ fn a_real_pacemaker_gets_every_change() {
     assert!(c.are_equal());
 }
 
-/// A configuration of Pacemaker 3.0.2 takes changes of all tools and stays what it is.
+/// A Pacemaker 3.0.2 configuration accepts changes from all tools and keeps its version.
 #[test]
 fn a_configuration_of_a_newer_pacemaker_is_taken() {
     const NEWER: &str = "<cib crm_feature_set=\"3.20.5\" validate-with=\"pacemaker-4.0\" admin_epoch=\"9\" epoch=\"1\" \

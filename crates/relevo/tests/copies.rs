@@ -115,7 +115,7 @@ fn the_shell_keeps_changes_with_the_copy_that_they_were_made_to() {
     desk.ok(Some("second"), "crm configure cib commit");
     assert!(desk.text("cib.xml").contains("maintenance-mode"));
     std::fs::write(desk.0.join("cib.xml"), CIB).unwrap();
-    // Chosen by a single command, the copy is in use no longer than that.
+    // A shadow CIB selected by a single command is active only for that command.
     let told = |shadow, place| desk.run(shadow, &["crm", "cib", "use", place], "").err;
     assert!(told(None, "trial").contains("export CIB_shadow=trial"));
     assert_eq!(told(Some("trial"), "trial"), "");
@@ -138,7 +138,7 @@ fn a_script_on_standard_input_is_atomic() {
     }
     desk.ok(None, "crm configure rsc_defaults $id=rsc-options resource-stickiness=100");
     assert!(desk.text("cib.xml").contains("<meta_attributes id=\"rsc-options\">"));
-    // What is shown can be read again.
+    // The output can be loaded again.
     let shown = desk.ok(None, "crm configure show");
     std::fs::write(desk.0.join("all.crm"), &shown).unwrap();
     desk.ok(None, "crm configure load replace all.crm");
@@ -175,7 +175,7 @@ fn resources_that_move_are_still_there() {
     }
 }
 
-/// In a set whose rule does not hold, the new value would not count.
+/// In a set whose rule does not match, the new value would have no effect.
 #[test]
 fn a_new_attribute_goes_into_the_usual_set() {
     let desk = Desk::new("sets");
@@ -273,7 +273,7 @@ fn changed_options_are_found_by_upstream_digests() {
     assert!(other.contains("81eda2eb8fb49d70792a297baba98672 (non-private"), "{other}");
     let xml = desk.ok(None, "crm_resource -r P --digests -N n1 --output-as=xml");
     assert!(xml.contains("<digests resource=\"P\" node=\"n1\" task=\"start\" interval=\"0ms\">"), "{xml}");
-    // Nothing is known of a node where it never was.
+    // There are no digests for a node on which the resource never ran.
     assert_eq!(desk.ok(None, "crm_resource -r H --digests -N n2").lines().count(), 2);
     for (line, status) in [("-r G -N n1", 3), ("-r P", 64), ("-r P -N n7", 105), ("-r P -N n1 fake", 64)] {
         let words: Vec<&str> = ["crm_resource", "--digests"].into_iter().chain(line.split(' ')).collect();
@@ -301,7 +301,7 @@ fn agents_are_run_past_the_cluster() {
         (answer.status, answer.out.as_str()),
         (7, "Operation force-check for T (ocf:pacemaker:Dummy) returned 7 (Not running)\n")
     );
-    // No cluster runs here, so a copy is no trial.
+    // No cluster is running, so the shadow CIB is not treated as a dry run.
     assert_eq!(run("crm_resource -r T --force-start").status, 0);
     assert!(state.exists());
     let xml = run("crm_resource -r T --force-check --output-as=xml").out;
@@ -421,7 +421,7 @@ fn no_option_is_taken_in_silence() {
     }
 }
 
-/// What a command line makes may need a newer schema than the configuration names: it is brought there, as by pcs 0.12.
+/// A new object may need a newer schema than the configuration uses; the schema is then upgraded, as in pcs 0.12.
 #[test]
 fn an_old_configuration_takes_new_objects() {
     for (schema, line, object) in [

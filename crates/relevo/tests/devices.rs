@@ -9,7 +9,7 @@ use std::path::Path;
 
 use common::{Cluster, PASSWORD, machines};
 
-/// A pair of nodes that runs, and other hosts that it knows. `None` without namespaces or one of the programs.
+/// A running two-node cluster, plus further known hosts. `None` if namespaces or one of the programs are unavailable.
 fn pair(name: &str, hosts: u8, programs: &[&str]) -> Option<Cluster> {
     if let Some(missing) = programs.iter().find(|program| !Path::new(program).exists()) {
         test_support::skip!("{missing} is not installed");
@@ -29,7 +29,7 @@ fn pair(name: &str, hosts: u8, programs: &[&str]) -> Option<Cluster> {
     Some(c)
 }
 
-/// A call of the first node's pcsd that must succeed, as programs of that host make it.
+/// Calls the first node's pcsd as a local program would; the call must succeed.
 fn call(c: &Cluster, name: &str, params: &str) -> String {
     let text = try_call(c, name, params);
     assert!(text.contains("\"SUCCESS\""), "{name}: {text}");
@@ -42,7 +42,7 @@ fn try_call(c: &Cluster, name: &str, params: &str) -> String {
     c.ok("nodo1", &format!("{curl} -d '{task}' http://localhost/api/v2/task/run"))
 }
 
-/// A program removes a resource in two steps, and neither does the other's work.
+/// API clients remove a resource in two steps, stop and remove, and neither step implies the other.
 fn programs_stop_before_they_remove(c: &Cluster) {
     let (ids, stop) = (r#"{"ids": ["G"]}"#, r#"{"resource_or_tag_ids": ["G"]}"#);
     c.ok("nodo1", "pcs property set stonith-enabled=false");
@@ -56,7 +56,7 @@ fn programs_stop_before_they_remove(c: &Cluster) {
     call(c, "cib.remove_elements", ids);
 }
 
-/// Whether all these nodes have quorum with so many votes.
+/// Whether all these nodes have quorum with this number of votes.
 fn has_votes(c: &Cluster, nodes: &[&str], votes: u32) -> bool {
     let votes = format!("Total votes:      {votes}\n");
     nodes.iter().all(|node| {
@@ -73,7 +73,7 @@ fn a_third_host_votes_for_a_pair() {
     let Some(c) = pair("device", 4, &programs) else { return };
     let both = ["nodo1", "nodo2"];
 
-    // A host without a server: nothing is changed.
+    // If the host has no qnetd server, nothing is changed.
     let before = c.ok("nodo2", "cat /etc/corosync/corosync.conf");
     let (status, text) = c.run("nodo1", ADD);
     assert!(status == 1 && text.contains("nodo3: Unable to read certificate: No such file"), "{text}");
@@ -120,7 +120,7 @@ fn a_third_host_votes_for_a_pair() {
         assert!(status == 1 && text.contains("being used by cluster(s): 'pair', use --force"), "{text}");
     }
 
-    // The device's host is lost, and comes back.
+    // The device's host fails and returns.
     c.lab.kill("nodo3").unwrap();
     c.until("the pair goes on without the device", |c| has_votes(c, &both, 2));
     assert!(c.ok("nodo1", "pcs status").contains("The quorum device does not vote for this node"));
@@ -128,7 +128,7 @@ fn a_third_host_votes_for_a_pair() {
     c.until("the device votes again", |c| has_votes(c, &both, 3));
     assert!(!c.ok("nodo1", "pcs status").contains("quorum device"));
 
-    // One of the pair is lost, and comes back with the service of the device.
+    // One node fails, and returns with the qdevice service running.
     c.lab.kill("nodo2").unwrap();
     c.until("one node and the device are enough", |c| has_votes(c, &["nodo1"], 2));
     c.lab.boot("nodo2").unwrap();
@@ -171,7 +171,7 @@ fn sbd_is_set_up_on_all_nodes() {
         assert!(status == 1 && text.contains(words), "{line}\n{text}");
     };
     const ENABLE: &str = "pcs stonith sbd enable watchdog=/dev/mock SBD_WATCHDOG_TIMEOUT=7";
-    // Nothing in a lab may find the real program.
+    // The real program must not be reachable in a lab.
     assert!(
         c.run("nodo1", "(sbd query-watchdog; /usr/sbin/sbd query-watchdog)")
             .1
@@ -223,13 +223,13 @@ fn sbd_is_set_up_on_all_nodes() {
     let text = c.ok("nodo1", "pcs stonith sbd status");
     assert!(text.contains("nodo1: YES | YES |  NO") && text.contains("nodo2: YES | YES | YES"), "{text}");
     assert!(c.ok("nodo2", "pcs status").contains("  sbd: active/enabled\n"));
-    // While SBD works the cluster can do without its last device.
+    // While SBD is active, the last fence device may be removed.
     c.ok("nodo1", "pcs stonith create last fence_lab pcmk_host_list=nodo2");
     c.ok("nodo2", "systemctl stop sbd");
     refused("pcs stonith delete last", "no enabled means to fence nodes");
     c.ok("nodo2", "systemctl start sbd");
     c.ok("nodo1", "pcs stonith delete last");
-    // It is set up on nodes that join and removed from nodes that leave.
+    // SBD is set up on nodes that join and removed from nodes that leave.
     refused("pcs cluster node add nodo3", "nodo3: Required cluster services not installed: 'sbd'");
     c.ok("nodo3", SBD);
     c.ok("nodo1", "cp /etc/default/sbd /run/kept && rm /etc/default/sbd");
@@ -255,7 +255,7 @@ fn sbd_is_set_up_on_all_nodes() {
     let text = c.ok("nodo1", "pcs cluster stop --all && pcs stonith sbd disable");
     assert!(text.contains("Warning: Requested action leaves the cluster with no enabled means"), "{text}");
 
-    // What is done on one host.
+    // Commands that act on the local host.
     c.ok("nodo1", "rm /var/log/sbd-calls");
     assert_eq!(c.ok("nodo1", "pcs stonith sbd watchdog list"), "Available watchdog(s):\n  /dev/mock\n");
     refused("pcs stonith sbd device setup device=/dev/a", "use --yes to override");
@@ -309,13 +309,13 @@ fn booth_is_served_and_asked() {
     assert!(status == 1 && text.contains("it is running in") && text.contains("it is enabled in"), "{text}");
     assert_eq!(c.ok("nodo3", "pcs booth stop"), "booth@booth stopped\n");
     assert_eq!(c.ok("nodo3", "pcs booth disable"), "booth@booth disabled\n");
-    // The key that goes is the one that the configuration names.
+    // The key that is removed is the one that the configuration names.
     c.ok("nodo3", "cd /etc/booth && cp booth.key own.key && sed -i s/booth.key/own.key/ booth.conf");
     c.ok(
         "nodo3",
         "pcs booth destroy && cd /etc/booth && test ! -e own.key -a ! -e booth.conf -a -e booth.key",
     );
-    // Files that are named are sent, both of them.
+    // Both explicitly named files are sent.
     let files = "--name other --booth-conf /run/other.conf --booth-key /run/other.key";
     c.ok(
         "nodo1",
@@ -343,7 +343,7 @@ fn booth_is_served_and_asked() {
     let calls = c.ok(holder, "grep -v monitor /var/log/booth-calls");
     assert!(calls.starts_with("grant -s 172.31.0.101 gold\nrevoke -s 172.31.0.102 gold\n"), "{calls}");
 
-    // What the cluster itself knows of a ticket.
+    // The ticket state in the cluster itself.
     c.ok("nodo1", "crm_ticket --ticket gold --grant --force");
     c.refused("pcs booth ticket standby golt", "Unable to find ticket 'golt' in CIB");
     assert!(
@@ -378,7 +378,8 @@ fn restart_and_delete_tell_what_came_of_them() {
         let (status, text) = c.run("nodo1", line);
         assert!(status == 1 && text.contains(words), "{line}\n{text}");
     };
-    // The promotion follows from an attribute that the start sets: it is waited for, on the DC and on the other node.
+    // The promotion depends on an attribute that the start sets, and the command waits for it, on the DC and on the other
+    // node.
     for node in ["nodo1", "nodo2"] {
         let text = c.ok(node, "pcs resource create S ocf:pacemaker:Stateful promotable --wait");
         assert!(text.contains("is promoted on node"), "{text}");
@@ -404,7 +405,7 @@ fn restart_and_delete_tell_what_came_of_them() {
     c.ok("nodo1", "pcs resource manage E");
     assert!(c.ok("nodo1", "pcs resource delete E --force --future").contains("Stopping resource 'E'"));
 
-    // No monitor notices first that it cannot start again.
+    // Remove the monitor, so that it does not detect the problem before the restart does.
     c.ok("nodo1", "pcs resource op delete D monitor && pcs status wait");
     c.ok("nodo2", "rm -r /run/d && ln -s /proc /run/d");
     fails("pcs resource restart D-clone", "Could not complete restart of D-clone");

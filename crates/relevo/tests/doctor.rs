@@ -30,7 +30,7 @@ fn one_node_tells_what_the_others_lack() {
     c.lab.heal("nodo2").unwrap();
 }
 
-/// An interface as systemd-networkd manages it, for the host where the virtual IP is.
+/// Makes the interface look managed by systemd-networkd, on the host that has the virtual IP.
 const NETWORKD: &str = "index=$(ip -o -4 addr show to 172.31.0.100 | cut -d: -f1); \
     mkdir -p /run/systemd/units /run/systemd/netif/links /run/systemd/network; \
     ln -s x /run/systemd/units/invocation:systemd-networkd.service; \
@@ -47,21 +47,21 @@ fn an_address_that_the_network_manager_will_take_is_named_on_every_node() {
     };
     assert_eq!(said(&c), None);
     c.ok(&active, NETWORKD);
-    // It is looked at when an address comes, and from time to time.
+    // The check runs when an address is added, and periodically.
     c.ok("nodo1", "pcs resource restart CLUSTER_IP");
     c.until("the other node says so", |c| said(c).is_some());
     let line = said(&c).unwrap_or_default();
     let remedy = line.split_once("Next: ").map(|(_, remedy)| remedy.to_string()).unwrap_or_default();
     assert!(c.run(&active, "relevo doctor --local").1.contains(&remedy), "{remedy}");
 
-    // The command as it stands, but for the directory: a lab's /etc/systemd is the machine's.
+    // Run the suggested command unchanged except for the directory, because a lab shares /etc/systemd with the machine.
     let setting = remedy.strip_suffix(" && networkctl reload").expect("a running networkd has to be told");
     c.ok(&active, &setting.replace("/etc/systemd", "/run/systemd"));
     c.ok("nodo1", "pcs resource restart CLUSTER_IP");
     c.until("nobody says so any more", |c| said(c).is_none());
 }
 
-/// The exit status of `relevo doctor --resources` for a configuration, and what it says.
+/// The exit status and output of `relevo doctor --resources` for a configuration.
 fn of_configuration(cib: &str) -> (Option<i32>, String) {
     let line = r#"printf %s "$1" | CIB_file=/dev/stdin "$0" doctor --resources"#;
     let output =

@@ -6,7 +6,7 @@ mod common;
 
 use common::{Cluster, cluster};
 
-/// Notes the time every few ms for as long as the virtual IP is up.
+/// Records the time every few ms while the virtual IP is up.
 const NOTE_TIMES: &str = "(while :; do ip -4 -o addr | grep -q 172.31.0.100/ && date +%s%N; sleep 0.005; done) \
      > /run/times 2> /run/errors < /dev/null & echo $! > /run/noter";
 
@@ -38,7 +38,7 @@ fn killing_corosync_moves_nothing() {
     }
 }
 
-/// Its node can't take part any more, and the others will start its resources: it stops them before that.
+/// A node without Corosync has left the cluster, so it must stop its resources before the others start them.
 #[test]
 fn without_corosync_a_node_stops_before_others_start() {
     let Some(c) = cluster("engine-gone", 3) else { return };

@@ -1,5 +1,6 @@
-//! Faults on clusters of 2, 3 and 5 nodes with fencing on. Each fault hits the node that has the virtual IP. The address is
-//! never up twice, only nodes that were hit are fenced, no change is lost, and the cluster becomes whole without help.
+//! Faults on clusters of 2, 3 and 5 nodes with fencing enabled. Each fault hits the node that has the virtual IP. The
+//! address is never up twice, only affected nodes are fenced, no change is lost, and the cluster recovers without
+//! intervention.
 
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
@@ -15,19 +16,19 @@ use lab::Lab;
 /// Polling interval for the addresses of all hosts.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Whether a fault ends with the fencing of the nodes that it has hit.
+/// Whether a fault gets the affected nodes fenced.
 #[derive(Clone, Copy, PartialEq)]
 enum Fencing {
     Always,
-    /// Only if they are not back soon enough, which depends on the machine.
+    /// Only if they do not return soon enough, which depends on the machine's speed.
     Maybe,
 }
 
 struct Fault {
     name: &'static str,
-    /// How the strip of the first fencing level is, in the words of `relevo lab strip`.
+    /// The state of the first fencing level's power strip, as an argument of `relevo lab strip`.
     strip: &'static str,
-    /// Does it to the active node, and gives all nodes that it has hit. A reboot ends what was done to a host.
+    /// Injects the fault on the active node and returns all affected nodes. A reboot clears the fault.
     happen: fn(&Cluster, &str) -> Vec<String>,
     fencing: Fencing,
 }
@@ -59,7 +60,7 @@ fn power_cut(c: &Cluster, node: &str) -> Vec<String> {
     vec![node.into()]
 }
 
-/// Its kernel keeps the address, so nothing but fencing takes it away.
+/// A frozen node's kernel keeps the address, so only fencing removes it.
 fn freeze(c: &Cluster, node: &str) -> Vec<String> {
     c.lab.freeze(node).unwrap();
     vec![node.into()]
@@ -82,7 +83,7 @@ fn deaf(c: &Cluster, node: &str) -> Vec<String> {
     vec![node.into()]
 }
 
-/// The active node is in the smaller half. Of a pair, both try to fence.
+/// The active node is in the minority partition. In a two-node cluster, both nodes try to fence.
 fn split(c: &Cluster, node: &str) -> Vec<String> {
     let mut small = others(c, node);
     let large = small.split_off(usize::from(c.nodes / 2 - 1));
@@ -144,7 +145,7 @@ fn is_up_on(lab: &Lab, node: &str) -> bool {
     table.is_some_and(|table| table.contains("-- 172.31.0.100\n"))
 }
 
-/// Each set of nodes that had the address together while something was done.
+/// Each set of nodes that held the address simultaneously while `work` ran.
 fn holders_during(c: &Cluster, work: impl FnOnce()) -> BTreeSet<Vec<String>> {
     let (lab, nodes) = (c.lab.clone(), names(c));
     let (working, end) = mpsc::channel::<()>();

@@ -45,7 +45,7 @@ fn a_lost_nodes_address_moves_only_once_the_node_is_off() {
     }
     assert!(c.ok(&other, "relevo why").contains("each node can be fenced by plugs"));
 
-    // It works again: the node is fenced, and the address is here.
+    // The agent works again: the node is fenced, and the address moves.
     c.lab.strip("strip-a", "works").unwrap();
     c.until("the other node takes over", |c| c.has_address(&other));
     let pulls = c.lab.strips().unwrap();
@@ -61,7 +61,7 @@ fn a_lost_nodes_address_moves_only_once_the_node_is_off() {
     c.until("the history is the same on both", sees);
     assert_eq!(c.holders(), std::slice::from_ref(&other));
 
-    // What would happen next time, and after a command; the cluster is left alone.
+    // Predictions for the next failure and for a command; neither changes the cluster.
     let moves = format!("moves from {other}.example.com to {active}.example.com");
     let lost = c.ok(&active, &format!("relevo what-if --node-down {other}"));
     assert!(
@@ -80,7 +80,7 @@ fn a_lost_nodes_address_moves_only_once_the_node_is_off() {
     assert_ne!(c.run(&other, "systemctl is-active corosync pacemaker").0, 0);
 }
 
-/// Without any device. A process of its name stands for SBD, and the test cuts the power as a watchdog would.
+/// There is no fence device. A process named sbd stands in for SBD, and the test cuts the power as a watchdog would.
 #[test]
 fn a_lost_node_counts_as_off_only_if_its_watchdog_is_fast_enough() {
     let Some(c) = cluster("fencing-watchdog", 3) else { return };
@@ -135,7 +135,7 @@ fn a_pending_node_is_fenced_only_after_its_time() {
 
 /// Debian's client, which uses upstream's formats, against both fencers.
 const CLIENT: &str = "/run/relevo/machine-sbin/stonith_admin";
-/// The same program as the machine sees it.
+/// The same program's path outside the lab.
 const INSTALLED_CLIENT: &str = "/usr/sbin/stonith_admin";
 
 #[test]
@@ -153,7 +153,7 @@ fn the_upstream_client_fences_confirms_and_registers() {
     c.until("the other node takes over", |c| c.has_address(&other));
     c.all_online();
 
-    // A human confirms what no device can.
+    // An administrator confirms the fencing manually when no device can.
     c.lab.strip("strip-a", "jammed").unwrap();
     c.ok(&other, "crm_resource --wait");
     let (lost, left) = (other.clone(), active.clone());
@@ -176,7 +176,8 @@ fn the_upstream_client_fences_confirms_and_registers() {
     assert!(c.lab.strips().unwrap().contains(&format!("off {lost} for {left}")));
 }
 
-/// Before DLM gives away the locks of a lost node it has that node fenced, by its number, unless that was done since the loss.
+/// Before DLM releases a failed node's locks, it requests fencing by node id, unless the node has been fenced since it
+/// failed.
 #[test]
 fn the_lock_managers_client_has_a_node_fenced_once() {
     const DLM: &str = "/usr/sbin/dlm_stonith";
@@ -207,13 +208,13 @@ fn a_device_that_was_changed_leaves_nothing_to_do() {
         return;
     }
     let Some(c) = fenced_cluster("fencing-changed") else { return };
-    // A probe that finds it running is recorded like a failure, with the parameters of that time.
+    // A probe that finds the device running is recorded like a failure, with the parameters at that time.
     c.ok("nodo1", "pcs stonith refresh plugs && crm_resource --wait");
     c.ok("nodo1", "pcs stonith update plugs ip=strip-b --wait=20");
     c.ok("nodo1", "timeout 30 /run/relevo/machine-sbin/crm_resource --wait");
 }
 
-/// Upstream's fencer on one node and ours on the other: each has a device that the other one wants used.
+/// Upstream's fencer runs on one node and Relevo's on the other; each needs the other's device.
 #[test]
 fn fencers_of_both_kinds_work_for_each_other() {
     const DAEMONS: &str = "/usr/lib/pacemaker";
@@ -263,7 +264,7 @@ fn fencers_of_both_kinds_work_for_each_other() {
     }
 }
 
-/// Writes an agent that a test plays into a node's `/usr/sbin`: `cases` are the lines of a `case` over the action.
+/// Installs a mock agent in a node's `/usr/sbin`; `cases` are the branches of a shell `case` on the action.
 fn play(c: &Cluster, nodes: &[&str], name: &str, cases: &str) {
     let script = format!(
         "#!/bin/sh\na=$1$2; [ $# = 0 ] && while read l; do case $l in action=*) a=${{l#*=}};; esac; done\n\
@@ -305,7 +306,7 @@ fn wrong_devices_are_explained() {
     );
     c.ok("nodo1", "pcs stonith delete x --force");
 
-    // It has ports, and none for a node.
+    // The device has ports, but none for a cluster node.
     play(&c, &["nodo1", "nodo2"], "fence_foreign", "list) echo web1; echo db7;; monitor) ;; *) exit 1;;");
     c.ok("nodo1", "pcs stonith create x fence_foreign --wait=20");
     told(
@@ -317,7 +318,7 @@ fn wrong_devices_are_explained() {
     );
     c.ok("nodo1", "pcs stonith delete x --force");
 
-    // Neither has it one of the ports of a map.
+    // The device also lacks one of the ports in a host map.
     let map = "nodo1.example.com:web1;nodo2.example.com:web2";
     c.ok("nodo1", &format!("pcs stonith create x fence_foreign pcmk_host_map='{map}' --wait=20"));
     told(
@@ -329,7 +330,7 @@ fn wrong_devices_are_explained() {
     );
     c.ok("nodo1", "pcs stonith delete x --force");
 
-    // The other shell shows the fix in its own syntax.
+    // The crm shell shows the fix in its own syntax.
     let text =
         c.ok("nodo1", "crm configure primitive x stonith:fence_lab params pcmk_host_map='nodo1:1;nodo2:2'");
     let next = "crm resource param x set pcmk_host_map \"nodo1.example.com:1;nodo2.example.com:2\"";
@@ -352,7 +353,7 @@ fn wrong_devices_are_explained() {
     );
     c.ok("nodo1", "pcs stonith delete x --force");
 
-    // The agent is on the node alone that it would have to fence.
+    // The agent is installed only on the node that it would have to fence.
     play(&c, &["nodo1"], "fence_here", "monitor) ;; *) exit 1;;");
     c.ok("nodo1", "cibadmin -Q >/run/copy.xml");
     c.ok("nodo1", &format!("pcs -f /run/copy.xml stonith create x fence_here {BOTH}"));
@@ -362,14 +363,14 @@ fn wrong_devices_are_explained() {
     told(STATUS, &["nodo1.example.com cannot be fenced: fence_here is not installed on nodo2.example.com"]);
     c.ok("nodo1", "pcs stonith delete x --force");
 
-    // It hangs, or needs longer than it is given.
+    // The agent hangs or exceeds its timeout.
     play(&c, &["nodo1", "nodo2"], "fence_slow", "monitor) ;; *) exec sleep 60;;");
     c.ok("nodo1", &format!("pcs stonith create x fence_slow {BOTH} pcmk_reboot_timeout=1 --wait=20"));
     let slow = ["x on nodo1.example.com did not answer in time", "pcs stonith update x pcmk_reboot_timeout="];
     told(&["pcs stonith fence nodo2.example.com", "pcs status", "crm_mon -1", "pcs stonith history"], &slow);
     c.ok("nodo1", "pcs stonith delete x --force");
 
-    // It reports success but does nothing; the surviving node informs the others.
+    // The agent reports success but does nothing; the surviving node informs the others.
     c.ok("nodo1", &format!("pcs stonith create x fence_lab password=right {BOTH} --wait=20"));
     c.lab.strip("strip-a", "lies").unwrap();
     c.ok("nodo1", "pcs stonith fence nodo2.example.com");
@@ -378,7 +379,7 @@ fn wrong_devices_are_explained() {
     told(&["pcs status", "crm_mon -1"], &["Failed Fencing Actions", lie]);
 }
 
-/// Other disks for a device that locks nodes out of them: nothing restarts, and the nodes get at the new disk.
+/// Changes the disks of a storage fence device: nothing restarts, and the nodes are unfenced on the new disk.
 #[test]
 fn disks_change_while_everything_runs() {
     let Some(c) = cluster("fencing-disks", 2) else { return };
@@ -400,7 +401,7 @@ fn disks_change_while_everything_runs() {
     let before = ran();
     assert!(before.contains("disks_start_0"), "{before}");
     c.ok("nodo1", "pcs stonith update-scsi-devices disks add /dev/b");
-    // Also when the attribute manager writes again what it knows.
+    // This also holds when the attribute manager rewrites its values.
     c.ok("nodo1", "attrd_updater --refresh; crm_resource --wait");
     assert_eq!(ran(), before);
     for node in ["nodo1", "nodo2"] {
@@ -408,12 +409,12 @@ fn disks_change_while_everything_runs() {
         assert!(log.contains(&format!("--action=on --devices=/dev/b --plug={node}.example.com")), "{log}");
     }
     assert!(c.ok("nodo1", "pcs stonith config disks").contains("devices=/dev/a,/dev/b"));
-    // Any other way restarts it.
+    // Updating the device in any other way causes a restart.
     c.ok("nodo1", "pcs stonith update disks devices=/dev/a --wait=20");
     assert_ne!(ran(), before);
 }
 
-/// Every agent that is installed: each option that it has is described.
+/// Every option of every installed agent is described.
 #[test]
 fn all_installed_agents_are_understood() {
     if !std::path::Path::new("/usr/sbin/fence_apc").exists() {
@@ -434,15 +435,15 @@ echo "GOOD $a""#;
     assert!(count("GOOD") > 20 && count("NONE") < 5, "{text}");
 }
 
-/// Devices that tests play, for agents of the package `fence-agents`: each switches the lab's hosts.
+/// Mock devices for the agents in `fence-agents`; each controls the power of the lab's hosts.
 const MOCKS: [(&str, &str); 3] = [
     ("power.py", include_str!("mocks/power.py")),
     ("redfish.py", include_str!("mocks/redfish.py")),
     ("apc_snmp.py", include_str!("mocks/apc_snmp.py")),
 ];
 
-/// Agents as on real servers, against a management controller and a power strip: what they say arrives, and a node whose
-/// power is cut is fenced before its address is elsewhere.
+/// Real agents against a mock management controller and power strip: their messages reach the user, and a node that loses
+/// power is fenced before its address moves.
 #[test]
 fn real_agents_fence() {
     const NEEDED: [&str; 5] = [
@@ -483,16 +484,16 @@ fn real_agents_fence() {
     c.lab.kill(&active).unwrap();
     let done = format!("reboot of {active}.example.com successful");
     c.until("the lost node is fenced", |c| c.ok(&other, "pcs stonith history").contains(&done));
-    // The agent waits until the node is on again: by then it may be back, and take its address itself.
+    // The agent waits until the node is on again, so the node may rejoin and take the address itself.
     c.all_online();
     c.until("the address is somewhere", |c| c.holders().len() == 1);
 
-    // The agent's own words.
+    // The agent's own error message is shown.
     c.run("nodo1", "pcs stonith update bmc-nodo1 password=wrong --wait=30");
     assert!(c.ok("nodo1", "pcs status").contains("bmc-nodo1 does not work (Unable to get PowerState"));
     c.ok("nodo1", "pcs stonith delete bmc-nodo1 bmc-nodo2 --force");
 
-    // A strip with numbers: the map is proposed, and works as proposed.
+    // For a strip with numbered ports, a host map is suggested and works unchanged.
     c.ok("nodo1", "pcs stonith create strip fence_apc_snmp ip=172.31.0.1 --wait=30");
     let map = "pcs stonith update strip pcmk_host_map=\"nodo1.example.com:nodo1;nodo2.example.com:nodo2\"";
     let text = c.ok("nodo1", "pcs status");

@@ -9,7 +9,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-/// A test program of Pacemaker's build tree, which Debian does not package. The suite allows to go without its two tests.
+/// A test program from Pacemaker's build tree, which Debian does not package. The suite allows its two tests to be skipped.
 const HELPER: &str = "cts-fence-helper";
 
 #[test]

@@ -22,7 +22,7 @@ fn a_cluster_without_a_word_about_its_transport() {
     let sealed = stats.lines().find(|line| line.contains("handle.rx_crypt_packets")).unwrap_or("");
     assert!(!sealed.is_empty() && !sealed.ends_with("= 0"), "{sealed}");
 
-    // Standby, then death of the node that has the address.
+    // Put the node that has the address in standby, then kill it.
     let (active, other) = c.active_and_other();
     c.ok("nodo1", &format!("pcs node standby {active}.example.com"));
     c.until("the address has moved", |c| c.holders() == [other.clone()]);

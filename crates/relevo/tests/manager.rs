@@ -54,8 +54,8 @@ fn alerts_reach_their_recipients() {
     assert!(!some.contains("other=5") && !some.contains("|start|"), "{some}");
 }
 
-/// Agents of databases and of disks that are copied count on it; each start and promotion of theirs changes an attribute, and
-/// that stops the transition.
+/// Agents for databases and replicated disks rely on notifications. Each of their starts and promotions changes an
+/// attribute, which aborts the transition.
 #[test]
 fn clone_instances_receive_notifications() {
     if !std::path::Path::new("/usr/lib/ocf/resource.d/pacemaker/Stateful").exists() {
@@ -138,7 +138,7 @@ fn a_configuration_of_a_newer_pacemaker_drives_no_older_one_out() {
 #[test]
 fn what_an_init_script_answers() {
     let Some(c) = cluster("script", 2) else { return };
-    // Hosts of a lab share the directory of the scripts, so it is put over with one of their own.
+    // Lab hosts share the init script directory, so a private one is mounted over it.
     let script = "#!/bin/sh\ncase $1 in status) cat /run/answer >/dev/null 2>&1 && exit $(cat /run/answer); \
         test -e /run/on && exit 0; exit 3;; start) touch /run/on;; stop) rm -f /run/on;; esac\n";
     c.everywhere(&format!(
@@ -161,8 +161,8 @@ fn what_an_init_script_answers() {
     }
 }
 
-/// A node leaves and comes back while the others go on. No resource may take its address then, though it came later than
-/// the cluster.
+/// A node is removed and added again while the others keep running. No resource may use its address, even though it joined
+/// after the cluster started.
 #[test]
 fn a_node_that_is_removed_and_added_while_the_cluster_runs() {
     let Some(c) = cluster("later", 3) else { return };
@@ -173,7 +173,7 @@ fn a_node_that_is_removed_and_added_while_the_cluster_runs() {
     let two = c.ok("nodo2", "corosync-quorumtool -s; cibadmin -Q -o nodes");
     assert!(two.contains("Expected votes:   2") && !two.contains("nodo3"), "{two}");
     assert!(c.run("nodo3", "ls /etc/corosync/corosync.conf").0 != 0);
-    // The others hear of it before it is there.
+    // The other nodes learn of the node before it joins.
     c.ok("nodo1", "pcs cluster node add nodo3.example.com");
     c.until("it is expected", |c| {
         c.ok("nodo2", "corosync-quorumtool -s; true").contains("Expected votes:   3")

@@ -9,11 +9,11 @@ use std::path::Path;
 
 use common::{Cluster, PASSWORD, machines, machines_with};
 
-/// Upstream's command line and, beside it, its daemon.
+/// Upstream's pcs and its daemon.
 const REFERENCE: &str = "/usr/sbin/pcs";
 
-/// Puts upstream's node daemon in the place of ours; it consists of two programs. It also gets upstream's `crm_mon`, because
-/// it validates the status against the schema of the installed Pacemaker, which is older than our output.
+/// Replaces Relevo's node daemon with upstream's, which consists of two programs. Upstream's `crm_mon` is used too, because
+/// the daemon validates the status against the installed Pacemaker's schema, which is older than Relevo's output.
 const THEIR_DAEMON: &str = "systemctl stop pcsd; rm /run/relevo/bin/crm_mon; \
     export RACK_ENV=production PATH=/usr/sbin:/usr/bin:/sbin:/bin; \
     cd /usr/share/pcsd; setsid /usr/share/pcsd/pcsd </dev/null >/run/ruby.log 2>&1 & \
@@ -37,7 +37,7 @@ fn hosts(name: &str) -> Option<Cluster> {
 const BOOTH_FILES: &str = "md5sum /etc/booth/booth.conf /etc/booth/booth.key";
 
 impl Cluster {
-    /// The life of a cluster, by the commands of one `pcs`.
+    /// Runs a cluster's whole life cycle with one `pcs`.
     fn live_through(&self, pcs: &str) {
         let [one, two, three] = [1, 2, 3].map(|n| format!("nodo{n}.example.com addr=172.31.0.{}", 10 + n));
         let names = "nodo1.example.com nodo2.example.com nodo3.example.com";
@@ -62,7 +62,7 @@ impl Cluster {
         }
     }
 
-    /// Booth's files go to the second node, and come back from there.
+    /// Sends the booth files to the second node and pulls them back.
     fn share_booth(&self, pcs: &str) {
         self.ok("nodo1", "pcs booth setup sites 172.31.0.101 172.31.0.102 arbitrators 172.31.0.13");
         let made = self.ok("nodo1", BOOTH_FILES);
@@ -72,7 +72,7 @@ impl Cluster {
         assert_eq!(self.ok("nodo1", BOOTH_FILES), made);
     }
 
-    /// SBD is set up on two nodes that are stopped, and taken away again.
+    /// Enables and disables SBD on two stopped nodes.
     fn switch_sbd(&self, pcs: &str) {
         // Upstream runs the program by its full path, so only the mock may be there.
         if self.run("nodo2", "test /usr/sbin/sbd -ef /run/relevo/bin/sbd").0 != 0 {
@@ -96,11 +96,11 @@ impl Cluster {
         }
         self.ok("nodo1", &format!("{pcs} stonith sbd disable"));
         assert_eq!(self.run("nodo2", "systemctl is-enabled sbd").1, "disabled\n");
-        // With it a quorum device could not be added while the cluster runs.
+        // auto_tie_breaker would prevent adding a quorum device to the running cluster.
         self.ok("nodo1", "pcs quorum update auto_tie_breaker=");
     }
 
-    /// What two nodes must have alike: files, services, and the votes of a device on the third host.
+    /// Changes that must reach both nodes: files, services, and the votes of a quorum device on the third host.
     fn change_together(&self, pcs: &str) {
         let on_both = |command: &str| ["nodo1", "nodo2"].map(|node| self.ok(node, command));
         for (verb, state) in [("disable", 1), ("enable", 0)] {
@@ -183,14 +183,14 @@ fn our_tools_work_with_upstream_pacemaker() {
     }
     ours("crm_attribute -n x -N nodo2.example.com -l reboot -v 3 --wait=cluster");
     assert!(ours("attrd_updater -n x -Q -A").contains("host=\"nodo2.example.com\" value=\"3\""));
-    // Steps with a comment, made by ours and applied by theirs.
+    // A patch with a comment, created by Relevo and applied by upstream.
     c.ok("nodo1", "cibadmin -Q > /root/a; sed 's/<resources>/<resources><!-- seen -->/' /root/a > /root/b");
     c.run("nodo1", &format!("{} crm_diff -u -o /root/a -n /root/b > /root/p", env!("CARGO_BIN_EXE_relevo")));
     c.ok("nodo1", "cibadmin --patch -x /root/p");
     assert!(c.ok("nodo2", "cibadmin -Q -l").contains("<!-- seen -->"));
 }
 
-/// Service manager of a host on which Pacemaker's package for remote nodes is installed: it writes down what is asked of it.
+/// A mock service manager for a host with pacemaker_remote installed; it logs the requests that it receives.
 const REMOTE_SERVICE: &str = r#"mount -t tmpfs none /etc/systemd/system && touch /etc/systemd/system/pacemaker_remote.service
 rm /run/relevo/bin/systemctl; cat > /run/relevo/bin/systemctl <<'X'
 #!/bin/sh
@@ -199,7 +199,7 @@ exec /run/relevo/relevo systemctl "$@"
 X
 chmod +x /run/relevo/bin/systemctl"#;
 
-/// A `systemctl` in `/run/own` that answers every question about pacemaker_remote with the variable `REMOTE`.
+/// A `systemctl` in `/run/own` that answers every query about pacemaker_remote with the variable `REMOTE`.
 const RUNNING_REMOTE_SERVICE: &str = r#"touch /run/systemd/system/pacemaker_remote.service; mkdir /run/own
 cat > /run/own/systemctl <<'X'
 #!/bin/sh
@@ -237,30 +237,30 @@ fn remote_nodes_are_prepared_and_released() {
     c.ok("nodo1", "pcs cluster node remove-remote nodo3.example.com");
     c.ok("nodo3", "test ! -e /etc/pacemaker/authkey && grep -q stop /run/asked");
     assert!(!c.ok("nodo1", "cibadmin -Q -o configuration").contains("nodo3"));
-    // The key that is to be copied to a host that was left out must be there.
+    // The key must exist, so that it can be copied to a skipped host later.
     c.ok("nodo1", "rm /etc/pacemaker/authkey && pcs cluster node add-remote away 172.31.0.99 --skip-offline");
     assert_eq!(c.ok("nodo1", key), c.ok("nodo2", key));
     c.ok("nodo1", "pcs cluster node remove-remote away --skip-offline");
-    // A guest without its connection would take its resource down: that must be wanted.
+    // A guest node that cannot connect would take its resource down, so this needs explicit confirmation.
     c.refused("pcs cluster node add-guest nodo3.example.com vm", "'vm' itself would stop");
 
     let nodes = c.ok("nodo1", "pcs status nodes corosync --corosync_conf /etc/corosync/corosync.conf");
     assert!(nodes.contains("Online: nodo1.example.com nodo2.example.com"), "{nodes}");
 
-    // pacemaker_remote must not run on a full node of the cluster, so the status shows it where it does.
+    // pacemaker_remote must not run on a full cluster node, so the status reports it if it does.
     c.ok("nodo1", RUNNING_REMOTE_SERVICE);
     assert!(!c.ok("nodo1", "REMOTE=inactive PATH=/run/own:$PATH pcs status").contains("pacemaker_remote"));
     let text = c.ok("nodo1", "REMOTE=active PATH=/run/own:$PATH pcs status");
     assert!(text.contains("\n  pacemaker_remote: active/disabled\n  pcsd: active/"), "{text}");
     c.ok("nodo1", "rm /run/systemd/system/pacemaker_remote.service");
 
-    // One silent daemon leaves no other node half stopped.
+    // One unresponsive daemon must not leave other nodes half stopped.
     c.ok("nodo2", "systemctl stop pcsd");
     let (status, text) = c.run("nodo1", "pcs cluster stop --all");
     assert_eq!(status, 1, "{text}");
     c.ok("nodo1", "! pidof corosync");
 
-    // The end of the cluster releases its remote nodes too.
+    // Destroying the cluster also releases its remote nodes.
     c.ok("nodo2", "systemctl start pcsd");
     c.until("both run again", |c| c.run("nodo1", "pcs cluster start --all --wait=60").0 == 0);
     c.ok("nodo1", "pcs cluster node add-remote nodo3.example.com && pcs cluster destroy --all");

@@ -30,7 +30,7 @@ fn wait_is_accurate_and_moves_match_upstream() {
     c.ok("nodo1", "pcs resource disable d --wait=30");
     c.ok("nodo1", "pcs resource enable d --wait=30");
 
-    // A second ban leaves the first; then there is no place left.
+    // A second ban keeps the first, which leaves no node for the resource.
     c.ok("nodo1", "pcs resource ban d nodo1.example.com --wait=30");
     let (status, text) = c.run("nodo1", "pcs resource ban d nodo2.example.com --wait=30");
     assert_eq!((status, bans(&c)), (1, 2), "{text}");
@@ -46,7 +46,7 @@ fn wait_is_accurate_and_moves_match_upstream() {
     c.ok("nodo1", "pcs cluster uidgid add uid=nobody");
     assert!(c.ok("nodo1", "pcs config").contains("\nUID/GID: uid=nobody gid="));
 
-    // Where one instance is promoted, that one is meant.
+    // With one promoted instance, the command applies to that instance.
     c.ok("nodo1", "pcs resource create s ocf:pacemaker:Stateful promotable --wait=30");
     for line in [
         "crm_resource --move -r s-clone --promoted",
@@ -75,21 +75,21 @@ fn wait_is_accurate_and_moves_match_upstream() {
     let there = format!("pcs resource move s-clone {}.example.com", promoted(&c).unwrap());
     c.refused(&there, "cannot move resource 's-clone'");
 
-    // A strict move leaves others alone.
+    // A strict move does not affect other resources.
     c.ok("nodo1", "pcs resource create e ocf:pacemaker:Dummy --wait=30");
     c.ok("nodo1", "pcs constraint colocation add e with d INFINITY");
     c.ok("nodo1", "crm_resource --wait");
     c.refused("pcs resource move d --strict", "Moving resource 'd' affects resource: 'e'");
     c.ok("nodo1", "pcs resource delete e");
 
-    // A member takes its group along.
+    // Moving a member moves its whole group.
     c.ok("nodo1", "pcs resource group add g CLUSTER_IP d --wait=30");
     let (from, _) = c.active_and_other();
     c.ok("nodo1", "pcs resource move CLUSTER_IP");
     assert_ne!(c.active_and_other().0, from);
     assert_eq!(bans(&c), 0);
 
-    // While its group stands still a member that is enabled does not run, which is what was waited for.
+    // An enabled member of a disabled group stays stopped, and `--wait` accepts that.
     c.ok("nodo1", "pcs resource disable g --wait=30");
     let (status, text) = c.run("nodo1", "pcs resource enable d --wait=30");
     assert!(status == 1 && text.contains("not running"), "{status}: {text}");
@@ -126,7 +126,7 @@ fn a_restart_is_of_what_was_named_and_tells_whether_it_worked() {
     c.ok("nodo1", "pcs resource enable p --wait=30");
     c.refused("crm_resource -r p --restart -N nodo2.example.com", "not running on nodo2.example.com");
     c.ok("nodo1", "crm_resource -r p --restart");
-    // It can be stopped, and nowhere started again.
+    // The resource can stop, but cannot start anywhere.
     c.ok("nodo1", "rm -r /run/place");
     c.refused("crm_resource -r p --restart", "Could not complete restart of p");
     assert!(!c.ok("nodo1", "cibadmin -Q -o resources").contains("value=\"Stopped\""));
@@ -157,7 +157,7 @@ fn a_locked_resource_waits_for_its_node() {
         c.ok(node, "crm_resource --wait");
     };
 
-    // It starts there again although the other node is preferred meanwhile, and is free to move after that.
+    // The resource restarts there even though the other node is now preferred, and is then free to move.
     let (active, other) = leave();
     c.ok(&other, &format!("pcs constraint location add liked CLUSTER_IP {other}.example.com 50"));
     come_back(&active);

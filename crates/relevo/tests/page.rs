@@ -1,4 +1,4 @@
-//! What the page shows, in a real browser, on live clusters: `browser/*.mjs` are the people who use it.
+//! What the web UI shows in a real browser, on live clusters. The scripts in `browser/*.mjs` act as its users.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use browser::scripts;
 use common::{Cluster, PASSWORD, cluster};
 
-/// A blink of a person who looks at two screens, in milliseconds.
+/// The delay that a user would still perceive as immediate, in milliseconds.
 const WITHIN_MS: i64 = 1_500;
 
 #[test]
@@ -20,7 +20,7 @@ fn everybody_can_use_it() {
     c.browse(&scripts, "reach.mjs");
 }
 
-/// The first that a page hears after nobody has looked for a while is not what was seen then.
+/// After a period without viewers, a newly opened page must not receive stale state.
 #[test]
 fn a_page_that_is_opened_is_live_at_once() {
     let Some(c) = cluster("page-wake", 1) else { return };
@@ -45,11 +45,11 @@ fn a_page_that_is_opened_is_live_at_once() {
     assert!(shown.contains("LATER"), "an old state is shown first: {text}");
 }
 
-/// Pictures of the page in the documentation, and how much a reader has to load for all of them.
+/// The screenshots in the documentation, and the limit on their total size.
 const PICTURES: [&str; 3] = ["overview.webp", "phone.webp", "reason.webp"];
 const PICTURES_MAX_BYTES: u64 = 300_000;
 
-/// A site on two nodes: its address, its files, its database.
+/// A web site on two nodes, with a virtual IP, a file system and a database.
 const SITE: &str = "pcs stonith create power fence_lab pcmk_host_list='nodo1.example.com nodo2.example.com'; \
     pcs property set stonith-enabled=true; \
     pcs resource create DATA ocf:heartbeat:Filesystem device=tmpfs directory=/run/site fstype=tmpfs; \
@@ -63,11 +63,11 @@ fn the_pictures_of_the_docs_can_be_made() {
     let Some(scripts) = scripts() else { return };
     let Some(c) = cluster("page-pictures", 2) else { return };
     for node in ["nodo1", "nodo2"] {
-        // The agent asks for the program, and a lab's hosts have the machine's kernel.
+        // The agent requires modprobe, but lab hosts share the machine's kernel.
         c.ok(node, "printf '#!/bin/sh\\n' > /run/relevo/bin/modprobe && chmod +x /run/relevo/bin/modprobe");
     }
     c.ok("nodo1", SITE);
-    // The pictures show the same each time: everything that clients use is on the first node.
+    // For reproducible screenshots, all client-facing resources run on the first node.
     c.until("all of it is on one node", |c| {
         let text = c.run("nodo1", "pcs status").1;
         text.contains("Filesystem):\t Started nodo1") && text.contains("Promoted: [ nodo1.example.com ]")
@@ -101,7 +101,7 @@ fn the_pictures_of_the_docs_can_be_made() {
     }
 }
 
-/// Writes what the exporter says of a cluster at rest, and what we say.
+/// Saves the exporter's metrics and Relevo's for an idle cluster.
 const METRICS: &str = "crm_resource --wait; rm -f /run/theirs; \
     (timeout 20 ha_cluster_exporter --web.listen-address=127.0.0.1:9664 > /run/exporter.log 2>&1 & echo $! > /run/exporter.pid); \
     for i in $(seq 50); do curl -s http://127.0.0.1:9664/metrics > /run/theirs && break; sleep 0.1; done; \
@@ -109,7 +109,7 @@ const METRICS: &str = "crm_resource --wait; rm -f /run/theirs; \
     token=$(curl -sk -d username=hacluster -d password=hapass https://127.0.0.1:2224/remote/auth); \
     curl -sk -H \"Authorization: Bearer $token\" https://127.0.0.1:2224/metrics > /run/ours";
 
-/// A cluster of many kinds of resources, and what happens to it then.
+/// A cluster with many kinds of resources, and subsequent changes to it.
 const STATES: [&str; 4] = [
     "pcs resource create WEB ocf:pacemaker:Dummy --group G; pcs resource create DB ocf:pacemaker:Stateful promotable; \
      pcs resource create OFF ocf:pacemaker:Dummy --disabled; pcs constraint location WEB prefers nodo2.example.com=50",
@@ -128,7 +128,7 @@ fn metrics_are_those_of_the_exporter() {
     let Some(c) = cluster("metrics", 2) else { return };
     let samples = |file: &str| -> Vec<(String, f64)> {
         let text = c.ok("nodo1", &format!("cat /run/{file}"));
-        // How long the exporter took says nothing of the cluster.
+        // Ignore the exporter's own run time.
         let lines =
             text.lines().filter(|line| line.starts_with("ha_cluster_") && !line.contains("_duration_"));
         let sample = |line: &str| {
@@ -195,10 +195,11 @@ fn a_power_cut_a_stopped_cluster_and_a_new_daemon_are_seen_at_once() {
     assert!(told.contains("told"), "a stopped cluster or a new daemon is not said: {told}");
 }
 
-/// By this header the scripts of a page are known.
+/// This header identifies requests from the web UI's scripts.
 const SCRIPT: &str = "-H 'X-Requested-With: XMLHttpRequest'";
 
-/// What web interfaces ask of the other cluster through this one's node: its own nodes say what each user may do there.
+/// Web UI requests for the other cluster, proxied through this cluster's node. The other cluster's nodes decide each user's
+/// permissions.
 fn speak_with_it(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) {
     let state = ask("nodo1", SCRIPT, "managec/dos/cluster_status");
     let state: serde_json::Value =
@@ -222,7 +223,7 @@ fn speak_with_it(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) {
     assert!(text.contains("\"status\":\"success\"") || text.contains("\"status\": \"success\""), "{text}");
     c.until("it is in standby", |c| c.run("nodo3", "crm_mon -1").1.contains("nodo3.example.com: standby"));
 
-    // Ana may change this cluster, and only look at the other one.
+    // Ana has write access to this cluster, and read-only access to the other.
     let allow = "permissions%5B0%5D%5Bname%5D=ana&permissions%5B0%5D%5Btype%5D=user&permissions%5B0%5D%5Ballow%5D%5Bread%5D=1";
     let text = ask("nodo1", &format!("{SCRIPT} -d '{allow}'"), "managec/dos/permissions_save");
     assert_eq!(text, "Permissions saved");
@@ -239,7 +240,7 @@ fn speak_with_it(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) {
     assert_eq!(as_ana(&format!("{SCRIPT} -d x=1"), "managec/dos/cluster_stop"), "Permission denied");
 }
 
-/// What pcs-web-ui does to single nodes, and to a cluster whose first node is stopped or does not let this one in.
+/// The requests that pcs-web-ui makes to single nodes, and to a cluster whose first node is stopped or denies access.
 fn speak_with_its_nodes(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) {
     let own =
         |more: &str, call: &str| ask("nodo1", &format!("{SCRIPT} {more}"), &format!("managec/uno/{call}"));
@@ -257,12 +258,12 @@ fn speak_with_its_nodes(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) 
         "instance_attributes": {}}"#;
     let text = own(&format!("-d '{device}'"), "api/v1/stonith-create");
     assert!(text.contains("\"status\":\"success\""), "the next node is asked: {text}");
-    // It offers to go on where it finds the option, and reads what was said as texts.
+    // pcs-web-ui offers to force the action if the message names the option, and reads the messages as text.
     assert!(own("-d resid-F=true", "remove_resource").contains(", use --force to override"));
     assert!(own("-d resource=none", "resource_cleanup").contains("\"stderror\":\"Error"));
     assert!(ask("nodo1", "-d clusterid-uno=true", "manage/removecluster").contains("stays on its list"));
 
-    // Cockpit has no session: the socket says who asks.
+    // Cockpit has no session: the socket's credentials identify the user.
     for path in ["imported-cluster-list", "managec/uno/cluster_status"] {
         let text = c
             .ok("nodo2", &format!("curl -s --unix-socket /run/pcsd.socket {SCRIPT} http://localhost/{path}"));
@@ -285,7 +286,7 @@ fn speak_with_its_nodes(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) 
     assert!(ask("nodo2", SCRIPT, "managec/uno/cluster_status").contains("nodes_not_authorized"));
 }
 
-/// The steps by which pcs-web-ui makes a cluster of a host that belongs to none yet.
+/// The requests with which pcs-web-ui creates a cluster on a new host.
 fn make_one(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) {
     const NODE: &str = "nodo4.example.com";
     c.ok("nodo4", &format!("echo hacluster:{PASSWORD} | chpasswd"));
@@ -321,7 +322,7 @@ fn make_one(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) {
     c.until("it has a state", |_| ask("nodo1", SCRIPT, "managec/tres/cluster_status").contains("\"online\""));
 }
 
-/// Two nodes are a cluster, the third one is another; the first two show both.
+/// Two nodes form one cluster and the third forms another; the first two show both.
 #[test]
 fn another_cluster_stands_on_the_same_page() {
     let Some(c) = common::machines("clusters", 4) else { return };
@@ -362,7 +363,7 @@ fn another_cluster_stands_on_the_same_page() {
         "{text}"
     );
     add("nodo3.example.com", PASSWORD);
-    // Each node of the first cluster shows it, with a way to its own page.
+    // Each node of the first cluster shows the other cluster, with a link to its web UI.
     for node in ["nodo1", "nodo2"] {
         let text = ask(node, "", "manage/clusters");
         assert!(text.contains("<a href=\"https://nodo3.example.com:2224/manage\">dos</a>"), "{text}");

@@ -1,4 +1,4 @@
-//! What people do from the page, in a real browser, on live clusters.
+//! Actions in the web UI, in a real browser, on live clusters.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -8,7 +8,7 @@ mod common;
 use browser::scripts;
 use common::{Cluster, PASSWORD, cluster, machines};
 
-/// Time for a script to look at everything on a busy machine.
+/// The timeout of a script on a busy machine.
 const LONG: std::time::Duration = std::time::Duration::from_secs(300);
 
 #[test]
@@ -20,7 +20,7 @@ fn a_newcomer_makes_a_cluster_with_the_page_alone() {
     }
     let told = c.browse(&scripts, "newcomer.mjs");
     let ms: u64 = told.split_whitespace().filter_map(|word| word.parse().ok()).next().unwrap();
-    // Who looks at each form in six ways is no newcomer in a hurry.
+    // The time limit does not apply with `RELEVO_LOOK`, which inspects each form in six variants.
     assert!(ms < 120_000 || std::env::var_os("RELEVO_LOOK").is_some(), "{told}");
     assert_eq!(c.holders().len(), 1, "{}", c.state());
 }
@@ -31,7 +31,7 @@ fn actions_do_what_they_say() {
     let Some(c) = cluster("page-act", 2) else { return };
     c.ok("nodo1", r#"sed -i 's/"token": *"/&spoilt/g' /var/lib/pcsd/known-hosts"#);
     c.browse(&scripts, "actions.mjs");
-    // What the page has shown is what the cluster has.
+    // The cluster's configuration matches what the web UI showed.
     let config = c.ok("nodo1", "cibadmin -Q -o configuration");
     for part in [
         "name=\"cluster-delay\" value=\"50s\"",
@@ -43,7 +43,7 @@ fn actions_do_what_they_say() {
     }
     assert!(!config.contains("\"WEB\"") && !config.contains("\"EXTRA\""), "{config}");
     assert_eq!(config.matches("<resource_ref id=\"TWO\"").count(), 3, "{config}");
-    // All nodes have the permissions that one has given.
+    // Permissions granted on one node reach all nodes.
     let permissions = c.ok("nodo2", "tr -d ' \\n' < /var/lib/pcsd/pcs_settings.conf");
     assert!(
         permissions.contains("{\"allow\":[\"read\"],\"name\":\"ana\",\"type\":\"user\"}"),
@@ -52,7 +52,7 @@ fn actions_do_what_they_say() {
     assert!(!permissions.contains("eva"), "{permissions}");
 }
 
-/// A third machine joins and goes again, and in the end the cluster is destroyed; the page does all of it.
+/// A third node is added and removed, and the cluster is then destroyed, all from the web UI.
 #[test]
 fn nodes_and_the_whole_cluster() {
     let Some(scripts) = scripts() else { return };
@@ -82,7 +82,7 @@ fn nodes_and_the_whole_cluster() {
     assert!(c.run("nodo2", "test -e /etc/corosync/corosync.conf").0 != 0);
 }
 
-/// A page that was closed at once has ended nothing, and any later one says how far it is.
+/// Closing the page does not cancel an action, and a page opened later shows its progress.
 #[test]
 fn what_was_begun_goes_on_without_its_page() {
     let Some(c) = cluster("page-works", 2) else { return };
@@ -91,13 +91,13 @@ fn what_was_begun_goes_on_without_its_page() {
     c.ok("host", &format!("{LOOK} -d username=hacluster -d password={PASSWORD} {root}/login -o /dev/null"));
     c.ok("nodo1", "pcs cluster stop --all");
     c.lab.freeze("nodo2").unwrap();
-    // After twenty beats at most the silent node is asked, which has 15 s to answer.
+    // A silent node is queried after at most twenty heartbeats, and has 15 s to answer.
     let beats = format!(
         "{LOOK} -N --max-time 19 {root}/manage/live?at=/manage/watchdogs | grep -c -m 25 'event: beat'"
     );
     assert_eq!(c.ok("host", &beats), "25\n", "the page would say that its own node does not answer");
     let order = "-d do=start-all -d back=/manage -d step=go --data-urlencode 'looked=pcs cluster start --all --wait=60'";
-    // The browser is gone before there is an answer.
+    // The browser disconnects before the response.
     c.run("host", &format!("{LOOK} --max-time 0.5 {order} {root}/manage/do"));
     let seen = std::cell::RefCell::new(String::new());
     c.until("the page says how far it is", |c| {
@@ -120,7 +120,7 @@ fn what_was_begun_goes_on_without_its_page() {
     });
 }
 
-/// A cluster is started of which one node takes its time: the page says how far each one is, whoever looks and however.
+/// One node is slow to start with the cluster; every viewer sees the progress of each node.
 #[test]
 fn what_takes_a_while_is_seen() {
     let Some(scripts) = scripts() else { return };
@@ -142,7 +142,7 @@ fn what_takes_a_while_is_seen() {
     c.all_online();
 }
 
-/// Stands for `sbd`, which would reset the whole machine.
+/// A mock of `sbd`, since the real one would reset the whole machine.
 const SBD: &str = r#"printf '#!/bin/sh\nprintf "\\n[1] /dev/mock\\nIdentity: Mock\\nDriver: mock\\n"\n' > /run/relevo/bin/sbd; \
     chmod +x /run/relevo/bin/sbd; printf '[Service]\nExecStart=/bin/sleep 1000\n' > /run/systemd/system/sbd.service"#;
 

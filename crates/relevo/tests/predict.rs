@@ -1,6 +1,5 @@
-//! What `crm_simulate` predicts is what the cluster does: each change of the configuration is first
-//! made to a copy and simulated, then made to the running cluster, and both have to agree on where
-//! everything runs.
+//! Checks `crm_simulate` against the live cluster: each configuration change is first simulated on a copy and then applied,
+//! and the resulting placements must match.
 
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
@@ -13,7 +12,7 @@ use std::time::{Duration, Instant};
 use common::{Cluster, PATIENCE, cluster};
 use xml::{Document, NodeId};
 
-/// Changes, each a line for the shell, understood with `CIB_file` too. `FILE` is where pcs works.
+/// Changes as shell commands, which also work with `CIB_file`. `FILE` selects the CIB that pcs works on.
 const CHANGES: &[&str] = &[
     "pcs FILE resource create A ocf:pacemaker:Dummy",
     "pcs FILE resource create B ocf:pacemaker:Dummy",
@@ -93,7 +92,7 @@ fn the_cluster_does_what_crm_simulate_predicts() {
             actual = now(&c);
         }
         assert_eq!(actual, expected, "after {change}\n{}", c.state());
-        // And so it stays.
+        // The placement is stable.
         std::thread::sleep(Duration::from_millis(500));
         assert_eq!(now(&c), expected, "some time after {change}\n{}", c.state());
         moved += usize::from(expected != last);

@@ -12,7 +12,7 @@ use common::{Cluster, cluster};
 
 const LOG: &str = "/var/log/pacemaker/pacemaker.log";
 
-/// Longest time for anything that no transition has to wait out.
+/// The timeout for steps in which no transition has to wait.
 const SOON: Duration = Duration::from_secs(15);
 
 impl Cluster {
@@ -45,7 +45,7 @@ impl Cluster {
     }
 }
 
-/// The packaged agents are scripts; some tests are about those.
+/// Some tests need the packaged agent scripts.
 fn is_installed(agent: &str) -> bool {
     let found = Path::new("/usr/lib/ocf/resource.d").join(agent).exists();
     if !found {
@@ -54,8 +54,8 @@ fn is_installed(agent: &str) -> bool {
     found
 }
 
-/// An address that is changed or deleted in the configuration leaves the interface, also when Pacemaker was started again
-/// meanwhile, and when the configuration says nothing of it any more.
+/// An address that is changed or deleted in the configuration is removed from the interface, even if Pacemaker has restarted
+/// meanwhile or the resource is no longer configured.
 #[test]
 fn a_resource_is_stopped_with_what_it_was_started_with() {
     let Some(c) = cluster("stopped", 2) else { return };
@@ -74,7 +74,7 @@ fn a_resource_is_stopped_with_what_it_was_started_with() {
     c.ok("nodo1", "pcs resource delete CLUSTER_IP --force");
     c.until("it is deleted with its address", |c| !c.has("172.31.0.102"));
 
-    // Installs a configuration that does not contain it.
+    // Installs a configuration without the resource.
     c.ok("nodo1", "cibadmin -Q > /run/without.xml");
     c.ok("nodo1", "pcs resource create late ocf:heartbeat:IPaddr2 ip=172.31.0.103 cidr_netmask=16 op monitor interval=60s");
     c.until("it runs", |c| c.has("172.31.0.103"));
@@ -91,7 +91,7 @@ fn a_changed_mount_point_is_left() {
         return;
     }
     let Some(c) = cluster("mounted", 2) else { return };
-    // The agent wants to load a module for what the kernel has in it.
+    // The agent tries to load a module even for a built-in file system.
     c.everywhere("mkdir /run/a /run/b; ln -s /bin/true /run/relevo/bin/modprobe");
     c.ok(
         "nodo1",
@@ -105,7 +105,7 @@ fn a_changed_mount_point_is_left() {
     });
 }
 
-/// Names of options stand in messages between the nodes; not every name can be that of an XML attribute.
+/// Option names appear in messages between nodes, but not every name is a valid XML attribute name.
 #[test]
 fn any_option_name_is_handled() {
     let Some(c) = cluster("odd", 2) else { return };
@@ -119,7 +119,7 @@ fn any_option_name_is_handled() {
     assert!(start.elapsed() < SOON && !c.has_failures(), "{}", c.status());
 }
 
-/// The monitor that is under way when its resource is stopped has not failed, and nobody waits for it.
+/// A monitor that is running when its resource stops does not count as failed and does not delay the stop.
 #[test]
 fn a_resource_is_stopped_under_its_monitor() {
     if !is_installed("heartbeat/Delay") {
@@ -132,7 +132,7 @@ fn a_resource_is_stopped_under_its_monitor() {
     );
     for _ in 0..3 {
         c.until("it runs", |c| c.status().contains("slow\t(ocf:heartbeat:Delay):\t Started"));
-        // The monitor runs three seconds of four.
+        // The monitor is running for three seconds out of four.
         std::thread::sleep(Duration::from_millis(1_500));
         let start = Instant::now();
         c.ok("nodo1", "pcs resource disable slow");
@@ -180,7 +180,7 @@ fn agent_environment_and_output() {
     c.ok("nodo1", "stat -c '%U:%G %a' /var/log/pacemaker/pacemaker.log | grep -x 'hacluster:haclient 660'");
 }
 
-/// What an agent can take over while it runs does not stop it; and its monitor goes on.
+/// Changing a reloadable parameter does not stop the resource, and its monitor continues.
 #[test]
 fn a_reloadable_parameter_restarts_nothing() {
     let Some(c) = cluster("reloaded", 2) else { return };
@@ -194,7 +194,7 @@ fn a_reloadable_parameter_restarts_nothing() {
         c.everywhere(&format!("cat {LOG}")).contains("Result of reload-agent operation for quick on")
     });
     assert_eq!(stops(&c, "quick"), "0\n0\n", "{}", c.state());
-    // Agents of the interface's first version have another name for it: one in our program, and a script.
+    // OCF 1.0 agents use a different name for the reload action; test a built-in agent and a script.
     for (name, agent, before, after) in [
         ("old", "heartbeat/Dummy", "", "fake=other"),
         ("script", "heartbeat/Route", "destination=10.99.0.0/16 device=eth0", "family=ip4"),
@@ -213,7 +213,7 @@ fn a_reloadable_parameter_restarts_nothing() {
     }
     c.everywhere("rm -f /run/Dummy-quick.state");
     c.until("the monitor has noticed", |c| c.status().contains("quick: migration-threshold"));
-    // Where the state is kept is another matter.
+    // The state file's location is not reloadable.
     c.ok("nodo1", "pcs resource update quick state=/run/elsewhere");
     c.until("it is started anew", |c| c.everywhere("ls /run").contains("elsewhere"));
 }
@@ -281,7 +281,7 @@ fn only_the_failures_that_are_named_are_forgotten() {
         c.ok("nodo1", line);
         c.until(line, |c| !has(c, &format!("fail-count-{name}#")));
     }
-    // What was deleted while it ran is known by its history alone.
+    // A resource that was deleted while active is known only from its history.
     c.ok("nodo1", "pcs property set maintenance-mode=true && pcs resource delete B --force");
     assert!(c.ok("nodo1", "pcs resource refresh B").contains("Cleaned up B on"));
     let looks_again = format!("grep -q 'B was started here and is in no configuration any more' {LOG}");
@@ -357,12 +357,12 @@ fn a_live_migration_without_a_stop() {
     }
 }
 
-/// A unit is the cluster's while it runs: systemd neither restarts it nor stops it before the cluster has.
+/// The cluster controls a unit while it runs: systemd neither restarts it nor stops it before the cluster does.
 #[test]
 fn a_unit_of_systemd() {
     const DROP_IN: &str = "/run/systemd/system/pcsd.service.d/50-pacemaker.conf";
     let Some(c) = cluster("unit", 2) else { return };
-    // As on a host that systemd runs; a cluster starts its units itself.
+    // Make the host look booted with systemd; the cluster starts its units itself.
     c.everywhere("mkdir -p /run/systemd/system; systemctl stop pcsd");
     c.ok("nodo1", "pcs resource create web systemd:pcsd op monitor interval=1s");
     c.until("it runs", |c| c.status().contains("web\t(systemd:pcsd):\t Started"));
@@ -374,7 +374,7 @@ fn a_unit_of_systemd() {
     assert!(!c.has_failures(), "{}", c.status());
 }
 
-/// The file is put over the host's own one, which other hosts share.
+/// The file is mounted over the host's own, which other hosts share.
 #[test]
 fn pacemaker_settings_are_honoured() {
     if !Path::new("/etc/default/pacemaker").exists() {
@@ -434,7 +434,7 @@ fn a_start_that_outlives_pacemakerd_is_waited_for() {
     assert_ne!(c.run("nodo1", "ls /run/runs").0, 0, "it runs twice\n{}", c.status());
 }
 
-/// Fails an action as long as `/run/rc.RESOURCE.ACTION` has an exit status, and notes each notification.
+/// Fails an action while `/run/rc.RESOURCE.ACTION` holds an exit status, and logs each notification.
 const SCRIPTED: &str = r#"#!/bin/sh
 name=$OCF_RESOURCE_INSTANCE
 [ $1 != notify ] || echo $OCF_RESKEY_CRM_meta_notify_type-$OCF_RESKEY_CRM_meta_notify_operation >>/run/told
@@ -445,7 +445,7 @@ stop | migrate_to) rm -f /run/on.$name ;;
 monitor) test -e /run/on.$name || exit 7 ;;
 esac"#;
 
-/// What Pacemaker 2.1.5 does with the same agent: these results move nothing, and are held against no node.
+/// As in Pacemaker 2.1.5 with the same agent, these results move nothing and do not count as failures on any node.
 #[test]
 fn not_every_bad_result_is_a_failure() {
     const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
@@ -478,7 +478,7 @@ fn not_every_bad_result_is_a_failure() {
     );
     c.ok("nodo1", "pcs resource delete lax");
 
-    // Neither a notification nor a live migration that fails keeps a node from handing its services over.
+    // A failed notification or live migration does not prevent a node from handing over its resources.
     c.ok("nodo1", "pcs node unstandby nodo2.example.com; pcs constraint location weak prefers nodo1.example.com --force");
     create("both ocf:heartbeat:odd clone notify=true");
     c.everywhere("echo 1 | tee /run/rc.both.notify >/run/rc.weak.migrate_to");

@@ -171,7 +171,7 @@ impl Ring {
         command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().unwrap()
     }
 
-    /// Everybody sends `count` rounds of these sizes; all must get all of it, whole, in one order.
+    /// Each node sends `count` rounds of these sizes; all nodes must receive every message intact and in the same order.
     fn exchange(&self, nodes: &[usize], count: usize, sizes: &[usize]) {
         let finish = self.begin_exchange(nodes, count, sizes);
         finish();
@@ -202,14 +202,14 @@ impl Ring {
 /// Sizes from a few bytes to the largest message.
 const SIZES: &[usize] = &[10, 100, 1_300, 1_400, 5_000, 65_536, 300_000, 1_048_576];
 
-/// Everything that a ring goes through.
+/// Runs a ring through its whole life cycle.
 fn life(name: &str, engines: &[&'static str], totem: &str) {
     let Some(mut ring) = Ring::up(name, engines, totem) else { return };
     let count = engines.len();
     let all: Vec<usize> = (1..=count).collect();
     ring.exchange(&all, 2, SIZES);
 
-    // The last one leaves, the others notice at once; it comes back.
+    // The last node leaves, the others notice immediately, and it rejoins.
     let rest = &all[..count - 1];
     ring.signal(count, "TERM");
     ring.agree(rest);
@@ -222,7 +222,7 @@ fn life(name: &str, engines: &[&'static str], totem: &str) {
     ring.start(1);
     ring.agree(&all);
 
-    // A cable is cut while messages are on their way, and healed.
+    // A cable is cut while messages are in flight, and then reconnected.
     ring.lab.cut(&format!("nodo{count}")).unwrap();
     ring.agree(rest);
     ring.agree_alone(count);
@@ -283,7 +283,7 @@ fn recovery_with_messages_outstanding() {
         let finish = ring.begin_exchange(&nodes, 400, &[500, 1_200]);
         let third = ring.spawn(3, &["die"]);
         std::thread::sleep(Duration::from_millis(300));
-        // So much that messages are missing, not so much that the ring breaks before its time.
+        // Enough loss that messages are missing, but not enough to break the ring early.
         ring.lab.loss("nodo2", 30.0).unwrap();
         std::thread::sleep(Duration::from_millis(200));
         ring.lab.kill("nodo3").unwrap();
@@ -305,12 +305,12 @@ fn the_same_answers_to_the_c_libraries() {
     assert_eq!(answers[0], answers[1], "left ours, right the reference's");
 }
 
-/// A client that dies, one that never reads, and rubbish on the socket: others do not notice.
+/// A client that dies, one that never reads, and garbage on the socket do not affect other clients.
 #[test]
 fn misbehaving_clients_do_not_affect_others() {
     let Some(ring) = Ring::up("rude", &[OURS, THEIRS], "transport: udpu") else { return };
     let _ = ring.spawn(1, &["die"]).wait();
-    // Rubbish instead of a greeting, and a greeting that is never finished.
+    // Garbage instead of a handshake, and a handshake that never completes.
     let line = "python3 -c \"import socket,os,time\nfor name in ['cpg','cmap','cfg','quorum','votequorum']:\n \
                 for data in [os.urandom(300), b'\\\\0'*24, b'\\\\xff\\\\xff', b'']:\n  \
                 s=socket.socket(socket.AF_UNIX); s.connect(chr(0)+name+chr(0)*(107-len(name))); s.send(data); \
@@ -336,7 +336,7 @@ fn day_ms(text: &str) -> u64 {
 }
 
 impl Ring {
-    /// Cuts the power of the last node; how long until the first one's log says that it is gone, in ms.
+    /// Cuts the last node's power; returns the time in ms until the first node logs the loss.
     fn time_to_notice_ms(&self) -> u64 {
         let losses = |ring: &Ring| {
             let lines = ring.run(1, "grep 'Members left' /var/log/corosync.log").1;
@@ -348,7 +348,7 @@ impl Ring {
         self.lab.kill(&format!("nodo{}", self.engines.len())).unwrap();
         self.until("the loss was noticed", |ring| losses(ring).len() > earlier);
         let after = losses(self)[earlier];
-        // Over midnight.
+        // Handles the wrap at midnight.
         (after + 86_400_000 - before) % 86_400_000
     }
 }
@@ -459,8 +459,8 @@ fn upstream_pacemaker_on_our_corosync() {
     ring.until("the address is taken over", |ring| has(ring, holder));
 }
 
-/// Keys of only one of them: services that ours does not have, statistics of single connections and of pauses, and our
-/// own.
+/// Keys that only one implementation has: services that Relevo lacks, per-connection and pause statistics, and Relevo's own
+/// keys.
 const KEYS_LACKING: &[&str] = &[
     "internal_configuration.service.4.",
     "internal_configuration.service.6.",
@@ -521,7 +521,7 @@ fn rubbish_on_the_wire_changes_nothing() {
 /// to the previous destination.
 #[test]
 fn a_ring_lives_without_address_resolution() {
-    // An address counts as right for 2 to 6 s and is asked for a second later; three unanswered questions are the end.
+    // A neighbour entry stays valid for 2 to 6 s and is probed a second later; it fails after three unanswered probes.
     const FOR: Duration = Duration::from_secs(15);
     let lines = "cd /proc/sys/net/ipv4/neigh/eth0; echo 4000 > base_reachable_time_ms; echo 1 > delay_first_probe_time; \
                  nft add table netdev quiet && \

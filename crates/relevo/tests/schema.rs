@@ -14,7 +14,7 @@ use lab::{LabOptions, Stack};
 
 const STORED: &str = "/var/lib/pacemaker/cib/cib.xml";
 const SIGNATURE: &str = "/var/lib/pacemaker/cib/cib.xml.sig";
-/// What an administrator means, with a typing error and a name that nothing has.
+/// Constraints with a typo and a reference to an id that does not exist.
 const CONSTRAINTS: &str = r#"<constraints>
 <rsc_location id="where" rsc="CLUSTER_IP" node="nodo2.example.com" score="INFINITY"/>
 <rsc_location id="typo" rsc="CLUSTER_IP" node="nodo1.example.com" scor="5"/>
@@ -31,14 +31,14 @@ const WARNING: &str = "The configuration does not conform to its schema";
 fn refused(c: &Cluster, line: &str, expected: i32, faults: &[&str]) {
     let (status, text) = c.run("nodo1", line);
     assert_eq!(status, expected, "{line}\n{text}");
-    // Where the answer is shown as XML.
+    // The error may be embedded in XML.
     let text = text.replace("&lt;", "<").replace("&gt;", ">");
     for fault in faults {
         assert!(text.contains(fault), "{line} does not say '{fault}'\n{text}");
     }
 }
 
-/// Edits the file of every node while nobody runs, and starts again; `between` comes after the edit.
+/// Edits the CIB file on every node while the cluster is stopped, runs `between`, and starts the cluster again.
 fn edit_stored(c: &Cluster, between: &str) {
     c.ok("nodo1", "pcs cluster stop --all");
     let one_line = CONSTRAINTS.replace('\n', "");
@@ -53,7 +53,7 @@ fn edit_stored(c: &Cluster, between: &str) {
 
 /// The signature shows that another program wrote the file, so the previous version is used, as upstream does.
 fn an_edit_that_the_signature_shows_is_not_used(c: &Cluster) {
-    // The state before is the one before the last change.
+    // The previous version is the one before the last change.
     c.ok("nodo1", "pcs property set cluster-delay=61s");
     edit_stored(c, "true");
     let cib = c.ok("nodo1", "cibadmin -Q -o constraints");
@@ -105,7 +105,7 @@ fn a_stored_configuration_that_does_not_conform_is_lived_with() {
     c.ok("nodo1", "pcs property set no-quorum-policy=ignore");
 }
 
-/// Debian's tools on the same configuration come to the same end.
+/// Debian's tools reject the same configuration.
 fn the_reference_refuses_the_file(c: &Cluster) {
     let file = directory("stored-cib").with_extension("xml");
     std::fs::write(&file, c.ok("nodo1", "cibadmin -Q")).unwrap();
@@ -124,7 +124,7 @@ const REFERENCE_CONF: &str = "totem {\\n version: 2\\n cluster_name: one\\n tran
      nodelist {\\n node {\\n  ring0_addr: 172.31.0.11\\n  name: nodo1.example.com\\n  nodeid: 1\\n }\\n}\\n\
      quorum {\\n provider: corosync_votequorum\\n}\\n";
 
-/// What Debian's Pacemaker makes of such a file: it ends, and stays down (`docs/reference/differences.md` says what ours does).
+/// With such a file, Debian's Pacemaker exits and stays down (see `docs/reference/differences.md` for Relevo's behaviour).
 #[test]
 fn upstream_does_not_run_with_it() {
     if !Path::new("/usr/sbin/pacemakerd").exists() {
@@ -169,7 +169,7 @@ fn upstream_does_not_run_with_it() {
     }
 }
 
-/// A part of a configuration, the place in it and what is wrong there.
+/// A configuration fragment, the location of its error, and the cause.
 const WRONG: [(&str, &str, &str); 7] = [
     (
         "constraints",
@@ -231,7 +231,7 @@ fn every_interface_rejects_with_the_same_message() {
         }
         assert_eq!(c.ok("nodo1", "cibadmin -Q -o configuration"), before, "{part}");
     }
-    // What is typed at crm.
+    // Input to the crm shell.
     refused(
         &c,
         "crm configure primitive bad ocf:pacemaker:Dummy op monitor interval=9 role=Nonsense",

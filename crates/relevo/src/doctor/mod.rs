@@ -36,7 +36,7 @@ Tells what this machine lacks as a node of a cluster, and what the other nodes o
 #[derive(Debug, Serialize, Deserialize)]
 struct Report {
     version: String,
-    /// Its time, in ms since 1970.
+    /// The host's clock, in ms since the Unix epoch.
     now_ms: i64,
     findings: Vec<Found>,
     /// The failure-detection timeouts, while Corosync runs.
@@ -47,7 +47,7 @@ struct Report {
 #[derive(Debug, Serialize, Deserialize)]
 struct Found {
     text: String,
-    /// Nothing if it is right.
+    /// `None` if the check passed.
     remedy: Option<String>,
 }
 
@@ -128,7 +128,7 @@ fn check(is_right: bool, right: &str, wrong: &str, remedy: &str) -> Finding {
     if is_right { Ok(right.to_owned()) } else { Err((wrong.to_owned(), remedy.to_owned())) }
 }
 
-/// Whether a command succeeds; what it prints is not shown.
+/// Whether a command succeeds; its output is discarded.
 fn succeeds(program: &str, words: &[&str]) -> bool {
     let mut command = Command::new(program);
     command.args(words).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
@@ -145,7 +145,7 @@ fn install(debian: &str, others: &str, is_again: bool) -> String {
         (_, true, false) => format!("zypper install {others}"),
         (_, true, true) => format!("zypper install --force {others}"),
         (.., false) => format!("apt install {debian}"),
-        // Without the option dpkg believes that a file of /etc was deleted on purpose.
+        // Without this option, dpkg assumes that a missing file in /etc was deleted on purpose.
         (.., true) => format!("apt install --reinstall -o Dpkg::Options::=--force-confmiss {debian}"),
     }
 }
@@ -306,7 +306,7 @@ fn network() -> Vec<Finding> {
     forgetful.collect()
 }
 
-/// Only where firewalld runs, which knows the cluster's ports by a name.
+/// Applies only if firewalld is running, which has a named service for the cluster ports.
 fn firewall() -> Option<Finding> {
     if !succeeds("firewall-cmd", &["--state"]) {
         return None;

@@ -23,7 +23,7 @@ pub(super) struct Node {
     name: String,
 }
 
-/// The nodes of the cluster without this host; none where there is no cluster.
+/// The other cluster nodes; empty if there is no cluster.
 pub(super) fn nodes(here: &str) -> Vec<Node> {
     let text = std::fs::read_to_string(CONFIGURATION).unwrap_or_default();
     let Ok(conf) = corosync::conf::parse(CONFIGURATION, &text) else { return Vec::new() };
@@ -34,7 +34,7 @@ pub(super) fn nodes(here: &str) -> Vec<Node> {
     nodes.filter(|node| short(&node.name) != short(here)).collect()
 }
 
-/// The findings for each of them.
+/// The findings for each of these nodes.
 pub(super) fn look(nodes: &[Node]) -> Vec<Finding> {
     let known = KnownHosts::load(Path::new(KNOWN_HOSTS)).unwrap_or_default().hosts;
     let (mut told, ours) =
@@ -145,7 +145,7 @@ fn of_error(name: &str, error: &ReplyError) -> Option<Finding> {
     }))
 }
 
-/// How Corosync reaches a node.
+/// Checks Corosync's links to a node.
 fn links(engine: &mut Cfg, node: &Node) -> Vec<Finding> {
     let Ok(status) = engine.node_status(node.id) else { return Vec::new() };
     let mut statistics = Cmap::open_map(Map::Statistics).ok();

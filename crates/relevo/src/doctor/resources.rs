@@ -62,8 +62,8 @@ fn of_configuration(cib: &Document) -> Vec<Finding> {
     faults.into_iter().map(|text| Err((text, WAY_BACK.into()))).collect()
 }
 
-/// What a resource or a template lacks. Agents of other packages are not looked for: a node need not have those of
-/// resources that never run on it.
+/// What a resource or template needs that is missing. Agents from other packages are not checked, because a node does not
+/// need the agents of resources that never run on it.
 fn lack(resource: &Element<'_>) -> Option<String> {
     let (id, class, kind) = (resource.attr("id")?, resource.attr("class")?, resource.attr("type")?);
     let agent = match (class, resource.attr("provider")) {
@@ -78,11 +78,12 @@ fn lack(resource: &Element<'_>) -> Option<String> {
     Some(format!("{id} needs {agent}, which Relevo's packages do not have"))
 }
 
-/// Debian has most agents of the provider `pacemaker` in a package that stays; others have all in those that are replaced.
+/// Debian ships most `ocf:pacemaker` agents in a package that stays installed; other distributions ship them all in the
+/// packages that Relevo replaces.
 fn is_gone(kind: &str) -> bool {
     match kind {
         "controld" | "o2cb" => true,
-        // It is reported with the remote nodes.
+        // This agent is reported with the remote nodes.
         "remote" => false,
         _ => {
             let file = Path::new(agents::installed::DIRECTORY).join("pacemaker").join(kind);

@@ -1,4 +1,4 @@
-//! Runs the scripts of this directory, which use the page as people do.
+//! Runs the scripts in this directory, which operate the web UI as a user would.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -6,9 +6,9 @@ use std::sync::OnceLock;
 
 use crate::common::{Cluster, PASSWORD};
 
-/// Where the scripts are, with the packages that they need; nothing where there is no browser or no npm.
+/// The directory with the scripts and their npm packages; `None` without a browser or npm.
 pub fn scripts() -> Option<(PathBuf, String)> {
-    // Once: a second copy would cut short the scripts of a test that runs already.
+    // Copy only once: a second copy would truncate the scripts of a running test.
     static PLACE: OnceLock<Result<(PathBuf, String), String>> = OnceLock::new();
     let place = PLACE.get_or_init(install).clone();
     place.inspect_err(|reason| test_support::skip!("the page is not looked at: {reason}")).ok()
@@ -20,13 +20,13 @@ fn install() -> Result<(PathBuf, String), String> {
         let path = String::from_utf8(output.stdout).ok()?.trim().to_string();
         (!path.is_empty()).then_some(path)
     };
-    // The same browser without its tabs and bars, which take a third of its time.
+    // Prefer the headless shell: the full browser spends a third of its time on its own interface.
     let chromium = found("chromium-headless-shell").or_else(|| found("chromium"));
     let Some(chromium) = chromium.filter(|_| found("node").is_some() && found("npm").is_some()) else {
         return Err("apt install chromium-headless-shell nodejs npm".into());
     };
     let here = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/browser");
-    // Test programs run side by side: each has a place of its own.
+    // Test programs run concurrently, so each has its own directory.
     let place = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(env!("CARGO_CRATE_NAME"));
     std::fs::create_dir_all(&place).unwrap();
     for file in std::fs::read_dir(here).unwrap().map(|file| file.unwrap()) {
@@ -44,7 +44,7 @@ fn install() -> Result<(PathBuf, String), String> {
 }
 
 impl Cluster {
-    /// Lets a script look at the cluster from the host of the clients.
+    /// Runs a script against the cluster from the client host.
     pub fn browse(&self, (place, chromium): &(PathBuf, String), script: &str) -> String {
         let given = |name: &str| std::env::var(name).unwrap_or_default();
         let (shots, look) = (given("RELEVO_SCREENSHOTS"), given("RELEVO_LOOK"));

@@ -1,6 +1,6 @@
 //! The cases: title and command line, as upstream's suite names them.
 
-/// In which format a case runs.
+/// The output format in which a case runs.
 #[derive(Clone, Copy)]
 pub enum Format {
     /// As typed.
@@ -47,7 +47,7 @@ pub struct Case {
 /// Cases of one transcript on one configuration.
 pub struct Group {
     pub transcript: &'static str,
-    /// The configuration's file, if it is not in the command line.
+    /// The CIB file, unless the command line names one.
     pub cib: Option<&'static str>,
     pub cases: &'static [Case],
 }
@@ -60,7 +60,7 @@ const fn xml(title: &'static str, command: &'static str) -> Case {
     Case { title, command, formats: &[Format::Xml], input: None }
 }
 
-/// A case that reads a text and must refuse it.
+/// A case whose input must be rejected.
 const fn refused(title: &'static str, command: &'static str, input: fn() -> String) -> Case {
     Case { title, command, formats: &[Format::Refused], input: Some(Input::Text(input)) }
 }

@@ -1,8 +1,8 @@
-//! The cases of `iso8601` and `crm_rule`, and the configuration that the latter are asked about.
+//! The cases for `iso8601` and `crm_rule`, and the configuration for the latter.
 
 use super::cases::{Case, Format, Group, Input};
 
-/// What is no period.
+/// Invalid periods.
 const WRONG_PERIODS: [&str; 19] = [
     "",
     "2019-01-01 00:00:00Z",
@@ -28,7 +28,7 @@ const WRONG_PERIODS: [&str; 19] = [
 const YEARS: [&str; 14] =
     ["06", "07", "08", "09", "10", "11", "12", "13", "14", "15", "16", "17", "18", "40"];
 
-/// Title, arguments, and whether it is also asked for XML.
+/// Title, arguments, and whether the case also runs with XML output.
 const DATES: [(&str, &str, bool); 17] = [
     ("'2005-040/2005-043' period", "-p '2005-040/2005-043'", true),
     ("2014-01-01 00:30:00 - 1 Hour", "-d '2014-01-01 00:30:00Z' -D P-1H -E '2013-12-31 23:30:00Z'", false),
@@ -134,7 +134,7 @@ const ONCE: &[Format] = &[Format::Plain];
 const TWICE: &[Format] = &[Format::Plain, Format::AsXml];
 
 fn case(title: String, command: String, formats: &'static [Format], input: Option<Input>) -> Case {
-    // A test's titles may as well stay until its end.
+    // Leaking is harmless in a test.
     Case { title: title.leak(), command: command.leak(), formats, input }
 }
 

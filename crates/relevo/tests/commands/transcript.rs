@@ -1,4 +1,4 @@
-//! Reading a transcript and comparing with it.
+//! Parses transcripts and compares output with them.
 
 use std::collections::HashMap;
 use std::fmt::Write;
@@ -33,19 +33,19 @@ pub fn read(path: &Path) -> HashMap<String, Expected> {
     cases
 }
 
-/// Upstream's suite has its log on standard error; ours is in the log file.
+/// Upstream's suite logs to standard error; Relevo logs to a file.
 fn is_log(line: &str) -> bool {
     let by_function = line.starts_with("unpack_") || line.starts_with("pcmk__");
     (by_function && line.contains(" \t")) || line.contains(" has extra content: ")
 }
 
-/// A reason without the name of upstream's function that found it; ours has no such name.
+/// Strips upstream's function name from a message, since Relevo prints none.
 fn reason(line: &str) -> &str {
     let by_function = line.starts_with("parse_") || line.starts_with("crm_time_");
     line.split_once(" \t").filter(|_| by_function).map_or(line, |(_, reason)| reason)
 }
 
-/// A line without what differs from run to run (times, versions) and without trailing blanks.
+/// Strips trailing blanks, and values that vary between runs (times, versions).
 fn normal(line: &str) -> String {
     let mut line = line.trim_end().to_string();
     for (before, after) in [("Last updated:", ""), ("Last change:", ""), ("(version ", ")")] {
@@ -78,7 +78,7 @@ fn normal(line: &str) -> String {
         }
     }
     if line.contains("   ( ") {
-        // A table of changes: its columns are as wide as they need to be, from the first line on.
+        // Column widths in a table of changes depend on its contents, so they are normalised.
         line = format!("  {}", line.split_whitespace().collect::<Vec<_>>().join(" "));
     }
     line.trim_end().to_string()
@@ -106,7 +106,7 @@ impl Expected {
         (!fits).then(|| format!("exit status {status}, not {}\n{found}", self.status))
     }
 
-    /// What differs, if anything does: lines that are missing (`-`) and that should not be there (`+`).
+    /// The difference, if any: missing lines (`-`) and unexpected lines (`+`).
     pub fn difference(&self, found: &str, status: i32) -> Option<String> {
         let found: Vec<String> = found.lines().map(normal).collect();
         if found == self.text && status == self.status {
@@ -123,7 +123,7 @@ impl Expected {
     }
 }
 
-/// The lines to take out and to put in, by a longest common subsequence.
+/// The lines to delete and insert, based on a longest common subsequence.
 fn edits<'a>(want: &'a [String], found: &'a [String]) -> Vec<(char, &'a str)> {
     let mut longest = vec![vec![0u32; found.len() + 1]; want.len() + 1];
     for a in (0..want.len()).rev() {

@@ -21,7 +21,7 @@ pub fn turn() -> MutexGuard<'static, ()> {
     TURN.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A lab with its directory; taken down in the end.
+/// A lab and its directory; torn down on drop.
 pub struct Cluster {
     pub lab: Lab,
     pub nodes: u8,

@@ -7,7 +7,8 @@ use pcs::router::Command;
 
 const SCRIPT: &str = include_str!("script.txt");
 const HOSTS: [&str; 3] = ["nodo1", "nodo2", "nodo3"];
-/// All that commands of pcs can change on a host: files, services and their processes, the CIB, what programs were called.
+/// Everything that pcs commands can change on a host: files, services and their processes, the CIB, and the programs that
+/// were called.
 const STATE: &str = "find /etc/corosync /etc/pacemaker /etc/booth /etc/default/sbd /var/lib/pcsd /root /var/log/sbd-calls \
         \\( -type f -exec md5sum {} + -o -print \\) 2> /dev/null | sort; \
     for s in corosync pacemaker corosync-qdevice corosync-qnetd booth@booth sbd pacemaker_remote; do \
@@ -15,7 +16,7 @@ const STATE: &str = "find /etc/corosync /etc/pacemaker /etc/booth /etc/default/s
     pgrep -lx 'corosync|corosync-qnetd|pacemakerd'; \
     { cibadmin -Q || cat /var/lib/pacemaker/cib/cib.xml; } 2>&1 | md5sum";
 
-/// Last words of commands that only show something.
+/// The last words of read-only commands.
 const SHOWING: &[&str] = &[
     "agents",
     "booth",
@@ -62,8 +63,8 @@ fn commands() -> impl Iterator<Item = &'static Command> {
     pcs::cmd::TABLES.iter().flat_map(|table| table.iter())
 }
 
-/// Commands that take `-f` have one way to the CIB in common. Each of the others is tried, unless it only shows something or is
-/// another name of one that is tried.
+/// Commands that take `-f` share one code path to the CIB. Every other command must be tested, unless it is read-only or an
+/// alias of a tested one.
 #[test]
 fn every_command_that_does_more_than_change_the_cib_is_in_the_script() {
     let named = |line: Line| {
@@ -90,14 +91,14 @@ fn state(c: &Cluster) -> [String; 3] {
     })
 }
 
-/// Errors without their order, which is that of the nodes' answers.
+/// The errors in a fixed order, since the nodes may answer in any order.
 fn errors(text: &str) -> Vec<&str> {
     let mut found: Vec<&str> = text.lines().filter(|line| line.starts_with("Error: ")).collect();
     found.sort_unstable();
     found
 }
 
-/// Keys and tokens, as they travel, are longer than any word.
+/// Encoded keys and tokens are longer than any ordinary word.
 fn has_secret(text: &str) -> bool {
     let mut words = text.split(|c: char| !c.is_ascii_alphanumeric() && !"+=".contains(c));
     text.contains("hush") || text.contains(PASSWORD) || words.any(|word| word.len() > 32)
@@ -117,9 +118,9 @@ fn dry_runs_tell_what_would_happen_and_touch_nothing() {
         c.until("pcsd answers", |c| c.run(host, "test -S /run/pcsd.socket").0 == 0);
     }
     c.ok("nodo3", "printf 'nodelist {\\nnode {\\nname: nodo3\\n}\\n}\\n' > /root/site.conf");
-    // As it was before the dry runs since the last real command.
+    // The state before the dry runs that followed the last real command.
     let mut before = None;
-    // The same before a command that was run: the state must show what commands do.
+    // The state before a real command, to check that the snapshot reflects changes.
     let mut earlier = None;
     for line in script() {
         let Line { host, verb, command, .. } = line;
@@ -154,7 +155,7 @@ fn dry_runs_tell_what_would_happen_and_touch_nothing() {
 /// On a running cluster, every command in the table either succeeds or asks for more arguments.
 fn each_command_without_words(c: &Cluster) {
     let before = state(c);
-    // The first two start every agent of the machine; Debian 12's booth waits for ever.
+    // The first two run every installed agent; Debian 12's booth hangs.
     const SLOW: [&str; 4] = ["resource list", "stonith list", "booth status", "status booth"];
     let quick = || commands().filter(|command| !SLOW.contains(&command.path));
     let lines: String = quick()
