@@ -1,4 +1,4 @@
-//! Checks that every declared dependency is used, and that every crate in the program has a licence that fits ours.
+//! Checks that every declared dependency is used, and that every crate in the program has a compatible licence.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -8,7 +8,8 @@ use serde_json::Value;
 use crate::notices::{linked, list, metadata, text};
 use crate::run::root;
 
-/// Licences whose code may be distributed as part of a GPL-2.0-or-later program. Apache-2.0 fits through version 3.
+/// Licences whose code may be distributed as part of a GPL-2.0-or-later program. Apache-2.0 is compatible through GPL
+/// version 3.
 const COMPATIBLE: &[&str] = &[
     "0BSD",
     "Apache-2.0",
@@ -27,7 +28,7 @@ const COMPATIBLE: &[&str] = &[
 ];
 
 /// # Errors
-/// A line for each unused dependency and each licence that does not fit.
+/// One line for each unused dependency and each incompatible licence.
 pub fn check() -> Result<(), String> {
     let metadata = metadata()?;
     let manifest = std::fs::read_to_string(root().join("Cargo.toml")).map_err(|error| error.to_string())?;

@@ -25,7 +25,7 @@ const LAYERS: &[&[&str]] = &[
     &["xtask"],
 ];
 
-/// Sans-IO crates: of the workspace they use only each other.
+/// Sans-IO crates: within the workspace, they may depend only on each other.
 const CORES: &[&str] = &[
     "base",
     "xml",
@@ -78,7 +78,7 @@ const PURE: &[&str] = &[
 /// Checks all edges.
 ///
 /// # Errors
-/// A line for each edge in a wrong direction.
+/// One line for each dependency that violates the layering.
 pub fn check() -> Result<(), String> {
     let output = Command::new("cargo").args(["metadata", "--no-deps", "--format-version", "1"]).output();
     let output = output.map_err(|error| format!("cargo metadata: {error}"))?;

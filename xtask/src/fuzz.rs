@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 
 use crate::run::{processors, root, side_by_side};
 
-/// Seconds for each target when nothing is said.
+/// The default run time per target, in seconds.
 const SECONDS: u64 = 60;
 const MEMORY_MB: u32 = 3000;
 /// Seconds after which one input counts as a hang.
@@ -42,7 +42,7 @@ const FLAGS: &str = "-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-leve
 /// Runs the named targets, or all: `[NAME…] [--seconds N]`.
 ///
 /// # Errors
-/// When it cannot be built, or a target found a crash, a hang or too much memory.
+/// The build failed, or a target found a crash, a hang or excessive memory use.
 pub fn fuzz(arguments: &[String]) -> Result<(), String> {
     let (names, seconds) = parse(arguments)?;
     let program = build()?;
@@ -101,7 +101,7 @@ fn build() -> Result<PathBuf, String> {
 /// Runs one target.
 ///
 /// # Errors
-/// When it cannot run, or found a fault, which is then shown.
+/// The target could not run, or found a bug, which is then printed.
 fn run(program: &PathBuf, name: &str, seconds: u64) -> Result<(), String> {
     let corpus = root().join("target/fuzz/corpus").join(name);
     let faults = root().join("target/fuzz/faults").join(name);
@@ -128,7 +128,7 @@ fn run(program: &PathBuf, name: &str, seconds: u64) -> Result<(), String> {
     Err(format!("a fault; the input is in {}", faults.display()))
 }
 
-/// Directories with inputs to begin from.
+/// The directories of the seed corpus.
 fn seeds(name: &str) -> Vec<PathBuf> {
     let suite = scheduler_tests::suite::directory();
     let all = match name {

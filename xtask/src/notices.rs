@@ -11,7 +11,7 @@ use crate::run::root;
 /// The program that is packaged.
 const PROGRAM: &str = "relevo";
 const PLATFORM: &str = "x86_64-unknown-linux-gnu";
-/// How the names of files with notices begin.
+/// Name prefixes of licence notice files.
 const NAMES: [&str; 5] = ["LICENSE", "LICENCE", "COPYING", "COPYRIGHT", "NOTICE"];
 
 /// A crate with its notices.
@@ -23,10 +23,10 @@ struct Linked {
     text: String,
 }
 
-/// Collects the notices of everything that the program is made of.
+/// Collects the notices of all crates linked into the program.
 ///
 /// # Errors
-/// When cargo does not say what that is, or a crate is not there.
+/// Cargo's metadata is unavailable, or a crate is missing.
 pub fn collect() -> Result<String, String> {
     let metadata = metadata()?;
     let linked = linked(&metadata);
@@ -56,7 +56,7 @@ pub fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-/// Ids of the packages that the program needs when it runs, not only while it is built or tested.
+/// The ids of the program's run-time dependencies, excluding build and dev dependencies.
 pub fn linked(metadata: &Value) -> BTreeSet<&str> {
     let nodes: BTreeMap<&str, &Value> =
         list(&metadata["resolve"]["nodes"]).iter().map(|node| (text(&node["id"]), node)).collect();
@@ -98,7 +98,7 @@ fn read(package: &Value) -> Result<Linked, String> {
     Ok(Linked { name, licence: text(&package["license"]).to_owned(), holders, text: notices })
 }
 
-/// Each Debian system has the text of this licence, so only what stands before and behind it is kept.
+/// Every Debian system has the text of this licence, so only the text before and after it is kept.
 fn without_apache(text: &str) -> String {
     const TITLE: &str = "Apache License";
     const END: &str = "END OF TERMS AND CONDITIONS";
@@ -106,7 +106,7 @@ fn without_apache(text: &str) -> String {
         return text.to_owned();
     };
     let behind = rest.split_once(END).map_or("", |(_, behind)| behind.trim());
-    // How to put the licence on a work of one's own.
+    // The appendix only explains how to apply the licence.
     let behind = if behind.starts_with("APPENDIX") { "" } else { behind };
     match (before.trim(), behind) {
         ("", "") => String::new(),

@@ -1,5 +1,5 @@
-//! Packages for Debian with an apt repository of them, and for rpm. `packaging/build` makes them; `packaging/check` tries
-//! them as an administrator would.
+//! Builds Debian packages with an apt repository, and RPM packages. `packaging/build` creates them; `packaging/check` tests
+//! them as an administrator would use them.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -8,24 +8,24 @@ use crate::report::{Count, skipped};
 use crate::run::{command, is_installed, is_root, root, target};
 use crate::{notices, programs};
 
-/// The profile for packages: smaller, and longer to build.
+/// The Cargo profile for packages: a smaller binary, at the cost of a longer build.
 const PROFILE: &str = "dist";
 
-/// What is made in the directory of built files: the repository, the packages of rpm, and the notices of foreign crates.
+/// Outputs in the target directory: the apt repository, the RPM packages, and the third-party notices.
 const REPOSITORY: &str = "apt";
 const RPMS: &str = "rpm";
 const NOTICES: &str = "notices";
 
-/// Where packages are tried, with the Debian that this begins with.
+/// The directory for package tests, including their Debian base system.
 const TRIAL: &str = "trial";
 
 /// The Debian releases that the packages are made for.
 pub const SUITES: [&str; 2] = ["bookworm", "trixie"];
 
-/// The most that the package with the program may take on a node, in MB.
+/// The maximum installed size of the main package, in MB.
 const INSTALLED_MAX_MB: f64 = 25.0;
 
-/// Packages of Debian without which none can be made or tried.
+/// The Debian packages needed to build and test the packages.
 const TOOLS: &[&str] = &["debhelper", "binutils", "apt-utils", "mmdebstrap", "iproute2"];
 
 /// # Errors
@@ -76,7 +76,7 @@ pub fn package(arguments: &[String]) -> Result<(), String> {
     Ok(())
 }
 
-/// Of the package with the program, from the index of a repository, which counts in KiB.
+/// The installed size of the main package, from a repository index, which gives it in KiB.
 fn installed_mb(index: &str) -> Option<f64> {
     let entry = index.split("\n\n").find(|entry| entry.lines().any(|line| line == "Package: relevo"))?;
     let size_kib: f64 = entry.lines().find_map(|line| line.strip_prefix("Installed-Size: "))?.parse().ok()?;
@@ -107,14 +107,14 @@ pub fn tried(suite: &str) -> (Count, Result<(), String>) {
     programs::run_script(&format!("packages {suite}"), command)
 }
 
-/// A file with the notices of all foreign crates.
+/// A file with the notices of all third-party crates.
 fn collected_notices() -> Result<PathBuf, String> {
     let path = target().join(NOTICES);
     let written = std::fs::write(&path, notices::collect()?);
     written.map(|()| path.clone()).map_err(|error| format!("{}: {error}", path.display()))
 }
 
-/// The program that was built already; steps run in the workspace, so its path must hold there.
+/// The path of a prebuilt program. Steps run in the workspace, so the path must be valid there.
 fn built(path: &str) -> Result<PathBuf, String> {
     Path::new(path).canonicalize().map_err(|error| format!("--program {path}: {error}"))
 }

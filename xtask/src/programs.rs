@@ -1,4 +1,4 @@
-//! The test programs of the workspace, and what their output says.
+//! Builds and runs the workspace's test programs, and parses their output.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -35,13 +35,13 @@ pub struct Program {
     /// Package and target: `relevo/ring`; `relevo/lib` has the unit tests.
     pub name: String,
     path: PathBuf,
-    /// Of its package; tests are run there.
+    /// The package's directory, in which the tests run.
     directory: PathBuf,
     /// Its manifest says `test = false`. It has one lab at a time and mostly waits, so several can run at once.
     is_lab: bool,
 }
 
-/// Programs that run alone, and those that have labs, longest first.
+/// The programs that run alone, and the lab programs, longest first.
 pub struct Programs {
     pub alone: Vec<Program>,
     pub labs: Vec<Program>,
@@ -74,7 +74,7 @@ pub fn build() -> Result<Programs, String> {
     Ok(Programs { alone, labs })
 }
 
-/// Reads one of cargo's messages: a test program, if it tells of one.
+/// Parses a Cargo message; returns the test program that it describes, if any.
 fn program(line: &str) -> Option<Program> {
     let message: Value = serde_json::from_str(line).ok()?;
     let path = message["executable"].as_str().filter(|_| message["profile"]["test"] == true)?;
@@ -105,20 +105,20 @@ impl Program {
     fn command(&self) -> Command {
         let mut command = Command::new(&self.path);
         without_package(&mut command);
-        // As cargo does it.
+        // Use the same environment and directory as Cargo.
         command.env("CARGO_MANIFEST_DIR", &self.directory).current_dir(&self.directory).arg("--show-output");
         command
     }
 }
 
-/// What the programs of a step have shown.
+/// The combined results of a step's programs.
 #[derive(Default)]
 struct Outcome {
     count: Count,
     failed: Vec<String>,
 }
 
-/// What one program has shown.
+/// The result of one program.
 struct Run {
     count: Count,
     fault: Option<String>,
@@ -140,7 +140,7 @@ impl Outcome {
     }
 }
 
-/// Runs the programs, so many at a time, each once. The output of each is in `target/tests`.
+/// Runs each program once, `at_a_time` in parallel. Their output is saved in `target/tests`.
 pub fn run(programs: Vec<Program>, at_a_time: usize) -> (Count, Result<(), String>) {
     let outcome = Mutex::new(Outcome::default());
     side_by_side(programs, at_a_time, |program| {
@@ -158,14 +158,14 @@ pub fn run_examples() -> (Count, Result<(), String>) {
     run_script("examples", command)
 }
 
-/// Runs a program that ends with a result like those of tests.
+/// Runs a program that prints a result line like the test harness.
 pub fn run_script(name: &str, command: Command) -> (Count, Result<(), String>) {
     let mut outcome = Outcome::default();
     outcome.add(&run_one(name, command));
     outcome.finish()
 }
 
-/// Held while a program's output is printed, so that those of two do not mix.
+/// Held while a program's output is printed, so that outputs do not interleave.
 static PRINTS: Mutex<()> = Mutex::new(());
 
 fn run_one(name: &str, mut command: Command) -> Run {
@@ -206,7 +206,7 @@ pub fn output(name: &str, command: &mut Command) -> Result<(ExitStatus, String),
     Ok((status, String::from_utf8_lossy(&bytes).into_owned()))
 }
 
-/// Prints what deserves to be seen, notes what was left out, and counts.
+/// Prints the relevant lines, records skipped tests, and updates the counts.
 fn show(text: &str, count: &mut Count, output: &mut impl Write) {
     let mut is_shown = true;
     let mut skipping = BTreeSet::new();
@@ -229,7 +229,7 @@ fn show(text: &str, count: &mut Count, output: &mut impl Write) {
                 None => count.skipped += 1,
             }
         }
-        // Hundreds of lines say nothing but "ok".
+        // Omit the hundreds of lines that only say "ok".
         let is_plain =
             line.starts_with("running ") || (line.starts_with("test ") && line.ends_with(" ... ok"));
         if (is_shown && !is_plain && !line.is_empty()) || line.starts_with(SKIPPED) {

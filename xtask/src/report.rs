@@ -6,20 +6,20 @@ use std::time::{Duration, Instant};
 
 pub use test_support::SKIPPED;
 
-/// Reasons that no installed package removes.
+/// Skip reasons that installing a package cannot fix.
 const LIMITS_OF_MACHINES: &[&str] =
     &["this kernel does not", "no right to lock memory", "systemd-nspawn cannot run here"];
 
 /// What was skipped so far, by this program or by tests.
 static MISSED: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
-/// Notes, and says, that something was not tested.
+/// Records and prints that something was skipped.
 pub fn skipped(reason: &str) {
     eprintln!("{SKIPPED} {reason}");
     note(reason);
 }
 
-/// Notes that something was not tested.
+/// Records that something was skipped.
 pub fn note(reason: &str) {
     if let Ok(mut missed) = MISSED.lock() {
         missed.push(reason.trim().to_string());
@@ -30,7 +30,7 @@ fn missed() -> Vec<String> {
     MISSED.lock().map(|missed| missed.clone()).unwrap_or_default()
 }
 
-/// Tests that have run, or not.
+/// Test counts by result.
 #[derive(Default)]
 pub struct Count {
     pub passed: u64,
@@ -77,7 +77,7 @@ struct Step {
     count: Count,
 }
 
-/// What became of a step: its tests, and why it failed.
+/// The result of a step: its test counts, and the reason if it failed.
 type Outcome = (Count, Result<(), String>);
 
 /// Runs a check that passes or fails as a whole, and counts it as one test.
@@ -103,12 +103,12 @@ impl Default for Report {
 }
 
 impl Report {
-    /// Runs a step that passes or fails as a whole. Says whether it passed.
+    /// Runs a step that passes or fails as a whole. Returns whether it passed.
     pub fn step(&mut self, name: &str, run: impl FnOnce() -> Result<(), String>) -> bool {
         self.tests(name, || counted(run))
     }
 
-    /// Runs a step that counts its tests. Says whether all passed.
+    /// Runs a step that counts its tests. Returns whether all passed.
     pub fn tests(&mut self, name: &str, run: impl FnOnce() -> Outcome) -> bool {
         let start = Instant::now();
         let outcome = run();
@@ -122,7 +122,7 @@ impl Report {
         is_passed
     }
 
-    /// Prints the table. `is_strict`: what could have been tested here counts as failed when it was skipped.
+    /// Prints the table. With `is_strict`, a skipped test that could have run on this machine counts as failed.
     ///
     /// # Errors
     /// When a step failed.

@@ -20,7 +20,7 @@ pub fn target() -> PathBuf {
 /// Runs a command in the workspace.
 ///
 /// # Errors
-/// A text when it cannot be started or fails.
+/// The command could not be started, or failed.
 pub fn command(program: &str, arguments: &[&str]) -> Result<(), String> {
     let line = format!("{program} {}", arguments.join(" "));
     eprintln!("\n▸ {line}");
@@ -33,8 +33,8 @@ pub fn command(program: &str, arguments: &[&str]) -> Result<(), String> {
     if status.success() { Ok(()) } else { Err(format!("{line} failed")) }
 }
 
-/// Takes out what cargo tells this program about its package. It would make a build script look as if its own had
-/// changed, and everything behind it be built again.
+/// Removes the package variables that Cargo set for this program. A build script would otherwise see them as changed, and
+/// everything that depends on it would be rebuilt.
 pub fn without_package(command: &mut Command) {
     for (name, _) in std::env::vars_os() {
         if name.to_str().is_some_and(|name| name.starts_with("CARGO_PKG_") || name == "CARGO_MANIFEST_DIR") {
@@ -43,7 +43,7 @@ pub fn without_package(command: &mut Command) {
     }
 }
 
-/// Runs a program of the workspace, built for speed.
+/// Runs an optimised build of a workspace program.
 ///
 /// # Errors
 /// As [`command`].
@@ -67,7 +67,7 @@ pub fn can_run_labs(what: &str) -> bool {
     can_run
 }
 
-/// Whether Debian's package manager has this package.
+/// Whether this Debian package is installed.
 pub fn is_installed(package: &str) -> bool {
     let output = Command::new("dpkg-query").args(["-W", "-f=${Status}", package]).output();
     output.is_ok_and(|output| output.stdout.ends_with(b"install ok installed"))
@@ -77,7 +77,7 @@ pub fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, std::num::NonZero::get)
 }
 
-/// Does something with each item, in their order, with so many at a time.
+/// Applies `work` to each item in order, `at_a_time` in parallel.
 pub fn side_by_side<T: Send>(items: Vec<T>, at_a_time: usize, work: impl Fn(T) + Sync) {
     let queue = Mutex::new(VecDeque::from(items));
     let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).pop_front();

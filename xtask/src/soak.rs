@@ -17,12 +17,12 @@ use steps::Step;
 const USAGE: &str = "soak [--minutes N | --seconds N] [--nodes N] [--seed N] [--transport udp|udpu|knet] \
     [--engine relevo|reference] [--load N] [--keep]";
 const DEFAULT_MINUTES: u64 = 10;
-/// How long a cluster may take to be whole again: a node that starts alone waits 20 s for a DC (`dc-deadtime`).
+/// The recovery timeout. A node that starts alone waits 20 s for a DC (`dc-deadtime`).
 const WHOLE_WITHIN: Duration = Duration::from_secs(45);
 /// Maximum number of busy loops.
 const LOAD_MAX: usize = 64;
 
-/// What was asked for.
+/// The command-line options.
 pub(crate) struct Options {
     time: Duration,
     pub(crate) nodes: u8,
@@ -79,7 +79,7 @@ impl Options {
     }
 }
 
-/// Numbers from a seed (xorshift), so that a run can be had again, as far as the machine does the same.
+/// A seeded generator (xorshift), so that a run can be repeated as far as the machine's timing allows.
 pub(crate) struct Random(u64);
 
 impl Random {
@@ -116,7 +116,7 @@ impl Load {
 impl Drop for Load {
     fn drop(&mut self) {
         for child in &mut self.0 {
-            // `timeout` passes it on to the loop.
+            // `timeout` forwards the signal to the loop.
             let _ = Command::new("kill").arg(child.id().to_string()).status();
             let _ = child.wait();
         }
@@ -124,7 +124,7 @@ impl Drop for Load {
 }
 
 /// # Errors
-/// A lab that cannot be made, or a cluster that is not whole in time: the steps, and what each node says.
+/// The lab could not be created, or the cluster did not recover in time; the error lists the steps and each node's state.
 pub fn soak(arguments: &[String]) -> Result<(), String> {
     let options = Options::read(arguments)?;
     if !is_root() {

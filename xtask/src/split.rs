@@ -14,7 +14,7 @@ const AFTERMATH: Duration = Duration::from_millis(500);
 const NODES: [&str; 2] = ["nodo1", "nodo2"];
 
 /// # Errors
-/// A lab that cannot be made, or a round after which not exactly one node is left.
+/// The lab could not be created, or a round did not end with exactly one survivor.
 pub fn split(arguments: &[String]) -> Result<(), String> {
     let rounds = match arguments {
         [] => DEFAULT_ROUNDS,
@@ -36,7 +36,7 @@ pub fn split(arguments: &[String]) -> Result<(), String> {
         cluster.must("nodo1", line)?;
     }
     for round in 1..=rounds {
-        // The service moves each time: in pairs of rounds the cable of either node is cut, with the service and without.
+        // The service moves in each round, so pairs of rounds cut each node's cable both with and without the service.
         let survivor = lose_each_other(&cluster, (round / 2).is_multiple_of(2))
             .map_err(|fault| format!("round {round} of {rounds}: {fault}"))?;
         eprintln!("  {round:3}  {survivor} survives");
@@ -58,7 +58,7 @@ fn lose_each_other(cluster: &Cluster, cuts_active: bool) -> Result<&'static str,
     let shot = cluster.until("one node is switched off", |_| shots().len() > before);
     std::thread::sleep(AFTERMATH);
     let new = shots().split_off(before);
-    // The one that was switched off has another cable by now.
+    // The fenced node has a new network link by now, so this may fail.
     let _ = cluster.lab.heal(cut);
     shot?;
     let [line] = new.as_slice() else { return Err(format!("both were switched off: {new:?}")) };

@@ -14,30 +14,30 @@ use crate::run::{command, is_root, processors, target};
 const DEFAULT_MINUTES: u64 = 10;
 const RINGS: [u8; 2] = [2, 3];
 const LOOPS_PER_PROCESSOR: usize = 4;
-/// A packet passes two hosts, and each loses so much in each direction: together 20 %.
+/// A packet passes two hosts, each of which drops this percentage in each direction, for a total of 20 %.
 const LOSS_PERCENT: f64 = 10.56;
 /// Daemons are stopped for this long in turn; the token timeout is 500 ms.
 const STOPS_MS: &str = "020 050 080 120";
-/// From the end of a daemon's stop to its next one; each node has its own, so that two may be stopped at a time.
+/// The time between two stops of a daemon. It differs per node, so that two daemons are sometimes stopped together.
 const RUNS_MS: [u32; 3] = [700, 770, 850];
-/// A longer stop is not shorter than the timeout, with what the loss of packets costs.
+/// A longer stop, plus the delay from packet loss, may exceed the token timeout.
 const STOP_MAX_MS: u64 = 250;
 const PAUSE_BETWEEN: Duration = Duration::from_millis(700);
-/// A longer standstill of a processor is the machine's, not the ring's.
+/// A longer processor stall is blamed on the machine, not on the ring.
 const STILL_MAX_MS: u64 = STOP_MAX_MS;
-/// A stop that lasts has its line only when it is over, and a daemon that did not run says so only when it runs again.
+/// A long stop is logged only when it ends, and a stalled daemon reports the stall only when it runs again.
 const SETTLED_AFTER: Duration = Duration::from_secs(3);
 /// A run may be restarted once per this interval, plus once.
 const SPOILT_ONCE_IN: Duration = Duration::from_secs(20);
-/// One line for each stop: how long it was, in ms, and when it ended.
+/// One line per stop: its duration in ms and its end time.
 const STOPS_LOG: &str = "/var/log/stops";
-/// Stops of each node that a report names.
+/// The number of stops per node shown in a report.
 const SHOWN_STOPS: usize = 12;
 const FORMED_WITHIN: Duration = Duration::from_secs(60);
 /// Round trips of one client before the next one starts.
 const PINGS: &str = "200";
 
-/// A ring in a lab of its own; taken down in the end.
+/// A ring in its own lab; torn down on drop.
 struct Ring {
     lab: Lab,
     nodes: u8,
@@ -50,15 +50,15 @@ struct Ring {
     trouble: Trouble,
 }
 
-/// What a node has been through until now.
+/// The disturbances that a node has suffered so far.
 #[derive(Default, Clone, PartialEq, Eq)]
 struct Trouble {
     stops: usize,
     /// Stops that exceeded the limit, because the process that ends them is starved too.
     too_long: usize,
-    /// Times that a daemon found itself not run for more than half of the token timeout.
+    /// The number of times that a daemon reported a stall of more than half the token timeout.
     stalls: usize,
-    /// Standstills of a processor.
+    /// Processor stalls.
     still: usize,
 }
 
@@ -106,7 +106,7 @@ impl Drop for Ring {
 /// `[--minutes N]` or `[--seconds N]`.
 ///
 /// # Errors
-/// A lab that cannot be made, or a membership that has changed, with the logs.
+/// The lab could not be created, or the membership changed; the error includes the logs.
 pub fn starve(arguments: &[String]) -> Result<(), String> {
     let time = time(arguments)?;
     if !is_root() {
@@ -173,7 +173,7 @@ fn time(arguments: &[String]) -> Result<Duration, String> {
 fn busy(time: Duration) -> Result<Loops, String> {
     let mut loops = Loops(Vec::new());
     for _ in 0..processors() * LOOPS_PER_PROCESSOR {
-        // They end by themselves, after so much processor time, should nobody be left to end them.
+        // The CPU time limit ends the loops even if this process dies first.
         let spin = format!("ulimit -t {}; while :; do :; done", (time + FORMED_WITHIN).as_secs());
         let child = Command::new("/bin/sh").args(["-c", &spin]).stdin(Stdio::null()).spawn();
         loops.0.push(child.map_err(|error| error.to_string())?);
@@ -282,7 +282,7 @@ impl Ring {
         Ok(false)
     }
 
-    /// What the machine and each node went through last.
+    /// The most recent disturbances of the machine and of each node.
     fn report(&self, watch: &watch::Watch) -> String {
         let still = watch.lines();
         let still = still.iter().rev().take(SHOWN_STOPS).rev().map(|line| format!("  {line}\n"));
@@ -308,7 +308,7 @@ impl Ring {
         Ok(())
     }
 
-    /// Two clients: one asks, one answers.
+    /// Starts a ping client and an echo client.
     fn talk(&mut self) -> Result<(), String> {
         let this = std::env::current_exe().map_err(|error| error.to_string())?.to_string_lossy().into_owned();
         let day_ms = "86400000";
@@ -320,7 +320,7 @@ impl Ring {
         Ok(())
     }
 
-    /// Starts the two again when all questions are answered.
+    /// Restarts both clients once all pings are answered.
     fn talk_on(&mut self) -> Result<(), String> {
         let is_done = self.clients.last_mut().is_none_or(|asks| !matches!(asks.try_wait(), Ok(None)));
         if !is_done {
@@ -333,7 +333,7 @@ impl Ring {
         self.talk()
     }
 
-    /// Stops each daemon for a moment, again and again; with real-time priority, or a stop would last too long.
+    /// Repeatedly stops each daemon for a moment. This runs at real-time priority, or the stops would last too long.
     fn stop_daemons(&mut self, time: Duration) -> Result<(), String> {
         for (number, runs_ms) in (1..=self.nodes).zip(RUNS_MS) {
             let stop = format!(
@@ -355,7 +355,7 @@ impl Ring {
         Ok(())
     }
 
-    /// A pause that was not shorter than the timeout may cost a member: waits until the ring is whole again.
+    /// Waits for the ring to recover, since a pause as long as the timeout may remove a member.
     fn begin_anew(&mut self, watch: &watch::Watch) -> Result<(), String> {
         std::thread::sleep(PAUSE_BETWEEN);
         self.await_whole()?;

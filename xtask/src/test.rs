@@ -26,7 +26,7 @@ const STARVE_SECONDS: u64 = 20;
 /// Seconds for each target of the fuzzer.
 const FUZZ_SECONDS: u64 = 10;
 
-/// How much is tested.
+/// The extent of a test run.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Tier {
     /// Neither labs nor the simulator, and nothing is installed.
@@ -35,7 +35,7 @@ enum Tier {
     Full,
 }
 
-/// Runs the tests and prints a summary. With `CI` set, a test that is skipped for a reason that could be removed fails.
+/// Runs the tests and prints a summary. With `CI` set, a test that is skipped for an avoidable reason fails.
 ///
 /// # Errors
 /// When any step fails.
@@ -99,7 +99,7 @@ fn clippy() -> Result<(), String> {
 /// Runs the named lab test programs, or all of them. `packages` names the package tests.
 ///
 /// # Errors
-/// When one fails, or has another name.
+/// A test fails, or a name is unknown.
 pub fn labs(names: &[String]) -> Result<(), String> {
     let mut labs: Vec<Program> = programs::build()?.labs;
     let is_known = |name: &str| name == PACKAGES_STEP || labs.iter().any(|program| program.name == name);
@@ -124,7 +124,7 @@ fn packages(report: &mut Report) {
     }
 }
 
-/// A lab mostly waits: three on two processors leave them idle for half of the time.
+/// Labs mostly wait: three of them leave two processors idle half of the time.
 fn labs_at_a_time() -> usize {
     (processors() * 3).div_ceil(2)
 }

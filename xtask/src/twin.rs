@@ -6,7 +6,7 @@ use std::process::Command;
 use crate::programs;
 use crate::run::{can_run_labs, command, root, target};
 
-/// The scenarios that `cargo xtask test` plays, about 90 s in all.
+/// The scenarios that `cargo xtask test` runs, about 90 s in total.
 const SMOKE: &[&str] = &[
     "agent-changed",
     "changed-in-maintenance",
@@ -20,7 +20,7 @@ const SMOKE: &[&str] = &[
 /// `cargo xtask twin check|record|lint`.
 ///
 /// # Errors
-/// When a scenario differs from upstream, or cannot be played.
+/// A scenario differs from upstream, or cannot be run.
 pub fn twin(arguments: &[String]) -> Result<(), String> {
     match arguments.split_first() {
         Some((verb, [])) if verb == "lint" => lint(),
@@ -44,7 +44,7 @@ fn runner(verb: &str) -> Command {
     runner
 }
 
-/// Plays all scenarios, or the smoke selection, with the program that is built already.
+/// Runs all scenarios, or the smoke selection, with the prebuilt program.
 ///
 /// # Errors
 /// As [`twin`].
@@ -68,7 +68,7 @@ pub fn check(is_full: bool) -> Result<(), String> {
 /// Checks the runner with the pinned ruff and mypy, and its agents with shellcheck.
 ///
 /// # Errors
-/// When a tool cannot be installed, or finds something.
+/// A tool cannot be installed, or reports a problem.
 pub fn lint() -> Result<(), String> {
     let text = |path: &Path| path.to_string_lossy().into_owned();
     let (venv, suite) = (target().join("twin-venv"), text(&suite()));

@@ -19,7 +19,7 @@ const COMMANDS: &[&str] = &[
     "pcs resource create D ocf:heartbeat:Dummy",
 ];
 
-/// What comes after `pcs -f FILE`.
+/// The arguments after `pcs -f FILE`.
 const ON_FILES: &[&str] = &[
     "resource create ip ocf:heartbeat:IPaddr2 ip=172.31.0.101",
     "resource update r1 ip=172.31.0.102",
@@ -28,15 +28,15 @@ const ON_FILES: &[&str] = &[
     "config",
 ];
 
-/// How many resources the files have.
+/// The numbers of resources in the files.
 const SIZES: [usize; 2] = [3, 1000];
 
-/// Makes a resource to wait for. Dummy makes its state file when it starts; without a monitor that is the last thing
-/// that the cluster has to do.
+/// Creates a resource to wait for. Dummy creates its state file on start; without a monitor, that is the cluster's last
+/// action.
 const AWAITED: &str = "pcs resource create W ocf:heartbeat:Dummy state=/run/W.state op monitor enabled=false --disabled \
     && pcs constraint location W prefers nodo1.example.com";
 
-/// What the shell says of the moment at which the command was started, in ns.
+/// A shell expression for the command's start time, in ns.
 const SINCE_START: &str = "$a";
 
 /// A command, and what undoes it before the next round.
@@ -44,7 +44,7 @@ struct Case {
     what: String,
     command: String,
     undo: String,
-    /// What the shell says of the moment from which the time counts, in ns.
+    /// A shell expression for the time from which to measure, in ns.
     since: &'static str,
 }
 
@@ -72,7 +72,7 @@ fn cases() -> Vec<Case> {
     live.chain([waiting]).chain(on_files).collect()
 }
 
-/// A script that writes a file with so many addresses, each with the operations that pcs gives it and a constraint.
+/// A script that writes a CIB file with `size` virtual IPs, each with the default pcs operations and a constraint.
 fn file_of(size: usize) -> String {
     let op = |name: &str, interval: &str| {
         format!("<op id='r$i-{name}' name='{name}' interval='{interval}' timeout='20s'/>")
@@ -112,6 +112,7 @@ fn measure(program: &Path, stack: Stack) -> Result<Vec<Vec<f64>>, String> {
     }
     cluster.must("nodo1", AWAITED)?;
     cluster.settle()?;
+    // The shell starts a program to read the clock; that overhead is subtracted from each result.
     let clock = median(time(&cluster, ":", ":", SINCE_START)?);
     let of = |case: &Case| {
         let times = time(&cluster, &case.command, &case.undo, case.since)?;
@@ -120,13 +121,13 @@ fn measure(program: &Path, stack: Stack) -> Result<Vec<Vec<f64>>, String> {
     cases().iter().map(of).collect()
 }
 
-/// The shell starts a program to read the clock; how long that takes is no part of a command.
+/// The median of these times; 0 if there are none.
 fn median(mut times: Vec<f64>) -> f64 {
     times.sort_by(f64::total_cmp);
     times.get(times.len() / 2).copied().unwrap_or_default()
 }
 
-/// Times in the host itself, so that the way into it does not count.
+/// Measures inside the host, so that the cost of entering it is excluded.
 fn time(cluster: &Cluster, command: &str, undo: &str, since: &str) -> Result<Vec<f64>, String> {
     let script = format!(
         "i=0; while [ $i -lt {ROUNDS} ]; do a=$(date +%s%N); {command} >/dev/null; s=$?; b=$(date +%s%N); \

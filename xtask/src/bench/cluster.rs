@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use lab::{FLOATING_ADDRESS, Lab, LabOptions, Stack, WatchOptions};
 
-/// Longest wait for anything, also for upstream's slow start.
+/// The timeout of every wait; long enough for upstream's slow start.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A lab that is taken down when it goes out of scope.
@@ -82,7 +82,7 @@ impl Cluster {
         })
     }
 
-    /// Waits until something holds; gives how long that took.
+    /// Waits for a condition and returns the elapsed time.
     pub fn until(&self, what: &str, holds: impl Fn(&Cluster) -> bool) -> Result<Duration, String> {
         let start = Instant::now();
         while !holds(self) {
@@ -94,7 +94,7 @@ impl Cluster {
         Ok(start.elapsed())
     }
 
-    /// The longest time without an answer while something is done, in ms.
+    /// The longest time without an answer while `work` runs, in ms.
     pub fn blackout_ms(&self, work: impl FnOnce(&Cluster) -> Result<(), String>) -> Result<f64, String> {
         let options = WatchOptions { seconds: 180, ..WatchOptions::default() };
         let watch = self.lab.watch(&options).map_err(|error| error.to_string())?;
@@ -105,7 +105,7 @@ impl Cluster {
         Ok(report.longest_gap_us() as f64 / 1000.0)
     }
 
-    /// Waits until both nodes are members and nothing moves any more.
+    /// Waits until both nodes are members and the cluster is idle.
     pub fn settle(&self) -> Result<(), String> {
         self.until("both nodes are online again", |c| {
             ["nodo1", "nodo2"].iter().all(|node| {

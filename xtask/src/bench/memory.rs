@@ -1,4 +1,4 @@
-//! Memory of all daemons of a node at rest.
+//! The memory use of all daemons on an idle node.
 
 use std::path::Path;
 
@@ -31,7 +31,7 @@ pub fn run(program: &Path) -> Result<Table, String> {
 fn measure(program: &Path, stack: Stack) -> Result<Vec<f64>, String> {
     let cluster = Cluster::up(program, stack)?;
     cluster.settle()?;
-    // Names of the whole command line: ours are one program under many names.
+    // Use the full command line, because Relevo is one program with many names.
     let text = cluster.must("nodo1", "ps -e -o rss=,args=")?;
     Ok(GROUPS.iter().map(|(_, names)| total_mb(&text, names)).collect())
 }

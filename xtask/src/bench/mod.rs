@@ -19,7 +19,7 @@ const PAGE: &str = "docs/reference/benchmarks.md";
 /// Runs one benchmark or all, prints the tables and writes them to the benchmarks page.
 ///
 /// # Errors
-/// An unknown name, or what the benchmark says.
+/// The name is unknown, or the benchmark failed.
 pub fn bench(arguments: &[String]) -> Result<(), String> {
     let wanted = arguments.first().map_or("all", String::as_str);
     if !is_root() && wanted != "scheduler" {
@@ -64,8 +64,8 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
     Ok(())
 }
 
-/// Puts a program where `install` would put it: as a copy. The page cache holds a file that a linker has written in
-/// single pages, which costs a fifth of a short command's time until the file is read from the disk again.
+/// Copies a program, as `install` would. The page cache holds a file that the linker wrote in single pages, which costs a
+/// fifth of a short command's time until the file is read from disk again.
 fn install(name: &str) -> Result<PathBuf, String> {
     let (from, dir) = (target().join("release").join(name), target().join("release/installed"));
     let to = dir.join(name);

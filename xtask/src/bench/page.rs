@@ -11,14 +11,14 @@ use crate::run::{command, root, target};
 const VIEWERS: usize = 200;
 /// Duration of the idle measurement.
 const LOOK: Duration = Duration::from_secs(20);
-/// Ticks of the kernel's accounting in a second.
+/// Kernel accounting ticks per second.
 const TICKS_PER_S: f64 = 100.0;
 /// How often the browser loads the page, and how many changes it sees.
 const TURNS: usize = 20;
 
-/// What the daemon has used: processor time in seconds, memory in MB.
+/// The daemon's CPU time in seconds and memory in MB.
 fn used(cluster: &Cluster) -> Result<(f64, f64), String> {
-    // The supervisor has the daemon's number; its children are short.
+    // The supervisor knows the daemon's PID; the daemon's children are short-lived.
     let pid = "systemctl status pcsd | sed -n 's/.*Main PID: \\([0-9]*\\).*/\\1/p'";
     let text =
         cluster.must("nodo1", &format!("p=$({pid}); cat /proc/$p/stat; grep VmRSS /proc/$p/status"))?;
@@ -30,7 +30,7 @@ fn used(cluster: &Cluster) -> Result<(f64, f64), String> {
     Ok((ticks / TICKS_PER_S, number(memory.split_whitespace().nth(1)) / 1024.0))
 }
 
-/// Puts the scripts of the browser tests beside the packages that they need.
+/// Copies the browser test scripts next to the packages that they need.
 fn scripts() -> Result<PathBuf, String> {
     let place = target().join("bench-page");
     let to = place.to_string_lossy();
@@ -57,7 +57,7 @@ fn in_browser(cluster: &Cluster, place: &Path) -> Result<[Vec<f64>; 2], String> 
     );
     let change = |turn: usize| {
         cluster.until("the browser is ready", |_| told("ready").len() > turn)?;
-        // All hosts have this machine's clock.
+        // All hosts share this machine's clock.
         let line = format!("date +%s%3N; pcs node {} > /dev/null", ["standby", "unstandby"][turn % 2]);
         cluster.must("nodo1", &line)?.trim().parse::<f64>().map_err(|error| format!("date: {error}"))
     };
@@ -78,7 +78,7 @@ fn summary(mut times_ms: Vec<f64>) -> Result<String, String> {
     Ok(format!("{:.0} ms (median of {TURNS}; at most {:.0})", times_ms[TURNS / 2], times_ms[TURNS - 1]))
 }
 
-/// Measures, and gives a table.
+/// Runs the measurements and returns a table.
 pub fn run(program: &Path) -> Result<String, String> {
     let place = scripts()?;
     let cluster = Cluster::up(program, Stack::Relevo)?;

@@ -13,10 +13,10 @@ use hosts::{Beside, PACE, Ring, await_rest};
 
 const ENGINES: [&str; 2] = ["corosync", "/usr/sbin/corosync"];
 
-/// A way to carry the ring.
+/// A transport for the ring.
 struct Carrier {
     name: &'static str,
-    /// What goes into section `totem`.
+    /// The contents of the `totem` section.
     totem: &'static str,
     /// Token timeouts (line in the `totem` section, row name) at which Corosync is killed.
     kills: &'static [(&'static str, &'static str)],
@@ -41,12 +41,12 @@ const ROUNDS: usize = 3;
 const FLOOD_MS: u64 = 900;
 /// A measurement that takes longer than this is not repeated for that implementation.
 const REPEAT_LIMIT: Duration = Duration::from_secs(12);
-/// Nor is anything of this kind after so long a run: each row is there then, but with one value.
+/// After this total run time, such measurements are no longer repeated; each remaining row then has one value.
 const REPEATS_UNTIL: Duration = Duration::from_secs(5 * 60);
-/// How long the daemons are watched at rest.
+/// The duration of the idle measurement.
 const REST: Duration = Duration::from_secs(5);
 
-/// What to measure: rows whose text has one of the words, or all rows.
+/// Selects the rows whose text contains one of the words, or all rows.
 struct Choice(Vec<String>);
 
 impl Choice {
@@ -68,14 +68,14 @@ impl Choice {
     }
 }
 
-/// The rows as they come in.
+/// The results collected so far.
 struct Bench {
     choice: Choice,
     start: Instant,
     rows: Vec<Row>,
 }
 
-/// Both values, ours first.
+/// The values of both implementations, Relevo's first.
 type Pair = [Vec<f64>; 2];
 
 impl Bench {
@@ -245,7 +245,7 @@ fn circumstances() -> String {
 /// Runs the selected measurements on both implementations. Returns whether all were selected.
 ///
 /// # Errors
-/// What went wrong, as text.
+/// A description of the failure.
 pub fn run(program: &Path, arguments: &[String]) -> Result<(Table, bool), String> {
     let choice = Choice::parse(arguments)?;
     let is_all = choice.0.is_empty();

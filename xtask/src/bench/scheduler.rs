@@ -32,7 +32,7 @@ const ROUNDS_FOR: Duration = Duration::from_millis(600);
 /// Runs that take longer are not repeated.
 const LONG: Duration = Duration::from_millis(500);
 
-/// Time between looks at the memory of a run that takes longer.
+/// The memory sampling interval for longer runs.
 const LONG_LOOK: Duration = Duration::from_millis(20);
 
 /// Measures memory: prints the peak in kilobytes.
@@ -41,7 +41,7 @@ const TIME: &str = "/usr/bin/time";
 /// Nodes and primitives; the first is a file of a hundred lines.
 const SIZES: [(usize, usize); 6] = [(2, 12), (8, 200), (16, 500), (16, 1_000), (32, 2_000), (64, 10_000)];
 
-/// What is done to each size.
+/// The scenario that is run at each size.
 #[derive(Clone, Copy, PartialEq)]
 enum Kind {
     Scratch,
@@ -73,7 +73,7 @@ struct Program {
     limit: Option<Duration>,
 }
 
-/// What a run of a case gave.
+/// The result of one run of a case.
 #[derive(Clone, Copy)]
 enum Outcome {
     Done { ms: f64, peak_mb: Option<f64> },
@@ -100,7 +100,7 @@ pub fn run(program: &Path, page: &Path) -> Result<(), String> {
     let dir = std::env::temp_dir().join(format!("relevo-bench-scheduler-{}", std::process::id()));
     std::fs::create_dir_all(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
     let result = table(program, &dir);
-    // What remains in the temporary directory harms nobody.
+    // Leftovers in the temporary directory are harmless.
     let _ = std::fs::remove_dir_all(&dir);
     let text = result?;
     println!("{text}");
@@ -178,7 +178,7 @@ fn number(value: Option<f64>) -> String {
     }
 }
 
-/// Time, memory and, beside ours, the ratio.
+/// Time, memory and the ratio to Relevo's result.
 fn cells(outcome: Outcome, own: Option<f64>) -> String {
     let time = match outcome {
         Outcome::Done { ms, .. } => number(Some(ms)),
@@ -232,7 +232,7 @@ fn measure(program: &Program, file: &Path, kind: Kind) -> Result<Outcome, String
         let end =
             pidfd_open(Pid::from_child(&child), PidfdFlags::empty()).map_err(|error| error.to_string())?;
         let mut look = LONG;
-        // Sleeping until the end instead of looking for it: looking would take part of a short run's time.
+        // Block until the process exits, because polling would distort short runs.
         while sys::poll::wait_one(&end, Interest::READ, Some(look))
             .map_err(|error| error.to_string())?
             .is_none()
@@ -281,7 +281,7 @@ fn peak_mb(program: &Program, file: &Path, kind: Kind) -> Option<f64> {
 fn alone(program: &Program, file: &Path, kind: Kind) -> Result<Option<f64>, String> {
     let dir = file.parent().unwrap_or(file);
     if kind == Kind::Lost {
-        // Profiles have no events: so the node is lost in the file.
+        // `--profile` cannot inject events, so the node failure is written into the file.
         let status = start(program, file, &["-d", "node2", "-I", &file.display().to_string()])?.wait();
         status.map_err(|error| error.to_string())?;
     }
@@ -300,7 +300,7 @@ fn alone(program: &Program, file: &Path, kind: Kind) -> Result<Option<f64>, Stri
     }
 }
 
-/// How long `--profile` says that reading a file and deciding on it so many times takes.
+/// The time that `--profile` reports for reading a file and scheduling it `times` times.
 fn profile_s(program: &Program, dir: &Path, times: u32) -> Result<Option<f64>, String> {
     let output = Command::new(&program.path)
         .args(program.first)
@@ -313,7 +313,7 @@ fn profile_s(program: &Program, dir: &Path, times: u32) -> Result<Option<f64>, S
     Ok(parts.next().and_then(|rest| rest.split('"').next()?.parse().ok()))
 }
 
-/// What another node costs for each resource: from the difference of two runs.
+/// The cost of one more node per resource, from the difference between two runs.
 fn per_pair(programs: &[Program], dir: &Path) -> Result<String, String> {
     const PRIMITIVES: usize = 5_000;
     const NODES: (usize, usize) = (32, 64);

@@ -3,13 +3,13 @@
 use std::io;
 use std::path::Path;
 
-/// One line: what, and the values of each stack.
+/// One row: the measurement's name and the values of each stack.
 #[derive(Debug, Clone)]
 pub struct Row {
     pub what: String,
     pub ours: Vec<f64>,
     pub theirs: Vec<f64>,
-    /// A rate; else a time or a size.
+    /// True for a rate; false for a time or a size.
     pub more_is_better: bool,
 }
 
@@ -35,7 +35,7 @@ fn show(values: &[f64]) -> String {
 }
 
 impl Row {
-    /// One line of the table: median (least–most) of both, and how many times better ours is.
+    /// Formats the row: median (minimum–maximum) for both stacks, and Relevo's improvement factor.
     pub fn text(&self) -> String {
         let ratio = match (median(&self.ours), median(&self.theirs)) {
             (Some(ours), Some(theirs)) if self.more_is_better && theirs > 0.0 => {
@@ -49,7 +49,7 @@ impl Row {
 }
 
 impl Table {
-    /// As Markdown, a line for each row.
+    /// Formats the table as Markdown.
     pub fn text(&self) -> String {
         let mut text = format!("### {}\n\n", self.title);
         text.push_str(&format!("| {} | Relevo | upstream | ratio |\n|---|---|---|---|\n", self.unit));
@@ -60,7 +60,7 @@ impl Table {
         text
     }
 
-    /// Puts the table into the page, in place of the one of an earlier run.
+    /// Writes the table into the page, replacing that of an earlier run.
     ///
     /// # Errors
     /// On an I/O error.
@@ -69,7 +69,7 @@ impl Table {
     }
 }
 
-/// Puts a text into the page, in place of the one of an earlier run.
+/// Writes a section into the page, replacing that of an earlier run.
 ///
 /// # Errors
 /// On an I/O error.

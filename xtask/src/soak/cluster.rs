@@ -8,19 +8,19 @@ use lab::{Lab, LabOptions, Stack};
 
 use super::Options;
 
-/// Longest that a command in a host may take, in seconds: for `timeout`.
+/// The timeout of a command in a host, in seconds, as an argument of `timeout`.
 const COMMAND_SECONDS: &str = "20";
 const VIP: &str = "172.31.0.100/";
 const POLL: Duration = Duration::from_millis(100);
 const START_WITHIN: Duration = Duration::from_secs(90);
 const AGENTS_STATE: &str = "/run/resource-agents";
-/// What differs between copies of one CIB, or says when it was written.
+/// Strips the attributes that differ between copies of a CIB or record when it was written.
 const VOLATILE: &str = "s/ (cib-last-written|update-[a-z]+|have-quorum|num_updates|dc-uuid)=\"[^\"]*\"//g";
 const SEEN: &str = "date; crm_mon -1; crmadmin -S $(hostname); ip -4 -o addr; corosync-quorumtool; \
     corosync-cpgtool; cibadmin -Q -l; for f in /var/log/corosync/corosync.log /var/log/pacemaker/pacemaker.log; do \
     echo \"== $f\"; tail -n 60 $f; done";
 
-/// A lab with a cluster in it; taken down in the end, unless it is kept.
+/// A lab with a cluster; torn down on drop, unless it is kept.
 pub(super) struct Cluster {
     pub(super) lab: Lab,
     pub(super) nodes: Vec<String>,
@@ -80,13 +80,13 @@ impl Cluster {
             "pcs constraint colocation add E with CLUSTER_IP",
             "pcs constraint order CLUSTER_IP then E",
         ] {
-            // A DC that takes over meanwhile makes the change one of an older CIB.
+            // Retry, because a DC takeover meanwhile makes the change apply to an outdated CIB.
             self.in_the_end(line)?;
         }
         self.whole_within(START_WITHIN)
     }
 
-    /// Tries a command on the first node until it passes.
+    /// Retries a command on the first node until it succeeds.
     fn in_the_end(&self, line: &str) -> Result<(), String> {
         let start = Instant::now();
         while let Err(reason) = self.ok("nodo1", line) {
@@ -98,7 +98,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Runs a command line in a host, for a bounded time: its status and what it said.
+    /// Runs a command line in a host with a timeout; returns its status and output.
     pub(super) fn run(&self, host: &str, line: &str) -> (i32, String) {
         let line = format!("{line} 2>&1");
         match self.lab.exec(host, &["timeout", COMMAND_SECONDS, "/bin/sh", "-c", &line]) {
@@ -116,7 +116,7 @@ impl Cluster {
         }
     }
 
-    /// Waits until nothing is wrong; otherwise says what is.
+    /// Waits until all invariants hold; on timeout, reports the violations.
     pub(super) fn whole_within(&self, patience: Duration) -> Result<(), String> {
         let start = Instant::now();
         loop {
@@ -163,7 +163,7 @@ impl Cluster {
         (copies.len() != 1).then(|| "the nodes have different CIBs".to_string())
     }
 
-    /// Where the address, E and D really are.
+    /// The nodes on which the virtual IP and the resources E and D are actually running.
     fn places(&self) -> (Vec<&str>, Vec<&str>, Vec<&str>) {
         let line = format!("ip -4 -o addr; ls {AGENTS_STATE}");
         let seen: Vec<(&str, String)> =
@@ -174,7 +174,7 @@ impl Cluster {
         (with(VIP), with("Dummy-E.state"), with("Dummy-D.state"))
     }
 
-    /// A change is taken and can be read again.
+    /// Checks that a change is accepted and can be read back.
     pub(super) fn answers(&self, number: usize) -> Result<(), String> {
         let Some(node) = self.nodes.get(number % self.nodes.len()) else { return Ok(()) };
         let line = format!(
@@ -189,12 +189,12 @@ impl Cluster {
         }
     }
 
-    /// What each node sees, and what its daemons said last.
+    /// Each node's status and latest log lines.
     pub(super) fn state(&self) -> String {
         self.nodes.iter().map(|node| format!("=== {node}\n{}\n", self.run(node, SEEN).1)).collect()
     }
 
-    /// Leaves the lab up; gives its directory.
+    /// Leaves the lab running and returns its directory.
     pub(super) fn keep(&mut self) -> String {
         self.is_kept = true;
         self.lab.dir().display().to_string()

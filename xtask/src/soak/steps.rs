@@ -7,7 +7,7 @@ use super::cluster::Cluster;
 
 /// Pauses between two parts of a step, in ms: none, shorter and longer than the token timeout.
 const PAUSES_MS: [u64; 6] = [0, 0, 100, 400, 1_000, 2_000];
-/// How long a cable is cut or a host stands still, in ms.
+/// How long a cable is cut or a host is frozen, in ms.
 const ABSENCES_MS: [u64; 5] = [100, 400, 800, 1_500, 3_000];
 /// Debian's corosync detects a peer's restart by a ping that precedes its first data. If the previous incarnation ended
 /// before sending a ping that followed data, the two are indistinguishable, and the new packets count as duplicates for half
@@ -34,7 +34,7 @@ pub(super) enum Step {
     ReplaceCib,
 }
 
-/// How often each is taken.
+/// The relative weight of each step.
 const CHOICES: [(Step, u64); 14] = [
     (Step::PowerCycle, 4),
     (Step::PowerCycleOfAll, 1),
@@ -143,14 +143,14 @@ impl Step {
             Step::KillManager | Step::KillEngine => {
                 let daemon = if matches!(self, Step::KillEngine) { "corosync" } else { "pacemakerd" };
                 cluster.run(&node, &format!("kill -9 $(pidof {daemon})"));
-                // What is looked at next must not be the state before.
+                // Wait, so that the next check does not see the previous state.
                 wait(300);
                 node
             }
             Step::Standby => {
                 cluster.run(&other, &format!("pcs node standby {node}.example.com"));
                 wait(pause_ms);
-                // Where it was asked for: another node may not have the change yet, and would find nothing to take back.
+                // Undo it on the same node: another node may not have the change yet and would find nothing to undo.
                 cluster.run(&other, &format!("pcs node unstandby {node}.example.com"));
                 format!("{node} {pause_ms} ms")
             }
@@ -170,12 +170,12 @@ impl Step {
                 format!("to {node}")
             }
             Step::DeleteAddress => {
-                // Wherever it is: a step that hits the other node shows nothing.
+                // Delete the address on every node, since hitting only a node that lacks it would test nothing.
                 for node in &cluster.nodes {
                     cluster.run(node, "ip addr del 172.31.0.100/16 dev eth0");
                 }
                 wait(500);
-                // The failure that this is stays on record until somebody has seen it.
+                // The resulting failure stays in the history until it is cleaned up.
                 cluster.run(&other, "pcs resource cleanup");
                 String::new()
             }

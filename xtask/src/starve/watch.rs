@@ -9,21 +9,21 @@ use std::time::Duration;
 const SLEEP: Duration = Duration::from_millis(10);
 /// The shortest stall that is logged.
 const LATE_MIN_MS: u64 = 50;
-/// Where in its line the time is that it took, in ms.
+/// The index of the word in a log line that holds the duration in ms.
 const TOOK_WORD: usize = 2;
 const DAY_MS: u64 = 86_400_000;
 
-/// The watchers, and the file each line goes to.
+/// The watcher processes and their log file.
 pub struct Watch {
     children: Vec<Child>,
     file: PathBuf,
 }
 
 impl Watch {
-    /// Starts a watcher on each processor; they end by themselves.
+    /// Starts a watcher on each processor; they exit on their own.
     ///
     /// # Errors
-    /// No file, or no process.
+    /// The file could not be created, or a process could not be started.
     pub fn start(time: Duration) -> Result<Self, String> {
         let file = std::env::temp_dir().join(format!("relevo-starve-watch-{}", std::process::id()));
         let this = std::env::current_exe().map_err(|error| error.to_string())?;
@@ -43,13 +43,13 @@ impl Watch {
         Ok(watch)
     }
 
-    /// Standstills until now, a line each.
+    /// The stalls so far, one per line.
     pub fn lines(&self) -> Vec<String> {
         let text = std::fs::read_to_string(&self.file).unwrap_or_default();
         text.lines().map(str::to_owned).collect()
     }
 
-    /// How many of them were longer than so many milliseconds.
+    /// The number of stalls longer than `limit_ms`.
     pub fn longer_than(&self, limit_ms: u64) -> usize {
         let took_ms = |line: &String| line.split(' ').nth(TOOK_WORD).and_then(|word| word.parse().ok());
         self.lines().iter().filter_map(took_ms).filter(|took_ms: &u64| *took_ms > limit_ms).count()
@@ -71,10 +71,10 @@ fn open(path: &Path) -> Result<std::fs::File, String> {
     file.map_err(|error| format!("{}: {error}", path.display()))
 }
 
-/// One watcher: `[SECONDS]`.
+/// Runs one watcher: `[SECONDS]`.
 ///
 /// # Errors
-/// A wrong number.
+/// The argument is not a valid number.
 pub fn run(arguments: &[String]) -> Result<(), String> {
     let seconds: Option<u64> = arguments.first().and_then(|text| text.parse().ok());
     let end = sys::clock::monotonic_ms() + 1000 * seconds.ok_or("__watch SECONDS")?;
@@ -95,7 +95,7 @@ pub fn run(arguments: &[String]) -> Result<(), String> {
     Ok(())
 }
 
-/// Now, as in the logs: `HH:MM:SS.mmm`, local time.
+/// The current local time in the log format, `HH:MM:SS.mmm`.
 fn time_of_day() -> String {
     let ms = sys::clock::realtime_ns() / 1_000_000;
     let at_s = i64::try_from(ms / 1000).unwrap_or_default();

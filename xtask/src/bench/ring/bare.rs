@@ -8,14 +8,14 @@ use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::{Duration, Instant};
 
-/// Names of sockets in a host's own name space.
+/// Socket names in a host's own namespace.
 const RELAY: &str = "relevo-bench-relay";
 const CLIENT: &str = "relevo-bench-client";
 const PORT: u16 = 5999;
 const MESSAGE_BYTES: usize = 64;
-/// Pause between two messages, as at the ring.
+/// The pause between two messages, as in the ring benchmark.
 const REST: Duration = Duration::from_millis(37);
-/// How long anybody waits before looking at the clock.
+/// The receive timeout, after which the deadline is checked.
 const LOOK: Duration = Duration::from_millis(200);
 
 fn local(name: &str) -> io::Result<SocketAddr> {
@@ -28,12 +28,12 @@ fn bound(name: &str) -> io::Result<UnixDatagram> {
     Ok(socket)
 }
 
-/// True if nothing came in time.
+/// True if the error is a timeout.
 fn is_late(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut)
 }
 
-/// Calls `step` until the time is over; that nothing came is no fault.
+/// Calls `step` until the deadline, ignoring receive timeouts.
 fn until(end: Instant, mut step: impl FnMut() -> io::Result<()>) -> io::Result<()> {
     while Instant::now() < end {
         if let Err(error) = step()
@@ -67,7 +67,7 @@ pub fn relay(own: &str, other: &str, millis: u64) -> io::Result<()> {
     })
 }
 
-/// Sends back what comes.
+/// Echoes each message.
 ///
 /// # Errors
 /// On a socket error.
@@ -79,7 +79,7 @@ pub fn echo(millis: u64) -> io::Result<()> {
     })
 }
 
-/// Prints how long each of so many round trips took, in µs.
+/// Prints the duration of each of `count` round trips, in µs.
 ///
 /// # Errors
 /// On a socket error.

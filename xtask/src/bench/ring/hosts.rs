@@ -7,15 +7,15 @@ use std::time::{Duration, Instant};
 
 use lab::{Lab, LabOptions};
 
-/// The same key for all.
+/// Writes the same key on all hosts.
 const KEY_COMMAND: &str =
     "head -c 256 /dev/zero | tr '\\0' k > /etc/corosync/authkey && chmod 400 /etc/corosync/authkey";
 const PINGS: u64 = 40;
 /// A message rate per second that both implementations sustain easily.
 pub const PACE: &str = "10000";
-/// How long the load lasts beside which round trips are measured.
+/// The duration of the background load during round-trip measurements.
 const LOAD_MS: &str = "3600";
-/// How long the echo lives.
+/// How long the echo client runs.
 const ECHO_MS: &str = "3000";
 /// Log polling interval.
 const LOG_LOOK: Duration = Duration::from_millis(10);
@@ -23,19 +23,19 @@ const DAY_MS: u64 = 24 * 3600 * 1000;
 const PATIENCE: Duration = Duration::from_secs(90);
 /// Clock ticks per second in /proc (the kernel's user-visible constant).
 const TICKS_PER_SECOND: f64 = 100.0;
-/// Daemons that use no more than this within a [`LULL`] are at rest.
+/// Daemons that use no more CPU time than this within a [`LULL`] are idle.
 const RESTING_SECONDS: f64 = 0.02;
 const LULL: Duration = Duration::from_millis(100);
-/// How long daemons may take to get there.
+/// The timeout for daemons to become idle.
 const REST_PATIENCE: Duration = Duration::from_secs(10);
 
-/// What else the ring carries while a round trip is measured.
+/// The background traffic during a round-trip measurement.
 #[derive(Debug, Clone, Copy)]
 pub enum Beside {
     Nothing,
     /// [`PACE`] messages of 1 KiB a second.
     Paced,
-    /// As many as Corosync takes.
+    /// As many messages as Corosync accepts.
     Flood,
 }
 
@@ -84,7 +84,7 @@ fn config(totem: &str, nodes: u8, log: &Path) -> String {
 }
 
 impl Ring {
-    /// Hosts with the configuration, nothing started.
+    /// Configures the hosts without starting Corosync.
     pub fn hosts(program: &Path, engine: &'static str, totem: &str, nodes: u8) -> Result<Ring, String> {
         let mut options = LabOptions::new(program);
         options.nodes = nodes;
@@ -268,7 +268,7 @@ pub fn await_rest(rings: &[Ring]) -> Result<(), String> {
     Err(format!("the engines do not come to rest within {} s", REST_PATIENCE.as_secs()))
 }
 
-/// When a node listed so many members for the first time.
+/// When a node first listed this number of members.
 fn listed_at_ms(log: &str, members: u8) -> Option<u64> {
     let wanted = format!("[QUORUM] Members[{members}]:");
     log.lines().find(|line| line.contains(&wanted))?.split_whitespace().nth(2).and_then(day_ms)
@@ -280,13 +280,13 @@ fn day_ms(time: &str) -> Option<u64> {
     u64::try_from(time.duration_since(jiff::civil::Time::midnight()).as_millis()).ok()
 }
 
-/// `MILLISECONDS MEMBERS`.
+/// Parses `MILLISECONDS MEMBERS`.
 fn ring_line(line: &str) -> Option<(u64, u64)> {
     let (at, members) = line.split_once(' ')?;
     Some((at.parse().ok()?, members.parse().ok()?))
 }
 
-/// What the first line says that is wanted; the client is ended.
+/// Returns the value from the first matching line and stops the client.
 fn await_line<T>(mut child: Child, wanted: impl Fn(&str) -> Option<T>) -> Result<T, String> {
     use std::io::{BufRead as _, BufReader};
     let start = Instant::now();

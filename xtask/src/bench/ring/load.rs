@@ -11,21 +11,21 @@ use super::bare;
 const GROUP: &[u8] = b"bench";
 /// Each message of a flood ends with its number.
 const NUMBER_BYTES: usize = 8;
-/// Messages sent before the client looks at what has arrived.
+/// Messages sent before the client reads its deliveries.
 const BURST: usize = 64;
 /// Longest sleep when there is nothing to do.
 const NAP: Duration = Duration::from_millis(1);
 /// Longest sleep while only waiting for a membership change.
 const WATCH_LOOK: Duration = Duration::from_millis(100);
-/// Time before anything is counted.
+/// The warm-up time before counting starts.
 const WARM_UP: Duration = Duration::from_millis(400);
-/// Pause between two messages of a ring at rest: longer than any hold time is short.
+/// The pause between two messages on an idle ring, long enough for the token to be held.
 const REST: Duration = Duration::from_millis(37);
-/// Pings that were not answered within this time are left out; the echo lives a little longer.
+/// Pings not answered within this time are skipped; the echo client runs a little longer.
 const PING_PATIENCE: Duration = Duration::from_millis(2500);
 const OPEN_PATIENCE: Duration = Duration::from_secs(60);
 
-/// Entry of the hidden command.
+/// The entry point of the hidden command.
 ///
 /// # Errors
 /// Corosync's error, as text.
@@ -67,7 +67,7 @@ fn nap(cpg: &Cpg) {
 }
 
 fn wait(cpg: &Cpg, longest: Duration) {
-    // Whatever ends the wait, the caller looks again.
+    // The caller polls again regardless of why the wait ended.
     let _ = sys::poll::wait_one(cpg.fd(), sys::Interest::READ, Some(longest));
 }
 
@@ -87,7 +87,7 @@ fn await_members(cpg: &mut Cpg, wanted: u64) -> Result<(), Error> {
     Err(Error::Timeout)
 }
 
-/// Sends messages of a size, so many a second or (0) as fast as Corosync takes them, and prints the rate of deliveries.
+/// Sends messages of this size at the given rate (0: as fast as Corosync accepts them), and prints the delivery rate.
 fn flood(size: u64, millis: u64, members: u64, per_second: u64) -> Result<(), Error> {
     let mut cpg = open()?;
     await_members(&mut cpg, members)?;
@@ -120,7 +120,7 @@ fn flood(size: u64, millis: u64, members: u64, per_second: u64) -> Result<(), Er
         }
         while let Some(event) = cpg.poll_event()? {
             idle = false;
-            // What is of another length is a ping.
+            // Messages of any other length are pings.
             if let CpgEvent::Message { node, pid, data, .. } = event
                 && data.len() == message.len()
             {
@@ -145,7 +145,7 @@ fn number(data: &[u8]) -> u64 {
     data.last_chunk::<NUMBER_BYTES>().map_or(u64::MAX, |bytes| u64::from_ne_bytes(*bytes))
 }
 
-/// What is fast but loses or repeats messages does not count.
+/// Checks that no message is lost or duplicated, which would invalidate the measurement.
 fn check(next: &mut u64, data: &[u8]) {
     assert_eq!(number(data), *next, "a message was lost, repeated or overtaken");
     *next += 1;
@@ -170,7 +170,7 @@ fn echo(millis: u64) -> Result<(), Error> {
     Ok(())
 }
 
-/// What others send is read meanwhile.
+/// Pauses while still reading other clients' messages.
 fn rest(cpg: &mut Cpg) -> Result<(), Error> {
     let end = Instant::now() + REST;
     while Instant::now() < end {
