@@ -9,22 +9,22 @@ use crate::options::Options;
 use crate::random::Random;
 use crate::world::World;
 
-/// How long a cluster may take to come together, and to fall apart.
+/// The timeout for a cluster to form, and to detect the partition.
 const LIMIT: Duration = Duration::from_secs(20);
 
 /// When each partition detected the split, counted from the disconnection.
 #[derive(Clone, Copy, Debug)]
 pub struct Parting {
-    /// The node that was cut off knows that it has no quorum.
+    /// When the disconnected node knew that it had no quorum.
     pub alone: Duration,
-    /// The first of the others has their new ring, with quorum.
+    /// When the first of the other nodes installed their new, quorate ring.
     pub others: Duration,
 }
 
-/// Cuts one of `nodes` nodes off at a moment that follows from the seed.
+/// Disconnects one of `nodes` nodes at a time derived from the seed.
 ///
 /// # Errors
-/// What kept one side from noticing.
+/// The reason why one partition did not detect the split.
 pub fn part(seed: u64, nodes: u32) -> Result<Parting, String> {
     let mut random = Random::new(seed);
     let victim = random.node(nodes);

@@ -1,4 +1,4 @@
-//! Checkers: what must hold in every run.
+//! The invariants of every run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use crate::options::{Options, QuorumKind};
 /// A message: sender and its number.
 type Message = (NodeId, u64);
 
-/// One run of a node in one ring.
+/// One node's period of membership in one ring.
 #[derive(Debug, Default)]
 struct Stay {
     /// Delivered before the transitional configuration that ended the stay.
@@ -28,11 +28,11 @@ pub(crate) struct Checker {
     members: BTreeMap<RingId, Vec<NodeId>>,
     stays: BTreeMap<(RingId, NodeId), Stay>,
     current: BTreeMap<NodeId, RingId>,
-    /// Ring of the sender when a message was handed in.
+    /// The sender's ring when a message was submitted.
     sent_in: BTreeMap<Message, RingId>,
-    /// Highest number delivered, by receiver and sender; a restart of either forgets.
+    /// The highest number delivered, by receiver and sender; reset when either restarts.
     last: BTreeMap<(NodeId, NodeId), u64>,
-    /// The same, while both have been together without a break: nothing in between may be missing.
+    /// The same, while both have been members without interruption; no gaps are allowed.
     company: BTreeMap<(NodeId, NodeId), u64>,
     in_transition: BTreeSet<NodeId>,
     pub(crate) deliveries: u64,
@@ -40,7 +40,7 @@ pub(crate) struct Checker {
 }
 
 impl Checker {
-    /// A node has started: it remembers nothing. What it had sent before may be lost, but nothing after that.
+    /// Records that a node has started with no state. Its earlier messages may be lost, but later ones may not.
     pub(crate) fn started(&mut self, node: NodeId, sent: u64) {
         self.company.retain(|(receiver, _), _| *receiver != node);
         self.company.insert((node, node), sent);
@@ -55,7 +55,7 @@ impl Checker {
         }
     }
 
-    /// Something happened at a node.
+    /// Checks an event at a node.
     pub(crate) fn seen(&mut self, node: NodeId, seen: Seen) -> Result<(), String> {
         match seen {
             Seen::Message { sender, number, intact: true } => self.message(node, sender, number),
@@ -128,8 +128,8 @@ impl Checker {
         }
     }
 
-    /// Only messages handed in during the ring count: the fragments of earlier ones may have been
-    /// sent before a newcomer could hear them.
+    /// Only messages submitted during the ring count: fragments of earlier ones may have been sent before a new member could
+    /// receive them.
     fn of_ring(&self, ring: RingId, list: &[Message]) -> Vec<Message> {
         list.iter().filter(|message| self.sent_in.get(message) == Some(&ring)).copied().collect()
     }
@@ -161,8 +161,8 @@ impl Checker {
         Ok(())
     }
 
-    /// All is quiet and everybody is in one ring: what was sent since nodes are together has reached everybody, and
-    /// all have delivered this ring's messages in one order.
+    /// Checks an idle ring of all nodes: every message sent since they merged has reached all nodes, and all have delivered
+    /// this ring's messages in the same order.
     pub(crate) fn check_rest(&self, sent: &BTreeMap<NodeId, u64>) -> Result<(), String> {
         for ((node, sender), number) in &self.company {
             let newest = sent.get(sender).copied().unwrap_or(0);
@@ -217,7 +217,7 @@ pub(crate) fn check_quorum(
         QuorumKind::Majority | QuorumKind::WaitForAll => 2 * count > options.nodes,
         // Half, or one less than half of an odd number, as upstream.
         QuorumKind::TieBreaker => count >= options.nodes / 2,
-        // These two are made to go below the majority.
+        // These two modes allow quorum without a majority by design.
         QuorumKind::TwoNode | QuorumKind::LastManStanding => count >= 1,
     };
     if enough {
@@ -226,7 +226,7 @@ pub(crate) fn check_quorum(
     Err(format!("node {node} calls {members:?} of {} nodes quorate", options.nodes))
 }
 
-/// Every check finds what it is for: histories that are wrong in one way.
+/// Each check must detect a history that violates it.
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -252,7 +252,7 @@ mod tests {
         Seen::Message { sender, number, intact: true }
     }
 
-    /// Nodes 1 and 2 in one ring; node 1 has handed in four messages, node 2 two.
+    /// Nodes 1 and 2 in one ring; node 1 has submitted four messages and node 2 has submitted two.
     fn together() -> Checker {
         let mut checker = Checker::default();
         for node in [1, 2].map(NodeId) {
@@ -264,7 +264,7 @@ mod tests {
         checker
     }
 
-    /// Plays events of nodes; the error of the first that is refused.
+    /// Feeds events to the checker and returns the first error.
     fn play(checker: &mut Checker, events: &[(NodeId, Seen)]) -> Result<(), String> {
         events.iter().try_for_each(|(node, seen)| checker.seen(*node, seen.clone()))
     }

@@ -1,11 +1,11 @@
-//! Whole clusters in virtual time with faults, from a seed; cores only.
+//! Deterministic simulation of whole clusters with faults, in virtual time, using only the sans-IO cores.
 //!
-//! A run has a phase with faults (loss, delay, reordering, duplication, one-way cuts, partitions,
-//! crashes, power cuts, pauses, leaves) and a calm phase in which everything must come together in
-//! bounded time. Checkers look at every delivery and every verdict: agreed order, virtual synchrony,
-//! rings that are what their number says, no quorum without the votes.
+//! A run has a phase with faults (loss, delay, reordering, duplication, one-way cuts, partitions, crashes, power cuts,
+//! pauses, leaves) and a fault-free phase in which the cluster must converge in bounded time. Checkers examine every
+//! delivery and quorum decision for agreed order, virtual synchrony, consistent membership for each ring id, and sufficient
+//! votes.
 //!
-//! `cluster` puts Pacemaker daemons on such rings: whole clusters as on servers.
+//! `cluster` runs Pacemaker daemons on such rings, to simulate complete clusters.
 
 mod cable_loss;
 mod check;
@@ -26,7 +26,7 @@ pub use options::{Options, QuorumKind};
 use random::Random;
 use world::World;
 
-/// Numbers of a run that went well.
+/// Statistics of a successful run.
 #[derive(Clone, Debug)]
 pub struct Report {
     pub seed: u64,
@@ -39,7 +39,7 @@ pub struct Report {
     pub settled_ms: u64,
 }
 
-/// A run in which a checker found something. Its display names the seed, which replays it.
+/// A run that violated an invariant. Its display includes the seed that reproduces it.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("seed {seed}: {problem} ({at_ms} ms after the start, options {options:?})")]
 pub struct Failure {
@@ -68,7 +68,7 @@ pub fn node_ids(count: u32) -> impl Iterator<Item = NodeId> + Clone {
     (1..=count).map(NodeId)
 }
 
-/// Runs one ring on starved machines for a time: nobody may leave it.
+/// Runs one ring on starved machines for a time; no node may leave it.
 ///
 /// # Errors
 /// The first violation.
@@ -130,7 +130,7 @@ fn play(world: &mut World) -> Result<u64, String> {
         return Err(format!("no agreement {limit:?} after the last fault: {}", states.join(", ")));
     }
     let settled = world.now.since(calm_from);
-    // What was on its way when the last node agreed.
+    // Deliver what was in flight when the last node agreed.
     let rest = world.now.after(Duration::from_millis(500));
     world.run(rest, |_| false)?;
     world.check_end()?;

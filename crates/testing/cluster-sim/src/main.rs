@@ -1,14 +1,14 @@
-//! `sim SEED` replays one run with its log; `sim FROM TO` and `sim --seeds N` run many, on all processors. These are rings;
-//! `--seeds` plays some whole clusters as well. `sim cluster SEED` replays a whole cluster with its Pacemaker daemons, `sim
-//! cluster FROM TO` runs many, `sim record SEED DIRECTORY` writes a recording for each of them, `sim scenario FILE` plays
-//! what a file says, and `sim load N` measures a cluster with N resources.
+//! `sim SEED` replays one ring with its log; `sim FROM TO` and `sim --seeds N` run many, on all processors. `--seeds` also
+//! runs some whole clusters. `sim cluster SEED` replays a whole cluster with its Pacemaker daemons, and `sim cluster FROM
+//! TO` runs many. `sim record SEED DIRECTORY` writes a recording of each daemon, `sim scenario FILE` runs a scenario, and
+//! `sim load N` measures a cluster with N resources.
 
 use std::process::ExitCode;
 
 use cluster_sim::STATEFUL_SEEDS;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Rings for each whole cluster that `--seeds` plays: one takes as much time as many rings.
+/// The number of rings that `--seeds` runs per whole cluster, which is much slower to simulate.
 const RINGS_PER_CLUSTER: u64 = 5;
 
 fn main() -> ExitCode {

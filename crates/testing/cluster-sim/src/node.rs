@@ -11,10 +11,10 @@ use crate::options::{Options, QuorumKind};
 /// The application's connection.
 pub(crate) const APP: Client = Client { service: Service::Cpg, conn: 1 };
 const GROUP: &[u8] = b"sim";
-/// Head of every message's body: sender, number, size of the body.
+/// The header of every message body: sender, number and body size.
 const BODY_MIN_BYTES: usize = 16;
 
-/// A packet on its way out.
+/// An outgoing packet.
 pub(crate) struct Outgoing {
     pub(crate) to: Vec<NodeId>,
     pub(crate) bytes: Bytes,
@@ -24,7 +24,7 @@ pub(crate) struct Outgoing {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Seen {
     Configuration(Configuration),
-    /// A message of an application: sender and its number, and whether all of it is as it was sent.
+    /// An application message: its sender, its number, and whether it arrived intact.
     Message {
         sender: NodeId,
         number: u64,
@@ -38,11 +38,11 @@ pub(crate) enum Seen {
 pub(crate) struct Node {
     pub(crate) id: NodeId,
     pub(crate) core: corosync_core::Node,
-    /// Processes of the group as the last configuration change told the application.
+    /// The group's members, as last reported to the application.
     pub(crate) group: Vec<NodeId>,
     pub(crate) joined: bool,
     pub(crate) stopped: bool,
-    /// What the services have told other clients than [`APP`].
+    /// Messages from the services to clients other than [`APP`].
     pub(crate) told: Vec<(Client, Vec<u8>)>,
 }
 
@@ -73,7 +73,7 @@ fn map_of(id: NodeId, options: &Options) -> Map {
 }
 
 impl Node {
-    /// A node that starts now, with what its disk holds.
+    /// Starts a node from the state on its disk.
     pub(crate) fn start(
         id: NodeId,
         options: &Options,
@@ -101,7 +101,7 @@ impl Node {
         Ok(node)
     }
 
-    /// The application joins its group as soon as the services let it.
+    /// Joins the application to its group as soon as the services allow it.
     pub(crate) fn try_join(&mut self, now: Instant) {
         if self.joined || self.core.engine.is_synchronising() {
             return;
@@ -114,7 +114,7 @@ impl Node {
         self.core.engine.handle_request(now, APP, &request.into());
     }
 
-    /// The application sends a message that tells its sender and number.
+    /// Sends an application message that contains its sender and number.
     pub(crate) fn send(&mut self, now: Instant, number: u64, size: usize) {
         let body = size.max(BODY_MIN_BYTES);
         let mut request = header(2, 40 + body);
@@ -134,7 +134,7 @@ impl Node {
         self.core.ring.ring()
     }
 
-    /// Does what the cores ask for until they are quiet. Returns what is to be sent.
+    /// Drains the cores and performs their actions. Returns the packets to send.
     pub(crate) fn settle(
         &mut self,
         now: Instant,
@@ -147,7 +147,7 @@ impl Node {
             while let Some(action) = self.core.poll_action(now) {
                 match action {
                     Action::Service(output) => self.take_output(&output),
-                    // The application here sends whatever the flow says: that is what the limits must bear.
+                    // The application ignores flow control, in order to test the queue limits.
                     Action::Flow { .. } => {}
                     Action::StoreRingSeq(seq) => *stored = seq,
                     Action::Transmit(transmit) => outgoing.push(self.address(transmit, all)),
@@ -191,7 +191,7 @@ impl Node {
     }
 }
 
-/// Applications' messages are told by their payload: executive id of a cpg mcast, then the body.
+/// Application messages are recognised by their payload: the executive id of a CPG mcast, then the body.
 fn note_event(event: &Event, seen: &mut dyn FnMut(Seen)) {
     match event {
         Event::Configuration(configuration) => seen(Seen::Configuration(configuration.clone())),
@@ -210,7 +210,7 @@ fn note_event(event: &Event, seen: &mut dyn FnMut(Seen)) {
     }
 }
 
-/// What follows the head of a message's body: no two messages or places look alike.
+/// Filler for a message body, distinct for each message and offset.
 fn filling(number: u64, body: usize) -> Vec<u8> {
     (BODY_MIN_BYTES..body).map(|at| (number.wrapping_mul(31).wrapping_add(at as u64) % 251) as u8).collect()
 }

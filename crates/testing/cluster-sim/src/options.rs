@@ -1,4 +1,4 @@
-//! What a run looks like; everything is drawn from the seed.
+//! The parameters of a run, all derived from the seed.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -36,7 +36,7 @@ pub struct Options {
     pub send_join_ms: Option<u32>,
     pub loss_per_mille: u64,
     pub duplicate_per_mille: u64,
-    /// Packets that take much longer than others, and so overtake nobody.
+    /// The share of packets that are delayed much longer than the rest.
     pub delayed_per_mille: u64,
     pub latency_max_us: u64,
     pub delay_max_us: u64,
@@ -50,7 +50,7 @@ pub struct Options {
     pub partitions: bool,
     pub crashes: bool,
     pub pauses: bool,
-    /// Nothing but a bad network and short pauses: once formed, the ring must not lose anybody.
+    /// Only network faults and short pauses occur; once formed, the ring must not lose a member.
     pub steady: bool,
 }
 
@@ -60,7 +60,7 @@ impl Options {
         let nodes = u32::try_from(1 + random.below(most)).unwrap_or(1);
         let mixed = random.chance(300);
         let strangers = node_ids(nodes).filter(|_| mixed && random.chance(500)).collect();
-        // Many nodes send as much together as a few.
+        // Scale the rate so that total traffic does not grow with the cluster size.
         let crowd = u64::from(nodes.div_ceil(6));
         let kinds = [
             QuorumKind::Majority,
@@ -99,8 +99,8 @@ impl Options {
         }
     }
 
-    /// A ring on starved machines: every fifth packet lost, many late by time slices of others, and pauses shorter
-    /// than the token timeout, as often as `cargo xtask starve` makes them; nothing else.
+    /// A ring on starved machines, with only these faults: 20% packet loss, scheduling delays, and pauses shorter than the
+    /// token timeout, at the rate of `cargo xtask starve`.
     pub(crate) fn endurance(nodes: u32, duration: Duration) -> Self {
         Self {
             nodes,
@@ -125,7 +125,7 @@ impl Options {
         }
     }
 
-    /// A good network, and nothing that goes wrong by itself.
+    /// A reliable network without spontaneous faults.
     pub(crate) fn quiet(nodes: u32) -> Self {
         Self {
             loss_per_mille: 0,

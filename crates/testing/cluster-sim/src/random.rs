@@ -31,7 +31,7 @@ impl Random {
         self.below(1000) < per_mille
     }
 
-    /// A duration between two, in microseconds.
+    /// A duration between two bounds, which are given in microseconds.
     pub(crate) fn micros(&mut self, from: u64, to: u64) -> Duration {
         Duration::from_micros(from + self.below(to.saturating_sub(from) + 1))
     }

@@ -13,13 +13,13 @@ use crate::node_ids;
 use crate::options::Options;
 use crate::random::Random;
 
-/// Steps that one run may take in so much time: a run that spins is a failure.
+/// The step limit per period of virtual time; a run that spins is a failure.
 const STEPS_MAX: u64 = 400_000;
 const STEPS_MAX_S: u64 = 8;
-/// The kind of fault that only keeps a node from running.
+/// The fault kind that only pauses a node.
 const PAUSE: u64 = 7;
 
-/// Something that will happen.
+/// A scheduled event.
 pub(crate) enum Future {
     Packet {
         from: NodeId,
@@ -48,21 +48,21 @@ pub(crate) struct World {
     count: u64,
     pub(crate) nodes: BTreeMap<NodeId, Node>,
     stored: BTreeMap<NodeId, u64>,
-    /// When each node has stored that last: with its present ring.
+    /// When each node last stored that number, which was for its current ring.
     pub(crate) ring_since: BTreeMap<NodeId, Instant>,
     pub(crate) paused: BTreeMap<NodeId, Vec<Bytes>>,
-    /// Direction of links that carry nothing.
+    /// The link directions that drop all packets.
     pub(crate) cut: BTreeSet<(NodeId, NodeId)>,
     /// Hosts without power, which do not even report a closed port.
     pub(crate) dark: BTreeSet<NodeId>,
     calm: bool,
-    /// In a steady run: all have been together once.
+    /// In a steady run: the full ring has formed at least once.
     formed: bool,
     pub(crate) checker: Checker,
     numbers: BTreeMap<NodeId, u64>,
     pub(crate) steps: u64,
     pub(crate) faults: u64,
-    /// Lines for a person who replays a run, with the time in µs.
+    /// The trace of a replayed run, with times in µs.
     pub(crate) trace: Option<Vec<String>>,
 }
 
@@ -116,7 +116,7 @@ impl World {
         node_ids(self.options.nodes).collect()
     }
 
-    /// Lets time pass up to `end`, or until `done`.
+    /// Advances virtual time to `end`, or until `done`.
     pub(crate) fn run(&mut self, end: Instant, done: impl Fn(&Self) -> bool) -> Result<bool, String> {
         loop {
             if done(self) {
@@ -235,7 +235,7 @@ impl World {
         Ok(())
     }
 
-    /// One turn of a node's loop.
+    /// Runs one iteration of a node's loop.
     fn wake(&mut self, id: NodeId, packets: &[Bytes]) -> Result<(), String> {
         let now = self.now;
         let Some(node) = self.nodes.get_mut(&id) else { return Ok(()) };
@@ -363,7 +363,7 @@ impl World {
         }
     }
 
-    /// A node's cable is gone.
+    /// Disconnects a node from the network.
     pub(crate) fn cut_off(&mut self, id: NodeId) {
         for other in self.all().into_iter().filter(|other| *other != id) {
             self.cut.extend([(id, other), (other, id)]);
@@ -408,7 +408,7 @@ impl World {
         self.plan(after, Future::Resume(id));
     }
 
-    /// The last fault is over: everything works from now on.
+    /// Ends all faults.
     pub(crate) fn calm_down(&mut self) {
         self.calm = true;
         self.cut.clear();
@@ -418,7 +418,7 @@ impl World {
         }
     }
 
-    /// Everybody is in one ring and synchronised.
+    /// True if all nodes are in one ring and synchronised.
     pub(crate) fn is_together(&self) -> bool {
         let Some(first) = self.nodes.values().next() else { return false };
         let ring = first.ring_id();
@@ -430,12 +430,12 @@ impl World {
             })
     }
 
-    /// … and has nothing more to say.
+    /// True if the nodes also have nothing left to send.
     pub(crate) fn is_converged(&self) -> bool {
         self.is_together() && self.nodes.values().all(|node| node.core.is_drained())
     }
 
-    /// What must hold when everything has settled.
+    /// Checks the invariants of the settled cluster.
     pub(crate) fn check_end(&self) -> Result<(), String> {
         self.checker.check_rest(&self.numbers)?;
         let joined: BTreeSet<NodeId> =

@@ -1,10 +1,10 @@
-//! Whole clusters with their Pacemaker daemons: some seeds; `cargo xtask test` runs more of them. `RELEVO_SEEDS` says how
-//! many; a failure prints the seed that replays it.
+//! Runs whole clusters with their Pacemaker daemons for some seeds; `cargo xtask test` runs more. `RELEVO_SEEDS` sets the
+//! number of seeds. A failure prints the seed that reproduces it.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// How many runs, unless `RELEVO_SEEDS` says otherwise.
+/// The number of runs, unless `RELEVO_SEEDS` overrides it.
 const SEEDS: u64 = 50;
 
 #[test]

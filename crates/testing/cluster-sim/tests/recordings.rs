@@ -3,11 +3,11 @@
 use executor::OwnAgents;
 use pacemaker_core::recording::{Ending, Replay, Step};
 
-/// How many clusters, unless `RELEVO_SEEDS` says otherwise.
+/// The number of clusters, unless `RELEVO_SEEDS` overrides it.
 const SEEDS: u64 = 4;
 const NO_AGENTS: OwnAgents = OwnAgents { is_instant: |_| false, metadata: |_| None };
 
-/// Plays a recording; gives the number of its inputs.
+/// Replays a recording and returns the number of its inputs.
 fn play(text: &str) -> Result<usize, String> {
     let mut replay = Replay::new(text, NO_AGENTS).map_err(|problem| problem.to_string())?;
     let mut inputs = 0;

@@ -53,8 +53,8 @@ fn every_seed_keeps_the_invariants_and_converges() {
     assert!(totals.1 > 0 && totals.2 > 0, "something was delivered");
 }
 
-/// A synchronisation that ended with the last packets of a ring, the next one installed already, lost a message that
-/// began there.
+/// Regression: when a synchronisation ended with the last packets of a ring after the next ring was installed, a message
+/// that began in those packets was lost.
 #[test]
 fn seeds_that_found_faults() {
     for seed in [2663, 3851] {
@@ -68,7 +68,7 @@ fn a_seed_replays_exactly() {
     assert_eq!((a.steps, a.deliveries, a.settled_ms), (b.steps, b.deliveries, b.settled_ms));
 }
 
-/// One hour for two and for three nodes: 20 % loss, time slices of others, pauses shorter than the timeout.
+/// One hour each for two and three nodes, with 20 % loss, scheduling delays, and pauses shorter than the timeout.
 #[test]
 fn an_hour_on_starved_machines_changes_no_membership() {
     for (seed, nodes) in [(1, 2), (2, 3)] {

@@ -16,10 +16,10 @@ const REASON_MS: u64 = 90_000;
 /// How long rejoining nodes may take to report their active resources, in ms.
 const MEETING_MS: u64 = 1_000;
 
-/// What the checks remember.
+/// The state of the checks.
 #[derive(Debug, Default)]
 pub(super) struct Checks {
-    /// Numbers of the changes that set an option, to see whether it is kept.
+    /// The numbers of the changes that set an option, to check that they persist.
     pub probes: BTreeSet<u32>,
     /// Changes that a node with quorum has acknowledged.
     pub acknowledged: Vec<String>,
@@ -28,9 +28,9 @@ pub(super) struct Checks {
     pub shots: u32,
     /// Nodes that are off because a device has switched them off.
     pub off: BTreeSet<NodeId>,
-    /// Those of them that were fenced after their slot in the fence race, or at their own request.
+    /// Those that were fenced after their slot in the fence race, or at their own request.
     pub off_out_of_turn: BTreeSet<NodeId>,
-    /// What ran on nodes that were lost, until their fencing is confirmed or they are back.
+    /// The resources of failed nodes, until the nodes are confirmed fenced or have rejoined.
     lost: BTreeMap<NodeId, BTreeSet<String>>,
     /// Until when there is a reason to fence a node, in ms.
     reasons: BTreeMap<NodeId, u64>,
@@ -43,14 +43,14 @@ pub(super) struct Checks {
     pub refused: u32,
     /// When some node last had a ticket in its CIB, in ms.
     pub granted_at_ms: BTreeMap<String, u64>,
-    /// How often a fence device has lied.
+    /// The number of false success reports from fence devices.
     pub lies: u32,
     /// What Pacemaker logged at shutdown about resources that could not be stopped.
     pub left_behind: BTreeMap<NodeId, String>,
 }
 
 impl Checks {
-    /// Nothing has ever been wrong with it.
+    /// True if the node has never had a fault.
     pub fn is_blameless(&self, id: NodeId) -> bool {
         !self.reasons.contains_key(&id)
     }
@@ -91,7 +91,7 @@ impl Cluster {
         self.lose_sight();
     }
 
-    /// Nodes may be out of each other's reach from now on.
+    /// Records that nodes may be partitioned from now on.
     pub(super) fn lose_sight(&mut self) {
         if !self.has_fencing {
             self.checks.unseen = node_ids(self.nodes).collect();
@@ -99,7 +99,7 @@ impl Cluster {
         }
     }
 
-    /// A fence device has said that a node is off, and has done nothing.
+    /// Records that a fence device has falsely reported a node as off.
     pub(super) fn lie(&mut self, target: NodeId) {
         self.tell(format!("FAULT the device lies: nobody has switched {} off", name(target)));
         self.blame(target);
@@ -188,7 +188,7 @@ impl Cluster {
         }
     }
 
-    /// Why the cluster is not at rest; `None` if everything runs.
+    /// Why the cluster has not settled; `None` if all resources are running.
     pub(super) fn what_is_missing(&self) -> Option<String> {
         let mut managers = Vec::new();
         for host in self.hosts.values() {

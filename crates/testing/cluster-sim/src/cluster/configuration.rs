@@ -8,7 +8,7 @@ use xml::Document;
 
 use crate::node_ids;
 
-/// Fence devices and their agents: one has the name of the other.
+/// The fence devices; each has the same name as its agent.
 pub(crate) const FENCE_AGENTS: [&str; 2] = ["fence_first", "fence_second"];
 const OPTIONS: &str = "cib-bootstrap-options";
 /// The metadata of every simulated fence agent.
@@ -37,9 +37,9 @@ pub(crate) struct Resource {
     pub prefers: Vec<NodeId>,
     /// `priority`, if it is not the default.
     pub priority: Option<u32>,
-    /// It is stopped while this ticket is not granted.
+    /// The resource is stopped while this ticket is not granted.
     pub ticket: Option<String>,
-    /// It runs only on nodes that have this attribute.
+    /// The resource runs only on nodes that have this attribute.
     pub needs: Option<String>,
 }
 
@@ -91,26 +91,26 @@ impl Resource {
     }
 }
 
-/// What a cluster consists of.
+/// The configuration of a simulated cluster.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Layout {
     pub nodes: u32,
     pub resources: Vec<Resource>,
-    /// Resources that start in this order and stop in the other one, all in the same place, by the name of their group.
+    /// Resource groups by name, with their members in start order.
     pub groups: Vec<(String, Vec<String>)>,
-    /// What runs on every node.
+    /// Resources that run on every node.
     pub clones: Vec<Resource>,
     pub promotables: Vec<Resource>,
     /// The number of fence devices. Each can fence every node; the second is tried if the first fails.
     pub devices: usize,
-    /// Of all fence devices.
+    /// Options for all fence devices.
     pub device_options: Vec<(String, String)>,
     pub options: Vec<(String, String)>,
-    /// Options in a set that comes first in the CIB and has the lower rank.
+    /// Options in a set that comes first in the CIB but has lower precedence.
     pub overruled_options: Vec<(String, String)>,
     /// `resource-stickiness`, if it is not the default.
     pub stickiness: Option<u32>,
-    /// `failure-timeout`, if failures are forgotten.
+    /// `failure-timeout`, if failures expire.
     pub failure_timeout_s: Option<u64>,
 }
 
@@ -171,7 +171,7 @@ impl Layout {
         xml
     }
 
-    /// With a second device: which is tried first.
+    /// The fencing levels, if there is a second device.
     fn levels_xml(&self) -> String {
         let mut xml = String::new();
         for target in node_ids(self.nodes).filter(|_| self.devices > 1).map(name) {

@@ -22,7 +22,7 @@ use crate::node_ids;
 use crate::random::Random;
 
 const MOMENT: Duration = Duration::from_micros(50);
-/// How long a step towards a moment may take.
+/// The timeout of each step that sets up a race.
 const SOON: Duration = Duration::from_secs(10);
 
 /// The node after `id` in a cluster of `count` nodes.
@@ -30,7 +30,7 @@ fn successor(id: NodeId, count: u32) -> NodeId {
     NodeId(1 + id.0 % count)
 }
 
-/// A cluster without fencing that has come together.
+/// A formed cluster without fencing.
 fn formed(seed: u64, nodes: u32) -> Cluster {
     let mut cluster = forming(seed, nodes);
     cluster.until_well(FORMING).unwrap();
@@ -105,7 +105,7 @@ impl Cluster {
         Document::clone(self.hosts[&id].manager.as_ref().unwrap().copy())
     }
 
-    /// Whether one of the messages since `first` was sent by this node and says that.
+    /// Whether this node has sent a message containing `words` since message `first`.
     fn has_said(&self, from: NodeId, first: usize, words: &str) -> bool {
         self.messages[first..].iter().filter(|posted| posted.from == from).any(|posted| {
             match &posted.content {

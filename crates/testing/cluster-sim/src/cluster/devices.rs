@@ -1,4 +1,4 @@
-//! Agents of resources and of fence devices: they work, fail, hang, or answer late.
+//! Simulated resource and fence agents, which succeed, fail, hang or answer late.
 
 use std::time::Duration;
 
@@ -13,10 +13,10 @@ use super::{Broken, Cluster, Future};
 
 const RUNNING_NOT: i32 = 7;
 const SIGKILL: i32 = 9;
-/// An agent that never ends by itself.
+/// The duration of a hung agent.
 const FOR_EVER: Duration = Duration::from_secs(3_000);
 
-/// How the agent of a resource ends.
+/// The outcome of a resource agent call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum AgentEnd {
     Exits(i32),
@@ -30,7 +30,7 @@ pub(super) struct Cut {
     pub target: NodeId,
     /// The node requested its own fencing, because no other node was there to do it.
     pub is_own: bool,
-    /// So late that the request has already timed out.
+    /// The device acted after the request had timed out.
     pub is_late: bool,
 }
 

@@ -24,14 +24,14 @@ const ENGINE_POLL: Duration = Duration::from_millis(20);
 pub(super) const ENGINE_WAIT: Duration = Duration::from_millis(pacemaker_core::ENGINE_WAIT_MS);
 /// How long Pacemaker may take to stop its resources on its own.
 pub(super) const TIME_TO_STOP: Duration = Duration::from_secs(15);
-/// How long a full disk is waited for, and how soon it is tried again: as in the daemon.
+/// The timeout and retry interval for a full disk, as in the daemon.
 const DISK_TIMEOUT_MS: u64 = 5_000;
 const DISK_RETRY: Duration = Duration::from_secs(1);
 /// The connection of the client that makes changes.
 const CLIENT: (Service, u64) = (Service::CibReadWrite, 1);
-/// That of the agents and clients that set attributes.
+/// The connection of the agents and clients that set attributes.
 const ATTRIBUTE_CLIENT: (Service, u64) = (Service::Attributes, 1);
-/// That of the client that has nodes fenced.
+/// The connection of the client that requests fencing.
 const FENCING_CLIENT: (Service, u64) = (Service::Fencer, 1);
 
 impl Cluster {
@@ -49,7 +49,7 @@ impl Cluster {
         }
     }
 
-    /// The supervisor starts a Pacemaker daemon, as soon as its Corosync takes clients.
+    /// The supervisor starts a Pacemaker daemon as soon as its Corosync accepts clients.
     pub(super) fn start_manager(&mut self, id: NodeId) {
         let is_ready = self.ring.nodes.get(&id).is_some_and(|node| node.is_settled());
         let now = self.now_of(id);
@@ -138,7 +138,7 @@ impl Cluster {
         }
     }
 
-    /// One turn of Pacemaker's loop: what has come by now, stream by stream.
+    /// One iteration of Pacemaker's loop: handles the pending events, stream by stream.
     pub(super) fn turn(&mut self, id: NodeId) {
         self.note_reunion();
         self.note_tickets(id);
@@ -373,7 +373,7 @@ impl Cluster {
         }
     }
 
-    /// The disk has written what it was given last, or refuses.
+    /// The last disk write has completed or failed.
     pub(super) fn saved(&mut self, id: NodeId) {
         let (now_ms, broken) = (self.now_ms(), self.broken);
         let Some(host) = self.hosts.get_mut(&id) else { return };
@@ -404,7 +404,7 @@ impl Cluster {
         self.ask(id, |call| set_option(call, &option, &option, "1"));
     }
 
-    /// A client on a node asks for a change of the CIB. Gives the number of its call.
+    /// Requests a CIB change from a client on a node. Returns the call id.
     pub(super) fn ask(&mut self, id: NodeId, wish: impl FnOnce(u32) -> Option<Document>) -> u32 {
         let Some(wish) = wish(self.changes + 1) else { return 0 };
         self.changes += 1;
@@ -431,7 +431,7 @@ impl Cluster {
         self.wake(id);
     }
 
-    /// A client on a node wants another one fenced.
+    /// Requests the fencing of `target` from a client on a node.
     pub(super) fn ask_to_fence(&mut self, id: NodeId, target: NodeId) {
         let message = fence_order(target);
         let (service, conn) = FENCING_CLIENT;
@@ -461,7 +461,7 @@ impl Cluster {
     }
 }
 
-/// A fencer's message without the delay that was asked for.
+/// A fencer message with its requested delay removed.
 fn without_delay(text: &str) -> String {
     let Some((before, rest)) = text.split_once("st_delay=\"") else { return text.to_string() };
     let after = rest.split_once('"').map_or("", |(_, after)| after);

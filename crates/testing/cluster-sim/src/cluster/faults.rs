@@ -16,14 +16,14 @@ const RETURN: Duration = Duration::from_secs(18);
 impl Cluster {
     pub(super) fn fault(&mut self) {
         let id = self.random.node(self.nodes);
-        // Changes before, during and after it.
+        // CIB changes before, during and after the fault.
         for _ in 0..self.random.below(5) {
             let at = self.random.node(self.nodes);
             let after = self.random.micros(0, 12_000_000);
             self.plan(after, Future::Change(at));
         }
         let kind = match self.broken {
-            // What it takes to notice them.
+            // Choose the fault that exposes the deliberate bug.
             Some(Broken::ConfirmsEarly | Broken::ShootsAtOnce) => 0,
             Some(Broken::ForgetsChanges) => 9,
             _ => self.random.below(12),
@@ -49,7 +49,7 @@ impl Cluster {
                 self.plan(after, Future::PowerOn(id));
             }
             10 => self.begin_shutdown(id),
-            // All of them, at moments near each other.
+            // All nodes shut down at nearly the same time.
             11 => node_ids(self.nodes).for_each(|id| self.begin_shutdown(id)),
             9 => {
                 self.tell("FAULT power of all".into());
@@ -69,7 +69,7 @@ impl Cluster {
         }
     }
 
-    /// Somebody may set the wall clock of a node, by minutes or by up to a year.
+    /// May step a node's wall clock, by minutes or by up to a year.
     pub(super) fn set_clocks(&mut self) {
         const LONGEST_S: [u64; 4] = [600, 7_200, 100_000, 31_536_000];
         if !self.more_random.chance(400) {
@@ -103,7 +103,7 @@ impl Cluster {
         }
     }
 
-    /// Somebody stops the cluster on a node. It is started again some time after it has left.
+    /// Stops the cluster on a node, and restarts it some time after it has left.
     fn begin_shutdown(&mut self, id: NodeId) {
         self.tell(format!("{} is told to leave", name(id)));
         let after = self.random.micros(0, 100_000);
@@ -255,7 +255,7 @@ impl Cluster {
         self.start_engine(id);
     }
 
-    /// The last fault is over.
+    /// Ends all faults.
     pub(super) fn mend(&mut self) {
         self.tell("no more faults".into());
         self.is_calm = true;

@@ -15,7 +15,7 @@ const LIMIT: Duration = Duration::from_secs(70);
 /// Both nodes enter and leave standby, and are partitioned at some point during that.
 ///
 /// # Errors
-/// What happened, unless exactly one node survives and runs everything.
+/// A description of the outcome, unless exactly one node survives and runs all resources.
 pub fn run_tie(seed: u64) -> Result<(), String> {
     let mut cluster = Cluster::new(Random::new(seed), &Layout::usual(2, true), 0)?;
     // A fenced node stays off.

@@ -52,7 +52,7 @@ impl Cluster {
         }
     }
 
-    /// Hangs a member of a cluster at rest and puts it in standby; afterwards everything must run again.
+    /// Hangs a member of an idle cluster and puts it in standby; afterwards all resources must run again.
     pub(super) fn evacuate_hung_member(&mut self) -> Result<(), String> {
         let leads = |id: &NodeId| {
             let manager = self.hosts.get(id).and_then(|host| host.manager.as_ref());

@@ -12,7 +12,7 @@ use crate::cluster::promotable::Instances;
 use crate::cluster::recording::Tape;
 use crate::cluster::wire::Event;
 
-/// Streams of events that a Pacemaker daemon reads: one for each group, and quorum. No order goes across them.
+/// The event streams that a Pacemaker daemon reads: one per group, plus quorum. There is no ordering between streams.
 pub(crate) const STREAMS: usize = Group::ALL.len() + 1;
 
 /// The host.
@@ -25,14 +25,14 @@ pub(crate) struct Host {
     /// Number of this Pacemaker run, unique in the cluster; events planned for an earlier run are void.
     pub life: u64,
     pub manager: Option<Pacemaker>,
-    /// What happened to it, if that is recorded.
+    /// The recording of this run, if enabled.
     pub tape: Tape,
     /// Pacemaker runs, but handles nothing.
     pub is_hung: bool,
     pub inbox: [VecDeque<Event>; STREAMS],
-    /// A turn of Pacemaker is planned.
+    /// An iteration of Pacemaker's loop is scheduled.
     pub is_woken: bool,
-    /// When Pacemaker wants to be woken at the latest, in ms.
+    /// Pacemaker's next deadline, in ms.
     pub next_ms: Option<u64>,
     /// CPU time of Pacemaker.
     pub used_ns: u64,
@@ -40,17 +40,17 @@ pub(crate) struct Host {
     pub active: BTreeSet<String>,
     pub instances: Instances,
     pub started: BTreeMap<String, Start>,
-    /// Since when the other one of two nodes is lost.
+    /// In a two-node cluster, the fence race since the peer was lost.
     pub turns: Option<FenceRace>,
     /// The transient attributes that Pacemaker has saved for a restart.
     pub attributes: Option<Document>,
     pub disk: cib::State,
-    /// States on their way to the disk.
+    /// A CIB state that is being written to disk.
     pub unsaved: Option<(u64, Box<cib::State>)>,
     pub full_until_ms: u64,
-    /// When the disk began to refuse what it was given.
+    /// When disk writes began to fail.
     pub refuses_since_ms: Option<u64>,
-    /// Agents that run for Pacemaker.
+    /// The agents that Pacemaker is running.
     pub agents: BTreeMap<i32, Operation>,
     pub fence_agents: BTreeSet<u64>,
 }
@@ -96,7 +96,7 @@ impl Host {
         self.fence_agents.clear();
     }
 
-    /// Everything but the disk is gone.
+    /// Discards all state except the disk.
     pub fn lose_power(&mut self) {
         self.lose_pacemaker();
         self.is_on = false;

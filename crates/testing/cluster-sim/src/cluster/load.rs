@@ -1,4 +1,4 @@
-//! How the work grows with the resources: three nodes start them all, then one of them goes into standby.
+//! Scaling with the number of resources: three nodes start them all, then one node goes into standby.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use super::configuration::{Layout, Resource, set_standby};
 use super::scenario::Script;
 use crate::random::Random;
 
-/// How long each part may take, in virtual time.
+/// The timeout of each phase, in virtual time.
 const LIMIT: Duration = Duration::from_secs(3_600);
 
 /// A cluster with many resources.
@@ -17,7 +17,7 @@ pub struct Load(Cluster);
 
 impl Load {
     /// # Errors
-    /// Why there is no such cluster.
+    /// The cluster could not be created.
     pub fn new(resources: u32) -> Result<Load, String> {
         let resource = |number| Resource::new(&format!("d{number}"), "Dummy");
         let resources = (0..resources).map(resource).collect();
@@ -27,18 +27,18 @@ impl Load {
         Ok(Load(cluster))
     }
 
-    /// Until everything runs; gives the virtual time that it took.
+    /// Runs until all resources have started, and returns the elapsed virtual time.
     ///
     /// # Errors
-    /// What is missing.
+    /// The cluster did not settle.
     pub fn start(&mut self) -> Result<Duration, String> {
         self.until_well()
     }
 
-    /// Everything leaves one node.
+    /// Moves all resources off one node.
     ///
     /// # Errors
-    /// What is missing.
+    /// The cluster did not settle.
     pub fn move_away(&mut self) -> Result<Duration, String> {
         self.0.ask(NodeId(1), |call| set_standby(call, NodeId(2), true));
         self.0.run(self.0.ring.now.after(Duration::from_millis(500)))?;

@@ -47,24 +47,24 @@ use crate::options::{Options, QuorumKind};
 use crate::random::Random;
 use crate::world::World;
 
-/// Lines of the event log that a failure shows.
+/// The number of event log lines shown for a failure.
 const EVENT_LOG_LINES: usize = 300;
 /// How long a cluster may take to form, and to settle after its last fault, in virtual time.
 const FORMING: Duration = Duration::from_secs(60);
 const CALM: Duration = Duration::from_secs(150);
-/// How long a cluster at rest is watched.
+/// How long a settled cluster is observed.
 const REST: Duration = Duration::from_secs(7);
 
 /// Clusters of seeds from this one on also have a promotable clone with notifications, a ticket, and Pacemaker daemons that
 /// hang.
 pub const STATEFUL_SEEDS: u64 = 1_000_000_000;
 
-/// Numbers of a run that went well.
+/// Statistics of a successful run.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ClusterReport {
     pub nodes: u32,
     pub shots: u32,
-    /// How often a fence device has said that a node is off, and it was not.
+    /// The number of times that a fence device falsely reported a node as off.
     pub lies: u32,
     /// Actions that a Pacemaker guard has refused: none, unless something is broken on purpose.
     pub refused: u32,
@@ -74,7 +74,7 @@ pub struct ClusterReport {
     pub settled_ms: u64,
 }
 
-/// Something that will happen. A `life` identifies the run of Pacemaker that it applies to.
+/// A scheduled event. A `life` identifies the run of Pacemaker that it applies to.
 enum Future {
     Turn {
         host: NodeId,
@@ -110,7 +110,7 @@ enum Future {
         off: Option<NodeId>,
     },
     Cut(Cut),
-    /// A fence device is about to say that a node is off, and has done nothing.
+    /// A fence device falsely reports a node as off.
     Lie(NodeId),
     MustHaveStopped {
         host: NodeId,
@@ -128,7 +128,7 @@ enum Future {
     Leave(NodeId),
 }
 
-/// A message of a group: for one node or all.
+/// A group message, addressed to one node or to all.
 struct Posted {
     from: NodeId,
     to: Option<String>,
@@ -157,26 +157,25 @@ struct Cluster {
     futures: BTreeMap<(Instant, u64), Future>,
     count: u64,
     lives: u64,
-    /// Recordings of Pacemaker daemons that are gone, if recordings are wanted.
+    /// The recordings of Pacemaker daemons that have exited, if recording is enabled.
     tapes: Option<Vec<Tape>>,
     messages: Vec<Posted>,
     changes: u32,
     checks: Checks,
-    /// What it takes a Pacemaker daemon to read a message of the others, if all share one processor, and until when that is
-    /// busy.
+    /// When all daemons share one processor: the time to read one peer message, and until when the processor is busy.
     reading: Duration,
     busy_until: Instant,
-    /// Agents and devices do what they are told, and nothing breaks any more.
+    /// Agents and devices work reliably, and no further faults occur.
     is_calm: bool,
     story: VecDeque<String>,
-    /// The first thing that was wrong.
+    /// The first violation.
     problem: Option<String>,
 }
 
-/// Plays the cluster of a seed.
+/// Runs the cluster for a seed.
 ///
 /// # Errors
-/// What was wrong, and what had happened before.
+/// The violation, and the events that preceded it.
 pub fn run_cluster(seed: u64, broken: Option<Broken>) -> Result<ClusterReport, String> {
     let mut cluster = cluster_of(seed, broken)?;
     let outcome = cluster.play();
@@ -287,7 +286,7 @@ impl Cluster {
         })
     }
 
-    /// Goes on until everything runs.
+    /// Runs until all resources are active.
     fn until_well(&mut self, limit: Duration) -> Result<(), String> {
         const LOOK: Duration = Duration::from_millis(200);
         let end = self.ring.now.after(limit);
@@ -323,14 +322,14 @@ impl Cluster {
         self.problem.get_or_insert(problem);
     }
 
-    /// Does something later that a scenario would name if it wanted it.
+    /// Schedules an event, except in a scenario, which must name its events explicitly.
     fn plan_by_chance(&mut self, after: Duration, future: Future) {
         if self.script.is_none() {
             self.plan(after, future);
         }
     }
 
-    /// Lets time pass.
+    /// Advances virtual time to `end`.
     fn run(&mut self, end: Instant) -> Result<(), String> {
         loop {
             let planned = self.futures.keys().next().map(|(at, _)| *at);
@@ -386,7 +385,7 @@ impl Cluster {
         self.plan(after, Future::Turn { host: id, life });
     }
 
-    /// Wakes the Pacemaker daemons whose time has come.
+    /// Wakes the Pacemaker daemons whose deadlines have passed.
     fn wake_late(&mut self) {
         let now_ms = self.now_ms();
         let is_due = |host: &&Host| !host.is_woken && host.next_ms.is_some_and(|at| at <= now_ms);

@@ -9,29 +9,29 @@ use super::Cluster;
 use super::configuration::name;
 use crate::node_ids;
 
-/// Ways in which something may be wrong.
+/// The deliberate bugs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Broken {
     /// Pacemaker treats fencing as confirmed before it has happened.
     ConfirmsEarly,
-    /// It says that a change is on the disk, and forgets it.
+    /// Pacemaker reports a change as saved, but does not save it.
     ForgetsChanges,
-    /// It does not wait when two nodes have lost each other.
+    /// Pacemaker does not delay fencing in a two-node split.
     ShootsAtOnce,
-    /// The scheduler lets starts wait neither for stops nor for fencings.
+    /// The scheduler orders starts after neither stops nor fencing.
     StartsAtOnce,
-    /// It schedules fencing of healthy nodes.
+    /// The scheduler fences healthy nodes.
     ShootsTheWell,
-    /// It schedules no notifications before an action.
+    /// The scheduler omits pre-notifications.
     SkipsPreNotifications,
-    /// It schedules none after an action.
+    /// The scheduler omits post-notifications.
     SkipsPostNotifications,
-    /// It ignores ticket constraints.
+    /// The scheduler ignores ticket constraints.
     IgnoresTickets,
 }
 
 impl Broken {
-    /// Whether Pacemaker itself refuses what is wrong.
+    /// Whether Pacemaker's own guards block the bug's effects.
     pub(super) fn is_refused(self) -> bool {
         matches!(self, Broken::StartsAtOnce | Broken::ShootsTheWell)
     }
@@ -94,7 +94,7 @@ fn start_at_once(graph: &mut Document) {
         let is_start =
             graph.child(synapse, "action_set").is_some_and(|set| is_operation(graph, set, "start"));
         let Some(inputs) = graph.child(synapse, "inputs").filter(|_| is_start) else { continue };
-        // What is not known yet cannot be guarded.
+        // The guards cannot protect against state that is not known yet.
         for trigger in graph.child_elements(inputs) {
             if !is_operation(graph, trigger, "monitor") {
                 graph.remove(trigger);

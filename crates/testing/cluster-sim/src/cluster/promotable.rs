@@ -1,4 +1,4 @@
-//! Promotable clones with notifications: what their agent does, and what must hold for them.
+//! Promotable clones with notifications: the simulated agent and its invariants.
 //!
 //! A host that has the promoted instance runs the pseudo-resource [`promoted`]. The checks for resources that may run once
 //! therefore also ensure that there are never two promoted instances, and that there is one at rest.
@@ -25,7 +25,7 @@ pub(super) fn without_role(resource: &str) -> &str {
     resource.split_once('/').map_or(resource, |(clone, _)| clone)
 }
 
-/// What a started instance has been told.
+/// The notifications that a started instance has received.
 #[derive(Debug, Default)]
 pub(crate) struct Instance {
     /// Operations with a `pre` notification, and no `post` notification yet.
@@ -48,7 +48,7 @@ pub(super) fn notification(operation: &Operation) -> Option<(&str, &str)> {
 }
 
 impl Cluster {
-    /// The agent of a promotable clone is called.
+    /// Handles a call of a promotable clone's agent.
     pub(super) fn instance_called(&mut self, id: NodeId, operation: &Operation) {
         let (resource, action) = (&operation.resource, operation.task.as_str());
         if NOTIFIED.contains(&action) {
@@ -71,13 +71,13 @@ impl Cluster {
         }
     }
 
-    /// An instance that is promoted or demoted must always have been told before. While nothing is wrong, all other
-    /// instances must have been told too, and also of starts and stops.
+    /// An instance must always be notified before it is promoted or demoted. In the absence of faults, all other instances
+    /// must be notified too, and also of starts and stops.
     fn check_announced(&mut self, id: NodeId, resource: &str, action: &str) {
         let (is_undisturbed, changes_role) = (self.is_undisturbed(), matches!(action, "promote" | "demote"));
         let untold = self.hosts.values().find(|host| {
             let Some(instance) = host.instances.get(resource) else { return false };
-            // Instances that start together are told only afterwards.
+            // Instances that start together are notified only afterwards.
             let starts_too = action == "start" && instance.due.contains(action);
             let must_know = (is_undisturbed && !starts_too) || (host.id == id && changes_role);
             must_know && !instance.announced.contains(action)
@@ -100,7 +100,7 @@ impl Cluster {
         if action == "start" && runs {
             host.instances.entry(resource.clone()).or_default();
         } else if !runs && let Some(stopped) = host.instances.remove(resource) {
-            // An instance cannot be told of the stops that it takes part in.
+            // An instance cannot be notified of stops that include itself.
             if let Some(missed) = stopped.due.iter().find(|missed| *missed != "stop") {
                 self.fail(format!("{resource} on {} was stopped without post-{missed}", name(id)));
             }
@@ -111,7 +111,7 @@ impl Cluster {
             }
         }
         if matches!(action, "start" | "stop" | "monitor") {
-            // The lowest node is the best one.
+            // The lowest node id gets the highest promotion score.
             let score = runs.then(|| (100 - id.0).to_string());
             self.set_attribute(id, &format!("master-{resource}"), score.as_deref());
         }
@@ -124,7 +124,7 @@ impl Cluster {
         instances.for_each(|instance| instance.due.clear());
     }
 
-    /// At rest, every notification has arrived.
+    /// Checks that a settled cluster has delivered every notification.
     pub(super) fn check_notified(&self) -> Result<(), String> {
         for host in self.hosts.values() {
             for (resource, instance) in &host.instances {

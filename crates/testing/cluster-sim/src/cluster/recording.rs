@@ -30,14 +30,14 @@ impl Tape {
     }
 }
 
-/// Plays the cluster of a seed; gives a recording for each run of a Pacemaker daemon in it.
+/// Runs the cluster for a seed, and returns a recording of each Pacemaker run.
 ///
 /// # Errors
-/// Why there is no such cluster.
+/// The cluster could not be created.
 pub fn record_cluster(seed: u64) -> Result<Vec<String>, String> {
     let mut cluster = cluster_of(seed, None)?;
     cluster.tapes = Some(Vec::new());
-    // What goes wrong is on record like the rest.
+    // A failure is recorded like anything else.
     let _ = cluster.play();
     let last = cluster.hosts.into_values().map(|host| host.tape);
     let tapes = cluster.tapes.into_iter().flatten().chain(last);

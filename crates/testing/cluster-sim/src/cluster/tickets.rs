@@ -27,7 +27,7 @@ impl Cluster {
         self.ask(at, |call| set_ticket(call, ticket, is_granted));
     }
 
-    /// Notes the tickets that a node's copy of the CIB has now.
+    /// Records the tickets in a node's current copy of the CIB.
     pub(super) fn note_tickets(&mut self, id: NodeId) {
         let now_ms = self.now_ms();
         let Some(manager) = self.hosts.get(&id).and_then(|host| host.manager.as_ref()) else { return };
@@ -36,7 +36,7 @@ impl Cluster {
         }
     }
 
-    /// A resource is started: some node must have its ticket, or have had it a moment ago.
+    /// Checks a start: some node must have the resource's ticket, or have had it very recently.
     pub(super) fn check_ticket(&mut self, id: NodeId, resource: &str) {
         node_ids(self.nodes).for_each(|id| self.note_tickets(id));
         let Some(ticket) = self.tickets.get(resource) else { return };

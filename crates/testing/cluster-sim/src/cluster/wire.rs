@@ -12,7 +12,7 @@ use crate::node::{header, put};
 #[derive(Debug)]
 pub(crate) enum Event {
     Members(Group, Members),
-    /// A message by its number.
+    /// A message, identified by its number.
     Message {
         group: Group,
         number: u64,
@@ -35,7 +35,7 @@ pub(crate) fn to_group(life: u64, group: Group) -> Client {
     Client { service: Service::Cpg, conn: life * 10 + at as u64 }
 }
 
-/// The first request on a connection: to join its group, or to hear of quorum.
+/// The first request on a connection: a group join, or quorum tracking.
 pub(crate) fn first_request(client: Client, pid: u32) -> Bytes {
     if client.service == Service::Quorum {
         let mut request = header(1, 24);

@@ -15,15 +15,16 @@ pub struct Generation {
     pub members: BTreeSet<NodeId>,
     /// Sequence number of the last message.
     pub seq: u32,
-    /// Messages that the node itself had sent in its life.
+    /// The number of messages that the node had sent since it started.
     pub own_messages: u32,
-    /// When the representative let the held token go for the first time.
+    /// When the representative first released the held token.
     pub released_at: Instant,
 }
 
-/// Membership is agreed on in less than this, in virtual time; a node that nobody answers to needs the consensus time.
+/// An upper bound on the virtual time to agree on the membership; a node that gets no answer waits for the consensus
+/// timeout.
 const LEAD: Duration = Duration::from_secs(12);
-/// A node that is in no configuration.
+/// A node id that is not in any configuration.
 const STRANGER: u32 = 9;
 
 struct Net {
@@ -37,7 +38,7 @@ struct Net {
 pub fn running(config: &Config, standing: &Generation) -> Totem {
     let before = |at: Instant, time: Duration| Instant(at.0 - u64::try_from(time.as_nanos()).unwrap());
     let last_activity = before(standing.released_at, config.timing.hold);
-    // Once to see how long agreeing on the membership takes, once to have it done in time.
+    // Run once to measure how long the agreement takes, then again so that it completes in time.
     let (_, done) = rehearse(config, standing, before(last_activity, LEAD));
     let excess = done.since(last_activity);
     let start = before(last_activity, LEAD + excess).after(last_activity.since(done));
@@ -47,11 +48,11 @@ pub fn running(config: &Config, standing: &Generation) -> Totem {
     core
 }
 
-/// The node and when its ring was there, with all messages sent.
+/// Returns the node, and the time at which its ring had formed and all messages were sent.
 fn rehearse(config: &Config, standing: &Generation, start: Instant) -> (Totem, Instant) {
     let me = config.nodeid;
     let mut net = Net { now: start, mtu: config.net_mtu, nodes: BTreeMap::new(), wire: VecDeque::new() };
-    // Alone first, in a ring of its own before the recorded one: there it sends what it had sent before.
+    // The node first forms a single-node ring before the recorded one, and sends its earlier messages there.
     let others: Vec<NodeId> = standing.members.iter().copied().filter(|id| *id != me).collect();
     let is_first_ring = others.is_empty() && standing.own_messages == standing.seq;
     let steps = if is_first_ring { 5 } else { 9 };

@@ -1,4 +1,4 @@
-//! Recorded traffic of upstream: what each node sent and received, and what was done to the nodes meanwhile.
+//! Captures of upstream traffic: what each node sent and received, and the operator's actions meanwhile.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -20,7 +20,7 @@ pub struct Datagram {
     pub wire_len: usize,
 }
 
-/// The answer to a heartbeat of knet.
+/// The reply to a knet heartbeat.
 #[derive(Clone, Copy, Debug)]
 pub struct Pong {
     pub at: Instant,
@@ -46,14 +46,14 @@ pub enum Deed {
 pub const DROPPED_ABOVE_BYTES: usize = 150;
 const IP_AND_UDP_BYTES: usize = 28;
 
-/// A capture with its time table.
+/// A capture with its timeline of operator actions.
 pub struct Capture {
     pub name: String,
     /// Nodes in the configuration.
     pub nodes: u32,
-    /// Totem packets; those of knet out of their envelopes.
+    /// The Totem packets, unwrapped from knet if necessary.
     pub datagrams: Vec<Datagram>,
-    /// None: not knet.
+    /// `None` if the transport is not knet.
     pub pongs: Option<Vec<Pong>>,
     pub deeds: Vec<(Instant, Deed)>,
     /// A part in the middle was cut out.
@@ -61,13 +61,13 @@ pub struct Capture {
 }
 
 impl Datagram {
-    /// True if the filter on the length of IP packets would catch it.
+    /// True if the filter on IP packet length would drop the datagram.
     pub fn is_long(&self) -> bool {
         self.wire_len + IP_AND_UDP_BYTES > DROPPED_ABOVE_BYTES
     }
 }
 
-/// All captures whose name starts so, in the order in which they were made.
+/// All captures whose name has this prefix, in recording order.
 pub fn load(dir: &Path, start: &str) -> Vec<Capture> {
     let readme = std::fs::read_to_string(dir.join("README.md")).unwrap();
     let mut names: Vec<String> = std::fs::read_dir(dir)
@@ -133,7 +133,7 @@ fn deed(text: &str) -> Option<Deed> {
     }
 }
 
-/// UDP datagrams of a pcap file with Ethernet frames, IP fragments put together.
+/// The UDP datagrams of a pcap file with Ethernet frames, after IP reassembly.
 fn datagrams(file: &[u8]) -> Vec<Datagram> {
     let u32_at = |at: usize| u32::from_le_bytes(file[at..at + 4].try_into().unwrap());
     let scale = match u32_at(0) {

@@ -1,4 +1,4 @@
-//! Totem packets out of knet's envelopes: decrypted, put together from fragments.
+//! Extracts Totem packets from knet traffic by decrypting and reassembling it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -17,7 +17,7 @@ pub fn crypto(dir: &Path) -> Crypto {
 
 /// Sender, receiver, number of a message.
 type Number = (NodeId, Option<NodeId>, u16);
-/// By position; beside it stands the length of the longest datagram.
+/// Fragments by position; stored together with the length of the longest datagram.
 type Fragments = BTreeMap<u8, Vec<u8>>;
 
 /// The messages, each at the time of its last fragment, and the answers to heartbeats.

@@ -1,8 +1,8 @@
 //! Infers the messages that applications submitted to the ring from the packets that the node sent.
 //!
-//! A message must have been in the queue when the token came that let it go. Three things tell more: the backlog in
-//! the token (how many packets waited at that visit), a cancelled hold (the moment at which the first message came),
-//! and a packet that went off partly filled (a visit of the token closed it before the next message came).
+//! A message must have been queued before the token visit at which it was sent. Three more clues narrow the time: the
+//! token's backlog (the number of packets waiting at that visit), a cancelled hold (the moment at which the first message
+//! was submitted), and a partly filled packet (a token visit flushed it before the next message was submitted).
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,23 +14,23 @@ use totem::wire::{self, Packet};
 use crate::packet::Sent;
 use crate::story::Event;
 
-/// A message as the programs above handed it in.
+/// A message as an application submitted it.
 pub struct Message {
     /// Number of the packet that it starts in.
     first_packet: usize,
     pub group: Vec<u8>,
     pub payload: Vec<u8>,
-    /// Bytes before the part that a program's own data fills, handed in apart from it.
+    /// The length of the header that was submitted separately from the application's data.
     pub lead: usize,
 }
 
 /// Executive header and name of the group before the data of a CPG message: `cpg.mcast` is function 3 of service 2.
 const CPG_MCAST: u32 = (2 << 16) | 3;
 const CPG_MCAST_LEAD_BYTES: usize = 184;
-/// A packet with less room than this was full.
+/// A packet with less free space than this was full.
 const FULL_WITHIN_BYTES: usize = 8;
 
-/// Messages and the events before which they are handed in.
+/// The messages, and the events before which they are submitted.
 #[derive(Default)]
 pub struct Inputs {
     messages: Vec<Message>,
@@ -39,7 +39,7 @@ pub struct Inputs {
 }
 
 impl Inputs {
-    /// Messages to hand in before event number `index` is handled.
+    /// The messages to submit before event number `index` is handled.
     pub fn due(&mut self, index: usize) -> &[Message] {
         let from = self.next;
         while self.at.get(self.next).is_some_and(|at| *at <= index) {
@@ -49,13 +49,13 @@ impl Inputs {
     }
 }
 
-/// Reads them out of what `node` sent; `body_max` is the size of a full packet's body.
+/// Infers the inputs from what `node` sent; `body_max` is the size of a full packet's body.
 pub fn inputs(node: NodeId, events: &[Event], body_max: usize) -> Inputs {
     let mut assembly = Assembly::default();
     let mut seen: BTreeSet<(RingId, u32)> = BTreeSet::new();
     let mut visits = Visits::default();
     let mut messages = Vec::new();
-    // By packet: the event before which it was complete, and whether a visit of the token closed it.
+    // For each packet: the event before which it was complete, and whether a token visit flushed it.
     let mut complete: Vec<usize> = Vec::new();
     let mut closed: Vec<bool> = Vec::new();
     let mut sent_at: Vec<usize> = Vec::new();
@@ -86,7 +86,7 @@ pub fn inputs(node: NodeId, events: &[Event], body_max: usize) -> Inputs {
             *at = (*at).min(*index);
         }
     }
-    // What a visit closed was there one visit before what follows.
+    // A packet that a visit flushed was queued one visit before the next packet.
     for packet in (0..complete.len().saturating_sub(1)).rev() {
         let next = complete[packet + 1];
         let is_together = complete[packet] >= next && visits.arrivals.contains(&next);
@@ -108,19 +108,19 @@ pub fn inputs(node: NodeId, events: &[Event], body_max: usize) -> Inputs {
     Inputs { messages, at, next: 0 }
 }
 
-/// Visits of the token and what their backlog tells.
+/// The token visits, and what their backlog implies.
 #[derive(Default)]
 struct Visits {
     /// By ring and number of the token: event, backlog on arrival, packets sent until then.
     arrived: BTreeMap<(RingId, u32), (usize, u32, usize)>,
-    /// Events at which a token came.
+    /// The events at which a token arrived.
     arrivals: BTreeSet<usize>,
     passed: BTreeSet<(RingId, u32)>,
     ring: RingId,
     backlog_before: u32,
-    /// The ring's messages flow: before, the backlog is that of RECOVERY.
+    /// Regular messages are flowing; until then, the backlog is that of RECOVERY.
     flowing: bool,
-    /// Before this event this many packets were complete.
+    /// Pairs of an event and the number of packets that were complete before it.
     waiting: Vec<(usize, usize)>,
 }
 
@@ -128,7 +128,7 @@ impl Visits {
     fn received(&mut self, index: usize, bytes: &[u8], packets: usize) {
         if let Ok((_, Packet::OrfToken(token))) = wire::decode(bytes) {
             let key = (token.ring, token.token_seq);
-            // A second copy finds nothing to do.
+            // A duplicate token has no effect.
             if let Entry::Vacant(place) = self.arrived.entry(key) {
                 place.insert((index, token.backlog, packets));
                 self.arrivals.insert(index);
@@ -156,7 +156,7 @@ impl Visits {
     }
 }
 
-/// Puts the node's own messages together.
+/// Reassembles the node's own messages.
 #[derive(Default)]
 struct Assembly {
     packets: usize,
@@ -165,7 +165,7 @@ struct Assembly {
 }
 
 impl Assembly {
-    /// The messages that end in the packet, and whether it was closed before it was full.
+    /// The messages that end in the packet, and whether it was flushed before it was full.
     fn add(&mut self, sent: &Sent, body_max: usize) -> (Vec<Message>, bool) {
         let packet = totem::split(sent.body(), sent.header.order).unwrap();
         let number = self.packets;

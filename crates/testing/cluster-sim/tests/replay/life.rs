@@ -1,4 +1,4 @@
-//! Our core in the place of a recorded node.
+//! Runs Relevo's core in place of a recorded node.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -11,27 +11,27 @@ use crate::packet::Sent;
 use crate::story::{Event, Story};
 use crate::{boot, standing};
 
-/// A recorded timer may have fired so much earlier than ours: its clock has a resolution of one ms.
+/// How much earlier than Relevo's a recorded timer may have fired; its clock has a resolution of one ms.
 const EARLY: Duration = Duration::from_millis(5);
-/// The recorded process may have been so slow.
+/// How late the recorded process may have been.
 const LATE: Duration = Duration::from_millis(350);
 
-/// Visits of the token that stand for those that were cut out of a capture: more than the misses that make a node ask
-/// for a message.
+/// The number of token visits that replace those cut out of a capture; more than the misses that trigger a retransmit
+/// request.
 const GAP_VISITS: u32 = 8;
 /// Nodes in the ring of the captures with a gap.
 const GAP_TOKEN_STEP: u32 = 3;
 
-/// Changes what the core sends, to show that the comparison notices.
+/// Mutates a packet that the core sends, to show that the comparison detects it.
 pub type Mutation = fn(&mut Packet);
 
-/// How a replay went.
+/// The result of a replay.
 #[derive(Default)]
 pub struct Outcome {
     pub compared: usize,
     /// Received packets that the recorded process must have read later than they were on the wire.
     pub read_late: usize,
-    /// Joins that we repeated more often.
+    /// Joins that Relevo repeated more often than the recorded node.
     pub more_repeats: usize,
     pub difference: Option<String>,
     /// Packets that upstream sends unnecessarily.
@@ -50,20 +50,20 @@ struct Life<'a> {
     mtu: usize,
     retransmit_ns: u64,
     last_token: Option<Sent>,
-    /// Tokens that have come since somebody cancelled the hold: the last one may have been on its way.
+    /// Tokens received since a node cancelled the hold; the last one may already have been in flight.
     tokens_since_cancel: Option<u32>,
-    /// Messages went off since the last token came.
+    /// Messages were sent since the last token arrived.
     sent_at_visit: bool,
     /// Each different join that was compared.
     joins: Vec<Sent>,
-    /// The first token that a node lets go which was running before: its number is not known from the capture.
+    /// For a node that was already running, the capture does not give the number of the first token that it releases.
     number_known: bool,
     outcome: Outcome,
 }
 
-/// Plays one life. The capture shows when a packet was on the wire; the process may have read it later, after it had
-/// sent something that does not depend on it. Where the capture cannot be explained otherwise, packets that arrived
-/// within [`READ_WITHIN`] before what was sent are read after it, in their order.
+/// Replays one run of a node. The capture shows when a packet was on the wire, but the process may have read it later, after
+/// sending something that does not depend on it. Where the capture has no other explanation, packets that arrived within
+/// [`READ_WITHIN`] before a sent packet are read after it, in their original order.
 pub fn replay(story: &mut Story, nodes: u32, mtu: usize, mutation: Option<Mutation>) -> Outcome {
     let mut best = play(story, nodes, mtu, mutation);
     while best.difference.is_some() {
@@ -74,15 +74,15 @@ pub fn replay(story: &mut Story, nodes: u32, mtu: usize, mutation: Option<Mutati
     best
 }
 
-/// Most packets that are thought to have been read late at one place.
+/// The maximum number of packets assumed to have been read late at one point.
 const LATE_PACKETS_MAX: usize = 24;
-/// The recorded process may have been busy for so long, with its ring file for instance.
+/// How long the recorded process may have been busy, for example writing its ring id file.
 const READ_WITHIN: Duration = Duration::from_millis(300);
-/// Packets sent later than the difference after which the late ones may come.
+/// The maximum number of sent packets, from the difference on, past which a late packet may be deferred.
 const LATER_MAX: usize = 4;
 
-/// Reads packets that came before event `at` after it, or before what was due in the node itself then, if that leads
-/// further.
+/// Tries reading the packets that arrived before event `at` after it, or before the node's own pending timers and copies,
+/// and keeps the order if the replay gets further.
 fn explain(
     story: &mut Story,
     nodes: u32,
@@ -161,7 +161,7 @@ impl Life<'_> {
     fn run(&mut self) {
         let story = self.story;
         if !story.starts {
-            // What it sent shortly before may have been late and then is seen.
+            // A packet sent shortly before the capture began may have been delayed, and then appears in it.
             let begin = story.events[0].at();
             self.advance(Instant(begin.0 - 1));
             self.waiting.retain(|own| begin.since(own.at) < LATE);
@@ -203,7 +203,7 @@ impl Life<'_> {
         }
     }
 
-    /// What a node sent alone while it was cut off is not seen, only how much it was.
+    /// The capture does not show what a node sent while it was cut off, only how much.
     fn make_up(&mut self) {
         for _ in 0..self.story.sent_unseen(self.core.ring()) {
             boot::fill_packet(&mut self.core, self.now, self.mtu);
@@ -224,8 +224,8 @@ impl Life<'_> {
         }
     }
 
-    /// The node is given what was cut out of the capture: the ring's messages that are seen later, and some visits of
-    /// the token that came next. What it sends meanwhile was cut out too.
+    /// Feeds the node what was cut out of the capture: the ring's messages that appear later, and some subsequent token
+    /// visits. What the node sent meanwhile was cut out too.
     fn skip_gap(&mut self, index: usize) {
         let later = &self.story.events[index..];
         let packets = later.iter().map(|event| match event {
@@ -288,7 +288,7 @@ impl Life<'_> {
         if is_again || came {
             self.waiting.clear();
         }
-        // The capture goes on with the token; what the node sent before it at that visit was cut out.
+        // The capture resumes with the token; what the node sent earlier at that visit was cut out.
         self.waiting.retain(|own| matches!(own.packet, Packet::OrfToken(_)));
     }
 
@@ -331,7 +331,7 @@ impl Life<'_> {
             if let Some(mutation) = self.mutation {
                 mutation(&mut sent.packet);
             }
-            // Of a ring of one; whether it still spun or was held already depends on microseconds.
+            // In a single-node ring, whether the token was still rotating or already held depends on microseconds.
             if self.is_alone() && matches!(sent.packet, Packet::HoldCancel(_) | Packet::MergeDetect(_)) {
                 continue;
             }
@@ -342,14 +342,14 @@ impl Life<'_> {
         }
     }
 
-    /// The recorded node sent this: we have sent it, or we do within [`EARLY`].
+    /// Checks that the core has sent this recorded packet, or sends it within [`EARLY`].
     fn expect(&mut self, index: usize, recorded: &Sent) -> Result<(), String> {
         if recorded.is_leave() {
             self.advance(recorded.at);
             self.core.leave(self.now);
             self.drain();
         }
-        // The first thing that a node sends comes with its start; its own copy is read like any packet.
+        // A node sends its first packet at startup; its own copy is read like any other packet.
         if self.outcome.compared > 0 || !self.story.starts {
             self.advance(recorded.at);
         }
@@ -382,7 +382,7 @@ impl Life<'_> {
     }
 
     fn take(&mut self, recorded: &Sent) -> bool {
-        // A ring of one looks for others at times that nothing in the capture tells.
+        // A single-node ring sends merge-detect messages at times that cannot be inferred from the capture.
         if let (Packet::MergeDetect(merge), true) = (&recorded.packet, self.is_alone()) {
             return merge.ring == self.core.ring() && self.core.state() == State::Operational;
         }
@@ -444,7 +444,7 @@ impl Life<'_> {
     }
 }
 
-/// The messages that another member of the ring asks for: those that it gets in RECOVERY.
+/// The messages that another member requests, which it receives in RECOVERY.
 fn missing(token: &wire::OrfToken, messages: &[Vec<u8>]) -> Vec<(totem::RingId, u32)> {
     let seqs = messages.iter().filter_map(|bytes| match wire::decode(bytes) {
         Ok((_, Packet::Mcast(mcast))) => Some(mcast.seq),

@@ -1,21 +1,21 @@
 //! Replays captures of upstream nodes against Relevo's state machines.
 //!
-//! For each capture each node is replaced in turn: our core, in virtual time, is given the packets that reached the
-//! node, at their times, and what the programs above it sent; everything that it sends must be what the node sent,
-//! field by field: joins, commit tokens, tokens (seq, aru, aru_addr, backlog, fcc, requests), holds cancelled, merge
-//! detects, messages, retransmissions, old messages in RECOVERY, leaves. What may differ, and why:
+//! Each node of each capture is replaced in turn. Relevo's core, in virtual time, receives the node's incoming packets at
+//! their recorded times and its applications' messages. Everything that it sends must match the recording, field by field:
+//! joins, commit tokens, tokens (seq, aru, aru_addr, backlog, fcc, requests), hold cancels, merge detects, messages,
+//! retransmissions, old messages in RECOVERY, and leaves. These differences are permitted:
 //! - order of packets that do not depend on each other, and order in the sets of a join;
-//! - times: our timers fire when they are due, the recorded ones up to 350 ms later (a loaded machine), or 5 ms
-//!   earlier; so joins are repeated more often by ours. A packet may have been read later than it was on the wire, or
-//!   before a timer or an own copy that was due: tried only where the capture has no other explanation, and counted;
-//! - merge detects and cancelled holds of a ring of one: they depend on how often the token spun there;
-//! - a token repeated for a second cancel of the same hold, and a hold cancelled that nobody holds: spared by ours;
-//! - what has no meaning: `target` over udp (leftover bytes).
+//! - times: Relevo's timers fire on time, the recorded ones up to 350 ms later (on a loaded machine) or 5 ms earlier, so
+//!   Relevo repeats joins more often. A packet may have been read later than it was on the wire, or before a pending timer
+//!   or loopback copy; this is assumed only where the capture has no other explanation, and is counted;
+//! - merge detects and hold cancels in a single-node ring, which depend on how often the token rotated;
+//! - a token repeated for a second cancel of the same hold, and a cancel when no node holds the token: Relevo omits both;
+//! - the meaningless `target` field over udp (uninitialised bytes).
 //!
 //! Disabled in the core: behaviour among Relevo peers only (announcements, wider windows, shorter timeouts, messages that
 //! share a packet with the end of a large one).
 //!
-//! The parts below the ring are undone (`envelope`); `knet/tests/captures.rs` compares those.
+//! The layers below the ring are stripped (`envelope`); `knet/tests/captures.rs` compares those.
 #![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
 
 use base::NodeId;
@@ -54,15 +54,15 @@ const KNOWN: &[(&str, NodeId, &str)] = &[
 
 const UDP_MTU: usize = 1500;
 const KNET_MTU: usize = 65_536;
-/// Share of the compared packets that the recorded process may have read late, in percent: a few where several nodes
-/// start at once and store their ring's number.
+/// The percentage of compared packets that the recorded process may have read late. A few are, when several nodes start at
+/// once and store their ring number.
 const READ_LATE_PERCENT_MAX: usize = 3;
 
 fn mtu(start: &str) -> usize {
     if start.starts_with("knet") { KNET_MTU } else { UDP_MTU }
 }
 
-/// Plays all captures whose name starts so; at least `least` packets must have been compared.
+/// Replays all captures whose name has this prefix; at least `least` packets must be compared.
 fn play(start: &str, least: usize) {
     let dir = test_support::captures();
     let mut differences = Vec::new();
@@ -122,8 +122,7 @@ fn under_pacemaker() {
     play("pacemaker-udpu", 5000);
 }
 
-/// The comparison notices when the core sends something else: each change of one field in what it sends makes the
-/// replay of some capture differ.
+/// Tests the comparison itself: mutating any one field that the core sends must make some replay differ.
 #[test]
 fn a_wrong_field_is_noticed() {
     let dir = test_support::captures();

@@ -6,11 +6,11 @@ use totem::wire::{self, Header, Packet};
 
 use crate::capture::Datagram;
 
-/// What a node sent, once however many copies it took.
+/// A packet that a node sent, counted once regardless of the number of copies.
 #[derive(Clone, Debug)]
 pub struct Sent {
     pub at: Instant,
-    /// The one receiver of a token; None for what goes to all.
+    /// The recipient of a token; `None` for a broadcast.
     pub to: Option<NodeId>,
     pub bytes: Vec<u8>,
     pub header: Header,
@@ -18,10 +18,10 @@ pub struct Sent {
 }
 
 impl Sent {
-    /// `to` counts for the two kinds of token only.
+    /// `to` is significant only for the two kinds of token.
     pub fn new(at: Instant, to: Option<NodeId>, bytes: &[u8]) -> Self {
         let (mut header, mut packet) = wire::decode(bytes).unwrap();
-        // Leftover bytes over udp, the destination over knet: not Totem's.
+        // Totem does not set this field: it is uninitialised over udp, and the destination over knet.
         header.target = NodeId(0);
         let is_token = matches!(packet, Packet::OrfToken(_) | Packet::CommitToken(_));
         if let Packet::Join(join) = &mut packet {
@@ -34,7 +34,7 @@ impl Sent {
         Self { at, to: to.filter(|_| is_token), bytes: bytes.to_vec(), header, packet }
     }
 
-    /// What comes after the fixed part of a message.
+    /// The body after the fixed part of a message.
     pub fn body(&self) -> &[u8] {
         match self.packet {
             Packet::Mcast(_) => &self.bytes[wire::MCAST_HEADER_LEN..],
@@ -42,7 +42,7 @@ impl Sent {
         }
     }
 
-    /// Nothing that has a meaning differs.
+    /// True if all significant fields are equal.
     pub fn is_same(&self, other: &Self) -> bool {
         self.to == other.to
             && self.header == other.header
@@ -50,7 +50,7 @@ impl Sent {
             && self.body() == other.body()
     }
 
-    /// A leave, by its mark.
+    /// True if the packet is marked as a leave.
     pub fn is_leave(&self) -> bool {
         self.header.nodeid == NodeId(0) && matches!(self.packet, Packet::Join(_))
     }

@@ -24,7 +24,7 @@ fn lines(story: &Story) -> Vec<Line> {
     story.events.iter().filter_map(line).collect()
 }
 
-/// Read from the first packets; None if they do not tell.
+/// Infers the state from the first packets; `None` if they do not determine it.
 pub fn standing(story: &Story, timing: &Timing) -> Option<Generation> {
     let me = story.node;
     let lines = lines(story);
@@ -56,7 +56,8 @@ pub fn standing(story: &Story, timing: &Timing) -> Option<Generation> {
         }
         _ => None,
     });
-    // The representative looks for other rings a merge time after a visit of the token, and lets it go a hold time after.
+    // After a token visit, the representative sends a merge detect when the merge timeout expires, and releases the token
+    // when the hold timeout expires.
     let merge = lines.iter().find_map(|(at, from, _, packet)| {
         (matches!(packet, Packet::MergeDetect(_)) && *from == ring.rep).then_some(*at)
     });

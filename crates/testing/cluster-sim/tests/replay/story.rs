@@ -1,4 +1,4 @@
-//! One node's part of a capture: what reached it, what it sent, in the order of the wire.
+//! One node's part of a capture: the packets that it received and sent, in wire order.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,10 +11,10 @@ use totem::{Instant, RingId};
 use crate::capture::{Capture, Datagram, Deed};
 use crate::packet::{Sent, sent_by};
 
-/// What happened at the node.
+/// An event at the node.
 #[derive(Clone)]
 pub enum Event {
-    /// A packet. Those that were due for the node from itself, timers and own copies, may have had to wait for it.
+    /// A received packet. The node's own pending timers and loopback copies may have been handled after it.
     Received {
         datagram: Datagram,
         before_timers: bool,
@@ -31,26 +31,26 @@ impl Event {
     }
 }
 
-/// One life of the node in a capture.
+/// One run of the node in a capture.
 pub struct Story {
     pub node: NodeId,
-    /// False: it ran already when the capture began.
+    /// False if the node was already running when the capture began.
     pub starts: bool,
     pub events: Vec<Event>,
-    /// Over knet: when its link to each other node was up for certain.
+    /// With knet: the periods in which its link to each other node was certainly up.
     links: Option<BTreeMap<NodeId, Vec<(Instant, Instant)>>>,
-    /// Nothing that it sends is seen, nothing reaches it.
+    /// The period in which the node was cut off in both directions.
     pub cut: Option<(Instant, Instant)>,
-    /// What it sent in a ring of one before this time is not seen.
+    /// Until this time the node was in a single-node ring, whose packets are not in the capture.
     pub alone_until: Option<Instant>,
-    /// Something was cut out of the capture before the packet of this time.
+    /// Part of the capture was cut out before the packet at this time.
     pub gap_before: Option<Instant>,
-    /// The node's filter dropped what came: nothing of the gap reached it.
+    /// The node's filter dropped incoming packets, so it received nothing during the gap.
     pub drops: bool,
 }
 
 impl Story {
-    /// The node sent this.
+    /// True if this event is a packet that the node sent.
     pub fn is_sent(&self, index: usize) -> bool {
         matches!(self.events.get(index), Some(Event::Sent(_)))
     }
@@ -63,7 +63,7 @@ impl Story {
         to_it.flat_map(|(_, up)| up).any(|(from, to)| sent.at >= *from && sent.at <= *to)
     }
 
-    /// The ring of one that the node was in until then.
+    /// The single-node ring that the node was in until `alone_until`.
     pub fn unseen_ring(&self) -> Option<RingId> {
         let end = self.alone_until?;
         self.events.iter().filter(|event| event.at() > end).find_map(|event| match event {
@@ -74,7 +74,7 @@ impl Story {
         })
     }
 
-    /// Messages that the node sent in that ring: its part of the next commit token tells.
+    /// The number of messages that the node sent in that ring, from its entry in the next commit token.
     pub fn sent_unseen(&self, ring: RingId) -> u32 {
         let entry = |token: &CommitToken| {
             let mine = token.members.iter().find(|(id, entry)| *id == self.node && entry.ring == ring)?;
@@ -99,8 +99,8 @@ impl Story {
         (last.len() == count).then_some(last)
     }
 
-    /// The events with the last `count` packets that were received before event `place` moved behind it; None if there
-    /// are not so many within `window`.
+    /// The events, with the last `count` packets received before event `place` moved after it; `None` if there are fewer
+    /// within `window`.
     pub fn reading_late(&self, place: usize, count: usize, window: Duration) -> Option<Vec<Event>> {
         let late = self.last_received(place, count, window)?;
         let kept = (0..=place).filter(|index| !late.contains(index));
@@ -108,7 +108,7 @@ impl Story {
         Some(order.map(|index| self.events[index].clone()).collect())
     }
 
-    /// The events with the packet that was the `count`th last one before event `place` read before what was due then.
+    /// The events, with the `count`th last packet before event `place` read ahead of the node's pending timers and copies.
     pub fn reading_first(&self, place: usize, count: usize, window: Duration) -> Option<Vec<Event>> {
         let last = self.last_received(place, count, window)?;
         let mut events = self.events.clone();
@@ -123,10 +123,10 @@ impl Story {
 
 /// A silence this long in a trimmed capture must be a part that was cut out.
 const TRIMMED_FROM: Duration = Duration::from_millis(150);
-/// A node that starts binds its sockets so long before it sends; what arrives meanwhile waits there.
+/// A starting node binds its sockets this long before it sends; packets that arrive meanwhile are queued.
 const BOUND_BEFORE_NS: u64 = 20_000_000;
 
-/// The part of `node`; None if it does not run.
+/// Extracts the part of `node`; `None` if it is not running.
 pub fn story(capture: &Capture, node: NodeId) -> Option<Story> {
     let when = |deed: Deed| capture.deeds.iter().find(|(_, done)| *done == deed).map(|(at, _)| *at);
     let away = capture.deeds.iter().find_map(|(_, deed)| match deed {
@@ -136,7 +136,7 @@ pub fn story(capture: &Capture, node: NodeId) -> Option<Story> {
     let sent = sent_by(node, &capture.datagrams, away);
     let first = sent.first()?.at;
     let socket_open = Instant(first.0 - BOUND_BEFORE_NS);
-    // Over knet the first packets are those of a ring of one that has found others.
+    // With knet, the first packets come from a single-node ring that has found other nodes.
     let starts = capture.pongs.is_none() && when(Deed::Start(node)).is_some();
     let links = capture.pongs.is_some().then(|| {
         let peers = node_ids(capture.nodes).filter(|peer| *peer != node);
@@ -159,7 +159,7 @@ pub fn story(capture: &Capture, node: NodeId) -> Option<Story> {
     let silence =
         pairs.find(|pair| Some(pair[0].at) > dropping && pair[1].at.since(pair[0].at) > TRIMMED_FROM);
     let gap_before = silence.filter(|_| capture.is_trimmed).map(|pair| pair[1].at);
-    // A sender's part ends with the gap: what the programs gave it meanwhile is not known.
+    // A sender's part ends at the gap, because what its applications submitted meanwhile is unknown.
     let sent: Vec<Sent> =
         sent.into_iter().filter(|sent| gap_before.is_none_or(|gap| end.is_none() || sent.at < gap)).collect();
     let alone = starts.then(|| forming_alone(node, &sent)).flatten();
@@ -193,8 +193,8 @@ pub fn story(capture: &Capture, node: NodeId) -> Option<Story> {
 /// Pongs that bring a link up.
 const PONGS_TO_BE_UP: usize = 3;
 
-/// When the link of `node` to `peer` is up for certain: while both are there, after a start or a cut from the pong that
-/// brings it up. Before, knet hands nothing up that comes from the peer and sends nothing to it.
+/// The periods in which the link from `node` to `peer` is certainly up: while both are running, from the pong that brings it
+/// up after a start or a cut. Until then, knet neither delivers the peer's packets nor sends to it.
 fn link_up(node: NodeId, peer: NodeId, capture: &Capture) -> Vec<(Instant, Instant)> {
     let pongs = capture.pongs.iter().flatten().filter(|pong| pong.to == node && pong.from == peer);
     let up_after =
@@ -214,8 +214,9 @@ fn link_up(node: NodeId, peer: NodeId, capture: &Capture) -> Vec<(Instant, Insta
     intervals
 }
 
-/// While a node forms a ring of itself, between its first join and the first message in that ring, it ignores joins: it
-/// is in COMMIT and RECOVERY, which takes it ms because it stores the ring's number. Ours passes through in no time.
+/// A node that is forming a single-node ring ignores joins between its first join and the first message in that ring: it is
+/// in COMMIT and RECOVERY, which take milliseconds because it stores the ring number. Relevo's core passes through them
+/// instantly.
 fn forming_alone(node: NodeId, sent: &[Sent]) -> Option<(Instant, Instant)> {
     let [first, second, ..] = sent else { return None };
     match (&first.packet, &second.packet) {
@@ -228,8 +229,8 @@ fn is_join(datagram: &Datagram) -> bool {
     matches!(wire::decode(&datagram.bytes), Ok((_, Packet::Join(_))))
 }
 
-/// Datagrams that the node's packet filter dropped after the capture point: all long ones while it dropped all;
-/// while it dropped some, those messages that a later token of the node still asks for.
+/// The datagrams that the node's packet filter dropped after the capture point: all long ones while it dropped all, and
+/// otherwise the messages that a later token from the node still requests.
 fn losses(capture: &Capture, node: NodeId, sent: &[Sent]) -> BTreeSet<usize> {
     let when = |deed: Deed| capture.deeds.iter().find(|(_, done)| *done == deed).map(|(at, _)| *at);
     let Some(end) = when(Deed::DropsNoMore) else { return BTreeSet::new() };

@@ -11,7 +11,7 @@ use crate::node_ids;
 /// How long stopping a group may take, including the scheduler run.
 const STOPPING: Duration = Duration::from_millis(250);
 
-/// Two resources in a group, which may run on any node, and a clone; and the node where the group runs.
+/// A cluster with a two-resource group that may run anywhere, and a clone. Also returns the group's node.
 fn site(seed: u64, nodes: u32, policy: Option<&str>) -> (Cluster, NodeId) {
     let resource = |name: &str| Resource::new(name, "Dummy");
     let mut layout = Layout::usual(nodes, false);
@@ -27,7 +27,7 @@ fn site(seed: u64, nodes: u32, policy: Option<&str>) -> (Cluster, NodeId) {
 }
 
 impl Cluster {
-    /// As [`Cluster::until`], while these nodes run this all the time.
+    /// As [`Cluster::until`], but also checks that the resources in `stays` remain on their nodes.
     fn until_while(&mut self, what: &str, stays: &[(&str, &[NodeId])], is_so: impl Fn(&Cluster) -> bool) {
         self.until(what, |cluster| {
             for (resource, nodes) in stays {
@@ -79,7 +79,7 @@ fn a_stalled_node_needs_no_dc_to_stop_exclusive_resources() {
         let nodes = 3 + seed as u32 % 3;
         let (mut cluster, frozen) = site(seed, nodes, policy);
         cluster.take_over(frozen);
-        // The others are busy when it wakes up.
+        // The other nodes are busy when the stalled node resumes.
         let others: Vec<NodeId> = node_ids(nodes).filter(|id| *id != frozen).collect();
         others.iter().for_each(|id| cluster.hold(*id));
         let all: Vec<NodeId> = node_ids(nodes).collect();
@@ -149,7 +149,7 @@ fn an_unnoticed_corosync_restart_moves_nothing() {
     }
 }
 
-/// Each start elsewhere is checked: nothing may run twice.
+/// Every start on another node is checked: no resource may be active twice.
 #[test]
 fn without_corosync_a_node_stops_everything_before_others_start_it() {
     for seed in 0..4 {
@@ -207,7 +207,7 @@ fn a_stale_quorum_update_of_another_dc_is_corrected() {
     cluster.rest();
 }
 
-/// Its host does not respond, so the other nodes do not wait for it.
+/// The node's host does not respond, so the other nodes do not wait for it.
 #[test]
 fn a_node_without_power_is_not_waited_for() {
     let (mut cluster, holder) = site(1, 3, None);

@@ -7,7 +7,7 @@ use xml::Element;
 use super::*;
 use crate::node_ids;
 
-/// The state of a node as another one's copy has it.
+/// A node's state in this copy of the CIB.
 fn state_of(cib: &Document, id: NodeId) -> Element<'_> {
     let states = cib.root_element().child("status").unwrap().children_named("node_state");
     states.into_iter().find(|state| state.attr("id") == Some(&id.to_string())).unwrap()

@@ -10,10 +10,10 @@ use crate::cluster::Cluster;
 use crate::cluster::configuration::name;
 use crate::cluster::promotable::promoted;
 
-/// No option of a scenario has a rule.
+/// Scenario options have no rules, so any time will do.
 const ANY_TIME: Moment = Moment { epoch_s: 0, zone: Zone::Fixed(0) };
 
-/// What an `expect` line asks for.
+/// The fact that an `expect` line checks.
 #[derive(Debug, Clone)]
 pub(super) enum Fact {
     /// Where a resource runs.
@@ -31,7 +31,7 @@ pub(super) enum Fact {
     Attribute(String),
     Fenced,
     Quorum,
-    /// Whether the cluster says that clocks of nodes differ.
+    /// Whether the cluster reports clock skew between nodes.
     Clocks,
     /// The fail counts of all resources on all nodes, added up.
     Failures,
@@ -41,7 +41,7 @@ pub(super) enum Fact {
 }
 
 impl Cluster {
-    /// A fact in the words of a scenario.
+    /// The actual value of a fact, in scenario syntax.
     pub(super) fn fact(&mut self, fact: &Fact) -> String {
         match fact {
             Fact::Place(resource) => {
@@ -101,7 +101,7 @@ impl Cluster {
     }
 }
 
-/// Whether the clock of a node is said not to be that of the DC.
+/// Whether any node's clock is reported to differ from the DC's.
 fn has_clocks_that_differ(cib: &xml::Document) -> bool {
     let mut pairs = cib.root_element().descendants();
     pairs.any(|pair| pair.attr("name") == Some(base::CLOCK_ATTRIBUTE))

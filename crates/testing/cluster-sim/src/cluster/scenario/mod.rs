@@ -21,9 +21,9 @@ use crate::random::Random;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Does {
     Its,
-    /// It refuses all that it is asked.
+    /// The device refuses every request.
     Nothing,
-    /// It says that it has switched the node off, and has not.
+    /// The device reports success without switching the node off.
     Lie,
     Late(Duration),
 }
@@ -45,26 +45,26 @@ impl Device {
     }
 }
 
-/// What a scenario has set, and what has happened in it.
+/// A scenario's settings and recorded events.
 #[derive(Debug, Default)]
 pub(super) struct Script {
     pub devices: Vec<Device>,
-    /// How many of the next operations of a name will fail.
+    /// The number of upcoming operations that will fail, by operation name.
     fail: BTreeMap<&'static str, u32>,
     /// Nodes that a device has switched off, in this order.
     pub fenced: Vec<NodeId>,
-    /// Resources that were started and stopped since that was asked for last.
+    /// Resources started and stopped since the last query.
     started: BTreeSet<String>,
     stopped: BTreeSet<String>,
-    /// What the agent of a resource on a node was called for since that was last asked for, without monitors.
+    /// The calls of each resource's agent on each node since the last query, excluding monitors.
     calls: BTreeMap<(String, NodeId), Vec<String>>,
-    /// Changes that clients wait for, by the numbers of their calls, and those that were confirmed since that was asked for.
+    /// Pending changes by call id, and the changes confirmed since the last query.
     asked: BTreeMap<u32, String>,
     confirmed: Vec<String>,
 }
 
 impl Script {
-    /// Tells whether the operation is to fail.
+    /// Records an operation and returns whether it must fail.
     pub fn note_operation(&mut self, id: NodeId, operation: &Operation) -> bool {
         if !matches!(operation.task, Task::Monitor | Task::MetaData) {
             let call = notification(operation)
@@ -81,13 +81,13 @@ impl Script {
         left.map(|left| *left -= 1).is_some()
     }
 
-    /// A client hears that its change is made.
+    /// Records that a client's change was confirmed.
     pub fn note_answer(&mut self, call: u32) {
         self.confirmed.extend(self.asked.remove(&call));
     }
 }
 
-/// A scenario that was played to its end.
+/// A completed scenario.
 #[derive(Debug)]
 pub struct Played {
     /// The scenario with the actual values in its `expect` lines.
@@ -96,7 +96,7 @@ pub struct Played {
     pub story: String,
 }
 
-/// Plays a scenario. The seed decides what it leaves open, such as how long an agent takes.
+/// Runs a scenario. The seed determines everything that it leaves unspecified, such as agent durations.
 ///
 /// # Errors
 /// The line that cannot be parsed or run, or the invariant that was violated.
@@ -132,7 +132,7 @@ pub(super) fn played(text: &str, seed: u64) -> Result<Cluster, String> {
     Ok(cluster)
 }
 
-/// More that happens to it.
+/// Runs further steps on the cluster.
 #[cfg(test)]
 pub(super) fn go_on(cluster: &mut Cluster, text: &str) -> Result<(), String> {
     let scenario = syntax::read(&format!("nodes {}\n{text}", cluster.nodes))?;

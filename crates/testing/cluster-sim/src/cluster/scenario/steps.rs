@@ -1,4 +1,4 @@
-//! What happens in a scenario.
+//! The steps of a scenario.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -55,13 +55,13 @@ pub(super) enum Step {
         is_full: bool,
         node: NodeId,
     },
-    /// The wall clock of a node is set.
+    /// Sets a node's wall clock.
     Clock {
         node: NodeId,
         is_forward: bool,
         time: Duration,
     },
-    /// So many starts or stops of resources fail from now on.
+    /// Makes this number of subsequent starts or stops fail.
     Fail {
         operation: &'static str,
         count: u32,
@@ -107,7 +107,7 @@ impl Cluster {
                 if !self.kill_manager(*id) {
                     return Err(format!("{} has no manager", name(*id)));
                 }
-                // It may or may not be back in time.
+                // The node may or may not return in time.
                 self.lose_sight();
             }
             Step::Kill(Part::Engine, id) => {
@@ -174,7 +174,7 @@ impl Cluster {
         self.problem.take().map_or(Ok(()), Err)
     }
 
-    /// A node on which a command can be typed.
+    /// Any node that can run a command.
     fn any_manager(&self) -> Result<NodeId, String> {
         let host = self.hosts.values().find(|host| host.manager.is_some() && !host.is_hung);
         host.map(|host| host.id).ok_or_else(|| "no node has a manager to ask".into())
@@ -242,7 +242,7 @@ impl Cluster {
         None
     }
 
-    /// The same of nodes that are in one ring.
+    /// The same for the nodes of one partition.
     fn side_goes_on(&self, side: &BTreeSet<NodeId>) -> Option<String> {
         let hosts = || side.iter().filter_map(|id| self.hosts.get(id));
         let is_busy = |host: &&Host| {

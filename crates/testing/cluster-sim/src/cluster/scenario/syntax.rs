@@ -10,7 +10,7 @@ use super::steps::{Part, Step};
 use crate::cluster::configuration::{FENCE_AGENTS, Layout, Resource, name, number};
 use crate::node_ids;
 
-/// First words of lines that describe the cluster; they stand before all others.
+/// The keywords of lines that describe the cluster, which must precede all other lines.
 const SETUP: [&str; 14] = [
     "nodes",
     "fencing",
@@ -69,13 +69,13 @@ const FACTS: [&str; 10] = [
 /// Upper limit that keeps scenarios readable.
 const NODES_MAX: u32 = 16;
 
-/// A scenario as it was read.
+/// A parsed scenario.
 #[derive(Debug, Default)]
 pub(super) struct Scenario {
     pub layout: Layout,
     /// How long each fence device takes.
     pub devices: Vec<Duration>,
-    /// The number of its line with each step.
+    /// The steps, with their line numbers.
     pub steps: Vec<(usize, Step)>,
 }
 
@@ -97,7 +97,7 @@ fn without_comment(line: &str) -> &str {
     line.split_once('#').map_or(line, |(line, _)| line)
 }
 
-/// An `expect` line that says this; it stays as it is if it did so already.
+/// Rewrites an `expect` line to state this fact, unless it already does.
 pub(super) fn with_fact(line: &str, fact: &str) -> String {
     let words: Vec<&str> = without_comment(line).split_whitespace().skip(1).collect();
     if words.join(" ") == fact {
@@ -107,7 +107,7 @@ pub(super) fn with_fact(line: &str, fact: &str) -> String {
     format!("expect {fact}{comment}")
 }
 
-/// What is left of a line.
+/// The unparsed rest of a line.
 struct Words<'a> {
     rest: &'a [&'a str],
     scenario: &'a Scenario,
@@ -192,7 +192,7 @@ impl<'a> Words<'a> {
         Ok((name.to_string(), value.to_string()))
     }
 
-    /// What an `expect` line is about. The rest of it is checked for misspelt words only.
+    /// Parses the subject of an `expect` line. The rest is checked only for misspelt words.
     fn fact(&mut self) -> Result<Fact, String> {
         let resources = self.known_resources();
         if self.rest.first().is_some_and(|word| word.contains('=')) {
@@ -231,7 +231,7 @@ impl<'a> Words<'a> {
                 Ok(Fact::Clocks)
             }
             "failures" => {
-                // The number is compared with what is so; a line that is to be rewritten may lack it.
+                // The number is compared with the actual value later; a line that is to be rewritten may omit it.
                 self.rest = self.rest.get(1..).unwrap_or_default();
                 Ok(Fact::Failures)
             }
