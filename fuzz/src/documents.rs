@@ -15,7 +15,7 @@ pub fn text(data: &[u8]) -> Option<&str> {
     std::str::from_utf8(data).ok().filter(|text| text.len() <= TEXT_MAX)
 }
 
-/// What parses, is written and parses again to the same.
+/// Any document that parses must survive a round trip unchanged.
 pub fn xml(data: &[u8]) {
     let Ok(document) = Document::parse_bytes(data) else { return };
     let once = document.to_text();
@@ -29,7 +29,7 @@ pub fn xpath(data: &[u8]) {
     let _ = path.select(&document);
 }
 
-/// Two documents, split at the first zero byte: their difference leads from the one to the other.
+/// Two documents, split at the first zero byte: applying their diff to the first must give the second.
 pub fn patch(data: &[u8]) {
     let mut parts = data.splitn(2, |byte| *byte == 0);
     let mut next = || parts.next().and_then(|part| Document::parse_bytes(part).ok());
@@ -42,7 +42,7 @@ pub fn patch(data: &[u8]) {
     }
 }
 
-/// Any operation with any input: a result or a refusal, and a result that is still a CIB.
+/// Any operation on any input must either be rejected or produce a document that is still a CIB.
 pub fn cib(data: &[u8]) {
     let Some((first, rest)) = data.split_first() else { return };
     let Ok(current) = Document::parse(CIB) else { return };

@@ -1,4 +1,4 @@
-//! Takes values from the fuzzer's bytes; what is missing is zero.
+//! Reads values from the fuzzer's input; missing bytes read as zero.
 
 /// The bytes that are left.
 pub struct Input<'a>(pub &'a [u8]);
@@ -18,7 +18,7 @@ impl<'a> Input<'a> {
         u32::from_le_bytes([self.byte(), self.byte(), self.byte(), self.byte()])
     }
 
-    /// As many bytes as the next two say, or what is left.
+    /// A slice with a two-byte length prefix, truncated to the remaining input.
     pub fn bytes(&mut self) -> &'a [u8] {
         let length = usize::from(u16::from_le_bytes([self.byte(), self.byte()])).min(self.0.len());
         let (taken, rest) = self.0.split_at(length);

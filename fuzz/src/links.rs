@@ -1,5 +1,5 @@
-//! Two hosts with two links whose datagrams are lost, repeated, damaged and forged, without a key: so
-//! that what is damaged reaches the decoders.
+//! Two hosts with two links whose datagrams are lost, duplicated, corrupted and forged. There is no key, so that corrupt
+//! data reaches the decoders.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -13,7 +13,7 @@ use crate::net::{Party, play};
 
 const LINKS: u8 = 2;
 
-/// A host and its place on the wire.
+/// A host and its network address.
 struct Host {
     at: usize,
     core: Knet,
@@ -59,7 +59,7 @@ impl Host {
 }
 
 impl Party for Host {
-    /// With the sender's address.
+    /// A datagram with its source address.
     type Packet = (SocketAddr, Vec<u8>);
 
     fn handle(&mut self, now: Instant, (from, bytes): &Self::Packet) {
@@ -107,7 +107,7 @@ pub fn fuzz(data: &[u8]) {
     play(now, [first, second], input);
 }
 
-/// What decodes, encodes to the same bytes.
+/// Any datagram that decodes must re-encode to the same bytes.
 pub fn datagrams(data: &[u8]) {
     if let Ok((header, packet)) = knet::wire::decode(data) {
         let again = knet::wire::encode(header, &packet);

@@ -15,7 +15,7 @@ use std::sync::OnceLock;
 
 type Target = fn(&[u8]);
 
-/// Name and what it takes.
+/// Each target's name and entry point.
 const TARGETS: &[(&str, Target)] = &[
     ("ring", ring::fuzz),
     ("packets", ring::packets),

@@ -34,8 +34,7 @@ pub fn manager(data: &[u8]) {
     }
 }
 
-/// Requests to a fencer and what agents print, one after the other, separated by NUL. The first byte of each says where
-/// it comes from.
+/// A NUL-separated sequence of fencer requests and agent output. The first byte of each selects its source.
 pub fn fencer(data: &[u8]) {
     use fencer::{Config, End, Ended, Fencer, Now, Output, Trust};
     let nodes = vec![(NodeId(1), "n1".to_string()), (NodeId(2), "n2".to_string())];

@@ -1,4 +1,4 @@
-//! Two parties that speak over a wire which loses, repeats, damages and forges.
+//! Two parties on a network that loses, duplicates, corrupts and forges packets.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -7,30 +7,30 @@ use totem::Instant;
 
 use crate::input::Input;
 
-/// Steps of one run.
+/// Maximum number of steps per run.
 const STEPS_MAX: usize = 400;
-/// Packets under way to one party.
+/// Maximum number of packets in flight to one party.
 const QUEUE_MAX: usize = 64;
 const PASS_MAX_US: u32 = 4_000_000;
 
-/// One end of the wire.
+/// One endpoint.
 pub trait Party {
-    /// What travels, with what the receiver knows about its way.
+    /// A packet, with what the receiver knows about its origin.
     type Packet: Clone;
 
     fn handle(&mut self, now: Instant, packet: &Self::Packet);
 
-    /// Takes everything that the party has for others; what goes to the wire is returned.
+    /// Drains the party's outputs and returns the packets to send.
     fn drain(&mut self) -> Vec<Self::Packet>;
 
     fn deadline(&self) -> Option<Instant>;
 
     fn timeout(&mut self, now: Instant);
 
-    /// A program on this side sends something.
+    /// Submits a message from a local application.
     fn submit(&mut self, now: Instant, choice: u8, bytes: &[u8]);
 
-    /// Something that the other side never sent.
+    /// Builds a packet that the peer never sent.
     fn forged(&self, choice: u8, bytes: &[u8]) -> Self::Packet;
 
     fn bytes_mut(packet: &mut Self::Packet) -> &mut [u8];
@@ -107,7 +107,7 @@ impl<P: Party> Net<P> {
     }
 }
 
-/// Runs two parties that were made at `now`, with the faults that the input says.
+/// Runs two parties created at `now`, with the faults that the input selects.
 pub fn play<P: Party>(now: Instant, parties: [P; 2], mut input: Input<'_>) {
     let mut net = Net { now, parties, queues: [VecDeque::new(), VecDeque::new()] };
     net.drain(0);

@@ -59,7 +59,7 @@ pub fn fuzz(data: &[u8]) {
     play(now, [node(1), node(2)], Input(data));
 }
 
-/// What decodes, encodes to the same bytes; its parts decode or are refused.
+/// Any packet that decodes must re-encode to the same bytes; its parts must decode or be rejected.
 pub fn packets(data: &[u8]) {
     if let Ok((header, packet)) = totem::wire::decode(data) {
         let body = match &packet {

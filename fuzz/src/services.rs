@@ -57,7 +57,7 @@ impl Node {
         self.engine.handle_event(self.now, Event::Delivery(delivery));
     }
 
-    /// A ring of the members whose bits are set, and always ourselves.
+    /// Installs a ring of the local node and the members whose bits are set.
     fn configure(&mut self, bits: u8) {
         let members: Vec<NodeId> =
             (1..=3).filter(|id| *id == 1 || bits & (1 << id) != 0).map(NodeId).collect();
@@ -94,7 +94,7 @@ impl Node {
     }
 }
 
-/// A message with a header of the right form and an arbitrary number and body.
+/// A message with a well-formed header and an arbitrary id and body.
 fn message(input: &mut Input<'_>) -> Vec<u8> {
     let id = i32::from(input.byte());
     let body = input.bytes();
@@ -108,7 +108,7 @@ fn message(input: &mut Input<'_>) -> Vec<u8> {
     bytes
 }
 
-/// A message between nodes: number and service in four bytes, and the length.
+/// An inter-node message: function and service in four bytes, then the length.
 fn executive(input: &mut Input<'_>) -> Vec<u8> {
     let (function, service) = (u32::from(input.byte() % 8), u32::from(input.byte() % 6));
     let body = input.bytes();

@@ -44,7 +44,7 @@ pub fn rule(data: &[u8]) {
     let Ok(mut second) = Document::parse("<owner id='o'/>") else { return };
     let root = second.root();
     let element = rule::build(&mut second, root, None, &[], &again);
-    // The parts of a date may change their order, which says nothing.
+    // The parts of a date may be reordered, which does not change the meaning.
     assert_eq!(rule::string(second.element(element)), written);
 }
 
