@@ -123,7 +123,7 @@ mod tests {
 
     #[test]
     fn a_dependency_is_used_if_a_path_begins_with_it() {
-        assert!(mentions("use bytes::Bytes;", "bytes") && mentions("::event_log::Event", "story"));
+        assert!(mentions("use bytes::Bytes;", "bytes") && mentions("::event_log::Event", "event_log"));
         assert!(!mentions("let bytes = to_bytes::<u8>();", "bytes"));
     }
 

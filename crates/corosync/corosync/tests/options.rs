@@ -8,6 +8,7 @@ mod ring;
 use std::path::Path;
 use std::time::Duration;
 
+use base::NodeId;
 use ring::{OURS, Ring};
 use totem::RingId;
 use totem::wire::{Header, MergeDetect, Packet, encode};
@@ -19,8 +20,8 @@ fn ring_id(ring: &Ring, node: usize) -> String {
 
 /// An unlisted host tells node 1 about another ring that contains node 2.
 fn stranger_speaks(ring: &Ring) {
-    let merge = MergeDetect { system_from: 2, ring: RingId { rep: 2, seq: 1 << 20 } };
-    let bytes = encode(Header::native(2, 0), &Packet::MergeDetect(merge), &[]);
+    let merge = MergeDetect { system_from: NodeId(2), ring: RingId { rep: NodeId(2), seq: 1 << 20 } };
+    let bytes = encode(Header::native(NodeId(2), 0), &Packet::MergeDetect(merge), &[]);
     let text: String = bytes.iter().map(|byte| format!("\\x{byte:02x}")).collect();
     let line = format!("printf '{text}' > /dev/udp/{}/5405", ring.first_address(1));
     let status = ring.on_the_wire(Path::new("/bin/bash")).args(["-c", &line]).status().unwrap();
