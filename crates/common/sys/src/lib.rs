@@ -25,6 +25,7 @@ pub mod service;
 pub mod shm;
 pub mod signal;
 pub mod socket;
+pub mod tls;
 pub mod udp;
 
 pub use child::{Child, ChildExit, Spawn};
