@@ -12,6 +12,7 @@ pub mod nodes;
 pub mod nvset;
 mod pairs;
 pub mod properties;
+pub mod remote;
 pub mod removal;
 pub mod resource;
 pub mod role;
