@@ -20,16 +20,16 @@ License: GPL-3.0-or-later
 Requires(pre): shadow-utils
 
 %description
-Keeps services running on two or more servers: when one fails, another takes over what ran there. This package has the
-program; corosync, pacemaker, pacemaker-cli, pcs and crmsh give it the names and services that administrators know.
+Keeps services available on two or more servers: when a node fails, its resources fail over to another node. This package
+contains the executable; corosync, pacemaker, pacemaker-cli, pcs and crmsh provide the usual command names and services.
 
 %package -n corosync
 Version: %{corosync_version}
-Summary: Cluster engine: membership, messages and quorum (Relevo)
+Summary: Cluster engine: membership, messaging and quorum (Relevo)
 Requires: relevo = 1:%{own_version}
 
 %description -n corosync
-Tells the nodes of a cluster who is there and who has the majority, and carries their messages in one order.
+Provides cluster membership, quorum and totally ordered messaging between the nodes of a cluster.
 
 %package -n pacemaker
 Version: %{pacemaker_version}
@@ -39,7 +39,7 @@ Requires: corosync, dbus, pacemaker-cli, resource-agents
 Conflicts: pacemaker-remote
 
 %description -n pacemaker
-Decides where each service of a cluster runs, starts it there, watches it, and isolates nodes that have failed.
+Places, starts, monitors and recovers the resources of a cluster, and fences failed nodes.
 
 %package -n pacemaker-cli
 Version: %{pacemaker_version}
@@ -47,16 +47,16 @@ Summary: Command line tools of the cluster resource manager (Relevo)
 Requires: relevo = 1:%{own_version}
 
 %description -n pacemaker-cli
-crm_mon, crm_resource, cibadmin and the others, to look at a cluster and to change it.
+Provides crm_mon, crm_resource, cibadmin and the other tools that query and manage a cluster.
 
 %package -n pcs
 Version: %{pcs_version}
-Summary: Configuration of whole clusters: pcs and pcsd (Relevo)
+Summary: Cluster configuration system: pcs and pcsd (Relevo)
 Requires: relevo = 1:%{own_version}
 Recommends: pacemaker
 
 %description -n pcs
-Sets up clusters and their resources from any node, on the command line or on a web page.
+Creates and configures clusters and their resources from any node, on the command line or in a web UI.
 
 %package -n crmsh
 Version: %{crmsh_version}
@@ -65,7 +65,7 @@ Requires: relevo = 1:%{own_version}
 Requires: pacemaker-cli
 
 %description -n crmsh
-Shows and changes a cluster's configuration by short commands, also in scripts.
+Displays and edits the cluster configuration in a compact syntax, interactively or from scripts.
 
 %install
 # Where these distributions have what Debian has elsewhere.

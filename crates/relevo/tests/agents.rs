@@ -91,7 +91,7 @@ impl Agents {
             test_support::skip!("no namespaces: {}", String::from_utf8_lossy(&output.stderr));
             return None;
         }
-        let is_refused = story.contains(" of the package ") || story.contains(" for the packaged agent ");
+        let is_refused = story.contains(" requires the agent from the ");
         Some(Seen { story, is_refused })
     }
 

@@ -58,9 +58,9 @@ fn nodes_that_are_cut_off_killed_frozen_or_disturbed() {
     c.lab.cut(&active).unwrap();
     c.until("the other node takes over", |c| c.has_address(&other));
     let told = || c.ok(&other, "relevo events CLUSTER_IP --since 1min");
-    c.until("the story has it", |_| told().contains("it was away for"));
-    assert!(told().contains("s until the address answered again"), "{}", told());
-    assert!(told().contains(&format!("{active}.example.com was lost, noticed after")), "{}", told());
+    c.until("the story has it", |_| told().contains("downtime"));
+    assert!(told().contains("s until the address was reachable again"), "{}", told());
+    assert!(told().contains(&format!("{active}.example.com was lost, detected after")), "{}", told());
     let expected = c.ok(&other, "relevo failover-time");
     assert!(expected.contains("On record:") && expected.contains("s  CLUSTER_IP, when"), "{expected}");
     c.lab.heal(&active).unwrap();

@@ -144,7 +144,7 @@ fn a_real_pacemaker_gets_every_change() {
         c.state()
     );
     assert_eq!(c.run("nodo2", "cibadmin -Q -o resources").1.matches("<primitive").count(), 11);
-    assert!(c.run("nodo1", "grep 'differs from that of' /var/log/pacemaker/pacemaker.log").1.is_empty());
+    assert!(c.run("nodo1", "grep 'differs from the CIB on' /var/log/pacemaker/pacemaker.log").1.is_empty());
 
     // A change made on only one node is detected and reverted.
     c.ok("nodo2", "/run/relevo/machine-sbin/cibadmin --local --delete --xpath '//nvpair[@name=\"ours-3\"]'");

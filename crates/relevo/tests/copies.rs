@@ -96,7 +96,7 @@ fn every_tool_uses_only_the_shadow_cib() {
     for line in ["stonith_admin --reboot n2", "stonith_admin --confirm n2", "crm resource cleanup A"] {
         let answer = desk.run(Some("t"), &line.split(' ').collect::<Vec<_>>(), "");
         let said = answer.out + &answer.err;
-        assert!(answer.status != 0 && said.contains("CIB_shadow=t names a copy"), "{line}: {said}");
+        assert!(answer.status != 0 && said.contains("CIB_shadow=t selects a copy"), "{line}: {said}");
     }
     assert_ne!(desk.run(Some("nope"), &["cibadmin", "-Q"], "").status, 0);
     desk.ok(None, "crm_shadow --commit t --force");
@@ -397,9 +397,9 @@ fn no_option_is_taken_in_silence() {
                  <op id='s' name='start' interval='0' timeout='100ms'/></operations></primitive></resources>";
     std::fs::write(desk.0.join("cib.xml"), CIB.replace("<resources/>", agent)).unwrap();
     for (line, status, said) in [
-        ("crm_resource -r A --locate --interval 5", 0, "--interval changes nothing with --locate"),
+        ("crm_resource -r A --locate --interval 5", 0, "--interval has no effect with --locate"),
         ("crm_resource --cleanup -r A --interval 5", 64, "--operation"),
-        ("crm_resource --cleanup -r A --operation start --interval often", 64, "is no interval"),
+        ("crm_resource --cleanup -r A --operation start --interval often", 64, "is not a valid interval"),
         ("crm_resource --wait --timeout soon", 64, "is no time"),
         ("crm_resource -r A -U -x cib.xml", 64, "CIB_file=FILE"),
         ("crm_resource -r A --locate --expired", 64, "--expired requires"),

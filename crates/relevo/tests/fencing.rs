@@ -108,7 +108,7 @@ fn a_lost_node_counts_as_off_only_if_its_watchdog_is_fast_enough() {
     );
     lose_active();
     let logs = |c: &Cluster| log(c, "nodo1") + &log(c, "nodo2");
-    c.until("fencing has failed", |c| logs(c).contains("What ran on nodo3"));
+    c.until("fencing has failed", |c| logs(c).contains("Resources from nodo3"));
     assert!(c.holders().is_empty(), "{}", c.state());
 
     c.lab.boot("nodo3").unwrap();
@@ -158,7 +158,7 @@ fn the_upstream_client_fences_confirms_and_registers() {
     c.ok(&other, "crm_resource --wait");
     let (lost, left) = (other.clone(), active.clone());
     c.lab.kill(&lost).unwrap();
-    c.until("fencing has failed", |c| log(c, &left).contains("What ran on"));
+    c.until("fencing has failed", |c| log(c, &left).contains("Resources from"));
     assert!(!c.has_address(&left), "{}", c.state());
     c.ok(&left, &format!("{CLIENT} --confirm {lost}.example.com"));
     c.until("the node that is left takes over", |c| c.has_address(&left));
@@ -325,7 +325,7 @@ fn wrong_devices_are_explained() {
         STATUS,
         &[
             "nodo2.example.com cannot be fenced: x has the plugs web1, db7, and none is called web2",
-            "pcs stonith update x pcmk_host_map=\"nodo1.example.com:web1;nodo2.example.com:PLUG\"",
+            "pcs stonith update x pcmk_host_map=\"nodo1.example.com:web1;nodo2.example.com:PORT\"",
         ],
     );
     c.ok("nodo1", "pcs stonith delete x --force");
@@ -338,7 +338,7 @@ fn wrong_devices_are_explained() {
     let text = c.ok("nodo1", "crm --force configure primitive y stonith:fence_nothere");
     assert!(text.contains("the agent fence_nothere of 'y' is not installed here"), "{text}");
     let text = c.ok("nodo1", "crm resource param x set pcmk_off_timeout soon");
-    assert!(text.contains("pcmk_off_timeout of 'x' is 'soon', which is not a time"), "{text}");
+    assert!(text.contains("pcmk_off_timeout of 'x' is 'soon', which is not a duration"), "{text}");
     c.ok("nodo1", "crm configure delete --force x y");
 
     // A wrong password.
@@ -366,7 +366,7 @@ fn wrong_devices_are_explained() {
     // The agent hangs or exceeds its timeout.
     play(&c, &["nodo1", "nodo2"], "fence_slow", "monitor) ;; *) exec sleep 60;;");
     c.ok("nodo1", &format!("pcs stonith create x fence_slow {BOTH} pcmk_reboot_timeout=1 --wait=20"));
-    let slow = ["x on nodo1.example.com did not answer in time", "pcs stonith update x pcmk_reboot_timeout="];
+    let slow = ["x on nodo1.example.com timed out", "pcs stonith update x pcmk_reboot_timeout="];
     told(&["pcs stonith fence nodo2.example.com", "pcs status", "crm_mon -1", "pcs stonith history"], &slow);
     c.ok("nodo1", "pcs stonith delete x --force");
 

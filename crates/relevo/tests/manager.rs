@@ -44,7 +44,7 @@ fn alerts_reach_their_recipients() {
     c.ok("nodo1", "attrd_updater -n wanted -U 5; attrd_updater -n other -U 5");
     c.until("an attribute is told", |c| c.everywhere("cat /run/told/some").contains("wanted=5"));
     c.until("what hangs is ended", |c| {
-        c.everywhere("cat /var/log/pacemaker/pacemaker.log").contains("Alert slow takes too long")
+        c.everywhere("cat /var/log/pacemaker/pacemaker.log").contains("Alert slow timed out")
     });
     c.ok("nodo2", "systemctl stop pacemaker; systemctl stop corosync");
     c.until("a lost node is told", |c| {
@@ -113,7 +113,7 @@ fn a_configuration_of_a_newer_pacemaker_drives_no_older_one_out() {
     for node in ["nodo1", "nodo3"] {
         let (status, text) = c.run(node, "cibadmin -M -X '<cib validate-with=\"pacemaker-4.0\"/>'");
         assert!(
-            status != 0 && text.contains("not known to the Pacemaker on nodo2.example.com"),
+            status != 0 && text.contains("not supported by Pacemaker on nodo2.example.com"),
             "{node}: {text}"
         );
     }
@@ -128,7 +128,7 @@ fn a_configuration_of_a_newer_pacemaker_drives_no_older_one_out() {
     c.ok("nodo2", &format!("(setsid {THEIR_MANAGER} -f > /run/pacemakerd.out 2>&1 &)"));
     c.until("it is told why", |c| {
         c.everywhere("cat /var/log/pacemaker/pacemaker.log")
-            .contains("nodo2.example.com may not join: its Pacemaker")
+            .contains("join request from nodo2.example.com: its Pacemaker")
     });
     assert!(!c.status().contains("nodo2.example.com nodo3.example.com ]"), "{}", c.status());
     c.ok("nodo2", "kill $(pidof pacemakerd); while pidof pacemakerd; do sleep 0.1; done");

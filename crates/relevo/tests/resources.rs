@@ -284,7 +284,7 @@ fn only_the_failures_that_are_named_are_forgotten() {
     // A resource that was deleted while active is known only from its history.
     c.ok("nodo1", "pcs property set maintenance-mode=true && pcs resource delete B --force");
     assert!(c.ok("nodo1", "pcs resource refresh B").contains("Cleaned up B on"));
-    let looks_again = format!("grep -q 'B was started here and is in no configuration any more' {LOG}");
+    let looks_again = format!("grep -q 'B was started on this node but is no longer configured' {LOG}");
     c.until("its node looks anew", |c| {
         ["nodo1", "nodo2"].iter().any(|node| c.run(node, &looks_again).0 == 0)
     });
@@ -390,7 +390,7 @@ fn pacemaker_settings_are_honoured() {
     );
     c.until("it joins in standby", |c| c.status().contains("Node nodo2.example.com: standby"));
     let log = c.ok("nodo2", "cat /run/other.log");
-    assert!(log.contains("PCMK_ipc_type has no effect here"), "{log}");
+    assert!(log.contains("PCMK_ipc_type has no effect in Relevo"), "{log}");
     let debugged: Vec<&str> = log.lines().filter(|line| line.contains("] debug: ")).collect();
     assert!(debugged.iter().any(|line| line.contains("join_")), "no word of the join: {log}");
     assert!(debugged.iter().all(|line| line.contains(" pacemaker-controld")), "{debugged:?}");
@@ -505,7 +505,7 @@ fn a_deleted_resource_with_a_broken_agent_lets_the_cluster_settle() {
     c.everywhere(&format!("mkdir /run/ocf; mount --bind /run/ocf {AGENTS}"));
     let script = "#!/bin/sh\\ncase $1 in start) touch /run/on;; stop) rm -f /run/on;; monitor) test -e /run/on || exit 7;; esac\\n";
     let decisions = || -> u32 {
-        let all = c.everywhere(&format!("grep -c 'Asking for decision' {LOG}"));
+        let all = c.everywhere(&format!("grep -c 'Calculating transition' {LOG}"));
         all.lines().filter_map(|line| line.parse::<u32>().ok()).sum()
     };
     for broken in ["printf '#!/bin/sh\\nexit 2\\n' > /run/ocf/odd", "rm /run/ocf/odd"] {

@@ -23,7 +23,7 @@ const CONSTRAINTS: &str = r#"<constraints>
 const FAULTS: [&str; 3] = [
     "/cib/configuration/constraints/rsc_location[@id='typo']: <rsc_location> has no attribute 'scor'",
     "/cib/configuration/constraints/rsc_location[@id='typo']: <rsc_location> needs the attribute 'score'",
-    "/cib/configuration/constraints/rsc_colocation[@id='nobody']: with-rsc='NOPE' names nothing in the configuration",
+    "/cib/configuration/constraints/rsc_colocation[@id='nobody']: with-rsc='NOPE' refers to an id that does not exist",
 ];
 const WARNING: &str = "The configuration does not conform to its schema";
 
@@ -58,7 +58,7 @@ fn an_edit_that_the_signature_shows_is_not_used(c: &Cluster) {
     edit_stored(c, "true");
     let cib = c.ok("nodo1", "cibadmin -Q -o constraints");
     assert!(!cib.contains("typo"), "{cib}");
-    c.ok("nodo1", "grep 'its signature does not fit' /var/log/pacemaker/pacemaker.log");
+    c.ok("nodo1", "grep 'digest mismatch' /var/log/pacemaker/pacemaker.log");
     c.ok("nodo1", "crm_verify -LV");
 }
 
@@ -174,12 +174,12 @@ const WRONG: [(&str, &str, &str); 7] = [
     (
         "constraints",
         r#"<rsc_colocation id="bad" rsc="CLUSTER_IP" with-rsc="NOPE" score="1"/>"#,
-        "/cib/configuration/constraints/rsc_colocation[@id='bad']: with-rsc='NOPE' names nothing in the configuration",
+        "/cib/configuration/constraints/rsc_colocation[@id='bad']: with-rsc='NOPE' refers to an id that does not exist",
     ),
     (
         "constraints",
         r#"<rsc_order id="bad" first="CLUSTER_IP" then="CLUSTER_IP" kind="Sometimes"/>"#,
-        "/cib/configuration/constraints/rsc_order[@id='bad']: 'Sometimes' is not a value for 'kind': one of Optional, Mandatory, Serialize",
+        "/cib/configuration/constraints/rsc_order[@id='bad']: 'Sometimes' is not a valid value for 'kind': expected one of Optional, Mandatory, Serialize",
     ),
     (
         "constraints",
@@ -194,7 +194,7 @@ const WRONG: [(&str, &str, &str); 7] = [
     (
         "resources",
         r#"<primitive id="bad" class="ocf" provider="pacemaker" type="Dummy"><operations><op id="badop" name="monitor" interval="9" role="Nonsense"/></operations></primitive>"#,
-        "/cib/configuration/resources/primitive[@id='bad']/operations/op[@id='badop']: 'Nonsense' is not a value for 'role': one of Stopped, Started, Promoted, Unpromoted, Master, Slave",
+        "/cib/configuration/resources/primitive[@id='bad']/operations/op[@id='badop']: 'Nonsense' is not a valid value for 'role': expected one of Stopped, Started, Promoted, Unpromoted, Master, Slave",
     ),
     ("resources", r#"<group id="bad"/>"#, "/cib/configuration/resources/group[@id='bad']: "),
     (
@@ -237,7 +237,7 @@ fn every_interface_rejects_with_the_same_message() {
         "crm configure primitive bad ocf:pacemaker:Dummy op monitor interval=9 role=Nonsense",
         1,
         &[
-            "op[@id='bad-monitor-9']: 'Nonsense' is not a value for 'role': one of Stopped, Started, Promoted, Unpromoted, Master, Slave",
+            "op[@id='bad-monitor-9']: 'Nonsense' is not a valid value for 'role': expected one of Stopped, Started, Promoted, Unpromoted, Master, Slave",
         ],
     );
     refused(&c, "crm configure colocation bad inf: CLUSTER_IP NOPE", 1, &["object NOPE does not exist"]);

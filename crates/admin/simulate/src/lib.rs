@@ -9,7 +9,6 @@ mod query;
 pub mod record;
 pub mod render;
 pub mod sim;
-pub mod summary;
 pub mod what_if;
 pub mod why;
 

@@ -27,6 +27,13 @@ impl Record {
     }
 }
 
+impl From<scheduler::SummaryLine> for Record {
+    fn from(line: scheduler::SummaryLine) -> Record {
+        let element = if line.is_node_action { "node_action" } else { "rsc_action" };
+        Record { text: line.text, element, attrs: line.attrs, inside: Vec::new() }
+    }
+}
+
 /// One part of a report.
 #[derive(Debug)]
 pub enum Part {

@@ -12,7 +12,7 @@ use crate::execute::{Executed, execute};
 use crate::fake::Fake;
 use crate::inject::Injections;
 use crate::record::Part;
-use crate::{render, summary};
+use crate::render;
 
 /// Notice on a CIB that is not validated.
 const NOT_VALIDATED: &str = "Schema validation of configuration is disabled (support for validate-with set to \
@@ -255,7 +255,8 @@ impl Run {
             });
         }
         if !request.quiet {
-            let records = summary::summary(cluster);
+            let records =
+                scheduler::summary(cluster).into_iter().map(crate::record::Record::from).collect::<Vec<_>>();
             self.parts.push(Part::List { title: "Transition Summary", element: "actions", records });
         }
     }

@@ -336,7 +336,7 @@ fn unknown_targets(nodes: &[String], device: &Device) -> Option<(Gap, Remedy)> {
     let named = device.nodes.as_ref().filter(|named| !named.is_empty())?;
     let is_node = |name: &String| nodes.iter().any(|node| node.eq_ignore_ascii_case(name));
     let (option, value) =
-        if device.map.is_some() { ("pcmk_host_map", "\"NODE:PLUG\"") } else { ("pcmk_host_list", "NODE") };
+        if device.map.is_some() { ("pcmk_host_map", "\"NODE:PORT\"") } else { ("pcmk_host_list", "NODE") };
     (!named.iter().any(is_node)).then(|| {
         (
             Gap::UnknownTargets { device: device.id.clone(), targets: named.clone() },

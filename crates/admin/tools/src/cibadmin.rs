@@ -14,79 +14,84 @@ use crate::{err, out, out_raw};
 
 const TOOL: Tool = Tool {
     name: "cibadmin",
-    about: "Query and edit the cluster's configuration as XML.",
+    about: "Query and edit the Cluster Information Base (CIB) as XML.",
     rest: "",
     groups: &[
         (
             "Commands",
             &[
-                opt("query", Some('Q'), Value::None, "Show the configuration or a part of it"),
-                opt("create", Some('C'), Value::None, "Add an object; it must not exist"),
+                opt("query", Some('Q'), Value::None, "Show the CIB or a part of it"),
+                opt("create", Some('C'), Value::None, "Create an object; fails if it exists"),
                 opt(
                     "modify",
                     Some('M'),
                     Value::None,
-                    "Change an object; it must exist unless --allow-create",
+                    "Modify an object; it must exist unless --allow-create is given",
                 ),
-                opt("replace", Some('R'), Value::None, "Put an object in the place of the existing one"),
+                opt("replace", Some('R'), Value::None, "Replace an existing object"),
                 opt("delete", Some('D'), Value::None, "Delete the first object that matches the input"),
                 opt(
                     "delete-all",
                     Some('d'),
                     Value::None,
-                    "Delete everything that --xpath matches (needs --force)",
+                    "Delete everything that --xpath matches (requires --force)",
                 ),
-                opt("erase", Some('E'), Value::None, "Empty the configuration (needs --force)"),
+                opt("erase", Some('E'), Value::None, "Erase the configuration (requires --force)"),
                 opt(
                     "upgrade",
                     Some('u'),
                     Value::None,
-                    "Bring the configuration to the newest schema (needs --force)",
+                    "Upgrade the configuration to the latest schema (requires --force)",
                 ),
-                opt("bump", Some('B'), Value::None, "Count up the version"),
-                opt("patch", Some('P'), Value::None, "Apply a patch made by crm_diff"),
+                opt("bump", Some('B'), Value::None, "Increment the CIB epoch"),
+                opt("patch", Some('P'), Value::None, "Apply a patch created by crm_diff"),
                 opt("empty", Some('a'), Value::None, "Show an empty configuration"),
-                opt(
-                    "md5-sum",
-                    Some('5'),
-                    Value::None,
-                    "Show the digest of the input as it is written to disk",
-                ),
+                opt("md5-sum", Some('5'), Value::None, "Show the on-disk digest of the input"),
                 opt(
                     "md5-sum-versioned",
                     Some('6'),
                     Value::None,
-                    "Show the digest of the input as nodes compare it",
+                    "Show the versioned digest of the input, as used between nodes",
                 ),
             ],
         ),
         (
             "Data",
             &[
-                opt("xml-text", Some('X'), Value::Required("TEXT"), "Input: this text"),
-                opt("xml-file", Some('x'), Value::Required("FILE"), "Input: this file"),
-                opt("xml-pipe", Some('p'), Value::None, "Input: standard input"),
-                opt("scope", Some('o'), Value::Required("SECTION"), "Only this section"),
-                opt("xpath", Some('A'), Value::Required("XPATH"), "Only what this XPath finds"),
+                opt("xml-text", Some('X'), Value::Required("TEXT"), "Read XML from this string"),
+                opt("xml-file", Some('x'), Value::Required("FILE"), "Read XML from this file"),
+                opt("xml-pipe", Some('p'), Value::None, "Read XML from standard input"),
+                opt("scope", Some('o'), Value::Required("SECTION"), "Limit the operation to this section"),
+                opt(
+                    "xpath",
+                    Some('A'),
+                    Value::Required("XPATH"),
+                    "Limit the operation to what this XPath matches",
+                ),
                 opt("node-path", Some('e'), Value::None, "With --xpath: show paths instead of content"),
             ],
         ),
         (
             "Additional options",
             &[
-                opt("force", Some('f'), Value::None, "Do what is dangerous, also without quorum"),
-                opt("timeout", Some('t'), Value::Required("SECONDS"), "Time for the call"),
-                opt("user", Some('U'), Value::Required("NAME"), "With the permissions of this user"),
+                opt("force", Some('f'), Value::None, "Force a dangerous operation, even without quorum"),
+                opt("timeout", Some('t'), Value::Required("SECONDS"), "Timeout for the call"),
+                opt("user", Some('U'), Value::Required("NAME"), "Run with the permissions of this user"),
                 opt("sync-call", Some('s'), Value::None, "Wait for the call to complete"),
-                opt("local", Some('l'), Value::None, "Only this node's copy (use it for queries only)"),
+                opt("local", Some('l'), Value::None, "Use only the local CIB (for queries only)"),
                 opt(
                     "score",
                     None,
                     Value::None,
-                    "With -M: name++ and name+=N count up, as they do without it",
+                    "With -M: treat name++ and name+=N as increments (the default)",
                 ),
-                opt("allow-create", Some('c'), Value::None, "With --modify: make what does not exist"),
-                opt("no-children", Some('n'), Value::None, "With --query: without what is inside"),
+                opt(
+                    "allow-create",
+                    Some('c'),
+                    Value::None,
+                    "With --modify: create the object if it does not exist",
+                ),
+                opt("no-children", Some('n'), Value::None, "With --query: omit child elements"),
                 opt(
                     "show-access",
                     Some('S'),
@@ -263,8 +268,8 @@ fn call(command: &str, parsed: &Parsed, mut input: Option<Document>) -> ExitCode
     let twin = input.as_ref().filter(|_| operation == Operation::Modify);
     if let Some(twin) = twin.and_then(|input| cib::with_a_twin(input.root_element())) {
         err(&format!(
-            "cibadmin: the input has two different <{}> with the id '{}', which would become one: nothing was changed. Give each \
-             its own id",
+            "cibadmin: the input has two different <{}> elements with the id '{}', which would be \
+             merged: nothing was changed. Give each a unique id",
             twin.name(),
             twin.attr("id").unwrap_or_default()
         ));
@@ -311,9 +316,7 @@ fn show_access(cib: &mut Cib, command: &str, parsed: &Parsed) -> ExitCode {
             match show_access::render(&found, user, style) {
                 Some(text) => out_raw(&text),
                 None => {
-                    err(&format!(
-                        "cibadmin: No access rules hold for {user} (see the cluster property enable-acl)"
-                    ));
+                    err(&format!("cibadmin: No ACLs apply to {user} (see the cluster property enable-acl)"));
                     return ExitCode::NOSUCH;
                 }
             }

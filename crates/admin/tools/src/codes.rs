@@ -15,10 +15,10 @@ const TOOL: Tool = Tool {
     groups: &[(
         "Options",
         &[
-            opt("name", Some('n'), Value::None, "With the code's name"),
-            opt("list", Some('l'), Value::None, "All codes"),
-            opt("exit", Some('X'), Value::None, "Exit codes of the tools"),
-            opt("rc", Some('r'), Value::None, "Return codes of functions"),
+            opt("name", Some('n'), Value::None, "Also show the name of the code"),
+            opt("list", Some('l'), Value::None, "List all codes"),
+            opt("exit", Some('X'), Value::None, "Interpret the code as an exit status"),
+            opt("rc", Some('r'), Value::None, "Interpret the code as a function return code"),
         ],
     )],
 };

@@ -13,7 +13,7 @@ use crate::{err, out, out_raw, session};
 
 const ISO8601: Tool = Tool {
     name: "iso8601",
-    about: "Show how dates, durations and periods are understood.",
+    about: "Parse and display ISO 8601 dates, durations and periods.",
     rest: "",
     groups: &[
         (
@@ -31,19 +31,24 @@ const ISO8601: Tool = Tool {
                     "duration",
                     Some('D'),
                     Value::Required("DURATION"),
-                    "A duration ('P1M'); is added to the date",
+                    "A duration such as 'P1M', added to the date",
                 ),
-                opt("expected", Some('E'), Value::Required("TEXT"), "Fail if the result is not this text"),
+                opt(
+                    "expected",
+                    Some('E'),
+                    Value::Required("TEXT"),
+                    "Fail if the result differs from this text",
+                ),
             ],
         ),
         (
             "Output modifiers",
             &[
-                opt("seconds", Some('s'), Value::None, "As seconds since the year 1"),
-                opt("epoch", Some('S'), Value::None, "As seconds since 1970"),
-                opt("local", Some('L'), Value::None, "In the given zone, not in UTC"),
-                opt("ordinal", Some('O'), Value::None, "With the day of the year"),
-                opt("week", Some('W'), Value::None, "With the week and its day"),
+                opt("seconds", Some('s'), Value::None, "Show as seconds since year 1"),
+                opt("epoch", Some('S'), Value::None, "Show as seconds since 1970"),
+                opt("local", Some('L'), Value::None, "Show in the given time zone instead of UTC"),
+                opt("ordinal", Some('O'), Value::None, "Show as an ordinal date (day of the year)"),
+                opt("week", Some('W'), Value::None, "Show as a week date"),
                 opt("output-as", None, Value::Required("text|xml"), "Format"),
             ],
         ),
@@ -52,19 +57,24 @@ const ISO8601: Tool = Tool {
 
 const RULE: Tool = Tool {
     name: "crm_rule",
-    about: "Is a rule in effect?",
+    about: "Check the state of rules.",
     rest: "",
     groups: &[
         ("Modes", &[opt("check", Some('c'), Value::None, "Check whether a rule is in effect")]),
         (
             "Data",
-            &[opt("xml-text", Some('X'), Value::Required("TEXT"), "This configuration (-: standard input)")],
+            &[opt(
+                "xml-text",
+                Some('X'),
+                Value::Required("TEXT"),
+                "Read the CIB from this XML (- for standard input)",
+            )],
         ),
         (
             "Additional options",
             &[
-                opt("date", Some('d'), Value::Required("DATE"), "At this time"),
-                opt("rule", Some('r'), Value::Required("ID"), "The rule; may be given several times"),
+                opt("date", Some('d'), Value::Required("DATE"), "Evaluate the rule at this date and time"),
+                opt("rule", Some('r'), Value::Required("ID"), "Rule ID; may be repeated"),
                 opt("output-as", None, Value::Required("text|xml"), "Format"),
             ],
         ),

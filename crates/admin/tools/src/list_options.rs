@@ -70,7 +70,7 @@ fn cluster() -> List {
     List {
         name: "cluster-options",
         title: "Pacemaker cluster options",
-        about: "Also called properties: they hold for the whole cluster and are in the section crm_config.",
+        about: "Cluster options (properties) apply to the whole cluster and are stored in the crm_config section.",
         options: PROPERTIES.iter().filter(|property| !property.is_hidden()).map(one).collect(),
     }
 }
@@ -83,43 +83,63 @@ const NEEDS: Kind = Kind::OneOf(&["nothing", "quorum", "fencing", "unfencing"]);
 const ACTIVE_TWICE: Kind = Kind::OneOf(&["block", "stop_only", "stop_start", "stop_unexpected"]);
 
 const PRIMITIVE: &[Meta] = &[
-    ("priority", Kind::Score, "0", "Where not all can run, those of higher priority do."),
-    ("critical", Kind::Boolean, "true", "Whether those that it is colocated with move for its sake."),
-    ("target-role", ROLES, "Started", "The most that the cluster makes of the resource."),
-    ("is-managed", Kind::Boolean, "true", "Whether the cluster starts, stops, promotes and demotes it."),
-    ("maintenance", Kind::Boolean, "false", "Leave the resource alone, and do not even monitor it."),
-    ("resource-stickiness", Kind::Score, "", "How much it wants to stay where it runs."),
-    ("requires", NEEDS, "", "What must be sure before the resource starts."),
+    (
+        "priority",
+        Kind::Score,
+        "0",
+        "If not all resources can run, those with a higher priority are preferred.",
+    ),
+    (
+        "critical",
+        Kind::Boolean,
+        "true",
+        "Default for the influence option of colocation constraints with this resource as the dependent.",
+    ),
+    ("target-role", ROLES, "Started", "The highest role that the cluster may put the resource in."),
+    (
+        "is-managed",
+        Kind::Boolean,
+        "true",
+        "Whether the cluster may start, stop, promote and demote the resource.",
+    ),
+    (
+        "maintenance",
+        Kind::Boolean,
+        "false",
+        "Whether the cluster stops managing and monitoring the resource.",
+    ),
+    ("resource-stickiness", Kind::Score, "", "Score added to the node on which the resource is active."),
+    ("requires", NEEDS, "", "Conditions that must be met before the resource can start."),
     (
         "migration-threshold",
         Kind::Score,
         "INFINITY",
-        "Failures after which it leaves a node; 0: it never does.",
+        "Number of failures after which the resource is banned from a node; 0 disables the limit.",
     ),
-    ("failure-timeout", Kind::Time, "0", "After this time a failure is forgotten; 0: never."),
-    ("multiple-active", ACTIVE_TWICE, "stop_start", "What happens if it is found running on several nodes."),
-    ("allow-migrate", Kind::Boolean, "", "Whether it moves without a stop, if its agent can."),
-    ("allow-unhealthy-nodes", Kind::Boolean, "false", "Whether it runs on nodes that are not healthy."),
+    ("failure-timeout", Kind::Time, "0", "Time after which failures expire; 0 means never."),
+    (
+        "multiple-active",
+        ACTIVE_TWICE,
+        "stop_start",
+        "What to do if the resource is active on more than one node.",
+    ),
+    ("allow-migrate", Kind::Boolean, "", "Whether to use live migration, if the agent supports it."),
+    ("allow-unhealthy-nodes", Kind::Boolean, "false", "Whether the resource may run on unhealthy nodes."),
     (
         "container-attribute-target",
         Kind::Text,
         "",
-        "host: in a container, node attributes are those of its host.",
+        "If set to host, a resource in a container uses the node attributes of the container's host.",
     ),
-    (
-        "remote-node",
-        Kind::Text,
-        "",
-        "The resource is a virtual machine, and this the name of the node in it.",
-    ),
-    ("remote-addr", Kind::Text, "", "Address of that node; without, its name."),
-    ("remote-port", Kind::Port, "3121", "Port of that node."),
-    ("remote-connect-timeout", Kind::Watchdog, "60s", "How long a connection to that node may take."),
+    ("remote-node", Kind::Text, "", "Name of the guest node that this virtual machine resource provides."),
+    ("remote-addr", Kind::Text, "", "Address of the guest node (default: its name)."),
+    ("remote-port", Kind::Port, "3121", "Port of the guest node."),
+    ("remote-connect-timeout", Kind::Watchdog, "60s", "Timeout for connecting to the guest node."),
     (
         "remote-allow-migrate",
         Kind::Boolean,
         "true",
-        "Whether the connection to that node moves without a stop.",
+        "Whether the guest node's connection may be live-migrated.",
     ),
 ];
 
@@ -139,7 +159,7 @@ fn primitive() -> List {
     List {
         name: "primitive-meta",
         title: "Primitive meta-attributes",
-        about: "Options of a primitive for the cluster, not for its agent.",
+        about: "Meta-attributes control how the cluster manages a primitive; they are not parameters of its agent.",
         options: PRIMITIVE.iter().map(one).collect(),
     }
 }
@@ -155,7 +175,7 @@ fn fencing() -> List {
     List {
         name: "fence-attributes",
         title: "Fencing resource common parameters",
-        about: "Every fence device has them, whatever its agent: they are for the fencer.",
+        about: "These parameters are available for all fence devices and are interpreted by the fencer, not the agent.",
         options: options.unwrap_or_default(),
     }
 }

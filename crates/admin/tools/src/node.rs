@@ -14,23 +14,28 @@ use crate::{err, out, session};
 
 const NODE: Tool = Tool {
     name: "crm_node",
-    about: "Show what the cluster layer knows of nodes.",
+    about: "Show node and membership information.",
     rest: "",
     groups: &[
         (
             "Commands",
             &[
-                opt("cluster-id", Some('i'), Value::None, "Id of this node"),
-                opt("list", Some('l'), Value::None, "All known nodes"),
-                opt("name", Some('n'), Value::None, "Name of this node"),
-                opt("partition", Some('p'), Value::None, "Members of this node's partition"),
-                opt("quorum", Some('q'), Value::None, "1 if this partition has quorum, 0 if not"),
-                opt("name-for-id", Some('N'), Value::Required("ID"), "Name of the node with this id"),
+                opt("cluster-id", Some('i'), Value::None, "Show the ID of the local node"),
+                opt("list", Some('l'), Value::None, "List all known nodes"),
+                opt("name", Some('n'), Value::None, "Show the name of the local node"),
+                opt("partition", Some('p'), Value::None, "List the members of the local partition"),
+                opt("quorum", Some('q'), Value::None, "Print 1 if this partition has quorum, 0 if not"),
+                opt(
+                    "name-for-id",
+                    Some('N'),
+                    Value::Required("ID"),
+                    "Show the name of the node with this ID",
+                ),
                 opt(
                     "remove",
                     Some('R'),
                     Value::Required("NAME"),
-                    "Forget a node that has left for good (with --force)",
+                    "Remove a node that has permanently left the cluster (requires --force)",
                 ),
             ],
         ),
@@ -169,16 +174,16 @@ fn remove(parsed: &Parsed, controller: &mut Controller) -> Result<(), ExitCode> 
 
 const ADMIN: Tool = Tool {
     name: "crmadmin",
-    about: "Ask controllers.",
+    about: "Query the Pacemaker controller.",
     rest: "",
     groups: &[
         (
             "Commands",
             &[
-                opt("status", Some('S'), Value::Required("NODE"), "State of a node's controller"),
-                opt("pacemakerd", Some('P'), Value::None, "State of the launcher on this node"),
-                opt("dc_lookup", Some('D'), Value::None, "The node that coordinates"),
-                opt("nodes", Some('N'), Value::Optional("TYPE"), "Nodes by type"),
+                opt("status", Some('S'), Value::Required("NODE"), "Show the state of a node's controller"),
+                opt("pacemakerd", Some('P'), Value::None, "Show the state of the local pacemakerd"),
+                opt("dc_lookup", Some('D'), Value::None, "Show the Designated Controller (DC)"),
+                opt("nodes", Some('N'), Value::Optional("TYPE"), "List nodes by type"),
                 opt("election", Some('E'), Value::None, ""),
                 opt("kill", Some('K'), Value::Required("NODE"), ""),
                 opt("health", Some('H'), Value::None, ""),
@@ -187,8 +192,8 @@ const ADMIN: Tool = Tool {
         (
             "Additional options",
             &[
-                opt("timeout", Some('t'), Value::Required("TIME"), "Time for the call"),
-                opt("bash-export", Some('B'), Value::None, "With --nodes: lines for a shell"),
+                opt("timeout", Some('t'), Value::Required("TIME"), "Timeout for the call"),
+                opt("bash-export", Some('B'), Value::None, "With --nodes: print shell export commands"),
                 opt("ipc-name", Some('i'), Value::Required("NAME"), ""),
             ],
         ),
@@ -268,7 +273,7 @@ fn connect_with_timeout(parsed: &Parsed) -> Result<Controller, ExitCode> {
 
 /// Removed options of `crmadmin`, with their replacements.
 const REMOVED_OPTIONS: &[(&str, &str)] = &[
-    ("election", "the nodes elect a coordinator when they need one"),
+    ("election", "the nodes elect a DC automatically when needed"),
     ("kill", "use 'pcs cluster stop NODE', or 'systemctl stop pacemaker' there"),
     ("health", "use 'crm_mon -1' or 'pcs status'"),
 ];
@@ -276,7 +281,7 @@ const REMOVED_OPTIONS: &[(&str, &str)] = &[
 fn admin(parsed: &Parsed) -> Result<(), ExitCode> {
     let quiet = parsed.has("quiet");
     if let Some((name, way)) = REMOVED_OPTIONS.iter().find(|(name, _)| parsed.has(name)) {
-        err(&format!("crmadmin: --{name} is not there any more: {way}"));
+        err(&format!("crmadmin: --{name} is no longer supported: {way}"));
         return Err(ExitCode::UNIMPLEMENTED);
     }
     if parsed.has("dc_lookup") {

@@ -49,10 +49,10 @@ pub struct Tool {
 const COMMON: &[Opt] = &[
     opt("help", Some('?'), Value::None, "Show this help"),
     opt("version", Some('$'), Value::None, "Show the version"),
-    opt("verbose", Some('V'), Value::None, "Say more; may be given several times"),
+    opt("verbose", Some('V'), Value::None, "Increase verbosity; may be repeated"),
     opt("quiet", Some('Q'), Value::None, ""),
-    opt("output-as", None, Value::Required("text|xml"), "Format of the answer"),
-    opt("output-to", None, Value::Required("FILE"), "Write the answer to this file"),
+    opt("output-as", None, Value::Required("text|xml"), "Output format"),
+    opt("output-to", None, Value::Required("FILE"), "Write the output to this file"),
     opt("text-fancy", None, Value::None, ""),
 ];
 
@@ -76,11 +76,11 @@ const OLD_LETTERS: &[(char, &str)] =
 /// Upstream options that have no effect here, with the reason. They are accepted with a warning, so that old scripts keep
 /// working.
 const WITHOUT_EFFECT: &[(&str, &str, &str)] = &[
-    ("cibadmin", "node", "every node carries out each change"),
-    ("cibadmin", "host", "every node carries out each change"),
-    ("crm_attribute", "inhibit-policy-engine", "the cluster looks at each change"),
-    ("crm_ticket", "set-name", "a ticket has no sets"),
-    ("crm_ticket", "nvpair", "a ticket has no pairs with ids"),
+    ("cibadmin", "node", "every node applies each change"),
+    ("cibadmin", "host", "every node applies each change"),
+    ("crm_attribute", "inhibit-policy-engine", "every change triggers the scheduler"),
+    ("crm_ticket", "set-name", "tickets have no attribute sets"),
+    ("crm_ticket", "nvpair", "ticket attributes have no IDs"),
 ];
 
 /// A parsed command line.
@@ -113,7 +113,9 @@ impl Parsed {
         let Some(text) = self.value(long) else { return Ok(None) };
         match base::parse_interval_ms(text) {
             Some(ms) => Ok(Some(Duration::from_millis(ms)).filter(|time| !time.is_zero())),
-            None => Err(format!("'{text}' is no time for --{long}: use for example 30s, 500ms or 5min")),
+            None => Err(format!(
+                "'{text}' is not a valid duration for --{long}: use for example 30s, 500ms or 5min"
+            )),
         }
     }
 
@@ -280,7 +282,7 @@ pub fn start(tool: &Tool, arguments: Vec<OsString>, run: impl FnOnce(&Parsed) ->
     }
     let useless = WITHOUT_EFFECT.iter().filter(|(name, option, _)| *name == tool.name && parsed.has(option));
     for (_, option, why) in useless {
-        crate::err(&format!("Warning: --{option} changes nothing: {why}"));
+        crate::err(&format!("Warning: --{option} has no effect: {why}"));
     }
     let status = run(&parsed);
     output::end(status);

@@ -9,15 +9,14 @@ use snapshot::{Snapshot, live};
 
 use crate::{err, out, out_raw};
 
-const HELP: &str = "\
-relevo status - the state of the cluster
+const HELP: &str = "relevo status - show the cluster status
 
 Usage: relevo status [--json]
 
-  --json       For programs; docs/reference/json.md has the fields
+  --json       Print JSON; docs/reference/json.md describes the fields
   -?, --help   Show this help
 
-Exit status: 0; 102 when the cluster does not run here.
+Exit status: 0, or 102 if the cluster is not running on this node.
 ";
 
 pub fn main(arguments: Vec<OsString>) -> i32 {

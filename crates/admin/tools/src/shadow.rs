@@ -15,51 +15,52 @@ use crate::{err, out};
 
 const TOOL: Tool = Tool {
     name: "crm_shadow",
-    about: "Try changes of the configuration on a copy: with CIB_shadow=NAME in the environment, all tools work on it.",
+    about: "Test configuration changes on a shadow CIB. With CIB_shadow=NAME in the environment, all tools \
+        use that copy.",
     rest: "",
     groups: &[
         (
             "Queries",
             &[
-                opt("which", Some('w'), Value::None, "Name of the copy in use"),
-                opt("display", Some('p'), Value::None, "Its content"),
-                opt("edit", Some('E'), Value::None, "Edit it with $EDITOR"),
-                opt("diff", Some('d'), Value::None, "What differs from the cluster's configuration"),
-                opt("file", Some('F'), Value::None, "Its file"),
+                opt("which", Some('w'), Value::None, "Show the name of the active shadow CIB"),
+                opt("display", Some('p'), Value::None, "Show the contents of the active shadow CIB"),
+                opt("edit", Some('E'), Value::None, "Edit the active shadow CIB with $EDITOR"),
+                opt("diff", Some('d'), Value::None, "Show the differences from the live CIB"),
+                opt("file", Some('F'), Value::None, "Show the file name of the active shadow CIB"),
             ],
         ),
         (
             "Commands",
             &[
-                opt("create", Some('c'), Value::Required("NAME"), "Copy the cluster's configuration"),
-                opt("create-empty", Some('e'), Value::Required("NAME"), "Make an empty configuration"),
+                opt("create", Some('c'), Value::Required("NAME"), "Create a shadow copy of the live CIB"),
+                opt("create-empty", Some('e'), Value::Required("NAME"), "Create an empty shadow CIB"),
                 opt(
                     "commit",
                     Some('C'),
                     Value::Required("NAME"),
-                    "Put the copy in the place of the cluster's configuration (needs --force)",
+                    "Replace the live configuration with the shadow CIB (requires --force)",
                 ),
-                opt("delete", Some('D'), Value::Required("NAME"), "Delete the copy (needs --force)"),
+                opt("delete", Some('D'), Value::Required("NAME"), "Delete the shadow CIB (requires --force)"),
                 opt(
                     "reset",
                     Some('r'),
                     Value::Required("NAME"),
-                    "Copy the cluster's configuration anew (needs --force)",
+                    "Recreate the shadow CIB from the live CIB (requires --force)",
                 ),
-                opt("switch", Some('s'), Value::Required("NAME"), "Start a shell that works on the copy"),
+                opt("switch", Some('s'), Value::Required("NAME"), "Start a shell that uses the shadow CIB"),
             ],
         ),
         (
             "Additional options",
             &[
-                opt("force", Some('f'), Value::None, "Do what overwrites or deletes"),
-                opt("batch", Some('b'), Value::None, "Start no shell"),
-                opt("all", Some('a'), Value::None, "With --commit: the state as well"),
+                opt("force", Some('f'), Value::None, "Force a command that overwrites or deletes data"),
+                opt("batch", Some('b'), Value::None, "Do not start a shell"),
+                opt("all", Some('a'), Value::None, "With --commit: also replace the status section"),
                 opt(
                     "validate-with",
                     Some('v'),
                     Value::Required("SCHEMA"),
-                    "With --create-empty: of this schema",
+                    "With --create-empty: use this schema",
                 ),
             ],
         ),
@@ -268,7 +269,7 @@ fn enter(parsed: &Parsed, name: &str, lead: &str) -> Result<(), ExitCode> {
         );
         return Ok(());
     }
-    out(&format!("This shell works on the trial copy '{name}'. Type Ctrl-D to leave it."));
+    out(&format!("This shell uses the shadow CIB '{name}'. Type Ctrl-D to exit."));
     let shell = std::env::var_os("SHELL").unwrap_or_else(|| "/bin/sh".into());
     let error = Command::new(&shell).env("CIB_shadow", name).env("PS1", format!("shadow[{name}] # ")).exec();
     err(&format!("crm_shadow: {}: {error}", shell.display()));

@@ -15,26 +15,31 @@ use crate::{err, out, session};
 
 const TOOL: Tool = Tool {
     name: "crm_ticket",
-    about: "Show and change the tickets that this site of several has.",
+    about: "Query and manage the tickets of a multi-site cluster.",
     rest: "",
     groups: &[
         (
             "Queries",
             &[
-                opt("info", Some('l'), Value::None, "Tickets with their state"),
-                opt("details", Some('L'), Value::None, "The same with all their attributes"),
-                opt("raw", Some('w'), Value::None, "Ids of the tickets"),
-                opt("query-xml", Some('q'), Value::None, "The XML of a ticket"),
-                opt("constraints", Some('c'), Value::None, "Constraints that depend on a ticket"),
+                opt("info", Some('l'), Value::None, "Show tickets and their state"),
+                opt("details", Some('L'), Value::None, "Show tickets with all their attributes"),
+                opt("raw", Some('w'), Value::None, "List ticket IDs"),
+                opt("query-xml", Some('q'), Value::None, "Show the XML of a ticket"),
+                opt("constraints", Some('c'), Value::None, "Show the constraints that depend on a ticket"),
             ],
         ),
         (
             "Commands",
             &[
-                opt("grant", Some('g'), Value::None, "Grant a ticket to this site (needs --force)"),
-                opt("revoke", Some('r'), Value::None, "Revoke a ticket from this site (needs --force)"),
-                opt("standby", Some('s'), Value::None, "Stop in order what depends on the ticket"),
-                opt("activate", Some('a'), Value::None, "End the standby"),
+                opt("grant", Some('g'), Value::None, "Grant a ticket to this site (requires --force)"),
+                opt("revoke", Some('r'), Value::None, "Revoke a ticket from this site (requires --force)"),
+                opt(
+                    "standby",
+                    Some('s'),
+                    Value::None,
+                    "Put a ticket in standby, stopping its dependent resources gracefully",
+                ),
+                opt("activate", Some('a'), Value::None, "Take a ticket out of standby"),
             ],
         ),
         (
@@ -48,21 +53,26 @@ const TOOL: Tool = Tool {
                     Value::Required("ATTRIBUTE"),
                     "Delete an attribute of a ticket",
                 ),
-                opt("cleanup", Some('C'), Value::None, "Forget all about a ticket at this site"),
+                opt("cleanup", Some('C'), Value::None, "Delete all state of a ticket at this site"),
             ],
         ),
         (
             "Additional options",
             &[
-                opt("ticket", Some('t'), Value::Required("ID"), "The ticket"),
+                opt("ticket", Some('t'), Value::Required("ID"), "Ticket ID"),
                 opt("attr-value", Some('v'), Value::Required("VALUE"), "Value for --set-attr"),
                 opt(
                     "default",
                     Some('d'),
                     Value::Required("VALUE"),
-                    "For --get-attr: shown when there is no value",
+                    "With --get-attr: value to show if the attribute is not set",
                 ),
-                opt("force", Some('f'), Value::None, "Do what can start or stop resources at once"),
+                opt(
+                    "force",
+                    Some('f'),
+                    Value::None,
+                    "Force an action that may start or stop resources immediately",
+                ),
                 opt("set-name", Some('n'), Value::Required("ID"), ""),
                 opt("nvpair", Some('i'), Value::Required("ID"), ""),
             ],
@@ -106,9 +116,9 @@ fn run(parsed: &Parsed) -> Result<(), ExitCode> {
         || matches!(parsed.value("set-attr").or(parsed.value("delete-attr")), Some("granted"));
     if dangerous && !parsed.has("force") {
         err(&format!(
-            "crm_ticket: Ticket '{ticket}' is normally granted and revoked by a ticket manager such as booth. Done by \
-             hand while another site has it, the same resources run at both sites and can destroy their data. If you \
-             are sure, use --force."
+            "crm_ticket: Ticket '{ticket}' is normally granted and revoked by a ticket manager such as \
+             booth. If you grant it manually while another site holds it, the same resources run at \
+             both sites and may corrupt their data. To proceed anyway, use --force."
         ));
         return Err(ExitCode::UNSAFE);
     }

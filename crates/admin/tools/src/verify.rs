@@ -11,22 +11,22 @@ use crate::{err, out_raw, session};
 
 const VERIFY: Tool = Tool {
     name: "crm_verify",
-    about: "Check a configuration for syntax and sense.",
+    about: "Check a configuration for syntax errors and common mistakes.",
     rest: "",
     groups: &[
         (
             "Data sources",
             &[
-                opt("live-check", Some('L'), Value::None, "The running cluster's configuration"),
+                opt("live-check", Some('L'), Value::None, "Check the live cluster's configuration"),
                 opt("xml-file", Some('x'), Value::Required("FILE"), "A file"),
-                opt("xml-pipe", Some('p'), Value::None, "Standard input"),
-                opt("xml-text", Some('X'), Value::Required("TEXT"), "This text"),
+                opt("xml-pipe", Some('p'), Value::None, "Read XML from standard input"),
+                opt("xml-text", Some('X'), Value::Required("TEXT"), "Read XML from this string"),
             ],
         ),
         (
             "Additional options",
             &[
-                opt("save-xml", Some('S'), Value::Required("FILE"), "Save what was checked"),
+                opt("save-xml", Some('S'), Value::Required("FILE"), "Save the checked XML to this file"),
                 opt("output-as", None, Value::Required("text|xml"), "Format"),
             ],
         ),
@@ -58,10 +58,8 @@ fn source(parsed: &Parsed) -> Result<Document, ExitCode> {
         })?;
         // A user with partial read access gets the enclosing elements without attributes. That is not a configuration error.
         if doc.attr(doc.root(), "epoch").is_none() && session::is_live() {
-            err(
-                "crm_verify: The access rules show only a part of the configuration to this user, and a part cannot be \
-                 checked; as root: crm_verify -L",
-            );
+            err("crm_verify: ACLs hide part of the configuration from this user, so it cannot be \
+                 checked; run crm_verify -L as root");
             return Err(ExitCode::INSUFFICIENT_PRIV);
         }
         return Ok(doc);

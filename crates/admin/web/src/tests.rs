@@ -166,7 +166,7 @@ fn a_property_comes_with_its_values_and_what_they_mean() {
     let ClusterState::Running(running) = running() else { panic!() };
     let form = Form::parse("name=no-quorum-policy&value=freeze");
     let mut panel = Panel::new(find("property").unwrap(), form, Some(&running.snapshot));
-    let text = r#"[{"name": "no-quorum-policy", "longdesc": "What nodes do without quorum.", "type": "enum", "default": "stop",
+    let text = r#"[{"name": "no-quorum-policy", "longdesc": "What a partition does when it has no quorum.", "type": "enum", "default": "stop",
         "enum": ["freeze", "stop"]}, {"name": "batch-limit", "shortdesc": "Most actions at once", "type": "integer"}]"#;
     panel.names = serde_json::from_str(text).unwrap();
     let page = |panel: &Panel| {
@@ -182,7 +182,7 @@ fn a_property_comes_with_its_values_and_what_they_mean() {
     for part in [
         "<option value=\"freeze\" selected>freeze</option>",
         "default (stop)",
-        "What nodes do without quorum.",
+        "What a partition does when it has no quorum.",
         "<option value=\"batch-limit\">Most actions at once</option>",
     ] {
         assert!(shown.contains(part), "{part}: {shown}");

@@ -59,17 +59,19 @@ impl Client {
         }
         let protocol = |reason| ConnectError::Protocol { name: owned(), reason };
         if reply.transport != TYPE_SHARED_MEMORY {
-            return Err(protocol("it does not offer shared memory"));
+            return Err(protocol("it does not support shared memory"));
         }
         let granted = reply.max_message_size as usize;
         if granted == 0 || granted > MAX_MESSAGE_BYTES {
-            return Err(protocol("it grants an impossible message size"));
+            return Err(protocol("it announced an invalid message size"));
         }
         let ring = |path: &str| match Ring::open(path, granted) {
             Ok(ring) => Ok(ring),
             Err(Errno::ACCESS | Errno::PERM) => Err(ConnectError::Access { name: owned() }),
             Err(Errno::NOENT) => Err(ConnectError::NotRunning { name: owned() }),
-            Err(Errno::PROTO | Errno::INVAL) => Err(protocol("the rings have another size than announced")),
+            Err(Errno::PROTO | Errno::INVAL) => {
+                Err(protocol("the ring buffers differ from the announced size"))
+            }
             Err(errno) => Err(system(errno)),
         };
         let (request, response, event) = (ring(&reply.request)?, ring(&reply.response)?, ring(&reply.event)?);

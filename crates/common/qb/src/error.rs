@@ -9,16 +9,16 @@ pub enum ConnectError {
     #[error("service {name} is not running on this node")]
     NotRunning { name: String },
     /// The server refuses this user.
-    #[error("service {name} refuses this user: run as root or as a member of its group")]
+    #[error("service {name} denied access: run as root or as a member of its group")]
     Access { name: String },
     /// The server is not ready yet; try again later.
     #[error("service {name} is not ready yet, try again")]
     Again { name: String },
     /// The server did not answer in time.
-    #[error("service {name} does not answer")]
+    #[error("service {name} is not responding")]
     Timeout { name: String },
     /// The server's reply is invalid.
-    #[error("service {name} answered with something that is not libqb IPC: {reason}")]
+    #[error("service {name} sent an invalid libqb IPC reply: {reason}")]
     Protocol { name: String, reason: &'static str },
     #[error("cannot connect to service {name}: {errno}")]
     System { name: String, errno: Errno },
@@ -31,16 +31,16 @@ pub enum Error {
     #[error("the connection is closed")]
     Disconnected,
     /// Flow control or a full ring: nothing was sent, try again a little later.
-    #[error("the other side is busy, try again")]
+    #[error("the peer is busy, try again")]
     Again,
     /// Timed out waiting for a response.
-    #[error("no answer in time")]
+    #[error("timed out waiting for a reply")]
     Timeout,
     /// The message is larger than what was negotiated.
     #[error("message of {bytes} bytes is larger than the limit of {limit} bytes")]
     TooBig { bytes: usize, limit: usize },
     /// The ring's contents are corrupt.
-    #[error("the shared ring is damaged")]
+    #[error("the shared ring buffer is corrupt")]
     Damaged,
     #[error("system error: {0}")]
     System(Errno),

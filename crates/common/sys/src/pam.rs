@@ -47,7 +47,7 @@ unsafe extern "C" {
 pub enum PamError {
     #[error("a name or password with a NUL byte")]
     Nul,
-    #[error("PAM refuses (status {0}): see pam(3) and the system's log")]
+    #[error("PAM error (status {0}): see pam(3) and the system log")]
     Refused(i32),
 }
 

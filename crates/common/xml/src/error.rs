@@ -19,7 +19,7 @@ pub enum XmlError {
     #[error("the text has {0} bytes; at most {max} are accepted", max = crate::MAX_BYTES)]
     TooLarge(usize),
     /// Compressed data that expand to more than [`base::MAX_STREAM_BYTES`].
-    #[error("the decompressed data exceed the limit of {} MiB; if they are a real CIB, decompress the file first", base::MAX_STREAM_BYTES >> 20)]
+    #[error("the decompressed data exceeds the limit of {} MiB; if it is a valid CIB, decompress the file first", base::MAX_STREAM_BYTES >> 20)]
     TooLargeDecompressed,
     /// The bytes cannot be decoded: the compression or encoding is unknown, or the data is corrupt.
     #[error("{0}")]

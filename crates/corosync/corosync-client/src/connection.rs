@@ -68,7 +68,7 @@ impl Connection {
 
     fn call_once(&mut self, request: &[u8]) -> Result<Vec<u8>, Error> {
         let answer = self.client.request(request, CALL_TIMEOUT)?;
-        let header = ResponseHeader::decode(&answer).map_err(|_| Error::Protocol("an answer's header"))?;
+        let header = ResponseHeader::decode(&answer).map_err(|_| Error::Protocol("a reply header"))?;
         match Status(header.error) {
             Status::OK => Ok(answer),
             Status::TRY_AGAIN => Err(Error::TryAgain),
@@ -84,7 +84,7 @@ impl Connection {
     /// The next event (its id and whole message), without waiting.
     pub(crate) fn poll_event(&mut self) -> Result<Option<(i32, Vec<u8>)>, Error> {
         let Some(bytes) = self.client.recv_event(Duration::ZERO)? else { return Ok(None) };
-        let id = Reader::new(&bytes, "an event's header").i32(0)?;
+        let id = Reader::new(&bytes, "an event header").i32(0)?;
         Ok(Some((id, bytes)))
     }
 }

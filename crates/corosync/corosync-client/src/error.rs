@@ -86,23 +86,23 @@ pub enum Error {
     #[error(transparent)]
     Connect(#[from] ConnectError),
     /// Corosync exited or closed the connection; open a new one.
-    #[error("the engine has closed the connection")]
+    #[error("Corosync closed the connection")]
     Disconnected,
     /// Corosync was busy (synchronising, or under flow control) for the whole retry period.
-    #[error("the engine is busy, try again")]
+    #[error("Corosync is busy, try again")]
     TryAgain,
-    #[error("the engine does not answer")]
+    #[error("Corosync is not responding")]
     Timeout,
     /// The service refused the call.
-    #[error("the engine refuses: {0}")]
+    #[error("Corosync returned an error: {0}")]
     Status(Status),
     /// Corosync's message violates the protocol.
-    #[error("unexpected message of the engine in {0}")]
+    #[error("unexpected message from Corosync in {0}")]
     Protocol(&'static str),
     /// A name or value exceeds Corosync's limit.
     #[error("{what} is longer than {limit} bytes")]
     TooLong { what: &'static str, limit: usize },
-    #[error("cannot talk to the engine: {0}")]
+    #[error("cannot communicate with Corosync: {0}")]
     Ipc(qb::Error),
 }
 

@@ -485,7 +485,7 @@ impl Services {
 
     fn defer(&mut self, client: Client, bytes: &Bytes) {
         if self.deferred_bytes + bytes.len() > DEFERRED_MAX {
-            self.log(Level::Error, "CPG", "too many messages wait for the ring, one was dropped");
+            self.log(Level::Error, "CPG", "The send queue is full; dropped a message");
             return;
         }
         self.deferred_bytes += bytes.len();

@@ -221,7 +221,7 @@ impl Logger {
         }
         if self.dropped > 0 {
             let dropped = core::mem::take(&mut self.dropped);
-            let text = format!("{dropped} log lines were dropped, the disk is too slow");
+            let text = format!("Dropped {dropped} log lines because the disk is too slow");
             self.command(Command::Line {
                 at_ns: sys::clock::realtime_ns(),
                 level: Level::Warning,

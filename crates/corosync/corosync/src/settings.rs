@@ -356,9 +356,7 @@ fn id_of(address: IpAddr, map: &Map) -> Result<NodeId, SettingsError> {
 fn choose(found: &sys::names::Addresses, host: &str, version: &str) -> Result<IpAddr, SettingsError> {
     let found = found.get(host).map_or(&[][..], Vec::as_slice);
     if found.is_empty() {
-        return fail(format!(
-            "Can't resolve \"{host}\": no name service knows it (see getent ahosts {host})"
-        ));
+        return fail(format!("Can't resolve \"{host}\": name not found (check with getent ahosts {host})"));
     }
     let first = |v6: bool| found.iter().copied().find(|address| address.is_ipv6() == v6);
     let chosen = match version {

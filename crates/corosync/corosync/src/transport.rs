@@ -30,7 +30,7 @@ const BATCH_AFTER_PAUSE: usize = 16_384;
 /// Why the transport cannot be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum TransportError {
-    #[error("Cannot bind to {address}: {source}. Is another corosync running, or the port taken?")]
+    #[error("Cannot bind to {address}: {source}. Is another corosync running, or is the port in use?")]
     Bind { address: SocketAddr, source: io::Error },
     #[error("Cannot set up multicast group {group}: {source}")]
     Group { group: SocketAddr, source: io::Error },

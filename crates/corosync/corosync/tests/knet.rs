@@ -112,7 +112,7 @@ fn the_direction_of_a_fault_is_named() {
         move |ring: &Ring| names(ring, "-s") && names(ring, "-n")
     };
     ring.until("node 1 names its side", fault(1, "outgoing packets are lost"));
-    ring.until("node 2 names its side", fault(2, "nothing arrives"));
+    ring.until("node 2 names its side", fault(2, "no packets are received"));
     assert_eq!(ring.members(1), [1, 2]);
 }
 
@@ -222,8 +222,8 @@ fn a_second_link_waits_for_another_transport() {
             ring.links = 2;
             ring.totem = format!("{TOKEN}\n token_coefficient: 700\n transport: {transport}");
         });
-        let warns = said
-            .contains("Warning: With the new corosync.conf this node will not start again: Transport udpu");
+        let warns =
+            said.contains("Warning: This node will fail to start with the new corosync.conf: Transport udpu");
         assert_eq!(warns, transport == "udpu", "{said}");
         let line = "grep 'will not start again: Transport udpu supports only one link' /var/log/corosync/*";
         if transport == "udpu" {

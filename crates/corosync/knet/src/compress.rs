@@ -22,7 +22,7 @@ pub enum Method {
 /// An unknown or unsupported method name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MethodError {
-    #[error("knet_compression_model {0} is not available here; use zlib, lz4, lz4hc, bzip2, zstd or none")]
+    #[error("knet_compression_model {0} is not supported; use zlib, lz4, lz4hc, bzip2, zstd or none")]
     Unavailable(&'static str),
     #[error("knet_compression_model {0} is unknown; use zlib, lz4, lz4hc, bzip2, zstd or none")]
     Unknown(String),

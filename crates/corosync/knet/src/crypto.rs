@@ -83,7 +83,8 @@ impl core::fmt::Debug for Keys {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
     #[error(
-        "the key has {0} bytes, {KEY_MIN_BYTES} to {KEY_MAX_BYTES} are permitted; make a new one with corosync-keygen"
+        "the key has {0} bytes, {KEY_MIN_BYTES} to {KEY_MAX_BYTES} are permitted; generate a new one \
+         with corosync-keygen"
     )]
     Length(usize),
 }

@@ -141,7 +141,7 @@ impl Fault {
     pub fn text(self) -> &'static str {
         match self {
             Self::Outgoing => "outgoing packets are lost",
-            Self::Incoming => "nothing arrives",
+            Self::Incoming => "no packets are received",
             Self::Silent => "silent",
         }
     }

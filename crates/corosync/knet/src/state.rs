@@ -42,7 +42,7 @@ pub enum SendError {
     Unreachable,
     #[error("message is empty or longer than {MESSAGE_MAX} bytes")]
     Length,
-    #[error("too many datagrams wait to be sent")]
+    #[error("the send queue is full")]
     Full,
 }
 
@@ -491,7 +491,7 @@ impl Knet {
         match (found, old) {
             (None, _) => self.note(
                 Level::Warning,
-                format!("pmtud: host: {host} link: {number} answers no probe of the path MTU, using the least that IP guarantees"),
+                format!("pmtud: host: {host} link: {number} does not answer path MTU probes, using the minimum MTU"),
             ),
             (Some(new), old) if old.is_some_and(|old| old != new) => {
                 let old = old.unwrap_or(0);

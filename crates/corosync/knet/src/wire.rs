@@ -29,13 +29,13 @@ const TYPE_PROBE_REPLY: u8 = 0x84;
 pub enum WireError {
     #[error("packet is too short")]
     Short,
-    #[error("header version {0} is not spoken here")]
+    #[error("unsupported header version {0}")]
     Version(u8),
     #[error("unknown packet type {0:#04x}")]
     Type(u8),
     #[error("link number {0} is out of range")]
     Link(u8),
-    #[error("fragment {0} of {1} is impossible")]
+    #[error("invalid fragment {0} of {1}")]
     Fragment(u8, u8),
 }
 

@@ -90,7 +90,7 @@ impl Totem {
             return false;
         }
         self.nodes.proc.extend(callers);
-        self.enter_gather("join while the ring was formed");
+        self.enter_gather("join during ring formation");
         true
     }
 

@@ -154,7 +154,7 @@ impl Totem {
             return;
         }
         let silent: Vec<NodeId> = self.candidates().difference(&self.nodes.consensus).copied().collect();
-        self.note(Level::Debug, format!("No consensus from {silent:?}, taking them for failed."));
+        self.note(Level::Debug, format!("No consensus from {silent:?}, marking them as failed."));
         self.nodes.failed.extend(silent);
         self.enter_gather("consensus timeout");
     }

@@ -12,11 +12,13 @@ impl Totem {
         if !self.nodes.new_memb.contains(&self.me)
             || self.ring.seq <= self.old_ring.seq && !self.nodes.memb.is_empty()
         {
-            let text =
-                format!("BROKEN INVARIANT: ring {} after {} does not fit us.", self.ring, self.old_ring);
+            let text = format!(
+                "BROKEN INVARIANT: ring {} after {} is inconsistent with the local state.",
+                self.ring, self.old_ring
+            );
             self.note(Level::Error, text);
             self.restore_old_ring();
-            return self.enter_gather("a ring that does not fit");
+            return self.enter_gather("an inconsistent ring");
         }
         self.originated_token = false;
         self.flush_before_switch();

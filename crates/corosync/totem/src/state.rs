@@ -267,7 +267,7 @@ impl Totem {
         }
         if !self.names_known_nodes(&packet) {
             self.stats.rx_msg_dropped += 1;
-            self.note(Level::Debug, "Received packet names unknown nodes, ignored.".to_owned());
+            self.note(Level::Debug, "Received packet refers to unknown nodes, ignored.".to_owned());
             return;
         }
         // The token vouches for all members, so the ordinary traffic of a running ring need not be recorded.
@@ -421,7 +421,7 @@ impl Totem {
 
     fn accuse(&mut self, node: NodeId) {
         let text =
-            format!("Node {node} is gone: its host answers that nobody listens; forming new configuration.");
+            format!("Node {node} is down: its Corosync port is unreachable; forming new configuration.");
         self.note(Level::Notice, text);
         self.nodes.failed.insert(node);
         self.restore_old_ring();

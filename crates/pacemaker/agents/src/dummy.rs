@@ -35,7 +35,7 @@ fn foreign(parameters: &Parameters) -> Option<String> {
         .find(|name| !matches!(parameters.text(name), None | Some("0")));
     let is_deep = parameters.number(CHECK_LEVEL, 0).is_none_or(|level| level >= 10);
     let odd = odd.or(is_deep.then_some(CHECK_LEVEL))?;
-    Some(format!("{odd} is for the agent of the package pacemaker-resource-agents only"))
+    Some(format!("{odd} requires the agent from the pacemaker-resource-agents package"))
 }
 
 /// The state directories of the resource-agents package and of Pacemaker.
@@ -81,7 +81,7 @@ fn run(action: &Task, parameters: &Parameters) -> Outcome {
         }
         Task::Reload => Outcome::of(OcfExit::OK),
         Task::ValidateAll => validate(&file, is_pacemakers),
-        other => Outcome::because(OcfExit::UNIMPLEMENTED, format!("no action '{other}'")),
+        other => Outcome::because(OcfExit::UNIMPLEMENTED, format!("unsupported action '{other}'")),
     }
 }
 
@@ -96,7 +96,7 @@ fn monitor(file: &Path, is_silent: bool) -> Outcome {
     if file.is_file() {
         return Outcome::of(OcfExit::OK);
     }
-    let reason = if is_silent { String::new() } else { format!("{} is not there", file.display()) };
+    let reason = if is_silent { String::new() } else { format!("{} does not exist", file.display()) };
     Outcome::because(OcfExit::NOT_RUNNING, reason)
 }
 
@@ -106,7 +106,7 @@ fn validate(file: &Path, is_pacemakers: bool) -> Outcome {
     if is_pacemakers || std::fs::write(&probe, "").and_then(|()| std::fs::remove_file(&probe)).is_ok() {
         return Outcome::of(OcfExit::OK);
     }
-    Outcome::because(OcfExit::INVALID_PARAM, format!("{} cannot be written", file.display()))
+    Outcome::because(OcfExit::INVALID_PARAM, format!("cannot write {}", file.display()))
 }
 
 const fn parameter(
@@ -118,19 +118,19 @@ const fn parameter(
     Described { name, kind: "string", required: false, marks, default, short, long: short }
 }
 
-const STATE: &str = "File that remembers the state";
-const FAKE: &str = "A value without meaning, for tests";
+const STATE: &str = "Path of the state file";
+const FAKE: &str = "Dummy parameter, for testing";
 
 const HEARTBEAT_PARAMETERS: [Described; 2] =
     [parameter("state", "unique=\"1\"", "", STATE), parameter("fake", "unique=\"0\"", "dummy", FAKE)];
 
 const PACEMAKER_PARAMETERS: [Described; 6] = [
     parameter("state", "unique-group=\"state\"", "", STATE),
-    parameter("passwd", "reloadable=\"1\"", "", "A password without meaning, for tests"),
+    parameter("passwd", "reloadable=\"1\"", "", "Dummy password, for testing"),
     parameter("fake", "reloadable=\"1\"", "dummy", FAKE),
-    parameter("op_sleep", "reloadable=\"1\"", "0", "Seconds that each operation takes"),
-    parameter("fail_start_on", "reloadable=\"1\"", "", "Host on which a start says that it has failed"),
-    parameter("envfile", "reloadable=\"1\"", "", "File that gets the environment of each call"),
+    parameter("op_sleep", "reloadable=\"1\"", "0", "Number of seconds to sleep during each operation"),
+    parameter("fail_start_on", "reloadable=\"1\"", "", "Host on which the start action reports a failure"),
+    parameter("envfile", "reloadable=\"1\"", "", "File to which the environment of each call is appended"),
 ];
 
 fn describe(name: (&str, &str), parameters: &[Described], more: &[(&str, &str, &str, &str)]) -> String {
@@ -144,8 +144,8 @@ fn describe(name: (&str, &str), parameters: &[Described], more: &[(&str, &str, &
         ("validate-all", "20s", "", ""),
         ("meta-data", "5s", "", ""),
     ];
-    let long = "Remembers whether it was started, and nothing else.";
-    metadata(name, "Does nothing", long, parameters, &[actions.as_slice(), more].concat())
+    let long = "A dummy resource agent that only tracks whether it is running. Useful for testing.";
+    metadata(name, "Example stateless resource agent", long, parameters, &[actions.as_slice(), more].concat())
 }
 
 #[cfg(test)]

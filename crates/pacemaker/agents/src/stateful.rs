@@ -16,7 +16,9 @@ pub(crate) const AGENT: Agent = Agent {
     metadata: describe,
     run,
     foreign: |parameters| {
-        parameters.text("envfile").map(|_| "envfile is for the packaged agent only".to_string())
+        parameters
+            .text("envfile")
+            .map(|_| "envfile requires the agent from the pacemaker-resource-agents package".to_string())
     },
     is_stopped: |_| false,
     is_instant: |_, _| false,
@@ -52,7 +54,7 @@ fn run(action: &Task, parameters: &Parameters) -> Outcome {
             Outcome::of(OcfExit::OK)
         }
         (Task::ValidateAll | Task::ReloadAgent, _) => Outcome::of(OcfExit::OK),
-        (other, _) => Outcome::because(OcfExit::UNIMPLEMENTED, format!("no action '{other}'")),
+        (other, _) => Outcome::because(OcfExit::UNIMPLEMENTED, format!("unsupported action '{other}'")),
     }
 }
 
@@ -76,7 +78,7 @@ fn monitor(parameters: &Parameters, state: Option<&str>) -> Outcome {
         Some(PROMOTED) => OcfExit::RUNNING_PROMOTED,
         Some(UNPROMOTED) => OcfExit::OK,
         Some(other) => {
-            return Outcome::because(OcfExit::UNKNOWN_ERROR, format!("'{other}' is no state"));
+            return Outcome::because(OcfExit::UNKNOWN_ERROR, format!("invalid state '{other}'"));
         }
     };
     // A probe may be the first time that this cluster sees the resource.
@@ -109,9 +111,9 @@ fn describe() -> String {
         long: short,
     };
     let parameters = [
-        parameter("state", "unique-group=\"state\"", "File that remembers the state"),
-        parameter("envfile", "reloadable=\"1\"", "File that gets the environment of each call"),
-        parameter("notify_delay", "reloadable=\"1\"", "Seconds that a notification takes"),
+        parameter("state", "unique-group=\"state\"", "Path of the state file"),
+        parameter("envfile", "reloadable=\"1\"", "File to which the environment of each call is appended"),
+        parameter("notify_delay", "reloadable=\"1\"", "Number of seconds to sleep during a notification"),
     ];
     let actions = [
         ("start", "20s", "", ""),
@@ -125,6 +127,6 @@ fn describe() -> String {
         ("validate-all", "30s", "", ""),
         ("meta-data", "5s", "", ""),
     ];
-    let long = "Remembers whether it was started and promoted, and nothing else.";
-    metadata(("Stateful", "1.1"), "Does nothing, in two roles", long, &parameters, &actions)
+    let long = "A dummy promotable resource agent that only tracks its role. Useful for testing.";
+    metadata(("Stateful", "1.1"), "Example stateful resource agent", long, &parameters, &actions)
 }

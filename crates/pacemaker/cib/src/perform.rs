@@ -230,8 +230,8 @@ fn reject_future_feature_set(cib: &Document) -> Result<(), Failure> {
         return Ok(());
     }
     let message = format!(
-        "crm_feature_set='{feature_set}' needs a manager that knows this feature set; ours is {}: \
-         update Relevo on all nodes first",
+        "crm_feature_set='{feature_set}' is newer than the supported feature set {}: upgrade Relevo on \
+         all nodes first",
         base::CRM_FEATURE_SET
     );
     let mut details = Document::new("failed");

@@ -289,9 +289,9 @@ impl Replica {
         let (name, Generation { term, made, .. }) =
             (self.names.get(&from).map_or("", String::as_str), self.standing);
         let text = format!(
-            "BROKEN INVARIANT: an older CIB, that of {name}, was to take the place of ours, which had quorum later (term \
-             {term}, {}.{}). It is not taken, and all nodes get ours. This is a fault of the program: please report it with \
-             this log",
+            "BROKEN INVARIANT: an older CIB from {name} was about to replace the local one, which had \
+             quorum more recently (term {term}, {}.{}). Rejecting it and syncing the local CIB to all \
+             nodes. This is a bug: please report it with this log",
             made.0, made.1
         );
         let own = self.name.clone();
@@ -514,7 +514,8 @@ impl Replica {
         let (is_newer, is_mixed) = (theirs.version > ours, self.terms.is_mixed());
         let source = if is_newer && !is_mixed { name } else { &self.name }.to_string();
         let text = format!(
-            "The CIB {ours} ({digest}) differs from that of {name}: {} ({}). All nodes get that of {source}",
+            "The local CIB {ours} ({digest}) differs from the CIB on {name}: {} ({}). Syncing the CIB \
+             from {source} to all nodes",
             theirs.version, theirs.digest
         );
         let mut events = vec![Event::Log(text)];

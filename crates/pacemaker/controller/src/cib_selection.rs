@@ -157,7 +157,7 @@ impl Controller {
             self.claims.heard.remove(&node);
             return self.wants_other_copy(env);
         };
-        self.log(&format!("The configuration of {name} ({version}) goes on: asking for it"));
+        self.log(&format!("{name} has the best CIB ({version}): requesting it"));
         self.sync_wait = Some(SyncWait { node, until_ms: env.now_ms + SYNC_TIMEOUT_MS });
         self.outputs.push_back(Output::SyncFrom(name));
         true

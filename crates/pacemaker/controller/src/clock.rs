@@ -9,7 +9,7 @@ const FUTURE_S: i64 = 60;
 impl Controller {
     /// Handles a wall clock step, which may change the result of rules and failure expiry.
     pub fn handle_clock_set(&mut self, env: &Env<'_>) {
-        self.request_transition("the clock was set");
+        self.request_transition("System clock changed");
         self.progress(env);
     }
 

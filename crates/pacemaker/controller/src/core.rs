@@ -15,6 +15,7 @@ use crate::fence_race::{FenceRace, RecentOperations};
 use crate::fencing::Fenced;
 use crate::invariants::ActiveNodes;
 use crate::isolation::Eviction;
+use crate::log::Level;
 use crate::message::Messages;
 use crate::peers::{Join, Peers};
 use crate::quorum::QuorumHistory;
@@ -133,7 +134,7 @@ pub enum Output {
     /// The daemon may exit.
     Exit,
     /// A line for the log.
-    Log(String),
+    Log(Level, String),
 }
 
 /// The controller's current role.
@@ -212,6 +213,7 @@ pub struct Controller {
     pub(crate) membership_wait_ms: Option<u64>,
     /// How often the CIB was corrected for the pending scheduler run.
     pub(crate) corrections: u32,
+    pub(crate) logged_state: &'static str,
 }
 
 impl Controller {
@@ -264,6 +266,7 @@ impl Controller {
             attribute_waits: Waits::default(),
             membership_wait_ms: None,
             corrections: 0,
+            logged_state: "S_STARTING",
         }
     }
 
@@ -374,6 +377,10 @@ impl Controller {
                 changed.push(peer.id);
             }
         }
+        self.log_membership(&changed);
+        if quorum_changed {
+            self.log_quorum();
+        }
         self.update_membership_wait(env);
         match (quorum_changed, quorate) {
             (true, false) => self.quorum_lost(env),
@@ -390,13 +397,13 @@ impl Controller {
         if self.role == Role::Dc {
             if quorum_changed {
                 self.write_root(env, &[("have-quorum", if quorate { "1" } else { "0" })]);
-                self.request_transition("quorum changed");
+                self.request_transition("Quorum changed");
             }
             let others: Vec<NodeId> = changed.into_iter().filter(|id| *id != self.config.id).collect();
             let known = self.without_unseen(env, &others);
             if !others.is_empty() {
                 self.write_node_states(env, &known, "peer_update_callback");
-                self.request_transition("membership changed");
+                self.request_transition("Membership changed");
             }
         }
         self.progress(env);
@@ -462,7 +469,7 @@ impl Controller {
             let name = self.peers.0.get(id).map(|peer| peer.name.clone()).unwrap_or_default();
             for graph in &mut self.graphs {
                 if !graph.fail_node(&name).is_empty() {
-                    graph.abort("a node with running actions was lost");
+                    graph.abort("Node with pending actions lost");
                 }
             }
         }
@@ -471,17 +478,17 @@ impl Controller {
             return self.stop_after_stall(env, left.len());
         }
         if self.dc.is_some_and(|dc| left.contains(&dc)) {
+            self.log(&format!("Our peer on the DC ({}) is dead", self.dc_name().unwrap_or_default()));
             self.dc = None;
-            self.log("The DC is gone: electing another one");
             self.start_election(env);
         } else if lost_candidate && !self.election.is_running() {
             // The candidate's join offer will never arrive, and no other node is waiting for one.
-            self.log("Who was to be the DC is gone: electing another one");
+            self.log("Lost the DC candidate: starting an election");
             self.start_election(env);
         } else if self.role == Role::Dc {
             self.write_node_states(env, &self.without_unseen(env, left), "peer_update_callback");
             self.forget_attributes_of(left);
-            self.request_transition("a peer left");
+            self.request_transition("Peer left");
         }
         if self.election.is_running() {
             self.check_election(env);
@@ -505,7 +512,7 @@ impl Controller {
     /// Handles an applied CIB change; `env.cib` is the resulting state and `patch` the diff. `is_replaced`: the status
     /// section was replaced by that of another copy.
     pub fn handle_cib_change(&mut self, env: &Env<'_>, patch: Option<Element<'_>>, is_replaced: bool) {
-        debug_assert!(patch.is_some() || !self.reads_changes(), "a change that nobody has looked at");
+        debug_assert!(patch.is_some() || !self.reads_changes(), "Unprocessed CIB change");
         if let Some(patch) = patch {
             self.read_change(env, patch, is_replaced);
         }
@@ -528,7 +535,7 @@ impl Controller {
             }
             self.confirm_removals(&found.removals);
             if self.is_claimed_by_another(env) {
-                self.request_transition("the CIB tells of another leader or quorum");
+                self.request_transition("DC or quorum in the CIB is out of date");
             }
         } else if self.is_stopping_without_quorum() {
             self.continue_quorum_loss(env, patch);
@@ -544,7 +551,7 @@ impl Controller {
     pub fn handle_cib_reply(&mut self, env: &Env<'_>, call: u32, error: Option<base::CibError>) {
         self.calls.remove(&call);
         if let Some(error) = error.filter(|error| *error != base::CibError::NotFound) {
-            self.log(&format!("A change of the CIB was refused: {error}"));
+            self.log(&format!("CIB update failed: {error}"));
         }
         self.progress(env);
     }
@@ -571,10 +578,9 @@ impl Controller {
             graph.holders = ActiveNodes::of(env.cib, &graph.starts());
             if self.defers_fencing(env, &graph) {
                 self.log(&format!(
-                    "Deferring transition {id}: nodes that it would fence may be about to join"
+                    "Deferring transition {id}: nodes scheduled for fencing may be about to join"
                 ));
             } else if graph.len() > 0 && (!self.is_alone || graph.has_orders()) {
-                self.log(&format!("Transition {id} with {} actions", graph.len()));
                 self.begin_graph(graph);
             } else if self.is_alone {
                 self.leave_or_try_again(env);
@@ -593,7 +599,7 @@ impl Controller {
         if self.scheduling == Some(id) {
             self.scheduling = None;
             self.recheck_ms = Some(env.now_ms + DEFAULT_RECHECK_MS);
-            self.log(&format!("No decision: {reason}"));
+            self.log_at(Level::Error, format!("Could not calculate transition {id}: {reason}"));
         }
     }
 
@@ -616,7 +622,7 @@ impl Controller {
         }
         if due(self.quorum.deferred_until_ms) {
             self.quorum.deferred_until_ms = None;
-            self.request_transition("absent nodes have not joined");
+            self.request_transition("Absent nodes did not join");
         }
         self.delayed_until_ms.take_if(|at| *at <= now);
         if due(self.join_deadline_ms) {
@@ -625,7 +631,7 @@ impl Controller {
         }
         if due(self.sync_wait.map(|wait| wait.until_ms)) {
             self.sync_wait = None;
-            self.log("A better CIB did not arrive in time: going on with ours");
+            self.log("Timed out waiting for a newer CIB: continuing with the local one");
             self.finish_sync(env);
         }
         if due(self.membership_wait_ms) {
@@ -633,7 +639,7 @@ impl Controller {
         }
         self.quorum_loss_state.others_until_ms.take_if(|at| *at <= now);
         for name in self.peers.give_up_returns(now) {
-            self.log(&format!("The controller of {name} has not come back: deciding without it"));
+            self.log(&format!("The controller on {name} did not return in time: scheduling without it"));
         }
         self.attribute_waits.expire(now);
         if due(self.stop_retry_state.next_ms) {
@@ -641,11 +647,11 @@ impl Controller {
         }
         if due(self.refused_until_ms) {
             self.refused_until_ms = None;
-            self.request_transition("an order was refused");
+            self.request_transition("Action refused");
         }
         if due(self.recheck_ms) {
             self.recheck_ms = None;
-            self.request_transition("it is time for a regular look");
+            self.request_transition("Cluster recheck timer expired");
         }
         self.expire_actions(env);
         self.progress(env);
@@ -661,6 +667,11 @@ impl Controller {
 
     /// Advances the join, the transition and the next scheduler run as far as possible.
     pub(crate) fn progress(&mut self, env: &Env<'_>) {
+        self.advance(env);
+        self.log_state();
+    }
+
+    fn advance(&mut self, env: &Env<'_>) {
         self.run_graphs(env);
         if self.role != Role::Dc {
             return;
@@ -688,7 +699,7 @@ impl Controller {
             self.corrections = 0;
             let decision = self.next_scheduler_run();
             self.scheduling = Some(decision);
-            self.log(&format!("Asking for decision {decision}: {reason}"));
+            self.log(&format!("Calculating transition {decision}: {reason}"));
             self.outputs.push_back(Output::Schedule(decision));
         }
     }
@@ -761,10 +772,6 @@ impl Controller {
             set("crm-debug-origin", origin);
         }
         self.change_cib(Operation::Modify, Some("status"), options::CAN_CREATE, Some(status));
-    }
-
-    pub(crate) fn log(&mut self, text: &str) {
-        self.outputs.push_back(Output::Log(text.to_string()));
     }
 }
 

@@ -72,7 +72,7 @@ impl Controller {
         match self.role {
             Role::Dc => {
                 // The current or pending transition assumes that these nodes are absent.
-                self.request_transition("a peer came");
+                self.request_transition("Peer joined");
                 for id in others {
                     self.offer(env, id);
                 }
@@ -122,7 +122,7 @@ impl Controller {
     /// No better candidate has voted within `election-timeout`. A controller that hangs must not leave the cluster
     /// without a DC.
     pub(crate) fn election_expired(&mut self, env: &Env<'_>) {
-        self.log("Election timed out: taking over without the missing votes");
+        self.log("Election timed out: becoming DC without the missing votes");
         self.election.stop();
         self.take_over(env);
     }
@@ -150,7 +150,7 @@ impl Controller {
             Verdict::Lost => {
                 self.election.stop();
                 if self.role == Role::Dc {
-                    self.log(&format!("{name} is preferred as DC: giving the lead away"));
+                    self.log(&format!("{name} is preferred as DC: releasing the DC role"));
                 }
                 self.resign();
                 let candidate_timeout_ms = self.election.candidate_timeout_ms(DC_DEADTIME_MS);
@@ -206,7 +206,7 @@ impl Controller {
 
     /// Takes over as DC after winning the election, and sends join offers to all nodes.
     fn take_over(&mut self, env: &Env<'_>) {
-        self.log("This node is the DC now");
+        self.log("Taking over DC status for this partition");
         self.has_stalled = false;
         self.role = Role::Dc;
         self.election.settle();
@@ -230,7 +230,7 @@ impl Controller {
         for id in running {
             self.offer(env, id);
         }
-        self.request_transition("a DC took over");
+        self.request_transition("DC takeover");
         if self.shutting_down {
             self.peer_wants_shutdown(env, self.config.id);
         }

@@ -31,14 +31,11 @@ impl Controller {
         }
         let ended = self.graphs.iter().position(|graph| graph.id == transition && graph.is_over());
         if let Some(graph) = ended.map(|place| self.graphs.remove(place)) {
-            let end = match (&graph.aborted, graph.is_complete()) {
-                (Some(reason), _) => format!("stopped ({reason})"),
-                (None, true) => "complete".to_string(),
-                (None, false) => "incomplete".to_string(),
-            };
-            self.log(&format!("Transition {} is {end}", graph.id));
+            self.log_end(&graph);
             // Whatever aborted the transition, the target state has not been reached.
-            let again = graph.aborted.or_else(|| self.is_alone.then(|| "is everything stopped?".to_string()));
+            let again = graph
+                .aborted
+                .or_else(|| self.is_alone.then(|| "Checking that all resources are stopped".to_string()));
             if let Some(reason) = again {
                 self.wants_transition.get_or_insert(reason);
             }
@@ -58,7 +55,7 @@ impl Controller {
                 if !self.peers.by_name(&node).is_some_and(|peer| peer.is_running) {
                     if let Some(graph) = self.graph_mut(transition) {
                         graph.confirm(id, true);
-                        graph.abort("a node that should act is gone");
+                        graph.abort("Target node of an action lost");
                     }
                     return;
                 }
@@ -66,6 +63,7 @@ impl Controller {
                 let root = op.root();
                 let key = format!("{id}:{transition}:{}:{}", action.target_rc, self.config.uuid);
                 op.set_attr(root, "transition-key", &key);
+                self.log_initiation(id, op.root_element(), &node);
                 let route = Route { task: "lrm_invoke", to: "lrmd", from: "tengine", host: Some(&node) };
                 let message = self.messages.request("execute_rsc_action", route, env.wall_s, Some(&op));
                 self.outputs.push_back(Output::Send { host: Some(node), message });
@@ -112,7 +110,7 @@ impl Controller {
                     operation: None,
                 });
             }
-            other => self.log(&format!("Action {id} ({other}) needs nothing here")),
+            other => self.log(&format!("Action {id} ({other}) requires no execution")),
         }
         true
     }

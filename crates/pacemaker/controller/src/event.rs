@@ -118,9 +118,9 @@ pub(crate) fn digest(patch: Element<'_>, cib: &Document, graphs: &[Graph]) -> Di
         if path == "/cib" && operation == "modify" {
             root_change(change, &mut found);
         } else if path.starts_with("/cib/configuration") {
-            found.reason.get_or_insert_with(|| format!("configuration change ({operation} {path})"));
+            found.reason.get_or_insert_with(|| format!("Configuration change ({operation} {path})"));
         } else if path.starts_with("/cib/status/tickets") {
-            found.reason.get_or_insert_with(|| "ticket change".into());
+            found.reason.get_or_insert_with(|| "Ticket attribute change".into());
         } else if path.starts_with("/cib/status") {
             let removal = (operation == "delete").then(|| Removal::at(path)).flatten();
             // A cancelled monitor changes nothing for the scheduler. A deleted resource has to be probed again.
@@ -135,7 +135,7 @@ pub(crate) fn digest(patch: Element<'_>, cib: &Document, graphs: &[Graph]) -> Di
                 found.reason = None;
             }
         } else if operation == "create" {
-            found.reason.get_or_insert_with(|| "a section was replaced".into());
+            found.reason.get_or_insert_with(|| "CIB section replaced".into());
         }
     }
     found
@@ -145,7 +145,7 @@ pub(crate) fn digest(patch: Element<'_>, cib: &Document, graphs: &[Graph]) -> Di
 fn root_change(change: Element<'_>, found: &mut Digest) {
     let names = change.child("change-list").into_iter().flat_map(|list| list.children());
     if names.into_iter().any(|attr| attr.attr("name") == Some("have-quorum")) {
-        found.reason.get_or_insert_with(|| "quorum changed".into());
+        found.reason.get_or_insert_with(|| "Quorum changed".into());
     }
 }
 
@@ -158,10 +158,10 @@ fn status_change(change: Element<'_>, path: &str, operation: &str, cib: &Documen
     }
     match operation {
         "delete" if path.contains("/lrm_rsc_op") || path.contains("/lrm") => {
-            found.reason.get_or_insert_with(|| "resource history removal".into());
+            found.reason.get_or_insert_with(|| "Resource history removal".into());
         }
         "delete" => {
-            found.reason.get_or_insert_with(|| "node state removal".into());
+            found.reason.get_or_insert_with(|| "Node state removal".into());
         }
         "create" => {
             for content in change.children() {
@@ -173,7 +173,7 @@ fn status_change(change: Element<'_>, path: &str, operation: &str, cib: &Documen
             if let Some(op) = result.filter(|element| element.name() == "lrm_rsc_op") {
                 note_result(result_of(op, path, node_id, cib), found);
             } else if result.and_then(|resource| resource.attr(LOCK)) == Some(LIFTED) {
-                found.reason.get_or_insert_with(|| "a shutdown lock was lifted".into());
+                found.reason.get_or_insert_with(|| "Shutdown lock cleared".into());
             }
         }
         _ => {}
@@ -198,7 +198,7 @@ fn created(content: Element<'_>, path: &str, node_id: Option<&str>, cib: &Docume
             }
             // The first ticket comes together with its section.
             "ticket_state" => {
-                found.reason.get_or_insert_with(|| "ticket change".into());
+                found.reason.get_or_insert_with(|| "Ticket attribute change".into());
             }
             NvPair::ELEMENT => {
                 let name = element.attr("name").unwrap_or("").to_string();
@@ -219,7 +219,7 @@ fn attribute_reason(change: Element<'_>, path: &str, operation: &str) -> String 
         }
         None => format!("{} doing {operation}", quoted_after(path, "nvpair[@id='").unwrap_or(path)),
     };
-    format!("transient attribute change ({what})")
+    format!("Transient attribute change ({what})")
 }
 
 fn attribute_change(change: Element<'_>, path: &str, node_id: &str, found: &mut Digest) {

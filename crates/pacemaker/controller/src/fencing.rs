@@ -76,7 +76,7 @@ impl Controller {
             graph.confirm(action, !matches!(end, Fencing::Confirmed | Fencing::Unfenced));
         }
         match end {
-            Fencing::Failed => self.request_transition(&format!("fencing of {node} failed")),
+            Fencing::Failed => self.request_transition(&format!("Fencing of {node} failed")),
             Fencing::Confirmed if !is_ours => self.request_transition(&format!("{node} was fenced")),
             // Actions that do not depend on the fencing continue in any case.
             _ => {}
@@ -107,7 +107,7 @@ impl Controller {
     /// rejoin, so that it is either declared lost or reports its current resources.
     fn mark_fenced(&mut self, env: &Env<'_>, node: &str) {
         let Some(peer) = self.peers.by_name_mut(node) else {
-            return self.log(&format!("{node} was fenced, but no node of this name is known"));
+            return self.log(&format!("{node} was fenced, but is not a known node"));
         };
         peer.join = Join::None;
         peer.returns_by_ms = None;

@@ -152,12 +152,13 @@ fn against_start(
     }
     let (other, is_there) =
         others.find(|(_, is_there)| *is_there || holders.waits_for_fencing(env, resource))?;
-    let next = format!("if it does not run on {other}: pcs resource refresh {resource}");
+    let next = format!("if it is not active on {other}, run: pcs resource refresh {resource}");
     Some(match is_there {
-        true => format!("{resource} was to start on {node} while it runs on {other}; {next}"),
+        true => format!("{resource} was about to start on {node} while active on {other}; {next}"),
         false => format!(
-            "{resource} was to start on {node}, and {other}, which ran it, is lost and not fenced; if {other} is surely \
-             off: pcs stonith confirm {other}"
+            "{resource} was about to start on {node}, but its previous node {other} is lost and has \
+             not been fenced; if you have verified that {other} is powered off, run: pcs stonith \
+             confirm {other}"
         ),
     })
 }
@@ -199,8 +200,9 @@ impl Controller {
         let (operation, node) = (&action.operation, &action.node);
         if !action.gives_up() && self.quorum_loss_state.is_awaited() {
             return Some(format!(
-                "{operation} on {node} was to begin before others have stopped what they ran; if nothing goes on: pcs \
-                 cluster stop {node}, then pcs cluster start {node}"
+                "{operation} on {node} was about to begin before other nodes stopped their resources; \
+                 if the cluster makes no progress, run: pcs cluster stop {node}, then pcs cluster \
+                 start {node}"
             ));
         }
         if *operation == Task::Fence {
@@ -220,8 +222,8 @@ impl Controller {
         (is_well && is_off && !is_given_up && !has_fencing_reason(env.cib, &action.node)).then(|| {
             let node = &action.node;
             format!(
-                "{node} was to be fenced, takes part in the cluster, and nothing has failed there; if it has to be: pcs \
-                 stonith fence {node}"
+                "{node} was about to be fenced although it is a healthy member; to fence it anyway, \
+                 run: pcs stonith fence {node}"
             )
         })
     }
@@ -230,13 +232,16 @@ impl Controller {
     pub(crate) fn refuse(&mut self, env: &Env<'_>, transition: i32, id: i32, objection: &str) {
         if let Some(graph) = self.graphs.iter_mut().find(|graph| graph.id == transition) {
             graph.confirm(id, true);
-            graph.abort("an order was refused");
+            graph.abort("Action refused");
         }
         self.refused_until_ms.get_or_insert(env.now_ms + PAUSE_MS);
-        self.log(&format!(
-            "BROKEN INVARIANT: {objection}. It is not done, and decided anew. This is a fault of the program: please report \
-             it with the newest file of /var/lib/pacemaker/pengine"
-        ));
+        self.log_at(
+            crate::Level::Error,
+            format!(
+                "BROKEN INVARIANT: {objection}. Refusing the action and recalculating the transition. This \
+             is a bug: please report it with the newest file in /var/lib/pacemaker/pengine"
+            ),
+        );
     }
 }
 

@@ -55,7 +55,9 @@ impl Controller {
 
     /// The others continued without this node. It must report to their DC before it does anything.
     pub(crate) fn wait_for_others(&mut self, env: &Env<'_>) {
-        self.log("The others went on without this node: asking them what they have taken over");
+        self.log(
+            "The other nodes formed a membership without this node: querying which resources they took over",
+        );
         self.election.stop();
         self.resign();
         self.seek_deadline_ms = Some(env.now_ms + OFFER_WAIT_MS);
@@ -100,7 +102,7 @@ impl Controller {
         let list: Vec<&str> = resources.iter().map(String::as_str).collect();
         let name = self.peers.entry(node).name.clone();
         self.log(&format!(
-            "{name} was taken for lost and still runs {}: to be stopped there",
+            "{name} was considered lost but still runs {}: stopping them there",
             list.join(" ")
         ));
         let decision = self.next_scheduler_run();
@@ -132,7 +134,7 @@ impl Controller {
     /// Corosync exited and did not return in time. The other nodes will take over the local resources, so they are stopped;
     /// [`Output::Exit`] follows.
     pub fn handle_corosync_lost(&mut self, env: &Env<'_>) {
-        self.log("The engine has not come back: stopping all resources of this node");
+        self.log("Corosync did not return in time: stopping all local resources");
         self.election.stop();
         self.resign();
         self.is_alone = true;
@@ -149,7 +151,7 @@ impl Controller {
             peer.returns_by_ms = None;
             peer.join = if is_own { Join::Confirmed } else { Join::None };
         }
-        self.request_transition("the engine is gone");
+        self.request_transition("Corosync connection lost");
         self.progress(env);
     }
 }

@@ -296,7 +296,7 @@ impl Controller {
         // A rejected node is not waited for.
         peer.join = Join::None;
         if major(feature_set) != major(base::CRM_FEATURE_SET) {
-            self.log(&format!("{name} speaks feature set {feature_set}: refused"));
+            self.log(&format!("Rejecting join request from {name}: incompatible feature set {feature_set}"));
             self.send_to_member(env, "join_ack_nack", &name, &[("join_ack_nack", "false")]);
             return;
         }
@@ -304,8 +304,8 @@ impl Controller {
         let schema = env.cib.attr(env.cib.root(), "validate-with").unwrap_or("");
         if message.attr(cib::message::STANDING).is_none() && !can_read(feature_set, schema) {
             self.log(&format!(
-                "{name} may not join: its Pacemaker (feature set {feature_set}) cannot read a configuration with \
-                 validate-with='{schema}'; update it first"
+                "Rejecting join request from {name}: its Pacemaker (feature set {feature_set}) does \
+                 not support validate-with='{schema}'; upgrade it first"
             ));
             self.send_to_member(env, "join_ack_nack", &name, &[("join_ack_nack", "false")]);
             return;
@@ -382,7 +382,7 @@ impl Controller {
             return;
         }
         if message.attr("join_ack_nack") != Some("true") {
-            self.log("The DC refuses this node: its feature set does not fit");
+            self.log("The DC rejected this node's join request: incompatible feature set");
             self.outputs.push_back(Output::Exit);
             return;
         }
@@ -461,7 +461,7 @@ impl Controller {
             return self.start_election(env);
         }
         self.write_node_states(env, &silent, "do_state_transition");
-        self.request_transition("a join timed out");
+        self.request_transition("Join timed out");
     }
 
     /// `join-finalization-timeout` has expired. If an accepted node has not confirmed, the join starts over.

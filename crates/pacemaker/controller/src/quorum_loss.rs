@@ -50,7 +50,7 @@ impl Controller {
         if !stops_without_quorum(&env.options()) {
             return;
         }
-        self.log("Quorum is lost: stopping at once what may not run without it");
+        self.log("Quorum lost: immediately stopping local resources that require quorum");
         self.ask_what_to_stop();
     }
 
@@ -70,7 +70,10 @@ impl Controller {
             && !is_on_its_way
             && self.is_taken_over_unseen(env)
         {
-            self.log("This node had no quorum meanwhile: stopping at once what the others can have started");
+            self.log(
+                "This node was temporarily without quorum: immediately stopping resources that other nodes \
+                may have started",
+            );
             self.ask_what_to_stop();
         }
     }

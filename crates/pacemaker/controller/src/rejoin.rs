@@ -15,7 +15,7 @@ impl Controller {
         if self.role != Role::Dc {
             return;
         }
-        self.log("The CIB was replaced: asking all nodes what runs on them");
+        self.log("The CIB was replaced: requesting resource history from all nodes");
         self.write_dc_facts(env);
         self.forget_attributes_of_absent(env);
         // A node that is still joining has not confirmed yet, and will do so on top of the new copy.
@@ -24,6 +24,6 @@ impl Controller {
         for id in confirmed {
             self.offer(env, id);
         }
-        self.request_transition("the CIB was replaced");
+        self.request_transition("CIB replaced");
     }
 }

@@ -7,6 +7,7 @@ use xml::{Document, Element};
 use crate::core::{Controller, Env, Output, Role};
 use crate::event::{Digest, OperationResult, Removal};
 use crate::history::{Digests, Record};
+use crate::log::{Level, unexpected};
 use crate::transition::{Graph, Purpose};
 
 /// Id suffix of a resource's last-failure history entry.
@@ -23,7 +24,7 @@ impl Controller {
         self.graphs.iter_mut().for_each(|graph| graph.holders.note(result));
         let Some(key) = &result.key else {
             if result.status != OpStatus::Pending {
-                self.request_transition("a result without a transition key");
+                self.request_transition("Result without a transition key");
             }
             return;
         };
@@ -38,7 +39,7 @@ impl Controller {
         }
         if result.operation == Task::Delete {
             // The rest of the transition relies on the deleted history, so the resource must be probed first.
-            self.request_transition("resource history removal");
+            self.request_transition("Resource history removal");
         }
         let is_as_expected = OcfExit(result.rc).effective() == OcfExit(key.target_rc);
         let is_bad = result.status.is_error() || (result.status == OpStatus::Done && !is_as_expected);
@@ -59,19 +60,24 @@ impl Controller {
         if failed {
             let what = format!("{}_{}_{}", result.resource, result.operation, result.interval_ms);
             if !result.is_repeated {
-                self.log(&format!(
-                    "{what} on {}: result {} (expected {})",
-                    result.node, result.rc, key.target_rc
-                ));
+                let unexpected = unexpected(result, key.target_rc);
+                self.log(&format!("Transition {} action {} {unexpected}", key.transition, key.action));
             }
-            self.request_transition(&format!("{what} failed on {}", result.node));
+            let is_probe = result.operation == Task::Monitor && result.interval_ms == 0;
+            let is_found = is_probe
+                && result.status == OpStatus::Done
+                && [OcfExit::OK, OcfExit::RUNNING_PROMOTED].contains(&OcfExit(result.rc).effective());
+            self.request_transition(&match is_found {
+                true => format!("Probe found {} active on {}", result.resource, result.node),
+                false => format!("{what} failed on {}", result.node),
+            });
             let meant = self.graphs.iter_mut().find(|graph| matched && ours && graph.id == key.transition);
             meant
                 .filter(|_| result.status != OpStatus::Invalid)
                 .into_iter()
                 .for_each(|graph| graph.keep_promises(key.action));
         } else if !matched && result.status == OpStatus::Done {
-            self.request_transition("a result that this transition does not know");
+            self.request_transition("Unexpected action result");
         }
     }
 
@@ -125,8 +131,11 @@ impl Controller {
             }
         }
         for action in lost {
-            self.log(&format!("No result of {action} within its timeout plus cluster-delay"));
-            self.request_transition("an action was not reported in time");
+            self.log_at(
+                Level::Error,
+                format!("No result for {action} within its timeout plus cluster-delay"),
+            );
+            self.request_transition("Action lost");
         }
         for state in states {
             self.change_cib(cib::Operation::Modify, Some("status"), cib::options::CAN_CREATE, Some(state));
@@ -138,6 +147,12 @@ impl Controller {
         let fatal = env.options().is_on("start-failure-is-fatal");
         let infinite = (result.operation == Task::Start && fatal) || result.operation == Task::Stop;
         let count = is_counted.then(|| if infinite { "INFINITY" } else { "value++" }.to_string());
+        if let Some(count) = &count {
+            let OperationResult { resource, node, operation, rc, .. } = result;
+            self.log(&format!(
+                "Updating failcount for {resource} on {node} after failed {operation}: rc={rc} (update={count})"
+            ));
+        }
         let suffix = format!("{}#{}_{}", result.resource, result.operation, result.interval_ms);
         for (name, value) in [("fail-count", count), ("last-failure", Some(env.wall_s.to_string()))] {
             if value.is_some() {

@@ -79,11 +79,11 @@ impl Controller {
         // The node counts as leaving only once it has permission. Until then it runs resources, and can still fail with
         // them.
         let node = self.peers.entry(id).name.clone();
-        self.log(&format!("{node} wants to leave: moving its resources"));
+        self.log(&format!("{node} requested shutdown: moving its resources away"));
         self.wait_for_attribute(env, &node, "shutdown");
         let value = Some(env.wall_s.to_string());
         self.outputs.push_back(Output::Attribute { node: node.clone(), name: "shutdown".into(), value });
-        self.request_transition(&format!("{node} is leaving"));
+        self.request_transition(&format!("{node} is shutting down"));
     }
 
     /// Executes a transition's shutdown action, which permits the node to exit.

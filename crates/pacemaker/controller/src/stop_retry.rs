@@ -72,7 +72,7 @@ impl Controller {
             return self.outputs.push_back(Output::Exit);
         }
         if self.stop_retry_state.rounds < ROUNDS_MAX {
-            self.log(&format!("{} did not stop: trying again in {PAUSE_MS} ms", failed.join(" ")));
+            self.log(&format!("Could not stop {}: retrying in {PAUSE_MS} ms", failed.join(" ")));
             self.stop_retry_state.next_ms.get_or_insert(env.now_ms + PAUSE_MS);
             return;
         }
@@ -85,6 +85,6 @@ impl Controller {
     pub(crate) fn try_again(&mut self) {
         self.stop_retry_state =
             StopRetry { rounds: self.stop_retry_state.rounds + 1, is_due: true, next_ms: None };
-        self.request_transition("something did not stop");
+        self.request_transition("Retrying failed stop");
     }
 }

@@ -471,6 +471,11 @@ impl Graph {
         self.open == 0
     }
 
+    /// The number of actions that have not succeeded.
+    pub fn incomplete(&self) -> usize {
+        self.open
+    }
+
     pub fn deadline_ms(&self) -> Option<u64> {
         self.deadlines.first().map(|(at_ms, _)| *at_ms)
     }

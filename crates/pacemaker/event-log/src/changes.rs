@@ -3,6 +3,8 @@
 use cib_model::nvset::{NvPair, NvSet, SetKind};
 use xml::{Document, Element};
 
+use crate::{Change, ChangeAction, ChangedElement};
+
 /// The most changes that are listed. Any others are only counted.
 const LISTED_MAX: usize = 20;
 /// Longer values are truncated.
@@ -15,62 +17,59 @@ pub fn changes(patch: Element<'_>, cib: &Document) -> Vec<String> {
     let all = patch.children_named("change");
     let in_configuration =
         all.filter(|change| change.attr("path").is_some_and(|path| path.starts_with("/cib/configuration")));
-    let mut texts: Vec<String> = in_configuration.flat_map(|change| of_change(change, cib)).collect();
-    if texts.len() > LISTED_MAX {
-        let more = texts.len() - LISTED_MAX;
-        texts.truncate(LISTED_MAX);
-        texts.push(format!("and {more} more"));
+    let mut found: Vec<Change> = in_configuration.flat_map(|change| of_change(change, cib)).collect();
+    if found.len() > LISTED_MAX {
+        let more = found.len() - LISTED_MAX;
+        found.truncate(LISTED_MAX);
+        found.push(Change::More(more));
     }
-    texts
+    found.iter().map(Change::to_stored).collect()
 }
 
-fn of_change(change: Element<'_>, cib: &Document) -> Vec<String> {
+fn of_change(change: Element<'_>, cib: &Document) -> Vec<Change> {
     let path = change.attr("path").unwrap_or("");
     let owner = owner(path, cib);
-    let owner = owner.as_deref();
     match change.attr("operation") {
-        Some("create") => change.children().flat_map(|new| of_new(new, owner)).collect(),
-        Some("delete") => vec![match (removed_option(path), owner) {
-            (Some(option), Some(owner)) => format!("{owner}: {option} removed"),
-            (Some(option), None) => format!("{option} removed"),
-            (None, _) => format!("{} removed", place(path)),
+        Some("create") => change.children().flat_map(|new| of_new(new, owner.as_deref())).collect(),
+        Some("delete") => vec![match removed_option(path) {
+            Some(name) => Change::Pair { owner, name: name.to_string(), value: None },
+            None => Change::Element { element: element_at(path), action: ChangeAction::Removed },
         }],
-        Some("move") => vec![format!("{} moved", place(path))],
+        Some("move") => vec![Change::Element { element: element_at(path), action: ChangeAction::Moved }],
         Some("modify") => {
             let now = change.child("change-result").and_then(|result| result.children().next());
             if let Some(pair) = now.and_then(NvPair::of) {
-                return vec![of_pair(pair, owner)];
+                return vec![of_pair(pair, owner.as_deref())];
             }
             let set = change.child("change-list").into_iter().flat_map(|list| list.children());
             let of_attribute = |attribute: Element<'_>| {
                 let name = attribute.attr("name").unwrap_or_default();
-                match attribute.attr("value") {
-                    Some(value) => format!("{name}={}", shown(name, value)),
-                    None => format!("{name} removed"),
-                }
+                let value = attribute.attr("value").map(|value| shown(name, value));
+                Change::Pair { owner: None, name: name.to_string(), value }.to_stored()
             };
-            vec![format!("{}: {}", place(path), set.map(of_attribute).collect::<Vec<_>>().join(" "))]
+            let attributes = set.map(of_attribute).collect::<Vec<_>>().join(" ");
+            vec![Change::Modified { element: element_at(path), attributes }]
         }
         _ => Vec::new(),
     }
 }
 
 /// Describes a new element. A name-value set is described by its pairs.
-fn of_new(new: Element<'_>, owner: Option<&str>) -> Vec<String> {
+fn of_new(new: Element<'_>, owner: Option<&str>) -> Vec<Change> {
     if let Some(pair) = NvPair::of(new) {
         return vec![of_pair(pair, owner)];
     }
     if let Some(set) = NvSet::of(new) {
         return set.pairs().map(|pair| of_pair(pair, owner)).collect();
     }
-    let name = new.name();
-    vec![new.attr("id").map_or_else(|| format!("{name} created"), |id| format!("{name} {id} created"))]
+    let element = ChangedElement { name: new.name().to_string(), id: new.attr("id").map(str::to_string) };
+    vec![Change::Element { element, action: ChangeAction::Created }]
 }
 
-fn of_pair(pair: NvPair<'_>, owner: Option<&str>) -> String {
+fn of_pair(pair: NvPair<'_>, owner: Option<&str>) -> Change {
     let name = pair.name().or(pair.id()).unwrap_or_default();
-    let text = format!("{name}={}", shown(name, pair.value().unwrap_or_default()));
-    owner.map_or(text.clone(), |owner| format!("{owner}: {text}"))
+    let value = Some(shown(name, pair.value().unwrap_or_default()));
+    Change::Pair { owner: owner.map(str::to_string), name: name.to_string(), value }
 }
 
 pub(crate) fn shown(name: &str, value: &str) -> String {
@@ -111,10 +110,12 @@ fn removed_option(path: &str) -> Option<&str> {
     option.1.strip_prefix(set.1)?.strip_prefix('-').filter(|name| is_option && !name.is_empty())
 }
 
-fn place(path: &str) -> String {
+fn element_at(path: &str) -> ChangedElement {
     match named(path).next_back() {
-        Some((name, id)) if path.ends_with("']") => format!("{name} {id}"),
-        _ => path.rsplit('/').next().unwrap_or_default().to_string(),
+        Some((name, id)) if path.ends_with("']") => {
+            ChangedElement { name: name.to_string(), id: Some(id.to_string()) }
+        }
+        _ => ChangedElement { name: path.rsplit('/').next().unwrap_or_default().to_string(), id: None },
     }
 }
 

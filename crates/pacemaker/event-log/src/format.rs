@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{Entry, Event};
+use crate::{Change, Entry, Event};
 
 /// Formats entries in order. It must see all of them from the first one, in order to compute downtimes.
 #[derive(Debug, Default)]
@@ -46,7 +46,7 @@ impl Formatter {
         let effect = self.track(entry);
         match &entry.event {
             Event::Started { node } | Event::Joined { node } if effect.is_back => {
-                format!("Pacemaker is back on {node}")
+                format!("Pacemaker restarted on {node}")
             }
             Event::Crashed { node } => {
                 format!("Pacemaker exited unexpectedly on {node}; the node itself is still up")
@@ -64,18 +64,19 @@ impl Formatter {
             }
             Event::Started { node } => format!("the cluster was started on {node}"),
             Event::Stopped { node } => format!("the cluster was stopped on {node}"),
-            Event::Joined { node } => format!("{node} joined"),
-            Event::Left { node } => format!("{node} left"),
+            Event::Joined { node } => format!("{node} joined the cluster"),
+            Event::Left { node } => format!("{node} left the cluster"),
             Event::Lost { node, noticed_after_ms, .. } => {
-                let noticed = noticed_after_ms.map(|ms| format!(", noticed after {}", seconds(ms)));
-                let ran = (!effect.ran.is_empty()).then(|| format!("; it ran {}", effect.ran.join(", ")));
+                let noticed = noticed_after_ms.map(|ms| format!(", detected after {}", seconds(ms)));
+                let ran =
+                    (!effect.ran.is_empty()).then(|| format!("; it was running {}", effect.ran.join(", ")));
                 format!("{node} was lost{}{}", noticed.unwrap_or_default(), ran.unwrap_or_default())
             }
             Event::Stalled { node } => {
-                format!("the other nodes formed a ring without {node}: it stalled, or they restarted")
+                format!("the other nodes formed a membership without {node}: it stalled, or they restarted")
             }
-            Event::Quorum { has: true } => "there is quorum".into(),
-            Event::Quorum { has: false } => "quorum is lost: what needs it is stopped".into(),
+            Event::Quorum { has: true } => "quorum acquired".into(),
+            Event::Quorum { has: false } => "quorum lost".into(),
             Event::Fenced { node, action, by, failure } => fenced(node, action, by, failure.as_deref()),
             Event::Operation { resource, operation, node, failure: Some(failure), .. } => {
                 match operation.as_str() {
@@ -85,11 +86,12 @@ impl Formatter {
             }
             Event::Operation { resource, operation, node, took_ms, is_address, .. } => {
                 let is_back = *is_address && effect.away_ms.is_some();
-                let until = if is_back { " until the address answered again" } else { "" };
+                let until = if is_back { " until the address was reachable again" } else { "" };
                 done(resource, operation, node, &seconds(*took_ms), &effect) + until
             }
             Event::Changed { user, client, node, changes } => {
-                let changes: Vec<String> = changes.iter().map(|change| plain(change)).collect();
+                let changes: Vec<String> =
+                    changes.iter().map(|change| Change::from_stored(change).to_string()).collect();
                 format!("{user} on {node} ({client}) changed: {}", changes.join(", "))
             }
             Event::Unknown => String::new(),
@@ -227,9 +229,9 @@ impl Formatter {
 fn done(resource: &str, operation: &str, node: &str, took: &str, effect: &Effect) -> String {
     let away = effect.away_ms.and_then(|ms| u64::try_from(ms).ok()).map(seconds);
     match operation {
-        "start" if effect.is_reload => format!("{resource} on {node} took its new parameters in {took}"),
+        "start" if effect.is_reload => format!("{resource} was reloaded on {node} in {took}"),
         "start" | "migrate_from" => {
-            let away = away.map(|time| format!("; it was away for {time}"));
+            let away = away.map(|time| format!("; downtime {time}"));
             format!("{resource} was started on {node} in {took}{}", away.unwrap_or_default())
         }
         "stop" => format!("{resource} was stopped on {node} in {took}"),
@@ -238,33 +240,18 @@ fn done(resource: &str, operation: &str, node: &str, took: &str, effect: &Effect
             format!("{resource} was promoted on {node} in {took}{}", away.unwrap_or_default())
         }
         "demote" => format!("{resource} was demoted on {node} in {took}"),
-        "migrate_to" => format!("{resource} moved away from {node} while it ran, in {took}"),
-        "reload" | "reload-agent" => format!("{resource} on {node} took its new parameters in {took}"),
+        "migrate_to" => format!("{resource} was live-migrated away from {node} in {took}"),
+        "reload" | "reload-agent" => format!("{resource} was reloaded on {node} in {took}"),
         other => format!("{other} of {resource} on {node} took {took}"),
     }
 }
 
 fn fenced(node: &str, action: &str, by: &str, failure: Option<&str>) -> String {
     match (action, failure) {
-        ("on", None) => format!("{node} was let in again by {by}"),
+        ("on", None) => format!("{node} was unfenced by {by}"),
         (_, None) => format!("{node} was fenced by {by} ({action})"),
         (_, Some(failure)) => format!("{by} could not fence {node} ({action}): {failure}"),
     }
-}
-
-/// Replaces the XML element name with which a stored change begins by the usual term.
-fn plain(change: &str) -> String {
-    let (kind, rest) = change.split_once(' ').unwrap_or((change, ""));
-    let word = match kind {
-        "primitive" => "resource",
-        "master" => "clone",
-        "rsc_location" => "location constraint",
-        "rsc_colocation" => "colocation constraint",
-        "rsc_order" => "order constraint",
-        "rsc_ticket" => "ticket constraint",
-        _ => return change.to_string(),
-    };
-    format!("{word} {rest}")
 }
 
 /// Formats a duration.
@@ -308,10 +295,10 @@ mod tests {
             [
                 "vip was started on n1 in 0.02 s",
                 "web was started on n1 in 1.50 s",
-                "n1 was lost, noticed after 0.40 s; it ran vip, web",
+                "n1 was lost, detected after 0.40 s; it was running vip, web",
                 "n1 was fenced by n2 (reboot)",
-                "vip was started on n2 in 0.03 s; it was away for 0.55 s",
-                "web was started on n2 in 15 s; it was away for 15 s",
+                "vip was started on n2 in 0.03 s; downtime 0.55 s",
+                "web was started on n2 in 15 s; downtime 15 s",
             ]
         );
     }
@@ -354,7 +341,7 @@ mod tests {
 
     #[test]
     fn a_move_and_a_failure_are_told_with_their_gap() {
-        let failure = Some("it does not run any more".to_string());
+        let failure = Some("not running".to_string());
         let monitor = Event::Operation {
             resource: "vip".into(),
             // As crm_resource --fail reports it.
@@ -373,9 +360,9 @@ mod tests {
         ];
         let mut formatter = Formatter::default();
         let texts = all.map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }));
-        assert_eq!(texts[1], "vip was started on n1 in 0.30 s; it was away for 0.60 s");
-        assert_eq!(texts[2], "vip failed on n1: it does not run any more");
-        assert_eq!(texts[4], "vip was started on n1 in 0.10 s; it was away for 0.30 s");
+        assert_eq!(texts[1], "vip was started on n1 in 0.30 s; downtime 0.60 s");
+        assert_eq!(texts[2], "vip failed on n1: not running");
+        assert_eq!(texts[4], "vip was started on n1 in 0.10 s; downtime 0.30 s");
     }
 
     #[test]
@@ -440,7 +427,7 @@ mod tests {
         assert_eq!(
             texts,
             [
-                "n2 was lost; it ran db",
+                "n2 was lost; it was running db",
                 "db was promoted on n1 in 0.02 s; no instance was promoted for 3.00 s"
             ]
         );
@@ -460,8 +447,8 @@ mod tests {
         ]);
         assert_eq!(
             texts[..2],
-            ["Pacemaker exited unexpectedly on n2; the node itself is still up", "Pacemaker is back on n2"]
+            ["Pacemaker exited unexpectedly on n2; the node itself is still up", "Pacemaker restarted on n2"]
         );
-        assert!(texts[5].ends_with("it was away for 0.50 s"), "{texts:?}");
+        assert!(texts[5].ends_with("downtime 0.50 s"), "{texts:?}");
     }
 }

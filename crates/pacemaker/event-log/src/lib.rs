@@ -6,6 +6,7 @@
 
 mod active;
 mod attributes;
+mod change;
 mod changes;
 mod format;
 mod observer;
@@ -15,6 +16,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 pub use active::{Active, active_on};
+pub use change::{Change, ChangeAction, ChangedElement};
 pub use changes::changes;
 pub use format::{Effect, Formatter, seconds};
 pub use observer::Observer;
@@ -95,6 +97,7 @@ pub enum Event {
         user: String,
         client: String,
         node: String,
+        /// In the stored form of [`Change`].
         changes: Vec<String>,
     },
     /// An event of a later version.
@@ -188,6 +191,9 @@ mod tests {
         assert_eq!(entries.iter().map(|entry| entry.to_line() + "\n").collect::<String>(), stored);
         let mut formatter = Formatter::default();
         let texts: Vec<String> = in_order(entries).iter().map(|entry| formatter.format(entry)).collect();
-        assert!(texts.contains(&"n2 was lost, noticed after 0.75 s; it ran vip".to_string()), "{texts:?}");
+        assert!(
+            texts.contains(&"n2 was lost, detected after 0.75 s; it was running vip".to_string()),
+            "{texts:?}"
+        );
     }
 }

@@ -128,7 +128,7 @@ fn event(node: &str, resource: &str, record: Element<'_>) -> Option<Event> {
     }
     let said = record.attr("exit-reason").filter(|text| !text.is_empty());
     let meaning = || match code {
-        NOT_RUNNING if is_monitor => "it does not run any more",
+        NOT_RUNNING if is_monitor => "not running",
         _ => exit.text(),
     };
     Some(Event::Operation {
@@ -184,7 +184,7 @@ mod tests {
         let watched = operation("vip_monitor_10000", "monitor", 10_000, 7, [0, 0, 0]);
         assert_eq!(texts(&mut observer, &[start, watched]), [""; 0], "it is told again");
         let failed = operation("vip_last_failure_0", "monitor", 10_000, 7, [0, 7, 0]);
-        assert_eq!(texts(&mut observer, &[failed]), ["monitor Some(\"it does not run any more\")"]);
+        assert_eq!(texts(&mut observer, &[failed]), ["monitor Some(\"not running\")"]);
         let both = ["vip_last_failure_0", "vip_last_0"].map(|id| operation(id, "stop", 0, 8, [0, 1, 0]));
         assert_eq!(texts(&mut observer, &both), ["stop Some(\"error\")"]);
     }

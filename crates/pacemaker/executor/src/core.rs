@@ -199,7 +199,8 @@ impl Executor {
         let id = operation.resource.clone();
         let call_id = self.next_call();
         if self.resources.entry(id.clone()).or_default().queue.len() >= MAX_QUEUED {
-            let finish = Finish::new(FinishStatus::Error, 1, "too many operations wait for this resource");
+            let finish =
+                Finish::new(FinishStatus::Error, 1, "too many operations are queued for this resource");
             let report =
                 Report { cancelled: false, finish: Some(finish), ..cancelled(operation, call_id, wall_s) };
             self.outputs.push_back(Output::Report(Box::new(report)));

@@ -10,45 +10,46 @@ const OPTIONS: [Described; 7] = [
         "pcmk_host_argument",
         "string",
         "port",
-        "Advanced use only: The agent's option that names the plug",
-        "Set it for agents that call it neither port nor plug; none: the agent gets no such option.",
+        "Advanced use only: Agent parameter that identifies the target",
+        "Set this for agents whose target parameter is neither port nor plug. Use none to pass no such parameter.",
     ),
     (
         "pcmk_host_map",
         "string",
         "",
-        "Plugs of the nodes, where their names differ",
-        "NODE:PLUG;NODE:PLUG, for example node1:1;node2:2,3 where node2 has two plugs.",
+        "Mapping of node names to ports, for devices that do not use node names",
+        "NODE:PORT;NODE:PORT. For example, node1:1;node2:2,3 uses port 1 for node1 and ports 2 and 3 for node2.",
     ),
-    ("pcmk_host_list", "string", "", "Nodes that the device can isolate", "For example node1,node2,node3."),
+    ("pcmk_host_list", "string", "", "Nodes that this device can fence", "For example node1,node2,node3."),
     (
         "pcmk_host_check",
         "string",
         "dynamic-list",
-        "How it is found out which nodes the device can isolate",
-        "static-list: those of pcmk_host_list and pcmk_host_map; dynamic-list: the agent lists them; status: the agent is \
-         asked about each; none: all of them.",
+        "How to determine which nodes this device can fence",
+        "static-list: use pcmk_host_list and pcmk_host_map; dynamic-list: use the agent's list action; \
+         status: use the agent's status action; none: assume that it can fence every node.",
     ),
     (
         "pcmk_delay_max",
         "time",
         "0s",
-        "Longest delay before a node is isolated",
-        "A random time is added to pcmk_delay_base, up to this.",
+        "Maximum delay before fencing",
+        "A random delay is added to pcmk_delay_base so that the total does not exceed this value.",
     ),
     (
         "pcmk_delay_base",
         "string",
         "0s",
-        "Delay before a node is isolated",
-        "One time for all nodes, or NODE:TIME;NODE:TIME. The node whose device waits survives when two lose each other.",
+        "Static delay before fencing",
+        "One delay for all nodes, or NODE:DELAY;NODE:DELAY. In a two-node split, the node with the \
+         longer delay survives.",
     ),
     (
         "pcmk_action_limit",
         "integer",
         "1",
-        "How many actions may run on the device at once",
-        "-1: any number. It counts where concurrent-fencing is on.",
+        "Maximum number of parallel actions on this device",
+        "-1 means unlimited. Requires concurrent-fencing=true.",
     ),
 ];
 
@@ -59,8 +60,7 @@ const ACTIONS: [&str; 6] = ["reboot", "off", "on", "list", "monitor", "status"];
 pub fn metadata() -> String {
     let mut text = format!(
         "<?xml version=\"1.0\"?>\n<resource-agent name=\"pacemaker-fenced\" version=\"{}\">\n  \
-         <version>1.1</version>\n  <longdesc lang=\"en\">Options of all fence devices, for the fencer and not for the \
-         agent</longdesc>\n  <shortdesc lang=\"en\">Options of all fence devices</shortdesc>\n  <parameters>\n",
+         <version>1.1</version>\n  <longdesc lang=\"en\">Parameters of all fence devices, interpreted by the fencer rather than the agent</longdesc>\n  <shortdesc lang=\"en\">Parameters common to all fence devices</shortdesc>\n  <parameters>\n",
         base::PACEMAKER_VERSION
     );
     for (name, kind, default, short, long) in OPTIONS {
@@ -68,12 +68,26 @@ pub fn metadata() -> String {
     }
     for action in ACTIONS {
         let own = |what: &str| format!("pcmk_{action}_{what}");
-        let word = format!("Advanced use only: The agent's word for '{action}'");
-        describe(&mut text, &own("action"), "string", action, &word, "For agents that have another one.");
-        let time = format!("Advanced use only: Time for '{action}'");
-        describe(&mut text, &own("timeout"), "time", "60s", &time, "It counts instead of stonith-timeout.");
-        let tries = format!("Advanced use only: How often '{action}' is tried");
-        let long = "A further try begins only if there is time left for it.";
+        let word = format!("Advanced use only: Alternate action to run instead of '{action}'");
+        describe(
+            &mut text,
+            &own("action"),
+            "string",
+            action,
+            &word,
+            "Set this for agents that use a different action name.",
+        );
+        let time = format!("Advanced use only: Timeout for '{action}' actions");
+        describe(
+            &mut text,
+            &own("timeout"),
+            "time",
+            "60s",
+            &time,
+            "Overrides stonith-timeout for this action.",
+        );
+        let tries = format!("Advanced use only: Maximum number of attempts for '{action}' actions");
+        let long = "An action is retried only if enough of its timeout remains.";
         describe(&mut text, &own("retries"), "integer", "2", &tries, long);
     }
     text + "  </parameters>\n</resource-agent>\n"

@@ -49,7 +49,8 @@ impl Fencer {
         let is_final = message.attr("subt") == Some("broadcast");
         if !self.operations.contains_key(&id) {
             if !outcome.is_success() || !is_final {
-                return self.log(Level::Info, format!("{from} tells of the unknown operation {id}"));
+                return self
+                    .log(Level::Info, format!("Ignoring result from {from} for unknown operation {id}"));
             }
             self.learn_operation(now, &id, message);
         }

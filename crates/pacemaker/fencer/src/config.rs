@@ -73,7 +73,8 @@ impl Fencer {
         for level in levels.into_iter().flat_map(|levels| levels.children_named("fencing-level")) {
             if let Err(Outcome { reason, .. }) = self.topology.add(level) {
                 let reason = reason.unwrap_or_default();
-                let text = format!("{reason}: it is not used. Correct it: pcs stonith level config");
+                let text =
+                    format!("{reason}: ignoring it. To review the levels, run: pcs stonith level config");
                 self.log(Level::Error, text);
             }
         }
@@ -87,8 +88,8 @@ impl Fencer {
             for device in levels.all_devices().filter(|id| !self.devices.contains_key(*id) && *id != WATCHDOG)
             {
                 missing.push(format!(
-                    "The levels of {target} name the device {device}, which this node does not have: see \
-                     pcs stonith config, pcs stonith level config"
+                    "The fencing levels for {target} refer to device {device}, which is not registered \
+                     on this node: see pcs stonith config, pcs stonith level config"
                 ));
             }
         }
@@ -100,7 +101,7 @@ impl Fencer {
         let id = given.id.clone();
         crate::parameters::map_action(&mut given.parameters);
         if given.id == WATCHDOG && self.settings.watchdog_ms == 0 {
-            let reason = "the watchdog device needs the option stonith-watchdog-timeout";
+            let reason = "the watchdog device requires the stonith-watchdog-timeout property";
             return Outcome::error(OpStatus::NoFenceDevice, reason);
         }
         let old = self.devices.get(&id);
@@ -120,8 +121,8 @@ impl Fencer {
             let (mut device, bad) = Device::new(given);
             for mapping in bad {
                 let text = format!(
-                    "pcmk_host_map of {id}: '{}' is not NODE:PLUG and is left out. Correct it: pcs stonith update {id} \
-                     pcmk_host_map=\"NODE:PLUG;NODE:PLUG\"",
+                    "Ignoring invalid pcmk_host_map entry of {id}: '{}' is not NODE:PORT. To fix it, \
+                     run: pcs stonith update {id} pcmk_host_map=\"NODE:PORT;NODE:PORT\"",
                     mapping.0
                 );
                 self.log(Level::Error, text);
@@ -171,8 +172,8 @@ impl Fencer {
         let nodes: Vec<String> = self.names.values().cloned().collect();
         for name in strangers {
             let text = format!(
-                "pcmk_host_map of {} names {name}, which is no node of this cluster ({}). Is it a typing error? \
-                 pcs stonith update {} pcmk_host_map=…",
+                "pcmk_host_map of {} contains {name}, which is not a cluster node ({}). If this is a \
+                 typo, run: pcs stonith update {} pcmk_host_map=…",
                 device.id(),
                 nodes.join(", "),
                 device.id()

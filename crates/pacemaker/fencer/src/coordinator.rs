@@ -271,7 +271,7 @@ impl Fencer {
     /// Advances an operation that this node coordinates.
     pub(crate) fn pursue(&mut self, now: Now, id: &str) {
         let Some(mut op) = self.operations.remove(id) else { return };
-        debug_assert!(op.is_ours, "only who conducts a fencing goes on with it");
+        debug_assert!(op.is_ours, "only the coordinator advances a fencing operation");
         while !op.state.is_over() && self.step(now, &mut op) {}
         self.operations.insert(id.to_string(), op);
     }
@@ -279,7 +279,7 @@ impl Fencer {
     /// Runs one step; returns whether another can follow immediately.
     fn step(&mut self, now: Now, op: &mut Operation) -> bool {
         if self.is_spared(op) {
-            let reason = format!("{} came back before its turn", op.target);
+            let reason = format!("{} rejoined before fencing began", op.target);
             self.end(op, Outcome::error(OpStatus::Cancelled, reason));
             return false;
         }
@@ -505,12 +505,12 @@ impl Fencer {
             }
             let count = op.replies;
             return format!(
-                "no device of {count} nodes can fence {target}: pcs stonith config shows the devices, and \
-                 pcmk_host_list or pcmk_host_map whom they are for"
+                "no device on {count} nodes can fence {target}: check pcmk_host_list and pcmk_host_map \
+                 with pcs stonith config"
             );
         }
         format!(
-            "the fencing levels of {target} name {}, which is no device that can fence it: pcs stonith level config",
+            "the fencing levels for {target} refer to {}, which cannot fence it: pcs stonith level config",
             missing.join(", ")
         )
     }

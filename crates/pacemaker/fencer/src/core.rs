@@ -216,7 +216,7 @@ impl Fencer {
             (Some("st_query"), true) => self.handle_offer(now, name, root),
             (Some("st_notify" | "st_fence"), true) => self.handle_result(now, name, root),
             (op, true) => {
-                let text = format!("Ignoring an answer of {name} to '{}'", op.unwrap_or(""));
+                let text = format!("Ignoring reply from {name} to '{}'", op.unwrap_or(""));
                 self.log(Level::Warning, text);
             }
             (_, false) => {

@@ -186,15 +186,15 @@ impl Device {
     pub fn objection(&self, node: &str) -> Option<String> {
         let id = self.id();
         if let Some(complaint) = &self.complaint {
-            return Some(format!("{id} does not say whom it is for: {complaint}"));
+            return Some(format!("{id} could not list its targets: {complaint}"));
         }
         let has_others = self.host_check() == HostCheck::Dynamic && self.listed_at_ms.is_some();
         (has_others && !self.lists(node)).then(|| match plugs_text(&self.targets) {
             Some(plugs) => {
-                format!("{id} has the plugs {plugs}: pcs stonith update {id} pcmk_host_map=\"{node}:PLUG\"")
+                format!("{id} has ports {plugs}: pcs stonith update {id} pcmk_host_map=\"{node}:PORT\"")
             }
             None => {
-                format!("{id} does not say whom it is for: pcs stonith update {id} pcmk_host_list=NODE")
+                format!("{id} has no known targets: pcs stonith update {id} pcmk_host_list=NODE")
             }
         })
     }

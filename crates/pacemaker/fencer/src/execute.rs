@@ -74,8 +74,8 @@ pub enum End {
 impl End {
     pub(crate) fn text(&self) -> String {
         match self {
-            End::Exited(code) => format!("it ended with status {code}"),
-            End::Signal(signal) => format!("it was ended by signal {signal}"),
+            End::Exited(code) => format!("it exited with status {code}"),
+            End::Signal(signal) => format!("it was killed by signal {signal}"),
             End::NotInstalled(reason) | End::NotStarted(reason) | End::NoSecrets(reason) => reason.clone(),
         }
     }
@@ -96,7 +96,7 @@ impl Ended {
         let mut outcome = match &self.end {
             End::Exited(code) => Outcome::new(OpStatus::Done, *code, None),
             End::Signal(signal) => {
-                Outcome::error(OpStatus::Error, format!("the agent was ended by signal {signal}"))
+                Outcome::error(OpStatus::Error, format!("the agent was killed by signal {signal}"))
             }
             End::NotInstalled(reason) => Outcome::error(OpStatus::NotInstalled, reason.clone()),
             End::NotStarted(reason) => Outcome::error(OpStatus::Error, reason.clone()),
@@ -278,8 +278,8 @@ impl Fencer {
         }
         if let Some(word) = non_fencing_action(&device.given.parameters, &real) {
             let reason = format!(
-                "pcmk_{real}_action={word} switches nothing off, so {id} is not used: pcs stonith update {id} \
-                 pcmk_{real}_action={real}"
+                "pcmk_{real}_action={word} does not fence the node, so {id} is not used: pcs stonith \
+                 update {id} pcmk_{real}_action={real}"
             );
             return self.finish(now, key, Outcome::error(OpStatus::Invalid, reason), 0);
         }
@@ -311,7 +311,7 @@ impl Fencer {
             }
             Err(crate::device::UnsafeParameter(name)) => {
                 let reason = format!(
-                    "parameter '{name}' of {id} holds a line break: pcs stonith update {id} {name}=…"
+                    "parameter '{name}' of {id} contains a line break: pcs stonith update {id} {name}=…"
                 );
                 self.finish(now, key, Outcome::error(OpStatus::Invalid, reason), 0);
             }
@@ -323,13 +323,13 @@ impl Fencer {
         if !isolates {
             self.finish(now, key, Outcome::success(), 0);
         } else if target.is_some_and(|target| self.is_own(target)) {
-            self.log(Level::Error, "Watchdog self-fencing required: this node ends".into());
+            self.log(Level::Error, "Watchdog self-fencing required: fencing this node".into());
             self.outputs.push_back(Output::EndHost);
         } else {
             self.finish(
                 now,
                 key,
-                Outcome::error(OpStatus::NoFenceDevice, "a watchdog isolates its own node only"),
+                Outcome::error(OpStatus::NoFenceDevice, "a watchdog can fence only its own node"),
                 0,
             );
         }
@@ -370,8 +370,8 @@ impl Fencer {
         let Some(command) = self.commands.get(&key) else { return };
         if command.attempt.is_none() && late_ms > STALL_MS && is_fencing(&command.action) {
             let text = format!(
-                "This host stood still for {late_ms} ms: the delay before '{}'{} begins anew, as the other side may have \
-                 had its turn meanwhile",
+                "This host stalled for {late_ms} ms: restarting the delay before '{}'{}, because the \
+                 peer may have begun fencing in the meantime",
                 command.action,
                 command.against()
             );
@@ -413,7 +413,7 @@ impl Fencer {
         if let Some(device) = command.device.as_ref().and_then(|id| self.devices.get_mut(id)) {
             device.queue.retain(|waiting| *waiting != key);
         }
-        let reason = format!("{node} came back before its turn");
+        let reason = format!("{node} rejoined before fencing began");
         self.finish(now, key, Outcome::error(OpStatus::Cancelled, reason), 0);
     }
 
@@ -434,11 +434,11 @@ impl Fencer {
         let (action, timeout_s) = (&command.action, command.timeout_s);
         let reason = match &command.device {
             Some(id) => format!(
-                "{id} did not answer within {timeout_s}s, and its agent was killed; if it needs longer: pcs stonith update \
-                 {id} pcmk_{}_timeout=…",
+                "{id} timed out after {timeout_s}s and its agent was killed; to increase the timeout: \
+                 pcs stonith update {id} pcmk_{}_timeout=…",
                 self.devices.get(id).map_or(action.as_str(), |device| device.real_action(action))
             ),
-            None => format!("the agent did not end within {timeout_s}s and was killed"),
+            None => format!("the agent did not complete within {timeout_s}s and was killed"),
         };
         self.finish(now, key, Outcome::error(OpStatus::Timeout, reason), 0);
     }

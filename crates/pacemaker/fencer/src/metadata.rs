@@ -99,14 +99,14 @@ impl Fencer {
             self.questions.missing.insert(agent.to_string(), reason.clone());
         }
         let reason = match ended.map(|ended| &ended.end) {
-            None => format!("it did not answer in {} s", TIMEOUT_MS / 1000),
-            Some(End::Exited(0)) => "what it printed is no metadata".to_string(),
+            None => format!("it did not respond within {} s", TIMEOUT_MS / 1000),
+            Some(End::Exited(0)) => "its output is not valid metadata".to_string(),
             Some(end) => end.text(),
         };
         let level = if pause_ms == FIRST_PAUSE_MS { Level::Error } else { Level::Info };
         let text = format!(
-            "Fence agent {agent} does not say what it can do: {reason}. Try it: {agent} -o metadata; if it is not \
-             installed: apt install fence-agents"
+            "Could not get metadata for fence agent {agent}: {reason}. To test it: {agent} -o \
+             metadata; if it is not installed: apt install fence-agents"
         );
         self.log(level, text);
         let pause_ms = pause_ms.min(LONGEST_PAUSE_MS);

@@ -137,7 +137,8 @@ impl Operation {
         let device = self.devices.front().or_else(|| offered?.devices.keys().next())?;
         let action = &self.action;
         Some(format!(
-            "{device} on {host} did not answer in time; if it needs longer: pcs stonith update {device} pcmk_{action}_timeout=…"
+            "{device} on {host} timed out; to increase the timeout: pcs stonith update {device} \
+             pcmk_{action}_timeout=…"
         ))
     }
 

@@ -57,7 +57,7 @@ impl Outcome {
     pub fn text(&self) -> String {
         let base = match self.status {
             OpStatus::Done if self.exit == exit::OK => "OK".to_string(),
-            OpStatus::Done => format!("the agent ended with status {}", self.exit),
+            OpStatus::Done => format!("the agent exited with status {}", self.exit),
             status => status.text().to_string(),
         };
         match &self.reason {
@@ -103,7 +103,7 @@ impl Outcome {
     /// Parses the result in a message. An unreadable result is a failure.
     pub fn read(message: Element<'_>) -> Outcome {
         let found = message.descendants().find_map(Outcome::of);
-        found.unwrap_or_else(|| Outcome::error(OpStatus::Error, "the answer has no result"))
+        found.unwrap_or_else(|| Outcome::error(OpStatus::Error, "the reply has no result"))
     }
 
     /// The result stored on this element itself, if any.

@@ -27,7 +27,7 @@ impl Fencer {
             && (!op.uses_levels() || op.devices.front() == Some(&device));
         // A late success from an abandoned peer still counts; its failure was already assumed.
         if !is_current || (!outcome.is_success() && op.worker.as_deref() != Some(host)) {
-            let text = format!("An answer of {host} for {} using {device} is out of date", op.target);
+            let text = format!("Ignoring outdated reply from {host} for {} using {device}", op.target);
             return self.log(Level::Error, text);
         }
         self.timers.clear(&Timer::Attempt(id.to_string()));
@@ -124,7 +124,7 @@ impl Fencer {
         if std::mem::replace(&mut op.awaits_watchdog, false) {
             // A node that is still a member has not self-fenced.
             return if self.is_member(&target) {
-                self.fail(id, Outcome::error(OpStatus::Timeout, format!("{target} did not end itself")));
+                self.fail(id, Outcome::error(OpStatus::Timeout, format!("{target} did not self-fence")));
             } else {
                 self.log(Level::Notice, format!("Self-fencing by {target} assumed complete"));
                 self.fail(id, Outcome::success());
@@ -134,7 +134,7 @@ impl Fencer {
         let reason = format!("Peer did not return fence result within timeout{slow}");
         op.outcome = Outcome::error(OpStatus::Timeout, reason);
         op.delay_s = op.delay_s.min(0);
-        self.log(Level::Notice, format!("{worker} did not answer in time about fencing {target}"));
+        self.log(Level::Notice, format!("Timed out waiting for {worker} to fence {target}"));
         self.pursue(now, id);
     }
 
@@ -146,7 +146,7 @@ impl Fencer {
             let Some(op) = self.operations.get(&id) else { continue };
             if !op.is_ours {
                 if !self.is_member(&op.originator) {
-                    let reason = format!("{} left while it conducted the fencing", op.originator);
+                    let reason = format!("{} left while coordinating the fencing", op.originator);
                     self.conclude(now, &id, Outcome::error(OpStatus::Error, reason), None);
                 }
                 continue;
@@ -157,7 +157,7 @@ impl Fencer {
                 (State::Query, _) if op.replies >= self.members.len() => self.pursue(now, &id),
                 (State::Exec, Some(worker)) => {
                     if let Some(op) = self.operations.get_mut(&id) {
-                        let reason = format!("{worker} left before it said how its fencing ended");
+                        let reason = format!("{worker} left before reporting the fencing result");
                         op.outcome = Outcome::error(OpStatus::Error, reason);
                         op.worker = None;
                     }

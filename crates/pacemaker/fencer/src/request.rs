@@ -119,14 +119,14 @@ impl Fencer {
         let is_full = self.commands.len() >= MAX_OPEN || self.operations.len() >= MAX_OPEN;
         let outcome = match op {
             "st_execute" | "st_fence" | "st_relay" | "st_query" if is_full => {
-                Some(Outcome::error(OpStatus::Error, "too many actions wait already"))
+                Some(Outcome::error(OpStatus::Error, "too many actions are queued"))
             }
             _ if matches!(sender.trust(), Trust::Asks(_)) && is_act(op, root) => {
-                self.log(Level::Warning, format!("Access rules forbid '{op}' to {}", client_name(root)));
+                self.log(Level::Warning, format!("ACLs deny '{op}' to {}", client_name(root)));
                 Some(Outcome::new(
                     OpStatus::Invalid,
                     exit::INSUFFICIENT_PRIV,
-                    Some("Access rules forbid it to this user"),
+                    Some("ACLs deny this request to this user"),
                 ))
             }
             "st_device_register" | "st_device_remove" => self.handle_device(now, &sender, op, root),
@@ -244,7 +244,7 @@ impl Fencer {
         // The target rejoined while this request was in flight, when there was no command to cancel yet.
         let operation = command.remote_op.as_ref().and_then(|id| self.operations.get(id));
         if operation.is_some_and(|op| (op.is_ours || !op.uses_levels()) && self.is_spared(op)) {
-            let reason = format!("{target} came back before its turn");
+            let reason = format!("{target} rejoined before fencing began");
             self.send_end(&command, &Outcome::error(OpStatus::Cancelled, reason), 0, false);
             return None;
         }
@@ -269,7 +269,7 @@ impl Fencer {
     fn handle_fence(&mut self, now: Now, message: Element<'_>) -> Option<Outcome> {
         let part = with_attr(message, "st_target");
         if part.is_some_and(|part| part.attr("st_target") == Some("")) {
-            return Some(Outcome::error(OpStatus::NoFenceDevice, "no node is named"));
+            return Some(Outcome::error(OpStatus::NoFenceDevice, "no target node was specified"));
         }
         let target = part.and_then(|part| owned(part, "st_target"));
         let action = part.and_then(|part| owned(part, "st_device_action"));
@@ -280,7 +280,10 @@ impl Fencer {
         let target = self.node_name(&target, bits);
         let client = client_name(message);
         if bits & options::MANUAL_ACK != 0 {
-            self.log(Level::Notice, format!("{client} confirms by hand that {target} is off"));
+            self.log(
+                Level::Notice,
+                format!("Received manual confirmation from {client} that {target} is fenced"),
+            );
             self.confirm_manually(now, message, part, &target);
             return None;
         }

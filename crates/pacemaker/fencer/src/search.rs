@@ -174,7 +174,7 @@ impl Fencer {
         match check {
             HostCheck::Static => Verdict::Known(device.names(target), "static-list".into()),
             HostCheck::Any if !device.is_known && device.parameter("pcmk_host_check").is_none() => {
-                no("its agent did not say what it can do, and pcmk_host_list is not set")
+                no("its agent's metadata is unavailable and pcmk_host_list is not set")
             }
             HostCheck::Any => Verdict::Known(true, "none".into()),
             HostCheck::Dynamic if device.has_fresh_list(now.ms) => {
@@ -185,8 +185,8 @@ impl Fencer {
             HostCheck::Unknown(text) => Verdict::Known(
                 false,
                 format!(
-                    "pcmk_host_check={text} is none of static-list, dynamic-list, status, none: \
-                     pcs stonith update {} pcmk_host_check=…",
+                    "pcmk_host_check={text} is not one of static-list, dynamic-list, status, none: pcs \
+                     stonith update {} pcmk_host_check=…",
                     device.id()
                 ),
             ),
@@ -355,7 +355,7 @@ fn list_answer(now: Now, device: &mut Device, target: &str, outcome: &Outcome) -
             device.cannot_list = true;
         } else {
             complaint = Some(format!(
-                "{text}. Tell what it is for: pcs stonith update {id} pcmk_host_list=\"NODE …\""
+                "{text}. To set its targets: pcs stonith update {id} pcmk_host_list=\"NODE …\""
             ));
         }
     }

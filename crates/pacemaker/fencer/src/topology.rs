@@ -86,13 +86,15 @@ impl Topology {
             return Err(refusal(format!("Invalid level number '{text}' for topology level '{id}'")));
         };
         if matches!(whom, Whom::Pattern(None)) {
-            return Err(refusal(format!("'{key}' of topology level '{id}' is no regular expression")));
+            return Err(refusal(format!(
+                "'{key}' of topology level '{id}' is not a valid regular expression"
+            )));
         }
         let names =
             level.attr("devices").unwrap_or("").split(',').map(str::trim).filter(|name| !name.is_empty());
         let devices: Vec<String> = names.map(str::to_string).collect();
         if devices.is_empty() {
-            return Err(refusal(format!("Topology level '{id}' names no device")));
+            return Err(refusal(format!("Topology level '{id}' has no devices")));
         }
         let levels = self.0.entry(key).or_insert_with(|| Levels { whom, devices: BTreeMap::new() });
         levels.devices.entry(index).or_default().extend(devices);
@@ -175,7 +177,7 @@ mod tests {
             ("target='n' index='10' devices='a'", "level number '10'"),
             ("target='n' index='x' devices='a'", "level number 'x'"),
             ("index='1' devices='a'", "Invalid target"),
-            ("target='n' index='1' devices=' , '", "names no device"),
+            ("target='n' index='1' devices=' , '", "has no devices"),
             ("target-pattern='(' index='1' devices='a'", "regular expression"),
         ] {
             let refused = topology.add(level(text).root_element()).unwrap_err();

@@ -20,7 +20,7 @@ const STARTER: &str = "pacemaker-execd";
 const PORT_CHECK_TIMEOUT_S: i64 = 5;
 /// Maximum number of ports shown in a message.
 const MAX_SHOWN: usize = 5;
-const START: &str = "no plug for ";
+const START: &str = "no port for ";
 const MIDDLE: &str = " among ";
 /// The output of agents that have no ports to list.
 const NOTHING: &str = "N/A";
@@ -55,7 +55,7 @@ pub struct Unlisted {
     pub plug: Option<String>,
 }
 
-/// `no plug for n1, n2 (7) among 1, 2, 3`.
+/// `no port for n1, n2 (7) among 1, 2, 3`.
 pub(crate) fn text(nodes: &[Unlisted], plugs: &[String]) -> String {
     let plugs = plugs_text(plugs).map_or(String::new(), |plugs| format!("{MIDDLE}{plugs}"));
     let of = |Unlisted { node, plug }: &Unlisted| match plug {
@@ -194,7 +194,7 @@ impl Fencer {
         }
         if let (Some(reason), Some(id)) = (&outcome.reason, &command.device) {
             let text =
-                format!("{id} has {reason}: pcs stonith update {id} pcmk_host_map=\"NODE:PLUG;NODE:PLUG\"");
+                format!("{id} has {reason}: pcs stonith update {id} pcmk_host_map=\"NODE:PORT;NODE:PORT\"");
             self.log(Level::Warning, text);
         }
         Some(outcome)

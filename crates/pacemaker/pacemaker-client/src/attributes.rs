@@ -60,7 +60,7 @@ impl Attributes {
     /// # Errors
     /// On a connection error.
     pub fn update(&mut self, update: &Update<'_>) -> Result<(), Error> {
-        self.place.must_be_live("this attribute would change in the running cluster")?;
+        self.place.must_be_live("this command would change the attribute in the live cluster")?;
         let flag = |on: bool| Some(if on { "1" } else { "0" });
         let name = if update.pattern { "attr_regex" } else { "attr_name" };
         self.send(&[
@@ -87,7 +87,7 @@ impl Attributes {
         operation: Option<(&str, &str)>,
         node: Option<&str>,
     ) -> Result<(), Error> {
-        self.place.must_be_live("the failures would be forgotten in the running cluster")?;
+        self.place.must_be_live("this command would clear failures in the live cluster")?;
         self.send(&[
             ("task", Some("clear-failure")),
             ("attr_host", node),
@@ -132,7 +132,7 @@ impl Attributes {
     /// # Errors
     /// On a connection error.
     pub fn refresh(&mut self) -> Result<(), Error> {
-        self.place.must_be_live("the attributes would be written to the running cluster")?;
+        self.place.must_be_live("this command would write the attributes to the live cluster")?;
         self.send(&[("task", Some("refresh"))]).map(|_| ())
     }
 
@@ -141,7 +141,7 @@ impl Attributes {
     /// # Errors
     /// On a connection error.
     pub fn purge(&mut self, node: &str) -> Result<(), Error> {
-        self.place.must_be_live("the node would be removed from the running cluster")?;
+        self.place.must_be_live("this command would remove the node from the live cluster")?;
         self.send(&[("task", Some("peer-remove")), ("attr_host", Some(node))]).map(|_| ())
     }
 

@@ -172,11 +172,11 @@ impl LiveCib {
         let reply = connection.request(&hello, CALL_TIMEOUT)?;
         let reply = reply.root_element();
         if reply.attr("cib_op") != Some("register") {
-            return Err(Error::Protocol("the registration was answered with something else".into()));
+            return Err(Error::Protocol("unexpected reply to the registration".into()));
         }
         let client_id = reply
             .attr("cib_clientid")
-            .ok_or_else(|| Error::Protocol("the registration was answered without an id".into()))?
+            .ok_or_else(|| Error::Protocol("the registration reply has no client id".into()))?
             .to_string();
         Ok(LiveCib { connection, client_id, call_id: 0, acts_for: acting_user(), limit: CALL_TIMEOUT })
     }
@@ -187,7 +187,7 @@ impl LiveCib {
     /// As [`Cib::query`].
     pub fn query(&mut self, section: Option<&str>, options: u32) -> Result<Document, Error> {
         let found = self.call("cib_query", section, None, options)?;
-        found.ok_or_else(|| Error::Protocol("a query was answered without data".into()))
+        found.ok_or_else(|| Error::Protocol("the query reply has no data".into()))
     }
 
     /// As [`Cib::change`].
@@ -282,7 +282,7 @@ fn answer(reply: Element<'_>, call_id: &str) -> Result<Answer, Error> {
         0 => Ok(data),
         code => match CibError::from_code(code) {
             Some(error) => Err(Error::Refused { error, details: data.map(Box::new) }),
-            None => Err(Error::Protocol(format!("the manager answered with result {code}"))),
+            None => Err(Error::Protocol(format!("Pacemaker returned error code {code}"))),
         },
     }
 }

@@ -162,7 +162,7 @@ impl Controller {
     /// # Errors
     /// On a connection error.
     pub fn reprobe(&mut self, node: Option<&str>) -> Result<(), Error> {
-        self.place.must_be_live("the running cluster would look anew at its resources")?;
+        self.place.must_be_live("this command would reprobe resources in the live cluster")?;
         let Some(node) = node else {
             // Each controller clears only its own node's history.
             let cib = Cib::open(&self.client, &self.place)?.query(None, 0)?;
@@ -204,7 +204,7 @@ impl Controller {
     /// # Errors
     /// On a connection error.
     pub fn forget_node(&mut self, id: Option<&str>, name: &str) -> Result<(), Error> {
-        self.place.must_be_live("the node would be removed from the running cluster")?;
+        self.place.must_be_live("this command would remove the node from the live cluster")?;
         let mut request = self.message("rm_node_cache", None, None, Some("crmd"));
         let root = request.root();
         if let Some(id) = id {
@@ -222,7 +222,7 @@ impl Controller {
         resource: &ResourceRef,
         host: Option<&str>,
     ) -> Result<(), Error> {
-        self.place.must_be_live("the history of the running cluster would change")?;
+        self.place.must_be_live("this command would change the resource history of the live cluster")?;
         let mut data = Document::new("rsc_op");
         let root = data.root();
         let key = format!("0:{}:0:xxxxxxxx-xrsc-opxx-xcrm-resourcexxxx", self.pid);

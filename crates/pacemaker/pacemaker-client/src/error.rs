@@ -31,11 +31,11 @@ pub enum Error {
     #[error("{0}")]
     TrialCopy(String),
     #[error(
-        "there is no trial copy '{0}': 'crm_shadow --create {0}' makes it, 'unset CIB_shadow' leads back to the \
-         running cluster"
+        "shadow CIB '{0}' does not exist: create it with 'crm_shadow --create {0}', or run 'unset \
+         CIB_shadow' to use the live cluster"
     )]
     NoShadow(String),
-    #[error("a trial copy '{0}' exists already")]
+    #[error("shadow CIB '{0}' already exists")]
     ShadowExists(String),
     #[error("{path}: {cause}")]
     File { path: String, cause: String },

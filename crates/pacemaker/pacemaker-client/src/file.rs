@@ -188,11 +188,11 @@ impl FileCib {
 
     fn write(&mut self) -> Result<(), Error> {
         if self.path.as_os_str() == STANDARD_INPUT {
-            let cause = "standard input cannot be changed; name a file in CIB_file".into();
+            let cause = "standard input cannot be modified; set CIB_file to a file".into();
             return Err(Error::File { path: STANDARD_INPUT.into(), cause });
         }
         if self.packed {
-            let cause = "the file is packed and can only be read: unpack it to change it".into();
+            let cause = "the file is compressed and therefore read-only: decompress it to modify it".into();
             return Err(Error::File { path: self.path.display().to_string(), cause });
         }
         write_document(&self.path, &self.content)?;

@@ -60,8 +60,8 @@ impl Place {
         }
         match given(PORT) {
             Some(port) => Err(Error::Place(format!(
-                "{PORT}={} asks for the cluster of another host, which is not supported here: unset {PORT}, and run \
-                 the command on a node of that cluster",
+                "{PORT}={} requests remote CIB administration, which is not supported: unset {PORT} \
+                 and run the command on a node of that cluster",
                 port.display()
             ))),
             None => Ok(Place::Live),
@@ -74,7 +74,7 @@ impl Place {
     /// If the name is invalid.
     pub fn shadow(name: &str) -> Result<Place, Error> {
         if name.is_empty() || name.contains(['/', '\0', '\n']) {
-            return Err(Error::Place(format!("'{name}' cannot be the name of a trial copy ({SHADOW})")));
+            return Err(Error::Place(format!("'{name}' is not a valid shadow CIB name ({SHADOW})")));
         }
         Ok(Place::Shadow(name.to_string()))
     }
@@ -129,7 +129,7 @@ impl Place {
         match self.variable() {
             None => Ok(()),
             Some((name, value)) => Err(Error::TrialCopy(format!(
-                "{name}={} names a copy of the configuration, but {what}: unset {name} if you mean that",
+                "{name}={} selects a copy of the configuration, but {what}: unset {name} if that is what you want",
                 value.display()
             ))),
         }
@@ -162,7 +162,7 @@ mod tests {
         let copy = place(&[(SHADOW, "t")]).unwrap();
         let text = copy.must_be_live("this changes the running cluster").unwrap_err().to_string();
         assert!(
-            text.starts_with("CIB_shadow=t names a copy of the configuration, but this changes"),
+            text.starts_with("CIB_shadow=t selects a copy of the configuration, but this changes"),
             "{text}"
         );
     }

@@ -78,7 +78,7 @@ pub fn commit(name: &str, target: &mut Cib, everything: bool) -> Result<(), Erro
     } else {
         let root = copy.root_element();
         let Some(configuration) = root.child("configuration") else {
-            let cause = "there is no <configuration> in it".to_string();
+            let cause = "it has no <configuration> section".to_string();
             return Err(Error::File { path: file(name).display().to_string(), cause });
         };
         (Some("configuration"), copy.extract(configuration.id()))

@@ -10,7 +10,7 @@ pub const CRMSH: &str = "4.4.1";
 
 /// The `--version` output of Pacemaker's tools, including `pacemakerd`.
 pub fn pacemaker() -> String {
-    format!("Pacemaker {PACEMAKER}\nWritten afresh as Relevo")
+    format!("Pacemaker {PACEMAKER}\nImplemented by Relevo")
 }
 
 /// The two programs that pcs consists of.

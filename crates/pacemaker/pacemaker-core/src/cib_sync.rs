@@ -140,8 +140,7 @@ impl Pacemaker {
                 Turn::Send(change) => self.send_change(change),
                 Turn::Answer { change, is_late } => {
                     if is_late {
-                        let text =
-                            "A change was answered although it may not be on the disks of enough nodes";
+                        let text = "Acknowledged a CIB update that may not have been written to disk on enough nodes";
                         self.log.error(LOG_NAME, text);
                     }
                     self.cib_reply(&change, 0, None);

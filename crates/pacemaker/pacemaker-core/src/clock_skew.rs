@@ -52,7 +52,8 @@ impl Pacemaker {
         }
         if let Some(ahead_s) = ahead_s {
             let direction = if ahead_s > 0 { "ahead of" } else { "behind" };
-            let text = format!("The clock of {node} is {} s {direction} ours", ahead_s.unsigned_abs());
+            let text =
+                format!("The clock on {node} is {} s {direction} the local clock", ahead_s.unsigned_abs());
             self.log.notice("pacemaker-controld", &text);
         }
         self.send_attribute(

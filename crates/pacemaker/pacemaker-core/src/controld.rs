@@ -60,7 +60,7 @@ impl Pacemaker {
         let client = self.clients.client(request.service, request.conn);
         let (user, uuid) = client.map_or(("", ""), |client| (client.user.as_str(), client.uuid.as_str()));
         let task = root.attr("crm_task").unwrap_or("?");
-        let text = format!("{task} by {user} refused: the access rules do not allow it");
+        let text = format!("Refused {task} request from {user}: denied by ACLs");
         let mut asked = message.clone();
         let top = asked.root();
         asked.set_attr(top, "crm_sys_from", uuid);
@@ -260,11 +260,13 @@ impl Pacemaker {
             "online" => "off",
             "default" => return,
             other => {
-                let text = format!("PCMK_node_start_state={other}: standby, online and default are known");
+                let text = format!(
+                    "Ignoring PCMK_node_start_state={other}: valid values are standby, online and default"
+                );
                 return self.log.warning("pacemaker-controld", &text);
             }
         };
-        let text = format!("This node joins with standby={standby}, as PCMK_node_start_state asks");
+        let text = format!("Joining with standby={standby}, as set by PCMK_node_start_state");
         self.log.notice("pacemaker-controld", &text);
         self.set_own_attribute("standby", Some(standby));
     }

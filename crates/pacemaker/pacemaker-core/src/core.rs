@@ -279,7 +279,7 @@ impl Pacemaker {
             return;
         }
         let (by_s, where_to) = (set_s.abs(), if set_s > 0 { "forward" } else { "back" });
-        let text = format!("The clock of this host was set {where_to} by {by_s} s");
+        let text = format!("The system clock was set {where_to} by {by_s} s");
         self.log.notice("pacemaker-controld", &text);
         self.controller.handle_clock_set(&env!(self));
     }
@@ -346,13 +346,13 @@ impl Pacemaker {
         text: &str,
     ) {
         self.begin(now);
-        self.log.error("pacemakerd", &format!("A message of {from} is not XML"));
+        self.log.error("pacemakerd", &format!("Ignoring message from {from}: invalid XML"));
         // A broadcast is never an action for a local resource.
         if group == Group::Controller
             && is_direct
             && let Some(order) = crate::malformed::salvage(text)
         {
-            self.refuse_action(order.root_element(), "the order is not XML");
+            self.refuse_action(order.root_element(), "the action is not valid XML");
         }
     }
 
@@ -391,7 +391,8 @@ impl Pacemaker {
     pub(crate) fn handle_addresses_gone(&mut self, now: Now, gone: Option<&BTreeSet<IpAddr>>) {
         self.begin(now);
         for resource in self.floating.lost(gone) {
-            let text = format!("The address of {resource} has gone: checking it now");
+            let text =
+                format!("The address of {resource} was removed from its interface: running its monitor now");
             self.log.notice("pacemaker-execd", &text);
             self.executor.recheck(&resource, now.ms, now.wall_s);
         }
@@ -461,8 +462,11 @@ impl Pacemaker {
                 self.outputs.push_back(Output::SaveAttributes(None));
                 self.outputs.push_back(Output::Leave);
             }
-            Wish::Log(text) if text.starts_with("BROKEN") => self.log.error("pacemaker-controld", &text),
-            Wish::Log(text) => self.log.notice("pacemaker-controld", &text),
+            Wish::Log(level, text) => match level {
+                controller::Level::Error => self.log.error("pacemaker-controld", &text),
+                controller::Level::Warning => self.log.warning("pacemaker-controld", &text),
+                controller::Level::Notice => self.log.notice("pacemaker-controld", &text),
+            },
         }
         self.attributes.set_writer(self.controller.is_dc());
     }

@@ -72,7 +72,7 @@ impl Pacemaker {
             return self.controller.handle_shutdown_request(&env!(self));
         }
         if self.has_corosync() {
-            let text = "This node leaves before it has met the others: stopping by itself what runs here";
+            let text = "Shutting down before joining the cluster: stopping local resources without a DC";
             self.log.notice("pacemaker-controld", text);
             self.outputs.push_back(Output::Part { is_asked: true });
         } else if !self.gives_up() {
@@ -84,8 +84,9 @@ impl Pacemaker {
     /// only if configured to.
     pub(crate) fn leave_behind(&mut self, resources: &[String]) {
         let text = format!(
-            "This node leaves, and may still run {}: stopping has failed, also when it was tried again. The others may \
-             start the same elsewhere. End it by hand or switch this host off; then: pcs cluster start",
+            "Shutting down with {} possibly still active: repeated stop attempts failed. Other nodes \
+             may start the same resources. Stop them manually or power off this host, then run: pcs \
+             cluster start",
             resources.join(" ")
         );
         self.log.error("pacemaker-controld", &text);

@@ -11,6 +11,7 @@ use xml::{Document, Element, NodeId};
 use crate::core::{Now, Pacemaker, env};
 use crate::metadata_cache::Admission;
 use crate::orphans::is_configured;
+use crate::output::Level;
 use crate::output::Output;
 use crate::start_params::Source;
 
@@ -93,7 +94,7 @@ impl Pacemaker {
         let named = key.rsplitn(3, '_').nth(2).unwrap_or("");
         let resource = op.child("primitive").and_then(|p| p.attr("id")).unwrap_or(named).to_string();
         let name = op.attr("operation").unwrap_or("monitor").to_string();
-        let text = format!("The order to {name} {resource} cannot be carried out: {reason}");
+        let text = format!("Cannot execute {name} for {resource}: {reason}");
         self.log.error("pacemaker-controld", &text);
         let operation = Operation { resource, ..without_agent_call(op, &name, 0) };
         let finish = Finish::new(FinishStatus::Error, 1, reason);
@@ -190,7 +191,7 @@ impl Pacemaker {
             }
             Wish::Kill { call_id, why } => {
                 if why == Kill::TooLong {
-                    let text = format!("Operation {call_id} took too long: killing its agent");
+                    let text = format!("Operation {call_id} timed out: killing its agent");
                     self.log.error("pacemaker-execd", &text);
                 }
                 if !self.give_up_device(call_id) {
@@ -278,15 +279,20 @@ impl Pacemaker {
     fn log_result(&mut self, record: &Record) {
         let reason =
             if record.exit_reason.is_empty() { String::new() } else { format!(" ({})", record.exit_reason) };
+        let (level, result) = match record.status {
+            OpStatus::Done => (Level::Notice, base::OcfExit(record.rc).text()),
+            OpStatus::Cancelled | OpStatus::Pending => (Level::Notice, record.status.text()),
+            OpStatus::Timeout => (Level::Error, "Timed Out"),
+            status => (Level::Error, status.text()),
+        };
+        let Record { resource, operation, interval_ms, call_id, rc, exec_ms, .. } = record;
         let text = format!(
-            "Result of {} operation for {} on {}: {}{reason} in {} ms",
-            readable(record.operation.as_str(), record.interval_ms),
-            record.resource,
+            "Result of {} operation for {resource} on {}: {result}{reason} | call={call_id} \
+             key={resource}_{operation}_{interval_ms} rc={rc} exec-time={exec_ms}ms",
+            readable(operation.as_str(), *interval_ms),
             self.identity.name,
-            base::OcfExit(record.rc).text(),
-            record.exec_ms
         );
-        self.log.notice("pacemaker-controld", &text);
+        self.log.line("pacemaker-controld", level, &text);
     }
 
     fn write_record(&mut self, record: &Record, origin: &str) {

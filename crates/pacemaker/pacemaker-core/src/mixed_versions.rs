@@ -15,8 +15,9 @@ impl Pacemaker {
         let members = self.controller.foreign_members(&self.cib);
         let (node, feature_set) = members.into_iter().find(|(_, set)| !controller::can_read(set, schema))?;
         let message = format!(
-            "validate-with='{schema}' is not known to the Pacemaker on {node} (feature set {feature_set}), which would \
-             keep its old configuration: update {node} first, or use validate-with='{}'",
+            "validate-with='{schema}' is not supported by Pacemaker on {node} (feature set \
+             {feature_set}), which would keep its old configuration: upgrade {node} first, or use \
+             validate-with='{}'",
             base::CURRENT_SCHEMA
         );
         let mut details = Document::new("failed");

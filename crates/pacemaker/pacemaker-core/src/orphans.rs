@@ -50,7 +50,8 @@ impl Pacemaker {
         let strays = unknown.into_iter().filter(|id| is_orphan(id) && !is_unclear(id));
         let strays: Vec<String> = strays.map(str::to_string).collect();
         for id in strays {
-            let text = format!("{id} was started here and is in no configuration any more: looking at it");
+            let text =
+                format!("{id} was started on this node but is no longer configured: probing the orphan");
             self.log.notice("pacemaker-controld", &text);
             self.look_at(&id);
         }

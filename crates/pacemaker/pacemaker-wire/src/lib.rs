@@ -28,13 +28,13 @@ const FLAG_COMPRESSED: u32 = 0x1;
 /// Why a frame cannot be decoded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
-    #[error("the message is shorter than it says")]
+    #[error("the message is truncated")]
     Short,
-    #[error("the message unfolds to more than {MAX_TEXT_BYTES} bytes")]
+    #[error("the decompressed message exceeds {MAX_TEXT_BYTES} bytes")]
     TooLarge,
-    #[error("the message cannot be unpacked")]
+    #[error("the message cannot be decompressed")]
     Compression,
-    #[error("protocol version {0} is not known")]
+    #[error("unknown protocol version {0}")]
     Version(u8),
     #[error("the message is not UTF-8")]
     Text,

@@ -71,7 +71,7 @@ impl Daemon {
     /// Runs an alert for an event.
     pub(crate) fn alert(&mut self, alert: &Alert, event: &Event, number: u64) {
         if !self.alerts.note(alert, event, number) {
-            let text = "So many alerts wait for their programs that some are not sent";
+            let text = "The alert queue is full: dropping alerts";
             self.log.warning(LOG_NAME, text);
         }
         self.run_alerts();
@@ -120,7 +120,7 @@ impl Daemon {
         let end = match exit {
             ChildExit::Code(0) => None,
             ChildExit::Code(code) => Some(format!("exited with status {code}")),
-            ChildExit::Signal(signal) => Some(format!("was ended by signal {signal}")),
+            ChildExit::Signal(signal) => Some(format!("was killed by signal {signal}")),
         };
         let level = if end.is_some() { Level::Notice } else { Level::Debug };
         if let Some(end) = end {
@@ -135,7 +135,7 @@ impl Daemon {
     /// Kills alert agents that have timed out.
     pub(crate) fn alerts_timeout(&mut self, now_ms: u64) {
         for running in self.alerts.running.values_mut().filter(|running| running.until_ms <= now_ms) {
-            self.log.notice(LOG_NAME, &format!("Alert {} takes too long: ending it", running.id));
+            self.log.notice(LOG_NAME, &format!("Alert {} timed out: killing its agent", running.id));
             let _ = running.child.signal_group(SIGKILL);
             running.until_ms = u64::MAX;
         }

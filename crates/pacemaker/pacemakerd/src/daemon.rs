@@ -58,11 +58,11 @@ pub(crate) const EXIT_FAULT: i32 = 70;
 /// Why the daemon could not start.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    #[error("corosync does not answer ({0}); start it first: systemctl start corosync")]
+    #[error("cannot connect to corosync ({0}); start it first: systemctl start corosync")]
     Corosync(#[from] corosync_client::Error),
     #[error("{0}; is another pacemakerd running? (systemctl status pacemaker)")]
     Endpoint(#[from] qb::ServerError),
-    #[error("the kernel refuses what is needed: {0}")]
+    #[error("system call failed: {0}")]
     System(#[from] sys::Errno),
 }
 
@@ -127,11 +127,12 @@ impl Daemon {
         for name in settings.without_effect() {
             log.warning(
                 "pacemakerd",
-                &format!("PCMK_{name} has no effect here; docs/reference/settings.md lists what has"),
+                &format!("PCMK_{name} has no effect in Relevo; docs/reference/settings.md lists the supported variables"),
             );
         }
         for (name, value, known) in settings.misunderstood() {
-            let text = format!("PCMK_{name}={value} is not understood, the default holds; use {known}");
+            let text =
+                format!("Ignoring invalid PCMK_{name}={value} and using the default; expected {known}");
             log.warning("pacemakerd", &text);
         }
         let poller = Poller::new()?;
@@ -147,7 +148,7 @@ impl Daemon {
         if let Some(watcher) = &watcher {
             poller.add(watcher, TOKEN_ADDRESSES, Interest::READ)?;
         }
-        let policy = SchedulerThread::start()?;
+        let policy = SchedulerThread::start(log.clone())?;
         poller.add(policy.wake(), TOKEN_POLICY, Interest::READ)?;
         let mut quorum = Quorum::open()?;
         quorum.track(true, true)?;
@@ -205,7 +206,7 @@ impl Daemon {
     pub fn run(mut self) -> i32 {
         let status = catch_unwind(AssertUnwindSafe(|| self.serve())).unwrap_or(EXIT_FAULT);
         if status == EXIT_FAULT {
-            self.log.error("pacemakerd", "A fault of the manager itself: it ends");
+            self.log.error("pacemakerd", "Internal error in Pacemaker: exiting");
             self.fail_fast();
         }
         if status == 0 {
@@ -227,12 +228,12 @@ impl Daemon {
     /// Self-fences the host, as `option` requires.
     fn end_host(&self, option: &str) {
         if !is_on_host() {
-            self.log
-                .error("pacemakerd", &format!("{option} is left alone: the host of a container is not ours"));
+            self.log.error("pacemakerd", &format!("Ignoring {option}: running in a container"));
             return;
         }
         let (action, sync) = self.settings.panic_action();
-        self.log.error("pacemakerd", &format!("Ending this host ({action:?}), as {option} asks"));
+        self.log
+            .error("pacemakerd", &format!("Self-fencing this host ({action:?}), as configured by {option}"));
         if sync {
             rustix::fs::sync();
         }
@@ -328,7 +329,7 @@ impl Daemon {
         match token {
             TOKEN_SIGNAL => {
                 while let Some(signal) = self.signals.next_signal() {
-                    self.log.notice("pacemakerd", &format!("Told to leave by signal {signal}"));
+                    self.log.notice("pacemakerd", &format!("Caught signal {signal}: shutting down"));
                     self.handle_input(Input::ShutdownRequest);
                 }
             }
@@ -398,7 +399,7 @@ impl Daemon {
         loop {
             match self.cfg.poll_event() {
                 Ok(Some(CfgEvent::ShutdownAsked { .. })) => {
-                    let text = "The engine was asked to end; refused as long as the manager runs";
+                    let text = "Refused Corosync shutdown request: Pacemaker is still running";
                     self.log.notice("pacemakerd", text);
                     if let Err(error) = self.cfg.reply_to_shutdown(false) {
                         return self.lost_corosync(&error);
@@ -434,7 +435,7 @@ impl Daemon {
                 self.handle_input(Input::Members { group, members });
             }
             GroupEvent::Garbled { node, reason } => {
-                self.log.error("pacemakerd", &format!("A message of node {node} cannot be read: {reason}"));
+                self.log.error("pacemakerd", &format!("Cannot parse message from node {node}: {reason}"));
             }
             GroupEvent::Message { node, message } => {
                 let is_direct = !message.to_name.is_empty();

@@ -46,7 +46,7 @@ fn operation(message: Element<'_>) -> &str {
 pub fn of_input(input: &Input) -> DebugLine {
     let told = match input {
         Input::Connected { service, conn, name, user, .. } => {
-            (of_service(*service), format!("Connection {conn}: {name}, of {user}"))
+            (of_service(*service), format!("Connection {conn}: {name}, user {user}"))
         }
         Input::Disconnected { service, conn } => (of_service(*service), format!("Connection {conn}: closed")),
         Input::Request(request) => {
@@ -57,24 +57,24 @@ pub fn of_input(input: &Input) -> DebugLine {
         }
         Input::Membership { members, quorate } => {
             let quorum = if *quorate { "with" } else { "without" };
-            (CONTROLD, format!("Nodes in the ring: {members:?}, {quorum} quorum"))
+            (CONTROLD, format!("Corosync members: {members:?}, {quorum} quorum"))
         }
         Input::Members { group, members } => (
             of_group(*group),
-            format!("Nodes with this daemon: {:?}, lost: {:?}", members.nodes, members.dead),
+            format!("Process group members: {:?}, lost: {:?}", members.nodes, members.dead),
         ),
         Input::Message { group, from, content, .. } => {
             (of_group(*group), format!("From {from}: {}", operation(content.root_element())))
         }
-        Input::Decision { id, .. } => (SCHEDULERD, format!("Decision {id} is made")),
+        Input::Decision { id, .. } => (SCHEDULERD, format!("Scheduler run {id} completed")),
         Input::OperationEnd { call_id, finish } => {
-            (EXECD, format!("Call {call_id} has ended: {} ({:?})", finish.rc, finish.status))
+            (EXECD, format!("Call {call_id} completed: {} ({:?})", finish.rc, finish.status))
         }
         Input::FenceAgentEnd { run, ended } => {
-            (FENCED, format!("Run {run} of an agent has ended: {:?}", ended.end))
+            (FENCED, format!("Fence agent run {run} completed: {:?}", ended.end))
         }
-        Input::AddressesGone(gone) => (EXECD, format!("Addresses that this host has lost: {gone:?}")),
-        Input::Saved { number, .. } => (BASED, format!("State {number} is on the disk")),
+        Input::AddressesGone(gone) => (EXECD, format!("Addresses removed from this host: {gone:?}")),
+        Input::Saved { number, .. } => (BASED, format!("CIB state {number} was written to disk")),
         _ => return None,
     };
     Some(told)
@@ -90,18 +90,17 @@ pub fn of_output(output: &Output) -> DebugLine {
         Output::Run { call_id, operation } => {
             let (resource, name) = (&operation.resource, &operation.task);
             let (interval_ms, timeout_ms) = (operation.interval_ms, operation.timeout_ms);
-            let text =
-                format!("Call {call_id}: {resource}_{name}_{interval_ms}, which may take {timeout_ms} ms");
+            let text = format!("Call {call_id}: {resource}_{name}_{interval_ms}, timeout {timeout_ms} ms");
             (EXECD, text)
         }
-        Output::Kill { call_id } => (EXECD, format!("Call {call_id} is ended")),
+        Output::Kill { call_id } => (EXECD, format!("Killing call {call_id}")),
         Output::RunFenceAgent(order) => {
             let device = order.device.as_deref().unwrap_or("no device");
             (FENCED, format!("Run {}: {} {} for {device}", order.run, order.agent, order.action))
         }
-        Output::KillFenceAgent(run) => (FENCED, format!("Run {run} is ended")),
-        Output::Schedule { id, .. } => (SCHEDULERD, format!("Decision {id} is asked for")),
-        Output::Save { number, .. } => (BASED, format!("State {number} goes to the disk")),
+        Output::KillFenceAgent(run) => (FENCED, format!("Killing run {run}")),
+        Output::Schedule { id, .. } => (SCHEDULERD, format!("Scheduler run {id} requested")),
+        Output::Save { number, .. } => (BASED, format!("Writing CIB state {number} to disk")),
         _ => return None,
     };
     Some(told)
@@ -120,7 +119,7 @@ mod tests {
                      <attributes password='secret' CRM_meta_timeout='5000'/></rsc_op>";
         let operation = Operation::read(Document::parse(order).unwrap().root_element()).unwrap();
         let (daemon, text) = of_output(&Output::Run { call_id: 7, operation }).unwrap();
-        assert_eq!((daemon, text.as_str()), (EXECD, "Call 7: db_start_0, which may take 5000 ms"));
+        assert_eq!((daemon, text.as_str()), (EXECD, "Call 7: db_start_0, timeout 5000 ms"));
 
         let message = "<cib_command cib_op='cib_modify'><cib_calldata><nvpair value='secret'/></cib_calldata></cib_command>";
         let request = Request {

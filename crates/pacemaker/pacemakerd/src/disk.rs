@@ -50,9 +50,9 @@ pub enum Loaded {
 enum ReadError {
     #[error("{0}: {1}")]
     Io(PathBuf, std::io::Error),
-    #[error("{0}: not a CIB, or damaged")]
+    #[error("{0}: not a CIB, or corrupt")]
     Damaged(PathBuf),
-    #[error("{0}: its signature does not fit")]
+    #[error("{0}: digest mismatch")]
     Signature(PathBuf),
 }
 

@@ -53,7 +53,7 @@ pub fn run(verbose: bool) -> i32 {
     let signals = match sys::signal::SignalFd::new(daemon::LEAVE_SIGNALS) {
         Ok(signals) => std::rc::Rc::new(signals),
         Err(error) => {
-            sys::errln!("pacemakerd: signals cannot be read: {error}");
+            sys::errln!("pacemakerd: cannot set up signal handling: {error}");
             return EXIT_FATAL;
         }
     };
@@ -113,6 +113,6 @@ fn stop_corosync() {
     let ended = corosync_client::Cfg::open()
         .and_then(|mut cfg| cfg.try_shutdown(corosync_client::ShutdownKind::Immediate));
     if let Err(error) = ended {
-        sys::errln!("pacemakerd: corosync stays though this node takes no part any more: {error}");
+        sys::errln!("pacemakerd: cannot stop corosync although this node has left the cluster: {error}");
     }
 }

@@ -33,10 +33,8 @@ impl Daemon {
             Output::Remember { resource, start } => self.remember(&resource, start.as_ref()),
             Output::SaveFenceRace(kept) => {
                 if let Err(error) = fence_race::keep(Path::new(fence_race::FILE), kept) {
-                    let text = format!(
-                        "When the other node was lost cannot be kept in {}: {error}",
-                        fence_race::FILE
-                    );
+                    let text =
+                        format!("Cannot save the peer's failure time to {}: {error}", fence_race::FILE);
                     self.log.warning("pacemaker-controld", &text);
                 }
             }
@@ -59,7 +57,7 @@ impl Daemon {
             Output::Alert { alert, event, number } => self.alert(&alert, &event, number),
             Output::Schedule { id, cib, now_s } => {
                 if !self.policy.ask(id, cib, now_s) {
-                    self.log.error("pacemaker-schedulerd", "The scheduler's thread is gone");
+                    self.log.error("pacemaker-schedulerd", "The scheduler thread has exited");
                     self.exit = Some(EXIT_FAULT);
                 }
             }
@@ -123,7 +121,7 @@ impl Daemon {
         let Some(start) = start else { return start_params::forget(directory, resource) };
         if let Err(error) = start_params::keep(directory, resource, start) {
             let text = format!(
-                "What {resource} was started with cannot be kept in {}: {error}",
+                "Cannot save the start parameters of {resource} to {}: {error}",
                 start_params::DIRECTORY
             );
             self.log.warning("pacemaker-execd", &text);
@@ -133,7 +131,7 @@ impl Daemon {
     fn end_as_fenced(&self) {
         const NAME: &str = "pacemaker-fenced";
         if !is_on_host() {
-            return self.log.error(NAME, "This host is to end, and is a container's: it is left alone");
+            return self.log.error(NAME, "Not self-fencing this host: running in a container");
         }
         if let Err(error) = end_host(self.settings.panic_action().0, Path::new(EMERGENCY_KEYS)) {
             self.log.error(NAME, &format!("{EMERGENCY_KEYS}: {error}"));

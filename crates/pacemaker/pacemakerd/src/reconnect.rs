@@ -35,8 +35,8 @@ impl Daemon {
             return;
         }
         let text = format!(
-            "The connection to corosync is lost: {error}. The resources go on running; they are stopped if it is not \
-             back within {ENGINE_WAIT_MS} ms"
+            "Lost connection to corosync: {error}. Resources keep running, but will be stopped unless \
+             it returns within {ENGINE_WAIT_MS} ms"
         );
         self.log.error("pacemakerd", &text);
         // A service manager starts Corosync along with this daemon, which does not exit here. Without one, Corosync must
@@ -73,7 +73,7 @@ impl Daemon {
         orphan.next_attempt_ms = Some(now_ms + RECONNECT_INTERVAL_MS)
             .filter(|_| orphan.starter.is_some() || !self.manager.gives_up());
         if !self.manager.gives_up() && corosync_client::Cpg::open().is_ok() {
-            self.log.notice("pacemakerd", "corosync is back: beginning anew with it");
+            self.log.notice("pacemakerd", "Corosync is available again: reconnecting");
             self.exit = Some(COROSYNC_IS_BACK);
         }
     }

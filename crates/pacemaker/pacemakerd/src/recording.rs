@@ -51,18 +51,18 @@ impl Recording {
         let file = match open(Path::new(DIRECTORY)) {
             Ok(file) => file,
             Err(error) => {
-                log.warning("pacemakerd", &format!("No recording: {DIRECTORY}/{FILE}: {error}"));
+                log.warning("pacemakerd", &format!("Cannot record to {DIRECTORY}/{FILE}: {error}"));
                 return None;
             }
         };
         let limit =
             settings.text("record_limit").map(|text| text.parse().ok().filter(|limit_mb| *limit_mb > 0));
         if limit == Some(None) {
-            let text = format!("PCMK_record_limit is no number of MB: {LIMIT_MB} is taken");
+            let text = format!("PCMK_record_limit is not a number of MB: using {LIMIT_MB}");
             log.warning("pacemakerd", &text);
         }
         let limit_mb = limit.flatten().unwrap_or(LIMIT_MB);
-        let text = format!("Recording what happens here in {DIRECTORY}/{FILE}, up to {limit_mb} MB");
+        let text = format!("Recording inputs to {DIRECTORY}/{FILE}, up to {limit_mb} MB");
         log.notice("pacemakerd", &text);
         let (recorder, first) = Recorder::start(origin, private_parameters(Path::new(AGENTS)));
         let (lines, inbox) = channel();
@@ -70,7 +70,7 @@ impl Recording {
         let (waiting, log_of_writer) = (waiting_bytes.clone(), log.clone());
         std::thread::spawn(move || {
             if let Err(error) = write(file, &inbox, &waiting) {
-                log_of_writer.warning("pacemakerd", &format!("The recording ends here: {error}"));
+                log_of_writer.warning("pacemakerd", &format!("Recording stopped: {error}"));
             }
         });
         let left_bytes = limit_mb.saturating_mul(MB);
@@ -93,7 +93,7 @@ impl Recording {
     fn write(&mut self, line: String) -> bool {
         let (bytes, limit_mb) = (line.len(), self.limit_mb);
         let reason = if bytes as u64 > self.left_bytes {
-            format!("it has reached its limit of {limit_mb} MB (PCMK_record_limit)")
+            format!("it reached its limit of {limit_mb} MB (PCMK_record_limit)")
         } else if self.waiting_bytes.load(Ordering::Relaxed) > WAITING_BYTES_MAX {
             "the disk is too slow".to_string()
         } else {
@@ -101,7 +101,7 @@ impl Recording {
             self.waiting_bytes.fetch_add(bytes, Ordering::Relaxed);
             return self.lines.send(line).is_ok();
         };
-        self.log.notice("pacemakerd", &format!("The recording ends here: {reason}"));
+        self.log.notice("pacemakerd", &format!("Recording stopped: {reason}"));
         // If the writer has exited, it has already logged the reason.
         let _ = self.lines.send(Recorder::end(&reason));
         false

@@ -15,10 +15,10 @@ const EXIT_DATA: i32 = 65;
 const EXIT_NO_INPUT: i32 = 66;
 /// The current program behaves differently.
 const EXIT_DIFFERS: i32 = 1;
-const USAGE: &str = "relevo replay: what has happened to a manager, and whether this program would do the same\n\n\
-    Usage: relevo replay FILE\n\n\
-    FILE is written by pacemakerd when /etc/default/pacemaker says PCMK_record=yes: /var/log/pacemaker/recording.\n\
-    The exit status is 0 if this program does the same, 1 if not, 65 if the file is damaged.";
+const USAGE: &str = "relevo replay: show a Pacemaker recording and check that this version behaves the same\n\nUsage: \
+    relevo replay FILE\n\npacemakerd writes /var/log/pacemaker/recording when PCMK_record=yes is set in \
+    /etc/default/pacemaker.\nExit status: 0 if the replay matches, 1 if it differs, 65 if the file is \
+    corrupt.";
 
 /// The entry point.
 pub fn main(args: Vec<OsString>) -> i32 {
@@ -57,7 +57,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
 fn text_of(bytes: &[u8]) -> Result<&str, String> {
     std::str::from_utf8(bytes).map_err(|error| {
         let before = bytes.get(..error.valid_up_to()).unwrap_or_default();
-        format!("line {}: this is no text", before.iter().filter(|byte| **byte == b'\n').count() + 1)
+        format!("line {}: invalid text", before.iter().filter(|byte| **byte == b'\n').count() + 1)
     })
 }
 
@@ -79,15 +79,14 @@ fn play(text: &str, out: &mut impl Write) -> Result<i32, String> {
                 match otherwise {
                     Some(difference) => {
                         others += 1;
-                        let head = format!("Line {line}: the scheduler of this program wants other actions");
+                        let head = format!("Line {line}: the scheduler calculates different actions");
                         told.and_then(|()| print_difference(out, &head, &difference))
                     }
                     None => told,
                 }
             }
             Some(Step::Wish(text) | Step::Log(text)) => {
-                let turn =
-                    unprinted_time.take().map_or(Ok(()), |time| writeln!(out, "{time} time has passed"));
+                let turn = unprinted_time.take().map_or(Ok(()), |time| writeln!(out, "{time} timer tick"));
                 turn.and_then(|()| writeln!(out, "                    -> {text}"))
             }
             Some(Step::End(ending)) => break ending,
@@ -98,20 +97,20 @@ fn play(text: &str, out: &mut impl Write) -> Result<i32, String> {
         }
     };
     let same = match others {
-        0 => "this program does the same".to_string(),
-        _ => format!("this program does the same, but for {others} decisions of its scheduler, see above"),
+        0 => "the replay matches".to_string(),
+        _ => format!("the replay matches, except for {others} transitions (see above)"),
     };
     let (end, differs) = match ending {
         Ending::Open => (same, others > 0),
-        Ending::Said(reason) => (format!("{same}. The recording ends there: {reason}"), others > 0),
+        Ending::Said(reason) => (format!("{same}. The recording stopped there: {reason}"), others > 0),
         Ending::Cut(line) => (
-            format!("{same}. Line {line} was never finished: the manager was killed, or the file was cut"),
+            format!("{same}. Line {line} is incomplete: Pacemaker was killed, or the file was truncated"),
             others > 0,
         ),
         Ending::Differs(difference) => {
-            let head = format!("From line {} on this program acts otherwise", difference.line);
+            let head = format!("The replay differs from line {} on", difference.line);
             let _ = print_difference(out, &head, &difference);
-            ("the rest was not played".to_string(), true)
+            ("the rest was not replayed".to_string(), true)
         }
     };
     let _ = writeln!(out, "{inputs} inputs: {end}");
@@ -122,7 +121,7 @@ fn print_difference(out: &mut impl Write, head: &str, difference: &Difference) -
     writeln!(out, "{head}:")?;
     for (when, wishes) in [("then", &difference.then), ("now", &difference.now)] {
         if wishes.is_empty() {
-            writeln!(out, "    {when}: nothing more")?;
+            writeln!(out, "    {when}: no further output")?;
         }
         for wish in wishes {
             writeln!(out, "    {when}: {wish}")?;

@@ -56,7 +56,7 @@ impl Saver {
         let owner = accounts::user_id(DAEMON_USER).zip(accounts::group_id(DAEMON_GROUP));
         let store = Store::new(CIB_DIRECTORY, owner);
         if let Err(error) = store.fix_ownership() {
-            let text = format!("The owners of the files in {CIB_DIRECTORY} could not be put right: {error}");
+            let text = format!("Cannot fix the ownership of the files in {CIB_DIRECTORY}: {error}");
             log.error(LOG_NAME, &text);
         }
         let state = load(&store, log);
@@ -172,7 +172,7 @@ impl Writer {
             let is_back = self.refuses_since.take().is_some();
             return self.post_report(
                 done,
-                is_back.then(|| Ok("The configuration is on the disk again".to_string())),
+                is_back.then(|| Ok("Writing the CIB to disk succeeded again".to_string())),
             );
         };
         self.waiting = Some((number, state));
@@ -180,8 +180,8 @@ impl Writer {
         let since = *self.refuses_since.get_or_insert_with(Instant::now);
         let line = is_news.then(|| {
             Err(format!(
-                "The configuration could not be written to {CIB_DIRECTORY}: {error}; make room there. It goes on in \
-                 memory and is written as soon as that works"
+                "Cannot write the CIB to {CIB_DIRECTORY}: {error}; free some disk space. The CIB is \
+                 kept in memory and the write will be retried"
             ))
         });
         self.post_report(done.filter(|_| since.elapsed() >= self.write_timeout), line);
@@ -190,16 +190,17 @@ impl Writer {
     fn keep(&mut self, lost: &Lost) {
         let version = Version::of(lost.ours.root_element());
         let start = format!(
-            "The configuration of this node ({version}) gave way to that of {} ({}), which had quorum or more changes",
+            "The local configuration ({version}) was superseded by the one from {} ({}), which had \
+             quorum or more changes",
             lost.winner, lost.version
         );
         let line = match self.store.keep(lost) {
             Ok(note) => Ok(format!(
-                "{start}. What was changed here is kept; to see it: {}; to make the same changes now: {}",
+                "{start}. The local changes were saved; to view them: {}; to apply them again: {}",
                 note.show_command(CIB_DIRECTORY),
                 note.apply_command(CIB_DIRECTORY)
             )),
-            Err(error) => Err(format!("{start}. What was changed here could not be kept: {error}")),
+            Err(error) => Err(format!("{start}. The local changes could not be saved: {error}")),
         };
         self.post_report(None, Some(line));
     }
@@ -218,7 +219,7 @@ fn load(store: &Store, log: &Log) -> State {
     let mut state = match store.load() {
         Loaded::Current(state) => state,
         Loaded::History(state, reason) => {
-            log.error(LOG_NAME, &format!("{reason}: using the newest earlier state"));
+            log.error(LOG_NAME, &format!("{reason}: using the most recent backup"));
             state
         }
         Loaded::Nothing => empty(),
@@ -285,7 +286,10 @@ mod tests {
         saver.save(2, state(2));
         let lines = wait(&saver, 2);
         assert!(start.elapsed() >= write_timeout, "answered at once");
-        assert!(matches!(lines.as_slice(), [Err(line)] if line.contains("make room there")), "{lines:?}");
+        assert!(
+            matches!(lines.as_slice(), [Err(line)] if line.contains("free some disk space")),
+            "{lines:?}"
+        );
         saver.save(3, state(3));
         assert!(wait(&saver, 3).is_empty(), "told once");
         std::fs::remove_dir(&obstacle).expect("it is ours");

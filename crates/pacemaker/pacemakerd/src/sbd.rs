@@ -66,7 +66,7 @@ pub(crate) fn await_start(signals: &SignalFd) -> Result<HandshakeEnd, StartError
         return Ok(HandshakeEnd::Done);
     }
     let endpoints = Endpoints::open_some(|service| service == Service::Manager)?;
-    sys::errln!("pacemakerd: Waiting for startup-trigger from SBD, as {SYNC} asks");
+    sys::errln!("pacemakerd: Waiting for startup-trigger from SBD, as set by {SYNC}");
     let end = serve(SbdHandshake::at_start(), endpoints, Some(signals))?;
     if end == HandshakeEnd::Done
         && let Err(error) = runner::state_file::write(Path::new(WATCHER_FILE), &pid)
@@ -87,7 +87,7 @@ pub(crate) fn report_shutdown(manager: &Pacemaker, mut endpoints: Endpoints, log
     log.notice("pacemakerd", "Waiting for SBD to pick up shutdown-complete-state");
     match serve(SbdHandshake::at_shutdown(), endpoints, None) {
         Ok(_) => log.notice("pacemakerd", "Shutdown-complete-state passed to SBD"),
-        Err(error) => log.error("pacemakerd", &format!("Cannot tell SBD of the shutdown: {error}")),
+        Err(error) => log.error("pacemakerd", &format!("Cannot notify SBD of the shutdown: {error}")),
     }
 }
 

@@ -7,6 +7,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use sys::poll::EventFd;
 use xml::Document;
 
+use crate::log::Log;
 use crate::pe_inputs::{DIRECTORY, Inputs, Series};
 use crate::scheduling::{Answer, schedule};
 
@@ -38,7 +39,7 @@ pub struct SchedulerThread {
 impl SchedulerThread {
     /// # Errors
     /// If the eventfd cannot be created.
-    pub fn start() -> Result<SchedulerThread, sys::Errno> {
+    pub fn start(log: Log) -> Result<SchedulerThread, sys::Errno> {
         let (questions, inbox) = channel::<Question>();
         let (outbox, answers) = channel();
         let wake = Arc::new(EventFd::new()?);
@@ -46,7 +47,7 @@ impl SchedulerThread {
         std::thread::spawn(move || {
             let mut inputs = Inputs::start(DIRECTORY);
             while let Ok(question) = inbox.recv() {
-                let decision = decide(question, &mut inputs);
+                let decision = decide(question, &mut inputs, &log);
                 if outbox.send(decision).is_err() {
                     return;
                 }
@@ -71,7 +72,7 @@ impl SchedulerThread {
 }
 
 /// A scheduler bug must not crash the daemon, so it is turned into an error.
-fn decide(question: Question, inputs: &mut Inputs) -> Decision {
+fn decide(question: Question, inputs: &mut Inputs, log: &Log) -> Decision {
     let Question { id, cib, now_s } = question;
     let cib = Arc::new(cib);
     let outcome = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| schedule(cib.clone(), now_s)));
@@ -80,7 +81,10 @@ fn decide(question: Question, inputs: &mut Inputs) -> Decision {
         (Err(reason), None, Series::Error, most)
     };
     let (graph, recheck_ms, series, most) = match outcome {
-        Ok(Ok(Answer { graph, recheck_ms, series, most })) => (Ok(graph), recheck_ms, series, most),
+        Ok(Ok(Answer { graph, recheck_ms, series, most, log: lines })) => {
+            lines.iter().for_each(|(level, text)| log.line("pacemaker-schedulerd", *level, text));
+            (Ok(graph), recheck_ms, series, most)
+        }
         Ok(Err(error)) => refused(error.to_string()),
         Err(_) => refused("the scheduler failed on this configuration".into()),
     };

@@ -3,10 +3,14 @@
 use std::sync::Arc;
 
 use base::iso8601::Zone;
-use scheduler::{Level, Options};
+use pacemaker_core::Level as LogLevel;
+use scheduler::{Cluster, Level, Options};
 use xml::Document;
 
 use crate::pe_inputs::Series;
+
+/// The most scheduler messages that one run logs. They are repeated by every run for as long as their cause remains.
+const MESSAGES_MAX: usize = 100;
 
 /// The result of a scheduler run.
 #[derive(Debug)]
@@ -17,6 +21,8 @@ pub struct Answer {
     /// Whether it came with warnings or errors, and how many inputs of this kind are kept.
     pub series: Series,
     pub most: i64,
+    /// The scheduler's messages and the transition summary.
+    pub log: Vec<(LogLevel, String)>,
 }
 
 /// Runs the scheduler.
@@ -38,5 +44,24 @@ pub fn schedule(cib: Arc<Document>, now_s: i64) -> Result<Answer, scheduler::Err
         Series::Input
     };
     let most = decision.cluster.option(series.option()).parse().unwrap_or(series.default_max());
-    Ok(Answer { graph: decision.to_xml(), recheck_ms, series, most })
+    Ok(Answer { graph: decision.to_xml(), recheck_ms, series, most, log: log_lines(&decision.cluster) })
+}
+
+fn log_lines(cluster: &Cluster) -> Vec<(LogLevel, String)> {
+    let level = |level| match level {
+        Level::Notice => LogLevel::Notice,
+        Level::Situation | Level::Warning => LogLevel::Warning,
+        Level::Error => LogLevel::Error,
+    };
+    let messages = cluster.messages.iter().take(MESSAGES_MAX);
+    let mut lines: Vec<_> = messages.map(|message| (level(message.level), message.text.clone())).collect();
+    if cluster.messages.len() > MESSAGES_MAX {
+        let more = cluster.messages.len() - MESSAGES_MAX;
+        lines.push((LogLevel::Warning, format!("Omitted {more} more messages; see crm_verify -LV")));
+    }
+    lines.extend(scheduler::summary(cluster).into_iter().map(|line| {
+        let prefix = if line.is_node_action { " *" } else { "Actions:" };
+        (LogLevel::Notice, format!("{prefix} {}", line.text))
+    }));
+    lines
 }

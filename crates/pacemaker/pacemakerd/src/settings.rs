@@ -113,7 +113,7 @@ impl Settings {
             ("node_start_state", "default, online or standby", |text| {
                 ["default", "online", "standby"].contains(&text)
             }),
-            ("panic_action", "reboot, off or crash, with or without sync- before it", |text| {
+            ("panic_action", "reboot, off or crash, optionally prefixed with sync-", |text| {
                 ["reboot", "off", "crash"].contains(&text.strip_prefix("sync-").unwrap_or(text))
             }),
         ];

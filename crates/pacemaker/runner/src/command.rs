@@ -52,7 +52,7 @@ pub fn command(operation: &Operation, surroundings: &[(&'static str, String)]) -
     let agent = &operation.agent;
     let refuse = |reason: String| Finish::new(FinishStatus::NotInstalled, 5, reason);
     if [Some(&agent.kind), agent.provider.as_ref()].into_iter().flatten().any(|part| part.contains('/')) {
-        return Err(refuse("a slash in the name of an agent".into()));
+        return Err(refuse("the agent name contains a slash".into()));
     }
     let mut spawn = match class(agent) {
         "ocf" => {
@@ -70,7 +70,7 @@ pub fn command(operation: &Operation, surroundings: &[(&'static str, String)]) -
             .arg("systemd-unit")
             .arg(operation.task.as_str())
             .arg(&agent.kind),
-        other => return Err(refuse(format!("agents of class '{other}' cannot be run here"))),
+        other => return Err(refuse(format!("agent class '{other}' is not supported"))),
     };
     for (name, value) in surroundings {
         spawn = spawn.env(*name, value);

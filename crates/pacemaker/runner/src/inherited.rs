@@ -16,11 +16,11 @@ pub const DIRECTORY: &str = "/run/relevo/unfinished";
 /// Waits for process `$1` to exit, killing it and its children once the host's uptime reaches `$2` seconds; then executes
 /// the remaining arguments. A zombie counts as exited.
 const AFTER: &str = r#"p=$1 until=$2; shift 2
-echo "waiting for process $p, which an earlier manager has started for this resource" >&2
+echo "waiting for process $p, which a previous pacemakerd started for this resource" >&2
 while grep -q '^State:.[^ZX]' "/proc/$p/status" 2>/dev/null; do
     read -r up rest < /proc/uptime
     if [ "${up%.*}" -ge "$until" ]; then
-        echo "process $p has had the time of its operation: ending it" >&2
+        echo "process $p exceeded its operation timeout: killing it" >&2
         kill -s KILL -- "-$p"
     fi
     sleep 0.1

@@ -37,7 +37,8 @@ fn reason(operation: &Operation, nodes: &[(IpAddr, String)]) -> Option<(i32, Str
                 .parse::<IpAddr>()
                 .ok()?;
             let (_, node) = nodes.iter().find(|(address, _)| *address == ip)?;
-            let text = format!("{ip} is the address of node {node} itself: choose one that no host has");
+            let text =
+                format!("{ip} is the address of node {node}: choose an unused address for the virtual IP");
             Some((CONFIGURED_NOT, text))
         }
         _ => None,

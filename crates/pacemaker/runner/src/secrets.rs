@@ -11,11 +11,11 @@ const MARK: &str = "lrm://";
 /// Why a secret is not available.
 #[derive(Debug, thiserror::Error)]
 pub enum SecretError {
-    #[error("{0}: there is no secret of this name")]
+    #[error("{0}: secret not found")]
     Name(String),
     #[error("{0}: {1}")]
     Unreadable(PathBuf, std::io::Error),
-    #[error("{0}: its checksum does not fit; set it anew: cibsecret set")]
+    #[error("{0}: checksum mismatch; set the secret again with cibsecret set")]
     Checksum(PathBuf),
 }
 

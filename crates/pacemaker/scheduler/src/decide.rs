@@ -14,10 +14,10 @@ use crate::model::*;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The input is not a CIB.
-    #[error("the document is <{0}>, not <cib>: give the scheduler a whole CIB")]
+    #[error("the document is <{0}>, not <cib>: the scheduler requires a complete CIB")]
     NotACib(String),
     /// The CIB was written by a newer version of Pacemaker.
-    #[error("the CIB has feature set {0}, newer than {1}: upgrade this node's manager first")]
+    #[error("the CIB has feature set {0}, newer than {1}: upgrade Relevo on this node first")]
     TooNew(String, String),
 }
 

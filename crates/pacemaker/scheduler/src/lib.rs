@@ -30,6 +30,7 @@ mod graph;
 mod hash_order;
 mod model;
 mod order;
+mod summary;
 mod trail;
 mod unpack;
 
@@ -42,4 +43,5 @@ pub use deep::with_deep_stack;
 pub use devices::{FenceDevice, fence_devices};
 pub use graph::{AgentCall, Graph};
 pub use model::*;
+pub use summary::{SummaryLine, summary};
 pub use trail::Step;

@@ -125,7 +125,7 @@ impl Lab {
             {
                 return Err(Error::NotUp);
             }
-            other => other.context(|| "the lab's keeper does not answer".into())?,
+            other => other.context(|| "the lab supervisor is not responding".into())?,
         };
         if answer.status == 0 { Ok(answer.stdout) } else { Err(Error::Failed(answer.stderr)) }
     }
@@ -139,7 +139,7 @@ impl Lab {
     pub fn pid(&self, host: &str) -> Result<i32> {
         let name = self.plan.host(host)?.name;
         let text = self.order(&["pid", &name])?;
-        text.parse().map_err(|_| Error::Failed("the lab's keeper talks nonsense".into()))
+        text.parse().map_err(|_| Error::Failed("invalid reply from the lab supervisor".into()))
     }
 
     /// Terminates all processes of the lab and removes its files.
@@ -195,7 +195,7 @@ impl Lab {
     /// Drops a percentage of a host's frames in both directions; 0 to 100, to two decimals.
     pub fn loss(&self, host: &str, percent: f64) -> Result<()> {
         if !(0.0..=100.0).contains(&percent) {
-            return Err(Error::Usage("the loss is a number from 0 to 100".into()));
+            return Err(Error::Usage("the packet loss must be a number from 0 to 100".into()));
         }
         let name = self.plan.host(host)?.name;
         self.order(&["loss", &name, &((percent * 100.0).round() as u32).to_string()]).map(drop)
@@ -230,7 +230,7 @@ impl Lab {
             &options.interval_ms.to_string(),
         ]);
         command.env(DIRECTORY_VARIABLE, &self.layout.dir).stdin(Stdio::piped()).stdout(Stdio::piped());
-        Ok(Watch { child: command.spawn().context(|| "cannot start watching".into())? })
+        Ok(Watch { child: command.spawn().context(|| "cannot start the ping monitor".into())? })
     }
 }
 
@@ -245,9 +245,9 @@ impl Watch {
     pub fn finish(mut self) -> Result<WatchReport> {
         // The watch stops when its standard input is closed.
         drop(self.child.stdin.take());
-        let output = self.child.wait_with_output().context(|| "cannot wait for the watch".into())?;
+        let output = self.child.wait_with_output().context(|| "cannot wait for the ping monitor".into())?;
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
-        WatchReport::decode(&text).ok_or_else(|| Error::Failed("the watch did not report".into()))
+        WatchReport::decode(&text).ok_or_else(|| Error::Failed("the ping monitor returned no result".into()))
     }
 }
 
@@ -259,5 +259,5 @@ fn make_directory(layout: &Layout) -> Result<()> {
         }
         std::fs::DirBuilder::new().mode(0o700).create(&layout.dir)
     };
-    make().context(|| format!("cannot make {}", layout.dir.display()))
+    make().context(|| format!("cannot create {}", layout.dir.display()))
 }

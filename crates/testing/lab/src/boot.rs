@@ -53,7 +53,7 @@ pub(crate) fn boot(layout: &Layout, name: &str) -> Result<u32> {
     // Query this before creating the namespaces, because the first child in the new PID namespace becomes its process 1.
     let commands = if host.role == Role::Node { crate::services::commands(&plan) } else { Vec::new() };
     let kinds = Kinds::NET.and(Kinds::MOUNT).and(Kinds::UTS).and(Kinds::IPC).and(Kinds::PID);
-    namespace::unshare(kinds).context(|| "cannot make namespaces".into())?;
+    namespace::unshare(kinds).context(|| "cannot create namespaces".into())?;
     let inside = own_net_namespace()?;
     connect_cable(&host, &switch, &inside)?;
     configure_interface(&host)?;
@@ -111,7 +111,7 @@ fn prepare_run(plan: &Plan, host: &Host, files: &HostFiles, commands: &[String])
     let make = |path: &Path, mode: u32| -> Result<()> {
         let made = std::fs::create_dir_all(path)
             .and_then(|()| std::fs::set_permissions(path, PermissionsExt::from_mode(mode)));
-        made.context(|| format!("cannot make {}", path.display()))
+        made.context(|| format!("cannot create {}", path.display()))
     };
     namespace::mount("tmpfs", run, "mode=755").context(|| format!("cannot mount {}", run.display()))?;
     for (dir, mode) in [("lock", 0o1777), ("crm", 0o750), ("resource-agents", 0o755), ("user", 0o755)] {
@@ -122,13 +122,13 @@ fn prepare_run(plan: &Plan, host: &Host, files: &HostFiles, commands: &[String])
         make(&run.join("systemd/system"), 0o755)?;
     }
     let (uid, gid) = files.cluster_ids();
-    chown(run.join("crm"), Some(uid), Some(gid)).context(|| "cannot give away /run/crm".into())?;
+    chown(run.join("crm"), Some(uid), Some(gid)).context(|| "cannot change the owner of /run/crm".into())?;
     let own = run.join("relevo");
     make(&own.join("bin"), 0o755)?;
     let program = own.join("relevo");
-    std::fs::write(&program, "").context(|| format!("cannot make {}", program.display()))?;
+    std::fs::write(&program, "").context(|| format!("cannot create {}", program.display()))?;
     namespace::bind(&plan.program, &program)
-        .context(|| format!("cannot show {} in the host", plan.program.display()))?;
+        .context(|| format!("cannot mount {} in the host", plan.program.display()))?;
     link_commands(commands, &own.join("bin"))?;
     add_harmless(&own.join("bin"))?;
     namespace::mount("tmpfs", Path::new("/dev/shm"), "mode=1777").context(|| "cannot mount /dev/shm".into())
@@ -138,7 +138,7 @@ fn prepare_run(plan: &Plan, host: &Host, files: &HostFiles, commands: &[String])
 fn add_harmless(bin: &Path) -> Result<()> {
     let path = bin.join("sbd");
     let text = "#!/bin/sh\necho 'sbd: not in a lab, it would reset the whole machine' >&2\nexit 1\n";
-    write_script(&path, text).context(|| format!("cannot make {}", path.display()))
+    write_script(&path, text).context(|| format!("cannot create {}", path.display()))
 }
 
 fn write_script(path: &Path, text: &str) -> std::io::Result<()> {
@@ -149,8 +149,9 @@ fn write_script(path: &Path, text: &str) -> std::io::Result<()> {
 /// Lets fence agents in the host talk to the keeper.
 fn show_keeper(layout: &Layout, run: &Path) -> Result<()> {
     let socket = run.join("relevo/keeper.sock");
-    std::fs::write(&socket, "").context(|| format!("cannot make {}", socket.display()))?;
-    namespace::bind(&layout.control(), &socket).context(|| "cannot show the keeper in the host".into())
+    std::fs::write(&socket, "").context(|| format!("cannot create {}", socket.display()))?;
+    namespace::bind(&layout.control(), &socket)
+        .context(|| "cannot mount the supervisor's socket in the host".into())
 }
 
 /// Whether resource agents call this command by its path in `/usr/sbin`.
@@ -219,7 +220,7 @@ fn link_commands(commands: &[String], bin: &Path) -> Result<()> {
     for name in names.iter().chain(commands) {
         let link = bin.join(name);
         if !link.exists() {
-            symlink(PROGRAM, &link).context(|| format!("cannot make {}", link.display()))?;
+            symlink(PROGRAM, &link).context(|| format!("cannot create {}", link.display()))?;
         }
     }
     Ok(())
@@ -227,7 +228,7 @@ fn link_commands(commands: &[String], bin: &Path) -> Result<()> {
 
 /// Starts the host's init process and waits until it is ready.
 fn start_process_one(host: &Host, plan: &Plan) -> Result<u32> {
-    let (mut read, write) = std::io::pipe().context(|| "cannot make a pipe".into())?;
+    let (mut read, write) = std::io::pipe().context(|| "cannot create a pipe".into())?;
     let words: [OsString; 4] =
         ["lab".into(), "__init".into(), host.name.clone().into(), plan.encode().into()];
     let child = Command::new(PROGRAM)

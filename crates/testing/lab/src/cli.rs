@@ -8,32 +8,32 @@ use crate::watch::{self, Format, WatchOptions};
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-const HELP: &str = "\
-usage: relevo lab COMMAND
+const HELP: &str = "usage: relevo lab COMMAND
 
   up [--nodes N] [--stack relevo|reference] [--engine relevo|reference]
-                        make the hosts host, dns, nodo1 … nodoN and switch them on
-  down                  take everything down
-  status                hosts, addresses, states
-  shell HOST            a shell in a host
-  exec HOST -- CMD…     run a command in a host; output and exit status pass through
-  cut HOST | heal HOST  unplug, plug in the cable at the switch
-  kill HOST | boot HOST power cut, power on
-  freeze HOST | thaw HOST   stop and continue all processes of a host
-  loss HOST PERCENT     lose a share of its frames (0: none)
-  strip                 the power strips that the fence agent fence_lab uses, and what they did
+                        create and boot the hosts host, dns, nodo1 … nodoN;
+                        'reference' selects upstream's whole stack, or only its Corosync
+  down                  destroy the lab
+  status                list the hosts with their addresses and states
+  shell HOST            open a shell on a host
+  exec HOST -- CMD…     run a command on a host; output and exit status pass through
+  cut HOST | heal HOST  disconnect or reconnect a host's network cable
+  kill HOST | boot HOST power a host off or on
+  freeze HOST | thaw HOST   suspend or resume all processes of a host
+  loss HOST PERCENT     drop a percentage of a host's packets (0: none)
+  strip                 show the power strips that fence_lab controls, and their history
   strip strip-a|strip-b [works|jammed|silent|lies|late] [delay=MS] [pause=MS]
                   [password=WORD]
-                        give one a fault while the cluster runs
+                        inject a fault into a power strip
   watch ADDR [--seconds N] [--interval-ms N] [--json]
-                        ping from `host` and report each gap, and which MAC answers
-  web [PORT]            forward 127.0.0.1:PORT (default 2224) to port 2224 of the floating address
-  dns on|off            resolve names in `host` through the lab's name server, or not
+                        ping from `host` and report each outage and which MAC address answers
+  web [PORT]            forward 127.0.0.1:PORT (default 2224) to port 2224 of the virtual IP
+  dns on|off            enable or disable the lab's name server for `host`
   tour [--stack relevo|reference] [--engine relevo|reference] [--keep]
-                        run the whole tutorial in a lab of its own, checked step by step;
-                        --keep leaves the lab up if something failed
+                        run the whole tutorial in a separate lab and check each step;
+                        --keep leaves the lab up after a failure
 
-The lab is kept in $RELEVO_LAB_DIR, else in /run/relevo-lab (root) or $XDG_RUNTIME_DIR/relevo-lab.
+The lab's state is in $RELEVO_LAB_DIR; the default is /run/relevo-lab (root) or $XDG_RUNTIME_DIR/relevo-lab.
 ";
 
 /// Exit status for a usage error.
@@ -62,7 +62,7 @@ fn run(words: &[&str], raw: &[OsString]) -> Result<i32> {
             sys::out!("{HELP}");
             Ok(0)
         }
-        [] => Err(Error::Usage(format!("what to do?\n{HELP}"))),
+        [] => Err(Error::Usage(format!("missing command\n{HELP}"))),
         ["__keeper"] => crate::keeper::run(Layout::usual()).map(|()| 0),
         ["__boot", host] => {
             // The keeper reads standard output; the host keeps standard error for its lifetime.
@@ -90,7 +90,7 @@ fn run(words: &[&str], raw: &[OsString]) -> Result<i32> {
             sys::out!("{}", Lab::attach(None)?.strips()?);
             Ok(0)
         }
-        ["strip", _] => Err(Error::Usage(format!("what is the strip to do?\n{HELP}"))),
+        ["strip", _] => Err(Error::Usage(format!("missing power strip setting\n{HELP}"))),
         ["strip", name, changes @ ..] => Lab::attach(None)?.strip(name, &changes.join(" ")).map(|()| 0),
         ["watch", address, options @ ..] => watch_address(address, options),
         ["web"] => crate::web::forward(&Lab::attach(None)?, crate::services::PCSD_PORT).map(|()| 0),
@@ -115,7 +115,7 @@ fn unknown(word: &str) -> String {
         "strip", "watch", "web", "tour",
     ];
     if COMMANDS.contains(&word) || word == "dns" {
-        return format!("wrong number of words after {word}\n{HELP}");
+        return format!("wrong number of arguments for {word}\n{HELP}");
     }
     let near = COMMANDS.iter().find(|c| c.starts_with(word) || word.starts_with(**c));
     let hint = near.map(|c| format!(" (did you mean {c}?)")).unwrap_or_default();

@@ -7,11 +7,11 @@ use std::path::PathBuf;
 pub enum Error {
     #[error("no lab is up; start one with: relevo lab up")]
     NotUp,
-    #[error("a lab is up already in {}; take it down first with: relevo lab down", .0.display())]
+    #[error("a lab is already up in {}; destroy it first with: relevo lab down", .0.display())]
     AlreadyUp(PathBuf),
     #[error("there is no host {name}; the hosts are: {known}")]
     UnknownHost { name: String, known: String },
-    #[error("{name} is off; switch it on with: relevo lab boot {name}")]
+    #[error("{name} is powered off; power it on with: relevo lab boot {name}")]
     HostOff { name: String },
     #[error("{0}")]
     Usage(String),

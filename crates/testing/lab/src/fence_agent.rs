@@ -22,11 +22,11 @@ const SILENCE: Duration = Duration::from_secs(600);
 
 const METADATA: &str = r#"<?xml version="1.0" ?>
 <resource-agent name="fence_lab" shortdesc="Fence agent for the power strips of a lab">
-<longdesc>fence_lab cuts the power of hosts of a lab (relevo lab). The strips strip-a and strip-b have every host's plug. They get faults by: relevo lab strip.</longdesc>
+<longdesc>fence_lab controls the power of the hosts in a lab (relevo lab). The power strips strip-a and strip-b each have a port for every host. Use 'relevo lab strip' to inject faults.</longdesc>
 <parameters>
 <parameter name="action" unique="0" required="1"><getopt mixed="-o, --action=[action]"/><content type="string" default="reboot"/><shortdesc lang="en">Fencing action</shortdesc></parameter>
-<parameter name="ip" unique="0" required="0"><getopt mixed="-a, --ip=[ip]"/><content type="string" default="strip-a"/><shortdesc lang="en">The strip: strip-a or strip-b</shortdesc></parameter>
-<parameter name="password" unique="0" required="0"><getopt mixed="-p, --password=[password]"/><content type="string"/><shortdesc lang="en">Its password, if it has one</shortdesc></parameter>
+<parameter name="ip" unique="0" required="0"><getopt mixed="-a, --ip=[ip]"/><content type="string" default="strip-a"/><shortdesc lang="en">Power strip: strip-a or strip-b</shortdesc></parameter>
+<parameter name="password" unique="0" required="0"><getopt mixed="-p, --password=[password]"/><content type="string"/><shortdesc lang="en">Password of the power strip, if one is set</shortdesc></parameter>
 <parameter name="plug" unique="0" required="0"><getopt mixed="-n, --plug=[id]"/><content type="string"/><shortdesc lang="en">Name of the host</shortdesc></parameter>
 </parameters>
 <actions>
@@ -96,7 +96,8 @@ fn from_words(words: &[String]) -> Result<Options, String> {
         if !LETTERS.iter().any(|(_, known)| *known == name) {
             return Err(unknown(word));
         }
-        let value = value.or_else(|| rest.next().cloned()).ok_or_else(|| format!("{word} wants a value"))?;
+        let value =
+            value.or_else(|| rest.next().cloned()).ok_or_else(|| format!("{word} requires a value"))?;
         options.insert(name.to_owned(), value);
     }
     Ok(options)
@@ -116,12 +117,12 @@ fn act(options: &Options) -> Result<i32, String> {
     }
     let strip_name = option("ip").unwrap_or(NAMES[0]);
     let strip = ask(&["log-in", strip_name, option("password").unwrap_or_default()])?;
-    let strip = Strip::decode(&strip).ok_or("the lab's keeper talks nonsense")?;
+    let strip = Strip::decode(&strip).ok_or("invalid reply from the lab supervisor")?;
     if strip.condition == Condition::Silent {
         std::thread::sleep(SILENCE);
-        return Err(format!("no answer of {strip_name}"));
+        return Err(format!("no response from {strip_name}"));
     }
-    let plug = || option("plug").filter(|plug| !plug.is_empty()).ok_or("which host? plug=HOST");
+    let plug = || option("plug").filter(|plug| !plug.is_empty()).ok_or("no target specified: use plug=HOST");
     match action {
         "monitor" | "validate-all" => Ok(0),
         "list" => {
@@ -152,14 +153,14 @@ fn act(options: &Options) -> Result<i32, String> {
             sys::outln!("Success: {done}");
             Ok(0)
         }
-        other => Err(format!("fence_lab has no action '{other}'")),
+        other => Err(format!("fence_lab does not support the action '{other}'")),
     }
 }
 
 fn ask(words: &[&str]) -> Result<String, String> {
     let answer = control::call(Path::new(KEEPER_SOCKET), words);
-    let answer =
-        answer.map_err(|error| format!("the lab does not answer ({error}): is this a host of one?"))?;
+    let answer = answer
+        .map_err(|error| format!("cannot reach the lab ({error}): fence_lab works only on a lab host"))?;
     if answer.status == 0 { Ok(answer.stdout) } else { Err(answer.stderr) }
 }
 
@@ -179,7 +180,7 @@ mod tests {
         let pairs: Vec<_> = options.iter().map(|(name, value)| format!("{name}={value}")).collect();
         assert_eq!(pairs, ["action=off", "ip=strip-b", "password=x", "plug=nodo1"]);
         assert!(read("--ssl").unwrap_err().contains("unknown option --ssl"));
-        assert!(read("-o").unwrap_err().contains("wants a value"));
+        assert!(read("-o").unwrap_err().contains("requires a value"));
         assert_eq!(today("port"), "plug");
     }
 }

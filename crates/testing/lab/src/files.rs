@@ -67,7 +67,7 @@ impl HostFiles {
     /// Creates a new host's files, keeping any that already exist.
     pub(crate) fn prepare(&self, plan: &Plan, host: &Host, accounts: Accounts) -> Result<()> {
         for dir in [&self.etc, &self.var_lib, &self.log, &self.home, &self.run] {
-            fs::create_dir_all(dir).context(|| format!("cannot make {}", dir.display()))?;
+            fs::create_dir_all(dir).context(|| format!("cannot create {}", dir.display()))?;
         }
         self.prepare_etc(plan, host, accounts)?;
         self.prepare_state()?;
@@ -78,7 +78,7 @@ impl HostFiles {
     fn prepare_etc(&self, plan: &Plan, host: &Host, accounts: Accounts) -> Result<()> {
         for dir in ["booth", "corosync/uidgid.d", "pacemaker", "relevo-lab"] {
             let dir = self.etc.join(dir);
-            fs::create_dir_all(&dir).context(|| format!("cannot make {}", dir.display()))?;
+            fs::create_dir_all(&dir).context(|| format!("cannot create {}", dir.display()))?;
         }
         SETTINGS.into_iter().try_for_each(|name| self.copy_settings(name))?;
         self.once("hosts", 0o644, || hosts_file(plan))?;
@@ -102,7 +102,7 @@ impl HostFiles {
             return Ok(());
         }
         let Ok(entries) = fs::read_dir(machine) else { return Ok(()) };
-        fs::create_dir_all(&own).context(|| format!("cannot make {}", own.display()))?;
+        fs::create_dir_all(&own).context(|| format!("cannot create {}", own.display()))?;
         // A host starts without SBD, whether or not the machine has it.
         for file in entries.flatten().filter(|entry| entry.path().is_file() && entry.file_name() != "sbd") {
             // Files that this user cannot read are skipped.
@@ -130,10 +130,10 @@ impl HostFiles {
             }
             let made = fs::create_dir_all(&dir)
                 .and_then(|()| fs::set_permissions(&dir, PermissionsExt::from_mode(mode)));
-            made.context(|| format!("cannot make {}", dir.display()))?;
+            made.context(|| format!("cannot create {}", dir.display()))?;
             if let Some((uid, gid)) = ids {
                 chown(&dir, Some(uid), Some(gid))
-                    .context(|| format!("cannot give away {}", dir.display()))?;
+                    .context(|| format!("cannot change the owner of {}", dir.display()))?;
             }
             Ok(())
         };
@@ -291,7 +291,7 @@ fn shadow_directory(machine: &Path, own: &Path, private: &[&str]) -> Result<()> 
         } else {
             fs::write(&target, "")
         };
-        made.context(|| format!("cannot make {}", target.display()))?;
+        made.context(|| format!("cannot create {}", target.display()))?;
     }
     Ok(())
 }

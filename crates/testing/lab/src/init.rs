@@ -22,10 +22,10 @@ const TOKEN_LEASH: u64 = 2;
 pub(crate) fn run(name: &str, plan: &str) -> Result<()> {
     // Must precede any thread creation, because threads inherit the signal mask.
     let signals = SignalFd::new(&[SIGCHLD, SIGTERM, SIGINT]).context(|| "signals".into())?;
-    let plan = Plan::decode(plan).ok_or_else(|| Error::Failed("damaged plan".into()))?;
+    let plan = Plan::decode(plan).ok_or_else(|| Error::Failed("corrupt plan".into()))?;
     let host = plan.host(name)?;
     let _ = sys::namespace::new_session();
-    sys::namespace::set_host_name(&host.full_name()).context(|| "cannot set the host's name".into())?;
+    sys::namespace::set_host_name(&host.full_name()).context(|| "cannot set the hostname".into())?;
     // If mounting a private /proc is not permitted (as in some containers), the machine's stays visible.
     let _ = sys::namespace::mount("proc", Path::new("/proc"), "");
     // A new namespace inherits IP forwarding, which Docker and podman enable. A node would then forward pings for an address
@@ -53,7 +53,7 @@ fn say_ready() -> Result<()> {
     stdout
         .write_all(&[READY])
         .and_then(|()| stdout.flush())
-        .context(|| "cannot say that the host is ready".into())?;
+        .context(|| "cannot report that the host is ready".into())?;
     let null = std::fs::OpenOptions::new().write(true).open("/dev/null").context(|| "/dev/null".into())?;
     rustix::stdio::dup2_stdout(&null).context(|| "cannot close the output".into())
 }

@@ -34,7 +34,7 @@ pub(crate) fn neighbours() -> Result<()> {
 /// Executes a program with standard input as its controlling terminal.
 pub(crate) fn on_terminal(words: &[OsString]) -> Result<()> {
     let (program, args) = words.split_first().ok_or_else(|| Error::Failed("no program".into()))?;
-    sys::pty::take_controlling_terminal(std::io::stdin()).context(|| "cannot take the terminal".into())?;
+    sys::pty::take_controlling_terminal(std::io::stdin()).context(|| "cannot acquire the terminal".into())?;
     let mut command = Command::new(program);
     sys::child::reset_signals(&mut command);
     Err(command.args(args).exec()).context(|| format!("cannot start {}", program.to_string_lossy()))

@@ -49,12 +49,12 @@ struct Keeper {
 pub(crate) fn run(layout: Layout) -> Result<()> {
     let plan = layout.plan()?;
     let accounts = enter_namespaces()?;
-    make_switch().context(|| "cannot make the switch".into())?;
+    make_switch().context(|| "cannot create the switch".into())?;
     for host in plan.hosts() {
         HostFiles::new(&layout, &host).prepare(&plan, &host, accounts)?;
     }
-    let listener = UnixListener::bind(layout.control()).context(|| "cannot listen for orders".into())?;
-    let (collar, leash) = std::io::pipe().context(|| "cannot make a pipe".into())?;
+    let listener = UnixListener::bind(layout.control()).context(|| "cannot listen for requests".into())?;
+    let (collar, leash) = std::io::pipe().context(|| "cannot create a pipe".into())?;
     let mut keeper = Keeper {
         layout,
         plan,
@@ -90,14 +90,15 @@ fn enter_namespaces() -> Result<Accounts> {
     let accounts = if uid == 0 { Accounts::All } else { Accounts::OneUser };
     if accounts == Accounts::OneUser {
         namespace::unshare(Kinds::USER).context(|| {
-            "this machine does not let ordinary users make namespaces; run as root, or allow it with \
-             sysctl kernel.unprivileged_userns_clone=1 and kernel.apparmor_restrict_unprivileged_userns=0"
+            "this machine does not allow unprivileged user namespaces; run as root, or enable them \
+             with sysctl kernel.unprivileged_userns_clone=1 and \
+             kernel.apparmor_restrict_unprivileged_userns=0"
                 .into()
         })?;
         namespace::map_single_user(uid, gid).context(|| "cannot map the user".into())?;
     }
     let kinds = Kinds::NET.and(Kinds::MOUNT);
-    namespace::unshare(kinds).context(|| "cannot make namespaces".into())?;
+    namespace::unshare(kinds).context(|| "cannot create namespaces".into())?;
     namespace::make_mounts_private().context(|| "cannot make mounts private".into())?;
     namespace::become_subreaper().context(|| "cannot adopt processes".into())?;
     Ok(accounts)
@@ -170,7 +171,7 @@ impl Keeper {
             ["freeze", name] => self.set_frozen(&self.plan.host(name)?, true),
             ["thaw", name] => self.set_frozen(&self.plan.host(name)?, false),
             ["loss", name, share] => {
-                let share = share.parse().map_err(|_| Error::Failed("malformed share".into()))?;
+                let share = share.parse().map_err(|_| Error::Failed("malformed percentage".into()))?;
                 self.set_loss(&self.plan.host(name)?, share)
             }
             ["strips"] => Ok(self.strips.text()),
@@ -185,7 +186,7 @@ impl Keeper {
                 Ok(if is_on { "on" } else { "off" }.to_owned())
             }
             ["pull", strip, action, name, by] => self.pull(strip, action, &self.plan.host(name)?, by),
-            _ => Err(Error::Failed(format!("unknown order {words:?}"))),
+            _ => Err(Error::Failed(format!("unknown request {words:?}"))),
         }
     }
 
@@ -201,7 +202,7 @@ impl Keeper {
     }
 
     fn boot(&mut self, host: &Host) -> Result<()> {
-        let collar = self.collar.try_clone().context(|| "cannot copy a pipe".into())?;
+        let collar = self.collar.try_clone().context(|| "cannot duplicate a pipe".into())?;
         let output = Command::new(&self.plan.program)
             .args(["lab", "__boot", &host.name])
             .env(crate::layout::DIRECTORY_VARIABLE, &self.layout.dir)
@@ -240,7 +241,7 @@ impl Keeper {
         while self.running.contains_key(&host.name) {
             self.collect();
             if start.elapsed() > KILL_TIMEOUT {
-                return Err(Error::Failed(format!("{} does not end", host.name)));
+                return Err(Error::Failed(format!("{} did not exit", host.name)));
             }
             std::thread::sleep(Duration::from_millis(1));
         }
@@ -264,7 +265,7 @@ impl Keeper {
             std::thread::spawn(move || {
                 std::thread::sleep(pause);
                 if let Err(error) = control::call(&control, &["return", &name]) {
-                    sys::errln!("{name} gets no power again: {error}");
+                    sys::errln!("cannot power {name} on again: {error}");
                 }
             });
         }
@@ -358,7 +359,7 @@ pub(crate) fn format_mac(mac: &[u8]) -> String {
 /// Processes in the PID namespace of a process.
 fn processes_with(pid: i32) -> Result<Vec<i32>> {
     let identity = |pid: &str| namespace::identity(&format!("/proc/{pid}/ns/pid"));
-    let wanted = identity(&pid.to_string()).context(|| "cannot look at the host's processes".into())?;
+    let wanted = identity(&pid.to_string()).context(|| "cannot list the host's processes".into())?;
     let entries = std::fs::read_dir(Path::new("/proc")).context(|| "/proc".into())?;
     let names = entries.flatten().filter_map(|e| e.file_name().into_string().ok());
     let numbers = names.filter(|n| n.bytes().all(|b| b.is_ascii_digit()));

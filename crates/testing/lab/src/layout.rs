@@ -48,8 +48,8 @@ impl std::fmt::Display for Stack {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Stack::Relevo => "Relevo",
-            Stack::Reference => "reference programs",
-            Stack::ReferenceEngine => "Relevo on the reference's corosync",
+            Stack::Reference => "upstream programs",
+            Stack::ReferenceEngine => "Relevo on upstream Corosync",
         })
     }
 }
@@ -179,7 +179,7 @@ impl Layout {
             Err(e) if e.kind() == std::io::ErrorKind::NotFound => return Err(Error::NotUp),
             other => other.context(|| format!("cannot read {}", self.plan_file().display()))?,
         };
-        let broken = || Error::Failed(format!("{} is damaged", self.plan_file().display()));
+        let broken = || Error::Failed(format!("{} is corrupt", self.plan_file().display()));
         Plan::decode(&text).ok_or_else(broken)
     }
 }

@@ -95,7 +95,9 @@ fn condition(word: &str) -> Result<Condition> {
     let found = CONDITIONS.iter().find(|(known, _)| *known == word);
     found.map(|(_, condition)| *condition).ok_or_else(|| {
         let known = CONDITIONS.map(|(name, _)| name).join(", ");
-        Error::Usage(format!("a strip does not know '{word}': {known}, delay=MS, pause=MS, password=WORD"))
+        Error::Usage(format!(
+            "invalid power strip setting '{word}': use {known}, delay=MS, pause=MS, password=WORD"
+        ))
     })
 }
 
@@ -183,7 +185,7 @@ mod tests {
         assert_eq!(strips.log_in("strip-b", "").unwrap(), "works 250");
         for (strip, word, reason) in [
             ("strip-c", "works", "the lab has strip-a and strip-b"),
-            ("strip-a", "broken", "does not know 'broken'"),
+            ("strip-a", "broken", "setting 'broken'"),
             ("strip-a", "delay=x", "a number of ms"),
         ] {
             let refused = strips.change(strip, &["lies", word]).unwrap_err().to_string();

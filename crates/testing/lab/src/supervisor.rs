@@ -208,13 +208,13 @@ impl Supervisor {
         loop {
             if let Some(exit) = self.exit_of(pid) {
                 self.update(service.name, |u| u.last_exit = Some(exit));
-                return Err(format!("program ended: {}", describe(exit)));
+                return Err(format!("program exited: {}", describe(exit)));
             }
             if is_ready() {
                 return Ok(());
             }
             if start.elapsed() > START_TIMEOUT {
-                return Err("not ready in time".to_owned());
+                return Err("timed out waiting for it to become ready".to_owned());
             }
             std::thread::sleep(LOOK_INTERVAL);
         }

@@ -19,7 +19,7 @@ const STATUS_LINES: usize = 10;
 pub fn systemctl_main(args: Vec<std::ffi::OsString>) -> i32 {
     let words: Vec<String> = args.iter().map(|a| a.to_string_lossy().into_owned()).collect();
     if !is_inside_host() {
-        sys::errln!("systemctl: this is not a host of a lab; the machine's own systemctl is elsewhere");
+        sys::errln!("systemctl: this command works only on a lab host; use the machine's own systemctl");
         return 1;
     }
     let refs: Vec<&str> = words.iter().map(String::as_str).collect();
@@ -30,7 +30,7 @@ pub fn systemctl_main(args: Vec<std::ffi::OsString>) -> i32 {
             answer.status
         }
         Err(e) => {
-            sys::errln!("systemctl: the host's supervisor does not answer: {e}");
+            sys::errln!("systemctl: the host's supervisor is not responding: {e}");
             1
         }
     }

@@ -18,7 +18,9 @@ pub(crate) fn forward(lab: &Lab, port: u16) -> Result<()> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
         .context(|| format!("cannot listen on 127.0.0.1:{port}"))?;
     crate::enter::enter_network(lab.pid("host")?)?;
-    sys::outln!("https://127.0.0.1:{port}/manage leads to {FLOATING_ADDRESS}:{PCSD_PORT}; end with Ctrl-C");
+    sys::outln!(
+        "Forwarding https://127.0.0.1:{port}/manage to {FLOATING_ADDRESS}:{PCSD_PORT}; press Ctrl-C to stop"
+    );
     for client in listener.incoming() {
         let Ok(client) = client else { continue };
         // Threads inherit the network namespace.

@@ -108,7 +108,7 @@ fn scenario(dir: &Path) {
     }
     let lab = Guard(Lab::up(&options).unwrap());
     let lab = &lab.0;
-    assert!(Lab::up(&options).unwrap_err().to_string().contains("up already"));
+    assert!(Lab::up(&options).unwrap_err().to_string().contains("already up"));
     hosts_are_apart(lab);
     hosts_are_no_routers(lab);
     output_and_status_pass_through(lab);

@@ -284,7 +284,7 @@ type Restarts = BTreeMap<String, BTreeSet<String>>;
 /// Records the fenced nodes and restarted resources. Returns false if the transition is empty.
 fn note_actions(cluster: &Cluster, fenced: &mut Vec<String>, restarted: &mut Restarts) -> bool {
     let mut any = false;
-    for record in crate::summary::summary(cluster) {
+    for record in scheduler::summary(cluster).into_iter().map(crate::record::Record::from) {
         let attr = |name: &str| record.attrs.iter().find(|(known, _)| *known == name).map(|(_, value)| value);
         if attr("blocked").is_some() {
             continue;

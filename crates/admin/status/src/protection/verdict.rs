@@ -111,7 +111,7 @@ pub enum Gap {
     UnknownHostCheck { device: String, value: String },
     #[error("{device} is for nobody, because its pcmk_host_check is {value} and it has no list")]
     MissingHostList { device: String, value: String },
-    #[error("'{mapping}' in the pcmk_host_map of {device} is not NODE:PLUG")]
+    #[error("'{mapping}' in the pcmk_host_map of {device} is not NODE:PORT")]
     MalformedMapping { device: String, mapping: String },
     #[error("{device} is for {target}, which is no node")]
     MisspeltTarget { device: String, target: String },

@@ -20,22 +20,32 @@ pub use updater::attrd_updater;
 
 const ATTRIBUTE: Tool = Tool {
     name: "crm_attribute",
-    about: "Query and change attributes of nodes, options of the cluster, and defaults.",
+    about: "Query and manage node attributes, cluster options and defaults.",
     rest: "",
     groups: &[
         (
             "Selecting",
             &[
-                opt("name", Some('n'), Value::Required("NAME"), "The attribute; for queries, all without it"),
-                opt("pattern", Some('P'), Value::Required("PATTERN"), "Attributes whose names match"),
+                opt(
+                    "name",
+                    Some('n'),
+                    Value::Required("NAME"),
+                    "Attribute name; a query without it shows all attributes",
+                ),
+                opt(
+                    "pattern",
+                    Some('P'),
+                    Value::Required("PATTERN"),
+                    "Operate on all attributes whose names match this pattern",
+                ),
                 opt(
                     "promotion",
                     Some('p'),
                     Value::Optional("RSC"),
-                    "The promotion score of a resource, in an agent of its own one",
+                    "Operate on a resource's promotion score (default: the calling agent's resource)",
                 ),
-                opt("set-name", Some('s'), Value::Required("SET"), "Id of the set"),
-                opt("id", Some('i'), Value::Required("ID"), "Id of the pair"),
+                opt("set-name", Some('s'), Value::Required("SET"), "ID of the attribute set"),
+                opt("id", Some('i'), Value::Required("ID"), "ID of the name-value pair"),
             ],
         ),
         (
@@ -48,14 +58,14 @@ const ATTRIBUTE: Tool = Tool {
                     "list-options",
                     Some('L'),
                     Value::Required("cluster"),
-                    "The options that a cluster has, with what they are for",
+                    "List the available cluster options with their descriptions",
                 ),
             ],
         ),
         (
             "Additional options",
             &[
-                opt("node", Some('N'), Value::Required("NODE"), "Of this node (with -l)"),
+                opt("node", Some('N'), Value::Required("NODE"), "Operate on this node's attribute (with -l)"),
                 opt(
                     "type",
                     Some('t'),
@@ -66,24 +76,29 @@ const ATTRIBUTE: Tool = Tool {
                     "lifetime",
                     Some('l'),
                     Value::Required("LIFETIME"),
-                    "forever, or until the node's next start: reboot",
+                    "Lifetime of a node attribute: forever, or reboot (until the node restarts)",
                 ),
-                opt("default", Some('d'), Value::Required("VALUE"), "Shown when there is no value"),
-                opt("utilization", Some('z'), Value::None, "Utilization of a node"),
+                opt(
+                    "default",
+                    Some('d'),
+                    Value::Required("VALUE"),
+                    "Value to show if the attribute is not set",
+                ),
+                opt("utilization", Some('z'), Value::None, "Operate on a node's utilization attribute"),
                 opt(
                     "score",
                     None,
                     Value::None,
-                    "With -v: value++ and value+=N count up, as they do without it",
+                    "With -v: treat value++ and value+=N as increments (the default)",
                 ),
                 wait::WAIT,
                 opt("inhibit-policy-engine", Some('!'), Value::None, ""),
-                opt("quiet", Some('q'), Value::None, "Only the value"),
+                opt("quiet", Some('q'), Value::None, "Print only the value"),
                 opt(
                     "all",
                     Some('a'),
                     Value::None,
-                    "With --list-options: also those for experts, and old names",
+                    "With --list-options: include advanced and deprecated options",
                 ),
             ],
         ),
@@ -122,7 +137,8 @@ fn names<'a>(parsed: &'a Parsed, promotion: Option<&'a str>) -> Result<Names<'a>
         return Ok(Names::One(name));
     }
     let Some(text) = parsed.value("pattern") else { return Ok(Names::All) };
-    let pattern = Regex::new(text).map_err(|error| usage(&format!("'{text}' is no pattern: {error}")))?;
+    let pattern =
+        Regex::new(text).map_err(|error| usage(&format!("'{text}' is not a valid pattern: {error}")))?;
     Ok(Names::Matching(text, pattern))
 }
 

@@ -12,30 +12,30 @@ use crate::options::{Opt, Parsed, Tool, Value, opt, start};
 use crate::output::answer;
 use crate::{err, out, session};
 
-const NODE: Opt = opt("node", Some('N'), Value::Required("NODE"), "The node; without, this one");
+const NODE: Opt = opt("node", Some('N'), Value::Required("NODE"), "Node name (default: the local node)");
 const LIFETIME: Opt = opt("lifetime", Some('l'), Value::Required("LIFETIME"), "forever or reboot");
 
 const STANDBY: Tool = Tool {
     name: "crm_standby",
-    about: "Query or change the standby of a node: on standby it runs no resources.",
+    about: "Query or change a node's standby state. A node in standby runs no resources.",
     rest: "",
     groups: &[(
         "Options",
         &[
             opt("query", Some('G'), Value::None, "Show the value"),
             opt("update", Some('v'), Value::Required("VALUE"), "on or off"),
-            opt("delete", Some('D'), Value::None, "Let the node run resources"),
+            opt("delete", Some('D'), Value::None, "Take the node out of standby"),
             NODE,
             LIFETIME,
-            opt("id", Some('i'), Value::Required("ID"), "Id of the attribute"),
-            opt("quiet", Some('q'), Value::None, "Only the value"),
+            opt("id", Some('i'), Value::Required("ID"), "ID of the attribute"),
+            opt("quiet", Some('q'), Value::None, "Print only the value"),
         ],
     )],
 };
 
 const MASTER: Tool = Tool {
     name: "crm_master",
-    about: "Query or change the promotion score of a resource, as its agent does (see crm_attribute --promotion).",
+    about: "Query or change a resource's promotion score (see crm_attribute --promotion).",
     rest: "",
     groups: &[(
         "Options",
@@ -47,12 +47,12 @@ const MASTER: Tool = Tool {
                 "resource",
                 Some('r'),
                 Value::Required("RSC"),
-                "The resource; without, that of the calling agent",
+                "Resource ID (default: the calling agent's resource)",
             ),
             NODE,
             LIFETIME,
-            opt("id", Some('i'), Value::Required("ID"), "Id of the attribute"),
-            opt("quiet", Some('q'), Value::None, "Only the score"),
+            opt("id", Some('i'), Value::Required("ID"), "ID of the attribute"),
+            opt("quiet", Some('q'), Value::None, "Print only the score"),
         ],
     )],
 };
@@ -64,13 +64,13 @@ const FAILCOUNT: Tool = Tool {
     groups: &[(
         "Options",
         &[
-            opt("query", Some('G'), Value::None, "Show the count"),
-            opt("delete", Some('D'), Value::None, "Reset the count"),
-            opt("resource", Some('r'), Value::Required("RSC"), "The resource"),
+            opt("query", Some('G'), Value::None, "Show the fail count"),
+            opt("delete", Some('D'), Value::None, "Reset the fail count"),
+            opt("resource", Some('r'), Value::Required("RSC"), "Resource ID"),
             NODE,
             opt("operation", Some('n'), Value::Required("OPERATION"), "Only this operation"),
             opt("interval", Some('I'), Value::Required("INTERVAL"), "Only this interval"),
-            opt("quiet", Some('q'), Value::None, "Only the count"),
+            opt("quiet", Some('q'), Value::None, "Print only the count"),
             // Accepted for compatibility; a fail count can only be reset.
             opt("update", Some('v'), Value::Required("0"), ""),
             opt("lifetime", Some('l'), Value::Required("LIFETIME"), ""),
@@ -133,7 +133,7 @@ fn master(parsed: &Parsed) -> Result<(), ExitCode> {
     let Some(resource) =
         named.or_else(|| std::env::var("OCF_RESOURCE_INSTANCE").ok()).filter(|r| !r.is_empty())
     else {
-        err("crm_master: No resource specified: name one with -r, or call it from its agent");
+        err("crm_master: No resource specified: use -r, or call crm_master from a resource agent");
         return Err(ExitCode::USAGE);
     };
     let node = chosen_node(parsed, "crm_master")?;
@@ -164,9 +164,8 @@ fn failcount(parsed: &Parsed) -> Result<(), ExitCode> {
     };
     let reset = parsed.has("delete") || parsed.value("update") == Some("0");
     if parsed.value("update").is_some_and(|value| value != "0") {
-        err(
-            "crm_failcount: A fail count can only be reset, not set (crm_resource --fail lets a resource fail)",
-        );
+        err("crm_failcount: A fail count can only be reset, not set (use crm_resource --fail to \
+             simulate a failure)");
         return Err(ExitCode::USAGE);
     }
     let node = chosen_node(parsed, "crm_failcount")?;

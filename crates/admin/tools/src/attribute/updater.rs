@@ -15,31 +15,46 @@ const LOCAL: &str = "localhost";
 
 const UPDATER: Tool = Tool {
     name: "attrd_updater",
-    about: "Query and change node attributes that live in the manager's memory.",
+    about: "Query and update transient node attributes.",
     rest: "",
     groups: &[
         (
             "Commands",
             &[
                 opt("update", Some('U'), Value::Required("VALUE"), "Set the value"),
-                opt("update-both", Some('B'), Value::Required("VALUE"), "Set value and delay"),
-                opt("update-delay", Some('Y'), Value::None, "Set the delay"),
+                opt(
+                    "update-both",
+                    Some('B'),
+                    Value::Required("VALUE"),
+                    "Set the value and the dampening delay",
+                ),
+                opt("update-delay", Some('Y'), Value::None, "Set the dampening delay"),
                 opt("query", Some('Q'), Value::None, "Show the value"),
                 opt("delete", Some('D'), Value::None, "Delete the attribute"),
-                opt("refresh", Some('R'), Value::None, "Write all values to the configuration again"),
+                opt("refresh", Some('R'), Value::None, "Write all attributes to the CIB again"),
             ],
         ),
         (
             "Additional options",
             &[
-                opt("name", Some('n'), Value::Required("NAME"), "The attribute"),
-                opt("pattern", Some('P'), Value::Required("PATTERN"), "Attributes whose names match"),
-                opt("node", Some('N'), Value::Required("NODE"), "Of this node"),
-                opt("all", Some('A'), Value::None, "With --query: of all nodes"),
-                opt("delay", Some('d'), Value::Required("TIME"), "Wait for further changes before writing"),
+                opt("name", Some('n'), Value::Required("NAME"), "Attribute name"),
+                opt(
+                    "pattern",
+                    Some('P'),
+                    Value::Required("PATTERN"),
+                    "Operate on all attributes whose names match this pattern",
+                ),
+                opt("node", Some('N'), Value::Required("NODE"), "Node name (default: the local node)"),
+                opt("all", Some('A'), Value::None, "With --query: show the values on all nodes"),
+                opt(
+                    "delay",
+                    Some('d'),
+                    Value::Required("TIME"),
+                    "Time to wait for further changes before writing to the CIB (dampening)",
+                ),
                 opt("lifetime", Some('l'), Value::Required("LIFETIME"), ""),
-                opt("private", Some('p'), Value::None, "Never write it to the configuration"),
-                opt("set", Some('s'), Value::Required("SET"), "Id of the set for a new attribute"),
+                opt("private", Some('p'), Value::None, "Never write the attribute to the CIB"),
+                opt("set", Some('s'), Value::Required("SET"), "ID of the attribute set for a new attribute"),
                 opt("utilization", Some('z'), Value::None, "Create it as a utilization attribute"),
                 opt("section", Some('S'), Value::Required("SECTION"), ""),
                 wait::WAIT,
@@ -59,7 +74,7 @@ fn usage(text: &str) -> ExitCode {
 }
 
 fn failed(error: Error) -> ExitCode {
-    err(&format!("attrd_updater: Could not talk to the attribute manager: {error}"));
+    err(&format!("attrd_updater: Could not connect to the attribute manager: {error}"));
     error.exit()
 }
 

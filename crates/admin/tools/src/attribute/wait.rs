@@ -12,7 +12,7 @@ pub(super) const WAIT: Opt = opt(
     "wait",
     Some('W'),
     Value::Required("UNTIL"),
-    "Return at once (no), or when the change has arrived: local or cluster",
+    "Return immediately (no), or wait until the change is applied: local or cluster",
 );
 
 const POLL: Duration = Duration::from_millis(10);

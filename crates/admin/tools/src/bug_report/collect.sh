@@ -114,7 +114,7 @@ permissions() {
     for directory in /var/lib/pacemaker/cib /var/lib/pacemaker/pengine; do
         found=$(stat -c '%a %U:%G' "$directory" 2>&1)
         [ "$found" = '750 hacluster:haclient' ] ||
-            echo "wrong permissions or ownership for $directory: $found; 750 hacluster:haclient is right"
+            echo "wrong permissions or ownership for $directory: $found; expected 750 hacluster:haclient"
     done
 }
 

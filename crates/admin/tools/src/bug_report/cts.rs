@@ -20,12 +20,13 @@ pub fn spans(tests: &str, log: Option<&str>, now: &Zoned) -> Result<Vec<Span>, S
     let texts = candidates.iter().filter_map(read);
     let mut texts = texts.map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
     let text = texts.find(|text| text.contains("Running test"));
-    let text = text.ok_or_else(|| format!("no log of tests in {}: --cts-log FILE", candidates.join(", ")))?;
+    let text =
+        text.ok_or_else(|| format!("no CTS log found in {}: use --cts-log FILE", candidates.join(", ")))?;
     tests.split([',', ' ']).filter(|set| !set.is_empty()).map(|set| span(set, &text, now)).collect()
 }
 
 fn span(set: &str, log: &str, now: &Zoned) -> Result<Span, String> {
-    let wrong = || format!("--cts {set}: write a number, or the first and the last as in 3-7");
+    let wrong = || format!("--cts {set}: expected a test number or a range such as 3-7");
     let (first, last) = set.split_once('-').unwrap_or((set, set));
     let first: u32 = first.parse().map_err(|_| wrong())?;
     let last: u32 = last.parse().map_err(|_| wrong())?;

@@ -19,7 +19,7 @@ use crate::{err, session};
 
 const TOOL: Tool = Tool {
     name: "crm_report",
-    about: "Collect everything that is needed to explain a problem of the cluster.",
+    about: "Collect the logs and configuration needed to report a cluster problem.",
     rest: "[DEST]",
     groups: &[
         (
@@ -29,16 +29,16 @@ const TOOL: Tool = Tool {
                     "from",
                     Some('f'),
                     Value::Required("TIME"),
-                    "Before the problem: \"YYYY-M-D H:M:S\" or parts of it",
+                    "Start of the period: \"YYYY-M-D H:M:S\", or a prefix of it",
                 ),
-                opt("to", Some('t'), Value::Required("TIME"), "After it (now)"),
+                opt("to", Some('t'), Value::Required("TIME"), "End of the period (default: now)"),
                 opt(
                     "cts",
                     Some('T'),
                     Value::Required("TEST"),
-                    "While these tests of Pacemaker's own suite ran (3,7-9)",
+                    "Collect data for these CTS tests (for example 3,7-9)",
                 ),
-                opt("cts-log", None, Value::Required("FILE"), "Log of that run"),
+                opt("cts-log", None, Value::Required("FILE"), "CTS log file"),
             ],
         ),
         (
@@ -48,43 +48,48 @@ const TOOL: Tool = Tool {
                     "nodes",
                     Some('n'),
                     Value::Required("NODES"),
-                    "These nodes; needed only if the cluster does not run here",
+                    "Nodes to collect from; required only if the local cluster is not running",
                 ),
                 opt("node", None, Value::Required("NODE"), ""),
-                opt("single-node", Some('S'), Value::None, "Only this node"),
-                opt("user", Some('u'), Value::Required("USER"), "Who logs in to other nodes (root)"),
-                opt("rsh", Some('e'), Value::Required("COMMAND"), "How to run commands there (ssh -T)"),
+                opt("single-node", Some('S'), Value::None, "Collect from the local node only"),
+                opt(
+                    "user",
+                    Some('u'),
+                    Value::Required("USER"),
+                    "User for logging in to other nodes (default: root)",
+                ),
+                opt("rsh", Some('e'), Value::Required("COMMAND"), "Remote shell command (default: ssh -T)"),
             ],
         ),
         (
             "Contents",
             &[
-                opt("logfile", Some('l'), Value::Required("FILE"), "This log as well"),
-                opt("no-search", Some('M'), Value::None, "No logs but those of --logfile"),
+                opt("logfile", Some('l'), Value::Required("FILE"), "Also collect this log file"),
+                opt("no-search", Some('M'), Value::None, "Collect only the logs given with --logfile"),
                 opt(
                     "mask",
                     Some('p'),
                     Value::Required("PATTERN"),
-                    "Hide values of these parameters as well as passwords and keys",
+                    "Mask the values of these parameters, in addition to passwords and keys",
                 ),
                 opt(
                     "pattern",
                     Some('L'),
                     Value::Required("PATTERN"),
-                    "Look for this in logs as well (CRIT: ERROR:)",
+                    "Also search logs for this pattern (default: CRIT: ERROR:)",
                 ),
-                opt("sos-mode", None, Value::None, "Only what the program sos does not collect itself"),
+                opt("sos-mode", None, Value::None, "Skip what the sos tool collects itself"),
             ],
         ),
         (
             "Result",
             &[
-                opt("dest", None, Value::Required("DEST"), "Directory or name for the result"),
-                opt("as-directory", Some('d'), Value::None, "Leave a directory, make no archive"),
+                opt("dest", None, Value::Required("DEST"), "Destination directory or file name"),
+                opt("as-directory", Some('d'), Value::None, "Create a directory instead of an archive"),
             ],
         ),
         (
-            "Of old",
+            "Accepted for compatibility",
             &[
                 opt("version", Some('v'), Value::None, ""),
                 opt("features", None, Value::None, ""),
@@ -142,10 +147,10 @@ fn report(parsed: &Parsed) -> Result<(), String> {
         return Ok(());
     }
     if parsed.has("max-depth") {
-        say("WARN: --max-depth has no effect: files are read where the configuration says, not searched for");
+        say("WARN: --max-depth has no effect: file locations are taken from the configuration");
     }
     if let Some(kind) = parsed.value("cluster").filter(|kind| !["corosync", "any"].contains(kind)) {
-        return Err(format!("there is no cluster of type {kind}, only corosync"));
+        return Err(format!("unsupported cluster type {kind}: only corosync is supported"));
     }
     let now = sys::clock::local_now();
     if let Some(tests) = parsed.value("cts") {
@@ -158,7 +163,7 @@ fn report(parsed: &Parsed) -> Result<(), String> {
         });
         given.transpose()
     };
-    let from_s = read("from")?.ok_or("when did the problem begin? --from \"YYYY-M-D H:M:S\"")?;
+    let from_s = read("from")?.ok_or("specify when the problem began with --from \"YYYY-M-D H:M:S\"")?;
     let to_s = read("to")?.unwrap_or(now.timestamp().as_second());
     if from_s > to_s {
         return Err("--from is later than --to".into());
@@ -176,7 +181,7 @@ fn make(parsed: &Parsed, now: &jiff::Zoned, span: Span) -> Result<(), String> {
         nodes.into_iter().filter(|node| collect(parsed, node, &base, (from_s, to_s))).collect();
     if collected.is_empty() {
         let _ = std::fs::remove_dir(&base);
-        return Err("no node gave anything".into());
+        return Err("no data was collected from any node".into());
     }
     summarize(&base, &collected)?;
     let result = if parsed.has("as-directory") { base } else { pack(&base)? };
@@ -204,7 +209,7 @@ fn nodes(parsed: &Parsed) -> Result<Vec<String>, String> {
     }
     let live = crate::open_cib("crm_report").and_then(|mut cib| cib.query(None, 0));
     let cib = live.or_else(|_| pacemaker_client::read_document(Path::new("/var/lib/pacemaker/cib/cib.xml")));
-    let cib = cib.map_err(|_| "which nodes? --nodes \"NAME NAME\" or --single-node")?;
+    let cib = cib.map_err(|_| "specify the nodes with --nodes \"NAME NAME\" or --single-node")?;
     let all = cib.root_element().path(&["configuration", "nodes"]);
     let all = all.into_iter().flat_map(|nodes| nodes.children_named("node"));
     Ok(all.filter_map(|node| node.attr("uname").map(str::to_owned)).collect())
@@ -291,7 +296,7 @@ fn collect(parsed: &Parsed, node: &str, base: &Path, span_s: (i64, i64)) -> bool
     let done = run(&words, &script(parsed, node, span_s), base);
     let is_there = done.is_ok() && base.join(node).is_dir();
     if !is_there {
-        let reason = done.err().unwrap_or_else(|| "it sent nothing".to_owned());
+        let reason = done.err().unwrap_or_else(|| "it sent no data".to_owned());
         say(&format!("WARN: nothing was collected from {node}: {reason}"));
     }
     is_there
@@ -316,8 +321,8 @@ fn run(words: &[&str], script: &str, into: &Path) -> Result<(), String> {
     written.map_err(failed)?;
     match (status.success(), unpacked.success()) {
         (true, true) => Ok(()),
-        (false, _) => Err(format!("{program} has failed ({status})")),
-        (true, false) => Err("its archive is damaged".to_owned()),
+        (false, _) => Err(format!("{program} failed ({status})")),
+        (true, false) => Err("its archive is corrupt".to_owned()),
     }
 }
 
@@ -341,7 +346,7 @@ fn summarize(base: &Path, nodes: &[String]) -> Result<(), String> {
 fn pack(base: &Path) -> Result<PathBuf, String> {
     let is_installed = |program: &str| Command::new(program).arg("--version").output().is_ok();
     let packer = PACKERS.iter().find(|(program, ..)| is_installed(program));
-    let (_, letter, end) = packer.ok_or("neither bzip2 nor gzip nor xz is installed: use --as-directory")?;
+    let (_, letter, end) = packer.ok_or("none of bzip2, gzip and xz is installed: use --as-directory")?;
     let target = archive(base, end);
     let (directory, name) = (base.parent().unwrap_or(Path::new("/")), base.file_name().unwrap_or_default());
     let packed = File::options().write(true).create_new(true).mode(0o600).open(&target).and_then(|file| {

@@ -19,7 +19,7 @@ pub(super) fn is_background() -> bool {
 /// Starts the process that keeps the output file up to date, and writes its PID file.
 pub(super) fn spawn(shape: &Shape, pid_file: Option<&str>, arguments: &[OsString]) -> ExitCode {
     if shape.file.is_none() {
-        err("crm_mon: --daemonize needs a file to write to: name it with --output-to");
+        err("crm_mon: --daemonize requires --output-to");
         return ExitCode::USAGE;
     }
     let started = std::env::current_exe().and_then(|program| {

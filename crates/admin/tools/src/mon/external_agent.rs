@@ -43,7 +43,7 @@ impl Listener {
     pub(super) fn of(parsed: &Parsed) -> Option<Listener> {
         let program = parsed.value("external-agent")?.to_string();
         if !std::path::Path::new(&program).is_file() {
-            err(&format!("crm_mon: warning: --external-agent {program}: there is no such program"));
+            err(&format!("crm_mon: warning: --external-agent {program}: program not found"));
         }
         let recipient = parsed.value("external-recipient").map(str::to_string);
         Some(Listener { program, recipient, running: Vec::new(), results: None, fencings: None })
@@ -82,7 +82,7 @@ impl Listener {
     fn run_agent(&mut self, facts: &Facts) {
         self.running.retain_mut(|child| matches!(child.try_wait(), Ok(None)));
         if self.running.len() >= RUNNING_MAX {
-            err(&format!("crm_mon: {} does not keep up: an event is left out", self.program));
+            err(&format!("crm_mon: {} is too slow: dropping an event", self.program));
             return;
         }
         let mut command = Command::new(&self.program);
@@ -95,7 +95,7 @@ impl Listener {
         }
         match command.spawn() {
             Ok(child) => self.running.push(child),
-            Err(error) => err(&format!("crm_mon: {} cannot be run: {error}", self.program)),
+            Err(error) => err(&format!("crm_mon: Could not run {}: {error}", self.program)),
         }
     }
 }

@@ -23,60 +23,76 @@ use settings::{Format, Shape};
 
 const TOOL: Tool = Tool {
     name: "crm_mon",
-    about: "Show the state of the cluster: nodes, resources, failures.",
+    about: "Show the cluster status: nodes, resources and failures.",
     rest: "",
     groups: &[
         (
             "Mode",
             &[
-                opt("one-shot", Some('1'), Value::None, "Show the state once and leave"),
-                opt("interval", Some('i'), Value::Required("TIMESPEC"), "Update at least this often"),
+                opt("one-shot", Some('1'), Value::None, "Show the status once and exit"),
+                opt("interval", Some('i'), Value::Required("TIMESPEC"), "Maximum interval between updates"),
                 opt("daemonize", Some('d'), Value::None, "Run in the background (with --output-to)"),
                 opt(
                     "pid-file",
                     Some('p'),
                     Value::Required("FILE"),
-                    "With --daemonize: its process id goes here",
+                    "With --daemonize: write the process ID to this file",
                 ),
                 opt(
                     "external-agent",
                     Some('E'),
                     Value::Required("FILE"),
-                    "Run this program for each result and fencing, with CRM_notify_* in its environment",
+                    "Run this program for each operation result and fencing event, with CRM_notify_* \
+                     in its environment",
                 ),
-                opt("external-recipient", Some('e'), Value::Required("RCPT"), "CRM_notify_recipient for it"),
+                opt(
+                    "external-recipient",
+                    Some('e'),
+                    Value::Required("RCPT"),
+                    "Value of CRM_notify_recipient for the external agent",
+                ),
                 opt("watch-fencing", Some('W'), Value::None, ""),
-                opt("disable-ncurses", Some('N'), Value::None, "Do not use the whole screen"),
+                opt("disable-ncurses", Some('N'), Value::None, "Disable the full-screen display"),
                 opt("xml-file", Some('x'), Value::Required("FILE"), ""),
             ],
         ),
         (
             "Display",
             &[
-                opt("include", Some('I'), Value::Required("SECTION,…"), "Show these sections as well"),
-                opt("exclude", Some('U'), Value::Required("SECTION,…"), "Leave these sections out"),
-                opt("node", None, Value::Required("NODE"), "Only this node"),
-                opt("resource", None, Value::Required("RSC"), "Only this resource"),
-                opt("group-by-node", Some('n'), Value::None, "Resources below their nodes"),
-                opt("inactive", Some('r'), Value::None, "Inactive resources as well"),
-                opt("failcounts", Some('f'), Value::None, "Fail counts"),
-                opt("operations", Some('o'), Value::None, "History of operations"),
-                opt("timing-details", Some('t'), Value::None, "History with times"),
+                opt("include", Some('I'), Value::Required("SECTION,…"), "Also show these sections"),
+                opt("exclude", Some('U'), Value::Required("SECTION,…"), "Hide these sections"),
+                opt("node", None, Value::Required("NODE"), "Show only this node"),
+                opt("resource", None, Value::Required("RSC"), "Show only this resource"),
+                opt("group-by-node", Some('n'), Value::None, "Group resources by node"),
+                opt("inactive", Some('r'), Value::None, "Also show inactive resources"),
+                opt("failcounts", Some('f'), Value::None, "Show fail counts"),
+                opt("operations", Some('o'), Value::None, "Show the operation history"),
+                opt(
+                    "timing-details",
+                    Some('t'),
+                    Value::None,
+                    "Show the operation history with timing details",
+                ),
                 opt("tickets", Some('c'), Value::None, "Tickets"),
                 opt(
                     "fence-history",
                     Some('m'),
                     Value::Optional("LEVEL"),
-                    "Fencing: 0 none, 1 failed and pending, 2 or 3 all (2)",
+                    "Fencing history: 0 none, 1 failed and pending, 2 or 3 all (default: 2)",
                 ),
                 opt("neg-locations", Some('L'), Value::Optional("PREFIX"), "Bans"),
-                opt("show-node-attributes", Some('A'), Value::None, "Node attributes"),
-                opt("hide-headers", Some('D'), Value::None, "Without the summary"),
-                opt("show-detail", Some('R'), Value::None, "More detail: node ids, every clone instance"),
-                opt("show-description", None, Value::None, "Descriptions of resources"),
-                opt("brief", Some('b'), Value::None, "Counts instead of resources"),
+                opt("show-node-attributes", Some('A'), Value::None, "Show node attributes"),
+                opt("hide-headers", Some('D'), Value::None, "Hide the cluster summary"),
+                opt(
+                    "show-detail",
+                    Some('R'),
+                    Value::None,
+                    "Show more detail: node IDs and individual clone instances",
+                ),
+                opt("show-description", None, Value::None, "Show resource descriptions"),
+                opt("brief", Some('b'), Value::None, "Show resource counts instead of individual resources"),
                 opt("pending", Some('j'), Value::None, ""),
-                opt("simple-status", Some('s'), Value::None, "One line"),
+                opt("simple-status", Some('s'), Value::None, "Show the status as one line"),
             ],
         ),
         (
@@ -87,8 +103,8 @@ const TOOL: Tool = Tool {
                 opt("as-xml", Some('X'), Value::None, ""),
                 opt("as-html", Some('h'), Value::Required("FILE"), ""),
                 opt("web-cgi", Some('w'), Value::None, ""),
-                opt("html-cgi", None, Value::None, "With a header, as a web server wants it"),
-                opt("html-title", None, Value::Required("TITLE"), "Title of the page"),
+                opt("html-cgi", None, Value::None, "Add CGI headers to HTML output"),
+                opt("html-title", None, Value::Required("TITLE"), "Title of the HTML page"),
             ],
         ),
     ],
@@ -121,7 +137,7 @@ fn run(parsed: &Parsed, command: &str, arguments: &[OsString]) -> ExitCode {
         return screen::run(&shape, command, listener);
     }
     if listener.is_some() {
-        err("crm_mon: warning: --external-agent hears of events only while crm_mon goes on running");
+        err("crm_mon: warning: --external-agent receives events only while crm_mon keeps running");
     }
     let mut overview = match connect(&shape, command, file) {
         Ok(overview) => overview,

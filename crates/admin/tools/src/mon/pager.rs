@@ -123,12 +123,12 @@ impl Pager {
         }
         let mut parts = vec![format!("lines {}-{} of {count}", self.top + 1, (self.top + room).min(count))];
         if !self.filter.is_empty() {
-            parts.push(format!("only with \"{}\"", self.filter));
+            parts.push(format!("filter: \"{}\"", self.filter));
         }
         match self.order {
             Order::Given => {}
             Order::Name => parts.push("by name".into()),
-            Order::Trouble => parts.push("what is wrong first".into()),
+            Order::Trouble => parts.push("problems first".into()),
         }
         parts.push("?: keys".into());
         parts.join(" · ")

@@ -200,11 +200,12 @@ enum Key {
     Other,
 }
 
-const KEYS: &str = "Keys that show or hide something:\n\n  c  tickets\n  f  fail counts\n  m  fencing: none, failed and \
-                    pending, all\n  n  resources below their nodes\n  o  history of operations\n  r  inactive resources\n  t  history with times\n  A  node \
-                    attributes\n  L  bans\n  D  the summary\n  R  more detail\n  b  counts instead of resources\n\nMoving about:\n\n  \
-                    arrows, page up and down, home, end\n  /  only what has these letters in it\n  s  sorted by name, what is wrong \
-                    first, as configured\n\n  q  ends this program, any other key leads back\n";
+const KEYS: &str = "Keys that toggle the display:\n\n  c  tickets\n  f  fail counts\n  m  fencing history: none, failed \
+    and pending, all\n  n  group resources by node\n  o  operation history\n  r  inactive resources\n  t  \
+    operation timing details\n  A  node attributes\n  L  bans\n  D  cluster summary\n  R  more detail\n  \
+    b  resource counts\n\nNavigation:\n\n  arrows, page up and down, home, end\n  /  filter by text\n  s  \
+    sort by name, with problems first, or as configured\n\n  q  quit; any other key returns to the \
+    status\n";
 
 /// Keys toggle parts of the display, as they do upstream.
 fn key(shape: &mut Shape, found: &Event) -> Key {

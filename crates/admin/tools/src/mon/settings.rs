@@ -192,7 +192,7 @@ fn set(sections: &mut Sections, name: &str, on: bool, format: Format) -> Result<
                     sections.bans = on;
                     return Ok(());
                 }
-                None => format!("'{other}' is no section"),
+                None => format!("'{other}' is not a valid section"),
             });
         }
     }

@@ -101,7 +101,7 @@ pub(super) fn check(parsed: &Parsed) -> Result<(), ExitCode> {
     let Some(command) = command else { return Ok(()) };
     for (option, commands) in APPLIES_TO {
         if parsed.has(option) && !commands.contains(&command) {
-            err(&format!("Warning: --{option} changes nothing with --{command}"));
+            err(&format!("Warning: --{option} has no effect with --{command}"));
         }
     }
     Ok(())
@@ -112,7 +112,7 @@ fn contradiction(parsed: &Parsed, command: Option<&str>) -> Option<String> {
         return Some("--expired requires --clear or -U".into());
     }
     if parsed.has("xml-file") && command.is_some_and(|command| CHANGES.contains(&command)) {
-        return Some("--xml-file is a file to look at: to change it, set CIB_file=FILE".into());
+        return Some("--xml-file is read-only: to modify a file, set CIB_file=FILE".into());
     }
     if !names_an_agent(parsed) {
         let text = "--option must be used with --validate and without -r";

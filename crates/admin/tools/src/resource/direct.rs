@@ -123,7 +123,7 @@ pub(super) fn resource(parsed: &Parsed, command: &str, id: &str) -> Result<(), E
 fn refuse_on_copy(command: &str) -> Result<(), ExitCode> {
     let place = Place::chosen(None).map_err(connection)?;
     let action = command.trim_start_matches("force-");
-    match place.must_be_live(&format!("{action} would act on this node, where the cluster runs")) {
+    match place.must_be_live(&format!("{action} would run on this node of the live cluster")) {
         Err(error) if Controller::open("crm_resource", &Place::Live).is_ok() => Err(connection(error)),
         _ => Ok(()),
     }
@@ -209,7 +209,9 @@ impl Call {
         };
         let is_status = class == "lsb" && action == "monitor";
         let mut agent = match (class, &self.provider) {
-            _ if self.kind.contains('/') => return End::Not(ExitCode::USAGE, "a slash in a name".into()),
+            _ if self.kind.contains('/') => {
+                return End::Not(ExitCode::USAGE, "the name contains a slash".into());
+            }
             ("ocf", Some(provider)) => match ocf_command(provider, &self.kind) {
                 Some(agent) => agent,
                 None => {

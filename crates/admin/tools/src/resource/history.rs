@@ -20,11 +20,11 @@ fn operation(parsed: &Parsed) -> Result<OperationFilter, ExitCode> {
     let (name, interval) = (parsed.value("operation"), parsed.value("interval"));
     match interval {
         Some(text) if base::parse_interval_ms(text).is_none() => {
-            err(&format!("crm_resource: '{text}' is no interval: use for example 10s, 500ms or 2min"));
+            err(&format!(
+                "crm_resource: '{text}' is not a valid interval: use for example 10s, 500ms or 2min"
+            ));
         }
-        Some(_) if name.is_none() => {
-            err("crm_resource: --interval says which --operation is meant, and none is named")
-        }
+        Some(_) if name.is_none() => err("crm_resource: --interval requires --operation"),
         _ => {
             return Ok(OperationFilter {
                 name: name.map(str::to_string),
@@ -104,9 +104,9 @@ fn not_cleaned(failure: ClientFailure) -> ExitCode {
 fn print_no_history(doc: &Document, id: &str, node: Option<&str>) {
     match node.filter(|node| !online_nodes(doc).iter().any(|online| online == node)) {
         Some(node) => info(&format!(
-            "{node} is not online: the fail counts of {id} are reset, and it looks anew when it joins"
+            "{node} is offline: the fail counts of {id} were reset, and it will be probed when the node rejoins"
         )),
-        None => info(&format!("{} remembers nothing of {id}", node.unwrap_or("No node"))),
+        None => info(&format!("{} has any history for {id}", node.unwrap_or("No node"))),
     }
 }
 
@@ -121,7 +121,7 @@ pub(super) fn fail(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
         Resource::at(&doc, find_configured(&doc, id)?).into_iter().flat_map(Resource::primitives);
     let ids: Vec<String> = primitives.map(|primitive| primitive.id().to_string()).collect();
     if let [_, _, ..] = ids.as_slice() {
-        err(&format!("crm_resource: Name one resource of {id} to fail: {}", ids.join(", ")));
+        err(&format!("crm_resource: Specify which member of {id} to fail: {}", ids.join(", ")));
         return Err(session::failed(ExitCode::INVALID_PARAM));
     }
     let found = histories(&doc, Some(&ids), Some(node));

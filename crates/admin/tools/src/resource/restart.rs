@@ -41,7 +41,7 @@ pub(super) fn wait(parsed: &Parsed) -> Result<(), ExitCode> {
 pub(super) fn restart(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     let timeout_s = Some(timeout_s(parsed)?);
     Place::chosen(None)
-        .and_then(|place| place.must_be_live("a restart needs the running cluster"))
+        .and_then(|place| place.must_be_live("a restart requires the live cluster"))
         .map_err(connection)?;
     let (mut store, doc) = open()?;
     refuse_instance(&doc, id)?;

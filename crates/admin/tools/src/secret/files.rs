@@ -24,7 +24,7 @@ impl Secret {
         for name in [resource, parameter] {
             let is_plain = |c: char| c.is_alphanumeric() || "_-.:".contains(c);
             if name.starts_with('.') || name.is_empty() || !name.chars().all(is_plain) {
-                return Err((format!("'{name}' cannot have secrets"), ExitCode::INVALID_PARAM));
+                return Err((format!("'{name}' is not a valid name for a secret"), ExitCode::INVALID_PARAM));
             }
         }
         Ok(Secret { directory: top.join(resource), name: parameter.to_owned() })
@@ -62,7 +62,7 @@ impl Secret {
     /// When a file is missing or corrupt.
     pub fn checked(&self) -> Result<String, Failure> {
         let [value, sum] = self.paths();
-        let of = |path: &Path| format!("{}: set it anew with 'cibsecret set'", path.display());
+        let of = |path: &Path| format!("{}: set it again with 'cibsecret set'", path.display());
         let expected = fs::read_to_string(&sum)
             .map_err(|_| (format!("no MD5 hash in {}", of(&sum)), ExitCode::OSFILE))?;
         let text = self.read().map_err(|error| (format!("{error}: {}", of(&value)), ExitCode::OSFILE))?;

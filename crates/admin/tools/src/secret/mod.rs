@@ -21,27 +21,27 @@ const DIRECTORY: &str = "/var/lib/pacemaker/lrm/secrets";
 /// The placeholder for a secret in the CIB.
 pub(crate) const MARK: &str = "lrm://";
 
-const USAGE: &str = "cibsecret: keep passwords out of the cluster's configuration
+const USAGE: &str = "cibsecret: store sensitive resource parameters outside the CIB
 
 Usage:
-  cibsecret [-C] COMMAND [WORD…]
+  cibsecret [-C] COMMAND [ARGUMENT…]
 
 Commands:
-  set RESOURCE PARAMETER [VALUE]   Keep this value as a secret; asked for if it is not given
-  get RESOURCE PARAMETER           Show the secret
-  check RESOURCE PARAMETER         Tell whether the secret fits its checksum
-  stash RESOURCE PARAMETER         Make a secret of the value in the configuration
-  unstash RESOURCE PARAMETER       Put the secret into the configuration
+  set RESOURCE PARAMETER [VALUE]   Store a secret; prompts for the value if it is omitted
+  get RESOURCE PARAMETER           Show a secret
+  check RESOURCE PARAMETER         Verify a secret against its checksum
+  stash RESOURCE PARAMETER         Move a value from the CIB into a secret
+  unstash RESOURCE PARAMETER       Move a secret back into the CIB
   delete RESOURCE PARAMETER        Delete the secret and the parameter
-  sync                             Copy all secrets of this node to the others
+  sync                             Copy all local secrets to the other nodes
 
 Options:
-  -C                               Leave the configuration alone (not for stash and unstash)
+  -C                               Do not read or modify the CIB (not for stash and unstash)
   --help                           Show this help
   --version                        Show the version
 
-Secrets are in /var/lib/pacemaker/lrm/secrets of each node, for root only. They are copied by ssh, so root needs a
-key for the other nodes. A node that was away gets them by 'cibsecret sync' on another one, before its cluster starts.
+Secrets are stored in /var/lib/pacemaker/lrm/secrets on each node, readable only by root. They are copied with ssh,
+so root needs a key for the other nodes. If a node was offline, run 'cibsecret sync' on another node before starting it.
 ";
 
 /// The value of a secret parameter on this node.
@@ -96,8 +96,7 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
 fn run(words: &[&str], without_cib: bool) -> Result<(), Failure> {
     if !matches!(words.first(), Some(&("get" | "check"))) {
         let place = Place::chosen(None);
-        let meant =
-            place.and_then(|place| place.must_be_live("the secrets are those of the running cluster"));
+        let meant = place.and_then(|place| place.must_be_live("secrets belong to the live cluster"));
         meant.map_err(|error| (error.to_string(), error.exit()))?;
     }
     let peers = Peers::find()?;

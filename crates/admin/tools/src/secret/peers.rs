@@ -30,7 +30,8 @@ impl Peers {
     /// When Pacemaker is not running on this node.
     pub fn find() -> Result<Peers, Failure> {
         let unavailable = |error: pacemaker_client::Error| {
-            let text = format!("{error}; cibsecret needs the cluster on this node: pcs cluster start");
+            let text =
+                format!("{error}; cibsecret requires a running cluster on this node: pcs cluster start");
             (text, ExitCode::UNAVAILABLE)
         };
         let mut controller = session::controller("cibsecret").map_err(unavailable)?;
@@ -47,7 +48,8 @@ impl Peers {
             let Err(reason) = distribute_to(node, delivery) else { continue };
             if *is_member {
                 let text = format!(
-                    "node {node} has not got the change: {reason}; root needs an ssh key for it, then: cibsecret sync"
+                    "could not update node {node}: {reason}; give root an ssh key for it, then run: \
+                     cibsecret sync"
                 );
                 return Err((text, ExitCode::ERROR));
             }
@@ -94,7 +96,7 @@ fn send(node: &str, directory: &Path, names: &[&OsStr], take: &str) -> Result<()
     let packed = tar.stdout.take().map_or_else(Stdio::null, Stdio::from);
     let sent = ssh(node, take, packed);
     let is_packed = tar.wait().is_ok_and(|status| status.success());
-    sent.and(if is_packed { Ok(()) } else { Err("tar has failed".to_owned()) })
+    sent.and(if is_packed { Ok(()) } else { Err("tar failed".to_owned()) })
 }
 
 fn ssh(node: &str, command: &str, input: Stdio) -> Result<(), String> {
@@ -104,5 +106,5 @@ fn ssh(node: &str, command: &str, input: Stdio) -> Result<(), String> {
         return Ok(());
     }
     let text = String::from_utf8_lossy(&output.stderr);
-    Err(text.lines().last().unwrap_or("ssh has failed").trim().to_owned())
+    Err(text.lines().last().unwrap_or("ssh failed").trim().to_owned())
 }

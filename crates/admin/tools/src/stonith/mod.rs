@@ -146,7 +146,7 @@ impl Job {
     fn run(&self, parsed: &Parsed) -> Result<ExitCode, ExitCode> {
         if !QUESTIONS.contains(&self.command) {
             let place = Place::chosen(None);
-            let meant = place.and_then(|place| place.must_be_live("fencing is about the real nodes"));
+            let meant = place.and_then(|place| place.must_be_live("fencing acts on the live cluster"));
             meant.map_err(|error| {
                 err(&format!("{NAME}: {error}"));
                 error.exit()

@@ -70,7 +70,7 @@ pub(super) fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, XmlError> {
     }
     match UNKNOWN_PACKERS.iter().find(|(start, _)| bytes.starts_with(start)) {
         Some((_, packer)) => {
-            Err(XmlError::Form(format!("the file is packed with {packer}: unpack it first")))
+            Err(XmlError::Form(format!("the file is compressed with {packer}: decompress it first")))
         }
         None => Ok(Cow::Borrowed(bytes)),
     }
@@ -82,7 +82,7 @@ fn drain(packed: impl Read, packer: &str) -> Result<Vec<u8>, XmlError> {
     packed
         .take(limit)
         .read_to_end(&mut out)
-        .map_err(|error| XmlError::Form(format!("the file's {packer} data are damaged: {error}")))?;
+        .map_err(|error| XmlError::Form(format!("the file's {packer} data is corrupt: {error}")))?;
     if out.len() > MAX_STREAM_BYTES { Err(XmlError::TooLargeDecompressed) } else { Ok(out) }
 }
 
@@ -110,21 +110,22 @@ pub(super) fn text(bytes: &[u8]) -> Result<Cow<'_, str>, XmlError> {
         Written::Web(encoding) => {
             (encoding.decode_without_bom_handling_and_without_replacement(rest), encoding.name())
         }
-        Written::Page(page) => (page.decode(rest).ok(), "the code page that it names"),
+        Written::Page(page) => (page.decode(rest).ok(), "the declared code page"),
         Written::Wide(order) => (from_wide(rest, order).map(Cow::Owned), "UTF-32"),
     };
     text.ok_or_else(|| {
-        XmlError::Form(format!("the file says that it is in {name}, but it has bytes that are not"))
+        XmlError::Form(format!(
+            "the file is declared as {name} but contains bytes that are invalid in that encoding"
+        ))
     })
 }
 
 fn utf_8(bytes: &[u8]) -> Result<Cow<'_, str>, XmlError> {
     std::str::from_utf8(bytes).map(Cow::Borrowed).map_err(|error| XmlError::Malformed {
         position: error.valid_up_to() as u64,
-        message:
-            "bytes that are not UTF-8. If the file has another encoding, its first line has to name it: \
-                  <?xml version=\"1.0\" encoding=\"ISO-8859-1\"?>"
-                .into(),
+        message: "invalid UTF-8. If the file uses another encoding, declare it in the first line: <?xml \
+             version=\"1.0\" encoding=\"ISO-8859-1\"?>"
+            .into(),
     })
 }
 
@@ -251,8 +252,8 @@ mod tests {
             (b"<\0\0\0\xff\xff\xff\xff", "UTF-32"),
             (b"\x4c\x6f\xa7\x94\x93", "EBCDIC"),
             (b"<?xml version='1.0' encoding='cp857'?><cib n='\xe7'/>", "code page"),
-            (b"\xfd7zXZ\0\0", "xz data are damaged"),
-            (b"PK\x03\x04", "unpack it first"),
+            (b"\xfd7zXZ\0\0", "xz data is corrupt"),
+            (b"PK\x03\x04", "decompress it first"),
             (b"BZh9rubbish", "damaged"),
         ];
         for (bytes, words) in cases {

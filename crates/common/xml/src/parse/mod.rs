@@ -37,7 +37,7 @@ impl Document {
         let bytes = bytes::unpacked(bytes)?;
         let text = bytes::text(&bytes)?;
         if let Some(position) = control_character(text.as_bytes()) {
-            let message = "a control character that XML does not know".into();
+            let message = "a control character that is not allowed in XML".into();
             return Err(XmlError::Malformed { position: position as u64, message });
         }
         Document::parse(&text)
@@ -223,8 +223,8 @@ fn attributes(tree: &mut Appender, id: NodeId, tag: &BytesStart<'_>) -> Result<(
 
 fn refused(why: NotAppended, name: &str) -> Fault {
     Fault::Message(match why {
-        NotAppended::NoName => format!("'{name}' is not a name"),
-        NotAppended::Twice => format!("the attribute {name} is there twice"),
+        NotAppended::NoName => format!("'{name}' is not a valid name"),
+        NotAppended::Twice => format!("duplicate attribute {name}"),
     })
 }
 

@@ -62,14 +62,15 @@ pub fn apply_in_place(doc: &mut Document, patch: Element<'_>) -> Result<(), Patc
             "create" => {
                 let patch = change.document();
                 let content = patch.first_child(change.id());
-                let content =
-                    content.ok_or_else(|| PatchError::Malformed("a creation has no content".into()))?;
+                let content = content
+                    .ok_or_else(|| PatchError::Malformed("a create operation has no content".into()))?;
                 placed.push((position(change)?, Placed::Create { parent: found?, patch, content }));
             }
             "move" => {
                 let node = found?;
-                let parent =
-                    doc.parent(node).ok_or_else(|| PatchError::Malformed("the root cannot move".into()))?;
+                let parent = doc
+                    .parent(node)
+                    .ok_or_else(|| PatchError::Malformed("the root element cannot be moved".into()))?;
                 placed.push((position(change)?, Placed::Move { node, parent }));
             }
             other => return Err(PatchError::Malformed(format!("unknown operation '{other}'"))),
@@ -81,12 +82,12 @@ pub fn apply_in_place(doc: &mut Document, patch: Element<'_>) -> Result<(), Patc
 
 fn position(change: Element<'_>) -> Result<usize, PatchError> {
     let text = change.attr("position").unwrap_or("");
-    text.parse().map_err(|_| PatchError::Malformed(format!("'{text}' is not a position")))
+    text.parse().map_err(|_| PatchError::Malformed(format!("'{text}' is not a valid position")))
 }
 
 fn modify(doc: &mut Document, node: NodeId, change: Element<'_>) -> Result<(), PatchError> {
     let result = change.child("change-result").and_then(|result| result.children().next());
-    let result = result.ok_or_else(|| PatchError::Malformed("a modification has no result".into()))?;
+    let result = result.ok_or_else(|| PatchError::Malformed("a modify operation has no result".into()))?;
     doc.clear_attrs(node);
     for (name, value) in result.attrs() {
         doc.set_attr(node, name, value);

@@ -74,7 +74,7 @@ fn operator_word(word: &str, found: &[(usize, Token)]) -> Option<Token> {
 fn literal(text: &str, chars: &[char], at: &mut usize) -> Result<Token, XPathError> {
     let (start, quote) = (*at, chars[*at]);
     let length = chars[start + 1..].iter().position(|c| *c == quote);
-    let length = length.ok_or_else(|| syntax(text, start, "this quote is not closed"))?;
+    let length = length.ok_or_else(|| syntax(text, start, "unterminated quote"))?;
     *at = start + length + 2;
     Ok(Token::Literal(chars[start + 1..start + 1 + length].iter().collect()))
 }

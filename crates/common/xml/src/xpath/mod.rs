@@ -28,7 +28,7 @@ pub const MAX_STEPS: u64 = 50_000_000;
 pub enum XPathError {
     #[error("'{expression}' is not an XPath expression: {message} at character {position}")]
     Syntax { expression: String, position: usize, message: String },
-    #[error("the expression is longer or deeper nested than accepted")]
+    #[error("the expression is too long or too deeply nested")]
     TooComplex,
     #[error("the expression needs too many steps on this document")]
     TooMuchWork,

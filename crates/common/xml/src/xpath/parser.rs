@@ -9,7 +9,7 @@ pub(super) fn parse(text: &str) -> Result<Expr, XPathError> {
     let expression = parser.expression(0)?;
     match parser.peek() {
         None => Ok(expression),
-        Some(_) => Err(parser.fail("this is not expected here")),
+        Some(_) => Err(parser.fail("unexpected token")),
     }
 }
 
@@ -195,7 +195,7 @@ impl Parser<'_> {
         } else if let (Some(Token::Name(name)), Some((_, Token::Punct("::")))) =
             (self.peek(), self.tokens.get(self.at + 1))
         {
-            let axis = Axis::from_name(name).ok_or_else(|| self.fail("there is no such axis"))?;
+            let axis = Axis::from_name(name).ok_or_else(|| self.fail("unknown axis"))?;
             self.at += 2;
             axis
         } else {

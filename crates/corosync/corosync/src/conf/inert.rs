@@ -15,22 +15,22 @@ const fn inert(start: &'static str, idle_values: &'static [&'static str], why: &
     Inert { start, end: "", idle_values, why }
 }
 
-const PLUGINS: &str = "corosync has had no plugins since version 2; Pacemaker is a service of its own";
-const NO_HEARTBEAT: &str = "there is no heartbeat beside the token";
-const SHARED_MEMORY: &str = "clients are served over shared memory only";
+const PLUGINS: &str = "plugins were removed in Corosync 2; Pacemaker runs as a separate service";
+const NO_HEARTBEAT: &str = "only the token is used for failure detection";
+const SHARED_MEMORY: &str = "only shared-memory IPC is supported";
 
 const INERT: &[Inert] = &[
     // Keys of earlier Corosync releases.
-    inert("compatibility", &[], "all nodes speak the same protocol"),
-    inert("totem.vsftype", &[], "the ring protocol itself agrees on the members"),
-    inert("totem.rrp_", &[], "links have taken the place of redundant rings, see link_mode"),
-    inert("totem.threads", &["0"], "the ring has one thread"),
+    inert("compatibility", &[], "all nodes use the same protocol version"),
+    inert("totem.vsftype", &[], "the Totem protocol determines membership"),
+    inert("totem.rrp_", &[], "redundant rings were replaced by knet links; see link_mode"),
+    inert("totem.threads", &["0"], "Totem is single-threaded"),
     inert("totem.crypto_type", &[], "see crypto_cipher and crypto_hash"),
     inert("totem.crypto_accept", &[], "see crypto_cipher and crypto_hash"),
-    inert("totem.retransmits_before_loss", &[], "it is called token_retransmits_before_loss_const now"),
-    inert("totem.fail_to_recv_const", &[], "it is called fail_recv_const now"),
+    inert("totem.retransmits_before_loss", &[], "it was renamed to token_retransmits_before_loss_const"),
+    inert("totem.fail_to_recv_const", &[], "it was renamed to fail_recv_const"),
     Inert { end: ".tags", ..inert("logging.", &[], "see debug") },
-    inert("quorum.disallowed", &[], "votequorum has no such mode any more"),
+    inert("quorum.disallowed", &[], "votequorum no longer has this mode"),
     inert("quorum.quorumdev_poll", &[], "see section quorum.device"),
     inert("event.", &[], PLUGINS),
     inert("amf.", &[], PLUGINS),
@@ -40,12 +40,16 @@ const INERT: &[Inert] = &[
     // Keys of the current release that Relevo does not implement.
     inert("totem.heartbeat_failures_allowed", &["0"], NO_HEARTBEAT),
     inert("totem.max_network_delay", &[], NO_HEARTBEAT),
-    inert("totem.downcheck", &[], "an address that comes back is used at once"),
+    inert("totem.downcheck", &[], "a restored address is used immediately"),
     inert("system.qb_ipc_type", &["native", "shm"], SHARED_MEMORY),
-    inert("system.move_to_root_cgroup", &["no", "auto"], "the daemon stays in the group it is started in"),
-    inert("resources.", &["", "off"], "this engine uses no watchdog"),
-    inert("nozzle.", &[], "there is no network interface inside the ring"),
-    inert("pload.", &[], "there is no load generator"),
+    inert(
+        "system.move_to_root_cgroup",
+        &["no", "auto"],
+        "the daemon stays in the cgroup in which it was started",
+    ),
+    inert("resources.", &["", "off"], "Relevo's Corosync does not use a watchdog"),
+    inert("nozzle.", &[], "the virtual network interface is not supported"),
+    inert("pload.", &[], "the load generator is not supported"),
 ];
 
 /// A key of the section `totem` with two valid values. Any other value counts as one of them, as in upstream, because all
@@ -74,7 +78,7 @@ fn unknown_switch_value(map: &Map, key: &str) -> Option<String> {
     let Switch { words, otherwise, .. } = SWITCHES.iter().find(|switch| Some(switch.name) == name)?;
     let value = map.text(key).filter(|value| !words.contains(value))?;
     let [yes, no] = words;
-    Some(format!("{key}: {value} in corosync.conf counts as {otherwise}; write {yes} or {no}"))
+    Some(format!("{key}: {value} in corosync.conf is treated as {otherwise}; use {yes} or {no}"))
 }
 
 /// A warning for each key or section that has no effect or an unexpected one.
@@ -152,10 +156,10 @@ mod tests {
             interface {\n linknumber: 0\n broadcast: on\n }\n}\n";
         let notes = notes(odd);
         let expected = [
-            "totem.block_unlisted_ips: off in corosync.conf counts as yes; write yes or no",
-            "totem.clear_node_high_bit: true in corosync.conf counts as no; write yes or no",
-            "totem.interface.0.broadcast: on in corosync.conf counts as no; write yes or no",
-            "totem.secauth: yes in corosync.conf counts as off; write on or off",
+            "totem.block_unlisted_ips: off in corosync.conf is treated as yes; use yes or no",
+            "totem.clear_node_high_bit: true in corosync.conf is treated as no; use yes or no",
+            "totem.interface.0.broadcast: on in corosync.conf is treated as no; use yes or no",
+            "totem.secauth: yes in corosync.conf is treated as off; use on or off",
         ];
         assert_eq!(notes, expected);
     }

@@ -280,8 +280,7 @@ impl Daemon {
         match outcome {
             Ok(mut new) => {
                 if let Some(obstacle) = new.obstacle {
-                    let text =
-                        format!("With the new corosync.conf this node will not start again: {obstacle}");
+                    let text = format!("This node will fail to start with the new corosync.conf: {obstacle}");
                     new.map.set(corosync_core::RELOAD_WARNING, text.as_str());
                     self.logger.line(Level::Warning, "CFG", text);
                 }

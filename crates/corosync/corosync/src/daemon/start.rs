@@ -44,7 +44,7 @@ pub enum StartError {
     Conf(#[from] conf::ConfError),
     #[error(transparent)]
     Settings(#[from] SettingsError),
-    #[error("crypto_cipher, crypto_hash and secauth need transport knet; remove them for udp and udpu")]
+    #[error("crypto_cipher, crypto_hash and secauth require transport knet; remove them for udp and udpu")]
     CryptoNeedsKnet,
     #[error("{0}")]
     Services(corosync_core::ConfigError),
@@ -54,7 +54,7 @@ pub enum StartError {
     StateFile { path: PathBuf, source: std::io::Error },
     #[error("Cannot open log file {path}: {source}; see \"logfile\" in section \"logging\"")]
     LogFile { path: String, source: std::io::Error },
-    #[error("The authentication key {} {problem}; make a new one with corosync-keygen", path.display())]
+    #[error("The authentication key {} {problem}; generate a new one with corosync-keygen", path.display())]
     Key { path: PathBuf, problem: String },
     #[error(transparent)]
     Transport(#[from] TransportError),
@@ -145,7 +145,7 @@ fn late_address(settings: &Settings) -> Option<String> {
     let is_here = |address: &IpAddr| address.is_loopback() || local.iter().any(|(ip, _)| ip == address);
     (!own.links.values().any(is_here)).then(|| {
         format!(
-            "The address {} is not configured on this host; the node joins the cluster when it is",
+            "The address {} is not configured on this host; the node will join the cluster once it is",
             own.address
         )
     })

@@ -160,7 +160,7 @@ fn read_link(
     let key = |name: &str| format!("totem.interface.{number}.{name}");
     if map.text(&key("knet_transport")) == Some("sctp") {
         return fail(format!(
-            "knet_transport sctp is not available here: set \"knet_transport: udp\" for link {number}"
+            "knet_transport sctp is not supported: set \"knet_transport: udp\" for link {number}"
         ));
     }
     let value = |name: &str| map.u32(&key(name)).filter(|value| *value > 0);
@@ -195,7 +195,7 @@ fn read_keys(map: &Map) -> Result<Option<Keys>, SettingsError> {
     let model = map.text("totem.crypto_model").unwrap_or("nss");
     if !["nss", "openssl"].contains(&model) {
         return fail(format!(
-            "Invalid crypto model \"{model}\". Should be nss or openssl (both make the same bytes)"
+            "Invalid crypto model \"{model}\". Should be nss or openssl (they are equivalent)"
         ));
     }
     let secauth = map.text("totem.secauth") == Some("on");
@@ -236,12 +236,12 @@ fn read_key(map: &Map) -> Result<Vec<u8>, SettingsError> {
     });
     match read {
         Ok(bytes) if bytes.len() < knet::KEY_MIN_BYTES => fail(format!(
-            "Could only read {} bits of minimum {} bits from {path}; make a new key with corosync-keygen.",
+            "Could only read {} bits of minimum {} bits from {path}; generate a new key with corosync-keygen.",
             bytes.len() * 8,
             knet::KEY_MIN_BYTES * 8
         )),
         Ok(bytes) => Ok(bytes),
-        Err(error) => fail(format!("Could not open {path}: {error}; make a key with corosync-keygen")),
+        Err(error) => fail(format!("Could not open {path}: {error}; generate a key with corosync-keygen")),
     }
 }
 

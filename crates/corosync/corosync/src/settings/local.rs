@@ -30,7 +30,7 @@ pub(super) fn find_local(
         // Debian's 127.0.1.1 is local although no interface lists it.
         .or_else(|| nodes.iter().position(|node| node.name.is_none() && node.address.is_loopback()));
     found.map_or_else(
-        || fail("No address of the nodelist is configured on this host: check ring0_addr of the own node"),
+        || fail("No address in the nodelist is configured on this host: check this node's ring0_addr"),
         Ok,
     )
 }
@@ -90,7 +90,7 @@ pub fn scoped(mut address: SocketAddr, zone: Option<&str>) -> Result<SocketAddr,
                 Some(zone) => {
                     format!("Interface {zone} of the link-local address {ip} does not exist; see ip link")
                 }
-                None => format!("No interface has the link-local address {ip}; name one, as in {ip}%eth0"),
+                None => format!("No interface has the link-local address {ip}; specify one, as in {ip}%eth0"),
             });
         };
         v6.set_scope_id(interface.index);

@@ -12,7 +12,7 @@ use crate::log::DUMP;
 const PROGRAM: &str = "corosync-blackbox";
 const USAGE: &str = "Usage: corosync-blackbox [-h]
 
-Has the engine write the last lines of its log into a file, and shows them.
+Tells Corosync to write its most recent log lines to a file, and displays them.
 ";
 const STATE_DIRECTORY: &str = "/var/lib/corosync";
 /// How long the daemon may take to write the file.
@@ -42,9 +42,9 @@ pub fn blackbox(args: Vec<OsString>) -> i32 {
 
 #[derive(Debug, thiserror::Error)]
 enum DumpError {
-    #[error("no answer from corosync (error {}): is it running?", code(.0).0)]
+    #[error("no reply from corosync (error {}): is it running?", code(.0).0)]
     Request(#[from] corosync_client::Error),
-    #[error("corosync has written nothing to {0}: is the disk full?")]
+    #[error("corosync wrote nothing to {0}: is the disk full?")]
     NotWritten(String),
     #[error("{}: {}", .0.display(), .1)]
     Read(std::path::PathBuf, std::io::Error),

@@ -169,7 +169,9 @@ fn shutdown(cfg: &mut Cfg, force: bool) -> i32 {
         Err(error) => {
             sys::errln!("Could not shutdown (error = {})", code(&error).0);
             if code(&error) == Status::BUSY {
-                sys::errln!("A client objects, such as a running manager: pcs cluster stop, or -H --force");
+                sys::errln!(
+                    "A client such as Pacemaker vetoed the shutdown: use pcs cluster stop, or -H --force"
+                );
             }
             EXIT_FAILURE
         }

@@ -44,13 +44,13 @@ pub(super) struct Config {
 /// An invalid parameter.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
-    #[error("the parameter ip is missing")]
+    #[error("the required parameter ip is missing")]
     MissingAddress,
     #[error("{name}={value} is not {expected}")]
     Invalid { name: String, value: String, expected: &'static str },
-    #[error("{0} exists on every interface: nic must say on which one")]
+    #[error("{0} is a link-local address: specify the interface with nic")]
     LinkLocal(IpAddr),
-    #[error("preferred_lft={0}: seconds or forever")]
+    #[error("preferred_lft={0}: expected a number of seconds or 'forever'")]
     Lifetime(String),
     #[error("the label {0} is longer than {MAX_LABEL} characters")]
     LongLabel(String),
@@ -67,7 +67,7 @@ impl ConfigError {
 impl Config {
     pub fn read(parameters: &Parameters) -> Result<Config, ConfigError> {
         let ip = parameters.text("ip").ok_or(ConfigError::MissingAddress)?;
-        let ip: IpAddr = ip.parse().map_err(|_| ConfigError::invalid("ip", ip, "an address"))?;
+        let ip: IpAddr = ip.parse().map_err(|_| ConfigError::invalid("ip", ip, "an IP address"))?;
         // "netmask" is the parameter's legacy name.
         let mask = parameters.text("cidr_netmask").or_else(|| parameters.text("netmask"));
         let broadcast = match parameters.text("broadcast") {

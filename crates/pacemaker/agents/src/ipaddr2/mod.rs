@@ -59,19 +59,19 @@ fn foreign(parameters: &Parameters) -> Option<String> {
     let is_ipv4 = parameters.text("ip").is_some_and(|ip| !ip.contains(':'));
     let applies = |name: &&&str| !(is_ipv4 && **name == "lvs_ipv6_addrlabel");
     if let Some(name) = FOREIGN.iter().filter(applies).find(|name| !usual(name)) {
-        return Some(format!("{name} is for the agent of the package resource-agents only"));
+        return Some(format!("{name} requires the agent from the resource-agents package"));
     }
     if parameters.number("CRM_meta_clone_max", 1) != Some(1) {
-        return Some("a cloned address is shared by the agent of the package resource-agents only".into());
+        return Some("a cloned address requires the agent from the resource-agents package".into());
     }
     match Config::read(parameters) {
-        Ok(config) if config.ip.is_loopback() => Some("a loop-back address".into()),
+        Ok(config) if config.ip.is_loopback() => Some("a loopback address".into()),
         Ok(config) if config.ip.is_ipv6() && config.label.is_some() => {
             Some("a label on an IPv6 address".into())
         }
-        Ok(config) if is_on_infiniband(&config) => Some(
-            "an address on InfiniBand is announced by the agent of the package resource-agents only".into(),
-        ),
+        Ok(config) if is_on_infiniband(&config) => {
+            Some("an InfiniBand address requires the agent from the resource-agents package".into())
+        }
         Ok(_) => None,
         Err(reason) => Some(reason.to_string()),
     }
@@ -129,7 +129,7 @@ pub fn run(action: &Task, parameters: &Parameters) -> Outcome {
         Task::ValidateAll => placed(&mut kernel, &config).map(|_| Outcome::of(OcfExit::OK)),
         // Used only when run as a program: sends the remaining announcements after the agent has returned.
         Task::Other(name) if &**name == "announce" => return announce::rest(&mut kernel, &config),
-        other => return Outcome::because(OcfExit::UNIMPLEMENTED, format!("no action '{other}'")),
+        other => return Outcome::because(OcfExit::UNIMPLEMENTED, format!("unsupported action '{other}'")),
     };
     result.unwrap_or_else(|outcome| outcome)
 }
@@ -220,7 +220,7 @@ fn start(kernel: &mut Rtnl, config: &Config) -> Result<Outcome, Outcome> {
         return Err(failed(&format!("cannot add {}/{prefix} to {}", config.ip, link.name))(error));
     }
     if !link.is_up() {
-        kernel.set_up(link.index, true).map_err(failed(&format!("cannot set {} up", link.name)))?;
+        kernel.set_up(link.index, true).map_err(failed(&format!("cannot bring up {}", link.name)))?;
     }
     if config.ip.is_ipv6() && !config.no_dad && !link.is_loopback() {
         wait_until_usable(kernel, config, &place)?;
@@ -236,7 +236,8 @@ fn wait_until_usable(kernel: &mut Rtnl, config: &Config, place: &Place) -> Resul
         let Some(address) = served(kernel, config, place)? else { break };
         if address.flags & DADFAILED != 0 {
             let _ = kernel.delete_address(address.index, address.ip, address.prefix);
-            let text = format!("somebody else on {} has {} already", place.link.name, config.ip);
+            let text =
+                format!("address conflict on {}: another host already uses {}", place.link.name, config.ip);
             return Err(Outcome::because(OcfExit::UNKNOWN_ERROR, text));
         }
         if address.flags & TENTATIVE == 0 {

@@ -51,7 +51,8 @@ pub(super) fn find(kernel: &mut Rtnl, config: &Config) -> Result<Place, Unplaced
     let prefix = config.prefix.or(route.as_ref().map(|route| route.prefix));
     let (Some(link), Some(prefix)) = (link, prefix) else {
         return Err(Unplaced::NoRoute(format!(
-            "no interface leads to {}: give nic=… and cidr_netmask=…, or an address of its network to a node",
+            "no interface has a route to {}: set nic=… and cidr_netmask=…, or give the node an address \
+             in that network",
             config.ip
         )));
     };

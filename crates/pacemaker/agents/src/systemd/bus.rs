@@ -47,14 +47,19 @@ async fn on_bus(connection: &Connection, action: &Task, unit: &Unit) -> Outcome 
         Task::Start => start(connection, unit).await,
         Task::Stop => stop(connection, unit).await,
         Task::MetaData => property(connection, unit, "Description").await.map(|text| unit.describe(&text)),
-        other => return Outcome::because(OcfExit::UNIMPLEMENTED, format!("no action '{other}' for units")),
+        other => {
+            return Outcome::because(
+                OcfExit::UNIMPLEMENTED,
+                format!("action '{other}' is not supported for systemd units"),
+            );
+        }
     };
     ended.unwrap_or_else(|error| {
         let kind = if let zbus::Error::MethodError(name, ..) = &error { name.as_str() } else { "" };
         match (MISSING.contains(&kind), action) {
             // Stopping a missing unit succeeds.
             (true, &Task::Stop) => Outcome::of(OcfExit::OK),
-            (true, _) => Outcome::because(OcfExit::NOT_INSTALLED, format!("there is no unit {}", unit.name)),
+            (true, _) => Outcome::because(OcfExit::NOT_INSTALLED, format!("unit {} not found", unit.name)),
             _ if kind == MASKED => masked(unit),
             _ => Outcome::because(OcfExit::UNKNOWN_ERROR, format!("systemd: {error}")),
         }
@@ -138,10 +143,7 @@ async fn job(connection: &Connection, method: &str, unit: &Unit) -> zbus::Result
         let Ok(next) = tokio::time::timeout(PATIENCE, next).await else {
             if method == "StartUnit" && waits_for_our_end(connection, &ours).await.unwrap_or(false) {
                 connection.call_method(Some(NAME), &ours, Some(JOB), "Cancel", &()).await?;
-                let text = format!(
-                    "{MANAGER_UNIT} is being stopped: until then systemd does not start {}",
-                    unit.name
-                );
+                let text = format!("{MANAGER_UNIT} is stopping, so systemd will not start {} yet", unit.name);
                 return Ok(Outcome::because(OcfExit::UNKNOWN_ERROR, text));
             }
             continue;
@@ -150,7 +152,7 @@ async fn job(connection: &Connection, method: &str, unit: &Unit) -> zbus::Result
         let body = message?.body();
         let (_, job, _, result): (u32, OwnedObjectPath, String, String) = body.deserialize()?;
         if job == ours {
-            let text = format!("systemd's job for {} ended with '{result}'", unit.name);
+            let text = format!("the systemd job for {} finished with result '{result}'", unit.name);
             return Ok(match result.as_str() {
                 "done" => Outcome::of(OcfExit::OK),
                 _ => Outcome::because(OcfExit::UNKNOWN_ERROR, text),
@@ -266,7 +268,7 @@ mod tests {
             );
             assert_eq!(exit(&Task::Start, "slow").await.0, OcfExit::OK, "it is activating at first");
             let (status, reason) = exit(&Task::Start, "put-off").await;
-            assert!(status == OcfExit::UNKNOWN_ERROR && reason.contains("is being stopped"), "{reason}");
+            assert!(status == OcfExit::UNKNOWN_ERROR && reason.contains("is stopping"), "{reason}");
             assert_eq!(exit(&Task::Stop, "good").await.0, OcfExit::OK);
             assert_eq!(exit(&Task::Monitor, "good").await.0, OcfExit::NOT_RUNNING);
         });

@@ -33,7 +33,10 @@ pub(super) fn run(action: &Task, unit: &Unit) -> Outcome {
             let text = description.map(|answer| String::from_utf8_lossy(&answer.stdout).trim().to_string());
             unit.describe(&text.unwrap_or_default())
         }
-        other => Outcome::because(OcfExit::UNIMPLEMENTED, format!("no action '{other}' for units")),
+        other => Outcome::because(
+            OcfExit::UNIMPLEMENTED,
+            format!("action '{other}' is not supported for systemd units"),
+        ),
     }
 }
 
@@ -59,7 +62,7 @@ fn reload() {
 }
 
 fn unreachable_outcome() -> Outcome {
-    Outcome::because(OcfExit::UNKNOWN_ERROR, "there is neither a system bus nor systemctl")
+    Outcome::because(OcfExit::UNKNOWN_ERROR, "neither the system bus nor systemctl is available")
 }
 
 fn told(answer: std::io::Result<Output>, missing: OcfExit) -> Outcome {

@@ -85,7 +85,7 @@ fn masked(unit: &Unit) -> Outcome {
 pub(super) fn after_start(unit: &Unit, seen: Outcome) -> Outcome {
     match seen.exit {
         OcfExit::NOT_RUNNING => {
-            let text = format!("{} is '{}' after its start", unit.name, seen.reason);
+            let text = format!("{} is '{}' after starting", unit.name, seen.reason);
             Outcome::because(OcfExit::UNKNOWN_ERROR, text)
         }
         _ => seen,
@@ -141,7 +141,11 @@ impl Unit {
         let written = self.write_drop_in();
         if let Err(error) = &written {
             let path = self.drop_in();
-            sys::errln!("{}: {error}; systemd may restart {} beside the cluster", path.display(), self.name);
+            sys::errln!(
+                "{}: {error}; systemd may restart {} outside cluster control",
+                path.display(),
+                self.name
+            );
         }
         written.is_ok()
     }

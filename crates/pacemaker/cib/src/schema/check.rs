@@ -79,10 +79,13 @@ impl<'a> Check<'a> {
         if !kind.accepts(value) {
             let message = match allowed(definition, attribute, self.line) {
                 Some(words) if words.contains(&blank_free(value)) => {
-                    format!("{name}='{value}' does not go with the rest of <{}>", element.name())
+                    format!("{name}='{value}' conflicts with the other contents of <{}>", element.name())
                 }
-                Some(words) => format!("'{value}' is not a value for '{name}': one of {}", words.join(", ")),
-                None => format!("'{value}' is not a value for '{name}': {kind}"),
+                Some(words) => format!(
+                    "'{value}' is not a valid value for '{name}': expected one of {}",
+                    words.join(", ")
+                ),
+                None => format!("'{value}' is not a valid value for '{name}': {kind}"),
             };
             return self.fault(element, message);
         }
@@ -129,7 +132,7 @@ impl<'a> Check<'a> {
     fn resolve(&mut self) {
         for (element, name, value) in std::mem::take(&mut self.references) {
             if !self.ids.contains(value) {
-                self.fault(element, format!("{name}='{value}' names nothing in the configuration"));
+                self.fault(element, format!("{name}='{value}' refers to an id that does not exist"));
             }
         }
     }

@@ -35,18 +35,18 @@ impl fmt::Display for Kind {
         match self {
             Self::Text => f.write_str("any text"),
             Self::Id | Self::IdRef => f.write_str(
-                "a name: a letter or _ first, then letters, digits, '.', '-' and '_', without blanks or ':'",
+                "a name that starts with a letter or '_' and contains only letters, digits, '.', '-' and '_'",
             ),
             Self::Integer => f.write_str("an integer"),
-            Self::NonNegative => f.write_str("a number from 0"),
-            Self::Positive => f.write_str("a number from 1"),
-            Self::Level => f.write_str("a number from 1 to 9"),
+            Self::NonNegative => f.write_str("a non-negative integer"),
+            Self::Positive => f.write_str("a positive integer"),
+            Self::Level => f.write_str("an integer from 1 to 9"),
             Self::Boolean => f.write_str("true or false"),
             Self::Score => f.write_str("an integer, INFINITY or -INFINITY"),
             Self::Words(words) => write!(f, "one of {}", words.join(", ")),
             Self::Exactly(word) => f.write_str(word),
-            Self::NoneOf(_) => f.write_str("it is not supported any more"),
-            Self::Devices => f.write_str("names of devices, separated by commas"),
+            Self::NoneOf(_) => f.write_str("it is no longer supported"),
+            Self::Devices => f.write_str("a comma-separated list of device names"),
             Self::Ports => f.write_str("a range such as 8080-8083"),
         }
     }

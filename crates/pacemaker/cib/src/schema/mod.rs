@@ -120,8 +120,8 @@ fn declared(cib: &Document) -> Result<Rules, Vec<Fault>> {
     rules_of(schema).ok_or_else(|| {
         let feature_set = cib.root_element().attr("crm_feature_set").unwrap_or("unknown");
         let message = format!(
-            "validate-with='{schema}' needs a manager that knows this schema (the configuration is of feature set \
-             {feature_set}); the newest that are known here are pacemaker-4.0 and pacemaker-3.10"
+            "validate-with='{schema}' is not a supported schema (the configuration has feature set \
+             {feature_set}); the newest supported schemas are pacemaker-4.0 and pacemaker-3.10"
         );
         vec![Fault { place: "/cib".into(), message }]
     })
@@ -191,7 +191,7 @@ mod tests {
         assert_eq!(faults.len(), 2);
         assert_eq!(
             faults[0].to_string(),
-            "/cib/configuration/resources/primitive[@id='q']/meta_attributes: id-ref='m' names nothing in the configuration"
+            "/cib/configuration/resources/primitive[@id='q']/meta_attributes: id-ref='m' refers to an id that does not exist"
         );
         let twice = check(&reference.replace("id='q'", "id='p'")).unwrap_err();
         assert_eq!(twice[0].message, "the id 'p' is used twice");
@@ -209,7 +209,7 @@ mod tests {
         );
         assert_eq!(
             message("<primitive id='p' class='bad' type='y'/>"),
-            "'bad' is not a value for 'class': one of ocf, lsb, heartbeat, stonith, service, systemd, upstart, nagios"
+            "'bad' is not a valid value for 'class': expected one of ocf, lsb, heartbeat, stonith, service, systemd, upstart, nagios"
         );
         assert_eq!(
             message("<bundle id='b'><docker image='i'/><podman image='i'/></bundle>"),

@@ -62,8 +62,8 @@ fn newer_syntax(cib: &Document) -> Vec<Fault> {
     let fault = |element: Element<'_>| {
         let (word, since) = newest_syntax(element).filter(|(_, since)| *since > have)?;
         let message = format!(
-            "{word} is known since pacemaker-{}.{}, and this configuration is written in {schema}: 'cibadmin --upgrade \
-             --force' brings it to today's schema",
+            "{word} requires schema pacemaker-{}.{} or later, but this configuration uses {schema}: \
+             upgrade it with 'cibadmin --upgrade --force'",
             since.0, since.1
         );
         Some(Fault { place: cib.xpath_of(element.id()), message })

@@ -77,7 +77,8 @@ pub fn transform(cib: &mut Document, goal: Goal) -> Vec<Note> {
 /// The document's schema is missing or unknown.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "cannot use the configuration: validate-with='{0}' is no schema that is known here (pacemaker-1.0 to pacemaker-4.0, none)"
+    "cannot use the configuration: validate-with='{0}' is not a known schema (pacemaker-1.0 to \
+     pacemaker-4.0, none)"
 )]
 pub struct UnknownSchema(pub String);
 

@@ -73,7 +73,7 @@ fn agents_that_are_gone_take_their_group_along() {
 #[test]
 fn unknown_schemas_are_refused() {
     for schema in ["pacemaker-99.0", "pacemaker-next", "", "nonsense"] {
-        assert!(upgraded(schema, "").contains("no schema that is known"), "{schema}");
+        assert!(upgraded(schema, "").contains("not a known schema"), "{schema}");
     }
     assert!(upgraded("none", "").contains("none"));
 }

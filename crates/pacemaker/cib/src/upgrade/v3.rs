@@ -18,7 +18,7 @@ enum Fate {
 
 use Fate::{Drop, OperationDefault, Rename, ResourceDefault};
 
-const THRESHOLD: &str = "migration-threshold can be configured in the defaults of resources instead";
+const THRESHOLD: &str = "migration-threshold can be set in the resource defaults instead";
 const ALERTS: &str = "alerts can be configured instead";
 
 /// Cluster options. Older versions also accepted underscores in the names.
@@ -30,7 +30,7 @@ const CLUSTER: &[(&str, Fate)] = &[
     ("default-resource-stickiness", ResourceDefault("resource-stickiness")),
     ("default-resource-failure-stickiness", Drop(THRESHOLD)),
     ("election-timeout", Rename("election-timeout")),
-    ("expected-quorum-votes", Drop("the engine counts votes itself")),
+    ("expected-quorum-votes", Drop("Corosync counts votes itself")),
     ("is-managed-default", ResourceDefault("is-managed")),
     ("no-quorum-policy", Rename("no-quorum-policy")),
     ("notification-agent", Drop(ALERTS)),

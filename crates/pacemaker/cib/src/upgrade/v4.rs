@@ -264,7 +264,7 @@ fn drop_resources(cib: &mut Document, configuration: NodeId, notes: &mut Vec<Not
         if old_bundle || old_class {
             let id = text(cib, resource, "id");
             notes.push(Note::Changed(format!(
-                "Resource {id} was dropped: agents of its kind are no longer supported"
+                "Resource {id} was dropped: its agent class is no longer supported"
             )));
             gone.insert(id);
             cib.remove(resource);

@@ -45,9 +45,9 @@ impl Fix {
 
     fn purpose(&self) -> &'static str {
         match self {
-            Fix::Set { .. } => "to correct it",
+            Fix::Set { .. } => "to fix it",
             Fix::RemoveLevel { .. } => "to remove it",
-            Fix::Describe { .. } => "to see what it has",
+            Fix::Describe { .. } => "to list the valid values",
         }
     }
 }
@@ -55,56 +55,56 @@ impl Fix {
 /// A misconfiguration that prevents a node from being fenced, or gets another node fenced instead.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
-    #[error("{option} of '{device}' is '{value}', which is no option of {agent}{}", did_you_mean(.near))]
+    #[error("{option} of '{device}' is '{value}', which is not a parameter of {agent}{}", did_you_mean(.near))]
     UnknownAgentOption { device: String, option: String, value: String, agent: String, near: Option<String> },
-    #[error("{option} of '{device}' is '{value}', which is no action of {agent}{}", did_you_mean(.near))]
+    #[error("{option} of '{device}' is '{value}', which is not an action of {agent}{}", did_you_mean(.near))]
     UnknownAgentAction { device: String, option: String, value: String, agent: String, near: Option<String> },
     #[error("Fencing level {index} for '{target}' {problem}")]
     Level { index: String, target: String, problem: LevelProblem },
-    #[error("pcmk_host_map of '{device}': '{mapping}' is not NODE:PLUG and counts for nothing")]
+    #[error("pcmk_host_map of '{device}': '{mapping}' is not NODE:PORT and is ignored")]
     MalformedMapping { device: String, mapping: String },
     #[error(
-        "pcmk_host_check of '{device}' is '{value}' and none of {}, so the device is for no node{}",
+        "pcmk_host_check of '{device}' is '{value}', which is not one of {}, so the device has no targets{}",
         quoted(HOST_CHECKS),
         did_you_mean(.near)
     )]
     UnknownHostCheck { device: String, value: String, near: Option<String> },
-    #[error("pcmk_host_check of '{device}' is '{value}', and there is no list, so the device is for no node")]
-    MissingHostList { device: String, value: String },
     #[error(
-        "pcmk_host_map of '{device}' names '{node}' twice, and its plug {ignored_port} counts for nothing"
+        "pcmk_host_check of '{device}' is '{value}', but no host list is set, so the device has no targets"
     )]
+    MissingHostList { device: String, value: String },
+    #[error("pcmk_host_map of '{device}' contains '{node}' twice, so port {ignored_port} is ignored")]
     NodeMappedTwice { device: String, node: String, ignored_port: String },
     /// `nodes` lists the cluster's nodes if the correct name cannot be guessed, and is empty otherwise.
     #[error(
-        "{option} of '{device}' names '{name}', which is no node of this cluster{}{}",
+        "{option} of '{device}' contains '{name}', which is not a cluster node{}{}",
         did_you_mean(.near),
         if .nodes.is_empty() { String::new() } else { format!("; the nodes are {}", quoted(.nodes)) }
     )]
     UnknownNode { device: String, option: String, name: String, near: Option<String>, nodes: Vec<String> },
-    #[error("{option} of '{device}' is '{value}', which is not a time and counts for nothing")]
+    #[error("{option} of '{device}' is '{value}', which is not a duration and is ignored")]
     InvalidDuration { device: String, option: String, value: String },
-    #[error("{option} of '{device}' is '{value}', which is not a number and counts for nothing")]
+    #[error("{option} of '{device}' is '{value}', which is not a number and is ignored")]
     InvalidNumber { device: String, option: String, value: String },
     #[error(
-        "{} and {} have the same address {address}, and are for different nodes ({} and {}): the wrong one would be \
-         switched off",
+        "{} and {} have the same address {address} but target different nodes ({} and {}): the wrong \
+         node would be fenced",
         .devices[0], .devices[1], .targets[0].join(", "), .targets[1].join(", ")
     )]
     SharedAddress { devices: [String; 2], address: String, targets: [Vec<String>; 2] },
-    #[error("pcmk_{action}_action={value} of {device} switches nothing off, so {device} is not used")]
+    #[error("pcmk_{action}_action={value} of {device} does not fence the node, so {device} is not used")]
     HarmlessAction { device: String, action: &'static str, value: String },
     #[error(
-        "pcmk_host_map of {device} has the same plug {port} for {} and {}: the wrong one would be switched off",
+        "pcmk_host_map of {device} has the same port {port} for {} and {}: the wrong node would be fenced",
         .nodes[0], .nodes[1]
     )]
     SharedPort { device: String, port: String, nodes: [String; 2] },
     /// The agent controls a single host, but the device has several targets or no list of targets.
     #[error(
-        "{device} switches off one host, the one with the address {address}, and {}: the wrong one would be switched off",
+        "{device} controls only the host at {address}, but {}: the wrong node would be fenced",
         match .targets.is_empty() {
-            true => "says so of no node, so it is taken to be for each".to_string(),
-            false => format!("is for {}", .targets.join(", ")),
+            true => "has no host list, so it is assumed to fence every node".to_string(),
+            false => format!("targets {}", .targets.join(", ")),
         }
     )]
     SingleHostAgent { device: String, address: String, targets: Vec<String> },
@@ -112,11 +112,11 @@ pub enum Problem {
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LevelProblem {
-    #[error("counts for nothing, as that is no regular expression")]
+    #[error("is ignored because its pattern is not a valid regular expression")]
     InvalidPattern,
-    #[error("is for none of the nodes {}", quoted(.nodes))]
+    #[error("matches none of the nodes {}", quoted(.nodes))]
     NoTarget { nodes: Vec<String> },
-    #[error("names '{device}', which is no fence device{}, and always fails", did_you_mean(.near))]
+    #[error("refers to '{device}', which is not a fence device{}, so it always fails", did_you_mean(.near))]
     UnknownDevice { device: String, near: Option<String> },
 }
 
@@ -153,11 +153,11 @@ mod tests {
         let finding = Finding { problem: problem.clone(), fix: Fix::set("a", "pcmk_host_map", "\"n1:1\"") };
         assert_eq!(
             finding.render(Shell::Pcs),
-            format!("{problem}; to correct it: pcs stonith update a pcmk_host_map=\"n1:1\"")
+            format!("{problem}; to fix it: pcs stonith update a pcmk_host_map=\"n1:1\"")
         );
         assert_eq!(
             finding.render(Shell::Crm),
-            format!("{problem}; to correct it: crm resource param a set pcmk_host_map \"n1:1\"")
+            format!("{problem}; to fix it: crm resource param a set pcmk_host_map \"n1:1\"")
         );
     }
 }

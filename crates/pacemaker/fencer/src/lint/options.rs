@@ -135,7 +135,7 @@ fn of_device(device: Element<'_>, known: &[String]) -> Vec<Finding> {
     let (map, bad) = value("pcmk_host_map").map(host_map).unwrap_or_default();
     let listed = value("pcmk_host_list").map(hosts).unwrap_or_default();
     let mut found: Vec<Finding> = Vec::new();
-    let right = value("pcmk_host_map").and_then(with_semicolons).unwrap_or("NODE:PLUG;NODE:PLUG".into());
+    let right = value("pcmk_host_map").and_then(with_semicolons).unwrap_or("NODE:PORT;NODE:PORT".into());
     for mapping in bad {
         let problem = Problem::MalformedMapping { device: id.into(), mapping: mapping.0 };
         found.push(Finding { problem, fix: set("pcmk_host_map", &format!("\"{right}\"")) });
@@ -300,19 +300,18 @@ mod tests {
         assert_eq!(
             lines(&[("pcmk_host_map", "nodo1.exmaple.com:1 nodo2=nodo2"), ("pcmk_host_list", "nodo3")]),
             [
-                "pcmk_host_map of 'f' names 'nodo1.exmaple.com', which is no node of this cluster (did you mean \
-                 'nodo1.example.com'?); to correct it: pcs stonith update f pcmk_host_map=\"nodo1.example.com:1 \
+                "pcmk_host_map of 'f' contains 'nodo1.exmaple.com', which is not a cluster node (did you mean \
+                 'nodo1.example.com'?); to fix it: pcs stonith update f pcmk_host_map=\"nodo1.example.com:1 \
                  nodo2.example.com=nodo2\"",
-                "pcmk_host_map of 'f' names 'nodo2', which is no node of this cluster (did you mean 'nodo2.example.com'?); \
-                 to correct it: pcs stonith update f pcmk_host_map=\"nodo1.example.com:1 nodo2.example.com=nodo2\"",
-                "pcmk_host_list of 'f' names 'nodo3', which is no node of this cluster; the nodes are 'nodo1.example.com', \
-                 'nodo2.example.com'; to correct it: pcs stonith update f pcmk_host_list=…",
+                "pcmk_host_map of 'f' contains 'nodo2', which is not a cluster node (did you mean 'nodo2.example.com'?); to fix it: pcs stonith update f pcmk_host_map=\"nodo1.example.com:1 nodo2.example.com=nodo2\"",
+                "pcmk_host_list of 'f' contains 'nodo3', which is not a cluster node; the nodes are 'nodo1.example.com', \
+                 'nodo2.example.com'; to fix it: pcs stonith update f pcmk_host_list=…",
             ]
         );
         // The correction must not give one node the port of another.
         let text = lines(&[("pcmk_host_map", "nodo1.example.com:1;nodo9.example.com:2")]).join("");
         assert!(text.ends_with("pcmk_host_map=\"nodo1.example.com:1;nodo2.example.com:2\""), "{text}");
-        assert!(lines(&[("pcmk_host_map", "nodo1.example.com")])[0].contains("is not NODE:PLUG"));
+        assert!(lines(&[("pcmk_host_map", "nodo1.example.com")])[0].contains("is not NODE:PORT"));
         let text = lines(&[("pcmk_host_map", "nodo1.example.com:1,nodo2.example.com:2")]).join("");
         assert!(text.ends_with("pcmk_host_map=\"nodo1.example.com:1;nodo2.example.com:2\""), "{text}");
     }
@@ -329,7 +328,7 @@ mod tests {
         );
         one(
             &[("pcmk_host_map", "nodo1.example.com:1;nodo2.example.com:1")],
-            "pcs stonith update f pcmk_host_map=\"nodo1.example.com:1;nodo2.example.com:PLUG\"",
+            "pcs stonith update f pcmk_host_map=\"nodo1.example.com:1;nodo2.example.com:PORT\"",
         );
         one(
             &[("pcmk_delay_base", "nodo1:5s")],
@@ -347,12 +346,12 @@ mod tests {
             (
                 "target-pattern='nodo['",
                 "f",
-                "no regular expression; to remove it: pcs stonith level remove 2 target 'regexp%nodo['",
+                "not a valid regular expression; to remove it: pcs stonith level remove 2 target 'regexp%nodo['",
             ),
             (
                 "target-pattern='web.*'",
                 "f",
-                "is for none of the nodes 'nodo1.example.com', 'nodo2.example.com'",
+                "matches none of the nodes 'nodo1.example.com', 'nodo2.example.com'",
             ),
             ("target='nodo3'", "f", "level remove 2 target nodo3"),
             ("target='nodo1.example.com'", "f,g1", "names 'g1', which is no fence device"),
@@ -392,11 +391,11 @@ mod tests {
             .collect();
         assert_eq!(lines.len(), 2, "{lines:?}");
         assert!(
-            lines[0].contains("'rebot', which is no action of fence_x (did you mean 'reboot'?)"),
+            lines[0].contains("'rebot', which is not an action of fence_x (did you mean 'reboot'?)"),
             "{lines:?}"
         );
         assert!(
-            lines[1].contains("'prot', which is no option of fence_x (did you mean 'port'?)"),
+            lines[1].contains("'prot', which is not a parameter of fence_x (did you mean 'port'?)"),
             "{lines:?}"
         );
         assert!(unknown_agent_values(&after, &after, agent).is_empty());

@@ -171,7 +171,7 @@ mod tests {
     fn fencing_the_wrong_host_or_none_is_reported() {
         const IPMI: &str = "fence_ipmilan";
         let cases: [(&[Device], &str); 6] = [
-            (&[("a", "fence_apc", "ip=s pcmk_host_map=n1:3;n2:3")], "pcmk_host_map=\"n1:3;n2:PLUG\""),
+            (&[("a", "fence_apc", "ip=s pcmk_host_map=n1:3;n2:3")], "pcmk_host_map=\"n1:3;n2:PORT\""),
             (
                 &[("a", "fence_apc", "ip=s pcmk_off_action=status")],
                 "pcs stonith update a pcmk_off_action=off",
@@ -180,14 +180,11 @@ mod tests {
                 &[("a", "fence_apc", "ip=s pcmk_reboot_action=ON")],
                 "pcmk_reboot_action=ON of a switches nothing",
             ),
-            (
-                &[("a", IPMI, "ip=i1 pcmk_host_list=n1,n2")],
-                "a switches off one host, the one with the address i1",
-            ),
+            (&[("a", IPMI, "ip=i1 pcmk_host_list=n1,n2")], "a controls only the host at i1"),
             (&[("a", IPMI, "ip=i1")], "pcs stonith update a pcmk_host_list=NODE"),
             (
                 &[("a", IPMI, "ip=i1 pcmk_host_list=n1"), ("b", IPMI, "ipaddr=i1 pcmk_host_list=n2")],
-                "a and b have the same address i1, and are for different nodes (n1 and n2)",
+                "a and b have the same address i1 but target different nodes (n1 and n2)",
             ),
         ];
         for (devices, expected) in cases {

@@ -105,8 +105,7 @@ impl Fencer {
         let reply = connection.request(&hello, GRACE)?;
         let reply = reply.root_element();
         let token = reply.attr("st_clientid").filter(|_| reply.attr("st_op") == Some("register"));
-        let token =
-            token.ok_or_else(|| Error::Protocol("the registration was answered without an id".into()))?;
+        let token = token.ok_or_else(|| Error::Protocol("the registration reply has no client id".into()))?;
         Ok(Fencer { connection, token: token.to_string(), call_id: 0 })
     }
 

@@ -13,7 +13,7 @@ use crate::core::Pacemaker;
 /// Why a request is rejected.
 #[derive(Debug, thiserror::Error)]
 enum Refusal {
-    #[error("the request is not understood")]
+    #[error("invalid request")]
     Unknown,
     #[error("the request has neither an attribute name nor a pattern")]
     NoName,
@@ -23,7 +23,7 @@ enum Refusal {
     NoAttribute(String),
     #[error("no valid delay was given for attribute {0}")]
     NoDelay(String),
-    #[error("the ACLs do not allow it")]
+    #[error("denied by ACLs")]
     Denied,
 }
 

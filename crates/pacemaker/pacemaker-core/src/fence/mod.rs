@@ -165,13 +165,13 @@ impl Pacemaker {
             failure: (!is_success).then(|| outcome.text()),
         });
         let what = match (is_fencing(action), is_success) {
-            (true, true) => "was fenced",
-            (true, false) => "was not fenced",
+            (true, true) => "was terminated",
+            (true, false) => "was not terminated",
             (false, true) => "was unfenced",
             (false, false) => "was not unfenced",
         };
         let text = format!(
-            "{target} {what} ({action}) by {by} on behalf of {client_name}@{originator}: {}",
+            "Peer {target} {what} ({action}) by {by} on behalf of {client_name}@{originator}: {}",
             outcome.text()
         );
         let level = if is_success { Level::Notice } else { Level::Warning };
@@ -197,9 +197,9 @@ impl Pacemaker {
     /// This node was reported as fenced. The others are taking over its resources, so they must stop here immediately.
     fn handle_own_fencing(&mut self, by: &str) {
         let text = format!(
-            "We were allegedly just fenced by {by}, and are still here: the others start elsewhere what runs here, so it \
-             is stopped, and this manager ends. Does the fence device really switch this node off? Then start it again: \
-             pcs cluster start"
+            "We were allegedly just fenced by {by}, but are still running: stopping local resources \
+             and exiting, because other nodes will recover them. Check that the fence device really \
+             powers off this node, then run: pcs cluster start"
         );
         self.log.error("pacemaker-controld", &text);
         self.self_fence_if_configured();

@@ -127,7 +127,7 @@ impl Pacemaker {
                 false => Fencing::Unfenced,
             };
             if end == Fencing::Failed {
-                let text = format!("{} was fenced and is back already: looking at it anew", order.node);
+                let text = format!("{} rejoined after being fenced: rechecking its state", order.node);
                 self.log.notice("pacemaker-controld", &text);
             }
             match end {
@@ -140,7 +140,7 @@ impl Pacemaker {
         if outcome.status == OpStatus::Cancelled
             && self.fences.service.core.has_come_since(&order.node, order.asked_ms)
         {
-            let text = format!("{} came back before it was fenced: looking at it anew", order.node);
+            let text = format!("{} rejoined before it was fenced: rechecking its state", order.node);
             self.log.notice("pacemaker-controld", &text);
             return self.fences.orders.failed.push((self.now.ms + RETRY_MS, Fencing::Failed, order));
         }
@@ -152,14 +152,16 @@ impl Pacemaker {
         let node = &order.node;
         let next = match gives_up {
             true => {
-                format!("It is tried again when something changes, or by hand: stonith_admin --reboot {node}")
+                format!(
+                    "Fencing will be retried at the next cluster event; to retry now: stonith_admin --reboot {node}"
+                )
             }
-            false => "It is tried again".to_string(),
+            false => "Fencing will be retried".to_string(),
         };
         let text = format!(
-            "Fencing of {node} ({}) failed: {}. What ran on {node} is started nowhere else, as it may still run there. \
-             {next}. Look for the cause: stonith_admin --history {node} --verbose; if {node} is surely off: \
-             stonith_admin --confirm {node}",
+            "Fencing of {node} ({}) failed: {}. Resources from {node} cannot be recovered because they \
+             may still be active there. {next}. For details: stonith_admin --history {node} --verbose; \
+             if you have verified that {node} is powered off: stonith_admin --confirm {node}",
             order.how,
             outcome.text()
         );
@@ -208,7 +210,7 @@ impl Pacemaker {
             if let Some(order) = self.fences.orders.asked.remove(&call) {
                 self.end_fence_request(
                     order,
-                    &Outcome::error(OpStatus::Timeout, "the fencer did not answer in time"),
+                    &Outcome::error(OpStatus::Timeout, "timed out waiting for the fencer"),
                 );
             }
         }

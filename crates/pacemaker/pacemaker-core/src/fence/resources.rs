@@ -62,7 +62,7 @@ impl Pacemaker {
             }
             Task::Monitor | Task::Status => self.monitor_device(call_id, id, timeout_s),
             other => {
-                let reason = format!("fence devices have no operation '{other}'");
+                let reason = format!("fence devices do not support the operation '{other}'");
                 self.end_operation(call_id, Finish::new(FinishStatus::Done, IMPLEMENTED_NOT, reason));
             }
         }
@@ -100,10 +100,7 @@ impl Pacemaker {
         let calls: Vec<i32> = calls.map(|(call, _)| *call).collect();
         for call in &calls {
             self.fences.operations.remove(call);
-            self.end_operation(
-                call_id,
-                Finish::new(FinishStatus::Error, 1, "the fence agent did not answer in time"),
-            );
+            self.end_operation(call_id, Finish::new(FinishStatus::Error, 1, "the fence agent timed out"));
         }
         !calls.is_empty()
     }

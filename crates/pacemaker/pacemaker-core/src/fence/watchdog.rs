@@ -48,7 +48,7 @@ impl Wait {
     /// Why a node with this SBD may still be running after the wait.
     fn objection(self, sbd: Sbd) -> Option<&'static str> {
         match self.ms(sbd) {
-            _ if !sbd.runs => Some("sbd does not run"),
+            _ if !sbd.runs => Some("sbd is not running"),
             0 => Some("stonith-watchdog-timeout is negative and SBD_WATCHDOG_TIMEOUT is not set"),
             ms if sbd.timeout_ms.is_some_and(|own_ms| ms < own_ms) => {
                 Some("stonith-watchdog-timeout is shorter than SBD_WATCHDOG_TIMEOUT")
@@ -86,9 +86,9 @@ impl Pacemaker {
         if let Some(objection) = objection {
             settings.watchdog_ms = 0;
             let text = format!(
-                "The cluster relies on watchdogs, but here {objection}: this node is not taken for fenced after \
-                 stonith-watchdog-timeout, and takes no other one for fenced. See pcs stonith sbd status, or: pcs property set \
-                 stonith-watchdog-timeout=0"
+                "Watchdog fencing is configured, but on this node {objection}: it will not be assumed \
+                 fenced after stonith-watchdog-timeout, and will not assume so of other nodes. See pcs \
+                 stonith sbd status, or: pcs property set stonith-watchdog-timeout=0"
             );
             self.log.error(DAEMON, &text);
         }

@@ -140,8 +140,7 @@ fn swap_quotes(text: &str) -> String {
 }
 
 fn read<E: serde::de::Error>(text: &str) -> Result<Document, E> {
-    Document::parse(&swap_quotes(text))
-        .map_err(|error| E::custom(format!("the XML in it is damaged: {error}")))
+    Document::parse(&swap_quotes(text)).map_err(|error| E::custom(format!("its XML is corrupt: {error}")))
 }
 
 /// A document as text.

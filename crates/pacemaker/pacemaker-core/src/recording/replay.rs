@@ -22,13 +22,16 @@ const PAUSE_MAX_MS: u64 = 1 << 40;
 /// Why a recording cannot be played.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
-    #[error("it is empty: the manager has written nothing yet")]
+    #[error("it is empty: Pacemaker has not written anything yet")]
     Empty,
     #[error(
-        "line 1: this is no recording of a manager; PCMK_record=yes makes one (docs/how-to/bug-reports.md)"
+        "line 1: this is not a Pacemaker recording; set PCMK_record=yes to create one \
+         (docs/how-to/bug-reports.md)"
     )]
     Foreign,
-    #[error("line 1: it has version {0}, and this program reads version {FORMAT}: play it with relevo {1}")]
+    #[error(
+        "line 1: it has format version {0}, but this program reads version {FORMAT}: replay it with relevo {1}"
+    )]
     Version(u32, String),
     #[error("line {line}: {cause}")]
     Damaged { line: usize, cause: String },
@@ -106,8 +109,8 @@ impl<'a> Replay<'a> {
         }
         let damaged = |cause: String| Problem::Damaged { line: 1, cause };
         let first: Beginning = serde_json::from_str(first).map_err(|error| damaged(error.to_string()))?;
-        let now = first.at.now().ok_or_else(|| damaged("no clock says such a time".into()))?;
-        let state = first.state().ok_or_else(|| damaged("the standing of the CIB is damaged".into()))?;
+        let now = first.at.now().ok_or_else(|| damaged("invalid timestamp".into()))?;
+        let state = first.state().ok_or_else(|| damaged("the CIB generation is corrupt".into()))?;
         let config = first.config(agents);
         let Identity { name, cluster_name, .. } = &first.identity;
         let title = format!("{name} of cluster {cluster_name}, written by relevo {}", first.program);
@@ -186,7 +189,7 @@ impl<'a> Replay<'a> {
                 }
                 let now = self.check_time(time).ok_or_else(|| Problem::Damaged {
                     line,
-                    cause: "its time does not follow on that of the line before".into(),
+                    cause: "its timestamp is inconsistent with the previous line".into(),
                 })?;
                 if !self.is_over {
                     self.input(line, now, *input);
@@ -242,7 +245,7 @@ impl<'a> Replay<'a> {
         let options = scheduler::Options { now_s, zone, ..scheduler::Options::default() };
         let now = match scheduler::schedule(&cib, &options) {
             Ok(decision) => actions(&decision.to_xml()),
-            Err(error) => BTreeSet::from([format!("no decision: {error}")]),
+            Err(error) => BTreeSet::from([format!("scheduler error: {error}")]),
         };
         let then = actions(graph);
         let only = |these: &BTreeSet<String>, those| these.difference(those).cloned().collect();

@@ -107,69 +107,77 @@ pub(crate) fn of_input(input: &Input) -> Option<String> {
     let text = match input {
         Input::Timeout | Input::Collected => return None,
         Input::SavedAttributes(_) => "attributes were saved before a crash".into(),
-        Input::Start => "the manager starts".into(),
-        Input::Ring { since_ms } => format!("the ring has stood since {since_ms} ms"),
-        Input::FenceRace(turns) => format!("an earlier manager lost the other node at {} ms", turns.since_ms),
+        Input::Start => "Pacemaker starts".into(),
+        Input::Ring { since_ms } => format!("the membership has been stable since {since_ms} ms"),
+        Input::FenceRace(turns) => {
+            format!("a previous Pacemaker process lost the peer at {} ms", turns.since_ms)
+        }
         Input::Connected { service, conn, name, user, .. } => {
             format!("client {conn} connects to {}: process {name} of {user}", service_name(*service))
         }
         Input::Disconnected { service, conn } => {
-            format!("client {conn} of {} is gone", service_name(*service))
+            format!("client {conn} of {} disconnects", service_name(*service))
         }
         Input::Request(request) => {
             let what =
                 request.message.as_ref().map_or("no XML".into(), |message| gist(message.root_element()));
-            format!("client {} asks {}: {what}", request.conn, service_name(request.service))
+            format!("client {} requests from {}: {what}", request.conn, service_name(request.service))
         }
         Input::Nodes(nodes) => format!("the configured nodes are {nodes:?}"),
         Input::Membership { members, quorate } => {
             format!(
-                "nodes {members:?} are there, {}",
+                "the members are {members:?}, {}",
                 if *quorate { "with quorum" } else { "without quorum" }
             )
         }
         Input::Members { group, members } => {
             let mut text = format!("group {} has nodes {:?}", group_name(*group), members.nodes);
             if !members.dead.is_empty() {
-                text.push_str(&format!(", {:?} have died", members.dead));
+                text.push_str(&format!(", {:?} failed", members.dead));
             }
             if members.after_pause {
-                text.push_str(", after a pause of this node");
+                text.push_str(", after this node stalled");
             }
             text
         }
         Input::Message { group, from, content, .. } => {
-            format!("{from} says in {}: {}", group_name(*group), gist(content.root_element()))
+            format!("{from} sends to {}: {}", group_name(*group), gist(content.root_element()))
         }
-        Input::Unreadable { group, from, .. } => format!("{from} says in {}: no XML", group_name(*group)),
+        Input::Unreadable { group, from, .. } => {
+            format!("{from} sends to {}: invalid XML", group_name(*group))
+        }
         Input::Decision { id, graph, .. } => {
-            format!("decision {id}: {} actions", super::replay::actions(graph).len())
+            format!("transition {id}: {} actions", super::replay::actions(graph).len())
         }
-        Input::NoDecision { id, reason } => format!("no decision {id}: {reason}"),
+        Input::NoDecision { id, reason } => format!("transition {id} not calculated: {reason}"),
         Input::OperationEnd { call_id, finish } => {
-            format!("operation {call_id} ends: {:?} {} {}", finish.status, finish.rc, finish.exit_reason)
+            format!("operation {call_id} completes: {:?} {} {}", finish.status, finish.rc, finish.exit_reason)
         }
         Input::AgentFile { agent, stamp } => {
-            format!("the file of {} is {}", agent.kind, if stamp.is_some() { "there" } else { "not there" })
+            format!(
+                "the agent file of {} is {}",
+                agent.kind,
+                if stamp.is_some() { "there" } else { "missing" }
+            )
         }
-        Input::FenceAgentEnd { run, ended } => format!("fence agent {run} ends: {:?}", ended.end),
+        Input::FenceAgentEnd { run, ended } => format!("fence agent {run} completes: {:?}", ended.end),
         Input::Watchdog { runs, .. } => {
-            format!("the watchdog's daemon {}", if *runs { "runs" } else { "does not run" })
+            format!("sbd {}", if *runs { "runs" } else { "is not running" })
         }
         Input::AddressesGone(gone) => {
             let gone: Vec<String> = gone.iter().flatten().map(ToString::to_string).collect();
             format!(
-                "addresses are gone: {}",
-                if gone.is_empty() { "nobody knows which".into() } else { gone.join(" ") }
+                "addresses were removed: {}",
+                if gone.is_empty() { "unknown".into() } else { gone.join(" ") }
             )
         }
-        Input::NetworkForgets(Some(file)) => format!("the network manager will take addresses away: {file}"),
+        Input::NetworkForgets(Some(file)) => format!("systemd-networkd will remove addresses: {file}"),
         Input::Load(load) => format!("the load average is {}.{:02}", load / 100, load % 100),
-        Input::NetworkForgets(None) => "the network manager leaves addresses alone".into(),
-        Input::Saved { number, .. } => format!("the disk has state {number}"),
-        Input::ShutdownRequest => "this node is told to leave".into(),
-        Input::CorosyncGone => "the engine is gone".into(),
-        Input::CorosyncLost => "the engine is gone for good".into(),
+        Input::NetworkForgets(None) => "systemd-networkd keeps addresses".into(),
+        Input::Saved { number, .. } => format!("CIB state {number} is on disk"),
+        Input::ShutdownRequest => "shutdown is requested".into(),
+        Input::CorosyncGone => "the Corosync connection is lost".into(),
+        Input::CorosyncLost => "Corosync did not return".into(),
     };
     Some(text)
 }

@@ -72,7 +72,7 @@ impl Agents {
 
     fn command(&self, order: &Run) -> Result<Spawn, End> {
         if order.agent.contains('/') || !order.agent.starts_with("fence_") {
-            return Err(End::NotInstalled(format!("'{}' is not the name of a fence agent", order.agent)));
+            return Err(End::NotInstalled(format!("'{}' is not a valid fence agent name", order.agent)));
         }
         let mut input = order.input.clone();
         if let Some(device) = &order.device {

@@ -28,9 +28,8 @@ const EXIT_FATAL: i32 = 100;
 const EXIT_DISCONNECTED: i32 = 102;
 /// Retry interval for a send that Corosync did not accept.
 const RETRY: Duration = Duration::from_millis(1);
-const USAGE: &str = "pacemaker-fenced: isolates nodes by their fence devices\n\n\
-    Usage: pacemaker-fenced --stand-alone [--logfile FILE]…\n\n\
-    In a cluster pacemakerd does this itself: systemctl start pacemaker";
+const USAGE: &str = "pacemaker-fenced: fences nodes using fence devices\n\nUsage: pacemaker-fenced --stand-alone \
+    [--logfile FILE]…\n\nIn a cluster, the fencer is part of pacemakerd: systemctl start pacemaker";
 
 /// The command-line options.
 #[derive(Debug, Default)]
@@ -80,7 +79,7 @@ fn read(args: Vec<OsString>) -> Result<Wanted, i32> {
                 return Err(0);
             }
             Long("version") | Short('$') => {
-                sys::outln!("Pacemaker {}\nWritten afresh as Relevo", base::PACEMAKER_VERSION);
+                sys::outln!("Pacemaker {}\nImplemented by Relevo", base::PACEMAKER_VERSION);
                 return Err(0);
             }
             Long("help") | Short('?' | 'h') => {
@@ -147,7 +146,7 @@ impl Alone {
         let mut ready: Vec<Ready> = Vec::new();
         loop {
             if let Err(error) = self.pump() {
-                self.log(Level::Error, &format!("The connection to corosync is lost: {error}"));
+                self.log(Level::Error, &format!("Lost connection to corosync: {error}"));
                 return EXIT_DISCONNECTED;
             }
             let now_ms = sys::clock::monotonic_ms();
@@ -211,7 +210,7 @@ impl Alone {
                     Todo::Kill(run) => self.agents.kill(run),
                     Todo::Send { to, text } => self.group.send(to.as_deref(), text)?,
                     Todo::Log(level, text) => self.log(level, &text),
-                    Todo::EndHost => self.log(Level::Error, "A stand-alone fencer leaves this host alone"),
+                    Todo::EndHost => self.log(Level::Error, "Not self-fencing this host in stand-alone mode"),
                     Todo::Concluded(_) | Todo::Answered { .. } => {}
                 }
             }

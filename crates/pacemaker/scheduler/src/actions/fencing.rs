@@ -34,15 +34,21 @@ impl Cluster {
             let unmanaged = connection.is_some_and(|r| !self.rscs[r].is(ResourceFlags::MANAGED));
             if !unmanaged && !self.nodes[node].is(NodeFlags::REMOTE_RESET) {
                 self.set_node_flag(node, NodeFlags::REMOTE_RESET, true);
-                self.situation(format!("Remote node {name} will be fenced or is unclean: {reason}"));
+                let fate = self.fate(node);
+                self.situation(format!("Remote node {name} {fate}: {reason}"));
             }
             self.nodes[node].unclean = true;
             self.fence_op(node, None, true, Some(reason), false);
         } else if !self.nodes[node].unclean {
-            self.situation(format!("Cluster node {name} will be fenced or is unclean: {reason}"));
+            let fate = self.fate(node);
+            self.situation(format!("Cluster node {name} {fate}: {reason}"));
             self.nodes[node].unclean = true;
             self.fence_op(node, None, true, Some(reason), priority_delay);
         }
+    }
+
+    fn fate(&self, node: NodeIx) -> &'static str {
+        if self.can_fence(Some(node)) { "will be fenced" } else { "is unclean" }
     }
 
     /// Returns the fencing action for a node, creating it if needed.

@@ -180,9 +180,7 @@ impl Cluster {
         let before = self.walked;
         self.walked += self.nodes.len() as u64 + STEP_WORK + self.rscs[source].with_this.len() as u64;
         if self.walked > limit && before <= limit {
-            self.warn(
-                "Too many colocations depend on each other: only direct ones are considered from now on",
-            );
+            self.warn("Too many interdependent colocations: considering only direct ones from now on");
         }
         self.rscs[source].flags |= ResourceFlags::UPDATING_NODES;
         if self.rscs[source].variant == Variant::Group {

@@ -502,7 +502,7 @@ impl Cluster {
         };
         let most = nodes.max(MOST_INSTANCES);
         if data.max > most {
-            self.warn(format!("{id} has {most} instances: clone-max {} is more than there can be", data.max));
+            self.warn(format!("Limiting {id} to {most} instances: clone-max {} is too large", data.max));
             data.max = most;
         }
         if !self.rscs[rsc].is(ResourceFlags::UNIQUE) && data.node_max > 1 {
@@ -515,7 +515,7 @@ impl Cluster {
         let child =
             doc.element(self.rscs[rsc].xml).children().find(|e| matches!(e.name(), "primitive" | "group"));
         let Some(child) = child else {
-            self.error(format!("{id} has nothing to clone"));
+            self.error(format!("Clone {id} has no resource to clone"));
             return false;
         };
         data.child_xml = Some(child.id());

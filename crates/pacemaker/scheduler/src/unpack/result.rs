@@ -271,7 +271,7 @@ impl Cluster {
         for cell in &mut row {
             cell.score = -base::INFINITY;
         }
-        self.replace_row(banned, row, "a stop failed and cannot be made up for by fencing");
+        self.replace_row(banned, row, "a stop failed and fencing is not possible");
     }
 
     fn block_if_unrecoverable(&mut self, history: &History) {

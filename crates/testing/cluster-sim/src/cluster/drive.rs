@@ -272,10 +272,10 @@ impl Cluster {
         } else if text.starts_with("BROKEN") {
             self.fail(format!("{}: {text}", name(id)));
         }
-        if text.contains("answered although") {
+        if text.contains("may not have been written to disk") {
             self.checks.next_answer_is_unsure = true;
         }
-        if text.starts_with("This node leaves, and may still run") {
+        if text.contains("possibly still active") {
             self.checks.left_behind.insert(id, text.to_string());
         }
         if level <= Level::Notice {

@@ -140,7 +140,7 @@ fn same_file(lab: &Lab, path: &str, length: u64, mode: &str) -> Verdict {
         }
         let sum = said(lab, &node, &["md5sum", path]).unwrap_or_default();
         match &first {
-            Some(first) if *first != sum => return Err(format!("{node} has another content")),
+            Some(first) if *first != sum => return Err(format!("the content differs on {node}")),
             _ => first = Some(sum),
         }
     }

@@ -87,8 +87,9 @@ fn missing_programs(path: &OsStr) -> Option<String> {
         missing.iter().map(|entry| part(entry)).collect::<Vec<_>>().join(between)
     };
     let (names, packages) = (list(|entry| entry.0, " and "), list(|entry| entry.1, " "));
-    (!missing.is_empty())
-        .then(|| format!("The tour types {names}, which this machine lacks: apt-get install {packages}"))
+    (!missing.is_empty()).then(|| {
+        format!("The tour requires {names}, not installed on this machine: apt-get install {packages}")
+    })
 }
 
 /// Runs the tour in its own lab and returns the exit status: 0 if every check passed. With `keep`, the lab stays up for
@@ -116,7 +117,7 @@ pub(crate) fn run(program: &Path, stack: Stack, keep: bool) -> Result<i32> {
                 let ours = lab.plan().stack != Stack::Reference;
                 let meant = step.on == On::Both || (step.on == On::Ours) == ours;
                 if meant && !tour.step(&step) && step.essential {
-                    sys::outln!("The rest needs this step; the tour ends here.\n");
+                    sys::outln!("The remaining steps depend on this one; stopping the tour.\n");
                     break;
                 }
             }

@@ -2,15 +2,24 @@
 
 use base::Task;
 use cib_model::text::op_key;
-use scheduler::{ActIx, Action, ActionFlags, Cluster, NodeIx, ResourceFlags, Role, RscIx, Variant};
 
-use crate::record::Record;
+use crate::{ActIx, Action, ActionFlags, Cluster, NodeIx, ResourceFlags, Role, RscIx, Variant};
 
 /// Width of the longest word for a change.
 const CHANGE_WIDTH: usize = 8;
 
 /// The minimum width of the name and action columns.
 const LEAST_WIDTH: usize = 5;
+
+/// One line of the summary.
+#[derive(Debug, Clone)]
+pub struct SummaryLine {
+    pub text: String,
+    /// Whether it is about a node (fencing or shutdown) rather than a resource.
+    pub is_node_action: bool,
+    /// The same facts as XML attributes.
+    pub attrs: Vec<(&'static str, String)>,
+}
 
 /// One line on a resource, before its columns are aligned.
 struct Change {
@@ -21,9 +30,9 @@ struct Change {
     attrs: Vec<(&'static str, String)>,
 }
 
-/// The summary of a decision.
-pub fn summary(cluster: &Cluster) -> Vec<Record> {
-    let mut records: Vec<Record> =
+/// The summary of a scheduled cluster.
+pub fn summary(cluster: &Cluster) -> Vec<SummaryLine> {
+    let mut records: Vec<SummaryLine> =
         cluster.actions.indices().rev().filter_map(|a| node_line(cluster, a)).collect();
     let mut changes = Vec::new();
     for rsc in &cluster.top {
@@ -39,12 +48,12 @@ pub fn summary(cluster: &Cluster) -> Vec<Record> {
         let text = format!("{what:<CHANGE_WIDTH$}   {rsc:<ids$}   ( {text:>details$} ){space}{reason}");
         let mut attrs = vec![("action", what.to_ascii_lowercase()), ("resource", rsc.clone())];
         attrs.extend(c.attrs);
-        Record { text, element: "rsc_action", attrs, inside: Vec::new() }
+        SummaryLine { text, is_node_action: false, attrs }
     }));
     records
 }
 
-fn node_line(cluster: &Cluster, action: ActIx) -> Option<Record> {
+fn node_line(cluster: &Cluster, action: ActIx) -> Option<SummaryLine> {
     let a = &cluster.actions[action];
     if a.rsc.is_some() || a.is(ActionFlags::OPTIONAL) {
         return None;
@@ -61,8 +70,12 @@ fn node_line(cluster: &Cluster, action: ActIx) -> Option<Record> {
     };
     // As in upstream, an action without a reason is not listed.
     let reason = a.reason()?.to_string();
-    let attrs = [("task", task.as_str()), ("node", &name), ("reason", &reason)];
-    Some(Record::new("node_action", format!("{task} {name} '{reason}'"), &attrs))
+    let text = format!("{task} {name} '{reason}'");
+    Some(SummaryLine {
+        text,
+        is_node_action: true,
+        attrs: vec![("task", task), ("node", name), ("reason", reason)],
+    })
 }
 
 struct Changes<'a> {
