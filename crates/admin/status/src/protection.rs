@@ -363,7 +363,7 @@ fn missing_port(node: &str, nodes: &[String], device: &Device) -> Option<(Gap, R
     // Only a port with the node's short name is suggested, because any other might power off a different host.
     let plug = |node: &str| {
         let short = node.split('.').next().unwrap_or(node);
-        plugs.split(", ").find(|plug| plug.eq_ignore_ascii_case(short)).unwrap_or("PLUG")
+        plugs.split(", ").find(|plug| plug.eq_ignore_ascii_case(short)).unwrap_or("PORT")
     };
     let written = device.map.as_ref().map(|map| fencer::host_pairs(map).0).unwrap_or_default();
     let is_written = |node: &&String| written.iter().any(|(name, _)| name.eq_ignore_ascii_case(node));

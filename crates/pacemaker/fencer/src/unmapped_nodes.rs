@@ -20,7 +20,8 @@ const STARTER: &str = "pacemaker-execd";
 const PORT_CHECK_TIMEOUT_S: i64 = 5;
 /// Maximum number of ports shown in a message.
 const MAX_SHOWN: usize = 5;
-const START: &str = "no port for ";
+/// The message is an exit reason in the CIB, where tools of other versions read it, so its wording must not change.
+const START: &str = "no plug for ";
 const MIDDLE: &str = " among ";
 /// The output of agents that have no ports to list.
 const NOTHING: &str = "N/A";
@@ -55,7 +56,7 @@ pub struct Unlisted {
     pub plug: Option<String>,
 }
 
-/// `no port for n1, n2 (7) among 1, 2, 3`.
+/// `no plug for n1, n2 (7) among 1, 2, 3`.
 pub(crate) fn text(nodes: &[Unlisted], plugs: &[String]) -> String {
     let plugs = plugs_text(plugs).map_or(String::new(), |plugs| format!("{MIDDLE}{plugs}"));
     let of = |Unlisted { node, plug }: &Unlisted| match plug {

@@ -169,7 +169,7 @@ fn device_start_reports_nodes_without_a_port() {
     c.configure(&[("f", &[("ip", "x")])], "");
     let answer = start_device(&mut c, &[("ip", "x")]);
     assert!(
-        answer.contains("exit-reason=\"no port for n2 among n1, web7\"") && answer.contains("rc-code=\"0\"")
+        answer.contains("exit-reason=\"no plug for n2 among n1, web7\"") && answer.contains("rc-code=\"0\"")
     );
     // Once for each start.
     assert!(!c.ask_as_executor("st_execute", MONITOR).contains("exit-reason"));
@@ -181,23 +181,23 @@ fn device_start_reports_nodes_without_a_port() {
 fn device_start_reports_unknown_configured_ports() {
     const TABLE: &str = "1,Web Server\n2,db\n";
     const NAMES: &str = "web\ndb\n";
-    let both = "no port for n1 (7), n2 (8) among web, db";
+    let both = "no plug for n1 (7), n2 (8) among web, db";
     for (parameter, printed, knows_others, expected, questions) in [
         (
             ("pcmk_host_map", "n1:1;n2:9"),
             TABLE,
             false,
-            "no port for n2 (9) among 1, Web Server, 2, db",
+            "no plug for n2 (9) among 1, Web Server, 2, db",
             [1, 0],
         ),
         (
             ("pcmk_host_map", "n1:1;n2:9"),
             TABLE,
             true,
-            "no port for n2 (9) among 1, Web Server, 2, db",
+            "no plug for n2 (9) among 1, Web Server, 2, db",
             [1, 0],
         ),
-        (("pcmk_host_list", "n1 n2"), TABLE, false, "no port for n1, n2 among 1, Web Server, 2, db", [1, 1]),
+        (("pcmk_host_list", "n1 n2"), TABLE, false, "no plug for n1, n2 among 1, Web Server, 2, db", [1, 1]),
         (("pcmk_host_map", "n1:web\\ server;n2:DB"), TABLE, false, "", [1, 0]),
         (("pcmk_host_map", "n1:7;n2:8"), NAMES, true, "", [1, 1]),
         (("pcmk_host_map", "n1:7;n2:8"), NAMES, false, both, [1, 1]),
@@ -422,7 +422,7 @@ fn without_a_device_the_answer_is_no_at_once() {
     let mut c = Cluster::new(2, ends(0, 0));
     c.configure(&[("f", &[("pcmk_host_map", "n2:1;nx:2;n1")])], "");
     assert!(
-        c.logged(NodeId(2), "'n1' is not NODE:PORT") && c.logged(NodeId(2), "names nx, which is no node")
+        c.logged(NodeId(2), "'n1' is not NODE:PORT") && c.logged(NodeId(2), "contains nx, which is not a cluster node")
     );
     c.lose(NodeId(1));
     c.fence(NodeId(2), "dc", "n1", "off", 60);
@@ -597,8 +597,8 @@ fn history_shows_the_progress_of_pending_fencing() {
 #[test]
 fn a_device_without_targets_reports_why() {
     for (code, printed, expected) in [
-        (0, "web1,\nweb2,\n", "f has the plugs web1, web2: pcs stonith update f pcmk_host_map=\"n1:PORT\""),
-        (1, "Login refused: wrong password", "f does not say whom it is for: "),
+        (0, "web1,\nweb2,\n", "f has ports web1, web2: pcs stonith update f pcmk_host_map=\"n1:PORT\""),
+        (1, "Login refused: wrong password", "f could not list its targets: "),
     ] {
         let mut c = Cluster::new(2, ends(code, 50));
         c.printed = printed.into();

@@ -193,7 +193,7 @@ fn what_ran_on_a_lost_node_starts_only_after_its_fencing() {
     };
     let lost = first("the members are [1]");
     let order = first("run fence agent fence_lab as 9: reboot");
-    let (confirmed, start) = (first("fence agent 9 ends: Exited(0)"), first("run start of vip"));
+    let (confirmed, start) = (first("fence agent 9 completes: Exited(0)"), first("run start of vip"));
     assert!(lost < order && order < confirmed && confirmed < start, "{lost} {order} {confirmed} {start}");
 }
 

@@ -214,24 +214,24 @@ fn a_device_without_a_plug_of_the_nodes_name_is_not_for_it() {
     for (map, said, expected) in [
         (
             "",
-            "no port for N1, n2 among 1, 2",
+            "no plug for N1, n2 among 1, 2",
             "n1 cannot be fenced: a has the plugs 1, 2, and none is called n1. Next: pcs stonith update a \
                  pcmk_host_map=\"n1:PORT;n2:PORT\"",
         ),
         (
             "",
-            "no port for n2",
+            "no plug for n2",
             "n2 cannot be fenced: a does not say whom it is for. Next: pcs stonith update a pcmk_host_list=NODE",
         ),
         ("", "", "each node can be fenced by a."),
         (
             "n2:7;n1:1",
-            "no port for n2 (7) among 1, 2",
+            "no plug for n2 (7) among 1, 2",
             "n2 cannot be fenced: a has the plugs 1, 2, and none is called 7. Next: pcs stonith update a \
                  pcmk_host_map=\"n2:PORT;n1:1\"",
         ),
         // The map has been corrected since the device was started.
-        ("n1:1;n2:2", "no port for n2 (7) among 1, 2", "each node can be fenced by a."),
+        ("n1:1;n2:2", "no plug for n2 (7) among 1, 2", "each node can be fenced by a."),
     ] {
         let parameters = [("pcmk_host_map", map)];
         let line = protection(&cluster("", &device("a", &parameters, ""), "", &started(said)));
@@ -245,7 +245,7 @@ fn a_wrong_plug_is_told_though_another_device_has_the_node() {
     let started = "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'><lrm id='2'>\
             <lrm_resources><lrm_resource id='b' class='stonith' type='fence_x'><lrm_rsc_op id='b_last_0' \
             operation_key='b_start_0' operation='start' interval='0' call-id='5' rc-code='0' op-status='0' \
-            transition-key='1:1:0:x' transition-magic='0:0;1:1:0:x' exit-reason='no port for n2 (7) among 1, 2' \
+            transition-key='1:1:0:x' transition-magic='0:0;1:1:0:x' exit-reason='no plug for n2 (7) among 1, 2' \
             last-rc-change='900'/></lrm_resource></lrm_resources></lrm></node_state>";
     let both =
         device("a", &[("pcmk_host_list", "n1 n2")], "") + &device("b", &[("pcmk_host_map", "n1:1;n2:7")], "");

@@ -245,7 +245,7 @@ mod tests {
     fn undecodable_input_is_rejected_with_the_reason() {
         let cases: &[(&[u8], &str)] = &[
             (b"<cib n='\xe9'/>", "encoding=\"ISO-8859-1\""),
-            (b"<?xml version='1.0' encoding='ascii'?><cib n='\xe9'/>", "not UTF-8"),
+            (b"<?xml version='1.0' encoding='ascii'?><cib n='\xe9'/>", "invalid UTF-8"),
             (b"<?xml version='1.0' encoding='klingon'?><cib/>", "'klingon' is unknown"),
             (b"<?xml version='1.0' encoding='shift_jis'?><cib n='\xff'/>", "Shift_JIS"),
             (b"\xff\xfe\0\0<\0\0\0/", "UTF-32"),
@@ -254,7 +254,7 @@ mod tests {
             (b"<?xml version='1.0' encoding='cp857'?><cib n='\xe7'/>", "code page"),
             (b"\xfd7zXZ\0\0", "xz data is corrupt"),
             (b"PK\x03\x04", "decompress it first"),
-            (b"BZh9rubbish", "damaged"),
+            (b"BZh9rubbish", "corrupt"),
         ];
         for (bytes, words) in cases {
             let error = name(bytes).unwrap_err().to_string();

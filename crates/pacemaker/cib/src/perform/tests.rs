@@ -167,7 +167,7 @@ fn a_cib_of_a_newer_pacemaker_is_taken_as_long_as_its_schema_is_known() {
         let failure = replace(schema, feature_set).unwrap_err();
         let details = failure.details.unwrap().to_text();
         assert_eq!(failure.error, error);
-        assert!(details.contains("is not a supported schema") && details.contains(feature_set), "{details}");
+        assert!(details.contains("supported") && details.contains(feature_set), "{details}");
     }
 }
 

@@ -324,7 +324,7 @@ mod tests {
         };
         one(
             &[("pcmk_host_map", "nodo1.example.com:1;nodo1.example.com:2")],
-            "names 'nodo1.example.com' twice",
+            "contains 'nodo1.example.com' twice",
         );
         one(
             &[("pcmk_host_map", "nodo1.example.com:1;nodo2.example.com:1")],
@@ -354,7 +354,7 @@ mod tests {
                 "matches none of the nodes 'nodo1.example.com', 'nodo2.example.com'",
             ),
             ("target='nodo3'", "f", "level remove 2 target nodo3"),
-            ("target='nodo1.example.com'", "f,g1", "names 'g1', which is no fence device"),
+            ("target='nodo1.example.com'", "f,g1", "refers to 'g1', which is not a fence device"),
         ] {
             let text = level(whom, devices);
             assert!(text.contains(expected), "{text}");

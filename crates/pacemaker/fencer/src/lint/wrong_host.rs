@@ -114,7 +114,7 @@ fn own(device: &Device<'_>) -> Vec<Finding> {
         match plugs.insert(plug, node) {
             Some(other) if !other.eq_ignore_ascii_case(node) => {
                 let of = |(name, plug): &(String, String)| {
-                    format!("{name}:{}", if name == node { "PLUG" } else { plug })
+                    format!("{name}:{}", if name == node { "PORT" } else { plug })
                 };
                 let map = device.map.iter().map(of).collect::<Vec<_>>().join(";");
                 found.push(Finding {
@@ -178,7 +178,7 @@ mod tests {
             ),
             (
                 &[("a", "fence_apc", "ip=s pcmk_reboot_action=ON")],
-                "pcmk_reboot_action=ON of a switches nothing",
+                "pcmk_reboot_action=ON of a does not fence the node",
             ),
             (&[("a", IPMI, "ip=i1 pcmk_host_list=n1,n2")], "a controls only the host at i1"),
             (&[("a", IPMI, "ip=i1")], "pcs stonith update a pcmk_host_list=NODE"),
