@@ -422,7 +422,8 @@ fn without_a_device_the_answer_is_no_at_once() {
     let mut c = Cluster::new(2, ends(0, 0));
     c.configure(&[("f", &[("pcmk_host_map", "n2:1;nx:2;n1")])], "");
     assert!(
-        c.logged(NodeId(2), "'n1' is not NODE:PORT") && c.logged(NodeId(2), "contains nx, which is not a cluster node")
+        c.logged(NodeId(2), "'n1' is not NODE:PORT")
+            && c.logged(NodeId(2), "contains nx, which is not a cluster node")
     );
     c.lose(NodeId(1));
     c.fence(NodeId(2), "dc", "n1", "off", 60);
