@@ -21,20 +21,21 @@ pub fn main(args: Vec<OsString>) -> i32 {
         return 64;
     };
     let before: Vec<&str> = before.iter().map(String::as_str).collect();
-    let possible = possible(program, &before, last.starts_with('-'));
+    let possible = possible(program, &before, last);
     for (word, about) in possible.iter().filter(|(word, _)| word.starts_with(last.as_str())) {
         sys::outln!("{word}\t{about}");
     }
     0
 }
 
-fn possible(program: &str, before: &[&str], is_option: bool) -> Words {
+fn possible(program: &str, before: &[&str], last: &str) -> Words {
+    let is_option = last.starts_with('-');
     match (program, before) {
         ("pcs", _) if is_option => pcs_options(before),
         ("pcs", _) => pcs_words(before),
-        ("crm", _) if !is_option => crm_words(before),
+        ("crm", _) => crm_words(before, last),
         ("relevo", []) => own_words().map(|(word, about)| (word.to_owned(), about.to_owned())).collect(),
-        ("relevo", [program, rest @ ..]) => possible(program, rest, is_option),
+        ("relevo", [program, rest @ ..]) => possible(program, rest, last),
         _ => options(program, &usage(program)),
     }
 }
@@ -113,11 +114,9 @@ fn named_by_synopsis(before: &[&str]) -> Words {
     named.collect()
 }
 
-/// The commands that `crm help` lists for the current level.
-fn crm_words(before: &[&str]) -> Words {
-    let text = said(&[&["crm", "help"], before].concat());
-    let line = text.lines().next().and_then(|line| line.split_once(": ")).map_or("", |(_, words)| words);
-    line.split(", ").filter(|word| !word.is_empty()).map(|word| (word.to_owned(), String::new())).collect()
+fn crm_words(before: &[&str], last: &str) -> Words {
+    let before: Vec<String> = before.iter().map(ToString::to_string).collect();
+    crm::complete(&before, last).into_iter().map(|found| (found.word, short(found.summary))).collect()
 }
 
 fn usage(program: &str) -> String {

@@ -100,9 +100,10 @@ fn require_known(env: &mut Env<'_>, doc: &Document, names: &[String]) -> Result<
 /// Makes a permanent attribute take effect on configured nodes, by setting it in all of their sets. Unlike [`set_mode`], this
 /// can store an explicit `off`.
 pub fn enforce_attribute(env: &mut Env<'_>, names: &[String], name: &str, value: &str) -> Result<(), Error> {
-    env.change(|_, doc| {
+    env.change(|env, doc| {
+        require_known(env, doc, names)?;
         for node in names {
-            let element = nodes::by_name(doc, node).ok_or_else(|| common::unknown_node(doc, node))?;
+            let element = nodes::by_name_or_new(doc, node);
             let set_id = format!("nodes-{}", doc.attr(element, "id").unwrap_or_default());
             nvset::assign(doc, element, SetKind::Instance, &set_id, name, value);
         }

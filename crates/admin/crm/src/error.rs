@@ -8,6 +8,27 @@ pub enum Error {
     /// The arguments do not fit a command. `form` is its usage, or the line as it was given.
     #[error("syntax in {command}: {command} {form}")]
     Usage { command: String, form: String },
+    /// The arguments match no form of the command. The shell replaces this with the usage from the command's table.
+    #[error("invalid arguments")]
+    BadArguments,
+    #[error("{command}: unexpected argument '{word}'")]
+    ExtraArgument { command: &'static str, word: String },
+    #[error("arguments must be valid UTF-8")]
+    NotUtf8,
+    #[error(transparent)]
+    Flag(#[from] crate::flags::FlagError),
+    #[error(transparent)]
+    Setting(#[from] crate::settings::SettingError),
+    #[error(transparent)]
+    Level(crate::levels::LevelError),
+    #[error("{command} requires the skill level {}; see 'crm options skill-level'", format!("{:?}", .required).to_lowercase())]
+    SkillLevel { command: String, required: crate::command::Skill },
+    #[error("cancelled; nothing was changed")]
+    Declined,
+    #[error("nothing was changed, because this needs confirmation; without a terminal, use crm --force")]
+    NeedsConfirmation,
+    #[error("could not read from the terminal: {0}")]
+    Terminal(#[from] rustyline::error::ReadlineError),
     /// One argument is malformed.
     #[error("bad syntax: {0}")]
     Syntax(String),
@@ -22,7 +43,7 @@ pub enum Error {
     #[error("{name}: No such {kind}{}", did_you_mean(*.near))]
     NoSuchCommand { kind: &'static str, name: String, near: Option<&'static str> },
     /// A command of crmsh that this shell lacks.
-    #[error("{command} is not in this shell, and nothing was done: {alternative}")]
+    #[error("{command} is not supported; {alternative}")]
     Unsupported { command: String, alternative: &'static str },
     /// The input is well formed, but cannot be applied to this configuration or in this state.
     #[error("{0}")]
@@ -39,7 +60,7 @@ pub enum Error {
     Operation(Report),
     #[error(transparent)]
     Io(#[from] std::io::Error),
-    #[error("{program} left with status {status}")]
+    #[error("{program} exited with status {status}")]
     Program { program: String, status: i32 },
     /// An error in a file, a line or a program that could not be started.
     #[error("{place}: {error}")]

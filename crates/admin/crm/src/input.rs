@@ -72,6 +72,11 @@ fn text(bytes: Vec<u8>) -> Result<String, Error> {
 /// # Errors
 /// When it cannot be read.
 pub fn logical_line(input: &mut Input) -> Result<Option<String>, Error> {
+    counted_line(input, &mut 0)
+}
+
+/// As [`logical_line`], and adds the number of physical lines that were read to `count`.
+pub(crate) fn counted_line(input: &mut Input, count: &mut usize) -> Result<Option<String>, Error> {
     let mut line = String::new();
     let mut any = false;
     loop {
@@ -79,12 +84,17 @@ pub fn logical_line(input: &mut Input) -> Result<Option<String>, Error> {
         if !input.read(&mut part)? {
             return Ok(any.then_some(line));
         }
+        *count += 1;
+        let part = if any { part.trim() } else { part.trim_end() };
+        let is_comment = !any && part.trim_start().starts_with('#');
         any = true;
-        let part = part.trim_end();
-        match part.strip_suffix('\\').filter(|_| !line.trim_start().starts_with('#')) {
+        match part.strip_suffix('\\').filter(|_| !is_comment) {
             Some(head) => {
                 line.push_str(head);
-                line.push(' ');
+                // Inside quotes, as in crmsh, the lines are joined without a space.
+                if !line.contains(['"', '\'']) || split(&line).is_ok() {
+                    line.push(' ');
+                }
             }
             None => {
                 line.push_str(part);
@@ -177,6 +187,8 @@ mod tests {
         assert_eq!(words(&logical_line(&mut input).unwrap().unwrap()), ["one", "two"]);
         assert_eq!(logical_line(&mut input).unwrap().as_deref(), Some("three"));
         assert_eq!(logical_line(&mut input).unwrap(), None);
+        let mut input = Input::Text(std::io::Cursor::new("a=\"b\\\n  c\"\\\nd".into()));
+        assert_eq!(words(&logical_line(&mut input).unwrap().unwrap()), ["a=bc", "d"]);
     }
 
     #[test]

@@ -4,9 +4,10 @@ use cib_model::nvset::{self, NvPair, SetKind};
 use cib_model::resource::{Kind, Resource};
 use xml::{Document, Element, NodeId};
 
+use super::{ResourceError, find};
 use crate::Error;
-use crate::resource::find;
-use crate::shell::{Shell, info};
+use crate::output::info;
+use crate::shell::Shell;
 
 const SWITCH: &str = "trace_ra";
 const DIRECTORY: &str = "trace_dir";
@@ -24,7 +25,7 @@ struct Request {
 
 impl Request {
     fn parse(verb: &str, words: &[String]) -> Result<Request, Error> {
-        let usage = || Error::usage(verb, "<rsc> [<operation>] [<interval>] [<directory>]");
+        let usage = || Error::BadArguments;
         let (resource, rest) = words.split_first().ok_or_else(usage)?;
         let mut request = Request { resource: resource.clone(), ..Request::default() };
         for word in rest.iter().filter(|word| *word != "force") {
@@ -73,7 +74,7 @@ fn primitive(doc: &Document, id: &str) -> Result<NodeId, Error> {
     if found.is(Kind::Primitive) {
         Ok(found.node())
     } else {
-        Err(Error::invalid(format!("element {id} is not a primitive resource")))
+        Err(ResourceError::NotPrimitive(id.into()).into())
     }
 }
 
@@ -91,18 +92,14 @@ fn trace(doc: &mut Document, request: &Request) -> Result<(), Error> {
         let id = format!("{}-{name}-0", request.resource);
         doc.append_with(list, "op", &[("id", &id), ("name", name), ("interval", "0")]);
     }
-    let meant = operations(doc, resource).into_iter().filter(|op| request.is_selected(*op));
-    let meant: Vec<(NodeId, String)> =
-        meant.map(|op| (op.id(), op.attr("id").unwrap_or_default().to_string())).collect();
-    if meant.is_empty() {
-        let operation = request.operation.as_deref().unwrap_or_default();
-        return Err(Error::invalid(format!(
-            "{} has no such {operation} operation to trace",
-            request.resource
-        )));
+    let selected = operations(doc, resource).into_iter().filter(|op| request.is_selected(*op));
+    let selected: Vec<(NodeId, String)> =
+        selected.map(|op| (op.id(), op.attr("id").unwrap_or_default().to_string())).collect();
+    if selected.is_empty() {
+        return Err(ResourceError::NoOperation(request.resource.clone()).into());
     }
     let parameters = [(SWITCH, Some("1")), (DIRECTORY, request.directory.as_deref())];
-    for (op, id) in meant {
+    for (op, id) in selected {
         for (name, value) in parameters.iter().filter_map(|(name, value)| Some((*name, (*value)?))) {
             nvset::assign(doc, op, SetKind::Instance, &format!("{id}-instance_attributes"), name, value);
         }
@@ -112,12 +109,12 @@ fn trace(doc: &mut Document, request: &Request) -> Result<(), Error> {
 
 fn untrace(doc: &mut Document, request: &Request) -> Result<(), Error> {
     let resource = primitive(doc, &request.resource)?;
-    let meant = operations(doc, resource).into_iter().filter(|op| request.is_selected(*op));
-    let meant: Vec<NodeId> = meant.map(|op| op.id()).collect();
-    if meant.is_empty() && request.operation.is_some() {
-        return Err(Error::invalid(format!("{} has no such operation", request.resource)));
+    let selected = operations(doc, resource).into_iter().filter(|op| request.is_selected(*op));
+    let selected: Vec<NodeId> = selected.map(|op| op.id()).collect();
+    if selected.is_empty() && request.operation.is_some() {
+        return Err(ResourceError::NoOperation(request.resource.clone()).into());
     }
-    for op in meant {
+    for op in selected {
         let ours = nvset::pairs_below(doc.element(op))
             .filter(|pair| matches!(pair.name(), Some(SWITCH | DIRECTORY)));
         let ours: Vec<NodeId> = ours.map(NvPair::node).collect();
@@ -130,12 +127,12 @@ fn untrace(doc: &mut Document, request: &Request) -> Result<(), Error> {
             doc.remove(set);
         }
         // Remove an operation that existed only to be traced.
-        let says_more = doc.attrs(op).any(|(name, value)| match name {
+        let has_settings = doc.attrs(op).any(|(name, value)| match name {
             "id" | "name" => false,
             "interval" => base::parse_interval_ms(value) != Some(0),
             _ => true,
         });
-        if !says_more && doc.first_child(op).is_none() {
+        if !has_settings && doc.first_child(op).is_none() {
             doc.remove(op);
         }
     }
@@ -145,32 +142,30 @@ fn untrace(doc: &mut Document, request: &Request) -> Result<(), Error> {
     Ok(())
 }
 
-impl Shell {
-    pub(crate) fn trace(&self, verb: &str, words: &[String]) -> Result<(), Error> {
-        let request = Request::parse(verb, words)?;
-        let (id, operation) = (&request.resource, request.operation.as_deref());
-        if verb == "untrace" {
-            self.change(|doc| untrace(doc, &request))?;
-            let of = operation.map(|name| format!(" for operation {name}")).unwrap_or_default();
-            info(&format!("Stop tracing {id}{of}"));
-            return Ok(());
-        }
-        let mut kind = String::new();
-        self.change(|doc| {
-            trace(doc, &request)?;
-            kind = doc.attr(primitive(doc, id)?, "type").unwrap_or_default().to_string();
-            Ok(())
-        })?;
-        let directory = request.directory.as_deref().unwrap_or(DEFAULT_DIRECTORY);
-        let of = operation.map(|name| format!(":{name}")).unwrap_or_default();
-        info(&format!("Trace for {id}{of} is written to {directory}/{kind}"));
-        match operation {
-            Some("monitor") => {}
-            Some(name) => info(&format!("Trace set, restart {id} to trace the {name} operation")),
-            None => info(&format!("Trace set, restart {id} to trace non-monitor operations")),
-        }
-        Ok(())
+pub(super) fn run(shell: &Shell, verb: &str, words: &[String]) -> Result<(), Error> {
+    let request = Request::parse(verb, words)?;
+    let (id, operation) = (&request.resource, request.operation.as_deref());
+    if verb == "untrace" {
+        shell.change(|doc| untrace(doc, &request))?;
+        let of = operation.map(|name| format!(" for operation {name}")).unwrap_or_default();
+        info(&format!("Stop tracing {id}{of}"));
+        return Ok(());
     }
+    let mut kind = String::new();
+    shell.change(|doc| {
+        trace(doc, &request)?;
+        kind = doc.attr(primitive(doc, id)?, "type").unwrap_or_default().to_string();
+        Ok(())
+    })?;
+    let directory = request.directory.as_deref().unwrap_or(DEFAULT_DIRECTORY);
+    let of = operation.map(|name| format!(":{name}")).unwrap_or_default();
+    info(&format!("Trace for {id}{of} is written to {directory}/{kind}"));
+    match operation {
+        Some("monitor") => {}
+        Some(name) => info(&format!("Trace set, restart {id} to trace the {name} operation")),
+        None => info(&format!("Trace set, restart {id} to trace non-monitor operations")),
+    }
+    Ok(())
 }
 
 #[cfg(test)]

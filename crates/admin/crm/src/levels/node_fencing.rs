@@ -1,0 +1,76 @@
+//! `crm node fence` and `crm node clearstate`.
+
+use pacemaker_client::{FenceOrder, Fencer};
+use xml::Document;
+
+use super::node::{self, NodeError};
+use crate::Error;
+use crate::shell::{CLIENT, Shell};
+
+/// The timeout of a fencing request, in seconds.
+const TIMEOUT_S: u32 = 120;
+
+/// Fences a node with the cluster's devices.
+pub(super) fn fence(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
+    let [node] = words else { return Err(Error::BadArguments) };
+    shell.place.must_be_live("the node would really be fenced")?;
+    let action = action(&shell.load()?.1);
+    shell.require_confirmation(&format!(
+        "Fencing {node} will shut down the node and migrate any resources that are running on it! Do you want to \
+         fence {node}"
+    ))?;
+    let order = FenceOrder { target: node, action, timeout_s: TIMEOUT_S, tolerance_s: 0, delay_s: 0 };
+    Fencer::open(CLIENT)
+        .and_then(|mut fencer| fencer.fence(&order))
+        .map_err(|error| Error::request(format!("could not fence {node}"), error))
+}
+
+/// Confirms to the cluster that a node is powered off. For an online node, as in crmsh, its resources are cleaned up.
+pub(super) fn clear_state(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
+    let node = &words.first().cloned().unwrap_or_else(node::local_name);
+    shell.place.must_be_live("the state would be cleared in the running cluster")?;
+    shell.require_confirmation(&format!("Do you really want to drop state for node {node}"))?;
+    let doc = shell.load()?.1;
+    // These attributes are booleans, or the time since when they are true.
+    let is_set = |name: &str| {
+        let value = node::state(&doc, node).and_then(|state| state.attr(name));
+        value.is_some_and(|value| {
+            matches!(value, "online" | "true") || value.parse::<u64>().is_ok_and(|since| since > 0)
+        })
+    };
+    if is_set("crmd") {
+        return shell.run("crm_resource", &["--cleanup", "--node", node]);
+    }
+    if is_set("in_ccm") {
+        return Err(NodeError::StillMember(node.clone()).into());
+    }
+    Fencer::open(CLIENT)
+        .and_then(|mut fencer| fencer.confirm(node))
+        .map_err(|error| Error::request(format!("could not confirm that {node} is off"), error))
+}
+
+/// The cluster's configured fencing action.
+fn action(cib: &Document) -> &'static str {
+    let config = cib.root_element().path(&["configuration", "crm_config"]);
+    let is_off = config
+        .into_iter()
+        .flat_map(cib_model::nvset::pairs_below)
+        .any(|pair| matches!(pair.entry(), Some(("stonith-action" | "fencing-action", "off" | "poweroff"))));
+    if is_off { "off" } else { "reboot" }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_configured_action_is_used() {
+        let of = |options: &str| {
+            let text =
+                format!("<cib><configuration><crm_config>{options}</crm_config></configuration></cib>");
+            action(&Document::parse(&text).unwrap())
+        };
+        assert_eq!(of(""), "reboot");
+        assert_eq!(of("<nvpair name='stonith-action' value='off'/>"), "off");
+    }
+}
