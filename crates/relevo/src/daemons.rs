@@ -84,19 +84,19 @@ const SCHEDULER: &[Described] = &[
 ];
 
 pub fn controld(args: Vec<OsString>) -> i32 {
-    run("pacemaker-controld", "Options of the controller", CONTROLLER, &args)
+    run("pacemaker-controld", "Pacemaker controller options", CONTROLLER, &args)
 }
 
 pub fn based(args: Vec<OsString>) -> i32 {
-    run("pacemaker-based", "Options of the configuration's keeper", CONFIGURATION, &args)
+    run("pacemaker-based", "Cluster Information Base manager options", CONFIGURATION, &args)
 }
 
 pub fn schedulerd(args: Vec<OsString>) -> i32 {
-    run("pacemaker-schedulerd", "Options of the scheduler", SCHEDULER, &args)
+    run("pacemaker-schedulerd", "Pacemaker scheduler options", SCHEDULER, &args)
 }
 
 pub fn attrd(args: Vec<OsString>) -> i32 {
-    run("pacemaker-attrd", "The manager of node attributes has no options", &[], &args)
+    run("pacemaker-attrd", "The node attribute manager has no options", &[], &args)
 }
 
 pub fn execd(args: Vec<OsString>) -> i32 {
@@ -115,7 +115,7 @@ fn run(name: &str, what: &str, options: &[Described], args: &[OsString]) -> i32 
         }
         ["metadata"] => sys::out!("{}", metadata(name, what, options)),
         ["--version" | "-$"] => {
-            sys::outln!("Pacemaker {}\nWritten afresh as Relevo", base::PACEMAKER_VERSION)
+            sys::outln!("Pacemaker {}\nImplemented by Relevo", base::PACEMAKER_VERSION)
         }
         ["--help" | "-h" | "-?"] => sys::outln!("{}", usage(name)),
         _ => {
@@ -128,8 +128,8 @@ fn run(name: &str, what: &str, options: &[Described], args: &[OsString]) -> i32 
 
 fn usage(name: &str) -> String {
     format!(
-        "{name}: part of pacemakerd, which does its work\n\nUsage: {name} metadata | version | --version | --help\n\n\
-         To start the cluster's manager: systemctl start pacemaker"
+        "{name}: in Relevo, this daemon is part of pacemakerd\n\nUsage: {name} metadata | version | \
+         --version | --help\n\nTo start Pacemaker: systemctl start pacemaker"
     )
 }
 

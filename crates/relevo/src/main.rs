@@ -39,6 +39,7 @@ const WORDS: &[(&str, Entry)] = &[
     ("fence_lab", lab::fence_lab_main),
     ("status", tools::status),
     ("events", tools::events),
+    ("warnings", tools::warnings),
     ("why", tools::why),
     ("what-if", |arguments| tools::what_if(arguments, pcs::router::refuses_file)),
     ("failover-time", tools::failover_time),
@@ -50,14 +51,15 @@ const WORDS: &[(&str, Entry)] = &[
 
 /// The user-facing subcommands, with their descriptions.
 const COMMANDS: &[(&str, &str)] = &[
-    ("status", "The state of the cluster"),
-    ("events", "What happened, in plain words"),
-    ("why", "Why resources run where they run, or do not run"),
-    ("what-if", "What the cluster would do"),
-    ("failover-time", "How long services can be away when a node is lost"),
-    ("doctor", "What the nodes lack"),
-    ("lab", "Hosts and faults on this machine, for trying things"),
-    ("replay", "What a manager has recorded"),
+    ("status", "Show the cluster status"),
+    ("events", "Show the event log"),
+    ("why", "Explain the placement of resources"),
+    ("what-if", "Simulate a failure or a change"),
+    ("failover-time", "Show the worst-case downtime when a node fails"),
+    ("doctor", "Check the nodes for problems"),
+    ("warnings", "List warnings, and silence those that you accept"),
+    ("lab", "Run a test cluster on this machine"),
+    ("replay", "Replay a Pacemaker recording"),
 ];
 
 /// Agents are subcommands too; as programs they are installed in the agent directories.
@@ -106,7 +108,7 @@ fn run() -> u8 {
                 let hint = near.map_or("relevo --names lists them".to_string(), |near| {
                     format!("did you mean '{near}'?")
                 });
-                sys::errln!("relevo: there is no program '{word}' in here; {hint}");
+                sys::errln!("relevo: unknown program '{word}'; {hint}");
                 USAGE
             }
         },
@@ -168,8 +170,8 @@ fn usage() -> String {
     let commands: Vec<String> = COMMANDS.iter().map(|(word, about)| format!("  {word:15}{about}")).collect();
     let programs: Vec<String> = names.chunks(4).map(|line| line.join(" ")).collect();
     format!(
-        "Usage: relevo PROGRAM [ARGUMENTS…]   (or call it by the program's name)\n\n\
-         Try it: relevo lab tour\n\nCommands:\n{}\n\nPrograms: {}\n",
+        "Usage: relevo PROGRAM [ARGUMENTS…]   (or run it through a link with the program's \
+         name)\n\nTry it: relevo lab tour\n\nCommands:\n{}\n\nPrograms: {}\n",
         commands.join("\n"),
         programs.join("\n  ")
     )

@@ -13,14 +13,14 @@ const NAME: &str = "pacemakerd";
 
 const TOOL: Tool = Tool {
     name: NAME,
-    about: "Run the cluster's resource manager on this node. As a service: systemctl start pacemaker",
+    about: "Run the Pacemaker cluster resource manager on this node. As a service: systemctl start pacemaker",
     rest: "",
     groups: &[(
         "Options",
         &[
-            opt("shutdown", Some('S'), Value::None, "Stop the manager that runs here, with all that it runs"),
+            opt("shutdown", Some('S'), Value::None, "Stop Pacemaker and all resources on this node"),
             opt("standby", Some('s'), Value::None, "Join the cluster in standby"),
-            opt("features", Some('F'), Value::None, "Show the version of the protocol between nodes"),
+            opt("features", Some('F'), Value::None, "Show the version and the supported feature set"),
             // The daemon always runs in the foreground.
             opt("foreground", Some('f'), Value::None, ""),
             opt("pid-file", Some('p'), Value::Required("FILE"), ""),
@@ -64,10 +64,10 @@ fn shut_down() -> i32 {
         Ok(()) => 0,
         Err(error) => {
             let reason = match error {
-                pacemaker_client::Error::NotConnected => "Pacemaker does not run on this node".to_owned(),
+                pacemaker_client::Error::NotConnected => "Pacemaker is not running on this node".to_owned(),
                 pacemaker_client::Error::Denied => "only root may stop Pacemaker".to_owned(),
                 pacemaker_client::Error::Timeout => {
-                    "Pacemaker still runs; crm_mon -1 shows what does not stop".to_owned()
+                    "Pacemaker is still running; crm_mon -1 shows which resources have not stopped".to_owned()
                 }
                 ref other => other.to_string(),
             };

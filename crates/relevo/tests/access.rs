@@ -246,7 +246,7 @@ fn access_rules_of_the_configuration_hold_on_every_way_into_it() {
         c.ok(node, &by("nobody", "crm_mon -1"));
         c.ok(node, &by("nobody", "crm_verify -L"));
         let (status, text) = c.run(node, &by("eva", "crm_verify -L"));
-        assert!(status == 4 && text.contains("only a part of the configuration"), "{status} {text}");
+        assert!(status == 4 && text.contains("ACLs hide part of the configuration"), "{status} {text}");
         c.ok(node, &by("nobody", set_role));
         c.ok(node, &by("eva", &format!("cibadmin -M -c -o resources -X '{DUMMY}'")));
         c.ok(node, "crm_attribute -n batch-limit -v 9");

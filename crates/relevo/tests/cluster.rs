@@ -62,7 +62,10 @@ fn nodes_that_are_cut_off_killed_frozen_or_disturbed() {
     assert!(told().contains("s until the address was reachable again"), "{}", told());
     assert!(told().contains(&format!("{active}.example.com was lost, detected after")), "{}", told());
     let expected = c.ok(&other, "relevo failover-time");
-    assert!(expected.contains("On record:") && expected.contains("s  CLUSTER_IP, when"), "{expected}");
+    assert!(
+        expected.contains("Measured downtime:") && expected.contains("s  CLUSTER_IP, when"),
+        "{expected}"
+    );
     c.lab.heal(&active).unwrap();
     c.all_online();
     c.until("one node has the address", |c| c.holders().len() == 1);

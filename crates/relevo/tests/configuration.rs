@@ -64,7 +64,7 @@ fn a_hundred_changes_at_once_are_made_and_survive_a_power_cut() {
     c.ok("nodo2", "pcs resource create D ocf:heartbeat:Dummy");
     c.until("the last change is told", |c| {
         let text = c.run("nodo1", "crm_mon -1").1;
-        text.contains("by root via cibadmin on nodo2.example.com")
+        text.contains("by root via pcs on nodo2.example.com")
     });
     assert!(c.are_equal());
 }
@@ -92,7 +92,7 @@ fn the_side_with_quorum_goes_on_and_the_other_ones_changes_are_kept() {
 
     let log = c.ok("nodo3", "grep 'gave way' /var/log/pacemaker/pacemaker.log");
     assert_eq!(log.lines().count(), 1, "{log}");
-    assert!(c.ok("nodo3", "pcs status").contains("Changes made on this node gave way"));
+    assert!(c.ok("nodo3", "pcs status").contains("Changes made on this node during a network partition"));
     assert!(!c.ok("nodo1", "pcs status").contains("gave way"));
     let command = |start: &str| {
         let text = &log[log.find(start).unwrap_or_else(|| panic!("no {start} in {log}"))..];

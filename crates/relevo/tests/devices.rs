@@ -88,7 +88,7 @@ fn a_third_host_votes_for_a_pair() {
         &format!("printf '#!/bin/sh\\necho no room >&2; exit 1\\n' > {broken} && chmod +x {broken}"),
     );
     let (status, text) = c.run("nodo1", ADD);
-    let told = "is on nodo1, and not on nodo2: corosync.conf was not changed";
+    let told = "was stored on nodo1, but not on nodo2: corosync.conf was not changed";
     assert!(status == 1 && text.contains("quorum device 'net': no room") && text.contains(told), "{text}");
     c.ok("nodo2", &format!("rm {broken}"));
     c.ok("nodo2", "systemctl stop pcsd");
@@ -123,7 +123,7 @@ fn a_third_host_votes_for_a_pair() {
     // The device's host fails and returns.
     c.lab.kill("nodo3").unwrap();
     c.until("the pair goes on without the device", |c| has_votes(c, &both, 2));
-    assert!(c.ok("nodo1", "pcs status").contains("The quorum device does not vote for this node"));
+    assert!(c.ok("nodo1", "pcs status").contains("The quorum device is not voting for this node"));
     c.lab.boot("nodo3").unwrap();
     c.until("the device votes again", |c| has_votes(c, &both, 3));
     assert!(!c.ok("nodo1", "pcs status").contains("quorum device"));

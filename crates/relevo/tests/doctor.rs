@@ -14,18 +14,18 @@ fn one_node_tells_what_the_others_lack() {
         lines.iter().any(|line| line.starts_with('✗')).then_some(status)
     };
     c.ok("nodo1", "pcs cluster enable --all");
-    assert_eq!(other("nodo2.example.com is as it should be"), None);
+    assert_eq!(other("nodo2.example.com passed all checks"), None);
 
     c.ok(
         "nodo2",
         "pcs cluster disable; echo >> /etc/corosync/corosync.conf; echo '# x' >> /etc/corosync/corosync.conf",
     );
     assert_eq!(other("the cluster does not start at boot"), Some(1));
-    assert_eq!(other("its /etc/corosync/corosync.conf is another one than here"), Some(1));
+    assert_eq!(other("its /etc/corosync/corosync.conf differs from the local one"), Some(1));
     assert!(!c.run("nodo1", "relevo doctor --local").1.contains("✗ nodo2"));
 
     c.lab.cut("nodo2").unwrap();
-    assert_eq!(other("pcsd does not answer"), Some(1));
+    assert_eq!(other("pcsd is not responding"), Some(1));
     assert_eq!(other("link 0"), Some(1));
     c.lab.heal("nodo2").unwrap();
 }
@@ -41,7 +41,7 @@ const NETWORKD: &str = "index=$(ip -o -4 addr show to 172.31.0.100 | cut -d: -f1
 fn an_address_that_the_network_manager_will_take_is_named_on_every_node() {
     let Some(c) = cluster("network", 2) else { return };
     let (active, other) = c.active_and_other();
-    let words = format!("systemd-networkd on {active}.example.com takes floating addresses away");
+    let words = format!("systemd-networkd on {active}.example.com removes virtual IPs");
     let said = |c: &common::Cluster| -> Option<String> {
         c.run(&other, "pcs status").1.lines().find(|line| line.contains(&words)).map(str::to_string)
     };
@@ -90,11 +90,11 @@ fn what_a_configuration_needs_in_vain_is_named() {
     for (cib, words) in [
         (ocf("controld"), "it needs ocf:pacemaker:controld"),
         (ocf("absent"), "it needs ocf:pacemaker:absent"),
-        (ocf("remote"), "not connected yet (it)"),
+        (ocf("remote"), "not yet supported (it)"),
         (one("class='stonith' type='fence_watchdog'"), "it needs fence_watchdog"),
         (one("class='stonith' type='external/ipmi'"), "it needs fence_legacy"),
         (with("resources", "<template id='it' class='nagios' type='check_tcp'/>"), "it is of class nagios"),
-        (with("resources", "<bundle id='it'/>"), "not run yet (it)"),
+        (with("resources", "<bundle id='it'/>"), "not yet supported (it)"),
         (sbd("true"), "relies on sbd"),
         ("<cib remote-tls-port='1234'/>".into(), "remote-tls-port"),
         ("<cib".into(), "cannot be read"),

@@ -38,7 +38,7 @@ fn a_lost_nodes_address_moves_only_once_the_node_is_off() {
     for tool in ["pcs status", "crm_mon -1"] {
         let text = c.ok(&other, tool);
         for part in
-            ["waits for its fencing since", &jammed, &format!("pcs stonith confirm {active}.example.com")]
+            ["is waiting to be fenced since", &jammed, &format!("pcs stonith confirm {active}.example.com")]
         {
             assert!(text.contains(part), "{tool}: {text}");
         }
@@ -297,7 +297,7 @@ fn wrong_devices_are_explained() {
         "nodo1",
         "sed -i 's/fence_lab -o metadata/echo >\\&2 no module called pexpect/' /usr/sbin/fence_broken",
     );
-    c.refused("pcs stonith create x fence_broken", "prints no metadata but 'no module called pexpect'");
+    c.refused("pcs stonith create x fence_broken", "printed 'no module called pexpect' instead of metadata");
     c.refused("pcs stonith create x fence_nothere", "Agent 'stonith:fence_nothere' is not installed");
     let text = c.ok("nodo1", "pcs stonith create x fence_lab pcmk_host_map='nodo1:1;nodo2:2'");
     assert!(
@@ -311,10 +311,7 @@ fn wrong_devices_are_explained() {
     c.ok("nodo1", "pcs stonith create x fence_foreign --wait=20");
     told(
         STATUS,
-        &[
-            "nodo1.example.com cannot be fenced: x has the plugs web1, db7",
-            "pcs stonith update x pcmk_host_map=",
-        ],
+        &["nodo1.example.com cannot be fenced: x has ports web1, db7", "pcs stonith update x pcmk_host_map="],
     );
     c.ok("nodo1", "pcs stonith delete x --force");
 
@@ -324,7 +321,7 @@ fn wrong_devices_are_explained() {
     told(
         STATUS,
         &[
-            "nodo2.example.com cannot be fenced: x has the plugs web1, db7, and none is called web2",
+            "nodo2.example.com cannot be fenced: x has ports web1, db7, but none named web2",
             "pcs stonith update x pcmk_host_map=\"nodo1.example.com:web1;nodo2.example.com:PORT\"",
         ],
     );
@@ -349,7 +346,7 @@ fn wrong_devices_are_explained() {
     );
     told(
         STATUS,
-        &["nodo1.example.com cannot be fenced: x does not work (", "wrong password", "pcs stonith config x"],
+        &["nodo1.example.com cannot be fenced: x has failed (", "wrong password", "pcs stonith config x"],
     );
     c.ok("nodo1", "pcs stonith delete x --force");
 
@@ -490,7 +487,7 @@ fn real_agents_fence() {
 
     // The agent's own error message is shown.
     c.run("nodo1", "pcs stonith update bmc-nodo1 password=wrong --wait=30");
-    assert!(c.ok("nodo1", "pcs status").contains("bmc-nodo1 does not work (Unable to get PowerState"));
+    assert!(c.ok("nodo1", "pcs status").contains("bmc-nodo1 has failed (Unable to get PowerState"));
     c.ok("nodo1", "pcs stonith delete bmc-nodo1 bmc-nodo2 --force");
 
     // For a strip with numbered ports, a host map is suggested and works unchanged.
@@ -500,9 +497,9 @@ fn real_agents_fence() {
     assert!(text.contains(map), "{text}");
     c.ok("nodo1", &format!("{} --wait=30", map.replace("com:nodo2", "com:nodo9")));
     let text = c.ok("nodo1", "pcs status");
-    assert!(text.contains("none is called nodo9"), "{text}");
+    assert!(text.contains("none named nodo9"), "{text}");
     c.ok("nodo1", &format!("{map} --wait=30"));
-    assert!(!c.ok("nodo1", "pcs status").contains("none is called"));
+    assert!(!c.ok("nodo1", "pcs status").contains("none named"));
     c.ok(&other, &format!("pcs stonith fence {active}.example.com"));
     let pulls = c.lab.strips().unwrap();
     assert!(

@@ -229,7 +229,7 @@ fn remote_nodes_are_prepared_and_released() {
 
     c.ok("nodo3", REMOTE_SERVICE);
     let text = c.ok("nodo1", "pcs cluster node add-remote nodo3.example.com reconnect_interval=20");
-    assert!(text.contains("accepted but not connected yet (nodo3.example.com)"), "{text}");
+    assert!(text.contains("accepted but not yet supported (nodo3.example.com)"), "{text}");
     let key = "md5sum < /etc/pacemaker/authkey";
     assert_eq!(c.ok("nodo1", key), c.ok("nodo3", key));
     let asked = c.ok("nodo3", "cat /run/asked");

@@ -414,23 +414,20 @@ fn what_is_foreseen_happens_and_has_its_reason() {
     is_on("nodo1");
     says("relevo what-if --standby nodo1", "CLUSTER_IP moves from nodo1");
     says("relevo what-if -- pcs stonith fence nodo1.example.com", "CLUSTER_IP moves from nodo1");
-    says("pcs resource restart CLUSTER_IP --dry-run", "CLUSTER_IP is stopped and started again on nodo1");
+    says("pcs resource restart CLUSTER_IP --dry-run", "CLUSTER_IP restarts on nodo1");
     says("pcs cluster destroy --all --dry-run", "CLUSTER_IP stops on nodo1");
     for (command, node) in REHEARSED {
         rehearse(command, node);
     }
-    says(
-        "relevo what-if -- pcs resource move CLUSTER_IP",
-        "CLUSTER_IP is stopped and started again on nodo2",
-    );
+    says("relevo what-if -- pcs resource move CLUSTER_IP", "CLUSTER_IP restarts on nodo2");
     c.ok("nodo1", "crm_resource --fail -r CLUSTER_IP -N nodo2.example.com");
     is_on("nodo1");
     const ON_A_TERMINAL: &str = "script -qec 'crm_mon -1' /dev/null";
     for line in ["pcs status", "relevo why", "relevo status --json", ON_A_TERMINAL] {
-        says(line, "not on its preferred nodo2.example.com: it failed there");
+        says(line, "not on its preferred node nodo2.example.com: it failed there");
     }
     assert!(!c.ok("nodo1", "crm_mon -1").contains("preferred"), "scripts get what they know");
     rehearse("resource cleanup CLUSTER_IP", "nodo2");
     c.ok("nodo1", "pcs node standby --all --wait=30");
-    says(ON_A_TERMINAL, "CLUSTER_IP does not run: every node is in standby");
+    says(ON_A_TERMINAL, "CLUSTER_IP cannot run: every node is in standby");
 }

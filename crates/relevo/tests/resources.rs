@@ -402,7 +402,7 @@ fn pacemakerd_is_stopped_and_started_by_its_options() {
     c.ok("nodo2", "pacemakerd --shutdown");
     assert_eq!(
         c.ok("nodo2", "pacemakerd -S 2>&1; echo $?"),
-        "pacemakerd: Pacemaker does not run on this node\n102\n"
+        "pacemakerd: Pacemaker is not running on this node\n102\n"
     );
     c.until("the other node knows", |c| c.status().contains("OFFLINE: [ nodo2.example.com ]"));
     c.ok("nodo2", "pacemakerd --standby >/dev/null 2>&1 &");

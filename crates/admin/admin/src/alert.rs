@@ -16,7 +16,7 @@ reports! {
             CibAlertRecipientAlreadyExists("Recipient '{recipient}' in alert '{alert}' already exists"),
         RecipientInvalid { recipient: String } =
             CibAlertRecipientValueInvalid("Recipient value '{recipient}' is not valid."),
-        PathKept = Other("missing a path, which every alert needs: it keeps the one that it has"),
+        PathKept = Other("missing a path, which every alert requires: keeping the current one"),
     }
 }
 

@@ -43,15 +43,16 @@ reports! {
         ),
         StateUnknown { node: String } = Other("unable to determine status of the node {node}"),
         MissingFiles { file_list: Vec<&'static str> } = Other("unable to restore the cluster, missing files in backup: {}", file_list.join(", ")),
-        InvalidCib { reason: String } = Other("unable to restore the cluster: its cib.xml is damaged: {reason}"),
+        InvalidCib { reason: String } = Other("unable to restore the cluster: its cib.xml is corrupt: {reason}"),
         InvalidCorosyncConf { reason: String } = ParseErrorCorosyncConf("Unable to parse corosync config in the tarball: {reason}"),
-        UnexpectedMember { name: String } = Other("unable to restore the cluster: '{name}' has no place on a node; nothing was changed"),
+        UnexpectedMember { name: String } = Other("unable to restore the cluster: unexpected file '{name}' in the backup; nothing was changed"),
         NotRestored { reason: String } = FileIoError("unable to restore the cluster: {reason}; nothing was changed"),
         SignatureLeft { file_path: String, reason: String } = FileIoError("unable to remove {file_path}: {reason}"),
         NoNodes = CorosyncConfigNoNodesDefined("no nodes found in the tarball"),
-        NotPaused = Other("unable to pause the exchange of settings; nothing was restored"),
+        NotPaused = Other("unable to pause the synchronization of pcsd settings; nothing was restored"),
         Incomplete { restored: Vec<String>, failures: Vec<String> } = Other(
-            "unable to restore all nodes\n{}\nRestored: {}. Mend the others and run the same command again before you start the cluster.",
+            "unable to restore all nodes\n{}\nRestored: {}. Fix the other nodes and run the same \
+             command again before starting the cluster.",
             failures.join("\n"), if restored.is_empty() { "no node".into() } else { restored.join(", ") }
         ),
     }

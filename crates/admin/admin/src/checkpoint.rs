@@ -16,7 +16,7 @@ reports! {
 
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    #[error("it has no number (pcs config checkpoint lists them)")]
+    #[error("it is not a checkpoint number (pcs config checkpoint lists them)")]
     NotANumber,
     #[error("it has no configuration")]
     NoConfiguration,

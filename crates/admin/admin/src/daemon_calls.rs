@@ -19,7 +19,7 @@ const FENCING_TIMEOUT_S: u32 = 120;
 /// `action` is `reboot` or `off`.
 pub fn fence(node: &str, action: &str) -> Result<(), Error> {
     let mut fencer = Fencer::open(FENCING_CLIENT)?;
-    if instead(|| format!("The fencer is told to fence {node} ({action}).")) {
+    if instead(|| format!("{node} is fenced ({action}).")) {
         expect(Event::Lost(Some(node.into())));
         return Ok(());
     }
@@ -34,7 +34,7 @@ pub fn fence(node: &str, action: &str) -> Result<(), Error> {
 
 pub fn confirm_fenced(node: &str) -> Result<(), Error> {
     let mut fencer = Fencer::open(FENCING_CLIENT)?;
-    if instead(|| format!("The fencer is told that {node} is off.")) {
+    if instead(|| format!("{node} is confirmed as fenced.")) {
         expect(Event::Confirmed(node.into()));
         return Ok(());
     }
@@ -44,13 +44,13 @@ pub fn confirm_fenced(node: &str) -> Result<(), Error> {
 pub fn fencing_history(of: HistoryOf<'_>) -> Result<Document, Error> {
     let mut fencer = Fencer::open(FENCING_CLIENT)?;
     let broadcast =
-        of.broadcast && !instead(|| "All nodes are told to exchange what they know of fencing.".into());
+        of.broadcast && !instead(|| "The fencing history is synchronized between all nodes.".into());
     fencer.history(HistoryOf { broadcast, ..of }, FENCING_TIMEOUT_S)
 }
 
 pub fn forget_fencing(of: HistoryOf<'_>) -> Result<(), Error> {
     let mut fencer = Fencer::open(FENCING_CLIENT)?;
-    if instead(|| format!("The fencer forgets the fencings of {}.", of.target.unwrap_or("all nodes"))) {
+    if instead(|| format!("The fencing history of {} is cleared.", of.target.unwrap_or("all nodes"))) {
         return Ok(());
     }
     fencer.forget_history(of, FENCING_TIMEOUT_S)
@@ -76,7 +76,8 @@ impl HistoryClient {
         history: &History,
         operation: Option<FailedOperation<'_>>,
     ) -> Result<(), Error> {
-        if instead(|| format!("The failures of {} on {} are forgotten.", history.resource.id, history.node)) {
+        if instead(|| format!("The failures of {} on {} are cleaned up.", history.resource.id, history.node))
+        {
             if operation.is_none() || history.has_failed(operation) {
                 expect(cleaned_up(history));
             }
@@ -93,7 +94,7 @@ impl HistoryClient {
         node: Option<&str>,
     ) -> Result<(), Error> {
         let (what, place) = (resource.unwrap_or("all resources"), node.unwrap_or("all nodes"));
-        if instead(|| format!("The fail counts of {what} on {place} are forgotten.")) {
+        if instead(|| format!("The fail counts of {what} on {place} are reset.")) {
             return Ok(());
         }
         self.attributes.forget_failures(resource, operation, node)
@@ -101,9 +102,8 @@ impl HistoryClient {
 
     pub fn forget(&mut self, history: &History) -> Result<(), Error> {
         let History { resource, node, .. } = history;
-        if instead(|| {
-            format!("All that is known of {} on {node} is forgotten, and found out anew.", resource.id)
-        }) {
+        if instead(|| format!("The history of {} on {node} is cleared, and it is probed again.", resource.id))
+        {
             expect(cleaned_up(history));
             return Ok(());
         }
@@ -113,8 +113,9 @@ impl HistoryClient {
     /// Clears the history of all resources, on one node or on all.
     pub fn forget_all(&mut self, node: Option<&str>) -> Result<(), Error> {
         let place = node.unwrap_or("all nodes");
-        if instead(|| format!("All that is known of resources on {place} is forgotten, and found out anew."))
-        {
+        if instead(|| {
+            format!("The history of all resources on {place} is cleared, and they are probed again.")
+        }) {
             expect(Event::CleanedUp { resource: None, node: node.map(str::to_string) });
             return Ok(());
         }
@@ -148,7 +149,7 @@ pub fn change_stored(cib: &mut Cib, before: &Document, after: &Document) -> Resu
 
 pub fn reload_corosync() -> Result<(), corosync_client::Error> {
     let mut corosync = Cfg::open()?;
-    if instead(|| "corosync has all nodes read corosync.conf again.".into()) {
+    if instead(|| "corosync.conf is reloaded on all nodes.".into()) {
         return Ok(());
     }
     corosync.reload()
@@ -165,7 +166,10 @@ pub fn expect_votes(votes: u32) -> Result<(), corosync_client::Error> {
     if votes < here.total_votes || (had_quorum && !has_quorum) {
         return Err(corosync_client::Error::Status(corosync_client::Status::INVALID_PARAM));
     }
-    if instead(|| format!("corosync expects {votes} votes, and has {}.", here.total_votes)) && has_quorum {
+    if instead(|| {
+        format!("corosync's expected votes are set to {votes}; it currently has {}.", here.total_votes)
+    }) && has_quorum
+    {
         expect(Event::Quorum);
     }
     Ok(())

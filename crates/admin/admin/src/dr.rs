@@ -19,7 +19,7 @@ reports! {
         Invalid { file_path: String, reason: String } = ParseErrorJsonFile("Unable to parse {file_path}: {reason}"),
         NodeIsLocal { node: String } = NodeInLocalCluster("Node '{node}' is part of local cluster"),
         InvalidCorosyncConf { node: String, reason: String } = ParseErrorCorosyncConf("Unable to parse corosync config of '{node}': {reason}"),
-        NodesSkipped = Other("The nodes that were left out keep the configuration"),
+        NodesSkipped = Other("The skipped nodes keep the configuration"),
     }
 }
 

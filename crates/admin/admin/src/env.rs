@@ -23,9 +23,9 @@ reports! {
         InvalidTimeout { timeout: String } = InvalidTimeoutValue("'{timeout}' is not a valid number of seconds to wait"),
         WaitOnFile = WaitForIdleNotLiveCluster("Cannot use '-f' together with '--wait'"),
         WaitOnCopy = WaitForIdleNotLiveCluster("Cannot use '--wait' on a copy of the configuration (CIB_file, CIB_shadow)"),
-        FileNotSupported = LiveEnvironmentRequired("This command does not support passing '-f': it needs the running cluster"),
+        FileNotSupported = LiveEnvironmentRequired("This command does not support passing '-f': it requires a live cluster"),
         CopyNotSupported { reason: String } = LiveEnvironmentRequired("{reason}"),
-        ClusterRequired = LiveEnvironmentRequired("This command needs the running cluster"),
+        ClusterRequired = LiveEnvironmentRequired("This command requires a live cluster"),
         Unsupported { description: String } = Other("{description}"),
         FencingMisconfigured { description: String } = Other("{description}"),
         ConfirmedByForce = Other(
@@ -159,7 +159,7 @@ impl<'a> Env<'a> {
         if self.store.is_live() {
             return Ok(());
         }
-        let kind = match self.store.place().must_be_live("this command needs the running cluster") {
+        let kind = match self.store.place().must_be_live("this command requires a live cluster") {
             _ if self.is_explicit_file => EnvReport::FileNotSupported,
             Err(error) => EnvReport::CopyNotSupported { reason: error.to_string() },
             Ok(()) => EnvReport::ClusterRequired,

@@ -26,7 +26,7 @@ reports! {
             FileIoError("Unable to write {file_type} '{file_path}': {reason}"),
         ReadPath { file_path: String, reason: String } = FileIoError("Unable to read {file_path}: {reason}"),
         Exists { file_type: &'static str, file_path: String } = FileAlreadyExists("{file_type} '{file_path}' already exists"),
-        NoRandomness { reason: String } = Other("no random numbers: {reason}"),
+        NoRandomness { reason: String } = Other("Unable to generate random data: {reason}"),
     }
 }
 
@@ -168,7 +168,7 @@ fn is_removal_skipped(path: &Path) -> io::Result<bool> {
 /// # Errors
 /// When that is not allowed.
 pub fn create_private_dir(path: &Path) -> io::Result<()> {
-    if path.is_dir() || dry_run::instead(|| format!("The folder {} is made.", path.display())) {
+    if path.is_dir() || dry_run::instead(|| format!("The directory {} is created.", path.display())) {
         return Ok(());
     }
     path.parent().map_or(Ok(()), std::fs::create_dir_all)?;

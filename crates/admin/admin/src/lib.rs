@@ -56,6 +56,7 @@ pub mod store;
 pub mod tag;
 pub mod values;
 pub mod verify;
+pub mod warnings;
 
 pub use env::{Env, EnvReport, REQUEST_TIMEOUT_S, Wait};
 pub use error::Error;

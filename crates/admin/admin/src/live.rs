@@ -9,9 +9,16 @@ use xml::Document;
 use crate::store::{CLIENT, Store, StoreError};
 
 /// Connects on first use.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct LiveStore {
     cib: Option<Cib>,
+    client: &'static str,
+}
+
+impl Default for LiveStore {
+    fn default() -> Self {
+        LiveStore::for_client(CLIENT)
+    }
 }
 
 /// The interval between checks of whether the cluster is idle.
@@ -52,6 +59,11 @@ impl Echo {
 }
 
 impl LiveStore {
+    /// A store whose changes are attributed to this program in `update-client` and in the event log.
+    pub fn for_client(client: &'static str) -> LiveStore {
+        LiveStore { cib: None, client }
+    }
+
     /// A Relevo DC is busy as soon as a change arrives. An upstream DC learns of it later, from another process.
     fn is_dc_relevo(&mut self) -> bool {
         let Ok(options) = self.cib().and_then(|cib| cib.query(Some("crm_config"), 0)) else { return false };
@@ -63,7 +75,7 @@ impl LiveStore {
     fn cib(&mut self) -> Result<&mut Cib, Error> {
         match self.cib {
             Some(ref mut cib) => Ok(cib),
-            None => Ok(self.cib.insert(Cib::open(CLIENT, &Place::Live)?)),
+            None => Ok(self.cib.insert(Cib::open(self.client, &Place::Live)?)),
         }
     }
 }

@@ -111,7 +111,7 @@ fn read_tokens(paths: &Paths) -> Result<Vec<Value>, Error> {
 
 fn write_tokens(paths: &Paths, tokens: &[Value]) -> Result<(), Error> {
     let path = paths.pcsd_file(TOKENS);
-    dry_run::note(format!("Tokens that pcsd takes from then on: {}.", tokens.len()));
+    dry_run::note(format!("Tokens that pcsd accepts afterwards: {}.", tokens.len()));
     let text = serde_json::to_string_pretty(tokens).unwrap_or_else(|_| "[]".into());
     files::replace(&path, text.as_bytes(), SECRET).map_err(|error| not_editable(&path, &error))
 }

@@ -52,7 +52,7 @@ reports! {
     pub enum ProgramReport {
         NotInstalled { command: String } = RunExternalProcessError("{command} is not installed on this host"),
         Failed { command: String, reason: String } = RunExternalProcessError("{command}: {reason}"),
-        TimedOut { command: String, timeout_s: u64 } = RunExternalProcessError("'{command}' did not end within {timeout_s} s"),
+        TimedOut { command: String, timeout_s: u64 } = RunExternalProcessError("'{command}' timed out after {timeout_s} s"),
     }
 }
 
@@ -111,7 +111,7 @@ pub fn start(command: &mut Command) -> std::io::Result<Option<Child>> {
     if !words.first().is_some_and(|name| is_installed(name)) {
         return Err(rustix::io::Errno::NOENT.into());
     }
-    dry_run::note(format!("This is run: {}", words.join(" ")));
+    dry_run::note(format!("This command is run: {}", words.join(" ")));
     Ok(None)
 }
 
@@ -128,7 +128,8 @@ pub fn output(command: &mut Command) -> std::io::Result<Output> {
 
 /// Kills all processes with these names that this user may signal, however they were started.
 pub fn kill(names: &[&str]) {
-    if dry_run::instead(|| format!("What runs of {} is killed.", simulate::what_if::list(names))) {
+    if dry_run::instead(|| format!("Any running processes of {} are killed.", simulate::what_if::list(names)))
+    {
         return;
     }
     let Ok(entries) = std::fs::read_dir("/proc") else { return };

@@ -52,11 +52,11 @@ reports! {
             plural(missing_nodes.len()), quoted_list(missing_nodes)
         ),
         DigestsNotSaved { node: Option<String>, reason: String } = Other(
-            "the new digests {}are not noted: {reason}", node.as_ref().map(|node| format!("of {node} ")).unwrap_or_default()
+            "the new digests {}could not be recorded: {reason}", node.as_ref().map(|node| format!("of {node} ")).unwrap_or_default()
         ),
         /// A report of another node's pcsd.
         Relayed { node: String, message: String } = Other("{node}: {message}"),
-        PcsdTooOld { node: String } = NodeCommunicationErrorUnsupportedCommand("{node}: its pcsd is too old to open disks to it"),
+        PcsdTooOld { node: String } = NodeCommunicationErrorUnsupportedCommand("{node}: its pcsd is too old to unfence the node on new devices"),
         StatusFailed { device: String, reason: String } =
             StonithUnfencingDeviceStatusFailed("Unfencing failed, unable to check status of device '{device}': {reason}"),
         UnfencingSkipped { devices: Vec<String> } = StonithUnfencingSkippedDevicesFenced(

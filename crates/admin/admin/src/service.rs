@@ -48,7 +48,7 @@ pub fn run(action: Action, service: &str) -> Result<(), Error> {
     let output = output.map_err(|error| failed(format!("systemctl: {error}")))?;
     if dry_run::is_on() {
         if matches!(output.stdout.trim_ascii(), b"" | b"not-found") {
-            return Err(failed(format!("there is no {service}.service")));
+            return Err(failed(format!("{service}.service does not exist")));
         }
         dry_run::note(dry_run::calls::service_effect(&action.to_string(), service));
         match (action, service) {

@@ -24,7 +24,7 @@ pub enum StoreError {
     Unanswered(String),
     #[error("unable to get cib, {0}")]
     Unreadable(String),
-    #[error("this needs the running cluster, and cannot be done on a copy of the configuration")]
+    #[error("this requires a live cluster and cannot be done on a copy of the configuration")]
     NeedsCluster,
     #[error("waiting timeout")]
     Timeout,
@@ -147,8 +147,8 @@ pub struct FileStore {
     file: Option<Cib>,
 }
 
-/// The client name recorded with changes. Upstream pcs makes its changes through cibadmin.
-pub const CLIENT: &str = "cibadmin";
+/// The client name recorded with changes, unless a store is given another.
+pub const CLIENT: &str = "pcs";
 
 impl FileStore {
     pub fn new(place: Place) -> Self {

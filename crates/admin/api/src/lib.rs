@@ -23,7 +23,7 @@ reports! {
         UnknownCommand { command: String } = CommandUnknown("Unknown command '{command}'"),
         InvalidPayload { reason: String } = CommandInvalidPayload("Invalid command payload: {reason}"),
         NotAuthorized = NotAuthorized("Current user is not authorized for this operation"),
-        InvalidResult { reason: String } = Other("the answer is not readable: {reason}"),
+        InvalidResult { reason: String } = Other("the response cannot be parsed: {reason}"),
     }
 }
 

@@ -14,7 +14,7 @@ pub(crate) fn invalid(reason: impl ToString) -> Error {
 
 /// A list that must not be empty.
 pub(crate) fn non_empty<T>(list: Vec<T>) -> Result<Vec<T>, Error> {
-    if list.is_empty() { Err(invalid("something is missing")) } else { Ok(list) }
+    if list.is_empty() { Err(invalid("a required parameter is missing")) } else { Ok(list) }
 }
 
 /// An object of options, sorted by name.
@@ -28,7 +28,7 @@ impl TryFrom<BTreeMap<String, String>> for Options {
     fn try_from(options: BTreeMap<String, String>) -> Result<Options, String> {
         // No command could refer to such an option afterwards.
         match options.keys().find(|name| name.is_empty() || name.contains('=')) {
-            Some(name) => Err(format!("'{name}' is no name of an option")),
+            Some(name) => Err(format!("'{name}' is not a valid option name")),
             None => Ok(Options(Pairs(options.into_iter().collect()))),
         }
     }

@@ -42,7 +42,7 @@ impl Sink for Held<'_> {
     /// Where the user would be asked, the answer is assumed to be yes.
     fn confirm(&mut self, risk: &str) -> Option<bool> {
         let is_asked = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
-        (is_asked && instead(|| format!("You are asked first: {risk}."))).then_some(true)
+        (is_asked && instead(|| format!("You are asked to confirm: {risk}."))).then_some(true)
     }
 }
 
@@ -72,9 +72,11 @@ pub(crate) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
         .filter(|message| !matches!(message, Message::Info(_) | Message::Output(_)))
         .partition(|message| matches!(message, Message::Error(_) | Message::Hint(_)));
     let mut lines = vec![match (&notes.refusal, has_ended) {
-        (Some(_), _) => "It would be refused now. Once that is mended, this would happen:".to_string(),
+        (Some(_), _) => {
+            "The command would be refused now. Once that is fixed, this would happen:".to_string()
+        }
         (None, true) => "What would happen:".to_string(),
-        (None, false) => "It would fail. Before that, this would happen:".to_string(),
+        (None, false) => "The command would fail. Before failing, this would happen:".to_string(),
     }];
     lines.extend(steps(&notes.steps));
     lines.extend(copy.describe(&notes.events, context.paths.corosync_conf.exists()));

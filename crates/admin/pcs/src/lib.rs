@@ -101,7 +101,7 @@ pub fn run(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink) -> i32 {
     let store: Box<dyn Store> = match Place::chosen(options.file().map(AsRef::as_ref)) {
         Ok(Place::Live) => Box::new(live::LiveStore::default()),
         Ok(Place::File(path)) if options.file().is_some() && !path.exists() => {
-            let text = format!("'{}' is not there: this is a new configuration", path.display());
+            let text = format!("'{}' does not exist: starting with an empty configuration", path.display());
             sink.take(Message::Warning(text));
             Box::new(NewFileStore(path))
         }

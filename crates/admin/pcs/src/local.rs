@@ -46,7 +46,8 @@ const TIMEOUT: Duration = Duration::from_secs(60 * 60);
 pub const COMMANDS: &[Command] = &[Command {
     path: "client local-auth",
     synopsis: "[<pcsd port>] [-u <username>] [-p <password>]",
-    about: "For users who are not root: log in to the node daemon of this host, which then runs for you what needs root.",
+    about: "Authenticate a non-root user to the local pcsd, which then runs commands that require root on the \
+        user's behalf.",
     options: &["-u", "-p"],
     run: authenticate,
 }];
@@ -152,7 +153,7 @@ fn authenticate(context: &mut Context<'_>, words: &[String]) -> Outcome {
         _ => return Err(Failure::USAGE),
     };
     let path =
-        known_hosts().ok_or_else(|| Failure::error("there is no home directory to keep the token in"))?;
+        known_hosts().ok_or_else(|| Failure::error("no home directory in which to store the token"))?;
     let admin::host::Credentials { username: user, password } = crate::cmd::credentials(context)?;
     let host = Host { name: LOCALHOST.into(), address: LOCALHOST.into(), port, token: String::new() };
     let body = Body::Form(vec![("username".into(), user), ("password".into(), password)]);

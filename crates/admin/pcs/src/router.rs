@@ -27,7 +27,7 @@ impl Command {
 
     /// A deprecated alias, removed in pcs 0.12, of a command that now ends with `config`.
     pub const fn formerly(self, path: &'static str) -> Command {
-        Command { path, about: "Older spelling of 'config'.", run: as_config, ..self }
+        Command { path, about: "Deprecated alias of 'config'.", run: as_config, ..self }
     }
 }
 
@@ -49,7 +49,7 @@ pub const TOPICS: &[(&str, &str, &str)] = &[
     ("stonith", MANY, "Manage fence devices."),
     ("constraint", "[constraints]...", "Manage resource constraints."),
     ("property", MANY, "Manage pacemaker properties."),
-    ("acl", MANY, "Manage access to the configuration."),
+    ("acl", MANY, "Manage access control lists (ACLs)."),
     ("qdevice", ONE, "Manage the quorum device provider on this node."),
     ("quorum", ONE, "Manage cluster quorum settings."),
     ("booth", ONE, "Manage booth (cluster ticket manager)."),
@@ -62,7 +62,7 @@ pub const TOPICS: &[(&str, &str, &str)] = &[
     ("client", ONE, "Manage pcsd client configuration."),
     ("dr", ONE, "Manage disaster recovery configuration."),
     ("tag", ONE, "Manage pacemaker tags."),
-    ("cib", ONE, "Manage the configuration as such."),
+    ("cib", ONE, "Manage the Cluster Information Base (CIB)."),
 ];
 
 /// With this synopsis, the usage repeats the words that were given.
@@ -456,22 +456,18 @@ pub fn main_usage() -> String {
     );
     for (name, about) in [
         ("-h, --help", "Show this text, or the usage of the given command."),
-        (
-            "-f file",
-            "Work on a file instead of the running cluster: the command starts from what is in \
-             the file and writes its result back to it. Commands that only show something read it.",
-        ),
+        ("-f file", "Read and modify a CIB file instead of the live cluster."),
         ("--debug", "Show requests to other nodes and external commands."),
-        (crate::dry_run::OPTION, "Make the checks and tell what the command would do; change nothing."),
-        ("--version", "Print the version."),
         (
-            "--request-timeout",
-            "Seconds to wait for the answer of another node to each request. Default is 60s.",
+            crate::dry_run::OPTION,
+            "Validate the command and show what it would do, without changing anything.",
         ),
+        ("--version", "Print the version."),
+        ("--request-timeout", "Timeout in seconds for each request to another node. Default is 60s."),
         (
             "--force",
-            "Go on where a check would stop the command. What it does depends on the command; \
-             use it only when you know why the check complains.",
+            "Override checks that would stop the command. The effect depends on the command; use it \
+             only if you understand why the check fails.",
         ),
     ] {
         let body = wrap(about, 23, 23);

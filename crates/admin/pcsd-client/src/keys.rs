@@ -27,8 +27,9 @@ const ECDSA_P521: SignatureScheme = SignatureScheme::ECDSA_NISTP521_SHA512;
 #[derive(Debug, thiserror::Error)]
 pub enum KeyError {
     #[error(
-        "the key is damaged or of an unsupported type; supported are RSA and RSA-PSS (without parameter restrictions) \
-         with 2048 to 4096 bits, ECDSA on P-256, P-384 or P-521, and Ed25519"
+        "the key is corrupt or of an unsupported type; the supported types are RSA and RSA-PSS \
+         (without parameter restrictions) with 2048 to 4096 bits, ECDSA on P-256, P-384 or P-521, and \
+         Ed25519"
     )]
     Unsupported,
     #[error("the certificate does not match the key")]

@@ -291,8 +291,7 @@ impl Args {
             "help" | "help-all" | "help-output" | "help-operations" | "help-synthetic" | "help-artifact"
             | "help-source" => self.print = Some(HELP.to_string()),
             "version" => {
-                self.print =
-                    Some(format!("Pacemaker {}\nWritten afresh as Relevo\n", base::PACEMAKER_VERSION));
+                self.print = Some(format!("Pacemaker {}\nImplemented by Relevo\n", base::PACEMAKER_VERSION));
             }
             _ => return false,
         }
@@ -527,7 +526,7 @@ fn save_all(args: &Args, cib: &Arc<Document>, run: &Run) -> Result<(), (Failure,
         Source::File(path) if args.in_place => save(Some(path), None, || output.to_pretty()),
         Source::Pipe if args.in_place => Err(Failure(
             ExitCode::USAGE,
-            "--in-place needs --xml-file: only a file can be changed".to_string(),
+            "--in-place requires --xml-file: only a file can be modified".to_string(),
         )),
         Source::Live if args.in_place => save(args.copy.as_ref(), None, || output.to_pretty()),
         // As in upstream, a live cluster is never changed.

@@ -30,16 +30,16 @@ pub(crate) fn is_json(format: &str) -> Result<bool, Failure> {
     match format {
         "json" => Ok(true),
         "text" => Ok(false),
-        other => Err(Failure(ExitCode::USAGE, format!("unknown output format '{other}': text or json"))),
+        other => Err(Failure(ExitCode::USAGE, format!("unknown output format '{other}': use text or json"))),
     }
 }
 
 /// The CIB of a file (`-`: standard input), or of the running cluster.
 pub(crate) fn load(file: Option<&Path>, live: Live<'_>) -> Result<Document, Failure> {
     let Some(path) = file else {
-        let hint = "start it with pcs cluster start, or give a CIB with -x FILE";
+        let hint = "start it with pcs cluster start, or specify a CIB with -x FILE";
         return live().map_err(|text| {
-            Failure(ExitCode::DISCONNECT, format!("no cluster answers here: {text} ({hint})"))
+            Failure(ExitCode::DISCONNECT, format!("cannot connect to the cluster: {text} ({hint})"))
         });
     };
     let name = path.display();

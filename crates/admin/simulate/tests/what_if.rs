@@ -134,10 +134,10 @@ fn what_is_not_managed_is_neither_stopped_nor_recovered() {
     let unmanaged =
         r#"<meta_attributes id="m"><nvpair id="m-m" name="is-managed" value="false"/></meta_attributes>"#;
     let cib = cluster(UNFENCED, unmanaged, "", "", false);
-    assert!(ask(cib.clone(), &fails("web")).unwrap_err().to_string().contains("web is not managed"));
+    assert!(ask(cib.clone(), &fails("web")).unwrap_err().to_string().contains("web is unmanaged"));
     let mut trial = Trial::new(cib, NOW_S, Zone::Fixed(0)).unwrap();
     trial.leave(vec!["alpha".into()], true).unwrap();
-    let left = "web is not managed: it goes on running on alpha, and nobody watches it.";
+    let left = "web is unmanaged: it keeps running on alpha without cluster control.";
     assert_eq!(trial.finish(Scenario::default()).unwrap().lines(), ["db moves from alpha to beta.", left]);
 }
 
@@ -157,7 +157,7 @@ fn what_is_not_there_is_named_with_the_nearest() {
     assert!(error.to_string().contains("there is no resource 'wbe' (did you mean 'web'?)"), "{error}");
     let scenario = Scenario { lost: vec!["alpa".into()], ..Scenario::default() };
     let error = ask(cluster("", "", "", "", false), &scenario).unwrap_err();
-    assert!(error.to_string().contains("there is no node 'alpa' (did you mean 'alpha'?)"), "{error}");
+    assert!(error.to_string().contains("node 'alpa' does not exist (did you mean 'alpha'?)"), "{error}");
 }
 
 #[test]

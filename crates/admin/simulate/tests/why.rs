@@ -150,7 +150,9 @@ fn an_address_without_a_promoted_instance_says_so() {
     for id in ["ip", "member"] {
         let reason = obstacle_now(&decision, id).expect("a reason");
         assert!(
-            reason.to_string().ends_with("with the promoted instance of c, and none is or could be promoted"),
+            reason
+                .to_string()
+                .ends_with("with the promoted instance of c, but no instance is or can be promoted"),
             "{reason:?}"
         );
         assert_eq!(reason.remedy.as_ref().map(ToString::to_string).as_deref(), Some("relevo why c"));
@@ -196,7 +198,7 @@ fn a_colocation_with_something_stopped_is_told() {
     assert_eq!(causes(&answer, "alpha").last(), Some(&("c1", Some(-base::INFINITY))));
     let step = answer.nodes.iter().flat_map(|p| &p.steps).find(|s| s.reason.cause == "c1").expect("a step");
     assert!(
-        step.reason.to_string().contains("web with db, which runs nowhere"),
+        step.reason.to_string().contains("web with db, which cannot run on any node"),
         "{}",
         step.reason.to_string()
     );
@@ -261,7 +263,7 @@ fn an_ordering_that_holds_it_back_points_to_the_other() {
     let answer = web(&Setup { constraints: disabled_db, ..PLAIN });
     assert_eq!(answer.wanted_on, None);
     assert!(
-        answer.reasons.iter().any(|r| r.to_string() == "it comes after db, which does not run"),
+        answer.reasons.iter().any(|r| r.to_string() == "it is ordered after db, which cannot start"),
         "{:?}",
         answer.reasons
     );
@@ -287,7 +289,7 @@ fn a_line_that_stands_alone_names_the_node_of_a_failure() {
     let constraints = r#"<rsc_location id="l" rsc="web" node="beta" score="-5"/>"#;
     let decision = decide(&Setup { failures: "INFINITY", constraints, ..PLAIN });
     let reason = obstacle_now(&decision, "web").expect("a reason");
-    assert_eq!(reason.to_string(), "it failed on alpha migration-threshold times");
+    assert_eq!(reason.to_string(), "it reached its migration-threshold on alpha");
 }
 
 #[test]
@@ -327,7 +329,7 @@ fn in_a_group_each_names_the_one_before_it_and_who_is_switched_off() {
     let decision = schedule(&Document::parse(&text).expect("well-formed"), &options).expect("a decision");
     let of = |id: &str| obstacle_now(&decision, id).expect("a reason");
     assert_eq!(of("b").remedy.as_ref().map(ToString::to_string).as_deref(), Some("pcs resource enable b"));
-    assert_eq!(of("c").to_string(), "c follows b in its group, which runs nowhere");
+    assert_eq!(of("c").to_string(), "c follows b in their group, which cannot run on any node");
     assert_eq!(of("c").remedy.as_ref().map(ToString::to_string).as_deref(), Some("relevo why b"));
 }
 
@@ -441,18 +443,18 @@ fn a_clone_that_is_promoted_elsewhere_says_why() {
     let told = |beta, more: &str| {
         about_clone(PROMOTABLE, [("promoted", "1000"), beta, ("started", "5")], &(wish("beta") + more))
     };
-    let because = |rest: &str| [format!("c is promoted on alpha, not on its preferred beta: {rest}")];
-    let lower = "its agent gives it a lower promotion score there (10 against 1000); crm_mon -1A";
+    let because = |rest: &str| [format!("c is promoted on alpha, not on its preferred node beta: {rest}")];
+    let lower = "its promotion score is lower there (10 versus 1000); crm_mon -1A";
     assert_eq!(told(("started", "10"), ""), because(lower));
-    assert_eq!(
-        told(("started", ""), ""),
-        because("its agent has given it no promotion score there; crm_mon -1A")
-    );
+    assert_eq!(told(("started", ""), ""), because("its agent has set no promotion score there; crm_mon -1A"));
     assert_eq!(told(("standby", ""), ""), because("that node is in standby; pcs node unstandby beta"));
     let equal = ("started", "1000");
     assert!(told(equal, "").is_empty(), "it is about to be promoted there");
     let ban = "<rsc_location id='cli-ban-c' rsc='c' role='Promoted' node='beta' score='-INFINITY'/>";
-    assert_eq!(told(equal, ban), because("left by a move or ban by hand (cli-ban-c); pcs resource clear c"));
+    assert_eq!(
+        told(equal, ban),
+        because("location constraint cli-ban-c, left by a manual move or ban; pcs resource clear c")
+    );
     let ban = "<rsc_location id='no' rsc='c' node='beta' score='-INFINITY'/>";
     assert_eq!(told(("stopped", ""), ban), because("location constraint no; pcs constraint config --full"));
     let follows = "<rsc_colocation id='x' rsc='c' rsc-role='Promoted' with-rsc='ip' score='INFINITY'/>";
@@ -460,15 +462,15 @@ fn a_clone_that_is_promoted_elsewhere_says_why() {
     let leads = "<rsc_colocation id='x' rsc='ip' with-rsc='c' with-rsc-role='Promoted' score='INFINITY'/>";
     assert_eq!(
         told(equal, leads),
-        because("ip would have to go with it (x), and is better off where it is; relevo why ip")
+        because("ip is colocated with it (x) and prefers its current node; relevo why ip")
     );
     assert!(
         about_clone(PROMOTABLE, [("promoted", "10"), ("started", "5"), ("started", "5")], &wish("alpha"))
             .is_empty()
     );
 
-    let nowhere = |rest: &str| [format!("c is promoted nowhere, not even on alpha: {rest}")];
-    let without = nowhere("its agent has given it no promotion score there; crm_mon -1A");
+    let nowhere = |rest: &str| [format!("c has no promoted instance, not even on alpha: {rest}")];
+    let without = nowhere("its agent has set no promotion score there; crm_mon -1A");
     assert_eq!(about_clone(PROMOTABLE, [("started", ""); 3], ""), without);
     let held = nowhere("its target-role is Unpromoted; pcs resource enable c");
     assert_eq!(about_clone(&[PROMOTABLE[0], ("target-role", "Unpromoted")], [equal; 3], ""), held);
@@ -481,12 +483,12 @@ fn a_small_clone_that_runs_elsewhere_says_why() {
         let meta = [("clone-max", "2"), ("resource-stickiness", stickiness)];
         about_clone(&meta, [("started", ""), ("started", ""), (gamma, "")], &rules)
     };
-    let because = |rest: &str| [format!("c runs on alpha and beta, not on its preferred gamma: {rest}")];
+    let because = |rest: &str| [format!("c runs on alpha and beta, not on its preferred node gamma: {rest}")];
     assert!(told("100", "beta", "stopped", "").is_empty());
     assert!(told("0", "gamma", "stopped", "").is_empty(), "one is on its way there");
     assert_eq!(
         told("100", "gamma", "stopped", ""),
-        because("resource-stickiness holds it where it is; relevo why c")
+        because("resource-stickiness keeps it on its current node; relevo why c")
     );
     assert_eq!(
         told("0", "gamma", "standby", ""),

@@ -3,6 +3,7 @@
 //! [`Snapshot::new`] takes a CIB and the facts that are not in it ([`Outside`]), and asks the scheduler why resources are
 //! stopped. Reasons and warnings are typed values; their `Display` is English.
 
+mod causes;
 mod constraints;
 mod events;
 pub mod live;
@@ -16,6 +17,7 @@ mod warnings;
 use std::sync::Arc;
 
 use base::iso8601::Zone;
+pub use causes::Cause;
 use cib_model::nvset::{self, NvSet, SetKind};
 pub use constraints::{Constraint, Kind, Member};
 pub use events::{Change, Event, EventKind};
@@ -24,8 +26,8 @@ pub use nodes::{Link, Node, NodeKind, NodeState};
 pub use resources::{Collection, Failure, Operation, Place, Resource, State};
 use scheduler::{Cluster, Options, schedule_shared};
 use serde::{Serialize, Serializer};
-use simulate::why::Reason;
 use status::Protection;
+use status::silenced::{self, Key, Silenced};
 pub use warnings::{LeftOver, Obstacle, Warning, WarningKind, Weight};
 use xml::{Document, Element};
 
@@ -61,7 +63,13 @@ pub struct Snapshot {
     pub events: Vec<Event>,
     #[serde(serialize_with = "protection_json")]
     pub protection: Option<Protection>,
+    /// The warnings that are not silenced.
     pub warnings: Vec<Warning>,
+    /// The warnings that apply, but are silenced.
+    pub silenced_warnings: Vec<Warning>,
+    /// The silenced keys, whether or not their warnings apply.
+    #[serde(serialize_with = "keys_json")]
+    pub silenced: Vec<Key>,
     /// Properties of the cluster that are set.
     pub properties: Vec<(String, String)>,
     pub resource_defaults: Vec<(String, String)>,
@@ -98,6 +106,10 @@ pub struct LastChange {
 fn protection_json<S: Serializer>(protection: &Option<Protection>, serializer: S) -> Result<S::Ok, S::Error> {
     let json = |Protection { verdict, remedy }: &Protection| serde_json::json!({"text": verdict.to_string(), "next": remedy.as_ref().map(ToString::to_string)});
     protection.as_ref().map(json).serialize(serializer)
+}
+
+fn keys_json<S: Serializer>(keys: &[Key], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(keys.iter().map(Key::to_string))
 }
 
 /// A fencing level.
@@ -159,15 +171,6 @@ pub struct Outside {
     pub log_entries: Vec<event_log::Entry>,
 }
 
-/// A reason, and the resources that are stopped because of it.
-#[derive(Debug)]
-pub struct Cause<'a> {
-    pub reason: &'a Reason,
-    pub stopped: Vec<&'a str>,
-    /// The resources that depend on those.
-    pub following: Vec<&'a str>,
-}
-
 impl Snapshot {
     /// The snapshot as JSON, with the format version and without secrets. Existing fields keep their names; new information
     /// gets new fields.
@@ -199,6 +202,7 @@ impl Snapshot {
         let text = |name: &str| root.attr(name).unwrap_or_default().to_string();
         let configuration = root.child("configuration");
         let name = cluster.option("cluster-name");
+        let silenced = Silenced::of(cib);
         let mut snapshot = Snapshot {
             cluster_name: if name.is_empty() { outside.cluster_name.clone() } else { name.to_string() },
             version: format!("{}.{}.{}", text("admin_epoch"), text("epoch"), text("num_updates")),
@@ -223,11 +227,14 @@ impl Snapshot {
             events: events::all(&cluster, &outside.fencing, &outside.log_entries),
             protection: status::protection(&cluster),
             warnings: Vec::new(),
+            silenced_warnings: Vec::new(),
+            silenced: silenced.keys().cloned().collect(),
             properties: pairs(section(configuration, "crm_config"), SetKind::ClusterProperties),
             resource_defaults: pairs(section(configuration, "rsc_defaults"), SetKind::Meta),
             operation_defaults: pairs(section(configuration, "op_defaults"), SetKind::Meta),
             access: access(configuration, ::cib::acl::are_enabled(cib)),
         };
+        snapshot.properties.retain(|(name, _)| name != silenced::PROPERTY);
         let mut displaced = Vec::new();
         if resources::wants_reasons(&snapshot.resources) || warnings::may_be_displaced(&snapshot) {
             let decision = schedule_shared(cib.clone(), &Options { trail: true, ..options.clone() })?;
@@ -241,6 +248,9 @@ impl Snapshot {
             snapshot.warnings.extend(outside.stays_off.as_deref().map(warnings::boot));
         }
         snapshot.warnings.extend(risks::all(&snapshot, cib, &options));
+        (snapshot.silenced_warnings, snapshot.warnings) = std::mem::take(&mut snapshot.warnings)
+            .into_iter()
+            .partition(|warning| warning.is_silenced(&silenced));
         Ok(snapshot)
     }
 
@@ -251,29 +261,6 @@ impl Snapshot {
 
     pub fn node(&self, name: &str) -> Option<&Node> {
         self.nodes.iter().find(|node| node.name == name)
-    }
-
-    /// Whether this reason only repeats the warning that the partition has no quorum.
-    pub fn is_lack_of_quorum(&self, reason: &Reason) -> bool {
-        !self.has_quorum && matches!(reason.kind, simulate::why::ReasonKind::NoQuorum { .. })
-    }
-
-    /// The stopped resources, grouped by root cause.
-    pub fn causes(&self) -> Vec<Cause<'_>> {
-        let stopped =
-            self.primitives().into_iter().filter_map(|(one, _)| Some((&*one.id, one.reason.as_ref()?)));
-        let all: Vec<(&str, &Reason)> = stopped.collect();
-        let mut causes: Vec<Cause<'_>> = Vec::new();
-        for (id, reason) in &all {
-            let first = *risks::first_cause(&all, reason, |reason| reason.remedy.as_ref());
-            let at = causes.iter().position(|known| known.reason.kind == first.kind).unwrap_or_else(|| {
-                causes.push(Cause { reason: first, stopped: Vec::new(), following: Vec::new() });
-                causes.len() - 1
-            });
-            let is_own = std::ptr::eq(first, *reason);
-            if is_own { causes[at].stopped.push(id) } else { causes[at].following.push(id) }
-        }
-        causes
     }
 
     /// All primitives, each with the ids of its ancestors, the outermost first.

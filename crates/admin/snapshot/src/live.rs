@@ -13,7 +13,7 @@ use pacemaker_client::{Error, Overview, Place};
 use crate::{Host, Link, Outside, Votes};
 
 /// The client name that the fencer sees.
-const CLIENT: &str = "picture";
+const CLIENT: &str = "relevo";
 
 /// Facts that are not in the CIB.
 #[derive(Debug, Clone, PartialEq)]

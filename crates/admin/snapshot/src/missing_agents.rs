@@ -39,8 +39,8 @@ impl fmt::Display for MissingAgent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { resource, agent, node, dependency } = self;
         match dependency {
-            None => write!(f, "{agent}, which {resource} needs, is not installed on {node}"),
-            Some(exit_reason) => write!(f, "{node} lacks what {resource} needs: {exit_reason}"),
+            None => write!(f, "{agent}, required by {resource}, is not installed on {node}"),
+            Some(exit_reason) => write!(f, "{resource} is missing a dependency on {node}: {exit_reason}"),
         }
     }
 }

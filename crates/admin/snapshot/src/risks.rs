@@ -122,13 +122,16 @@ pub(crate) fn first_cause<'a, R>(
 ) -> &'a R {
     let mut found = reason;
     for _ in reasons {
-        let Some(Remedy::ExplainResource(followed)) = remedy(found) else { break };
-        match reasons.iter().find(|(id, _)| id == followed) {
+        let Some(Remedy::ExplainResource(followed)) = remedy(found) else { return found };
+        // The scheduler may name a clone instance.
+        let followed = followed.split(':').next().unwrap_or_default();
+        match reasons.iter().find(|(id, _)| *id == followed) {
             Some((_, next)) => found = next,
-            None => break,
+            None => return found,
         }
     }
-    found
+    // The dependencies form a loop, which has no root.
+    reason
 }
 
 /// The CIB after this node has failed and been fenced.

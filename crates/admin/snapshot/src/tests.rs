@@ -52,7 +52,7 @@ fn a_ban_of_the_promoted_role_is_told_as_that() {
     let cib = Document::parse(&CIB.replace("rsc='lone' node='n1'", "rsc='lone' role='Promoted' node='n1'"));
     let warnings = Snapshot::new(&Arc::new(cib.unwrap()), &Outside::default()).unwrap().warnings;
     assert!(
-        warnings.iter().any(|one| one.to_string().starts_with("lone is not promoted on n1")),
+        warnings.iter().any(|one| one.to_string().starts_with("lone cannot be promoted on n1")),
         "{warnings:?}"
     );
 }
@@ -226,7 +226,7 @@ fn what_the_next_failure_will_do_is_said_before() {
         told.map(|warning| (warning.to_string(), shown(&warning.remedy))).collect()
     };
     let slow = (
-        "start of ip took 17 s and may take 20 s: a slower one will count as failed".to_string(),
+        "start of ip took 17 s, close to its timeout of 20 s".to_string(),
         Some("pcs resource update ip op start timeout=51s".to_string()),
     );
     assert_eq!(foreseen(&whole, None), std::slice::from_ref(&slow));
@@ -308,8 +308,11 @@ fn clocks_and_services_that_are_not_as_they_should_be_are_named() {
     let told = Snapshot::new(&cib, &outside).unwrap().warnings;
     let of =
         |code: &str| told.iter().find(|warning| warning.code() == code).map(|warning| warning.to_string());
-    assert!(of("clocks").unwrap().starts_with("The clock of n2 is 35 s behind that of n1"), "{told:?}");
-    assert_eq!(of("boot").as_deref(), Some("The cluster does not start when n1 boots"));
+    assert!(
+        of("clocks").unwrap().starts_with("The clock on n2 is 35 s behind the clock on the DC, n1"),
+        "{told:?}"
+    );
+    assert_eq!(of("boot").as_deref(), Some("Cluster services are not enabled at boot on n1"));
 }
 
 /// The first warning comes from a node attribute, the second from the operation history.
@@ -336,12 +339,12 @@ fn a_node_that_would_lose_an_address_or_lacks_an_agent_is_named() {
     let all = told(&text);
     assert_eq!(all.len(), 2, "{all:?}");
     assert_eq!(all[0].0, "network");
-    assert!(all[0].1.starts_with("systemd-networkd on n1 takes floating addresses away"), "{all:?}");
+    assert!(all[0].1.starts_with("systemd-networkd on n1 removes virtual IPs"), "{all:?}");
     assert!(
         all[0].2.as_ref().unwrap().contains("/etc/systemd/network/10-eth0.network.d/keep.conf"),
         "{all:?}"
     );
-    let missing = "ocf:heartbeat:apache, which web needs, is not installed on n2";
+    let missing = "ocf:heartbeat:apache, required by web, is not installed on n2";
     assert_eq!(
         (all[1].0, all[1].1.clone()),
         ("no-survivor", format!("If n1 fails, web runs nowhere: {missing}"))
@@ -370,7 +373,7 @@ fn what_is_not_where_it_is_preferred_says_why() {
             snapshot.warnings.into_iter().filter(|one| one.code() == "displaced" && one.is_for_status());
         all.map(|one| format!("{one}; {}", one.remedy.as_ref().unwrap())).collect()
     };
-    let because = |rest: &str| [format!("g runs on n1, not on its preferred n2: {rest}")];
+    let because = |rest: &str| [format!("g runs on n1, not on its preferred node n2: {rest}")];
     assert!(told(CIB, "n1", "").is_empty());
     assert_eq!(told(CIB, "n2", ""), because("that node is in standby; pcs node unstandby n2"));
     let whole = CIB.replace("name='standby' value='on'", "name='standby' value='off'");
@@ -382,7 +385,10 @@ fn what_is_not_where_it_is_preferred_says_why() {
     );
     let sticky = "<group id='g'><meta_attributes id='gm'><nvpair id='gs' name='resource-stickiness' value='100'/></meta_attributes>";
     let held = whole.replace("<group id='g'>", sticky);
-    assert_eq!(told(&held, "n2", ""), because("resource-stickiness holds it where it is; relevo why g"));
+    assert_eq!(
+        told(&held, "n2", ""),
+        because("resource-stickiness keeps it on its current node; relevo why g")
+    );
 }
 
 #[test]
@@ -426,13 +432,13 @@ fn acls_count_as_enabled_whenever_the_cib_manager_enforces_them() {
 fn json_has_the_text_of_reasons_and_warnings() {
     let json: serde_json::Value = serde_json::from_str(&snapshot().to_json().unwrap()).unwrap();
     let fix = "pcs resource clear lone";
-    let text = "left by a move or ban by hand (cli-ban-lone-on-n1)";
+    let text = "location constraint cli-ban-lone-on-n1, left by a manual move or ban";
     assert_eq!(json["resources"][2]["reason"], serde_json::json!({"text": text, "fix": fix}));
-    let text = "lone is kept off n1 by a move or ban by hand";
+    let text = "lone is banned from n1 by a constraint from a manual move or ban";
     assert_eq!(
         json["warnings"][1],
         serde_json::json!({"code": "left-over", "weight": "notice", "about": "lone", "text": text, "fix": fix})
     );
-    let text = "Nothing keeps services from running twice: fencing is off, and there is no fence device";
+    let text = "Fencing is disabled, so nothing prevents split brain; no fence device is configured";
     assert_eq!(json["protection"], serde_json::json!({"text": text, "next": "pcs stonith list"}));
 }

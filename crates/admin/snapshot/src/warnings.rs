@@ -7,6 +7,7 @@ use serde::{Serialize, Serializer};
 use simulate::why::{Displaced, ReasonKind};
 use status::fencing::Known;
 use status::protection::{PendingFencing, Verdict};
+use status::silenced::{Key, Silenced, Topic};
 use status::{Notice, Remedy, Unsupported};
 
 use crate::{Kind, MissingAgent, Snapshot, State};
@@ -148,6 +149,16 @@ impl Warning {
         }
     }
 
+    /// The key that silences this warning; `None` if it cannot be silenced.
+    pub fn key(&self) -> Option<Key> {
+        let topic = Topic::ALL.into_iter().find(|topic| topic.name() == self.code())?;
+        (self.weight == Weight::Notice).then(|| topic.of(self.about()))
+    }
+
+    pub(crate) fn is_silenced(&self, silenced: &Silenced) -> bool {
+        self.key().is_some_and(|key| silenced.covers(&key))
+    }
+
     /// The scheduler's reason, if the warning is about placement.
     pub fn reason(&self) -> Option<&ReasonKind> {
         match &self.kind {
@@ -176,61 +187,70 @@ impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.kind {
             WarningKind::NoQuorum => {
-                write!(f, "This part of the cluster has no quorum: services that need one are stopped")
+                write!(f, "This partition has no quorum: resources that require quorum cannot run")
             }
             WarningKind::WaitForAll => {
-                write!(f, "Nothing starts until all nodes have been seen once (wait_for_all)")
+                write!(f, "No resources start until all nodes have joined at least once (wait_for_all)")
             }
             WarningKind::Unprotected(verdict) => verdict.fmt(f),
             WarningKind::PendingFencing(pending) => pending.fmt(f),
             WarningKind::MaintenanceMode => {
-                write!(f, "Maintenance mode: the cluster starts, stops and watches nothing")
+                write!(
+                    f,
+                    "Maintenance mode is enabled: the cluster does not start, stop or monitor resources"
+                )
             }
             WarningKind::StopAllResources => {
-                write!(f, "All resources are to be stopped (stop-all-resources)")
+                write!(f, "All resources are kept stopped (stop-all-resources)")
             }
             WarningKind::ClockSkew { node, dc, ahead_s } => write!(
                 f,
-                "The clock of {node} is {} s {} that of {dc}: rules and the expiry of failures go by the latter",
+                "The clock on {node} is {} s {} the clock on the DC, {dc}, which is used for rules and \
+                 failure timeouts",
                 ahead_s.unsigned_abs(),
                 if *ahead_s > 0 { "ahead of" } else { "behind" }
             ),
             WarningKind::NetworkdRemovesAddresses { node } => write!(
                 f,
-                "systemd-networkd on {node} takes floating addresses away whenever it sets their interface up anew"
+                "systemd-networkd on {node} removes virtual IPs whenever it reconfigures their interface"
             ),
             WarningKind::Unsupported(feature) => feature.fmt(f),
             WarningKind::LeftOver { resource, node, effect } => {
                 let node = node.as_deref().unwrap_or("its node");
                 match effect {
-                    LeftOver::Move => write!(f, "{resource} is held on {node} by a move by hand"),
-                    LeftOver::Ban => write!(f, "{resource} is kept off {node} by a move or ban by hand"),
+                    LeftOver::Move => {
+                        write!(f, "{resource} is pinned to {node} by a constraint from a manual move")
+                    }
+                    LeftOver::Ban => write!(
+                        f,
+                        "{resource} is banned from {node} by a constraint from a manual move or ban"
+                    ),
                     LeftOver::PromotionBan => {
-                        write!(f, "{resource} is not promoted on {node}, because of a move or ban by hand")
+                        write!(
+                            f,
+                            "{resource} cannot be promoted on {node} because of a constraint from a manual \
+                            move or ban"
+                        )
                     }
                 }
             }
             WarningKind::Blocked { resource } => {
-                write!(f, "{resource} is blocked after a failure: the cluster leaves it as it is")
+                write!(f, "{resource} is blocked after a failure: the cluster will not recover it")
             }
             WarningKind::Displaced(displaced) => displaced.fmt(f),
             WarningKind::NotEnabledAtBoot { node } => {
-                write!(f, "The cluster does not start when {node} boots")
+                write!(f, "Cluster services are not enabled at boot on {node}")
             }
             WarningKind::LastVote => {
-                write!(f, "If one more node fails, the others have no quorum and stop their services")
+                write!(f, "If one more node fails, the cluster loses quorum and stops its resources")
             }
             WarningKind::NoFailover { node, resources, obstacle } => {
-                let verb = if resources.len() == 1 { "runs" } else { "run" };
-                write!(f, "If {node} fails, {} {verb} nowhere: {obstacle}", resources.join(", "))
+                write!(f, "If {node} fails, {} cannot fail over: {obstacle}", resources.join(", "))
             }
             WarningKind::MissingAgent(missing) => missing.fmt(f),
             WarningKind::ShortTimeout { resource, operation, took_ms, timeout_ms } => {
                 let [took, timeout] = [*took_ms, *timeout_ms].map(event_log::seconds);
-                write!(
-                    f,
-                    "{operation} of {resource} took {took} and may take {timeout}: a slower one will count as failed"
-                )
+                write!(f, "{operation} of {resource} took {took}, close to its timeout of {timeout}")
             }
         }
     }
@@ -239,7 +259,8 @@ impl fmt::Display for Warning {
 impl Serialize for Warning {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let (text, fix) = (self.to_string(), self.remedy.as_ref().map(Remedy::to_string));
-        serde_json::json!({"code": self.code(), "weight": self.weight, "about": self.about(), "text": text, "fix": fix})
+        serde_json::json!({"code": self.code(), "weight": self.weight, "about": self.about(), "text": text, "fix": fix,
+            "key": self.key().as_ref().map(Key::to_string)})
             .serialize(serializer)
     }
 }

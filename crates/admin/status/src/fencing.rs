@@ -127,8 +127,8 @@ impl FenceEvent {
         }
         if self.is_survived {
             out += &format!(
-                " (and yet {} was still running: does the device really switch it off? Try it by hand; pcs stonith config shows \
-                 its options)",
+                " (but {} was still running: check that the device really powers it off; pcs stonith \
+                 config shows its parameters)",
                 self.target
             );
         }

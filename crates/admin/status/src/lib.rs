@@ -24,6 +24,7 @@ mod remedy;
 pub mod resources;
 mod rule_state;
 pub mod sections;
+pub mod silenced;
 pub mod ticket;
 pub mod tree;
 mod unsupported;

@@ -83,7 +83,7 @@ impl Remedy {
             }
             Self::InstallAgent { package, resource } => {
                 let install = package.map_or("install it".into(), |name| format!("apt install {name}"));
-                format!("{install} (there), then pcs resource cleanup {resource}")
+                format!("{install} (on that node), then pcs resource cleanup {resource}")
             }
             Self::ShowUtilization(_) => "pcs node utilization".into(),
             Self::ShowConstraints => "pcs constraint config --full".into(),
@@ -100,7 +100,7 @@ impl Remedy {
             Self::ConfirmUnclean(node) | Self::ConfirmPending(node) => format!("pcs stonith confirm {node}"),
             Self::SetProperty { name, value } => format!("pcs property set {name}={value}"),
             Self::EnableAtBoot => "pcs cluster enable --all".into(),
-            Self::SynchronizeClocks => "timedatectl set-ntp true (on both)".into(),
+            Self::SynchronizeClocks => "timedatectl set-ntp true (on both nodes)".into(),
             Self::KeepVirtualIps { network_file } => sys::networkd::remedy(network_file),
             Self::CreateFenceDevice => "pcs stonith create …".into(),
             Self::ListFenceAgents => "pcs stonith list".into(),
@@ -108,13 +108,13 @@ impl Remedy {
             Self::ShowFenceDevice(id) => format!("pcs stonith config {id}"),
             Self::EnableFenceDevice(id) => format!("pcs stonith enable {id}"),
             Self::RecheckFenceDevice(id) => {
-                format!("pcs stonith config {id}; when it is right: pcs stonith cleanup {id}")
+                format!("pcs stonith config {id}; after fixing it: pcs stonith cleanup {id}")
             }
             Self::RaiseFenceTimeout { device, operation } => {
-                format!("if it only needs longer: pcs stonith update {device} op {operation} timeout=60s")
+                format!("if it only needs more time: pcs stonith update {device} op {operation} timeout=60s")
             }
             Self::InstallFenceAgents { device } => {
-                format!("apt install fence-agents (there), then pcs stonith cleanup {device}")
+                format!("apt install fence-agents (on that node), then pcs stonith cleanup {device}")
             }
             Self::FixFencing(fix) => fix.command(Shell::Pcs),
             Self::ShowSbd => "pcs stonith sbd status; pcs stonith sbd config".into(),
@@ -125,17 +125,20 @@ impl Remedy {
     pub fn note(&self) -> Option<String> {
         let note = match self {
             Self::ShowUtilization(id) => {
-                return Some(format!("what nodes have; what it needs: pcs resource utilization {id}"));
+                return Some(format!(
+                    "shows node capacities; for the requirements: pcs resource utilization {id}"
+                ));
             }
+            Self::EnableAtBoot => "or, if this is intended: relevo warnings silence boot",
             Self::ShowConstraints => "shows the constraints",
             Self::ShowAttributes => "shows the node attributes",
-            Self::ShowPromotionScores => "shows the scores and what else the agent has noted",
+            Self::ShowPromotionScores => "shows the promotion scores and other node attributes",
             Self::ShowHealthAttributes => "shows the health attributes",
-            Self::ShowMissingNodes => "shows who is missing",
+            Self::ShowMissingNodes => "shows the members and votes",
             Self::ShowMembers => "shows the members and the fencing history",
-            Self::UnblockQuorum => "only when those that are missing are powered off for certain",
-            Self::ConfirmUnclean(_) => "only when it is powered off for certain",
-            Self::ConfirmPending(_) => "only when you have seen that it is off",
+            Self::UnblockQuorum => "only after verifying that the missing nodes are powered off",
+            Self::ConfirmUnclean(_) => "only after verifying that it is powered off",
+            Self::ConfirmPending(_) => "only after verifying that it is powered off",
             Self::CreateFenceDevice => {
                 "or, at the risk of split brain, pcs property set stonith-enabled=false"
             }

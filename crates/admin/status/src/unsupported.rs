@@ -7,9 +7,9 @@ use xml::{Document, Element};
 /// An unsupported feature, with the ids of the resources that use it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Unsupported {
-    #[error("Remote and guest nodes are accepted but not connected yet ({}): nothing runs on them", .ids.join(", "))]
+    #[error("Remote and guest nodes are accepted but not yet supported ({}): no resources run on them", .ids.join(", "))]
     RemoteNodes { ids: Vec<String> },
-    #[error("Bundles are accepted but not run yet ({}): their containers do not start", .ids.join(", "))]
+    #[error("Bundles are accepted but not yet supported ({}): their containers do not start", .ids.join(", "))]
     Bundles { ids: Vec<String> },
 }
 

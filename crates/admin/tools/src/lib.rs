@@ -27,6 +27,7 @@ mod show_access;
 mod stonith;
 mod ticket;
 mod verify;
+mod warnings;
 mod what_if;
 mod xml_result;
 
@@ -63,6 +64,7 @@ pub const ENTRIES: &[(&str, Entry)] = &[
 pub use events::main as events;
 use output::{err, out, out_raw};
 pub use relevo_status::main as status;
+pub use warnings::main as warnings;
 pub use what_if::{failover_time, what_if, why};
 
 /// Opens the CIB that the environment selects.

@@ -103,7 +103,7 @@ mod tests {
         let texts = |l| effects(l, &outlook).into_iter().map(|one| one.text).collect::<Vec<_>>();
         assert_eq!(
             texts(Language::English)[1..],
-            ["ip moves from n1 to n2.", "web stops on n1 and runs nowhere then: location constraint l1."]
+            ["ip moves from n1 to n2.", "web stops on n1 and cannot run elsewhere: location constraint l1."]
         );
         assert_eq!(texts(Language::Spanish)[1], "ip pasa de n1 a n2.");
         assert!(effects(Language::English, &outlook)[2].is_loss);

@@ -56,6 +56,7 @@ impl Translate for ReasonKind {
                     if nodes.is_empty() { "allí".into() } else { format!("en {}", nodes.join(", ")) };
                 let text = match failure {
                     Failure::MigrationThreshold => format!("ha fallado {place} migration-threshold veces"),
+                    Failure::Start => format!("no pudo arrancar {place}"),
                     Failure::Hard => format!("falló {place} de un modo que no se arregla solo"),
                     Failure::Fatal => "falló de un modo que sería igual en todos los nodos".into(),
                     Failure::Stop => format!("{place} falló una parada"),
@@ -90,6 +91,9 @@ impl Translate for ReasonKind {
                 )
             }
             Self::OrderedAfter { resource } => format!("va después de {resource}, que no funciona"),
+            Self::OrderedAfterDisabled { resource } => {
+                format!("va después de {resource}, que está deshabilitado")
+            }
             Self::WaitsFor { action } => format!("espera a: {action}, que ahora no es posible"),
             Self::Node(condition) => es(condition),
             Self::NamedNode { node, condition } => format!("{node} está {}", es(condition)),
@@ -128,6 +132,7 @@ impl Translate for Colocation {
         };
         let missing = match missing {
             Some(MissingPrimary::Stopped) => ", que no funciona en ningún sitio",
+            Some(MissingPrimary::Disabled) => ", que está deshabilitado",
             Some(MissingPrimary::NotPromoted) => ", y ninguna lo está ni puede estarlo",
             None => "",
         };

@@ -1,5 +1,6 @@
 //! `relevo doctor`: checks this host and its peers as cluster nodes, and suggests a command to fix each problem.
 
+mod cluster;
 mod others;
 mod resources;
 
@@ -11,8 +12,10 @@ use std::process::{Command, Stdio};
 use corosync_client::Detection;
 use serde::{Deserialize, Serialize};
 use simulate::what_if::detection;
+use status::silenced::{Key, Silenced, Topic};
 use sys::networkd;
 use sys::rtnl::Rtnl;
+use xml::Document;
 
 const CONFIGURATION: &str = "/etc/corosync/corosync.conf";
 const USER: &str = "hacluster";
@@ -24,12 +27,14 @@ type Finding = Result<String, (String, String)>;
 const HELP: &str = "\
 Usage: relevo doctor [--local] [--resources] [--json]
 
-Tells what this machine lacks as a node of a cluster, and what the other nodes of its cluster lack.
+Checks this host and the other nodes of its cluster for common problems, and suggests a fix for each.
 
-  --local       Ask no other node
-  --resources   Only whether the configuration asks for something that Relevo lacks. Also before its
-                manager is installed; CIB_file in the environment names another configuration
-  --json        For programs: this machine only
+  --local       Check this host only
+  --resources   Check only whether Relevo supports everything in the configuration. This also works before
+                Relevo's Pacemaker is installed; set CIB_file to check another configuration
+  --json        Print JSON, for this host only
+
+To accept a problem permanently, see relevo warnings --help.
 ";
 
 /// A host's report for its peers.
@@ -49,6 +54,43 @@ struct Found {
     text: String,
     /// `None` if the check passed.
     remedy: Option<String>,
+    /// The key that silences the problem, if it can be silenced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    key: Option<String>,
+    /// The check failed, but is silenced, and therefore has no remedy.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_silenced: bool,
+}
+
+impl From<Finding> for Found {
+    fn from(finding: Finding) -> Found {
+        let (text, remedy) = finding.map_or_else(|(text, remedy)| (text, Some(remedy)), |text| (text, None));
+        Found { text, remedy, key: None, is_silenced: false }
+    }
+}
+
+impl Found {
+    /// A finding whose problem `key` can silence.
+    fn silenceable(finding: Finding, key: &Key, silenced: &Silenced) -> Found {
+        let is_silenced = finding.is_err() && silenced.covers(key);
+        let key = finding.is_err().then(|| key.to_string());
+        let found = Found::from(finding);
+        Found { remedy: found.remedy.filter(|_| !is_silenced), key, is_silenced, ..found }
+    }
+
+    fn print(&self) {
+        let text = &self.text;
+        match (&self.remedy, &self.key) {
+            (None, Some(key)) if self.is_silenced => sys::outln!("- {text} (silenced: {key})"),
+            (None, _) => sys::outln!("✓ {text}"),
+            (Some(remedy), None) => sys::outln!("✗ {text}\n    {remedy}"),
+            (Some(remedy), Some(key)) => {
+                sys::outln!(
+                    "✗ {text}\n    {remedy}\n    or, if this is intended: relevo warnings silence {key}"
+                );
+            }
+        }
+    }
 }
 
 pub fn main(args: Vec<OsString>) -> i32 {
@@ -62,24 +104,24 @@ pub fn main(args: Vec<OsString>) -> i32 {
         return 64;
     }
     let has = |option: &str| args.iter().any(|word| word == option);
-    let mut findings = if has("--resources") { resources::look() } else { machine() };
+    let (cib, is_live) = if has("--resources") { (None, false) } else { cluster::cib() };
+    let silenced = cib.as_ref().map(Silenced::of).unwrap_or_default();
+    let mut findings: Vec<Found> = match has("--resources") {
+        true => resources::look().into_iter().map(Found::from).collect(),
+        false => machine(cib.as_ref(), &silenced),
+    };
     let timeouts = Detection::read().ok().flatten().filter(|_| !has("--resources"));
     if has("--json") {
         return print_json(findings, timeouts.as_ref());
     }
     if !has("--local") && !has("--resources") {
-        findings.extend(others::look(&others::nodes(&snapshot::live::host_name())));
+        findings.extend(others::look(&others::nodes(&snapshot::live::host_name()), &silenced));
+        findings.extend(
+            cib.filter(|_| is_live).into_iter().flat_map(cluster::stopped_resources).map(Found::from),
+        );
     }
-    let mut is_healthy = true;
-    for finding in findings {
-        match finding {
-            Ok(text) => sys::outln!("✓ {text}"),
-            Err((text, remedy)) => {
-                is_healthy = false;
-                sys::outln!("✗ {text}\n    {remedy}");
-            }
-        }
-    }
+    findings.iter().for_each(Found::print);
+    let is_healthy = findings.iter().all(|found| found.remedy.is_none());
     if let Some(timeouts) = &timeouts {
         print_timeouts(timeouts);
     }
@@ -96,25 +138,28 @@ fn print_timeouts(timeouts: &Detection) {
     }
 }
 
-fn machine() -> Vec<Finding> {
-    let mut findings = vec![programs(), user(), password(), agents(), fence_agents(), log_in()];
-    findings.extend(directories());
-    findings.extend(configuration());
+fn machine(cib: Option<&Document>, silenced: &Silenced) -> Vec<Found> {
+    let here = snapshot::live::facts(None).map_or_else(snapshot::live::host_name, |facts| facts.here);
+    let silenceable = |topic: Topic, finding| Found::silenceable(finding, &topic.of(&here), silenced);
+    let mut findings = vec![
+        programs().into(),
+        user().into(),
+        silenceable(Topic::Password, password()),
+        agents().into(),
+        silenceable(Topic::FenceAgents, fence_agents()),
+        log_in().into(),
+    ];
+    findings.extend(directories().into_iter().chain(configuration()).map(Found::from));
     if resources::is_manager_ours() {
-        findings.extend(resources::look());
+        findings.extend(resources::look().into_iter().map(Found::from));
     }
-    findings.extend(services());
-    findings.extend(firewall());
-    findings.extend(network());
+    findings.extend(services(cib.is_some_and(cluster::has_promotable_clone), silenceable));
+    findings.extend(firewall().map(|finding| silenceable(Topic::Firewall, finding)));
+    findings.extend(network().into_iter().map(|finding| silenceable(Topic::Network, finding)));
     findings
 }
 
-fn print_json(findings: Vec<Finding>, timeouts: Option<&Detection>) -> i32 {
-    let found = |finding: Finding| match finding {
-        Ok(text) => Found { text, remedy: None },
-        Err((text, remedy)) => Found { text, remedy: Some(remedy) },
-    };
-    let findings: Vec<Found> = findings.into_iter().map(found).collect();
+fn print_json(findings: Vec<Found>, timeouts: Option<&Detection>) -> i32 {
     let now_ms = i64::try_from(sys::clock::realtime_ns() / 1_000_000).unwrap_or(i64::MAX);
     let is_healthy = findings.iter().all(|found| found.remedy.is_none());
     let detection = timeouts.map(detection::json);
@@ -156,7 +201,7 @@ fn programs() -> Finding {
     let is_there = |name: &&str| directories.iter().any(|directory| Path::new(directory).join(name).exists());
     // The crm shell is a separate, optional package.
     let missing: Vec<&str> = crate::names().filter(|name| *name != "crm" && !is_there(name)).collect();
-    let wrong = format!("these programs are missing: {}", missing.join(" "));
+    let wrong = format!("missing programs: {}", missing.join(" "));
     check(
         missing.is_empty(),
         "all programs are installed",
@@ -167,18 +212,18 @@ fn programs() -> Finding {
 
 fn user() -> Finding {
     let is_there = sys::accounts::user_id(USER).is_some() && sys::accounts::group_id(GROUP).is_some();
-    let wrong = format!("there is no user {USER} or no group {GROUP}");
+    let wrong = format!("user {USER} or group {GROUP} does not exist");
     // dpkg refuses to run while the owner of a directory that it tracks is missing, so no package can restore this user.
     let remedy = format!(
         "groupadd -f -r {GROUP} && useradd -r -g {GROUP} -d /var/lib/pacemaker -s /usr/sbin/nologin {USER}"
     );
-    check(is_there, "the cluster's user is there", &wrong, &remedy)
+    check(is_there, "the cluster user exists", &wrong, &remedy)
 }
 
 fn password() -> Finding {
     let shadow = std::fs::read_to_string("/etc/shadow");
     let Ok(shadow) = shadow else {
-        return Err(("whether hacluster has a password cannot be seen".into(), "sudo relevo doctor".into()));
+        return Err(("cannot check whether hacluster has a password".into(), "sudo relevo doctor".into()));
     };
     let lines = shadow.lines().filter_map(|line| line.split_once(':'));
     let password = lines.filter(|(name, _)| *name == USER).find_map(|(_, rest)| rest.split(':').next());
@@ -186,7 +231,7 @@ fn password() -> Finding {
     check(
         is_set,
         "hacluster has a password",
-        "hacluster has no password: other nodes cannot log in",
+        "hacluster has no password, so pcs host auth cannot authenticate to this node",
         "passwd hacluster",
     )
 }
@@ -196,7 +241,7 @@ fn agents() -> Finding {
     check(
         is_there,
         "resource agents are installed",
-        "there are no resource agents",
+        "no resource agents are installed",
         &install("resource-agents", "resource-agents", false),
     )
 }
@@ -206,28 +251,29 @@ fn fence_agents() -> Finding {
     let is_there = entries
         .filter_map(|entry| entry.file_name().into_string().ok())
         .any(|name| name.starts_with("fence_"));
-    let wrong = "there are no fence agents: no lost node can be isolated";
+    let wrong = "no fence agents are installed, so failed nodes cannot be fenced";
     check(is_there, "fence agents are installed", wrong, &install("fence-agents", "fence-agents-all", false))
 }
 
 fn log_in() -> Finding {
     let is_there = Path::new("/etc/pam.d/pcsd").exists();
-    let wrong = "there is no /etc/pam.d/pcsd: whether a password is right is decided by the service 'other'";
-    check(is_there, "pcsd has rules for passwords", wrong, &install("pcs", "pcs", true))
+    let wrong = "/etc/pam.d/pcsd is missing, so PAM falls back to the service 'other'";
+    check(is_there, "pcsd has a PAM configuration", wrong, &install("pcs", "pcs", true))
 }
 
 fn directories() -> Vec<Finding> {
     let state = Path::new("/var/lib/corosync").is_dir();
     let remedy = "install -d /var/lib/corosync";
     let mut findings =
-        vec![check(state, "the engine has its directory", "there is no /var/lib/corosync", remedy)];
+        vec![check(state, "the Corosync state directory exists", "/var/lib/corosync is missing", remedy)];
     for directory in ["/var/lib/pacemaker/cib", "/var/lib/pacemaker/pengine"] {
         let owner = sys::accounts::user_id(USER);
         let is_own = std::fs::metadata(directory)
             .is_ok_and(|meta| Some(meta.uid()) == owner && meta.mode() & 0o007 == 0);
-        let wrong = format!("{directory} is missing, or is not {USER}'s alone");
+        let wrong =
+            format!("{directory} is missing, is not owned by {USER}, or is accessible to other users");
         let remedy = format!("install -d -m 750 -o {USER} -g {GROUP} {directory}");
-        findings.push(check(is_own, &format!("{directory} belongs to {USER}"), &wrong, &remedy));
+        findings.push(check(is_own, &format!("{directory} is owned by {USER}"), &wrong, &remedy));
     }
     findings
 }
@@ -236,7 +282,7 @@ fn configuration() -> Vec<Finding> {
     let path = Path::new(CONFIGURATION);
     if !path.exists() {
         let remedy = "pcs host auth NODE NODE, then pcs cluster setup NAME NODE NODE --start --enable";
-        return vec![Err(("this machine is in no cluster yet".into(), remedy.into()))];
+        return vec![Err(("this host is not part of a cluster yet".into(), remedy.into()))];
     }
     let map = match corosync::daemon::read_config(path) {
         Ok(map) => map,
@@ -257,10 +303,10 @@ fn configuration() -> Vec<Finding> {
     let is_networked = nodes.iter().any(|(_, found)| found.first().is_some_and(|ip| !ip.is_loopback()));
     for (name, found) in &nodes {
         findings.push(match found.first() {
-            None => Err((format!("the address of node {name} is not known here"), "add it to /etc/hosts".into())),
+            None => Err((format!("cannot resolve node {name}"), "add it to /etc/hosts".into())),
             Some(ip) if ip.is_loopback() && is_networked => Err((
                 format!("node {name} resolves to the loopback address {ip}, which other nodes cannot reach"),
-                format!("remove {name} from the line of {ip} in /etc/hosts, or set the cluster up with addr=ADDRESS"),
+                format!("remove {name} from the line for {ip} in /etc/hosts, or set up the cluster with addr=ADDRESS"),
             )),
             Some(_) => Ok(format!("node {name} has an address")),
         });
@@ -268,26 +314,32 @@ fn configuration() -> Vec<Finding> {
     findings
 }
 
-fn services() -> Vec<Finding> {
+fn services(has_promotable_clone: bool, silenceable: impl Fn(Topic, Finding) -> Found) -> Vec<Found> {
     if !Path::new("/run/systemd/system").exists() {
-        return vec![Err((
-            "systemd does not run here: nothing starts the cluster's services".into(),
-            "start them by hand".into(),
-        ))];
+        let text = "systemd is not running, so nothing starts the cluster services";
+        return vec![Err((text.into(), "start them manually".into())).into()];
     }
     let asked = |question: &str, unit: &str| succeeds("systemctl", &["--quiet", question, unit]);
-    let mut findings = vec![check(
+    let pcsd = check(
         asked("is-active", "pcsd"),
-        "pcsd runs",
-        "pcsd does not run",
+        "pcsd is running",
+        "pcsd is not running",
         "systemctl enable --now pcsd",
-    )];
+    );
+    let mut findings = vec![silenceable(Topic::Pcsd, pcsd)];
     if Path::new(CONFIGURATION).exists() {
         let is_enabled = asked("is-enabled", "corosync") && asked("is-enabled", "pacemaker");
-        let wrong = "the cluster does not start at boot";
-        findings.push(check(is_enabled, "the cluster starts at boot", wrong, "pcs cluster enable"));
+        let wrong = "cluster services are not enabled at boot";
+        let boot = match !is_enabled && has_promotable_clone {
+            // A failed primary must be rebuilt before it rejoins.
+            true => Ok(format!("{wrong}, as guides for replicated databases recommend")),
+            false => check(is_enabled, "cluster services are enabled at boot", wrong, "pcs cluster enable"),
+        };
+        findings.push(silenceable(Topic::Boot, boot));
         let runs = asked("is-active", "corosync") && asked("is-active", "pacemaker");
-        findings.push(check(runs, "the cluster runs", "the cluster does not run", "pcs cluster start"));
+        findings.push(
+            check(runs, "the cluster is running", "the cluster is not running", "pcs cluster start").into(),
+        );
     }
     findings
 }
@@ -298,7 +350,7 @@ fn network() -> Vec<Finding> {
     let forgetful = links.iter().filter(|link| !link.is_loopback()).filter_map(|link| {
         let file = networkd::forgetful(Path::new("/"), link.index)?;
         let text = format!(
-            "systemd-networkd takes floating addresses away from {} whenever it sets that interface up anew",
+            "systemd-networkd removes virtual IPs from {} whenever it reconfigures that interface",
             link.name
         );
         Some(Err((text, networkd::remedy(&file))))
@@ -313,5 +365,5 @@ fn firewall() -> Option<Finding> {
     }
     let is_open = succeeds("firewall-cmd", &["--query-service=high-availability"]);
     let remedy = "firewall-cmd --permanent --add-service=high-availability && firewall-cmd --reload";
-    Some(check(is_open, "the firewall lets nodes through", "the firewall keeps other nodes out", remedy))
+    Some(check(is_open, "the firewall allows cluster traffic", "the firewall blocks cluster traffic", remedy))
 }

@@ -7,8 +7,9 @@ use std::time::Duration;
 use admin::remote::{Body, Call, Client, Host, KnownHosts, ReplyError};
 use base::NodeId;
 use corosync_client::{Cfg, Cmap, Map};
+use status::silenced::{Silenced, Topic};
 
-use super::{CONFIGURATION, Finding, Report};
+use super::{CONFIGURATION, Finding, Found, Report};
 
 const KNOWN_HOSTS: &str = "/var/lib/pcsd/known-hosts";
 const LIMIT: Duration = Duration::from_secs(20);
@@ -35,18 +36,20 @@ pub(super) fn nodes(here: &str) -> Vec<Node> {
 }
 
 /// The findings for each of these nodes.
-pub(super) fn look(nodes: &[Node]) -> Vec<Finding> {
+pub(super) fn look(nodes: &[Node], silenced: &Silenced) -> Vec<Found> {
     let known = KnownHosts::load(Path::new(KNOWN_HOSTS)).unwrap_or_default().hosts;
     let (mut told, ours) =
-        (BTreeMap::<String, Vec<Finding>>::new(), std::fs::read_to_string(CONFIGURATION).unwrap_or_default());
+        (BTreeMap::<String, Vec<Found>>::new(), std::fs::read_to_string(CONFIGURATION).unwrap_or_default());
     let mut hosts = Vec::new();
     for node in nodes {
         match known.get(&node.name) {
             Some(host) => hosts.push(host),
-            None => told
-                .entry(node.name.clone())
-                .or_default()
-                .push(Err(("this host has no token for it".into(), format!("pcs host auth {}", node.name)))),
+            None => {
+                let problem =
+                    ("this host is not authenticated to it".into(), format!("pcs host auth {}", node.name));
+                let found = Found::silenceable(Err(problem), &Topic::Pcsd.of(&node.name), silenced);
+                told.entry(node.name.clone()).or_default().push(found);
+            }
         }
     }
     let calls = |hosts: &[&Host], path: &str| -> Vec<Call> {
@@ -60,7 +63,11 @@ pub(super) fn look(nodes: &[Node]) -> Vec<Finding> {
     };
     let client = match Client::new() {
         Ok(client) => client,
-        Err(error) => return vec![Err((format!("no node can be asked: {error}"), "pcs status pcsd".into()))],
+        Err(error) => {
+            return vec![
+                Err((format!("cannot query the other nodes: {error}"), "pcs status pcsd".into())).into(),
+            ];
+        }
     };
     let begun_ms = now_ms();
     client.run(calls(&hosts, "remote/relevo_doctor"), |host, reply| {
@@ -68,16 +75,22 @@ pub(super) fn look(nodes: &[Node]) -> Vec<Finding> {
             hosts.retain(|other| other.name != host.name);
         }
         told.entry(host.name.clone()).or_default().extend(match reply {
-            Ok(text) => of_report(&host.name, &text, [begun_ms, now_ms()]),
-            Err(error) => of_error(&host.name, &error).into_iter().collect(),
+            Ok(text) => of_report(&host.name, &text, [begun_ms, now_ms()], silenced),
+            Err(error) => {
+                let found = |finding| Found::silenceable(finding, &Topic::Pcsd.of(&host.name), silenced);
+                of_error(&host.name, &error).into_iter().map(found).collect()
+            }
         });
     });
     client.run(calls(&hosts, "remote/get_corosync_conf"), |host, reply| {
         if reply.is_ok_and(|text| text.trim() != ours.trim()) {
-            told.entry(host.name.clone()).or_default().push(Err((
-                format!("its {CONFIGURATION} is another one than here"),
-                "pcs cluster sync   (typed where it is right)".into(),
-            )));
+            told.entry(host.name.clone()).or_default().push(
+                Err((
+                    format!("its {CONFIGURATION} differs from the local one"),
+                    "pcs cluster sync   (run on the node with the correct file)".into(),
+                ))
+                .into(),
+            );
         }
     });
     let mut engine = Cfg::open().ok();
@@ -85,13 +98,14 @@ pub(super) fn look(nodes: &[Node]) -> Vec<Finding> {
     for node in nodes {
         let mut own = told.remove(&node.name).unwrap_or_default();
         if let Some(engine) = &mut engine {
-            own.extend(links(engine, node));
+            own.extend(links(engine, node).into_iter().map(Found::from));
         }
-        if own.iter().all(Result::is_ok) {
-            all.push(Ok(format!("{} is as it should be", node.name)));
+        if own.is_empty() {
+            all.push(Ok(format!("{} passed all checks", node.name)).into());
         }
-        let of_node = |(text, remedy)| Err((format!("{}: {text}", node.name), remedy));
-        all.extend(own.into_iter().filter_map(Result::err).map(of_node));
+        all.extend(
+            own.into_iter().map(|found| Found { text: format!("{}: {}", node.name, found.text), ..found }),
+        );
     }
     all
 }
@@ -100,24 +114,30 @@ fn now_ms() -> i64 {
     i64::try_from(sys::clock::realtime_ns() / 1_000_000).unwrap_or(i64::MAX)
 }
 
-/// A node's own report. `asked_ms` is the local time span of the request.
-fn of_report(name: &str, text: &str, asked_ms: [i64; 2]) -> Vec<Finding> {
+/// The problems in a node's own report. `asked_ms` is the local time span of the request.
+fn of_report(name: &str, text: &str, asked_ms: [i64; 2], silenced: &Silenced) -> Vec<Found> {
     let Ok(report) = serde_json::from_str::<Report>(text) else {
-        return vec![Err(("its answer cannot be read".into(), "relevo doctor   (typed there)".into()))];
+        let problem = ("its response cannot be parsed".into(), "relevo doctor   (run on that node)".into());
+        return vec![Err(problem).into()];
     };
-    let mut found: Vec<Finding> = Vec::new();
-    let faults = report.findings.into_iter().filter_map(|found| Some((found.text, found.remedy?)));
-    found.extend(faults.map(|(text, remedy)| Err((text, format!("{remedy}   (typed on {name})")))));
+    let problems = report.findings.into_iter().filter(|found| found.remedy.is_some() || found.is_silenced);
+    let on_node = |found: Found| Found {
+        remedy: found.remedy.map(|remedy| format!("{remedy}   (run on {name})")),
+        ..found
+    };
+    let mut found: Vec<Found> = problems.map(on_node).collect();
     let ahead_ms = (report.now_ms - asked_ms[1]).max(0) - (asked_ms[0] - report.now_ms).max(0);
     if ahead_ms.abs() > CLOCK_MS {
         let way = if ahead_ms > 0 { "ahead of" } else { "behind" };
         let seconds = (ahead_ms.abs() + 500) / 1_000;
-        let text = format!("its clock is {seconds} s {way} the one here");
-        found.push(Err((text, "timedatectl set-ntp true   (on both)".into())));
+        let text = format!("its clock is {seconds} s {way} the local clock");
+        let problem = (text, "timedatectl set-ntp true   (on both nodes)".into());
+        found.push(Found::silenceable(Err(problem), &Topic::Clocks.of(name), silenced));
     }
     if report.version != env!("CARGO_PKG_VERSION") {
-        let text = format!("it has Relevo {}, and this host {}", report.version, env!("CARGO_PKG_VERSION"));
-        found.push(Err((text, "upgrade the older one".into())));
+        let text =
+            format!("it runs Relevo {}, but this host runs {}", report.version, env!("CARGO_PKG_VERSION"));
+        found.push(Err((text, "upgrade the node with the older version".into())).into());
     }
     found
 }
@@ -130,17 +150,17 @@ fn of_error(name: &str, error: &ReplyError) -> Option<Finding> {
             // A refused connection proves that the host is up; silence proves nothing.
             let is_silent = ["timed out", "No route", "unreachable"].iter().any(|word| cause.contains(word));
             let next = match is_silent {
-                true => format!("ping -c 3 {name}   (is it on, and connected?)"),
-                false => format!("systemctl start pcsd   (typed on {name})"),
+                true => format!("ping -c 3 {name}   (is it powered on and connected?)"),
+                false => format!("systemctl start pcsd   (run on {name})"),
             };
-            (format!("pcsd does not answer: {cause}"), next)
+            (format!("pcsd is not responding: {cause}"), next)
         }
         ReplyError::Unauthorized(_) | ReplyError::Denied(_) => {
             ("it does not accept this host's token".into(), format!("pcs host auth {name}"))
         }
-        ReplyError::Status { .. } => (error.to_string(), format!("relevo doctor   (typed on {name})")),
+        ReplyError::Status { .. } => (error.to_string(), format!("relevo doctor   (run on {name})")),
         ReplyError::InvalidResponse { .. } => {
-            (error.to_string(), format!("systemctl status pcsd   (typed on {name})"))
+            (error.to_string(), format!("systemctl status pcsd   (run on {name})"))
         }
     }))
 }
@@ -163,8 +183,8 @@ fn links(engine: &mut Cfg, node: &Node) -> Vec<Finding> {
             )));
         } else if let Some(bytes) = told.filter(|bytes| (1..PACKET_MIN).contains(bytes)) {
             found.push(Err((
-                format!("only packets of {bytes} bytes get through {which}"),
-                "ip link   (compare the mtu on the way)".into(),
+                format!("the path MTU of {which} is only {bytes} bytes"),
+                "ip link   (compare the MTU along the path)".into(),
             )));
         }
     }
@@ -181,15 +201,15 @@ mod tests {
         let of = |now_ms: i64, version: &str| -> Vec<String> {
             let text = format!(
                 r#"{{"version": "{version}", "now_ms": {now_ms}, "later": 1, "findings": [{{"text": "fine"}},
-                {{"text": "pcsd does not run", "remedy": "start it"}}]}}"#
+                {{"text": "pcsd is not running", "remedy": "start it"}}]}}"#
             );
-            let all = of_report("n2", &text, [10_000, 10_500]);
-            all.into_iter().filter_map(Result::err).map(|(text, _)| text).collect()
+            let all = of_report("n2", &text, [10_000, 10_500], &Silenced::default());
+            all.into_iter().map(|found| found.text).collect()
         };
-        assert_eq!(of(10_200, version), ["pcsd does not run"]);
-        assert_eq!(of(9_100, version), ["pcsd does not run"]);
-        assert_eq!(of(5_000, version)[1], "its clock is 5 s behind the one here");
-        assert_eq!(of(70_500, version)[1], "its clock is 60 s ahead of the one here");
-        assert!(of(10_200, "0.0.9")[1].starts_with("it has Relevo 0.0.9"));
+        assert_eq!(of(10_200, version), ["pcsd is not running"]);
+        assert_eq!(of(9_100, version), ["pcsd is not running"]);
+        assert_eq!(of(5_000, version)[1], "its clock is 5 s behind the local clock");
+        assert_eq!(of(70_500, version)[1], "its clock is 60 s ahead of the local clock");
+        assert!(of(10_200, "0.0.9")[1].starts_with("it runs Relevo 0.0.9"));
     }
 }

@@ -8,8 +8,8 @@ use xml::{Document, Element};
 
 use super::Finding;
 
-const CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
-const WAY_BACK: &str = "stay with the distribution's package pacemaker, or go back to it (man relevo)";
+pub(super) const CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
+const WAY_BACK: &str = "keep the distribution's pacemaker package, or return to it (man relevo)";
 
 /// Whether the installed `pacemakerd` is any version of Relevo, in which case it is a link.
 pub(super) fn is_manager_ours() -> bool {
@@ -29,7 +29,7 @@ pub(super) fn look() -> Vec<Finding> {
         Ok(Ok(cib)) => of_configuration(&cib),
         Ok(Err(error)) => unread(error.to_string(), format!("crm_verify -V -x {}", path.display())),
         Err(error) if error.kind() == ErrorKind::NotFound && named.is_none() => {
-            vec![Ok("no resources are configured on this machine".into())]
+            vec![Ok("no resources are configured on this host".into())]
         }
         Err(error) if error.kind() == ErrorKind::PermissionDenied => {
             unread(error.to_string(), "sudo relevo doctor".into())
@@ -48,16 +48,15 @@ fn of_configuration(cib: &Document) -> Vec<Finding> {
     let has_sbd =
         |pair: Element<'_>| pair.attr("name") == Some("have-watchdog") && pair.attr("value") == Some("true");
     if within("crm_config").any(has_sbd) {
-        faults
-            .push("the cluster relies on sbd, whose daemon has not been tried with Relevo's manager".into());
+        faults.push("the cluster relies on sbd, which has not been validated with Relevo".into());
     }
     for port in ["remote-tls-port", "remote-clear-port"] {
         if root.attr(port).is_some_and(|number| number != "0") {
-            faults.push(format!("{port} is set, but Relevo's manager serves no tools over the network"));
+            faults.push(format!("{port} is set, but Relevo does not support remote CIB administration"));
         }
     }
     if faults.is_empty() {
-        return vec![Ok("the configuration asks for nothing that Relevo lacks".into())];
+        return vec![Ok("Relevo supports everything in the configuration".into())];
     }
     faults.into_iter().map(|text| Err((text, WAY_BACK.into()))).collect()
 }
@@ -68,14 +67,14 @@ fn lack(resource: &Element<'_>) -> Option<String> {
     let (id, class, kind) = (resource.attr("id")?, resource.attr("class")?, resource.attr("type")?);
     let agent = match (class, resource.attr("provider")) {
         ("nagios" | "upstart", _) => {
-            return Some(format!("{id} is of class {class}, which Relevo does not run"));
+            return Some(format!("{id} is of class {class}, which Relevo does not support"));
         }
         ("stonith", _) if matches!(kind, "fence_watchdog" | "fence_legacy") => kind.to_string(),
         ("stonith", _) if !kind.starts_with("fence_") => format!("fence_legacy for {kind}"),
         ("ocf", Some("pacemaker")) if is_gone(kind) => format!("ocf:pacemaker:{kind}"),
         _ => return None,
     };
-    Some(format!("{id} needs {agent}, which Relevo's packages do not have"))
+    Some(format!("{id} needs {agent}, which Relevo's packages do not provide"))
 }
 
 /// Debian ships most `ocf:pacemaker` agents in a package that stays installed; other distributions ship them all in the

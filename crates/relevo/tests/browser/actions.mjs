@@ -45,7 +45,7 @@ await does(node(two), "standby", {}, /CLUSTER_IP moves from nodo2.example.com to
 await sees("/manage", "clients reach 172.31.0.100 on nodo1");
 await does(node(two), "unstandby", {});
 await does(resource("CLUSTER_IP"), "ban", { node: one }, /CLUSTER_IP moves/);
-await sees("/manage", "is kept off nodo1.example.com by a move or ban by hand");
+await sees("/manage", "is banned from nodo1.example.com by a constraint from a manual move or ban");
 await does(resource("CLUSTER_IP"), "clear", {});
 await does(resource("CLUSTER_IP"), "prefer", { node: one, score: "50" });
 await does(resource("CLUSTER_IP"), "avoid", { node: two, score: "10" });

@@ -22,7 +22,7 @@ if (process.argv[2] === "before") {
   await act(visit, node(3), "fence", {});
   await sees("/manage/story", "nodo3.example.com was fenced");
 } else {
-  await sees("/manage", "waits for its fencing");
+  await sees("/manage", "is waiting to be fenced");
   await act(visit, node(3), "confirm", {});
   await sees(node(3), "offline");
   await act(visit, node(3), "node-remove", { force: "yes" });

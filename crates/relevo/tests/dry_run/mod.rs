@@ -75,7 +75,7 @@ fn every_command_that_does_more_than_change_the_cib_is_in_the_script() {
     let tried: Vec<&str> = script().filter(|line| line.verb != "sh").filter_map(named).collect();
     let is_left_out = |command: &&Command| {
         let shows = SHOWING.contains(&command.path.rsplit(' ').next().unwrap());
-        let is_alias = command.about.starts_with("Same as") || command.about.starts_with("Older spelling");
+        let is_alias = command.about.starts_with("Same as") || command.about.starts_with("Deprecated alias");
         !command.options.contains(&"-f") && !shows && !is_alias && !tried.contains(&command.path)
     };
     let missing: Vec<&str> = commands().filter(is_left_out).map(|command| command.path).collect();

@@ -52,8 +52,11 @@ pub struct Action {
 
 /// The tracing parameters that the agents of the providers `heartbeat` and `pacemaker` accept through `ocf-shellfuncs`.
 const TRACE: &[(&str, &str)] = &[
-    ("trace_ra", "Trace the agent: 1 writes what it executes to a file."),
-    ("trace_file", "File for the trace; by default one per call below the agents' trace directory."),
+    ("trace_ra", "Set to 1 to write a trace of the agent's execution to a file."),
+    (
+        "trace_file",
+        "Path of the trace file. By default, each call writes a file in the agent trace directory.",
+    ),
 ];
 
 impl Metadata {

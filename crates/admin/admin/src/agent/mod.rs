@@ -53,7 +53,7 @@ pub enum AgentError {
     NotInstalled,
     #[error(transparent)]
     Io(#[from] std::io::Error),
-    #[error("it did not answer within {} s", .0.as_secs())]
+    #[error("it did not respond within {} s", .0.as_secs())]
     Timeout(std::time::Duration),
     #[error("Invalid argument")]
     NotUtf8,
@@ -62,7 +62,7 @@ pub enum AgentError {
     #[error("No data available")]
     NotMetadata,
     /// The last line of the agent's messages, which usually names what it lacks.
-    #[error("it prints no metadata but '{0}'")]
+    #[error("it printed '{0}' instead of metadata")]
     Complaint(String),
 }
 
@@ -183,11 +183,17 @@ impl Library {
                     let root = process::ocf_root(&path);
                     format!("OCF_ROOT={} {} meta-data", root.display(), path.display())
                 }
-                _ => format!("{} (what is there: pcs resource list)", packages::install(packages::of(name))),
+                _ => format!(
+                    "{} (to list the installed agents: pcs resource list)",
+                    packages::install(packages::of(name))
+                ),
             },
             "stonith" => match self.fence_agent(&name.kind) {
                 Some(path) => format!("{} -o metadata", path.display()),
-                None => format!("{} (what is there: pcs stonith list)", packages::install("fence-agents")),
+                None => format!(
+                    "{} (to list the installed agents: pcs stonith list)",
+                    packages::install("fence-agents")
+                ),
             },
             class => format!("pcs resource agents {class}"),
         }

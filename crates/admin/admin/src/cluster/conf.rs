@@ -37,12 +37,14 @@ reports! {
         LocalReloadFailed { reason: String } = CorosyncConfigReloadError("Unable to reload corosync configuration: {reason}"),
         Reloaded = CorosyncConfigReloaded("Corosync reloaded"),
         NotInEffect = Other(
-            "The nodes have the new corosync.conf, and run with the old one. If it is faulty, a node that restarts will not \
-             rejoin: see 'corosync -t', mend it, then run 'pcs cluster sync' and 'pcs cluster reload corosync'"
+            "The new corosync.conf was distributed, but the nodes still use the old one. If it is \
+             invalid, a node that restarts will not rejoin: check it with 'corosync -t', fix it, then \
+             run 'pcs cluster sync' and 'pcs cluster reload corosync'"
         ),
         RunningLocally = Other(
-            "The cluster is running on this node, and its nodes must agree about this: stop it (pcs cluster stop --all), try \
-             again, distribute the file (pcs cluster sync), and start it (pcs cluster start --all)"
+            "The cluster is running on this node, and this setting must be the same on all nodes: stop \
+             the cluster (pcs cluster stop --all), try again, distribute the file (pcs cluster sync), \
+             and start the cluster (pcs cluster start --all)"
         ),
         ChangedLocally = Other("Changed on this node only: distribute it with 'pcs cluster sync' before the cluster is started"),
     }
@@ -185,14 +187,14 @@ pub(crate) fn require_stopped(env: &mut Env<'_>, hosts: &[Host]) -> Result<(), E
         match reply.as_ref().ok().and_then(|text| remote::json(text)["node"]["corosync"].as_bool()) {
             Some(false) => env.info(ConfReport::Stopped { node }),
             Some(true) => issues.push(Report {
-                next: Some("pcs cluster stop --all, then this command again".into()),
+                next: Some("pcs cluster stop --all, then run this command again".into()),
                 ..Report::new(ConfReport::Running { node })
             }),
             None => issues.push(Report::new(ConfReport::StateUnknown { node })),
         }
     })?;
     dry_run::note(
-        "It is checked that corosync runs on no node: the cluster has to be stopped for this.".into(),
+        "pcs checks that corosync is not running on any node, because this change requires a stopped cluster.".into(),
     );
     dry_run::postpone(env.settle(issues))
 }

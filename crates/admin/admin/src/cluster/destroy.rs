@@ -15,7 +15,8 @@ reports! {
         Killing = Other("Killing any remaining services..."),
         RemovingFiles = Other("Removing all cluster configuration files..."),
         FilesLeft { count: usize, reason: String } =
-            FileIoError("Unable to remove {count} of the cluster's files: {reason}\nHint: mend that, then: pcs cluster destroy"),
+            FileIoError("Unable to remove {count} of the cluster's files: {reason}\nHint: fix the problem, then \
+                run: pcs cluster destroy"),
         Incomplete { failures: Vec<(String, String)> } = Other(
             "unable to destroy cluster{}", failures.iter().map(|(node, reason)| format!("\n{node}: {reason}")).collect::<String>()
         ),

@@ -29,7 +29,7 @@ reports! {
             "Cannot remove non-existent link{} {}, existing links: {}",
             plural(link_list.len()), quoted_list(link_list), quoted_list(existing_link_list)
         ),
-        NoKnownHost = Other("No node of this cluster is known to pcs, so none can be given the new configuration"),
+        NoKnownHost = Other("No node of this cluster is known to pcs, so the new configuration cannot be distributed"),
     }
 }
 

@@ -21,12 +21,13 @@ reports! {
         ),
         RemovingProperty = CibClusterNameRemovalStarted("Removing CIB cluster name property on nodes..."),
         PcsdTooOld { node: String } = Other(
-            "{node}: its pcsd is too old to remove the old name from the CIB; once the cluster runs: pcs property unset cluster-name"
+            "{node}: its pcsd is too old to remove the old name from the CIB; once the cluster is \
+             running, run: pcs property unset cluster-name"
         ),
         RemovalFailedOn { node: String, reason: String } =
             CibClusterNameRemovalFailed("{node}: CIB cluster name property removal failed: {reason}"),
         RemovalFailed { reason: String } = CibClusterNameRemovalFailed("CIB cluster name property removal failed: {reason}"),
-        NotRenamed = Other("the cluster keeps its name: the old one could not be removed everywhere"),
+        NotRenamed = Other("the cluster was not renamed: the old name could not be removed on all nodes"),
         PacemakerRunning = PacemakerRunning("Pacemaker is running"),
         NamesEqual { name: String } = NodeRenameNamesEqual("Unable to rename node '{name}': new name is the same as the current name"),
         OldNodeNotFound { old_name: String } =

@@ -9,7 +9,7 @@ use crate::{Env, Error, Paths, files, reports};
 reports! {
     enum UidGidReport {
         Empty = Other("you must set either uid or gid"),
-        InvalidName { name: String } = Other("'{name}' is not a name or number of a user or group"),
+        InvalidName { name: String } = Other("'{name}' is not a valid user or group name or ID"),
         Exists { uid: String, gid: String } = Other("uidgid file with uid={uid} and gid={gid} already exists"),
         NotFound { uid: String, gid: String } = Other("no uidgid files with uid={uid} and gid={gid} found"),
         Io { operation: &'static str, reason: String } = FileIoError("Unable to {operation} {reason}"),

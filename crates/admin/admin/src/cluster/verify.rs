@@ -12,8 +12,8 @@ const VERBOSITY: usize = 2;
 
 reports! {
     enum VerifyReport {
-        PartialCib = Other("The access rules show only a part of the configuration to this user, and a part cannot be checked"),
-        RunAsRoot = Other("Hint: as root: pcs cluster verify"),
+        PartialCib = Other("ACLs hide part of the configuration from this user, so it cannot be checked"),
+        RunAsRoot = Other("Hint: run pcs cluster verify as root"),
         Invalid { report: String, can_be_more_verbose: bool } =
             InvalidCibContent("invalid cib:\n{report}{}", if *can_be_more_verbose { "\n\n\nUse --full for more details." } else { "" }),
     }

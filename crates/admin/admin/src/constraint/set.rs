@@ -19,7 +19,7 @@ reports! {
         NoSets = EmptyResourceSetList("Resource set list is empty"),
         EmptySet = EmptyResourceSet("Resource set is empty"),
         SingleResource { resource_id: String } =
-            Other("missing a second resource: with '{resource_id}' alone, the constraint changes nothing"),
+            Other("missing a second resource: with only '{resource_id}', the constraint has no effect"),
     }
 }
 

@@ -26,34 +26,37 @@ const READ_ONLY: &[&str] = &[
 
 /// The requests whose effect does not depend on their body.
 const PLAIN: &[(&str, &str)] = &[
-    ("api/v1/cluster-property-remove-name/v1", "The old name of the cluster is taken out of the stored CIB."),
-    ("api/v1/scsi-unfence-node-mpath/v1", "The new disks are opened to the node."),
-    ("api/v1/scsi-unfence-node/v2", "The new disks are opened to the node."),
-    ("remote/auth", "pcs logs in and gets a token. The password is not tried now: that would leave a token."),
+    ("api/v1/cluster-property-remove-name/v1", "The old cluster name is removed from the stored CIB."),
+    ("api/v1/scsi-unfence-node-mpath/v1", "The node is unfenced on the new devices."),
+    ("api/v1/scsi-unfence-node/v2", "The node is unfenced on the new devices."),
+    (
+        "remote/auth",
+        "pcs authenticates and receives a token. The password is not checked now, because that would create a token.",
+    ),
     (
         "remote/cluster_destroy",
-        "Any cluster there is stopped and disabled; its CIB, its corosync.conf and its keys are removed.",
+        "Any existing cluster is stopped and disabled; its CIB, corosync.conf and keys are removed.",
     ),
-    ("remote/cluster_disable", "corosync and pacemaker are disabled: they do not start with the host."),
-    ("remote/cluster_enable", "corosync and pacemaker are enabled: they start with the host."),
+    ("remote/cluster_disable", "corosync and pacemaker are disabled: they do not start at boot."),
+    ("remote/cluster_enable", "corosync and pacemaker are enabled: they start at boot."),
     ("remote/cluster_start", "corosync and pacemaker are started."),
     ("remote/qdevice_client_disable", "corosync-qdevice is disabled."),
     ("remote/qdevice_client_enable", "corosync-qdevice is enabled, if corosync is."),
-    ("remote/qdevice_client_start", "corosync-qdevice is started, if corosync runs."),
+    ("remote/qdevice_client_start", "corosync-qdevice is started, if corosync is running."),
     ("remote/qdevice_client_stop", "corosync-qdevice is stopped."),
     ("remote/qdevice_net_client_destroy", "The certificates for the quorum device are removed."),
-    ("remote/qdevice_net_client_import_certificate", "The cluster's certificate for the device is stored."),
+    ("remote/qdevice_net_client_import_certificate", "The cluster's qdevice certificate is stored."),
     (
         "remote/qdevice_net_client_init_certificate_storage",
-        "The certificate of the device's server replaces all certificates for quorum devices.",
+        "The qnetd CA certificate replaces all existing qdevice certificates.",
     ),
-    ("remote/qdevice_net_sign_node_certificate", "The cluster's certificate for the device is signed."),
+    ("remote/qdevice_net_sign_node_certificate", "The cluster's qdevice certificate is signed."),
     ("remote/remove_stonith_watchdog_timeout", "The property stonith-watchdog-timeout is removed."),
     ("remote/sbd_disable", "sbd is disabled."),
     ("remote/sbd_enable", "sbd is enabled."),
-    ("remote/set_certs", "pcsd gets the certificate and the key of this host's."),
+    ("remote/set_certs", "pcsd receives this host's certificate and key."),
     ("remote/set_stonith_watchdog_timeout_to_zero", "The property stonith-watchdog-timeout is set to 0."),
-    ("remote/set_sync_options", "pcsd pauses its exchange of settings with the other nodes."),
+    ("remote/set_sync_options", "pcsd pauses the synchronization of its settings."),
 ];
 
 /// Stands in for a token or a certificate that a host would return. It is valid base64.
@@ -146,7 +149,9 @@ fn pretend(call: &Call, reply: Reply) -> (Vec<String>, Reply) {
     }
     if call.path == "remote/check_sbd" {
         let watchdog = Some(field(call, "watchdog")).filter(|path| !path.is_empty() && reply.is_ok());
-        let told = watchdog.map(|path| format!("{path} is checked; not now, as that may restart the host."));
+        let told = watchdog.map(|path| {
+            format!("{path} is checked. The dry run skips this check, because it may restart the host.")
+        });
         return (told.into_iter().collect(), reply);
     }
     let found = match reply {
@@ -187,7 +192,7 @@ fn sentences(call: &Call, found: Option<&str>) -> Vec<String> {
         }
         "remote/remove_file" => {
             return entries()
-                .map(|file| format!("{} is removed, if it is there.", place(&text(&file["type"]))))
+                .map(|file| format!("{} is removed, if it exists.", place(&text(&file["type"]))))
                 .collect();
         }
         "remote/manage_services" => {
@@ -211,7 +216,7 @@ fn sentences(call: &Call, found: Option<&str>) -> Vec<String> {
         }
         "remote/reload_corosync_conf" if !is_engine_running(found) => return Vec::new(),
         "remote/reload_corosync_conf" => {
-            "corosync has all nodes read corosync.conf again: the cluster may run meanwhile.".to_string()
+            "corosync.conf is reloaded on all nodes; the cluster can keep running.".to_string()
         }
         "remote/set_corosync_conf" => change(&place("corosync_conf"), found, field(call, "corosync_conf")),
         "remote/set_sbd_config" => {
@@ -222,7 +227,7 @@ fn sentences(call: &Call, found: Option<&str>) -> Vec<String> {
             let names: Vec<String> =
                 data["known_hosts_remove"].as_array().into_iter().flatten().map(text).collect();
             format!(
-                "{} loses the tokens of {}.",
+                "{} removes its tokens for {}.",
                 paths.known_hosts.display(),
                 simulate::what_if::list(&names)
             )
@@ -230,11 +235,11 @@ fn sentences(call: &Call, found: Option<&str>) -> Vec<String> {
         "remote/known_hosts_change" => {
             let names = data["known_hosts_add"].as_object().into_iter().flat_map(Map::keys);
             let names = simulate::what_if::list(&names.cloned().collect::<Vec<_>>());
-            format!("{} gets the tokens of {names}.", paths.known_hosts.display())
+            format!("{} receives the tokens for {names}.", paths.known_hosts.display())
         }
         "remote/remove_nodes_from_cib" => {
             let names: Vec<String> = data["node_list"].as_array().into_iter().flatten().map(text).collect();
-            format!("The manager forgets {}.", simulate::what_if::list(&names))
+            format!("{} is removed from Pacemaker.", simulate::what_if::list(&names))
         }
         "remote/config_restore" => {
             let conf = crate::archive::corosync_conf(&tarball(call));
@@ -243,7 +248,7 @@ fn sentences(call: &Call, found: Option<&str>) -> Vec<String> {
         }
         path => match PLAIN.iter().find(|(known, _)| *known == path) {
             Some((_, sentence)) => sentence.to_string(),
-            None => format!("pcsd carries out the call '{path}'."),
+            None => format!("pcsd executes the request '{path}'."),
         },
     };
     vec![one]
@@ -333,7 +338,7 @@ mod tests {
         let (made, _, steps) = tried("remote/of_tomorrow", body, Ok("{}".into()));
         let made: Vec<_> = made.iter().map(|call| (call.path.as_str(), &call.body)).collect();
         assert_eq!(made, [("remote/check_auth", &Body::None); 2]);
-        let text = "pcsd carries out the call 'remote/of_tomorrow'.".to_string();
+        let text = "pcsd executes the request 'remote/of_tomorrow'.".to_string();
         assert_eq!(steps, [Step { hosts: vec!["n1".into(), "n2".into()], text }]);
     }
 
@@ -349,6 +354,6 @@ mod tests {
         let body = Body::Form(vec![("watchdog".into(), "/dev/watchdog".into())]);
         let (made, _, steps) = tried("remote/check_sbd", body, Ok("{}".into()));
         assert!(made.len() == 2 && made.iter().all(|call| field(call, "watchdog").is_empty()), "{made:?}");
-        assert!(steps[0].text.starts_with("/dev/watchdog is checked; not now"), "{steps:?}");
+        assert!(steps[0].text.starts_with("/dev/watchdog is checked. The dry run skips"), "{steps:?}");
     }
 }

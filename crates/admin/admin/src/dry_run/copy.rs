@@ -25,9 +25,11 @@ pub struct Copy<'a> {
 /// Why the effect of a command on resources cannot be predicted.
 #[derive(Debug, thiserror::Error)]
 enum Unpredictable {
-    #[error("you may read only a part of the configuration. Nor is it checked whether you may change it")]
+    #[error(
+        "ACLs allow you to read only part of the configuration. Your write permissions are not checked either"
+    )]
     PartialCib,
-    #[error("the cluster does not run on this host")]
+    #[error("the cluster is not running on this host")]
     NotRunning,
     #[error(transparent)]
     Store(StoreError),
@@ -148,20 +150,20 @@ impl<'a> Copy<'a> {
         if let Some((first, last)) = &self.changed {
             let [old, new] = [first, last].map(|cib| section(cib, "configuration"));
             lines.push(match self.was_different && old == new {
-                true => "The configuration changes for a while, and is put back.".to_string(),
+                true => "The configuration is changed temporarily and then restored.".to_string(),
                 false => super::lines::change("The configuration", Some(&old), &new),
             });
             let [old, new] =
                 [first, last].map(|cib| cib.attr(cib.root(), "validate-with").unwrap_or_default());
             if old != new {
-                lines.push(format!("Its schema goes from {old} to {new}."));
+                lines.push(format!("Its schema is upgraded from {old} to {new}."));
             }
         } else if events.is_empty() || !is_member {
             return lines;
         }
         match self.outlook(events) {
             Ok(outlook) => lines.extend(outlook),
-            Err(why) => lines.push(format!("What resources would do cannot be told: {why}.")),
+            Err(why) => lines.push(format!("The effect on resources cannot be predicted: {why}.")),
         }
         let title = match self.place().path() {
             Some(path) => format!("In {}:", path.display()),

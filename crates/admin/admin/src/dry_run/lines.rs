@@ -9,9 +9,9 @@ const CONTEXT_LINES: usize = 2;
 /// A sentence about the named file, followed by its changed lines. `old` is `None` if it does not exist yet.
 pub fn change(name: &str, old: Option<&str>, new: &str) -> String {
     let verb = match old {
-        Some(old) if old.trim_end() == new.trim_end() => return format!("{name} stays as it is."),
+        Some(old) if old.trim_end() == new.trim_end() => return format!("{name} is unchanged."),
         Some(_) => "changes",
-        None => "is made",
+        None => "is created",
     };
     // A missing final newline is not worth showing as a change.
     let whole = |text: &str| text.trim_end().lines().map(|line| format!("{line}\n")).collect::<String>();
@@ -22,7 +22,7 @@ pub fn change(name: &str, old: Option<&str>, new: &str) -> String {
 
 /// The same for a file with keys or tokens.
 pub fn secret(name: &str) -> String {
-    format!("{name} is written; what is in it is not shown.")
+    format!("{name} is written; its content is not shown.")
 }
 
 /// A line of the CIB or of corosync.conf with the value of a password or key masked.
@@ -60,7 +60,7 @@ mod tests {
         {
             assert!(text.lines().any(|shown| shown == line), "{line}\n{text}");
         }
-        assert_eq!(change("It", Some(old), old.trim_end()), "It stays as it is.");
-        assert!(change("It", None, "a").starts_with("It is made:\n"));
+        assert_eq!(change("It", Some(old), old.trim_end()), "It is unchanged.");
+        assert!(change("It", None, "a").starts_with("It is created:\n"));
     }
 }

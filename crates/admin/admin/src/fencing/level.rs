@@ -29,7 +29,8 @@ reports! {
         DevicesNotFound { stonith_ids: Vec<String> } =
             StonithResourcesDoNotExist("Stonith resource(s) {} do not exist", quoted_list(stonith_ids)),
         DevicesRepeated { devices: Vec<String> } = Other(
-            "{} named more than once: all devices of a level are used, and a second way needs a level of its own",
+            "{} specified more than once: all devices in a level are used, so a fallback device needs \
+             its own level",
             quoted_list(devices)
         ),
     }

@@ -11,7 +11,7 @@ use crate::{Env, Error, daemon_calls, dry_run, reports};
 reports! {
     pub enum FencingReport {
         Fenced { node: String } = Other("Node: {node} fenced"),
-        NoDevice { node: String } = Other("unable to fence '{node}'\nNo fence device is there for it"),
+        NoDevice { node: String } = Other("unable to fence '{node}'\nNo fence device targets it"),
         FenceFailed { node: String, reason: String } = Other("unable to fence '{node}'\n{reason}"),
         ConfirmRisk { node: String } = Other(
             "If node '{node}' is not powered off or it does have access to shared resources, data corruption and/or \

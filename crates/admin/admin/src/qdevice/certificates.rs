@@ -92,7 +92,7 @@ pub(super) fn init_server(paths: &Paths) -> Result<(), Error> {
     if exist(&paths.qnetd_certificates) {
         return Err(Error::failed(QdeviceReport::AlreadyInitialized { model: MODEL }));
     }
-    if is_skipped(SERVER_TOOL, "Certificates for the server of quorum devices are made.")? {
+    if is_skipped(SERVER_TOOL, "The qnetd certificates are created.")? {
         return Ok(());
     }
     program::stdout(SERVER_TOOL, &["-i"], INIT_FAILED).map(drop)
@@ -122,7 +122,7 @@ pub fn sign(paths: &Paths, request: &[u8], cluster: &str) -> Result<Vec<u8>, Err
 pub fn init_client(paths: &Paths, ca_certificate: &[u8]) -> Result<(), Error> {
     let directory = &paths.qdevice_certificates;
     destroy(directory)?;
-    if is_skipped(CLIENT_TOOL, "The certificate of the device's server is stored.")? {
+    if is_skipped(CLIENT_TOOL, "The qnetd CA certificate is stored.")? {
         return Ok(());
     }
     let path = directory.join(CA_CERTIFICATE);
@@ -134,7 +134,7 @@ pub fn init_client(paths: &Paths, ca_certificate: &[u8]) -> Result<(), Error> {
 
 pub(super) fn signing_request(paths: &Paths, cluster: &str) -> Result<Vec<u8>, Error> {
     require(&paths.qdevice_certificates)?;
-    if is_skipped(CLIENT_TOOL, "A key for the cluster is made, and a request for its certificate.")? {
+    if is_skipped(CLIENT_TOOL, "A key and a certificate request are created for the cluster.")? {
         return Ok(Vec::new());
     }
     stored(&program::stdout(CLIENT_TOOL, &["-r", "-n", cluster], INIT_FAILED)?, INIT_FAILED)
@@ -143,7 +143,7 @@ pub(super) fn signing_request(paths: &Paths, cluster: &str) -> Result<Vec<u8>, E
 /// Packs the signed certificate with its key (PKCS #12).
 pub(super) fn bundle(paths: &Paths, signed: &[u8]) -> Result<Vec<u8>, Error> {
     require(&paths.qdevice_certificates)?;
-    if is_skipped(CLIENT_TOOL, "The certificate is packed with its key.")? {
+    if is_skipped(CLIENT_TOOL, "The certificate is exported together with its key.")? {
         return Ok(Vec::new());
     }
     let file = TempFile::new(&paths.qdevice_certificates, signed, IMPORT_FAILED)?;
@@ -159,7 +159,7 @@ pub(super) fn bundle(paths: &Paths, signed: &[u8]) -> Result<Vec<u8>, Error> {
 /// When [`init_client`] has not run, or the tool fails.
 pub fn import_client(paths: &Paths, bundle: &[u8]) -> Result<(), Error> {
     require(&paths.qdevice_certificates)?;
-    if is_skipped(CLIENT_TOOL, "The cluster's certificate for the device is stored.")? {
+    if is_skipped(CLIENT_TOOL, "The cluster's qdevice certificate is stored.")? {
         return Ok(());
     }
     let file = TempFile::new(&paths.qdevice_certificates, bundle, IMPORT_FAILED)?;

@@ -41,12 +41,14 @@ reports! {
         HeuristicsWithoutExec =
             CorosyncQuorumHeuristicsEnabledWithNoExec("No exec_NAME options are specified, so heuristics are effectively disabled"),
         NodesSkipped { node_list: Vec<String>, qnetd_host: String, cluster_name: String } = Other(
-            "{} left out. When back: pcs cluster sync; and there: pcs quorum device setup_local_qnetd_certs {qnetd_host} \
-             {cluster_name}, systemctl enable --now corosync-qdevice", quoted_list(node_list)
+            "Skipped {}. Once reachable again, run: pcs cluster sync; and on each skipped node: pcs \
+             quorum device setup_local_qnetd_certs {qnetd_host} {cluster_name}, systemctl enable --now \
+             corosync-qdevice", quoted_list(node_list)
         ),
         NewServerUnknown { qnetd_host: String } = Other(
-            "'{qnetd_host}' is not known to pcs, so the nodes keep the certificates of the old host. If it is another machine: pcs \
-             host auth {qnetd_host}, then remove the device and add it again"
+            "'{qnetd_host}' is not known to pcs, so the nodes keep the certificates of the old host. \
+             If it is a different machine, run pcs host auth {qnetd_host}, then remove the device and \
+             add it again"
         ),
         FileNotSupported = LiveEnvironmentRequired("This command does not support '--corosync_conf'"),
         StatusFailed { reason: String } = CorosyncQuorumGetStatusError("Unable to get quorum status: {reason}"),

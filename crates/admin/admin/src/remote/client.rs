@@ -45,7 +45,7 @@ pub enum ReplyError {
     #[error("Error connecting to {node} - (HTTP error: {status})")]
     Status { node: String, status: u16, body: String },
     /// The status is 200, but the body is not one that pcsd sends for this request.
-    #[error("{node}: Invalid format of response ({path} was answered with '{excerpt}')")]
+    #[error("{node}: Invalid format of response ({path} returned '{excerpt}')")]
     InvalidResponse { node: String, path: String, excerpt: String },
 }
 
@@ -195,13 +195,13 @@ const SOCKET: &str = "/run/pcsd.socket";
 /// Why the local pcsd gave no usable response.
 #[derive(Debug, thiserror::Error)]
 pub enum LocalError {
-    #[error("You are no member of the group haclient, whose members may use the cluster")]
+    #[error("You must be a member of the group haclient to use the cluster")]
     NotInGroup,
     #[error("Permission denied")]
     Denied,
-    #[error("pcsd on this host answers with HTTP error {0}")]
+    #[error("The local pcsd returned HTTP error {0}")]
     Status(u16),
-    #[error("pcsd does not answer")]
+    #[error("pcsd is not responding")]
     Timeout,
     #[error(transparent)]
     Request(#[from] pcsd_client::Error),
@@ -267,7 +267,7 @@ mod tests {
         let error = classify(&host, path, 200, "<html>\n<h1>It works!</h1>".into()).unwrap_err();
         assert_eq!(
             error.to_string(),
-            "n1: Invalid format of response (remote/set_corosync_conf was answered with '<html> <h1>It works!</h1>')"
+            "n1: Invalid format of response (remote/set_corosync_conf returned '<html> <h1>It works!</h1>')"
         );
         assert!(matches!(classify(&host, path, 302, "Succeeded".into()), Err(ReplyError::Status { .. })));
     }

@@ -233,11 +233,11 @@ mod tests {
         assert_eq!(finish(&["n1"], &[], Remedy::Repeat), Ok(()));
         assert_eq!(
             finish(&["n3", "n1"], &["n2"], Remedy::RepeatWithForce).unwrap_err(),
-            "The new files are on n1, n3, and not on n2: mend that, then run this command again, with --force"
+            "The new files were stored on n1, n3, but not on n2: fix the problem, then run this command again with --force"
         );
         assert_eq!(
             finish(&[], &["n2", "n3"], Remedy::StartAll).unwrap_err(),
-            "The new files are on no node, and not on n2, n3: mend that, then run 'pcs cluster start --all'"
+            "The new files were stored on no node, but not on n2, n3: fix the problem, then run 'pcs cluster start --all'"
         );
     }
 }

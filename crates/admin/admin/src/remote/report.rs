@@ -18,7 +18,7 @@ reports! {
             NodeCommunicationErrorUnsupportedCommand("{node}: Unsupported command (HTTP error: 404), try upgrading pcsd"),
         Unsuccessful { node: String, reason: String } = NodeCommunicationCommandUnsuccessful("{node}: {reason}"),
         InvalidResponse { node: String } = InvalidResponseFormat("{node}: Invalid format of response"),
-        NoResponse { node: String } = NodeCommunicationError("{node} gave no answer"),
+        NoResponse { node: String } = NodeCommunicationError("{node} did not respond"),
     }
 }
 
@@ -85,9 +85,9 @@ reports! {
         NotForFiles { forbidden_options: [&'static str; 1] } =
             LiveEnvironmentRequired("Specified option {} is not supported in this command", quoted_list(forbidden_options)),
         Waiting { pending: Vec<String>, total: usize, elapsed_s: u64 } =
-            Other("{elapsed_s} s: {} of {total} have not answered yet: {}", pending.len(), pending.join(", ")),
+            Other("{elapsed_s} s: {} of {total} have not responded yet: {}", pending.len(), pending.join(", ")),
         Incomplete { step: Step, succeeded: Vec<String>, failed: Vec<String>, remedy: Remedy } = Other(
-            "{step} {}, and not on {}: {remedy}",
+            "{step} {}, but not on {}: {remedy}",
             if succeeded.is_empty() { "no node".into() } else { succeeded.join(", ") }, failed.join(", ")
         ),
     }
@@ -102,18 +102,18 @@ impl From<pcsd_client::known_hosts::Error> for Error {
 phrases! {
     /// A step that changes several hosts. The phrase is followed by the hosts on which it succeeded.
     pub enum Step {
-        DestroyCluster = "What was left of another cluster is gone from",
+        DestroyCluster = "The previous cluster configuration was removed on",
         EnableCluster = "The cluster is enabled on",
         StartCluster = "The cluster was started on",
         SendKnownHosts = "The cluster's hosts are known on",
-        SendFiles = "The new files are on",
-        RemoveFiles = "The old files are gone from",
-        RemoveNodeFromCib = "The node is forgotten on",
-        SendPcsdCertificate = "The new certificate is on",
-        SendCorosyncConf = "The new corosync.conf is on",
-        SyncCorosyncConf = "This node's corosync.conf is on",
-        SendQnetdCertificate = "The certificate of the device's server is on",
-        SendQdeviceCertificate = "The cluster's certificate for the device is on",
+        SendFiles = "The new files were stored on",
+        RemoveFiles = "The old files were removed on",
+        RemoveNodeFromCib = "The node was removed on",
+        SendPcsdCertificate = "The new certificate was stored on",
+        SendCorosyncConf = "The new corosync.conf was stored on",
+        SyncCorosyncConf = "This node's corosync.conf was stored on",
+        SendQnetdCertificate = "The qnetd CA certificate was stored on",
+        SendQdeviceCertificate = "The cluster's qdevice certificate was stored on",
         RemoveQdeviceCertificates = "The certificates were removed on",
         EnableQdevice = "corosync-qdevice is enabled on",
         DisableQdevice = "corosync-qdevice is disabled on",
@@ -121,32 +121,34 @@ phrases! {
         StopQdevice = "corosync-qdevice is stopped on",
         StopQdeviceForRestart = "corosync-qdevice was stopped on",
         RestartQdevice = "corosync-qdevice was started on",
-        SendSbdConfig = "SBD's settings are on",
+        SendSbdConfig = "The SBD configuration was stored on",
         EnableSbd = "sbd was enabled on",
         DisableSbd = "sbd was disabled on",
-        SendBoothConfig = "The booth configuration is on",
-        ManageService = "This is done on",
+        SendBoothConfig = "The booth configuration was stored on",
+        ManageService = "This step succeeded on",
     }
 }
 
 phrases! {
     /// What an incomplete step means, and how to complete it.
     pub enum Remedy {
-        Repeat = "mend that, then run this command again",
+        Repeat = "fix the problem, then run this command again",
         /// The earlier steps have made the hosts look like members of a cluster.
-        RepeatWithForce = "mend that, then run this command again, with --force",
-        EnableAll = "mend that, then run 'pcs cluster enable --all'",
-        StartAll = "mend that, then run 'pcs cluster start --all'",
-        ClearNode = "mend that, then run 'pcs cluster node clear NODE'",
-        Sync = "mend that, then run 'pcs cluster sync' on a node that has it",
-        RepeatSync = "mend that, then run 'pcs cluster sync' again",
-        NodeNotAdded = "the node is in no corosync.conf yet. Mend that, then run this command again",
+        RepeatWithForce = "fix the problem, then run this command again with --force",
+        EnableAll = "fix the problem, then run 'pcs cluster enable --all'",
+        StartAll = "fix the problem, then run 'pcs cluster start --all'",
+        ClearNode = "fix the problem, then run 'pcs cluster node clear NODE'",
+        Sync = "fix the problem, then run 'pcs cluster sync' on a node that has the file",
+        RepeatSync = "fix the problem, then run 'pcs cluster sync' again",
+        NodeNotAdded = "the node has not been added to corosync.conf yet. Fix the problem, then run this command again",
         QdeviceNotAdded =
-            "corosync.conf was not changed, so the cluster goes on without the device. Mend that, then run this command again",
-        QdeviceNotUpdated = "the device of old is still in corosync.conf. Mend that, then run this command again",
-        QdeviceNotRemoved = "the device is still in corosync.conf. Mend that, then run this command again",
-        StartQdevice = "the others lack its vote. There: systemctl start corosync-qdevice",
-        RestartQdevice = "the new options hold where it runs anew. On the others: systemctl restart corosync-qdevice",
-        SbdIncomplete = "SBD works when all nodes have it. Mend that, then run this command again",
+            "corosync.conf was not changed, so the cluster continues without the device. Fix the \
+             problem, then run this command again",
+        QdeviceNotUpdated = "the old device is still in corosync.conf. Fix the problem, then run this command again",
+        QdeviceNotRemoved = "the device is still in corosync.conf. Fix the problem, then run this command again",
+        StartQdevice = "the other nodes lack its vote. On those nodes, run: systemctl start corosync-qdevice",
+        RestartQdevice = "the new options apply only where it was restarted. On the other nodes, run: systemctl restart \
+            corosync-qdevice",
+        SbdIncomplete = "SBD works only if all nodes have it. Fix the problem, then run this command again",
     }
 }

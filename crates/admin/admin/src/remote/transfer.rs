@@ -12,7 +12,7 @@ use crate::{Env, Error, Report, reports};
 
 reports! {
     pub enum TransferReport {
-        MissingResult { node: String, file: String } = InvalidResponseFormat("{node}: Invalid format of response: no '{file}' in it"),
+        MissingResult { node: String, file: String } = InvalidResponseFormat("{node}: Invalid format of response: '{file}' is missing"),
         Failed { node: String, file_description: String, reason: String } =
             FileDistributionError("{node}: operation on file '{file_description}' failed: {reason}"),
     }

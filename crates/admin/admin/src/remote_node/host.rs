@@ -15,7 +15,7 @@ const SERVICE: &str = "pacemaker_remote";
 reports! {
     enum RemoteHostReport {
         Skipped { node: String } =
-            Other("'{node}' was left out: give it the file /etc/pacemaker/authkey of this host, and start {SERVICE} there"),
+            Other("'{node}' was skipped: copy /etc/pacemaker/authkey from this host to it, and start {SERVICE} there"),
         Requesting { action_list: Vec<String>, node_list: Vec<String> } =
             ServiceCommandsOnNodesStarted("Requesting {} on {}", quoted_list(action_list), quoted_list(node_list)),
         Succeeded { node: String, service_command_description: String } =
@@ -51,7 +51,7 @@ pub(super) fn prepare(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
                 service_list: vec![SERVICE.into()],
             });
             issues.push(report.try_next(format!(
-                "install the package pacemaker-remote on {node}, then this command again"
+                "install the package pacemaker-remote on {node}, then run this command again"
             )));
         }
         issues.extend(hosts::in_use(&node, &state).map(Report::new));

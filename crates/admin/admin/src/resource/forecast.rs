@@ -12,8 +12,8 @@ use crate::{Error, reports};
 
 reports! {
     pub enum ForecastReport {
-        Failed { reason: String } = Other("cannot simulate it: {reason}"),
-        NoResult = Other("the move could not be tried beforehand"),
+        Failed { reason: String } = Other("unable to simulate the change: {reason}"),
+        NoResult = Other("the move could not be simulated"),
     }
 }
 

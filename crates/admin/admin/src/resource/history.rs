@@ -24,11 +24,11 @@ reports! {
         ),
         /// `details` is `reason` with any further explanation; `exit_status` is what Pacemaker's tools exit with.
         RequestFailed { reason: String, details: String, exit_status: i32 } =
-            Other("unable to talk to the cluster manager: {reason}"),
+            Other("unable to connect to Pacemaker: {reason}"),
         CleanedUp { resource: String, node: String } = Other("Cleaned up {resource} on {node}"),
         CleanedUpAll { node: Option<String> } = Other("Cleaned up all resources on {}", node.as_deref().unwrap_or("all nodes")),
         FailCountsReset { resource: String, node: Option<String> } = Other(
-            "Reset the fail counts of {resource} on {}; there is no history to forget",
+            "Reset the fail counts of {resource} on {}; it has no operation history to clear",
             node.as_deref().unwrap_or("all nodes")
         ),
     }

@@ -42,8 +42,8 @@ reports! {
         SeveralInstances { resource_id: String } =
             Other("more than one instance of resource '{resource_id}' is running, thus the resource cannot be moved"),
         AlreadyThere { resource_id: String, node: String } = Other(
-            "cannot move resource '{resource_id}'\ncrm_resource: Error performing operation: Requested item already exists\n\
-             it is on node '{node}' already"
+            "cannot move resource '{resource_id}'\ncrm_resource: Error performing operation: Requested \
+             item already exists\nit is already running on node '{node}'"
         ),
         Banned { constraint_id: String, resource_id: String, node: String, promoted_only: bool } = Other(
             "Creating location constraint '{constraint_id}' with a score of -INFINITY for resource {resource_id} on {node}.\n\

@@ -241,7 +241,7 @@ pub fn test_watchdog(env: &mut Env<'_>, watchdog: Option<&str>) -> Result<(), Er
     let arguments: Vec<&str> =
         ["test-watchdog"].into_iter().chain(watchdog.into_iter().flat_map(|path| ["-w", path])).collect();
     let finished = program::run(PROGRAM, &arguments)?;
-    if dry_run::instead(|| "The watchdog resets this host at once.".into()) {
+    if dry_run::instead(|| "The watchdog resets this host immediately.".into()) {
         dry_run::expect(dry_run::Event::Lost(None));
         return Ok(());
     }

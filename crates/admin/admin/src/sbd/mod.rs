@@ -48,8 +48,8 @@ reports! {
              make this change."
         ),
         Untested = Other(
-            "SBD's daemon has not been tried with Relevo's manager yet, and resets a node that it takes for unhealthy. Start the \
-             cluster where that does no harm"
+            "The sbd daemon has not been validated with Relevo yet, and it resets any node that it \
+             considers unhealthy. Test the cluster where a reset does no harm"
         ),
         WatchdogNotValidated = SbdWatchdogValidationInactive("Not validating the watchdog"),
         Checking = SbdCheckStarted("Running SBD pre-enabling checks..."),
@@ -222,7 +222,8 @@ fn problems(name: &str, response: &Value) -> Vec<Report> {
     if !is_installed {
         let report =
             Report::new(HostCheckReport::NotInstalled { node: node(), service_list: vec!["sbd".into()] });
-        found.push(report.try_next(format!("install the package sbd on {name}, then this command again")));
+        found
+            .push(report.try_next(format!("install the package sbd on {name}, then run this command again")));
     }
     let watchdog = &response["watchdog"];
     if watchdog["exist"] == false {

@@ -8,7 +8,9 @@ use base::iso8601::Zone;
 use corosync_client::{Cmap, Value};
 use pacemaker_client::Overview;
 use scheduler::{Cluster, Options};
-use status::{Outside, Sections, Show, tree};
+use status::silenced::{Silenced, Topic};
+use status::{Notice, Outside, Sections, Show, tree};
+pub(crate) use warnings::risky_devices;
 use xml::Document;
 
 use crate::cluster::conf;
@@ -105,11 +107,14 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     let mut cluster = unpack(&overview);
     let fencing = status::fencing::known(overview.fence_history("pcs"));
     let mut warnings = warnings::of_configuration(&overview.cib, has_sbd);
-    let mut notices = Vec::new();
+    let (mut notices, silenced) = (Vec::new(), Silenced::of(&overview.cib));
     if overview.manager.is_some() {
         warnings.extend(status::unsupported(&overview.cib).iter().map(ToString::to_string));
         notices = status::notices(&cluster, || fencing.clone());
-        warnings.extend(notices.iter().map(ToString::to_string));
+        let is_accepted = !cluster.config.fencing_enabled && silenced.covers(&Topic::Protection.of(""));
+        let shown =
+            notices.iter().filter(|notice| !(is_accepted && matches!(notice, Notice::Unprotected(_))));
+        warnings.extend(shown.map(ToString::to_string));
     }
     let items = status::sections(&mut cluster, &show, &sections, &Outside { fencing, ..Outside::default() });
     // The section of bans has unpacked them already.
@@ -121,6 +126,10 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
         // Corosync and Pacemaker are the first two.
         let is_started = daemons.iter().take(2).all(|(_, is_enabled)| *is_enabled);
         warnings.extend(warnings::of_running_cluster(env, &overview.cib, is_started, &notices));
+    }
+    let keys: Vec<String> = silenced.keys().map(ToString::to_string).collect();
+    if detail && !keys.is_empty() {
+        warnings.push(format!("Silenced warnings: {} (see 'relevo warnings')", keys.join(", ")));
     }
     if !warnings.is_empty() {
         lines.push(String::new());

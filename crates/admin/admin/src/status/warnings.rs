@@ -10,8 +10,9 @@ use pacemaker_client::LostChanges;
 use scheduler::{Cluster, Level};
 use simulate::why::ReasonKind;
 use status::protection::{Gap, Verdict};
+use status::silenced::{Key, Silenced, Topic};
 use status::{Notice, Remedy};
-use xml::{Document, Element};
+use xml::Document;
 
 use crate::Env;
 use crate::cluster::conf;
@@ -25,7 +26,8 @@ const ALWAYS_CYCLING: &[&str] = &["fence_sbd", "fence_heuristics_ping"];
 /// The warnings that follow from the configuration alone.
 pub(super) fn of_configuration(cib: &Document, has_sbd: bool) -> Vec<String> {
     let mut found = of_devices(cib, has_sbd);
-    let moved = moved_resources(cib);
+    let (mut moved, silenced) = (moved_resources(cib), Silenced::of(cib));
+    moved.retain(|id| !silenced.covers(&Topic::LeftOver.of(id)));
     if !moved.is_empty() {
         found.push(format!(
             "Following resources have been moved and their move constraints are still in place: {}",
@@ -45,33 +47,46 @@ fn of_devices(cib: &Document, has_sbd: bool) -> Vec<String> {
     let mut found = Vec::new();
     let switch = |name| properties::configured(cib, name);
     let enabled = switch("fencing-enabled").or(switch("stonith-enabled")).is_none_or(is_true);
-    let devices: Vec<_> = find::all(cib).into_iter().filter(|r| find::is_stonith(*r)).collect();
-    if enabled && devices.is_empty() && !has_sbd {
+    if enabled && !find::all(cib).into_iter().any(find::is_stonith) && !has_sbd {
         found.push("No stonith devices and stonith-enabled is not false".to_string());
     }
-    // Check all sets, because a rule may select a different one on each node.
-    let with = |name: &str, is_bad: &dyn Fn(&str, &str) -> bool| {
-        let is_so = |device: &&Element<'_>| {
-            let mut values = nvset::own_pairs(**device, SetKind::Instance)
-                .filter(|pair| pair.is_named(name))
-                .filter_map(NvPair::value);
-            values.any(|value| is_bad(device.attr("type").unwrap_or_default(), value))
-        };
-        let ids: Vec<&str> = devices.iter().filter(is_so).filter_map(|device| device.attr("id")).collect();
+    let risky = risky_devices(cib);
+    let with = |topic: Topic| {
+        let ids: Vec<&str> =
+            risky.iter().filter(|key| key.topic == topic).filter_map(|key| key.subject.as_deref()).collect();
         (!ids.is_empty()).then(|| quoted_list(ids))
     };
-    found.extend(with("action", &|_, value| !value.is_empty()).map(|list| {
+    found.extend(with(Topic::FenceAction).map(|list| {
         format!(
             "Following stonith devices have the 'action' option set, it is recommended to set 'pcmk_off_action', \
              'pcmk_reboot_action' instead: {list}"
         )
     }));
-    found.extend(with("method", &|agent, value| value == "cycle" && !ALWAYS_CYCLING.contains(&agent)).map(|list| {
+    found.extend(with(Topic::FenceCycle).map(|list| {
         format!(
             "Following stonith devices have the 'method' option set to 'cycle' which is potentially dangerous, please \
              consider using 'onoff': {list}"
         )
     }));
+    found
+}
+
+/// The fence devices with discouraged options, except for the silenced ones.
+pub(crate) fn risky_devices(cib: &Document) -> Vec<Key> {
+    let mut found = Vec::new();
+    for device in find::all(cib).into_iter().filter(|resource| find::is_stonith(*resource)) {
+        let [id, agent] = ["id", "type"].map(|name| device.attr(name).unwrap_or_default());
+        // Check all sets, because a rule may select a different one on each node.
+        let pairs = || nvset::own_pairs(device, SetKind::Instance).filter_map(NvPair::entry);
+        if pairs().any(|(name, value)| name == "action" && !value.is_empty()) {
+            found.push(Topic::FenceAction.of(id));
+        }
+        if pairs().any(|pair| pair == ("method", "cycle")) && !ALWAYS_CYCLING.contains(&agent) {
+            found.push(Topic::FenceCycle.of(id));
+        }
+    }
+    let silenced = Silenced::of(cib);
+    found.retain(|key| !silenced.covers(key));
     found
 }
 
@@ -132,24 +147,14 @@ fn advice(
     let causes: Vec<_> =
         snapshot.causes().into_iter().filter(|cause| !snapshot.is_lack_of_quorum(cause.reason)).collect();
     let next = |remedy: Option<&Remedy>| remedy.map(|remedy| format!(". Next: {remedy}")).unwrap_or_default();
-    let stopped = causes.iter().filter_map(|snapshot::Cause { reason, stopped, following }| {
-        // A command for one of several resources would not be enough.
-        let is_enough = |remedy: &&Remedy| {
-            stopped.len() == 1 || remedy.resource().is_none_or(|id| !stopped.contains(&id))
-        };
-        let ids = [stopped.as_slice(), following].concat();
-        let verb = if ids.len() == 1 { "does" } else { "do" };
-        let line = format!(
-            "{} {verb} not run: {reason}{}",
-            ids.join(", "),
-            next(reason.remedy.as_ref().filter(is_enough))
-        );
-        (!is_reported(&reason.kind) && !is_failed_device(&ids)).then_some(line)
-    });
+    let stopped = causes
+        .iter()
+        .filter(|cause| !is_reported(&cause.reason.kind) && !is_failed_device(&cause.stopped))
+        .map(|cause| format!("{cause}{}", next(cause.remedy())));
     let is_new = |warning: &&snapshot::Warning| {
-        let has_new_remedy =
-            warning.remedy.is_none() || causes.iter().all(|cause| cause.reason.remedy != warning.remedy);
-        warning.is_for_status() && has_new_remedy && !warning.reason().is_some_and(is_reported)
+        warning.is_for_status()
+            && !snapshot.is_repeated(warning)
+            && !warning.reason().is_some_and(is_reported)
     };
     let risks = snapshot
         .warnings
@@ -162,17 +167,18 @@ fn advice(
 fn lost_changes(lost: &LostChanges) -> String {
     let LostChanges { file, show_command, apply_command } = lost;
     format!(
-        "Changes made on this node gave way to the configuration of others after a split; to see them: {show_command}; \
-         to make them now: {apply_command}; then delete {file}"
+        "Changes made on this node during a network partition were superseded by the other nodes' \
+         configuration; to view them: {show_command}; to apply them again: {apply_command}; then \
+         delete {file}"
     )
 }
 
-/// Warns if the quorum device does not vote for this node, which would cost quorum at the next node failure.
+/// Warns if the quorum device is not voting for this node, which would cost quorum at the next node failure.
 fn silent_device(env: &Env<'_>) -> Option<String> {
     conf::read(env.paths).ok()?.quorum_device()?;
     let votes = corosync_client::VoteQuorum::open().ok()?.info(NodeId::NONE).ok()?;
     (votes.flags & corosync_client::info_flags::DEVICE_CAST_VOTE == 0)
-        .then(|| "The quorum device does not vote for this node. Next: pcs quorum device status".to_string())
+        .then(|| "The quorum device is not voting for this node. Next: pcs quorum device status".to_string())
 }
 
 #[cfg(test)]
@@ -259,7 +265,7 @@ mod tests {
         let lines = advice(&Document::parse(&text).unwrap(), None, None, &[]);
         assert_eq!(lines.len(), 1, "{lines:?}");
         assert!(
-            lines[0].starts_with("a does not run: ") && lines[0].ends_with("Next: pcs resource clear a"),
+            lines[0].starts_with("a cannot run: ") && lines[0].ends_with("Next: pcs resource clear a"),
             "{lines:?}"
         );
     }

@@ -19,7 +19,7 @@ pub const COMMANDS: &[Command] = &[
         path: "alert create",
         synopsis: "path=<path> [id=<alert id>] [description=<description>] [options [<option>=<value>]...] \
                    [meta [<meta option>=<value>]...]",
-        about: "Let a program be told of events.",
+        about: "Create an alert, which runs a program on cluster events.",
         options: &["-f"],
         run: create,
     },
@@ -27,7 +27,7 @@ pub const COMMANDS: &[Command] = &[
         path: "alert update",
         synopsis: "<alert id> [path=<path>] [description=<description>] [options [<option>=<value>]...] \
                    [meta [<meta option>=<value>]...]",
-        about: "Change an alert; an empty value removes one.",
+        about: "Update an alert; an empty value removes an option.",
         options: &["-f"],
         run: update,
     },
@@ -49,7 +49,7 @@ pub const COMMANDS: &[Command] = &[
         path: "alert recipient add",
         synopsis: "<alert id> value=<value> [id=<recipient id>] [description=<description>] \
                    [options [<option>=<value>]...] [meta [<meta option>=<value>]...]",
-        about: "Add somebody whom the program of an alert is to tell.",
+        about: "Add a recipient to an alert.",
         options: &["-f", "--force"],
         run: add_recipient,
     },
@@ -57,7 +57,7 @@ pub const COMMANDS: &[Command] = &[
         path: "alert recipient update",
         synopsis: "<recipient id> [value=<value>] [description=<description>] [options [<option>=<value>]...] \
                    [meta [<meta option>=<value>]...]",
-        about: "Change a recipient; an empty value removes one.",
+        about: "Update a recipient; an empty value removes an option.",
         options: &["-f", "--force"],
         run: update_recipient,
     },

@@ -13,16 +13,16 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "config backup",
         synopsis: "[<file>]",
-        about: "Pack the files of this node's cluster into a file (tar.bz2), without a name to standard output: the \
-                configurations of cluster and engine, keys, and permissions.",
+        about: "Back up the cluster configuration to a tar.bz2 file, or to standard output if no file is \
+            given. The backup contains the CIB, corosync.conf, keys and permissions.",
         options: &["--force"],
         run: backup,
     },
     Command {
         path: "config restore",
         synopsis: "[--local] [<file>]",
-        about: "Bring back what 'pcs config backup' has packed, on all nodes that are in it, with --local on this one. The \
-                cluster must be stopped. Without a file, standard input is read.",
+        about: "Restore a backup made by 'pcs config backup' on all nodes listed in it, or with --local on \
+            this node only. The cluster must be stopped. If no file is given, read standard input.",
         options: &["--local"],
         run: restore,
     },

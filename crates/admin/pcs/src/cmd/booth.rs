@@ -10,7 +10,7 @@ use crate::router::Command;
 use crate::words::{groups, joined, pairs};
 
 const NAME: &[&str] = &["--name"];
-const SHOWN: &str = "Show the tickets, the other daemons, and the one on this host.";
+const SHOWN: &str = "Show the status of the booth tickets, peers and local daemon.";
 const FILES: &[&str] = &["--booth-conf", "--booth-key", "--name"];
 const FORCED: &[&str] = &["--booth-conf", "--booth-key", "--force", "--name"];
 const REMOVAL: &[&str] = &["-f", "--force", "--future", "--name", "--no-stop"];
@@ -19,7 +19,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "booth setup",
         synopsis: "sites <address> <address> [<address>...] [arbitrators <address>...] [--force]",
-        about: "Write a booth configuration for at least two sites, with a new key. The number of all peers must be odd.",
+        about: "Create a booth configuration and key for at least two sites. The total number of peers must be odd.",
         options: FORCED,
         run: setup,
     },
@@ -61,14 +61,14 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "booth create ip",
         synopsis: "<address>",
-        about: "Let the cluster run booth with this address: a group of an address and the booth service.",
+        about: "Create a resource group that runs booth in the cluster on this virtual IP.",
         options: &["-f", "--force", "--name"],
         run: create,
     },
     Command {
         path: "booth delete",
         synopsis: "[--no-stop] [--future]",
-        about: "Remove the resources that 'pcs booth create' made.",
+        about: "Remove the resources created by 'pcs booth create'.",
         options: REMOVAL,
         run: remove,
     },
@@ -89,63 +89,64 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "booth ticket grant",
         synopsis: "<ticket> [<site address>]",
-        about: "Grant a ticket to a site, without an address to the local one. Take it from its holder first.",
+        about: "Grant a ticket to a site (default: the local site). Revoke it from its current holder first.",
         options: NAME,
         run: |context, words| set_granted(context, words, true),
     },
     Command {
         path: "booth ticket revoke",
         synopsis: "<ticket> [<site address>]",
-        about: "Take a ticket from a site, without an address from the local one.",
+        about: "Revoke a ticket from a site (default: the local site).",
         options: NAME,
         run: |context, words| set_granted(context, words, false),
     },
     Command {
         path: "booth ticket cleanup",
         synopsis: "[<ticket>]",
-        about: "Let this cluster forget a ticket; without a name all that booth has made and that are in its configuration no more.",
+        about: "Remove a ticket from the CIB. If no ticket is given, remove all booth tickets that are no \
+            longer in the booth configuration.",
         options: NAME,
         run: cleanup,
     },
     Command {
         path: "booth ticket standby",
         synopsis: "<ticket>",
-        about: "Stop in order what depends on a ticket in this cluster, before it is taken away.",
+        about: "Put a ticket in standby, so that its dependent resources stop gracefully before it is revoked.",
         options: &[],
         run: |context, words| set_standby(context, words, true),
     },
     Command {
         path: "booth ticket unstandby",
         synopsis: "<ticket>",
-        about: "End the standby of a ticket.",
+        about: "Take a ticket out of standby.",
         options: &[],
         run: |context, words| set_standby(context, words, false),
     },
     Command {
         path: "booth sync",
         synopsis: "[--skip-offline]",
-        about: "Give the booth configuration of this node to all nodes of the cluster.",
+        about: "Send this node's booth configuration to all cluster nodes.",
         options: &["--booth-conf", "--booth-key", "--name", "--skip-offline"],
         run: |context, _| with_instance(context, sync::sync),
     },
     Command {
         path: "booth enable",
         synopsis: "",
-        about: "Let booth start with this host: for arbitrators. In a cluster it is a resource.",
+        about: "Enable the booth service at boot. Use this on arbitrators; in a cluster, booth runs as a resource.",
         options: NAME,
         run: |context, _| control(context, Action::Enable),
     },
     Command {
         path: "booth disable",
         synopsis: "",
-        about: "Do not let it start with this host.",
+        about: "Disable the booth service at boot.",
         options: NAME,
         run: |context, _| control(context, Action::Disable),
     },
     Command {
         path: "booth start",
         synopsis: "",
-        about: "Start booth on this host: for arbitrators.",
+        about: "Start the booth service on this host (for arbitrators).",
         options: NAME,
         run: |context, _| control(context, Action::Start),
     },
@@ -159,7 +160,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "booth pull",
         synopsis: "<node>",
-        about: "Take over the booth configuration of another host.",
+        about: "Fetch the booth configuration from another host.",
         options: NAME,
         run: pull,
     },

@@ -14,7 +14,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "config checkpoint",
         synopsis: "",
-        about: "List the earlier configurations that this node keeps.",
+        about: "List the configuration checkpoints saved on this node.",
         options: &[],
         run: list,
     },
@@ -28,21 +28,21 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "config checkpoint view",
         synopsis: "<checkpoint number>",
-        about: "Show an earlier configuration.",
+        about: "Show a configuration checkpoint.",
         options: &[],
         run: view,
     },
     Command {
         path: "config checkpoint diff",
         synopsis: "<checkpoint number> <checkpoint number>",
-        about: "Show what differs between two earlier configurations; 'live' stands for the present one.",
+        about: "Show the differences between two checkpoints; 'live' means the current configuration.",
         options: &["-f"],
         run: diff,
     },
     Command {
         path: "config checkpoint restore",
         synopsis: "<checkpoint number>",
-        about: "Bring an earlier configuration back; the state of the cluster stays.",
+        about: "Restore the configuration from a checkpoint; the cluster status is kept.",
         options: &["-f"],
         run: restore,
     },

@@ -22,7 +22,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "quorum expected-votes",
         synopsis: "<votes>",
-        about: "Tell the engine of this cluster how many votes to expect, until it is restarted.",
+        about: "Set the expected votes of the live cluster until Corosync restarts.",
         options: &[],
         run: quorum::expected_votes,
     },

@@ -26,7 +26,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "resource defaults",
         synopsis: "<name>=<value>...",
-        about: "Older spelling of 'pcs resource defaults update'.",
+        about: "Deprecated alias of 'pcs resource defaults update'.",
         options: OPTIONS,
         run: |c, w| legacy_update(c, w, Section::Resources),
     },
@@ -75,7 +75,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "resource op defaults",
         synopsis: "<name>=<value>...",
-        about: "Older spelling of 'pcs resource op defaults update'.",
+        about: "Deprecated alias of 'pcs resource op defaults update'.",
         options: OPTIONS,
         run: |c, w| legacy_update(c, w, Section::Operations),
     },
@@ -124,7 +124,7 @@ pub fn lines(doc: &Document, section: Section, full: bool, with_expired: bool, d
 
 fn config(context: &mut Context<'_>, words: &[String], section: Section) -> Outcome {
     if let Some(word) = words.first() {
-        return Err(Failure::usage(format!("'{word}' is no default and no command")));
+        return Err(Failure::usage(format!("'{word}' is neither a name=value pair nor a command")));
     }
     let format = Format::of(context)?;
     let (full, all) = (context.options.has("--full"), context.options.has("--all"));

@@ -24,14 +24,15 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "dr set-recovery-site",
         synopsis: "<recovery site node>",
-        about: "Let the cluster of that node be the recovery site of this one. Its nodes must be known ('pcs host auth').",
+        about: "Set the cluster of the given node as this cluster's recovery site. Its nodes must be \
+            authenticated ('pcs host auth').",
         options: &[],
         run: set,
     },
     Command {
         path: "dr destroy",
         synopsis: "",
-        about: "Forget on the nodes of all sites that they belong together.",
+        about: "Remove the disaster recovery configuration from the nodes of all sites.",
         options: &["--skip-offline"],
         run: destroy,
     },

@@ -11,36 +11,36 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "stonith fence",
         synopsis: "<node> [--off]",
-        about: "Reboot a node by its fence devices; with --off switch it off.",
+        about: "Fence a node: reboot it, or with --off power it off.",
         options: &["--off"],
         run: fence,
     },
     Command {
         path: "stonith confirm",
         synopsis: "<node> [--yes]",
-        about: "Tell the cluster that a node is off, because you have looked. If it is not, its resources run twice and \
-                data may be damaged. With --yes without a question.",
+        about: "Confirm that a node is powered off, after you have verified it. If it is still running, its \
+            resources run on two nodes and data may be corrupted. --yes skips the confirmation prompt.",
         options: &["--yes", "--force"],
         run: confirm,
     },
     Command {
         path: "stonith history show",
         synopsis: "[<node>]",
-        about: "Show what was fenced: of one node, or of all.",
+        about: "Show the fencing history of one node or of all nodes.",
         options: &[],
         run: history,
     },
     Command {
         path: "stonith history cleanup",
         synopsis: "[<node>]",
-        about: "Forget what was fenced: of one node, or of all.",
+        about: "Clear the fencing history of one node or of all nodes.",
         options: &[],
         run: cleanup,
     },
     Command {
         path: "stonith history update",
         synopsis: "",
-        about: "Let all nodes exchange what they know of fencing.",
+        about: "Synchronize the fencing history between all nodes.",
         options: &[],
         run: update,
     },

@@ -14,16 +14,17 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "host auth",
         synopsis: "(<host name> [addr=<address>[:<port>]])... [-u <username>] [-p <password>] [--token <file>]",
-        about: "Log in to the node daemons of the hosts and remember their tokens; other commands then \
-                reach them. Without -u and -p the name and password are asked for. With --token, the hosts have been told \
-                the token in that file ('pcs pcsd accept_token').",
+        about: "Authenticate to pcsd on the hosts and store their tokens for later commands. Without -u and \
+            -p, prompt for the user name and password. With --token, use the token in that file, which \
+            the hosts must already accept ('pcs pcsd accept_token').",
         options: &["-u", "-p", "--token"],
         run: auth,
     },
     Command {
         path: "host deauth",
         synopsis: "[<host name>]...",
-        about: "Forget the tokens of hosts, without a name of all hosts. In a cluster all its nodes forget them.",
+        about: "Remove the stored tokens of the given hosts (default: all hosts). In a cluster, they are \
+            removed on all nodes.",
         options: &[],
         run: deauth,
     },
@@ -125,7 +126,7 @@ fn ask(question: &str, shown: bool) -> Result<String, Failure> {
     }
     match read {
         Ok(1..) => Ok(line.trim_end_matches(['\n', '\r']).to_string()),
-        _ => Err(Failure::error("no input: give the name with -u and the password with -p")),
+        _ => Err(Failure::error("no input: specify the user name with -u and the password with -p")),
     }
 }
 

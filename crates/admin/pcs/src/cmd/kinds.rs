@@ -27,11 +27,11 @@ fn refuse(context: &mut Context<'_>, ids: &[String], devices: bool, what: &str, 
     }
     // No other command would accept a tag that has both kinds.
     if ids.iter().filter(|id| is_wrong(id)).all(|id| find::resource(&doc, id).is_none()) {
-        context.warn(format!("The tag has {what} too, and this command changes them as well"));
+        context.warn(format!("The tag also contains {what}, which this command changes as well"));
         return Ok(());
     }
     if !instead.is_empty() && context.is_v011() {
-        context.deprecated(format!("Use '{instead}': this command is not for {what}"));
+        context.deprecated(format!("Use '{instead}': this command does not apply to {what}"));
         return Ok(());
     }
     let hint = if instead.is_empty() { String::new() } else { format!(" Please use '{instead}' instead.") };

@@ -20,15 +20,15 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "stonith level add",
         synopsis: "<level> <target> <stonith id> [stonith id]... [id=<level id>]",
-        about: "Let devices fence a target at a level: lower levels are tried first, all devices of a \
-                level must succeed. The target is a node, regexp%<pattern>, or attrib%<name>=<value>.",
+        about: "Add a fencing level for a target. Lower levels are tried first, and all devices in a level \
+            must succeed. The target is a node, regexp%<pattern>, or attrib%<name>=<value>.",
         options: &["-f", "--force"],
         run: add,
     },
     Command {
         path: "stonith level delete",
         synopsis: "<level> [target <target>] [stonith <stonith id>...]",
-        about: "Remove a fencing level, or only that of a target or of these devices.",
+        about: "Remove a fencing level, optionally only for a target or for the given devices.",
         options: &["-f"],
         run: delete,
     },
@@ -42,7 +42,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "stonith level clear",
         synopsis: "[target <target> | stonith <stonith id>...]",
-        about: "Remove the fencing levels of a target or of these devices, without either all.",
+        about: "Remove the fencing levels of a target or of the given devices (default: all levels).",
         options: &["-f"],
         run: clear,
     },
@@ -87,7 +87,7 @@ fn incomplete(context: &mut Context<'_>, words: &[&String]) -> Failure {
     let line: Vec<&str> = given.chain(parts.iter().skip(words.len()).map(|(_, example)| *example)).collect();
     let next = match device {
         Some(_) => format!("pcs stonith level add {}", line.join(" ")),
-        None => "there is no fence device yet: pcs stonith create".to_string(),
+        None => "no fence device is configured yet: pcs stonith create".to_string(),
     };
     context.hint(format!("missing: {}. Try: {next}", missing.join(", ")));
     Failure::USAGE
@@ -217,7 +217,7 @@ mod tests {
         );
         let all = "missing: the level, the node, the fence device. Try: ";
         assert_eq!(hint(&doc, ""), format!("{all}pcs stonith level add 1 nodo1.example.com F"));
-        assert!(hint(&cib(""), "").ends_with("there is no fence device yet: pcs stonith create"));
+        assert!(hint(&cib(""), "").ends_with("no fence device is configured yet: pcs stonith create"));
     }
 
     /// As pcs 0.12.3 does it.

@@ -23,39 +23,37 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "node maintenance",
         synopsis: "[--all | <node>...] [--wait[=n]]",
-        about: "Leave everything on the nodes as it is: the cluster neither starts nor stops nor \
-                watches anything there. Without a node: this one. With --wait, wait up to n seconds \
-                until the cluster has settled.",
+        about: "Put nodes in maintenance mode (default: the local node): the cluster does not start, stop or \
+            monitor resources there. With --wait, wait up to n seconds for the cluster to settle.",
         options: SWITCH,
         run: |c, w| set_mode(c, w, Mode::Maintenance, true),
     },
     Command {
         path: "node unmaintenance",
         synopsis: "[--all | <node>...] [--wait[=n]]",
-        about: "End maintenance of the nodes, without a node: of this one.",
+        about: "Take nodes out of maintenance mode (default: the local node).",
         options: SWITCH,
         run: |c, w| set_mode(c, w, Mode::Maintenance, false),
     },
     Command {
         path: "node standby",
         synopsis: "[--all | <node>...] [--wait[=n]]",
-        about: "Move everything away from the nodes and keep them free of resources. Without a node: \
-                this one. With --wait, wait up to n seconds until the cluster has settled.",
+        about: "Put nodes in standby (default: the local node): their resources move to other nodes. With \
+            --wait, wait up to n seconds for the cluster to settle.",
         options: SWITCH,
         run: |c, w| set_mode(c, w, Mode::Standby, true),
     },
     Command {
         path: "node unstandby",
         synopsis: "[--all | <node>...] [--wait[=n]]",
-        about: "Let the nodes run resources again, without a node: this one.",
+        about: "Take nodes out of standby (default: the local node).",
         options: SWITCH,
         run: |c, w| set_mode(c, w, Mode::Standby, false),
     },
     Command {
         path: "node utilization",
         synopsis: "[[<node>] [--name <name>] | (--output-format text|cmd|json) | <node> <name>=<value> ...]",
-        about: "Show or set what the nodes have to offer (see placement-strategy). An empty value \
-                removes an entry.",
+        about: "Show or set the capacity of nodes (see placement-strategy). An empty value removes an attribute.",
         options: &["-f", "--name", "--output-format"],
         run: utilization,
     },

@@ -23,8 +23,8 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "resource op delete",
         synopsis: "<resource> <action> [<name>=<value>]... | <operation id>",
-        about: "Remove an operation. Action and properties must match exactly; with the action \
-                alone all operations of that name go.",
+        about: "Remove an operation. The action and properties must match exactly; if only the action is \
+            given, all operations with that name are removed.",
         options: &["-f"],
         run: |c, w| {
             resources_only(c, w.get(..1).unwrap_or_default(), "pcs stonith op delete")?;

@@ -22,37 +22,35 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "property defaults",
         synopsis: "[<property>...] [--full]",
-        about: "Show what counts for properties that are not set.",
+        about: "Show the default values of properties.",
         options: &["--full"],
         run: defaults,
     },
     Command {
         path: "property describe",
         synopsis: "[<property>...] [--output-format text|json] [--full]",
-        about: "Say what properties are for, what values they take, and what counts when they are not set. With --full \
-                also those for experts.",
+        about: "Show the description, allowed values and default of properties. --full includes advanced properties.",
         options: &["--full", "--output-format"],
         run: describe,
     },
     Command {
         path: "property get_cluster_properties_definition",
         synopsis: "",
-        about: "Older spelling of 'pcs property describe --output-format=json'.",
+        about: "Deprecated alias of 'pcs property describe --output-format=json'.",
         options: &[],
         run: definition,
     },
     Command {
         path: "property set",
         synopsis: "<property>=[<value>] ... [--force]",
-        about: "Set properties. An empty value takes the property out of the configuration. \
-                Unknown properties and values need --force.",
+        about: "Set properties. An empty value removes a property. Unknown properties and values require --force.",
         options: &["-f", "--force"],
         run: set,
     },
     Command {
         path: "property unset",
         synopsis: "<property> ... [--force]",
-        about: "Take properties out of the configuration.",
+        about: "Remove properties from the configuration.",
         options: &["-f", "--force"],
         run: unset,
     },

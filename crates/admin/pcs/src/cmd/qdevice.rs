@@ -14,7 +14,7 @@ use crate::router::Command;
 const MAX_CERTIFICATE_BYTES: u64 = 1 << 20;
 
 const SHOWN: &str =
-    "Show the server of quorum devices on this host and the clusters that use it, or one of them.";
+    "Show the status of the local quorum device provider (qnetd), for all clusters or for the given one.";
 
 pub const COMMANDS: &[Command] = &[
     Command {
@@ -34,64 +34,65 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "qdevice setup model",
         synopsis: "<device model> [--enable] [--start]",
-        about: "Make this host the server of quorum devices: give it certificates. The model is 'net'. Clusters use it after \
-                'pcs quorum device add'; the host must be in none of them.",
+        about: "Configure this host as a quorum device provider and create its certificates. The model is \
+            'net'. Clusters connect to it with 'pcs quorum device add'; the host must not be a node of \
+            those clusters.",
         options: &["--enable", "--start"],
         run: setup,
     },
     Command {
         path: "qdevice destroy",
         synopsis: "<device model>",
-        about: "Stop the server of quorum devices on this host for good, and remove its certificates.",
+        about: "Permanently stop the local quorum device provider and remove its certificates.",
         options: &["--force"],
         run: destroy,
     },
     Command {
         path: "qdevice start",
         synopsis: "<device model>",
-        about: "Start the server of quorum devices on this host.",
+        about: "Start the local quorum device provider.",
         options: &[],
         run: |context, words| control(context, words, Action::Start),
     },
     Command {
         path: "qdevice stop",
         synopsis: "<device model>",
-        about: "Stop it; with --force also while clusters use it.",
+        about: "Stop the local quorum device provider; with --force, even if clusters are using it.",
         options: &["--force"],
         run: |context, words| control(context, words, Action::Stop),
     },
     Command {
         path: "qdevice kill",
         synopsis: "<device model>",
-        about: "End it by force.",
+        about: "Kill the local quorum device provider.",
         options: &[],
         run: kill,
     },
     Command {
         path: "qdevice enable",
         synopsis: "<device model>",
-        about: "Let it start with this host.",
+        about: "Enable the quorum device provider at boot.",
         options: &[],
         run: |context, words| control(context, words, Action::Enable),
     },
     Command {
         path: "qdevice disable",
         synopsis: "<device model>",
-        about: "Do not let it start with this host.",
+        about: "Disable the quorum device provider at boot.",
         options: &[],
         run: |context, words| control(context, words, Action::Disable),
     },
     Command {
         path: "qdevice sign-net-cert-request",
         synopsis: "[<request>]",
-        about: "Sign what a cluster asks for; the node daemon calls it.",
+        about: "Sign a cluster's certificate request (internal, called by pcsd).",
         options: &["--name"],
         run: sign,
     },
     Command {
         path: "qdevice net-client setup",
         synopsis: "[<certificate>]",
-        about: "Take the certificate of the device's server; the node daemon calls it.",
+        about: "Install the qnetd CA certificate (internal, called by pcsd).",
         options: &[],
         run: |context, words| {
             let authority = input(words, "qnetd CA certificate")?;
@@ -101,7 +102,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "qdevice net-client import-certificate",
         synopsis: "[<certificate>]",
-        about: "Take the cluster's certificate for its quorum device; the node daemon calls it.",
+        about: "Import the cluster's qdevice certificate (internal, called by pcsd).",
         options: &[],
         run: |context, words| {
             let bundle = input(words, "qnetd client certificate")?;

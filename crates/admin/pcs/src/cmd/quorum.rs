@@ -29,26 +29,29 @@ pub const COMMANDS: &[Command] = &[
         path: "quorum update",
         synopsis: "[auto_tie_breaker=[0|1]] [last_man_standing=[0|1]] [last_man_standing_window=[<time in ms>]] \
                    [wait_for_all=[0|1]]",
-        about: "Change quorum options in corosync.conf; an empty value removes one. The cluster has to be stopped.",
+        about: "Update the quorum options in corosync.conf; an empty value removes an option. The cluster \
+            must be stopped.",
         options: &["--force", "--skip-offline"],
         run: update,
     },
     Command {
         path: "quorum unblock",
         synopsis: "[--yes]",
-        about: "Stop waiting for the nodes that were not there when the cluster started (wait_for_all). They count as \
-                fenced: if one of them runs, its resources run twice and data may be damaged.",
+        about: "Stop waiting for nodes that have not joined since the cluster started (wait_for_all). They \
+            are treated as fenced: if one is still running, its resources run on two nodes and data may \
+            be corrupted.",
         options: &["--force", "--yes"],
         run: unblock,
     },
     Command {
         path: "quorum device add",
         synopsis: "[<generic options>] model <device model> [<model options>] [heuristics <heuristics options>]",
-        about: "Add a quorum device to the cluster: certificates, corosync.conf and the service corosync-qdevice on all nodes. Its \
-                host is known to pcs ('pcs host auth') and has had 'pcs qdevice setup model net --enable --start'. Generic options: sync_timeout, timeout; options of the model 'net': \
-                host and algorithm (ffsplit or lms), port, tie_breaker, connect_timeout, force_ip_version, tls, \
-                keep_active_partition_tie_breaker; heuristics: mode (on, off, sync), interval, timeout, sync_timeout, \
-                exec_NAME.",
+        about: "Add a quorum device to the cluster: set up certificates, corosync.conf and the \
+            corosync-qdevice service on all nodes. The device's host must be authenticated ('pcs host \
+            auth') and set up with 'pcs qdevice setup model net --enable --start'. Generic options: \
+            sync_timeout, timeout; options of the model 'net': host and algorithm (ffsplit or lms), port, \
+            tie_breaker, connect_timeout, force_ip_version, tls, keep_active_partition_tie_breaker; \
+            heuristics: mode (on, off, sync), interval, timeout, sync_timeout, exec_NAME.",
         options: DEVICE_OPTIONS,
         run: add_device,
     },
@@ -90,21 +93,21 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "quorum device status",
         synopsis: "[--full]",
-        about: "Show how this node stands with the quorum device.",
+        about: "Show the runtime status of the quorum device on this node.",
         options: &["--full"],
         run: status,
     },
     Command {
         path: "quorum device check_local_qnetd_certs",
         synopsis: "<qnetd host> <cluster name>",
-        about: "Say whether this node has certificates for this server and cluster; automation asks for it.",
+        about: "Check whether this node has certificates for the given qnetd host and cluster (for automation).",
         options: &[],
         run: check_certificates,
     },
     Command {
         path: "quorum device setup_local_qnetd_certs",
         synopsis: "<qnetd host> <cluster name>",
-        about: "Get such certificates for this node alone.",
+        about: "Set up qnetd certificates on this node only.",
         options: &[],
         run: make_certificates,
     },

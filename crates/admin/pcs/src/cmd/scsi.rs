@@ -10,8 +10,8 @@ use crate::words::{groups, joined};
 pub const COMMANDS: &[Command] = &[Command {
     path: "stonith update-scsi-devices",
     synopsis: "<stonith id> (set <device path>...) | (add <device path>... delete|remove <device path>...)",
-    about: "Change the disks of a device of type fence_scsi or fence_mpath without a restart of anything. New disks are \
-            opened to all nodes first.",
+    about: "Update the disks of a fence_scsi or fence_mpath device without restarting any resources. All \
+        nodes are unfenced on new disks first.",
     options: &["--skip-offline"],
     run: update,
 }];

@@ -18,7 +18,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "stonith config",
         synopsis: "[--show-secrets] [<stonith id>]...",
-        about: "Show the options of all fence devices, or of those named.",
+        about: "Show the configuration of all fence devices or of the given ones.",
         options: &["-f", "--output-format", "--show-secrets"],
         run: config,
     },
@@ -97,7 +97,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "stonith enable",
         synopsis: "<stonith id>... [--wait[=n]]",
-        about: "Let the cluster use fence devices that were disabled.",
+        about: "Allow the cluster to use fence devices that were disabled.",
         options: &["-f", "--wait"],
         run: |c, w| {
             if w.is_empty() {
@@ -110,21 +110,21 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "stonith disable",
         synopsis: "<stonith id>... [--wait[=n]]",
-        about: "Keep the cluster from using fence devices.",
+        about: "Prevent the cluster from using fence devices.",
         options: &["-f", "--force", "--wait"],
         run: disable,
     },
     Command {
         path: "stonith cleanup",
         synopsis: "[<stonith id>] [node=<node>]",
-        about: "Forget failed operations of a fence device, or of everything.",
+        about: "Clear the failed operations of a fence device, or of all resources.",
         options: &["--strict"],
         run: resource::cleanup,
     },
     Command {
         path: "stonith refresh",
         synopsis: "[<stonith id>] [node=<node>]",
-        about: "Forget all operations of a fence device, or of everything, and look anew.",
+        about: "Clear the operation history of a fence device, or of all resources, and probe their state again.",
         options: &["--strict", "--force"],
         run: resource::refresh,
     },

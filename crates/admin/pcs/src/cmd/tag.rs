@@ -22,14 +22,14 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "tag create",
         synopsis: "<tag id> <id> [<id>]...",
-        about: "Give resources a common name.",
+        about: "Create a tag that refers to the given resources.",
         options: &["-f"],
         run: create,
     },
     Command {
         path: "tag delete",
         synopsis: "<tag id>...",
-        about: "Remove tags; their resources stay.",
+        about: "Remove tags; their resources are kept.",
         options: &["-f"],
         run: delete,
     },
@@ -43,7 +43,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "tag update",
         synopsis: "<tag id> [add <id>... [--before <id> | --after <id>]] [remove <id>...]",
-        about: "Add resources to a tag and take others out.",
+        about: "Add resources to a tag or remove them from it.",
         options: &["-f", "--before", "--after"],
         run: update,
     },

@@ -64,7 +64,11 @@ pub fn main() -> i32 {
 fn serve(request: Request) -> Result<Value, Error> {
     let place = Place::chosen(None).map_err(|error| StoreError::Unreadable(error.to_string()))?;
     let mut store: Box<dyn Store> = match &place {
-        Place::Live => Box::new(LiveStore::default()),
+        Place::Live => Box::new(LiveStore::for_client(if matches!(request, Request::Run(..)) {
+            "web-ui"
+        } else {
+            "pcsd"
+        })),
         file => Box::new(FileStore::new(file.clone())),
     };
     let (paths, mut pipe) = (Paths::default(), Pipe);

@@ -16,19 +16,18 @@ use crate::Live;
 use crate::query::{self, Failure};
 use crate::why::Reason;
 
-const HELP: &str = "\
-relevo what-if - what the cluster would do; nothing is changed
+const HELP: &str = "relevo what-if - simulate a failure or a change without affecting the cluster
 
 Usage: relevo what-if [options] [-- pcs COMMAND…]
 
-  --node-down=NODE      The node loses its power
-  --fail=RESOURCE       The resource's next monitor fails
-  --standby=NODE        As after: pcs node standby NODE
-  -x, --xml-file=FILE   Take this CIB instead of the running cluster's (- for standard input)
+  --node-down=NODE      Simulate a power failure of the node
+  --fail=RESOURCE       Simulate a failure of the resource's next monitor
+  --standby=NODE        Simulate pcs node standby NODE
+  -x, --xml-file=FILE   Use this CIB instead of the live one (- for standard input)
   --output-as=FORMAT    text (default) or json
   -?, --help            Show this help
 
-Each option may be given several times; commands are carried out on a copy first. With a CIB of a file each node has one vote.
+Options may be repeated. A pcs command is applied first, to a copy of the CIB. With a CIB file, each node has one vote.
 
 Examples:
   relevo what-if --node-down nodo1
@@ -95,7 +94,7 @@ fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
         Some((program, words)) if program == "pcs" && !words.is_empty() => args.commands.push(words.to_vec()),
         Some((program, _)) => {
             let text = format!(
-                "after -- comes a command of pcs, such as 'pcs resource disable web', not '{program}'"
+                "expected a pcs command after --, such as 'pcs resource disable web', not '{program}'"
             );
             return Err(Failure(ExitCode::USAGE, text));
         }
@@ -105,8 +104,8 @@ fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
         && args.scenario.lost.is_empty()
         && args.scenario.failed.is_empty();
     if is_empty && !args.help {
-        let text = "say what happens: --node-down NODE, --fail RESOURCE, --standby NODE or -- pcs COMMAND… \
-                    (relevo what-if --help)";
+        let text = "specify what to simulate: --node-down NODE, --fail RESOURCE, --standby NODE or -- pcs \
+            COMMAND… (relevo what-if --help)";
         return Err(Failure(ExitCode::USAGE, text.into()));
     }
     Ok(args)

@@ -30,7 +30,10 @@ pub fn timeout(detection: &Detection) -> String {
         }
     };
     let total = seconds(detection.token_ms + detection.consensus_ms);
-    format!("Token timeout: {} ms ({reason}). A silent node is removed after {total}", detection.token_ms)
+    format!(
+        "Token timeout: {} ms ({reason}). An unresponsive node is removed after {total}",
+        detection.token_ms
+    )
 }
 
 /// The longest stall that each node has seen; `None` if no node reports one.

@@ -26,17 +26,16 @@ use crate::Live;
 use crate::query::{self, Failure};
 use crate::sim::{Request, run_shared};
 
-const HELP: &str = "\
-relevo failover-time - how long services can be away when a node is lost
+const HELP: &str = "relevo failover-time - show the worst-case downtime when a node fails
 
 Usage: relevo failover-time [options] [NODE…]
 
-  -x, --xml-file=FILE   Take this CIB instead of the running cluster's (- for standard input)
+  -x, --xml-file=FILE   Use this CIB instead of the live one (- for standard input)
   --output-as=FORMAT    text (default) or json
   -?, --help            Show this help
 
-The worst case is that every action takes as long as its time-out allows. A shorter one: pcs resource update web op start
-timeout=20s
+The worst case assumes that every action runs until its timeout. To shorten a timeout:
+pcs resource update web op start timeout=20s
 ";
 /// The failure detection time with Corosync's defaults, in ms. Used if Corosync does not report its own.
 const DETECTION_MS: u64 = 3_000 + 3_600;
@@ -154,7 +153,7 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
         let has_quorum =
             keeps_quorum(&cluster, std::slice::from_ref(&node), is_live.then_some(facts.keeps_quorum));
         let mut case = Case { node: node.clone(), has_quorum, ..Case::default() };
-        case.parts.push(Part { text: "until the others notice".into(), limit_ms: detection_ms });
+        case.parts.push(Part { text: "failure detection".into(), limit_ms: detection_ms });
         let scenario = Scenario { lost: vec![node], keeps_quorum: has_quorum, failed: Vec::new() };
         let injections = injections(&cluster, &scenario).map_err(wrong)?;
         let request =
@@ -255,7 +254,7 @@ fn follow(graph: &Document, all: &[Service<'_>], wait_ms: u64, case: &mut Case) 
             && step.action.attr("operation") == Some("stonith")
             && wait_ms > 0
         {
-            way.push(Part { text: "until it may be fenced".into(), limit_ms: wait_ms });
+            way.push(Part { text: "fencing delay".into(), limit_ms: wait_ms });
         }
         at = step.after.iter().copied().max_by_key(|id| known.get(id).copied().unwrap_or(0));
     }
@@ -336,34 +335,35 @@ fn answer(cases: &[Case], outages: &[Outage], state: State) -> String {
     for case in cases {
         let node = &case.node;
         if case.back.is_empty() {
-            line(format!("When {node} is lost:"));
+            line(format!("If {node} fails:"));
         } else {
             let verb = if case.back.len() == 1 { "is" } else { "are" };
             let total = seconds(case.total_ms());
-            line(format!("When {node} is lost, {} {verb} back after at most {total}:", list(&case.back)));
+            line(format!("If {node} fails, {} {verb} recovered within {total}:", list(&case.back)));
             case.parts.iter().for_each(|part| line(format!("{:>10}  {}", seconds(part.limit_ms), part.text)));
         }
         if !case.has_quorum {
-            line("  The nodes that are left have no quorum.".into());
+            line("  The remaining nodes have no quorum.".into());
         }
         if !case.away.is_empty() {
-            let (which, verb) = (list(&case.away), if case.away.len() == 1 { "runs" } else { "run" });
-            line(format!("  {which} {verb} nowhere then. Why: relevo what-if --node-down {node}"));
+            let (which, verb) = (list(&case.away), if case.away.len() == 1 { "is" } else { "are" });
+            line(format!("  {which} {verb} not recovered. For details: relevo what-if --node-down {node}"));
         }
     }
     if state == State::NoQuorum {
-        let text =
-            "This part of the cluster has no quorum: what needs one is away now, and nothing is taken over.";
+        let text = "This partition has no quorum: resources that require quorum are stopped, and none can fail over.";
         line(format!("{text} Next: corosync-quorumtool"));
     } else if state == State::Idle {
-        line("No service runs now. Why: relevo why".into());
+        line("No resources are running. For details: relevo why".into());
     } else if cases.is_empty() {
-        line("No service runs on one node only, so none is away when a node is lost.".into());
+        line(
+            "Every running resource is active on several nodes, so a node failure causes no downtime.".into(),
+        );
     }
     if !outages.is_empty() {
-        line("On record:".into());
+        line("Measured downtime:".into());
         for Outage { node, at, resource, away_ms } in outages {
-            line(format!("{:>10}  {resource}, when {node} was lost ({at})", seconds(*away_ms)));
+            line(format!("{:>10}  {resource}, when {node} failed ({at})", seconds(*away_ms)));
         }
     }
     out
@@ -429,17 +429,12 @@ mod tests {
         follow(&Document::parse(&text).unwrap(), &ran, 10_000, &mut case);
         assert_eq!((case.back.join(" "), case.away.join(" ")), ("db vip web".into(), "old".into()));
         let parts: Vec<&str> = case.parts.iter().map(|part| part.text.as_str()).collect();
-        assert_eq!(
-            parts,
-            ["until it may be fenced", "fencing of n1", "start of vip on n2", "start of web on n2"]
-        );
+        assert_eq!(parts, ["fencing delay", "fencing of n1", "start of vip on n2", "start of web on n2"]);
         assert_eq!(case.total_ms(), 140_000);
         let without = answer(&[], &[], State::NoQuorum);
-        assert!(
-            without.starts_with("This part of the cluster has no quorum") && !without.contains("none is")
-        );
+        assert!(without.starts_with("This partition has no quorum") && !without.contains("none is"));
         let said = answer(&[case], &[], State::Normal);
-        assert!(said.starts_with("When n1 is lost, db, vip and web are back after at most 140 s:"), "{said}");
+        assert!(said.starts_with("If n1 fails, db, vip and web are recovered within 140 s:"), "{said}");
     }
 
     #[test]

@@ -19,13 +19,15 @@ impl fmt::Display for Change {
         let (id, from, to) = (&self.resource, list(&self.from), list(&self.to));
         match self.kind {
             Kind::Start => write!(f, "{id} starts on {to}"),
-            Kind::Stop if self.obstacle.is_some() => write!(f, "{id} stops on {from} and runs nowhere then"),
+            Kind::Stop if self.obstacle.is_some() => {
+                write!(f, "{id} stops on {from} and cannot run elsewhere")
+            }
             Kind::Stop => write!(f, "{id} stops on {from}"),
             Kind::Move => write!(f, "{id} moves from {from} to {to}"),
-            Kind::Restart => write!(f, "{id} is stopped and started again on {to}"),
+            Kind::Restart => write!(f, "{id} restarts on {to}"),
             Kind::Promote => write!(f, "{id} is promoted on {to}"),
             Kind::Demote => write!(f, "{id} is demoted on {to}"),
-            Kind::Nowhere => write!(f, "{id} does not start anywhere"),
+            Kind::Nowhere => write!(f, "{id} cannot start on any node"),
         }
     }
 }
@@ -51,17 +53,15 @@ pub(super) fn lines(Outlook { scenario, found, protection, left_running }: &Outl
     let mut line = |text: String| out.push(text);
     if !found.away.is_empty() {
         let verb = if found.away.len() == 1 { "is" } else { "are" };
-        line(format!("{} {verb} away already.", list(&found.away)));
+        line(format!("{} {verb} already offline.", list(&found.away)));
     }
     if !scenario.lost.is_empty() && !scenario.keeps_quorum {
-        line("The nodes that are left have no quorum.".to_string());
+        line("The remaining nodes have no quorum.".to_string());
     }
     if !found.fenced.is_empty() {
         let nodes = list(&found.fenced);
         let verb = if found.fenced.len() == 1 { "is" } else { "are" };
-        line(format!(
-            "{nodes} {verb} fenced; what ran there starts elsewhere only after that has succeeded."
-        ));
+        line(format!("{nodes} {verb} fenced; resources are recovered only after fencing has succeeded."));
     }
     if let Some(text) = protection {
         line(text.to_string());
@@ -70,17 +70,17 @@ pub(super) fn lines(Outlook { scenario, found, protection, left_running }: &Outl
         let reason = change.obstacle.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
         line(format!("{change}{reason}."));
         if let Some(fix) = change.obstacle.as_ref().and_then(|reason| reason.remedy.as_ref()) {
-            line(format!("  What would change that: {fix}"));
+            line(format!("  Next: {fix}"));
         }
     }
     for (resource, node) in left_running {
-        line(format!("{resource} is not managed: it goes on running on {node}, and nobody watches it."));
+        line(format!("{resource} is unmanaged: it keeps running on {node} without cluster control."));
     }
     if found.changes.is_empty() {
-        line("Every resource stays where it is.".to_string());
+        line("No resources are affected.".to_string());
     }
     if !found.is_settled {
-        line("The cluster does not come to rest: it goes on moving resources.".to_string());
+        line("The cluster does not stabilize: it keeps moving resources.".to_string());
     }
     out
 }

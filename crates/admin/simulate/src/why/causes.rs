@@ -1,6 +1,6 @@
 //! Turns the causes in the scheduler's score trail into reasons.
 
-use base::Task;
+use base::{OcfExit, Task};
 use cib_model::rules;
 use cib_model::rules::RuleInput;
 use scheduler::{ActionReason, Cluster, Colocation, NodeIx, PlaceFlags, Role, RscIx, Step as Trace};
@@ -53,14 +53,31 @@ pub(super) fn is_taken(cause: &str) -> bool {
     matches!(built_in(cause), Some(ReasonKind::CloneMaxReached | ReasonKind::NoRoomForInstance))
 }
 
-/// The exit reason of the resource's last failure on the node of a step.
-fn exit_reason_of(cluster: &Cluster, step: &Trace, failure: Failure) -> Option<String> {
+/// The last failed operation of the resource on the node of a step.
+fn last_failure<'a>(cluster: &'a Cluster, step: &Trace, failure: Failure) -> Option<Element<'a>> {
     let (id, node) = (&cluster.rscs[step.rsc].id, &cluster.nodes[step.node].name);
     // A fatal error bans all nodes, but occurred on only one.
-    let is_anywhere = failure == Failure::Fatal;
-    let mut failures = cluster.failed.iter().rev().filter(|failed| failed.rsc == *id);
-    let failed = failures.find(|failed| is_anywhere || failed.node == *node)?;
-    cluster.doc.attr(failed.xml, "exit-reason").filter(|said| !said.is_empty()).map(str::to_string)
+    let failures =
+        || cluster.failed.iter().rev().filter(|failed| failure == Failure::Fatal || failed.node == *node);
+    // The failure of one instance bans its whole clone.
+    let top = cluster.top_of(step.rsc, false);
+    let is_of_clone = |id: &str| cluster.find_rsc(id).is_some_and(|rsc| cluster.top_of(rsc, false) == top);
+    let failed = failures()
+        .find(|failed| failed.rsc == *id)
+        .or_else(|| failures().find(|failed| cluster.is_clone(top) && is_of_clone(&failed.rsc)))?;
+    Some(cluster.doc.element(failed.xml))
+}
+
+/// The agent's exit reason, or else the meaning of its exit status unless that is the generic error.
+fn exit_reason_of(operation: Element<'_>) -> Option<String> {
+    let exit = operation.attr("rc-code").and_then(|code| code.parse().ok()).map(OcfExit);
+    let meaning = exit.filter(|exit| *exit != OcfExit::UNKNOWN_ERROR).map(OcfExit::text);
+    operation.attr("exit-reason").filter(|said| !said.is_empty()).or(meaning).map(str::to_string)
+}
+
+/// The primitive whose failure a step is about, for a cleanup.
+fn failed_id(operation: Element<'_>) -> Option<String> {
+    Some(operation.parent()?.attr("id")?.split(':').next()?.to_string())
 }
 
 /// Cause of one step of the trail.
@@ -73,9 +90,16 @@ pub(super) fn of_step(cluster: &Cluster, step: &Trace) -> Reason {
             ReasonKind::Disabled => Some(Remedy::EnableResource(rsc)),
             ReasonKind::NoCapacity => Some(Remedy::ShowUtilization(rsc)),
             ReasonKind::Failure { failure, exit_reason, .. } => {
-                *exit_reason =
-                    exit_reason_of(cluster, step, *failure).filter(|_| *failure != Failure::OnFailBan);
-                Some(Remedy::CleanUpResource(rsc))
+                let operation =
+                    last_failure(cluster, step, *failure).filter(|_| *failure != Failure::OnFailBan);
+                let is_start =
+                    operation.is_some_and(|operation| operation.attr("operation") == Some("start"));
+                let is_fatal = base::is_true(cluster.option("start-failure-is-fatal").as_ref());
+                if *failure == Failure::MigrationThreshold && is_start && is_fatal {
+                    *failure = Failure::Start;
+                }
+                *exit_reason = operation.and_then(exit_reason_of);
+                Some(Remedy::CleanUpResource(operation.and_then(failed_id).unwrap_or(rsc)))
             }
             _ => None,
         };
@@ -177,7 +201,7 @@ pub(super) fn of_colocation(cluster: &Cluster, c: &Colocation, rsc: RscIx) -> Re
     let mut ancestors = std::iter::successors(Some(rsc), |rsc| cluster.rscs[*rsc].parent);
     let follows = c.score > 0 && ancestors.any(|rsc| rsc == c.dependent);
     let missing = if follows && cluster.places(c.primary, PlaceFlags::ASSIGNED).is_empty() {
-        Some(MissingPrimary::Stopped)
+        Some(if cluster.is_disabled(c.primary) { MissingPrimary::Disabled } else { MissingPrimary::Stopped })
     } else if follows
         && c.primary_role == Role::Promoted
         && cluster.role_of(c.primary, false) != Role::Promoted
@@ -187,6 +211,7 @@ pub(super) fn of_colocation(cluster: &Cluster, c: &Colocation, rsc: RscIx) -> Re
         None
     };
     let remedy = match missing {
+        Some(MissingPrimary::Disabled) => Some(Remedy::EnableResource(super::disabled(cluster, c.primary))),
         Some(_) => Some(Remedy::ExplainResource(primary.clone())),
         None => matches!(origin, ColocationOrigin::Constraint { .. }).then_some(Remedy::ShowConstraints),
     };
@@ -195,12 +220,18 @@ pub(super) fn of_colocation(cluster: &Cluster, c: &Colocation, rsc: RscIx) -> Re
 }
 
 /// Why a required action is unrunnable.
-pub(super) fn of_blocked(task: &Task, why: &ActionReason) -> Reason {
+pub(super) fn of_blocked(cluster: &Cluster, task: &Task, why: &ActionReason) -> Reason {
     let (kind, remedy) = match why {
         ActionReason::NoQuorum | ActionReason::QuorumFreeze => (
             ReasonKind::NoQuorum { freeze: *why == ActionReason::QuorumFreeze },
             Some(Remedy::ShowMissingNodes),
         ),
+        ActionReason::Unrunnable { resource: Some(resource), .. }
+            if let Some(first) = cluster.find_rsc(resource).filter(|first| cluster.is_disabled(*first)) =>
+        {
+            let remedy = Remedy::EnableResource(super::disabled(cluster, first));
+            (ReasonKind::OrderedAfterDisabled { resource: resource.to_string() }, Some(remedy))
+        }
         ActionReason::Unrunnable { resource: Some(resource), task: first } => {
             let kind = match first {
                 Task::Start => ReasonKind::OrderedAfter { resource: resource.to_string() },

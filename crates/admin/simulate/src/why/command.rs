@@ -9,19 +9,18 @@ use lexopt::{Arg, Parser, ValueExt};
 use scheduler::{Decision, Options, schedule};
 use serde_json::{Value, json};
 
-use super::{Answer, Reason, explain, explain_all, ids, obstacle_now, text};
+use super::{Answer, Reason, explain, explain_all, ids, obstacle_now, root_cause, text};
 use crate::Live;
 use crate::query::{self, Failure};
 
-const HELP: &str = "\
-relevo why - why resources run where they run, or do not run
+const HELP: &str = "relevo why - explain the placement of resources
 
 Usage: relevo why [RESOURCE] [options]
 
-Without a resource: a line for each, and how the cluster is protected against running them twice. With one: every change of its score on every node, with the
-constraint or event that made it, and the commands that would change the outcome.
+Without a resource, shows one line per resource and the fencing status. With a resource, shows its score on every node,
+the constraints and events that contributed to it, and the commands that would change the outcome.
 
-  -x, --xml-file=FILE   Take this CIB instead of the running cluster's (- for standard input)
+  -x, --xml-file=FILE   Use this CIB instead of the live one (- for standard input)
   --output-as=FORMAT    text (default) or json
   -?, --help            Show this help
 ";
@@ -62,7 +61,8 @@ fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
     Ok(args)
 }
 
-const NO_DC: &str = "No node leads the cluster yet, so all count as offline, also those that were started. Next: pcs status\n";
+const NO_DC: &str = "No DC has been elected yet, so all nodes are shown as offline, including those that have started. \
+    Next: pcs status\n";
 
 fn run(args: &Args, live: Live<'_>) -> Result<String, Failure> {
     if args.help {
@@ -85,7 +85,7 @@ fn run(args: &Args, live: Live<'_>) -> Result<String, Failure> {
             Ok(if args.json {
                 json_of(&answers)
             } else {
-                note.to_string() + &long(&answers) + &displaced(&decision, Some(id))
+                note.to_string() + &long(&decision, &answers) + &displaced(&decision, Some(id))
             })
         }
         None => {
@@ -107,11 +107,16 @@ fn unknown(decision: &Decision, id: &str) -> Failure {
         Some(near) => format!(" (did you mean '{near}'?)"),
         None => String::from(" (relevo why lists them all)"),
     };
-    Failure(ExitCode::NOSUCH, format!("there is no resource '{id}'{hint}"))
+    Failure(ExitCode::NOSUCH, format!("resource '{id}' does not exist{hint}"))
 }
 
-fn long(answers: &[Answer]) -> String {
-    answers.iter().map(text::answer).collect::<Vec<_>>().join("\n")
+fn long(decision: &Decision, answers: &[Answer]) -> String {
+    let one = |answer: &Answer| {
+        let obstacle = answer.wanted_on.is_none().then(|| obstacle_now(decision, &answer.resource)).flatten();
+        let root = obstacle.as_ref().and_then(|reason| root_cause(decision, reason));
+        text::answer(answer, obstacle.as_ref(), root.as_ref())
+    };
+    answers.iter().map(one).collect::<Vec<_>>().join("\n")
 }
 
 fn short(decision: &Decision, answers: &[Answer]) -> String {
@@ -122,7 +127,7 @@ fn short(decision: &Decision, answers: &[Answer]) -> String {
         let idle = answer.wanted_on.is_none().then(|| obstacle_now(decision, &answer.resource)).flatten();
         if let Some(reason) = answer.reasons.first().or(idle.as_ref()) {
             let next = reason.remedy.as_ref().map(|fix| format!(". Next: {fix}")).unwrap_or_default();
-            out.push_str(&format!("  because {}{next}\n", reason.kind));
+            out.push_str(&format!("  Reason: {}{next}\n", reason.kind));
         }
     }
     out + &displaced(decision, None)

@@ -31,17 +31,21 @@ impl fmt::Display for Displaced {
         let Self { resource, reason, .. } = self;
         match &self.displacement {
             Displacement::Running { nodes, preferred } => {
-                write!(f, "{resource} runs on {}, not on its preferred {preferred}: {reason}", list(nodes))
+                write!(
+                    f,
+                    "{resource} is running on {}, not on its preferred node {preferred}: {reason}",
+                    list(nodes)
+                )
             }
             Displacement::Promoted { nodes, preferred } => {
                 write!(
                     f,
-                    "{resource} is promoted on {}, not on its preferred {preferred}: {reason}",
+                    "{resource} is promoted on {}, not on its preferred node {preferred}: {reason}",
                     list(nodes)
                 )
             }
             Displacement::NotPromoted { best } => {
-                write!(f, "{resource} is promoted nowhere, not even on {best}: {reason}")
+                write!(f, "{resource} has no promoted instance, not even on {best}: {reason}")
             }
         }
     }

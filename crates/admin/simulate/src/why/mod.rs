@@ -58,6 +58,36 @@ pub struct Step {
     pub to: Option<i32>,
 }
 
+/// Nodes for which the explanation is the same.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NodeGroup<'a> {
+    pub nodes: Vec<&'a str>,
+    /// The first of the nodes.
+    pub place: &'a Place,
+    /// Its steps, without those that only repeat [`Answer::reasons`].
+    pub steps: Vec<&'a Step>,
+}
+
+impl Answer {
+    /// The nodes, merged so that no explanation is given twice.
+    pub fn node_groups(&self) -> Vec<NodeGroup<'_>> {
+        let mut groups: Vec<NodeGroup<'_>> = Vec::new();
+        for place in &self.nodes {
+            let is_new = |step: &&Step| self.reasons.iter().all(|reason| reason.kind != step.reason.kind);
+            let steps: Vec<&Step> = place.steps.iter().filter(is_new).collect();
+            let summary = |place: &Place| (place.chosen, place.condition(), place.score);
+            match groups
+                .iter_mut()
+                .find(|group| summary(group.place) == summary(place) && group.steps == steps)
+            {
+                Some(group) => group.nodes.push(&place.node),
+                None => groups.push(NodeGroup { nodes: vec![&place.node], place, steps }),
+            }
+        }
+        groups
+    }
+}
+
 impl Place {
     /// The condition of the node, if it is unusable.
     fn condition(&self) -> Option<NodeCondition> {
@@ -100,7 +130,7 @@ pub fn obstacle(decision: &Decision, id: &str) -> Option<Reason> {
     let config = &decision.cluster.config;
     let unusable = match config.quorate || config.no_quorum == NoQuorum::Ignore {
         true => unusable_all(&answer.nodes),
-        false => Some(causes::of_blocked(&Task::Start, &ActionReason::NoQuorum)),
+        false => Some(causes::of_blocked(&decision.cluster, &Task::Start, &ActionReason::NoQuorum)),
     };
     answer.reasons.into_iter().next().or(ban).or(unusable)
 }
@@ -141,6 +171,20 @@ pub fn obstacle_now(decision: &Decision, id: &str) -> Option<Reason> {
     awaited.or_else(|| obstacle(decision, id))
 }
 
+/// The resource at the end of a chain of dependencies, and why it cannot run; `None` if `reason` is the root cause itself.
+pub fn root_cause(decision: &Decision, reason: &Reason) -> Option<(String, Reason)> {
+    let mut chain: Vec<(String, Reason)> = Vec::new();
+    while let Some(Remedy::ExplainResource(id)) = &chain.last().map_or(reason, |(_, last)| last).remedy {
+        let Some(first) = idle(decision, id).map(|answer| answer.resource) else { break };
+        let Some(next) = obstacle_now(decision, id) else { break };
+        if chain.iter().any(|(seen, _)| *seen == first) {
+            return None;
+        }
+        chain.push((first, next));
+    }
+    chain.pop()
+}
+
 /// The first primitive of a resource that is to run nowhere.
 fn idle(decision: &Decision, id: &str) -> Option<Answer> {
     explain(decision, id)?.into_iter().find(|answer| answer.wanted_on.is_none())
@@ -168,7 +212,7 @@ fn ban<'a>(answer: &'a Answer) -> Option<Reason> {
         answer.nodes.iter().filter(|place| place.steps.iter().any(|step| step.reason.kind == reason.kind));
     let affected = affected.map(|place| place.node.clone()).collect();
     if let ReasonKind::Failure { failure, nodes, .. } = &mut reason.kind
-        && !matches!(failure, reason::Failure::Fatal | reason::Failure::Probe)
+        && *failure != reason::Failure::Fatal
     {
         *nodes = affected;
     }
@@ -343,7 +387,7 @@ fn blocked_actions(cluster: &Cluster, rsc: RscIx) -> Vec<Reason> {
             continue;
         }
         let why = action.reason().cloned().unwrap_or_else(|| "something it needs cannot be done".into());
-        found.push(causes::of_blocked(task, &why));
+        found.push(causes::of_blocked(cluster, task, &why));
     }
     found
 }

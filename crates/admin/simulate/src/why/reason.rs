@@ -91,6 +91,9 @@ pub enum ReasonKind {
     OrderedAfter {
         resource: String,
     },
+    OrderedAfterDisabled {
+        resource: String,
+    },
     WaitsFor {
         action: String,
     },
@@ -142,15 +145,17 @@ pub fn join_facts(facts: &[Fact]) -> String {
 impl fmt::Display for ReasonKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::DefaultScore => write!(f, "where no constraint says otherwise"),
-            Self::Stickiness => write!(f, "it is running there, and resource-stickiness holds it"),
-            Self::UnmanagedOnNode => write!(f, "it is running there and is not managed"),
-            Self::PromotionScore => write!(f, "its agent has given it a promotion score there"),
-            Self::ShutdownLock => write!(f, "it is locked to the node that was shut down (shutdown-lock)"),
-            Self::NoCapacity => write!(f, "the node has not enough capacity left (utilization)"),
-            Self::CloneMaxReached => write!(f, "all wanted instances run already (clone-max)"),
+            Self::DefaultScore => write!(f, "default score (symmetric-cluster)"),
+            Self::Stickiness => write!(f, "resource-stickiness"),
+            Self::UnmanagedOnNode => write!(f, "it is active there and unmanaged"),
+            Self::PromotionScore => write!(f, "promotion score set by its agent"),
+            Self::ShutdownLock => write!(f, "it is locked to a node that was shut down (shutdown-lock)"),
+            Self::NoCapacity => write!(f, "the node has insufficient capacity (utilization)"),
+            Self::CloneMaxReached => {
+                write!(f, "the maximum number of instances is already placed (clone-max)")
+            }
             Self::NoRoomForInstance => {
-                write!(f, "no room for another instance there, or the clone is not allowed there")
+                write!(f, "the node already has an instance (clone-node-max), or the clone is banned from it")
             }
             Self::TicketNotGranted => write!(f, "the ticket that it depends on is not granted"),
             Self::TicketInStandby => write!(f, "the ticket that it depends on is in standby"),
@@ -160,17 +165,20 @@ impl fmt::Display for ReasonKind {
                 let place =
                     if nodes.is_empty() { "there".into() } else { format!("on {}", nodes.join(", ")) };
                 match failure {
-                    Failure::MigrationThreshold => write!(f, "it failed {place} migration-threshold times"),
+                    Failure::MigrationThreshold => write!(f, "it reached its migration-threshold {place}"),
+                    Failure::Start => write!(f, "it failed to start {place}"),
                     Failure::OnFailBan => write!(f, "an operation with on-fail=stop or ban failed {place}"),
-                    Failure::Hard => write!(f, "it failed {place} in a way that will not pass by itself"),
-                    Failure::Fatal => write!(f, "it failed in a way that would be the same on every node"),
-                    Failure::Stop => write!(f, "a stop failed {place}"),
-                    Failure::Probe => write!(f, "its state there could not be found out"),
+                    Failure::Hard => write!(f, "it failed {place} with a hard error"),
+                    Failure::Fatal => write!(f, "it failed with a fatal error, which bans it from all nodes"),
+                    Failure::Stop => write!(f, "it failed to stop {place}"),
+                    Failure::Probe => write!(f, "its probe failed {place}"),
                 }?;
                 f.write_str(&parenthesized(exit_reason.as_ref()))
             }
             Self::Other(cause) => f.write_str(cause),
-            Self::LeftOver { constraint } => write!(f, "left by a move or ban by hand ({constraint})"),
+            Self::LeftOver { constraint } => {
+                write!(f, "location constraint {constraint}, left by a manual move or ban")
+            }
             Self::Location { constraint, rule: None, .. } => write!(f, "location constraint {constraint}"),
             Self::Location { constraint, rule: Some(rule), facts } => {
                 let colon = if facts.is_empty() { "" } else { ": " };
@@ -182,24 +190,29 @@ impl fmt::Display for ReasonKind {
             }
             Self::Colocation(colocation) => colocation.fmt(f),
             Self::Dependent { resource, constraint } => {
-                write!(f, "{resource} would have to go with it ({constraint}), and is better off where it is")
+                write!(f, "{resource} is colocated with it ({constraint}) and prefers its current node")
             }
             Self::Removed => write!(f, "it is no longer configured"),
             Self::Disabled => write!(f, "it is disabled (target-role=Stopped)"),
             Self::TargetUnpromoted => write!(f, "its target-role is Unpromoted"),
-            Self::Unmanaged => write!(f, "it is not managed: the cluster leaves it as it is"),
+            Self::Unmanaged => write!(f, "it is unmanaged (is-managed=false)"),
             Self::Blocked => write!(f, "it is blocked after a failure"),
             Self::StopAllResources => write!(f, "stop-all-resources is set"),
             Self::MaintenanceMode => write!(f, "the cluster is in maintenance mode"),
             Self::NoFenceDevices => {
-                write!(f, "fencing is enabled but no fence device is configured: nothing is started")
+                write!(f, "fencing is enabled, but no fence device is configured")
             }
             Self::NoQuorum { freeze } => {
                 let policy = if *freeze { "freeze" } else { "stop" };
                 write!(f, "this partition has no quorum (no-quorum-policy={policy})")
             }
-            Self::OrderedAfter { resource } => write!(f, "it comes after {resource}, which does not run"),
-            Self::WaitsFor { action } => write!(f, "it waits for: {action}, which cannot be done now"),
+            Self::OrderedAfter { resource } => {
+                write!(f, "it is ordered after {resource}, which cannot start")
+            }
+            Self::OrderedAfterDisabled { resource } => {
+                write!(f, "it is ordered after {resource}, which is disabled")
+            }
+            Self::WaitsFor { action } => write!(f, "it is ordered after {action}, which cannot run"),
             Self::Unrunnable { task, reason } => write!(f, "it cannot {task} now: {reason}"),
             Self::Node(condition) => condition.fmt(f),
             Self::NamedNode { node, condition } => write!(f, "{node} is {condition}"),
@@ -208,20 +221,20 @@ impl fmt::Display for ReasonKind {
             Self::NoUsableNode(nodes) => {
                 let each: Vec<String> =
                     nodes.iter().map(|(node, condition)| format!("{node}: {condition}")).collect();
-                write!(f, "no node can be used ({})", each.join("; "))
+                write!(f, "no node is available ({})", each.join("; "))
             }
             Self::AllowedNode { node, condition, ban } => {
-                write!(f, "{node} is {condition}, and elsewhere {ban} forbids it")
+                write!(f, "{node} is {condition}, and {ban} bans it from the other nodes")
             }
-            Self::NoPromotionScore => write!(f, "its agent has given it no promotion score there"),
+            Self::NoPromotionScore => write!(f, "its agent has set no promotion score there"),
             Self::LowerPromotionScore { own, rival } => {
-                write!(f, "its agent gives it a lower promotion score there ({own} against {rival})")
+                write!(f, "its promotion score is lower there ({own} versus {rival})")
             }
             Self::PromotionRefused { score } => {
-                write!(f, "its agent does not want it promoted there (promotion score {score})")
+                write!(f, "its promotion score there is negative ({score})")
             }
-            Self::HeldByStickiness => write!(f, "resource-stickiness holds it where it is"),
-            Self::OtherScores => write!(f, "other scores weigh more"),
+            Self::HeldByStickiness => write!(f, "resource-stickiness keeps it on its current node"),
+            Self::OtherScores => write!(f, "other scores outweigh the preference"),
         }
     }
 }
@@ -230,6 +243,8 @@ impl fmt::Display for ReasonKind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Failure {
     MigrationThreshold,
+    /// With `start-failure-is-fatal`, one failed start reaches any threshold.
+    Start,
     OnFailBan,
     Hard,
     Fatal,
@@ -251,12 +266,12 @@ pub enum NodeCondition {
 impl fmt::Display for NodeCondition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Unclean => "in an unknown state and to be fenced",
+            Self::Unclean => "unclean (waiting to be fenced)",
             Self::Offline => "offline",
-            Self::ShuttingDown => "leaving the cluster",
-            Self::StandbyOnFail => "in standby, because an operation with on-fail=standby failed",
+            Self::ShuttingDown => "shutting down",
+            Self::StandbyOnFail => "in standby after a failure (on-fail=standby)",
             Self::Standby => "in standby",
-            Self::Maintenance => "in maintenance",
+            Self::Maintenance => "in maintenance mode",
         })
     }
 }
@@ -314,6 +329,7 @@ pub enum ColocationOrigin {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MissingPrimary {
     Stopped,
+    Disabled,
     NotPromoted,
 }
 
@@ -321,9 +337,9 @@ impl fmt::Display for Colocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { origin, dependent, primary, primary_role, missing } = self;
         match origin {
-            ColocationOrigin::Group => write!(f, "{dependent} follows {primary} in its group"),
-            ColocationOrigin::Container => write!(f, "{dependent} belongs to container {primary}"),
-            ColocationOrigin::Implicit => write!(f, "{dependent} belongs with {primary}"),
+            ColocationOrigin::Group => write!(f, "{dependent} follows {primary} in their group"),
+            ColocationOrigin::Container => write!(f, "{dependent} runs in container {primary}"),
+            ColocationOrigin::Implicit => write!(f, "{dependent} is implicitly colocated with {primary}"),
             ColocationOrigin::Constraint { id, is_negative } => {
                 let relation = if *is_negative { "apart from" } else { "with" };
                 let instance = match primary_role {
@@ -331,12 +347,13 @@ impl fmt::Display for Colocation {
                     Role::Unpromoted => "an unpromoted instance of ",
                     _ => "",
                 };
-                write!(f, "colocation {id}: {dependent} {relation} {instance}{primary}")
+                write!(f, "colocation constraint {id}: {dependent} {relation} {instance}{primary}")
             }
         }?;
         f.write_str(match missing {
-            Some(MissingPrimary::Stopped) => ", which runs nowhere",
-            Some(MissingPrimary::NotPromoted) => ", and none is or could be promoted",
+            Some(MissingPrimary::Stopped) => ", which cannot run on any node",
+            Some(MissingPrimary::Disabled) => ", which is disabled",
+            Some(MissingPrimary::NotPromoted) => ", but no instance is or can be promoted",
             None => "",
         })
     }

@@ -6,14 +6,14 @@ use base::INFINITY;
 use status::Remedy;
 
 use super::reason::{Colocation, ColocationOrigin};
-use super::{Answer, NodeCondition, Place, Reason, ReasonKind, Step};
+use super::{Answer, NodeCondition, NodeGroup, Place, Reason, ReasonKind, Step};
 
 /// Width of a score.
 const SCORE_WIDTH: usize = 9;
 
 fn score(value: Option<i32>) -> String {
     match value {
-        None => "not there".to_string(),
+        None => "not allowed".to_string(),
         Some(value) if value >= INFINITY => "INFINITY".to_string(),
         Some(value) if value <= -INFINITY => "-INFINITY".to_string(),
         Some(value) => value.to_string(),
@@ -31,47 +31,57 @@ fn awaited(answer: &Answer) -> Option<&Place> {
 pub(super) fn headline(answer: &Answer) -> String {
     if let Some(lost) = awaited(answer).map(|place| &place.node) {
         let next = match &answer.wanted_on {
-            Some(node) => format!("starts on {node} only when {lost} has been fenced"),
-            None => "starts nowhere now".to_string(),
+            Some(node) => format!("will start on {node} once {lost} has been fenced"),
+            None => "cannot start on any other node".to_string(),
         };
-        return format!("{} ({}) was on {lost}, which is lost, and {next}.", answer.resource, answer.agent);
+        return format!(
+            "{} ({}) was active on {lost}, which is unclean, and {next}.",
+            answer.resource, answer.agent
+        );
     }
     let now = match answer.active_on.as_slice() {
         [] => "is stopped".to_string(),
         [node] if answer.role == "Promoted" => format!("is promoted on {node}"),
-        [node] => format!("runs on {node}"),
-        several => format!("runs on {} at once", several.join(" and ")),
+        [node] => format!("is running on {node}"),
+        several => format!("is active on multiple nodes ({})", several.join(" and ")),
     };
     let promoted = answer.wanted_role == "Promoted";
     let next = match (&answer.wanted_on, answer.active_on.as_slice()) {
         (None, []) => "and cannot start".to_string(),
-        (None, _) => "and has to stop".to_string(),
+        (None, _) => "and will be stopped".to_string(),
         (Some(node), [here]) if node == here => match (answer.role == "Promoted", promoted) {
-            (false, true) => "and is to be promoted there".to_string(),
-            (true, false) => "and is to be demoted there".to_string(),
+            (false, true) => "and will be promoted there".to_string(),
+            (true, false) => "and will be demoted there".to_string(),
             _ => "and stays there".to_string(),
         },
-        (Some(node), []) if promoted => format!("and is to be promoted on {node}"),
-        (Some(node), []) => format!("and is to start on {node}"),
-        (Some(node), _) => format!("and is to move to {node}"),
+        (Some(node), []) if promoted => format!("and will be promoted on {node}"),
+        (Some(node), []) => format!("and will start on {node}"),
+        (Some(node), _) => format!("and will move to {node}"),
     };
     format!("{} ({}) {now} {next}.", answer.resource, answer.agent)
 }
 
-/// The whole answer.
-pub(super) fn answer(answer: &Answer) -> String {
+/// The whole answer. `obstacle` is why the resource cannot run anywhere, and `root` the end of its chain of dependencies.
+pub(super) fn answer(answer: &Answer, obstacle: Option<&Reason>, root: Option<&(String, Reason)>) -> String {
     let mut out = headline(answer) + "\n";
-    for reason in &answer.reasons {
-        let _ = writeln!(out, "  because {}", reason.kind);
+    for reason in answer.reasons.iter().chain(obstacle.filter(|_| answer.reasons.is_empty())) {
+        let _ = writeln!(out, "  Reason: {reason}");
     }
-    out.push('\n');
-    for place in answer.nodes.iter().filter(|place| place.score.is_some() || !place.steps.is_empty()) {
-        node(&mut out, place);
+    if let Some((resource, reason)) = root {
+        let _ = writeln!(out, "  Root cause: {resource} cannot run: {reason}");
+    }
+    out.push_str("Scores:\n");
+    for group in answer.node_groups() {
+        node(&mut out, &group);
     }
     out.push_str(tie(answer));
-    let fixes = fixes(answer);
+    let mut fixes = fixes(answer);
+    if let Some(fix) = root.and_then(|(_, reason)| reason.remedy.clone()) {
+        fixes.retain(|other| *other != fix && !matches!(other, Remedy::ExplainResource(_)));
+        fixes.insert(0, fix);
+    }
     if !fixes.is_empty() {
-        out.push_str("What would change it:\n");
+        out.push_str("To change this:\n");
         for fix in fixes {
             let _ = writeln!(out, "  {fix}");
         }
@@ -87,19 +97,20 @@ fn tie(answer: &Answer) -> &'static str {
     };
     match answer.nodes.iter().find(same) {
         Some(_) => {
-            "  (Of equal scores that of the node with fewer resources counts, then the running one's, then the first name.)\n"
+            "  (On equal scores, the current node is preferred, then the node with fewer resources, \
+             then the first by name.)\n"
         }
         None => "",
     }
 }
 
-fn node(out: &mut String, place: &Place) {
-    let mark = if place.chosen { "  ← best" } else { "" };
+fn node(out: &mut String, NodeGroup { nodes, place, steps }: &NodeGroup<'_>) {
+    let (nodes, mark) = (nodes.join(", "), if place.chosen { "  ← best" } else { "" });
     let _ = match &place.unusable {
-        Some(reason) => writeln!(out, "  {}: cannot be used, it is {}", place.node, reason.kind),
-        None => writeln!(out, "  {}: {}{mark}", place.node, score(place.score)),
+        Some(reason) => writeln!(out, "  {nodes}: {reason}"),
+        None => writeln!(out, "  {nodes}: {}{mark}", score(place.score)),
     };
-    for step in &place.steps {
+    for step in steps {
         let _ = writeln!(out, "    {:>SCORE_WIDTH$}  {}", score(step.to), step.reason.kind);
     }
 }
@@ -167,7 +178,8 @@ mod tests {
             reasons: Vec::new(),
             nodes: vec![place("n1", Some(unclean)), place("n2", None)],
         };
-        let said = "web (ocf:x:y) was on n1, which is lost, and starts on n2 only when n1 has been fenced.";
+        let said =
+            "web (ocf:x:y) was active on n1, which is unclean, and will start on n2 once n1 has been fenced.";
         assert_eq!(headline(&found), said);
         assert_eq!(fixes(&found), [confirm]);
     }

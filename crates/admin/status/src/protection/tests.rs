@@ -54,22 +54,17 @@ fn each_state_has_one_line_and_the_next_command() {
         assert!(line.ends_with("each node can be fenced by its watchdog."), "{name}: {line}");
     }
     for (options, resources, rest, expected) in [
-        (OFF, String::new(), "", "fencing is off, and there is no fence device. Next: pcs stonith list"),
-        (OFF, device("a", &[], ""), "", "fencing is off. Next: pcs property set stonith-enabled=true"),
+        (OFF, String::new(), "", "split brain; no fence device is configured. Next: pcs stonith list"),
+        (OFF, device("a", &[], ""), "", "split brain. Next: pcs property set stonith-enabled=true"),
         (
             "",
             String::new(),
             "",
-            "Services do not start: fencing is on, and there is no fence device. Next: pcs",
+            "Resources cannot start: fencing is enabled, but no fence device is configured. Next: pcs",
         ),
-        (
-            "",
-            device("a", &[], ""),
-            "",
-            "Protected against running services twice: each node can be fenced by a.",
-        ),
-        ("", own.concat(), "", "Protected against running services twice: n1 by a, n2 by b."),
-        ("", own[0].clone(), "", "n2 cannot be fenced: no fence device is for it. Next: pcs stonith config"),
+        ("", device("a", &[], ""), "", "Fencing is configured: each node can be fenced by a."),
+        ("", own.concat(), "", "Fencing is configured: n1 by a, n2 by b."),
+        ("", own[0].clone(), "", "n2 cannot be fenced: no fence device targets it. Next: pcs stonith config"),
         (
             "",
             device("a", &[], disabled),
@@ -80,7 +75,7 @@ fn each_state_has_one_line_and_the_next_command() {
             "",
             device("a", &[], ""),
             level,
-            "level 1 names the device z, which there is not. Next: pcs stonith level",
+            "level 1 refers to z, which does not exist. Next: pcs stonith level",
         ),
         (
             "",
@@ -92,25 +87,25 @@ fn each_state_has_one_line_and_the_next_command() {
             "",
             device("a", &[], ""),
             pattern,
-            "level 3 names the device z, which there is not. Next: pcs stonith level remove 3 target 'regexp%n[12]'",
+            "level 3 refers to z, which does not exist. Next: pcs stonith level remove 3 target 'regexp%n[12]'",
         ),
         (
             "",
             device("a", &[("pcmk_host_list", "n1 n2")], "") + &device("b", &[("pcmk_host_list", "n1")], ""),
             level_b,
-            "n2 cannot be fenced: b of level 1 is not for it. Next: pcs stonith config b",
+            "n2 cannot be fenced: b in fencing level 1 does not target it. Next: pcs stonith config b",
         ),
         (
             "",
             device("a", &[("pcmk_host_check", "statik")], ""),
             "",
-            "a is for nobody, because its pcmk_host_check is statik. Next: pcs stonith update a pcmk_host_check=",
+            "a has no targets, because its pcmk_host_check is statik. Next: pcs stonith update a pcmk_host_check=",
         ),
         (
             "",
             device("a", &[("pcmk_host_check", "static-list")], ""),
             "",
-            "and it has no list. Next: pcs stonith update a pcmk_host_list=NODE",
+            "and no host list is set. Next: pcs stonith update a pcmk_host_list=NODE",
         ),
         (
             "",
@@ -122,13 +117,13 @@ fn each_state_has_one_line_and_the_next_command() {
             "",
             device("a", &[("pcmk_host_map", "n1:A;M2:B")], ""),
             "",
-            "n2 cannot be fenced: a is for m2, which is no node. Next: pcs stonith update a pcmk_host_map=\"n1:A;n2:B\"",
+            "n2 cannot be fenced: a targets m2, which is not a cluster node. Next: pcs stonith update a pcmk_host_map=\"n1:A;n2:B\"",
         ),
         (
             "",
             device("a", &[("pcmk_host_map", "n1:A;bm2;M2:m2;n3,4")], ""),
             "",
-            "a is for m2, which is no node. Next: pcs stonith update a pcmk_host_map=\"n1:A;n2:m2\"",
+            "a targets m2, which is not a cluster node. Next: pcs stonith update a pcmk_host_map=\"n1:A;n2:m2\"",
         ),
         (
             "",
@@ -140,7 +135,7 @@ fn each_state_has_one_line_and_the_next_command() {
             "",
             device("a", &[("pcmk_host_list", "web7")], ""),
             "",
-            "a is for web7, and no node is called so. Next: pcs stonith update a pcmk_host_list=NODE",
+            "a targets web7, which matches no node name. Next: pcs stonith update a pcmk_host_list=NODE",
         ),
         (
             "",
@@ -175,7 +170,7 @@ fn a_device_that_fails_everywhere_protects_nobody() {
         let slow = protection(&cluster("", &device("a", &[], ""), "", &slow)).unwrap().to_string();
         assert!(slow.ends_with("pcs stonith update a op start timeout=60s"), "{slow}");
     }
-    assert!(line.contains("n1 cannot be fenced: a does not work (wrong password)"), "{line}");
+    assert!(line.contains("n1 cannot be fenced: a has failed (wrong password)"), "{line}");
     assert!(line.ends_with("pcs stonith cleanup a"), "{line}");
 }
 
@@ -215,19 +210,19 @@ fn a_device_without_a_plug_of_the_nodes_name_is_not_for_it() {
         (
             "",
             "no plug for N1, n2 among 1, 2",
-            "n1 cannot be fenced: a has the plugs 1, 2, and none is called n1. Next: pcs stonith update a \
+            "n1 cannot be fenced: a has ports 1, 2, but none named n1. Next: pcs stonith update a \
                  pcmk_host_map=\"n1:PORT;n2:PORT\"",
         ),
         (
             "",
             "no plug for n2",
-            "n2 cannot be fenced: a does not say whom it is for. Next: pcs stonith update a pcmk_host_list=NODE",
+            "n2 cannot be fenced: a has no known targets. Next: pcs stonith update a pcmk_host_list=NODE",
         ),
         ("", "", "each node can be fenced by a."),
         (
             "n2:7;n1:1",
             "no plug for n2 (7) among 1, 2",
-            "n2 cannot be fenced: a has the plugs 1, 2, and none is called 7. Next: pcs stonith update a \
+            "n2 cannot be fenced: a has ports 1, 2, but none named 7. Next: pcs stonith update a \
                  pcmk_host_map=\"n2:PORT;n1:1\"",
         ),
         // The map has been corrected since the device was started.
@@ -252,7 +247,7 @@ fn a_wrong_plug_is_told_though_another_device_has_the_node() {
     let line = protection(&cluster("", &both, "", started)).unwrap().to_string();
     assert_eq!(
         line,
-        "b cannot fence n2: b has the plugs 1, 2, and none is called 7. Next: pcs stonith update b \
+        "b cannot fence n2: b has ports 1, 2, but none named 7. Next: pcs stonith update b \
              pcmk_host_map=\"n1:1;n2:PORT\""
     );
 }
@@ -268,13 +263,13 @@ fn a_node_that_waits_says_since_when_for_what_and_what_a_person_can_do() {
     let lines = notice_lines(&cluster, || known);
     assert_eq!(lines.len(), 1, "{lines:?}");
     for part in [
-        "n2 waits for its fencing since ",
-        "a is being tried on n1; before, it failed: jammed",
+        "n2 is waiting to be fenced since ",
+        "fencing with a is in progress on n1; the previous attempt failed: jammed",
         "pcs stonith confirm n2",
     ] {
         assert!(lines[0].contains(part), "{lines:?}");
     }
-    assert!(notice_lines(&cluster, || None)[0].contains("it has not begun yet"));
+    assert!(notice_lines(&cluster, || None)[0].contains("fencing has not started yet"));
 }
 
 #[test]

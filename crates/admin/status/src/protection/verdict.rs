@@ -48,8 +48,8 @@ pub enum Verdict {
 
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const PROTECTED: &str = "Protected against running services twice";
-        const DISABLED: &str = "Nothing keeps services from running twice: fencing is off";
+        const PROTECTED: &str = "Fencing is configured";
+        const DISABLED: &str = "Fencing is disabled, so nothing prevents split brain";
         match self {
             Self::Protected(means) => write!(f, "{PROTECTED}: each node can be fenced by {means}"),
             Self::ProtectedPerNode(nodes) => {
@@ -59,10 +59,10 @@ impl fmt::Display for Verdict {
             }
             Self::FencingDisabled { has_devices: true } => f.write_str(DISABLED),
             Self::FencingDisabled { has_devices: false } => {
-                write!(f, "{DISABLED}, and there is no fence device")
+                write!(f, "{DISABLED}; no fence device is configured")
             }
             Self::NoDevices => {
-                f.write_str("Services do not start: fencing is on, and there is no fence device")
+                f.write_str("Resources cannot start: fencing is enabled, but no fence device is configured")
             }
             Self::Misconfigured(problem) => problem.fmt(f),
             Self::Unfenceable { node, gap } => write!(f, "{node} cannot be fenced: {gap}"),
@@ -90,36 +90,36 @@ impl fmt::Display for Means {
 /// Why a node cannot be fenced.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Gap {
-    #[error("no fence device is for it")]
+    #[error("no fence device targets it")]
     NoDevice,
     #[error("{device} is disabled")]
     Disabled { device: String },
-    #[error("{device} does not work ({})", .exit_reason.as_deref().unwrap_or("it fails without a reason"))]
+    #[error("{device} has failed ({})", .exit_reason.as_deref().unwrap_or("no reason given"))]
     Failed { device: String, exit_reason: Option<String> },
     #[error("{agent} is not installed on {}", .nodes.join(", "))]
     AgentMissing { agent: String, nodes: Vec<String> },
     /// The reason is the value of a node attribute that the node has set.
     #[error("{reason}")]
     NoWatchdog { reason: String },
-    #[error("level {level} names the device {device}, which there is not")]
+    #[error("fencing level {level} refers to {device}, which does not exist")]
     LevelDeviceMissing { level: usize, device: String },
-    #[error("{device} of level {level} is disabled")]
+    #[error("{device} in fencing level {level} is disabled")]
     LevelDeviceDisabled { level: usize, device: String },
-    #[error("{device} of level {level} is not for it")]
+    #[error("{device} in fencing level {level} does not target it")]
     LevelDeviceUnsuited { level: usize, device: String },
-    #[error("{device} is for nobody, because its pcmk_host_check is {value}")]
+    #[error("{device} has no targets, because its pcmk_host_check is {value}")]
     UnknownHostCheck { device: String, value: String },
-    #[error("{device} is for nobody, because its pcmk_host_check is {value} and it has no list")]
+    #[error("{device} has no targets, because its pcmk_host_check is {value} and no host list is set")]
     MissingHostList { device: String, value: String },
     #[error("'{mapping}' in the pcmk_host_map of {device} is not NODE:PORT")]
     MalformedMapping { device: String, mapping: String },
-    #[error("{device} is for {target}, which is no node")]
+    #[error("{device} targets {target}, which is not a cluster node")]
     MisspeltTarget { device: String, target: String },
-    #[error("{device} is for {}, and no node is called so", .targets.join(", "))]
+    #[error("{device} targets {}, which matches no node name", .targets.join(", "))]
     UnknownTargets { device: String, targets: Vec<String> },
-    #[error("{device} does not say whom it is for")]
+    #[error("{device} has no known targets")]
     NoTargetList { device: String },
-    #[error("{device} has the plugs {ports}, and none is called {wanted}")]
+    #[error("{device} has ports {ports}, but none named {wanted}")]
     NoSuchPort { device: String, ports: String, wanted: String },
 }
 
@@ -138,7 +138,7 @@ impl fmt::Display for PendingFencing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { node, since, progress, may_be_off } = self;
         let since = since.as_ref().map(|time| format!(" since {time}")).unwrap_or_default();
-        write!(f, "{node} waits for its fencing{since}, and what ran there starts nowhere else: {progress}")?;
+        write!(f, "{node} is waiting to be fenced{since}, so its resources cannot be recovered: {progress}")?;
         if *may_be_off { Ok(()) } else { f.write_str(". It may still be running") }
     }
 }
@@ -155,14 +155,16 @@ pub enum Progress {
 impl fmt::Display for Progress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NotStarted => f.write_str("it has not begun yet"),
-            Self::NoQuorum => f.write_str("nobody is fenced without quorum"),
+            Self::NotStarted => f.write_str("fencing has not started yet"),
+            Self::NoQuorum => f.write_str("fencing requires quorum"),
             Self::Trying { device, delegate, last_failure } => {
-                write!(f, "{device} is being tried")?;
+                write!(f, "fencing with {device} is in progress")?;
                 delegate.iter().try_for_each(|node| write!(f, " on {node}"))?;
-                last_failure.iter().try_for_each(|reason| write!(f, "; before, it failed: {reason}"))
+                last_failure
+                    .iter()
+                    .try_for_each(|reason| write!(f, "; the previous attempt failed: {reason}"))
             }
-            Self::Failed { exit_reason } => write!(f, "the last try failed: {exit_reason}"),
+            Self::Failed { exit_reason } => write!(f, "the last attempt failed: {exit_reason}"),
         }
     }
 }
@@ -180,7 +182,7 @@ impl fmt::Display for Notice {
             Self::Unprotected(protection) => protection.fmt(f),
             Self::Pending(pending) if pending.may_be_off => {
                 let confirm = Remedy::ConfirmPending(pending.node.clone()).command();
-                write!(f, "{pending}. If you have seen that it is off: {confirm}")
+                write!(f, "{pending}. If you have verified that it is powered off: {confirm}")
             }
             Self::Pending(pending) => pending.fmt(f),
         }

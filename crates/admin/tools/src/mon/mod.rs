@@ -236,11 +236,7 @@ fn reasons(overview: &Overview) -> Vec<String> {
         .causes()
         .into_iter()
         .filter(|cause| cause.reason.kind != simulate::why::ReasonKind::NoFenceDevices);
-    let stopped = causes.map(|snapshot::Cause { reason, stopped, following }| {
-        let ids = [stopped, following].concat();
-        let verb = if ids.len() == 1 { "does" } else { "do" };
-        format!("{} {verb} not run: {reason}{}", ids.join(", "), next(reason.remedy.as_ref()))
-    });
+    let stopped = causes.map(|cause| format!("{cause}{}", next(cause.remedy())));
     let displaced = snapshot
         .warnings
         .iter()

@@ -28,9 +28,10 @@ pub const COMMANDS: &[Command] = &[
                    [crypto <crypto options>]] [totem <totem options>] [quorum <quorum options>] \
                    [--no-cluster-uuid] ([--enable] [--start [--wait[=<n>]]] [--no-keys-sync]) | \
                    [--corosync_conf <path>]",
-        about: "Make a cluster of the nodes: destroy what they belong to (with --force), give them common \
-                keys and corosync.conf. Nodes must be known ('pcs host auth'); without addr a node's known \
-                address is taken. With --corosync_conf only the file is written, nobody is asked.",
+        about: "Create a cluster from the given nodes and distribute keys and corosync.conf to them. With \
+            --force, any existing cluster on the nodes is destroyed. The nodes must be authenticated \
+            ('pcs host auth'); addr defaults to the address used for that. With --corosync_conf, only \
+            write the file, without contacting any node.",
         options: &[
             "--force",
             "--no-cluster-uuid",
@@ -45,35 +46,35 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "cluster start",
         synopsis: "[--all | <node>...] [--wait[=<n>]] [--request-timeout=<seconds>]",
-        about: "Start the cluster on nodes, without a name on this one.",
+        about: "Start the cluster on the given nodes (default: the local node).",
         options: NODES,
         run: services::start,
     },
     Command {
         path: "cluster stop",
         synopsis: "[--all | <node>...] [--request-timeout=<seconds>]",
-        about: "Stop the cluster on nodes, without a name on this one.",
+        about: "Stop the cluster on the given nodes (default: the local node).",
         options: &["--all", "--force", "--pacemaker", "--corosync", "--wait"],
         run: services::stop,
     },
     Command {
         path: "cluster kill",
         synopsis: "",
-        about: "End the cluster's daemons on this node by force.",
+        about: "Kill the cluster daemons on this node.",
         options: &[],
         run: services::kill,
     },
     Command {
         path: "cluster enable",
         synopsis: "[--all | <node>...]",
-        about: "Let the cluster start with the nodes.",
+        about: "Configure the cluster to start at boot on the given nodes.",
         options: &["--all"],
         run: services::enable,
     },
     Command {
         path: "cluster disable",
         synopsis: "[--all | <node>...]",
-        about: "Do not start the cluster with the nodes.",
+        about: "Configure the cluster not to start at boot on the given nodes.",
         options: &["--all"],
         run: services::disable,
     },
@@ -87,35 +88,35 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "cluster cib",
         synopsis: "[filename] [scope=<scope> | --config]",
-        about: "Show the configuration and state as XML, or save it to a file.",
+        about: "Show the CIB as XML, or save it to a file.",
         options: &["--config", "-f"],
         run: cib::show,
     },
     Command {
         path: "cluster cib-push",
         synopsis: "<filename> [--wait[=<n>]] [diff-against=<filename_original> | scope=<scope> | --config]",
-        about: "Replace the configuration by that of a file, or apply what differs from another file.",
+        about: "Replace the CIB with a file, or apply the differences between two files.",
         options: &["--config", "--wait", "-f"],
         run: cib::push,
     },
     Command {
         path: "cluster cib-upgrade",
         synopsis: "",
-        about: "Bring the configuration to the newest schema.",
+        about: "Upgrade the CIB to the latest schema.",
         options: &["-f"],
         run: cib::upgrade,
     },
     Command {
         path: "cluster corosync",
         synopsis: "[<node>]",
-        about: "Show corosync.conf of this node, or of another.",
+        about: "Show corosync.conf from this node or another one.",
         options: &[],
         run: config::file,
     },
     Command {
         path: "cluster config show",
         synopsis: "[--output-format=text|cmd|json] [--corosync_conf=<file>]",
-        about: "Show the settings of the engine, or with 'cmd' the command that makes such a cluster.",
+        about: "Show the Corosync configuration, or with 'cmd' the command that recreates it.",
         options: &["--output-format", "--corosync_conf"],
         run: config::show,
     },
@@ -123,36 +124,36 @@ pub const COMMANDS: &[Command] = &[
         path: "cluster config update",
         synopsis: "[transport <transport options>] [compression <compression options>] [crypto <crypto options>] \
                    [totem <totem options>] [--corosync_conf <path>]",
-        about: "Change settings of the engine; an empty value removes one.",
+        about: "Update the Corosync configuration; an empty value removes an option.",
         options: &["--corosync_conf"],
         run: config::update,
     },
     Command {
         path: "cluster config uuid generate",
         synopsis: "[--corosync_conf <path>] [--force]",
-        about: "Give the cluster an identity of its own, with --force a new one.",
+        about: "Generate a cluster UUID; with --force, replace the existing one.",
         options: &["--corosync_conf", "--force"],
         run: |context, _| Ok(admin::cluster::generate_uuid(&mut context.env())?),
     },
     Command {
         path: "cluster node add-guest",
         synopsis: "<node name> <resource id> [<options>] [--wait[=<n>]]",
-        about: "Make a resource a guest node: its host gets the cluster's key, and pacemaker_remote is started there. Options: \
-                remote-addr, remote-port, remote-connect-timeout.",
+        about: "Turn a resource into a guest node: send the cluster's key to the guest and start \
+            pacemaker_remote there. Options: remote-addr, remote-port, remote-connect-timeout.",
         options: NODE,
         run: nodes::add_guest,
     },
     Command {
         path: "cluster node add-remote",
         synopsis: "<node name> [<node address>] [<options>] [op <operation> <options>]... [meta <options>]",
-        about: "Make a host a remote node: it gets the cluster's key, and pacemaker_remote is started there.",
+        about: "Add a host as a remote node: send the cluster's key to it and start pacemaker_remote there.",
         options: &["--force", "--no-default-ops", "--skip-offline", "--wait", "-f"],
         run: nodes::add_remote,
     },
     Command {
         path: "cluster node delete-guest",
         synopsis: "<node identifier>",
-        about: "Make a guest node an ordinary resource again.",
+        about: "Turn a guest node back into an ordinary resource.",
         options: NODE,
         run: nodes::remove_guest,
     },
@@ -166,7 +167,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "cluster node delete-remote",
         synopsis: "<node identifier> [--no-stop] [--future]",
-        about: "Remove a remote node: its connection, its key and its service.",
+        about: "Remove a remote node: delete its connection resource and key, and stop its service.",
         options: REMOTE_REMOVAL,
         run: nodes::remove_remote,
     },
@@ -180,7 +181,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "cluster node rename-cib",
         synopsis: "<old name> <new name>",
-        about: "Rename a node wherever the configuration names it.",
+        about: "Update all references to a node's name in the CIB.",
         options: &["--force", "-f"],
         run: nodes::rename_in_cib,
     },
@@ -188,15 +189,15 @@ pub const COMMANDS: &[Command] = &[
         path: "cluster node add",
         synopsis: "<node name> [addr=<node address>]... [watchdog=<watchdog path>] [device=<SBD device path>]... [--start \
                    [--wait[=<n>]]] [--enable] [--no-watchdog-validation]",
-        about: "Add a node to the cluster, which may go on running. The node must be known ('pcs host auth'); without \
-                addr its known address is taken, else one is needed for each link.",
+        about: "Add a node to the cluster, which can keep running. The node must be authenticated ('pcs host \
+            auth'). Specify one addr per link; the default is the address used for authentication.",
         options: &["--enable", "--force", "--no-watchdog-validation", "--skip-offline", "--start", "--wait"],
         run: nodes::add,
     },
     Command {
         path: "cluster node delete",
         synopsis: "<node name> [<node name>]...",
-        about: "Remove nodes from the cluster and let them forget it.",
+        about: "Remove nodes from the cluster and destroy the cluster configuration on them.",
         options: &["--force", "--skip-offline"],
         run: nodes::remove,
     },
@@ -210,14 +211,14 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "cluster node clear",
         synopsis: "<node name>",
-        about: "Let the manager forget a node that has left the cluster for good and is still shown.",
+        about: "Remove from Pacemaker a node that has permanently left the cluster but is still shown.",
         options: &["--force"],
         run: nodes::clear,
     },
     Command {
         path: "cluster remove_nodes_from_cib",
         synopsis: "<node name>...",
-        about: "Let the manager forget nodes that are no longer members; other nodes' pcs call it.",
+        about: "Remove former members from the CIB (internal, called by pcs on other nodes).",
         options: &[],
         run: nodes::remove_from_cib,
     },
@@ -246,58 +247,59 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "cluster link update",
         synopsis: "<link number> [<node name>=<node address>...] [options <link options>]",
-        about: "Change addresses or options of a link; an empty value removes an option. The cluster has to be stopped.",
+        about: "Update the addresses or options of a link; an empty value removes an option. The cluster must \
+            be stopped.",
         options: LINK,
         run: links::update,
     },
     Command {
         path: "cluster rename",
         synopsis: "<new cluster name>",
-        about: "Give the cluster another name. It has to be stopped; volumes of GFS2 and DLM have its name on them and must \
-                be changed by hand.",
+        about: "Rename the cluster. It must be stopped. GFS2 and DLM volumes store the cluster name and must \
+            be updated manually.",
         options: &["--force", "--skip-offline"],
         run: services::rename,
     },
     Command {
         path: "cluster node rename-corosync",
         synopsis: "<old name> <new name> [--skip-offline]",
-        about: "Give a node another name in corosync.conf on all nodes. The cluster has to be stopped; once it runs, 'pcs \
-                cluster node rename-cib' changes what names the node.",
+        about: "Rename a node in corosync.conf on all nodes. The cluster must be stopped; after starting it, \
+            run 'pcs cluster node rename-cib' to update the CIB.",
         options: &["--skip-offline"],
         run: nodes::rename_in_corosync,
     },
     Command {
         path: "cluster edit",
         synopsis: "[scope=<scope> | --config] [--wait[=n]]",
-        about: "Open the configuration in $EDITOR and take over what was changed.",
+        about: "Edit the CIB in $EDITOR and apply the changes.",
         options: &["--config", "--wait", "-f"],
         run: cib::edit,
     },
     Command {
         path: "cluster report",
         synopsis: "[--from \"YYYY-M-D H:M:S\" [--to \"YYYY-M-D H:M:S\"]] <dest> [--overwrite]",
-        about: "Collect logs and configurations of all nodes into dest.tar.bz2, from the last day unless told otherwise.",
+        about: "Collect logs and configuration from all nodes into dest.tar.bz2 (default: the last 24 hours).",
         options: &["--force", "--from", "--overwrite", "--to"],
         run: report::report,
     },
     Command {
         path: "cluster uidgid",
         synopsis: "",
-        about: "Show which users and groups may talk to the engine, besides root.",
+        about: "List the users and groups, other than root, that may connect to Corosync.",
         options: &[],
         run: uidgid::list,
     },
     Command {
         path: "cluster uidgid add",
         synopsis: "[uid=<uid>] [gid=<gid>]",
-        about: "Let a user or a group talk to the engine.",
+        about: "Allow a user or group to connect to Corosync.",
         options: &[],
         run: uidgid::add,
     },
     Command {
         path: "cluster uidgid delete",
         synopsis: "[uid=<uid>] [gid=<gid>]",
-        about: "Take back what 'pcs cluster uidgid add' allowed.",
+        about: "Remove an entry added by 'pcs cluster uidgid add'.",
         options: &[],
         run: uidgid::remove,
     },
@@ -311,21 +313,21 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "cluster sync",
         synopsis: "",
-        about: "Give the common configuration of this node to all others.",
+        about: "Send this node's cluster configuration files to all other nodes.",
         options: &[],
         run: config::sync,
     },
     Command {
         path: "cluster sync corosync",
         synopsis: "",
-        about: "Give corosync.conf of this node to all others.",
+        about: "Send this node's corosync.conf to all other nodes.",
         options: &[],
         run: config::sync,
     },
     Command {
         path: "cluster reload corosync",
         synopsis: "",
-        about: "Let the engine read its configuration again.",
+        about: "Reload the Corosync configuration.",
         options: &[],
         run: |context, _| Ok(admin::cluster::conf::reload(&mut context.env())?),
     },
@@ -339,7 +341,8 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "cluster destroy",
         synopsis: "[--all] [--yes]",
-        about: "Stop the cluster for good: end its services and remove its configuration, with --all on all nodes.",
+        about: "Permanently destroy the cluster on this node, or with --all on all nodes: stop its services \
+            and remove its configuration.",
         options: &["--all", "--force", "--yes"],
         run: services::destroy,
     },

@@ -28,9 +28,9 @@ pub const COMMANDS: &[Command] = &[
         synopsis: "<resource> prefers|avoids <node>[=<score>] ... | <resource> rule [id=<rule id>] \
                    [resource-discovery=<option>] [role=promoted|unpromoted] [constraint-id=<id>] \
                    [score=<score>|score-attribute=<attribute>] <expression>",
-        about: "Make a resource prefer or avoid nodes; the score is INFINITY unless given. \
-                'regexp%<pattern>' stands for all resources whose id matches. With 'rule', the \
-                expression decides where and when the score counts.",
+        about: "Make a resource prefer or avoid nodes; the default score is INFINITY. 'regexp%<pattern>' \
+            selects all resources whose id matches. With 'rule', the expression determines where and when \
+            the score applies.",
         options: &["-f", "--force"],
         run: location::location,
     },
@@ -39,7 +39,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "constraint location add",
         synopsis: "<id> <resource> <node> [score=<score>] [resource-discovery=<option>]",
-        about: "Add a location constraint with an id of your own.",
+        about: "Add a location constraint with the given id.",
         options: &["-f", "--force"],
         run: location::add,
     },
@@ -49,7 +49,7 @@ pub const COMMANDS: &[Command] = &[
         path: "constraint order",
         synopsis: "[action] <resource> then [action] <resource> [kind=Optional|Mandatory|Serialize] \
                    [symmetrical=true|false] [require-all=true|false] [id=<id>]",
-        about: "Let one action (start, stop, promote, demote; start unless given) wait for another.",
+        about: "Order one action (start, stop, promote or demote; the default is start) after another.",
         options: &["-f", "--force"],
         run: order::order,
     },
@@ -71,7 +71,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "constraint colocation add",
         synopsis: "[<role>] <resource> with [<role>] <resource> [score=<score>] [options] [id=<id>]",
-        about: "Keep the first resource where the second is (or, with a negative score, away from it).",
+        about: "Colocate the first resource with the second, or with a negative score keep them apart.",
         options: &["-f", "--force"],
         run: colocation::add,
     },
@@ -79,7 +79,7 @@ pub const COMMANDS: &[Command] = &[
         path: "constraint colocation set",
         synopsis: "<resource>... [sequential=true|false] [role=<role>] [set <resource>... [options]] \
                    [setoptions [id=<id>] [score=<score>]]",
-        about: "Keep sets of resources together.",
+        about: "Colocate sets of resources.",
         options: &["-f", "--force"],
         run: set::colocation,
     },
@@ -90,7 +90,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "constraint ticket add",
         synopsis: "<ticket> [<role>] <resource id> [loss-policy=fence|stop|freeze|demote] [id=<constraint id>]",
-        about: "Let a resource run only while this site has the ticket.",
+        about: "Allow a resource to run only while this site holds the ticket.",
         options: &["-f", "--force"],
         run: ticket::add,
     },
@@ -98,7 +98,7 @@ pub const COMMANDS: &[Command] = &[
         path: "constraint ticket set",
         synopsis: "<resource>... [<options>] [set <resource>... [<options>]]... setoptions ticket=<ticket> \
                    [loss-policy=<policy>] [id=<constraint id>]",
-        about: "The same for sets of resources.",
+        about: "Allow sets of resources to run only while this site holds the ticket.",
         options: &["-f", "--force"],
         run: set::ticket,
     },
@@ -107,7 +107,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "constraint ref",
         synopsis: "<resource>...",
-        about: "Show the constraints that speak of a resource.",
+        about: "List the constraints that reference a resource.",
         options: &["-f"],
         run: references,
     },
@@ -118,8 +118,7 @@ pub const COMMANDS: &[Command] = &[
 const CONFIG: Command = Command {
     path: "constraint config",
     synopsis: "[--full] [--all]",
-    about: "Show all constraints, with --full with their ids, with --all also those whose \
-            rules have expired.",
+    about: "Show all constraints. --full adds their ids, and --all includes expired constraints.",
     options: &["-f", "--full", "--all", "--output-format"],
     run: show::config,
 };
@@ -140,14 +139,14 @@ const LOCATION_DELETE: Command = Command {
 const ORDER_CONFIG: Command = Command {
     path: "constraint order config",
     synopsis: "[--full]",
-    about: "Show ordering constraints.",
+    about: "Show order constraints.",
     options: &["-f", "--full", "--all", "--output-format"],
     run: show::order_config,
 };
 const ORDER_DELETE: Command = Command {
     path: "constraint order delete",
     synopsis: "<resource>...",
-    about: "Take resources out of all ordering constraints.",
+    about: "Remove resources from all order constraints.",
     options: &["-f"],
     run: order::delete,
 };

@@ -43,15 +43,15 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "resource config",
         synopsis: "[--show-secrets] [<resource id>]...",
-        about: "Show the options of all resources, or of those named; with --show-secrets, also the values that are kept \
-                outside of the configuration.",
+        about: "Show the configuration of all resources or of the given ones. --show-secrets includes values \
+            stored outside the CIB.",
         options: &["-f", "--output-format", "--show-secrets"],
         run: config::config,
     },
     Command {
         path: "resource failcount show",
         synopsis: "[<resource id>] [operation=<operation> [interval=<interval>]] [node=<node>] [--full]",
-        about: "Show how often resources have failed; with --full, each operation by itself.",
+        about: "Show resource fail counts; with --full, per operation.",
         options: &["--full", "-f"],
         run: failcount::show,
     },
@@ -97,12 +97,11 @@ pub const COMMANDS: &[Command] = &[
                    [clone [<clone id>] [<clone options>] | promotable [<clone id>] [<promotable options>] | \
                    --group <group id> [--before <resource id> | --after <resource id>] | bundle <bundle id>] \
                    [--disabled] [--no-default-ops] [--wait[=n]] [--future]",
-        about: "Create a resource, if asked in a clone, a promotable clone, or a group (which is made \
-                when there is none). Operations of the agent that are not given get its default \
-                values, unless --no-default-ops. With --future, a group is given as 'group <group id> \
-                [before|after <resource id>]'.\n\
-                Example: pcs resource create VirtualIP ocf:heartbeat:IPaddr2 ip=192.168.0.99 \
-                cidr_netmask=24 op monitor interval=30s",
+        about: "Create a resource, optionally in a clone, a promotable clone or a group (which is created if \
+            necessary). Operations that are not specified get the agent's defaults, unless \
+            --no-default-ops is given. With --future, a group is specified as 'group <group id> \
+            [before|after <resource id>]'.\nExample: pcs resource create VirtualIP ocf:heartbeat:IPaddr2 \
+            ip=192.168.0.99 cidr_netmask=24 op monitor interval=30s",
         options: &[
             "-f",
             "--force",
@@ -121,10 +120,11 @@ pub const COMMANDS: &[Command] = &[
         path: "resource bundle create",
         synopsis: "<bundle id> container <container type> [<container options>] [network <network options>] [port-map \
                    <port options>]... [storage-map <storage options>]... [meta <meta options>] [--disabled] [--wait[=n]]",
-        about: "Create containers (docker or podman), into which 'pcs resource create ... bundle <bundle id>' puts a \
-                resource. Container options: image, replicas, replicas-per-host, promoted-max, run-command, network, \
-                options; network options: control-port, host-interface, host-netmask, ip-range-start; port options: \
-                port and internal-port, or range; storage options: source-dir or source-dir-root, target-dir, options.",
+        about: "Create a bundle of containers (docker or podman); add a resource to it with 'pcs resource \
+            create ... bundle <bundle id>'. Container options: image, replicas, replicas-per-host, \
+            promoted-max, run-command, network, options; network options: control-port, host-interface, \
+            host-netmask, ip-range-start; port options: port and internal-port, or range; storage \
+            options: source-dir or source-dir-root, target-dir, options.",
         options: &["-f", "--force", "--disabled", "--wait"],
         run: bundle::create,
     },
@@ -132,7 +132,7 @@ pub const COMMANDS: &[Command] = &[
         path: "resource bundle reset",
         synopsis: "<bundle id> [container <container options>] [network <network options>] [port-map <port options>]... \
                    [storage-map <storage options>]... [meta <meta options>] [--disabled] [--wait[=n]]",
-        about: "Set a bundle up anew: options that are not given are gone; the resource in it stays.",
+        about: "Reconfigure a bundle: options that are not specified are removed, and its resource is kept.",
         options: &["-f", "--force", "--disabled", "--wait"],
         run: bundle::reset,
     },
@@ -148,8 +148,8 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "resource delete",
         synopsis: "<resource id|group id|bundle id|clone id>... [--no-stop] [--future]",
-        about: "Stop a resource, group, bundle, or clone and remove it with everything that refers to it. With --no-stop \
-                it is not stopped first; nor with --force, unless --future is given.",
+        about: "Stop a resource, group, bundle or clone and remove it together with all references to it. \
+            --no-stop skips the stop, and so does --force unless --future is given.",
         options: &["-f", "--force", "--future", "--no-stop"],
         run: remove::remove,
     },
@@ -163,66 +163,66 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "resource move",
         synopsis: "<resource id> [destination node] [lifetime=<lifetime>] [--promoted] [--strict] [--wait[=n]]",
-        about: "Move a resource away from where it is, or to a node, and leave no constraint behind. With --strict, not if \
-                other resources would notice. With a lifetime (ISO 8601, PT10S is ten seconds) a constraint is made that \
-                ends by itself.",
+        about: "Move a resource off its current node, or to the given node, without leaving a constraint \
+            behind. With --strict, fail if other resources would be affected. With a lifetime (ISO 8601; \
+            PT10S is ten seconds), create a constraint that expires.",
         options: &["--autodelete", "--master", "--promoted", "--strict", "--wait", "-f"],
         run: moving::move_resource,
     },
     Command {
         path: "resource move-with-constraint",
         synopsis: "<resource id> [destination node] [lifetime=<lifetime>] [--promoted] [--wait[=n]]",
-        about: "Move a resource by a constraint, which stays until 'pcs resource clear' or its lifetime ends.",
+        about: "Move a resource by creating a location constraint, which remains until 'pcs resource clear' \
+            is run or its lifetime expires.",
         options: &["-f", "--master", "--promoted", "--wait"],
         run: moving::move_with_constraint,
     },
     Command {
         path: "resource ban",
         synopsis: "<resource id> [node] [lifetime=<lifetime>] [--promoted] [--wait[=n]]",
-        about: "Keep a resource off a node, without a name off the one it runs on.",
+        about: "Ban a resource from a node (default: its current node).",
         options: &["-f", "--master", "--promoted", "--wait"],
         run: moving::ban,
     },
     Command {
         path: "resource clear",
         synopsis: "<resource id> [node] [--expired] [--wait[=n]]",
-        about: "Remove the constraints that move and ban made, with --expired only those that have ended.",
+        about: "Remove the constraints created by move and ban; with --expired, only the expired ones.",
         options: &["-f", "--master", "--promoted", "--expired", "--wait"],
         run: moving::clear,
     },
     Command {
         path: "resource cleanup",
         synopsis: "[<resource id>] [node=<node>] [operation=<operation> [interval=<interval>]] [--strict]",
-        about: "Make the cluster forget failed operations of a resource, or of all.",
+        about: "Clear the failed operations and fail counts of a resource, or of all resources.",
         options: &["--strict"],
         run: history::cleanup,
     },
     Command {
         path: "resource refresh",
         synopsis: "[<resource id>] [node=<node>] [--strict]",
-        about: "Make the cluster forget everything about a resource, or all, and look anew.",
+        about: "Clear the operation history of a resource, or of all resources, and probe their state again.",
         options: &["--strict", "--force"],
         run: history::refresh,
     },
     Command {
         path: "resource restart",
         synopsis: "<resource id> [node] [--wait=n]",
-        about: "Stop a resource and start it again; with a node, only what a clone runs there.",
+        about: "Restart a resource. If a node is given, restart only the clone instance on that node.",
         options: &["--wait"],
         run: restart,
     },
     Command {
         path: "resource relations",
         synopsis: "<resource id> [--full]",
-        about: "Show what a resource depends on and what depends on it, as a tree; with --full also agents and the ids of \
-                constraints.",
+        about: "Show a resource's dependencies and dependents as a tree. --full adds agents and constraint ids.",
         options: &["-f", "--full"],
         run: relations::show,
     },
     Command {
         path: "resource relocate show",
         synopsis: "",
-        about: "Show where resources would go if nothing held them where they are.",
+        about: "Show where resources would run if stickiness were ignored.",
         options: &["-f"],
         run: relocate::show,
     },
@@ -236,21 +236,21 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "resource relocate run",
         synopsis: "[<resource id>]...",
-        about: "Move resources, or only those named, to the nodes that they prefer, whatever their stickiness.",
+        about: "Move all resources, or the given ones, to their preferred nodes, ignoring stickiness.",
         options: &["-f"],
         run: relocate::run,
     },
     Command {
         path: "resource relocate clear",
         synopsis: "",
-        about: "Remove constraints that an interrupted 'relocate run' has left.",
+        about: "Remove the constraints left by an interrupted 'relocate run'.",
         options: &["-f"],
         run: relocate::clear,
     },
     Command {
         path: "resource enable",
         synopsis: "<resource id | tag id>... [--wait[=n]]",
-        about: "Let the cluster start resources that were disabled.",
+        about: "Allow the cluster to start resources that were disabled.",
         options: &["-f", "--wait"],
         run: |c, w| {
             resources_only(c, w, "pcs stonith enable")?;
@@ -260,8 +260,9 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "resource disable",
         synopsis: "<resource id | tag id>... [--safe [--brief] [--no-strict]] [--simulate [--brief]] [--wait[=n]]",
-        about: "Stop resources and keep them stopped. With --safe only if no other resource stops or moves because of it \
-                (with --no-strict: if none stays stopped); with --simulate nothing is changed, only shown.",
+        about: "Stop resources and keep them stopped. With --safe, proceed only if no other resource would \
+            stop or move (with --no-strict, only if none would stay stopped). With --simulate, only show \
+            the effects.",
         options: &["--brief", "--force", "--no-strict", "--safe", "--simulate", "--wait", "-f"],
         run: |c, w| {
             resources_only(c, w, "pcs stonith disable")?;
@@ -281,42 +282,43 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "resource debug-start",
         synopsis: "<resource id> [--full]",
-        about: "Start a resource on this node past the cluster, and show what its agent says; with --full more of it.",
+        about: "Start a resource on this node, bypassing the cluster, and show the agent's output; --full \
+            shows more detail.",
         options: DEBUG,
         run: debug::run,
     },
     Command {
         path: "resource debug-stop",
         synopsis: "<resource id> [--full]",
-        about: "Stop a resource on this node past the cluster.",
+        about: "Stop a resource on this node, bypassing the cluster.",
         options: DEBUG,
         run: debug::run,
     },
     Command {
         path: "resource debug-promote",
         synopsis: "<resource id> [--full]",
-        about: "Promote a resource on this node past the cluster.",
+        about: "Promote a resource on this node, bypassing the cluster.",
         options: DEBUG,
         run: debug::run,
     },
     Command {
         path: "resource debug-demote",
         synopsis: "<resource id> [--full]",
-        about: "Demote a resource on this node past the cluster.",
+        about: "Demote a resource on this node, bypassing the cluster.",
         options: DEBUG,
         run: debug::run,
     },
     Command {
         path: "resource debug-monitor",
         synopsis: "<resource id> [--full]",
-        about: "Ask a resource's agent on this node how it is.",
+        about: "Monitor a resource on this node, bypassing the cluster.",
         options: DEBUG,
         run: debug::run,
     },
     Command {
         path: "resource manage",
         synopsis: "<resource id | tag id>... [--monitor]",
-        about: "Put resources under the cluster's control again, with --monitor with their monitors.",
+        about: "Return resources to cluster control; --monitor also enables their monitor operations.",
         options: &["-f", "--monitor"],
         run: |c, w| {
             resources_only(c, w, "")?;
@@ -326,8 +328,8 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "resource unmanage",
         synopsis: "<resource id | tag id>... [--monitor]",
-        about: "Let the cluster neither start nor stop these resources; with --monitor it does not watch \
-                them either.",
+        about: "Stop the cluster from starting or stopping these resources; --monitor also disables their \
+            monitor operations.",
         options: &["-f", "--monitor"],
         run: |c, w| {
             resources_only(c, w, "")?;
@@ -347,7 +349,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "resource utilization",
         synopsis: "[<resource id> [<name>=<value> ...]]",
-        about: "Show or set what resources need of a node (see placement-strategy).",
+        about: "Show or set the capacity that resources require (see placement-strategy).",
         options: &["-f"],
         run: meta::utilization,
     },
@@ -365,7 +367,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "resource group add",
         synopsis: "<group id> [--before <resource id> | --after <resource id>] <resource id>... [--wait[=n]]",
-        about: "Put resources into a group, which is made when there is none.",
+        about: "Add resources to a group, creating it if necessary.",
         options: &["-f", "--before", "--after", "--wait"],
         run: group::add,
     },
@@ -379,7 +381,7 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "resource group delete",
         synopsis: "<group id> [resource id]... [--wait[=n]]",
-        about: "Take resources out of a group, or dissolve it.",
+        about: "Remove resources from a group, or remove the group and keep its resources.",
         options: &["-f", "--wait"],
         run: group::remove,
     },
@@ -400,21 +402,21 @@ pub const COMMANDS: &[Command] = &[
     Command {
         path: "resource clone",
         synopsis: "<resource id | group id> [<clone id>] [meta <clone meta options>] [--wait[=n]]",
-        about: "Run a resource or group on several nodes.",
+        about: "Clone a resource or group, so that it runs on several nodes.",
         options: &["-f", "--force", "--wait"],
         run: clone::clone,
     },
     Command {
         path: "resource promotable",
         synopsis: "<resource id | group id> [<clone id>] [meta <clone meta options>] [--wait[=n]]",
-        about: "Run a resource or group on several nodes, in two roles.",
+        about: "Create a promotable clone, whose instances run in the promoted or unpromoted role.",
         options: &["-f", "--force", "--wait"],
         run: clone::promotable,
     },
     Command {
         path: "resource unclone",
         synopsis: "<clone id | resource id | group id> [--wait[=n]]",
-        about: "Take a resource or group out of its clone.",
+        about: "Remove a clone and keep the resource or group inside it.",
         options: &["-f", "--wait"],
         run: clone::unclone,
     },

@@ -80,7 +80,7 @@ pub(crate) fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
     without_closing_line(context, result, |report| report.kind::<GuestReport>().is_some())?;
     // Puppet repeats the agent's name.
     if !ignored.is_empty() && !context.is_v011() {
-        context.hint(format!("missing a value, and therefore passed over: {}", quoted_list(&ignored)));
+        context.hint(format!("missing a value, and therefore ignored: {}", quoted_list(&ignored)));
     }
     Ok(())
 }

@@ -1,0 +1,42 @@
+//! What the checks need from the CIB, and the resources that cannot run on any node.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use base::iso8601::Zone;
+use cib_model::resource::Resource;
+use pacemaker_client::{Cib, Place};
+use snapshot::{Cause, Outside, Snapshot};
+use xml::{Document, Element};
+
+use super::Finding;
+use super::resources::CIB;
+
+/// The CIB of the running cluster or else the stored one, and whether it is the former.
+pub(super) fn cib() -> (Option<Document>, bool) {
+    if let Ok(live) = Cib::open("relevo", &Place::Live).and_then(|mut cib| cib.query(None, 0)) {
+        return (Some(live), true);
+    }
+    (std::fs::read(Path::new(CIB)).ok().and_then(|bytes| Document::parse_bytes(&bytes).ok()), false)
+}
+
+pub(super) fn has_promotable_clone(cib: &Document) -> bool {
+    let resources = cib.root_element().path(&["configuration", "resources"]);
+    resources.into_iter().flat_map(Element::children).filter_map(Resource::of).any(Resource::is_promotable)
+}
+
+/// One finding for each reason why enabled resources cannot run.
+pub(super) fn stopped_resources(cib: Document) -> Vec<Finding> {
+    let zone = Zone::Local(sys::clock::utc_offset_s);
+    let outside = Outside { now_s: sys::clock::now_s(), zone, ..Outside::default() };
+    let snapshot = match Snapshot::new(&Arc::new(cib), &outside) {
+        Ok(snapshot) => snapshot,
+        Err(error) => return vec![Err((error.to_string(), "crm_verify -LV".into()))],
+    };
+    let causes = snapshot.causes();
+    if causes.is_empty() {
+        return vec![Ok("nothing prevents the enabled resources from running".into())];
+    }
+    let remedy = |cause: &Cause<'_>| cause.remedy().map_or_else(|| "relevo why".into(), ToString::to_string);
+    causes.iter().map(|cause| Err((cause.to_string(), remedy(cause)))).collect()
+}
