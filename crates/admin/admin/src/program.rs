@@ -258,6 +258,6 @@ mod tests {
         let text = run("relevo-no-such-program", &[]).unwrap_err().to_string();
         assert!(text.starts_with("relevo-no-such-program: "), "{text}");
         let late = run_within("sleep", &["100"], Duration::from_millis(20)).unwrap_err();
-        assert_eq!(late.to_string(), "'sleep 100' did not end within 0 s");
+        assert_eq!(late.to_string(), "'sleep 100' timed out after 0 s");
     }
 }

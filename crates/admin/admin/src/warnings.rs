@@ -171,7 +171,7 @@ mod tests {
 
     const CIB: &str = "<cib validate-with='pacemaker-3.9' epoch='1' num_updates='0' admin_epoch='0' have-quorum='1'>\
         <configuration><crm_config><cluster_property_set id='o'><nvpair id='s' name='stonith-enabled' value='false'/>\
-        </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/></nodes><resources>\
+        </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>\
         <primitive id='web' class='ocf' provider='pacemaker' type='Dummy'/></resources><constraints>\
         <rsc_location id='cli-ban-web-on-n1' rsc='web' node='n1' score='-INFINITY'/></constraints></configuration>\
         <status/></cib>";
@@ -209,7 +209,7 @@ mod tests {
     #[test]
     fn a_key_that_would_have_no_effect_is_refused() {
         with_env(|env| {
-            for key in ["no-quorum", "boot:n2", "left-over:wbe", "last-vote:n1", ""] {
+            for key in ["no-quorum", "boot:n9", "left-over:wbe", "last-vote:n1", ""] {
                 assert!(silence(env, &["boot".into(), key.into()]).is_err(), "{key}");
             }
             assert!(list(env).unwrap().silenced.is_empty());

@@ -154,7 +154,7 @@ fn a_failure_restarts_a_resource_until_its_threshold_sends_it_away() {
 #[test]
 fn what_is_not_there_is_named_with_the_nearest() {
     let error = ask(cluster("", "", "", "", false), &fails("wbe")).unwrap_err();
-    assert!(error.to_string().contains("there is no resource 'wbe' (did you mean 'web'?)"), "{error}");
+    assert!(error.to_string().contains("resource 'wbe' does not exist (did you mean 'web'?)"), "{error}");
     let scenario = Scenario { lost: vec!["alpa".into()], ..Scenario::default() };
     let error = ask(cluster("", "", "", "", false), &scenario).unwrap_err();
     assert!(error.to_string().contains("node 'alpa' does not exist (did you mean 'alpha'?)"), "{error}");

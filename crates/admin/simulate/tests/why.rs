@@ -263,7 +263,7 @@ fn an_ordering_that_holds_it_back_points_to_the_other() {
     let answer = web(&Setup { constraints: disabled_db, ..PLAIN });
     assert_eq!(answer.wanted_on, None);
     assert!(
-        answer.reasons.iter().any(|r| r.to_string() == "it is ordered after db, which cannot start"),
+        answer.reasons.iter().any(|r| r.to_string() == "ordered after db, which cannot start"),
         "{:?}",
         answer.reasons
     );
@@ -289,7 +289,7 @@ fn a_line_that_stands_alone_names_the_node_of_a_failure() {
     let constraints = r#"<rsc_location id="l" rsc="web" node="beta" score="-5"/>"#;
     let decision = decide(&Setup { failures: "INFINITY", constraints, ..PLAIN });
     let reason = obstacle_now(&decision, "web").expect("a reason");
-    assert_eq!(reason.to_string(), "it reached its migration-threshold on alpha");
+    assert_eq!(reason.to_string(), "reached migration-threshold on alpha");
 }
 
 #[test]
@@ -329,7 +329,7 @@ fn in_a_group_each_names_the_one_before_it_and_who_is_switched_off() {
     let decision = schedule(&Document::parse(&text).expect("well-formed"), &options).expect("a decision");
     let of = |id: &str| obstacle_now(&decision, id).expect("a reason");
     assert_eq!(of("b").remedy.as_ref().map(ToString::to_string).as_deref(), Some("pcs resource enable b"));
-    assert_eq!(of("c").to_string(), "c follows b in their group, which cannot run on any node");
+    assert_eq!(of("c").to_string(), "c follows b in their group, which is disabled");
     assert_eq!(of("c").remedy.as_ref().map(ToString::to_string).as_deref(), Some("relevo why b"));
 }
 
@@ -499,4 +499,89 @@ fn a_small_clone_that_runs_elsewhere_says_why() {
         told("0", "gamma", "stopped", ban),
         because("location constraint no; pcs constraint config --full")
     );
+}
+
+/// The history of `web`: a successful start, and then this failed operation.
+fn failed(operation: &str, interval_ms: u32) -> String {
+    let entry = |id: &str, operation: &str, interval_ms: u32, call: u32, rc: u32| {
+        format!(
+            r#"<lrm_rsc_op id="{id}" operation_key="web_{operation}_{interval_ms}" operation="{operation}"
+            interval="{interval_ms}" transition-key="{call}:1:0:x" transition-magic="0:{rc};{call}:1:0:x" call-id="{call}"
+            rc-code="{rc}" op-status="0" crm_feature_set="3.19.0" last-rc-change="1784999000" exit-reason="disk full"/>"#
+        )
+    };
+    format!(
+        r#"<lrm_resource id="web" class="ocf" provider="pacemaker" type="Dummy">{}{}</lrm_resource>"#,
+        entry("web_last_0", "start", 0, 4, 0),
+        entry("web_last_failure_0", operation, interval_ms, 5, 1)
+    )
+}
+
+/// The first reason that keeps `web` from running or from being managed, with its remedy.
+fn first_reason(setup: &Setup<'_>) -> String {
+    let decision = decide(setup);
+    let reason =
+        web(setup).reasons.first().cloned().or_else(|| obstacle_now(&decision, "web")).expect("a reason");
+    format!("{reason}; {}", reason.remedy.as_ref().map(ToString::to_string).unwrap_or_default())
+}
+
+const NOT_ON_BETA: &str = r#"<rsc_location id="l" rsc="web" node="beta" score="-5"/>"#;
+
+#[test]
+fn a_failed_start_is_not_described_as_reaching_a_threshold() {
+    let setup =
+        Setup { history: &failed("start", 0), failures: "INFINITY", constraints: NOT_ON_BETA, ..PLAIN };
+    assert_eq!(first_reason(&setup), "failed to start on alpha (disk full); pcs resource cleanup web");
+}
+
+#[test]
+fn on_fail_stop_names_the_node_on_which_the_operation_failed() {
+    let meta = r#"<operations><op id="m" name="monitor" interval="10s" on-fail="stop"/></operations>"#;
+    assert_eq!(
+        first_reason(&Setup { history: &failed("monitor", 10_000), meta, ..PLAIN }),
+        "an operation with on-fail=stop or ban failed on alpha (disk full); pcs resource cleanup web"
+    );
+}
+
+#[test]
+fn managing_a_resource_is_suggested_only_if_that_would_help() {
+    let history = &failed("stop", 0);
+    assert_eq!(
+        first_reason(&Setup { history, ..PLAIN }),
+        "blocked after a failure; pcs resource cleanup web"
+    );
+    let pair =
+        |set: &str| format!(r#"<{set} id="s"><nvpair id="p" name="maintenance" value="true"/></{set}>"#);
+    let history = &failed("monitor", 10_000);
+    assert_eq!(
+        first_reason(&Setup { history, node_attributes: &pair("instance_attributes"), ..PLAIN }),
+        "alpha is in maintenance mode; pcs node unmaintenance alpha"
+    );
+    assert_eq!(
+        first_reason(&Setup { meta: &pair("meta_attributes"), ..PLAIN }),
+        "in maintenance mode (maintenance=true); pcs resource meta web maintenance=false"
+    );
+}
+
+#[test]
+fn a_reason_that_applies_everywhere_is_given_once() {
+    let meta =
+        r#"<meta_attributes id="m"><nvpair id="m1" name="target-role" value="Stopped"/></meta_attributes>"#;
+    let answer = web(&Setup { meta, ..PLAIN });
+    let groups = answer.node_groups();
+    let [group] = groups.as_slice() else { panic!("{groups:#?}") };
+    assert_eq!(group.nodes, ["alpha", "beta"]);
+    assert!(group.steps.iter().all(|step| step.reason.cause != "target-role"), "{group:#?}");
+}
+
+#[test]
+fn the_root_cause_is_at_the_end_of_the_dependencies() {
+    let constraints = r#"<rsc_colocation id="c" rsc="web" with-rsc="db" score="INFINITY"/>
+        <rsc_location id="nowhere" rsc="db"><rule id="r" score="-INFINITY">
+        <expression id="e" attribute="disk" operation="not_defined"/></rule></rsc_location>"#;
+    let decision = decide(&Setup { constraints, ..PLAIN });
+    let reason = obstacle_now(&decision, "web").expect("a reason");
+    let (resource, root) = simulate::why::root_cause(&decision, &reason).expect("a root cause");
+    assert_eq!((resource.as_str(), root.cause.as_str()), ("db", "r"));
+    assert_eq!(simulate::why::root_cause(&decision, &root), None);
 }

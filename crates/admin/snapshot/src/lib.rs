@@ -248,6 +248,7 @@ impl Snapshot {
             snapshot.warnings.extend(outside.stays_off.as_deref().map(warnings::boot));
         }
         snapshot.warnings.extend(risks::all(&snapshot, cib, &options));
+        warnings::drop_consequences(&mut snapshot.warnings);
         (snapshot.silenced_warnings, snapshot.warnings) = std::mem::take(&mut snapshot.warnings)
             .into_iter()
             .partition(|warning| warning.is_silenced(&silenced));

@@ -338,6 +338,18 @@ pub(crate) fn displaced(decision: &Decision) -> Vec<Warning> {
     .collect()
 }
 
+/// Removes the warning that a failure has displaced a resource, if another one says that its agent is missing there.
+pub(crate) fn drop_consequences(warnings: &mut Vec<Warning>) {
+    let missing = warnings.iter().filter_map(|warning| match &warning.kind {
+        WarningKind::MissingAgent(missing) => Some(Remedy::CleanUpResource(missing.resource.clone())),
+        _ => None,
+    });
+    let cleanups: Vec<Remedy> = missing.collect();
+    warnings.retain(
+        |warning| !matches!(&warning.kind, WarningKind::Displaced(one) if cleanups.contains(&one.remedy)),
+    );
+}
+
 /// The cluster would not start on this node after a power cut.
 pub(crate) fn boot(node: &str) -> Warning {
     Warning::notice(WarningKind::NotEnabledAtBoot { node: node.into() }, Remedy::EnableAtBoot)

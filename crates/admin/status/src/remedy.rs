@@ -9,6 +9,7 @@ use fencer::lint::{Fix, Shell};
 pub enum Remedy {
     EnableResource(String),
     ManageResource(String),
+    EndResourceMaintenance(String),
     CleanUpResource(String),
     /// Removes the constraints that a move or ban of the resource has left.
     ClearResource(String),
@@ -74,6 +75,7 @@ impl Remedy {
         match self {
             Self::EnableResource(id) => format!("pcs resource enable {id}"),
             Self::ManageResource(id) => format!("pcs resource manage {id}"),
+            Self::EndResourceMaintenance(id) => format!("pcs resource meta {id} maintenance=false"),
             Self::CleanUpResource(id) => format!("pcs resource cleanup {id}"),
             Self::ClearResource(id) => format!("pcs resource clear {id}"),
             Self::ExplainResource(id) => format!("relevo why {id}"),
@@ -152,6 +154,7 @@ impl Remedy {
         match self {
             Self::EnableResource(id)
             | Self::ManageResource(id)
+            | Self::EndResourceMaintenance(id)
             | Self::CleanUpResource(id)
             | Self::ClearResource(id)
             | Self::ExplainResource(id)

@@ -79,6 +79,8 @@ impl Translate for ReasonKind {
             Self::Disabled => "está apagado (target-role=Stopped)".into(),
             Self::Unmanaged => "no está gestionado: el clúster lo deja como está".into(),
             Self::Blocked => "está bloqueado tras un fallo".into(),
+            Self::MultipleActive => "bloqueado: está activo en varios nodos (multiple-active=block)".into(),
+            Self::InMaintenance => "en modo de mantenimiento (maintenance=true)".into(),
             Self::StopAllResources => "stop-all-resources está activado".into(),
             Self::MaintenanceMode => "el clúster está en modo de mantenimiento".into(),
             Self::NoFenceDevices => {

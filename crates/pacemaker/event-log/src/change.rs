@@ -62,6 +62,8 @@ impl ChangedElement {
             "rsc_colocation" => "colocation constraint",
             "rsc_order" => "order constraint",
             "rsc_ticket" => "ticket constraint",
+            "instance_attributes" => "attribute set",
+            "meta_attributes" => "meta-attribute set",
             "fencing-level" => "fencing level",
             other => other,
         }

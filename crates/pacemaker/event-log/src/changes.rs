@@ -35,6 +35,8 @@ fn of_change(change: Element<'_>, cib: &Document) -> Vec<Change> {
             Some(name) => Change::Pair { owner, name: name.to_string(), value: None },
             None => Change::Element { element: element_at(path), action: ChangeAction::Removed },
         }],
+        // The order of the pairs in a set has no meaning.
+        Some("move") if element_at(path).name == NvPair::ELEMENT => Vec::new(),
         Some("move") => vec![Change::Element { element: element_at(path), action: ChangeAction::Moved }],
         Some("modify") => {
             let now = change.child("change-result").and_then(|result| result.children().next());

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{Change, Entry, Event};
+use crate::{Change, ChangeAction, Entry, Event};
 
 /// Formats entries in order. It must see all of them from the first one, in order to compute downtimes.
 #[derive(Debug, Default)]
@@ -151,6 +151,18 @@ impl Formatter {
             }
             Event::Operation { resource, operation, node, took_ms, .. } => {
                 self.done(resource, operation, node, [before(*took_ms), at_ms])
+            }
+            Event::Changed { changes, .. } => {
+                // A new resource has no downtime, even if an earlier one had the same id.
+                for change in changes {
+                    if let Change::Element { element, action: ChangeAction::Created } =
+                        Change::from_stored(change)
+                        && let Some(id) = element.id
+                    {
+                        self.away_since_ms.remove(&id);
+                    }
+                }
+                Effect::default()
             }
             _ => Effect::default(),
         }
@@ -389,6 +401,18 @@ mod tests {
         all.into_iter()
             .map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }))
             .collect()
+    }
+
+    #[test]
+    fn a_recreated_resource_has_no_downtime() {
+        let [user, client, node] = ["root", "pcs", "n1"].map(str::to_string);
+        let created = Event::Changed { user, client, node, changes: vec!["primitive web created".into()] };
+        let texts = format_all([
+            (0, operation("web", "stop", "n1", 20)),
+            (5_000, created),
+            (5_100, operation("web", "start", "n1", 20)),
+        ]);
+        assert_eq!(texts[2], "web was started on n1 in 0.02 s");
     }
 
     fn failed_monitor(resource: &str, node: &str, reason: &str) -> Event {

@@ -115,6 +115,11 @@ pub const NO_FENCE_DEVICES_MESSAGE: &str = "Resource start-up disabled since no 
      some or disable fencing with the fencing-enabled option. NOTE: Clusters with shared data need \
      fencing to ensure data integrity.";
 
+/// Error text for a resource that a fatal failure has banned from all nodes.
+pub fn fatal_failure_message(id: &str) -> String {
+    format!("Preventing {id} from restarting anywhere because of fatal failure")
+}
+
 /// One line of the scores or utilization output, in the order produced.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Line {

@@ -36,7 +36,7 @@ mod unpack;
 
 pub use cluster::{
     Cluster, Config, FailedOp, Level, Line, Message, NO_FENCE_DEVICES_MESSAGE, NoQuorum, Options, Placement,
-    add_scores,
+    add_scores, fatal_failure_message,
 };
 pub use decide::{Decision, Error, check_input, schedule, schedule_shared};
 pub use deep::with_deep_stack;

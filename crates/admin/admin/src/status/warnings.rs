@@ -100,11 +100,16 @@ pub(super) fn errors(cib: &Document, cluster: &Cluster) -> Vec<String> {
         let text = "The configuration does not conform to its schema, and changes are refused (see 'pcs cluster verify')";
         return vec![text.to_string()];
     }
-    let mut seen = BTreeSet::new();
+    // A fatal failure is reported with its exit reason, among the failed actions and the stopped resources.
+    let failed = cluster.failed.iter().filter_map(|failed| cluster.find_rsc(&failed.rsc));
+    let banned = failed.flat_map(|rsc| [rsc, cluster.top_of(rsc, false)]);
+    let mut seen: BTreeSet<String> =
+        banned.map(|rsc| scheduler::fatal_failure_message(&cluster.rscs[rsc].id)).collect();
     let all =
         cluster.messages.iter().filter(|message| message.level == Level::Error).map(|message| &message.text);
     // Missing fence devices have a warning of their own.
-    let others = all.filter(|text| *text != scheduler::NO_FENCE_DEVICES_MESSAGE && seen.insert(*text));
+    let others =
+        all.filter(|text| *text != scheduler::NO_FENCE_DEVICES_MESSAGE && seen.insert((*text).clone()));
     others.map(|text| format!("error: {text}")).collect()
 }
 

@@ -3,7 +3,9 @@
 use base::{OcfExit, Task};
 use cib_model::rules;
 use cib_model::rules::RuleInput;
-use scheduler::{ActionReason, Cluster, Colocation, NodeIx, PlaceFlags, Role, RscIx, Step as Trace};
+use scheduler::{
+    ActionReason, Cluster, Colocation, FailedOp, NodeIx, PlaceFlags, Role, RscIx, Step as Trace,
+};
 use status::Remedy;
 use xml::{Element, NodeId};
 
@@ -21,7 +23,7 @@ fn built_in(cause: &str) -> Option<ReasonKind> {
         "shutdown-lock" => ReasonKind::ShutdownLock,
         "__removed_do_not_run__" => ReasonKind::Removed,
         "__fail_limit__" => failure(Failure::MigrationThreshold),
-        "__action_migration_auto__" => failure(Failure::OnFailBan),
+        "__action_migration_auto__" | "on-fail=stop" => failure(Failure::OnFailBan),
         "hard-error" => failure(Failure::Hard),
         "fatal-error" => failure(Failure::Fatal),
         "__stop_fail__" => failure(Failure::Stop),
@@ -53,19 +55,22 @@ pub(super) fn is_taken(cause: &str) -> bool {
     matches!(built_in(cause), Some(ReasonKind::CloneMaxReached | ReasonKind::NoRoomForInstance))
 }
 
-/// The last failed operation of the resource on the node of a step.
-fn last_failure<'a>(cluster: &'a Cluster, step: &Trace, failure: Failure) -> Option<Element<'a>> {
+/// Whether a failure on one node bans the resource from all nodes.
+fn bans_all(cause: &str) -> bool {
+    matches!(cause, "fatal-error" | "on-fail=stop")
+}
+
+/// The failed operation that caused a step.
+fn last_failure<'a>(cluster: &'a Cluster, step: &Trace) -> Option<&'a FailedOp> {
     let (id, node) = (&cluster.rscs[step.rsc].id, &cluster.nodes[step.node].name);
-    // A fatal error bans all nodes, but occurred on only one.
     let failures =
-        || cluster.failed.iter().rev().filter(|failed| failure == Failure::Fatal || failed.node == *node);
+        || cluster.failed.iter().rev().filter(|failed| bans_all(&step.cause) || failed.node == *node);
     // The failure of one instance bans its whole clone.
     let top = cluster.top_of(step.rsc, false);
     let is_of_clone = |id: &str| cluster.find_rsc(id).is_some_and(|rsc| cluster.top_of(rsc, false) == top);
-    let failed = failures()
+    failures()
         .find(|failed| failed.rsc == *id)
-        .or_else(|| failures().find(|failed| cluster.is_clone(top) && is_of_clone(&failed.rsc)))?;
-    Some(cluster.doc.element(failed.xml))
+        .or_else(|| failures().find(|failed| cluster.is_clone(top) && is_of_clone(&failed.rsc)))
 }
 
 /// The agent's exit reason, or else the meaning of its exit status unless that is the generic error.
@@ -89,9 +94,10 @@ pub(super) fn of_step(cluster: &Cluster, step: &Trace) -> Reason {
             ReasonKind::UnmanagedOnNode => Some(Remedy::ManageResource(rsc)),
             ReasonKind::Disabled => Some(Remedy::EnableResource(rsc)),
             ReasonKind::NoCapacity => Some(Remedy::ShowUtilization(rsc)),
-            ReasonKind::Failure { failure, exit_reason, .. } => {
-                let operation =
-                    last_failure(cluster, step, *failure).filter(|_| *failure != Failure::OnFailBan);
+            ReasonKind::Failure { failure, nodes, exit_reason } => {
+                let failed = last_failure(cluster, step);
+                nodes.extend(failed.filter(|_| bans_all(cause)).map(|failed| failed.node.to_string()));
+                let operation = failed.map(|failed| cluster.doc.element(failed.xml));
                 let is_start =
                     operation.is_some_and(|operation| operation.attr("operation") == Some("start"));
                 let is_fatal = base::is_true(cluster.option("start-failure-is-fatal").as_ref());
@@ -235,7 +241,10 @@ pub(super) fn of_blocked(cluster: &Cluster, task: &Task, why: &ActionReason) -> 
         ActionReason::Unrunnable { resource: Some(resource), task: first } => {
             let kind = match first {
                 Task::Start => ReasonKind::OrderedAfter { resource: resource.to_string() },
-                _ => ReasonKind::WaitsFor { action: format!("{resource} {first}") },
+                Task::Stop | Task::Promote | Task::Demote => {
+                    ReasonKind::WaitsFor { action: format!("the {first} operation of {resource}") }
+                }
+                _ => ReasonKind::WaitsFor { action: format!("an action of {resource}") },
             };
             (kind, Some(Remedy::ExplainResource(resource.to_string())))
         }

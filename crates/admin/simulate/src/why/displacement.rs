@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use scheduler::{Cluster, Decision, NodeIx, ResourceFlags, Role, RscIx, Variant};
+use scheduler::{Cluster, Decision, NoQuorum, NodeIx, ResourceFlags, Role, RscIx, Variant};
 use status::Remedy;
 
 use super::{Answer, Reason, ReasonKind, Step, answer, causes, collect, promotion};
@@ -74,6 +74,10 @@ pub fn displaced(decision: &Decision) -> impl Iterator<Item = Displaced> {
                 *preferences.started.entry(*node).or_default() += i64::from(slot.score);
             }
         }
+    }
+    // Without quorum, preferences do not decide where resources run or are promoted.
+    if !cluster.config.quorate && cluster.config.no_quorum != NoQuorum::Ignore {
+        all.clear();
     }
     all.into_iter().filter_map(|(top, preferences)| one(cluster, top, &preferences))
 }

@@ -34,9 +34,22 @@ pub struct Answer {
     /// The node and role that the scheduler has assigned.
     pub wanted_on: Option<String>,
     pub wanted_role: &'static str,
+    pub outlook: Outlook,
     /// Reasons that apply on all nodes.
     pub reasons: Vec<Reason>,
     pub nodes: Vec<Place>,
+}
+
+/// How the cluster treats an active resource.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Outlook {
+    Normal,
+    /// It has failed, and is stopped before it starts again.
+    Recovery,
+    /// It is unmanaged or blocked.
+    LeftAlone,
+    /// It can neither stop nor start until other actions can run.
+    Waiting,
 }
 
 /// One node, and the resource's scores on it.
@@ -156,7 +169,12 @@ pub fn obstacle_now(decision: &Decision, id: &str) -> Option<Reason> {
     if ban.as_ref().is_some_and(|ban| causes::is_taken(&ban.cause))
         && let Some(place) = answer.nodes.iter().find(|place| place.unusable.is_some())
     {
-        return place.unusable_as(|condition| ReasonKind::NamedNode { node: place.node.clone(), condition });
+        let all: Vec<_> =
+            answer.nodes.iter().filter_map(|place| Some((place.node.clone(), place.condition()?))).collect();
+        return place.unusable_as(|condition| match all.len() {
+            1 => ReasonKind::NamedNode { node: place.node.clone(), condition },
+            _ => ReasonKind::NoUsableNode(all),
+        });
     }
     let wish = ban.filter(|ban| is_wanted(&decision.cluster, ban));
     let awaited = wish.and_then(|wish| {
@@ -211,8 +229,8 @@ fn ban<'a>(answer: &'a Answer) -> Option<Reason> {
     let affected =
         answer.nodes.iter().filter(|place| place.steps.iter().any(|step| step.reason.kind == reason.kind));
     let affected = affected.map(|place| place.node.clone()).collect();
-    if let ReasonKind::Failure { failure, nodes, .. } = &mut reason.kind
-        && *failure != reason::Failure::Fatal
+    if let ReasonKind::Failure { nodes, .. } = &mut reason.kind
+        && nodes.is_empty()
     {
         *nodes = affected;
     }
@@ -276,6 +294,7 @@ fn answer(cluster: &Cluster, rsc: RscIx) -> Answer {
         role: r.role.text(),
         wanted_on: r.assigned.filter(|_| starts).map(|node| cluster.node_name(node).to_string()),
         wanted_role: r.next_role.text(),
+        outlook: outlook(cluster, rsc),
         reasons: reasons(cluster, rsc),
         nodes: cluster.node_order.iter().map(|node| place(*node)).collect(),
     }
@@ -324,6 +343,8 @@ fn reasons(cluster: &Cluster, rsc: RscIx) -> Vec<Reason> {
     }
     if cluster.config.fencing_enabled && !cluster.config.have_fencing {
         found.push(Reason::new("no-fencing", ReasonKind::NoFenceDevices, Some(Remedy::CreateFenceDevice)));
+    } else if r.is(ResourceFlags::BLOCKED) {
+        found.push(blocked(cluster, rsc));
     } else if !r.is(ResourceFlags::MANAGED) {
         found.push(unmanaged(cluster, rsc));
     }
@@ -335,24 +356,43 @@ fn reasons(cluster: &Cluster, rsc: RscIx) -> Vec<Reason> {
             found.push(Reason::new("target-role", ReasonKind::TargetUnpromoted, Some(remedy)));
         }
     }
-    if r.is(ResourceFlags::BLOCKED) {
-        let remedy = Remedy::CleanUpResource(r.xml_id.to_string());
-        found.push(Reason::new("blocked", ReasonKind::Blocked, Some(remedy)));
-    }
     found.extend(blocked_actions(cluster, rsc));
     found
 }
 
-/// The id of the resource whose `target-role` disables this one: itself or an ancestor.
+/// The id of the resource whose `target-role` disables this one.
 fn disabled(cluster: &Cluster, rsc: RscIx) -> String {
+    owner_of(cluster, rsc, "target-role")
+}
+
+/// The id of the resource on which a meta-attribute of this one is set: itself or an ancestor.
+fn owner_of(cluster: &Cluster, rsc: RscIx, name: &str) -> String {
     let doc = &cluster.doc;
-    let is_set = |id: &xml::NodeId| {
-        nvset::own_pairs(doc.element(*id), SetKind::Meta).any(|pair| pair.is_named("target-role"))
-    };
+    let is_set =
+        |id: &xml::NodeId| nvset::own_pairs(doc.element(*id), SetKind::Meta).any(|pair| pair.is_named(name));
     let around = std::iter::successors(Some(cluster.rscs[rsc].xml), |id| doc.parent(*id));
     let found = around.take_while(|id| doc.name(*id) != "resources").find(is_set);
     let own = found.and_then(|id| doc.attr(id, "id")).map(str::to_string);
     own.unwrap_or_else(|| cluster.rscs[cluster.top_of(rsc, false)].xml_id.to_string())
+}
+
+/// Why the scheduler refuses to touch a resource that is configured as managed.
+fn blocked(cluster: &Cluster, rsc: RscIx) -> Reason {
+    let r = &cluster.rscs[rsc];
+    let top = cluster.top_of(rsc, false);
+    let is_related = |id: &str| cluster.find_rsc(id).is_some_and(|other| cluster.top_of(other, false) == top);
+    let is_multiple = |other: RscIx| {
+        let o = &cluster.rscs[other];
+        o.variant == Variant::Primitive && o.active_nodes.len() > 1 && cluster.top_of(other, false) == top
+    };
+    if cluster.failed.iter().any(|failed| is_related(&failed.rsc)) {
+        Reason::new("blocked", ReasonKind::Blocked, Some(Remedy::CleanUpResource(r.xml_id.to_string())))
+    } else if cluster.rscs.indices().any(is_multiple) {
+        Reason::new("blocked", ReasonKind::MultipleActive, None)
+    } else {
+        // The only other cause is a ticket with `loss-policy=freeze`.
+        Reason::new("blocked", ReasonKind::TicketLost, None)
+    }
 }
 
 fn unmanaged(cluster: &Cluster, rsc: RscIx) -> Reason {
@@ -360,7 +400,18 @@ fn unmanaged(cluster: &Cluster, rsc: RscIx) -> Reason {
         let remedy = Remedy::SetProperty { name: "maintenance-mode", value: false };
         return Reason::new("maintenance-mode", ReasonKind::MaintenanceMode, Some(remedy));
     }
-    let id = &cluster.rscs[rsc].xml_id;
+    let r = &cluster.rscs[rsc];
+    if let Some(node) = r.active_nodes.iter().find(|node| cluster.nodes[**node].maintenance) {
+        let node = cluster.node_name(*node).to_string();
+        let remedy = Remedy::EndMaintenance(node.clone());
+        let kind = ReasonKind::NamedNode { node, condition: NodeCondition::Maintenance };
+        return Reason::new("maintenance", kind, Some(remedy));
+    }
+    if r.is(ResourceFlags::MAINTENANCE) {
+        let remedy = Remedy::EndResourceMaintenance(owner_of(cluster, rsc, "maintenance"));
+        return Reason::new("maintenance", ReasonKind::InMaintenance, Some(remedy));
+    }
+    let id = &r.xml_id;
     Reason::new("is-managed", ReasonKind::Unmanaged, Some(Remedy::ManageResource(id.to_string())))
 }
 
@@ -386,8 +437,36 @@ fn blocked_actions(cluster: &Cluster, rsc: RscIx) -> Vec<Reason> {
         if *task == Task::Promote && cluster.rscs[rsc].next_role < Role::Promoted {
             continue;
         }
-        let why = action.reason().cloned().unwrap_or_else(|| "something it needs cannot be done".into());
+        let why = action.reason().cloned().unwrap_or_else(|| unrunnable_input(cluster, action));
         found.push(causes::of_blocked(cluster, task, &why));
     }
     found
+}
+
+/// The scheduler gives no reason to an action that is unrunnable only because of the stop before it, or of a notification.
+fn unrunnable_input(cluster: &Cluster, action: &Action) -> ActionReason {
+    let inputs = action.before.iter().map(|input| &cluster.actions[input.action]);
+    let unrunnable = inputs.filter(|input| !input.is(ActionFlags::RUNNABLE));
+    match unrunnable.min_by_key(|input| input.rsc == action.rsc || input.rsc.is_none()) {
+        Some(input) => ActionReason::Unrunnable {
+            resource: input.rsc.map(|rsc| cluster.rscs[rsc].id.clone()),
+            task: input.task.clone(),
+        },
+        None => "an action that it depends on cannot run".into(),
+    }
+}
+
+fn outlook(cluster: &Cluster, rsc: RscIx) -> Outlook {
+    let r = &cluster.rscs[rsc];
+    let mut stops =
+        r.actions.iter().map(|ix| &cluster.actions[*ix]).filter(|action| action.task == Task::Stop);
+    if !r.is(ResourceFlags::MANAGED) {
+        Outlook::LeftAlone
+    } else if r.is(ResourceFlags::FAILED) {
+        Outlook::Recovery
+    } else if !startable(cluster, rsc) && !stops.any(|stop| stop.is(ActionFlags::RUNNABLE)) {
+        Outlook::Waiting
+    } else {
+        Outlook::Normal
+    }
 }

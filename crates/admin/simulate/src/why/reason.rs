@@ -82,6 +82,9 @@ pub enum ReasonKind {
     TargetUnpromoted,
     Unmanaged,
     Blocked,
+    MultipleActive,
+    /// The resource has the `maintenance` meta-attribute.
+    InMaintenance,
     StopAllResources,
     MaintenanceMode,
     NoFenceDevices,
@@ -147,31 +150,33 @@ impl fmt::Display for ReasonKind {
         match self {
             Self::DefaultScore => write!(f, "default score (symmetric-cluster)"),
             Self::Stickiness => write!(f, "resource-stickiness"),
-            Self::UnmanagedOnNode => write!(f, "it is active there and unmanaged"),
+            Self::UnmanagedOnNode => write!(f, "active there and unmanaged"),
             Self::PromotionScore => write!(f, "promotion score set by its agent"),
-            Self::ShutdownLock => write!(f, "it is locked to a node that was shut down (shutdown-lock)"),
-            Self::NoCapacity => write!(f, "the node has insufficient capacity (utilization)"),
+            Self::ShutdownLock => write!(f, "locked to a node that was shut down (shutdown-lock)"),
+            Self::NoCapacity => write!(f, "insufficient node capacity (utilization)"),
             Self::CloneMaxReached => {
                 write!(f, "the maximum number of instances is already placed (clone-max)")
             }
             Self::NoRoomForInstance => {
                 write!(f, "the node already has an instance (clone-node-max), or the clone is banned from it")
             }
-            Self::TicketNotGranted => write!(f, "the ticket that it depends on is not granted"),
-            Self::TicketInStandby => write!(f, "the ticket that it depends on is in standby"),
-            Self::TicketLost => write!(f, "the ticket that it depends on was lost"),
+            Self::TicketNotGranted => write!(f, "the required ticket is not granted"),
+            Self::TicketInStandby => write!(f, "the required ticket is in standby"),
+            Self::TicketLost => write!(f, "the required ticket was lost"),
             Self::PromotionTicketNotGranted => write!(f, "the ticket for the promoted role is not granted"),
             Self::Failure { failure, nodes, exit_reason } => {
                 let place =
                     if nodes.is_empty() { "there".into() } else { format!("on {}", nodes.join(", ")) };
                 match failure {
-                    Failure::MigrationThreshold => write!(f, "it reached its migration-threshold {place}"),
-                    Failure::Start => write!(f, "it failed to start {place}"),
+                    Failure::MigrationThreshold => write!(f, "reached migration-threshold {place}"),
+                    Failure::Start => write!(f, "failed to start {place}"),
                     Failure::OnFailBan => write!(f, "an operation with on-fail=stop or ban failed {place}"),
-                    Failure::Hard => write!(f, "it failed {place} with a hard error"),
-                    Failure::Fatal => write!(f, "it failed with a fatal error, which bans it from all nodes"),
-                    Failure::Stop => write!(f, "it failed to stop {place}"),
-                    Failure::Probe => write!(f, "its probe failed {place}"),
+                    Failure::Hard => write!(f, "failed {place} with a hard error"),
+                    Failure::Fatal => {
+                        write!(f, "failed {place} with a fatal error, which rules out all nodes")
+                    }
+                    Failure::Stop => write!(f, "failed to stop {place}"),
+                    Failure::Probe => write!(f, "probe failed {place}"),
                 }?;
                 f.write_str(&parenthesized(exit_reason.as_ref()))
             }
@@ -192,28 +197,32 @@ impl fmt::Display for ReasonKind {
             Self::Dependent { resource, constraint } => {
                 write!(f, "{resource} is colocated with it ({constraint}) and prefers its current node")
             }
-            Self::Removed => write!(f, "it is no longer configured"),
-            Self::Disabled => write!(f, "it is disabled (target-role=Stopped)"),
+            Self::Removed => write!(f, "no longer configured (orphan)"),
+            Self::Disabled => write!(f, "disabled (target-role=Stopped)"),
             Self::TargetUnpromoted => write!(f, "its target-role is Unpromoted"),
-            Self::Unmanaged => write!(f, "it is unmanaged (is-managed=false)"),
-            Self::Blocked => write!(f, "it is blocked after a failure"),
+            Self::Unmanaged => write!(f, "unmanaged (is-managed=false)"),
+            Self::Blocked => write!(f, "blocked after a failure"),
+            Self::MultipleActive => {
+                write!(f, "blocked because it is active on several nodes (multiple-active=block)")
+            }
+            Self::InMaintenance => write!(f, "in maintenance mode (maintenance=true)"),
             Self::StopAllResources => write!(f, "stop-all-resources is set"),
             Self::MaintenanceMode => write!(f, "the cluster is in maintenance mode"),
             Self::NoFenceDevices => {
                 write!(f, "fencing is enabled, but no fence device is configured")
             }
-            Self::NoQuorum { freeze } => {
-                let policy = if *freeze { "freeze" } else { "stop" };
-                write!(f, "this partition has no quorum (no-quorum-policy={policy})")
+            Self::NoQuorum { freeze: false } => write!(f, "this partition has no quorum"),
+            Self::NoQuorum { freeze: true } => {
+                write!(f, "this partition has no quorum (no-quorum-policy=freeze)")
             }
             Self::OrderedAfter { resource } => {
-                write!(f, "it is ordered after {resource}, which cannot start")
+                write!(f, "ordered after {resource}, which cannot start")
             }
             Self::OrderedAfterDisabled { resource } => {
-                write!(f, "it is ordered after {resource}, which is disabled")
+                write!(f, "ordered after {resource}, which is disabled")
             }
-            Self::WaitsFor { action } => write!(f, "it is ordered after {action}, which cannot run"),
-            Self::Unrunnable { task, reason } => write!(f, "it cannot {task} now: {reason}"),
+            Self::WaitsFor { action } => write!(f, "waiting for {action}, which cannot run yet"),
+            Self::Unrunnable { task, reason } => write!(f, "cannot {task} yet: {reason}"),
             Self::Node(condition) => condition.fmt(f),
             Self::NamedNode { node, condition } => write!(f, "{node} is {condition}"),
             Self::PreferredNode(condition) => write!(f, "that node is {condition}"),

@@ -6,7 +6,7 @@ use base::INFINITY;
 use status::Remedy;
 
 use super::reason::{Colocation, ColocationOrigin};
-use super::{Answer, NodeCondition, NodeGroup, Place, Reason, ReasonKind, Step};
+use super::{Answer, NodeCondition, NodeGroup, Outlook, Place, Reason, ReasonKind, Step};
 
 /// Width of a score.
 const SCORE_WIDTH: usize = 9;
@@ -22,15 +22,15 @@ fn score(value: Option<i32>) -> String {
 
 /// The unclean node on which the resource was active, if it has to be fenced first.
 fn awaited(answer: &Answer) -> Option<&Place> {
-    let [node] = answer.active_on.as_slice() else { return None };
     let is_unclean = |place: &&Place| place.condition() == Some(NodeCondition::Unclean);
-    answer.nodes.iter().find(|place| place.node == *node).filter(is_unclean)
+    answer.nodes.iter().filter(|place| answer.active_on.contains(&place.node)).find(is_unclean)
 }
 
 /// What happens, in one sentence.
 pub(super) fn headline(answer: &Answer) -> String {
     if let Some(lost) = awaited(answer).map(|place| &place.node) {
         let next = match &answer.wanted_on {
+            Some(node) if answer.active_on.contains(node) => format!("is now running on {node}"),
             Some(node) => format!("will start on {node} once {lost} has been fenced"),
             None => "cannot start on any other node".to_string(),
         };
@@ -41,14 +41,21 @@ pub(super) fn headline(answer: &Answer) -> String {
     }
     let now = match answer.active_on.as_slice() {
         [] => "is stopped".to_string(),
+        [node] if answer.outlook == Outlook::Recovery => format!("has failed on {node}"),
         [node] if answer.role == "Promoted" => format!("is promoted on {node}"),
         [node] => format!("is running on {node}"),
-        several => format!("is active on multiple nodes ({})", several.join(" and ")),
+        several => format!("is active on multiple nodes ({})", several.join(", ")),
     };
     let promoted = answer.wanted_role == "Promoted";
     let next = match (&answer.wanted_on, answer.active_on.as_slice()) {
         (None, []) => "and cannot start".to_string(),
+        _ if answer.outlook == Outlook::LeftAlone => "and is not under cluster control".to_string(),
+        _ if answer.outlook == Outlook::Waiting => "and is waiting for other actions".to_string(),
         (None, _) => "and will be stopped".to_string(),
+        (Some(node), [_]) if answer.outlook == Outlook::Recovery => {
+            format!("and will be recovered on {node}")
+        }
+        (Some(node), [_, _, ..]) => format!("and will run only on {node}"),
         (Some(node), [here]) if node == here => match (answer.role == "Promoted", promoted) {
             (false, true) => "and will be promoted there".to_string(),
             (true, false) => "and will be demoted there".to_string(),
@@ -175,6 +182,7 @@ mod tests {
             role: "Started",
             wanted_on: Some("n2".into()),
             wanted_role: "Started",
+            outlook: Outlook::Normal,
             reasons: Vec::new(),
             nodes: vec![place("n1", Some(unclean)), place("n2", None)],
         };

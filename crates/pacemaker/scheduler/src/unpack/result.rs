@@ -121,7 +121,7 @@ impl Cluster {
             self.location(parent, Some(node), -base::INFINITY, "hard-error");
         } else if history.status == OpStatus::ErrorFatal {
             let id = self.rscs[parent].id.clone();
-            self.error(format!("Preventing {id} from restarting anywhere because of fatal failure"));
+            self.error(crate::fatal_failure_message(&id));
             self.location(parent, None, -base::INFINITY, "fatal-error");
         }
     }
@@ -271,7 +271,7 @@ impl Cluster {
         for cell in &mut row {
             cell.score = -base::INFINITY;
         }
-        self.replace_row(banned, row, "a stop failed and fencing is not possible");
+        self.replace_row(banned, row, "on-fail=stop");
     }
 
     fn block_if_unrecoverable(&mut self, history: &History) {
