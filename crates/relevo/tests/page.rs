@@ -424,7 +424,7 @@ fn what_is_foreseen_happens_and_has_its_reason() {
     is_on("nodo1");
     const ON_A_TERMINAL: &str = "script -qec 'crm_mon -1' /dev/null";
     for line in ["pcs status", "relevo why", "relevo status --json", ON_A_TERMINAL] {
-        says(line, "not on its preferred node nodo2.example.com: it failed there");
+        says(line, "not on its preferred node nodo2.example.com: reached migration-threshold there");
     }
     assert!(!c.ok("nodo1", "crm_mon -1").contains("preferred"), "scripts get what they know");
     rehearse("resource cleanup CLUSTER_IP", "nodo2");

@@ -161,12 +161,27 @@ pub fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
         context.output(help(&path));
         return Ok(());
     }
+    let reordered = master_as_promotable(context, words);
+    let words = reordered.as_deref().unwrap_or(words);
     match find(words) {
         Some((command, used)) => check_options(context, command)
             .and_then(|()| run_command(context, command, words.get(used..).unwrap_or_default()))
             .map_err(|failure| explain(context, failure, words.get(..used).unwrap_or_default())),
         None => Err(unknown(context, words)),
     }
+}
+
+/// pcs 0.9 takes the id of the new clone before the resource: `resource master [<clone id>] <resource id>`. The order of
+/// `resource promotable` is accepted too, if the first id is that of a resource.
+fn master_as_promotable(context: &mut Context<'_>, words: &[String]) -> Option<Vec<String>> {
+    let [topic, command, first, second, ..] = words else { return None };
+    let has_two_ids = topic == "resource" && command == "master" && second != "meta" && !second.contains('=');
+    if !has_two_ids || cib_model::find::resource(&context.load().ok()?, first).is_some() {
+        return None;
+    }
+    let mut words = words.to_vec();
+    words.swap(2, 3);
+    Some(words)
 }
 
 /// The command with exactly this path in the table.

@@ -227,7 +227,10 @@ fn a_node_that_is_away_is_the_reason_not_the_rule_that_needs_it() {
         obstacle_now(&decision, "web").expect("a reason")
     };
     let reason = bound("l1");
-    assert_eq!(reason.to_string(), "alpha is in standby, and elsewhere location constraint l1 forbids it");
+    assert_eq!(
+        reason.to_string(),
+        "alpha is in standby, and location constraint l1 bans it from the other nodes"
+    );
     assert_eq!(reason.remedy.as_ref().map(ToString::to_string).as_deref(), Some("pcs node unstandby alpha"));
     assert_eq!(
         bound("cli-ban-web-on-beta").remedy.as_ref().map(ToString::to_string).as_deref(),
@@ -330,7 +333,7 @@ fn in_a_group_each_names_the_one_before_it_and_who_is_switched_off() {
     let of = |id: &str| obstacle_now(&decision, id).expect("a reason");
     assert_eq!(of("b").remedy.as_ref().map(ToString::to_string).as_deref(), Some("pcs resource enable b"));
     assert_eq!(of("c").to_string(), "c follows b in their group, which is disabled");
-    assert_eq!(of("c").remedy.as_ref().map(ToString::to_string).as_deref(), Some("relevo why b"));
+    assert_eq!(of("c").remedy.as_ref().map(ToString::to_string).as_deref(), Some("pcs resource enable b"));
 }
 
 /// The agent ran on beta only. Its exit reason also applies to alpha, which is listed first.
@@ -458,7 +461,10 @@ fn a_clone_that_is_promoted_elsewhere_says_why() {
     let ban = "<rsc_location id='no' rsc='c' node='beta' score='-INFINITY'/>";
     assert_eq!(told(("stopped", ""), ban), because("location constraint no; pcs constraint config --full"));
     let follows = "<rsc_colocation id='x' rsc='c' rsc-role='Promoted' with-rsc='ip' score='INFINITY'/>";
-    assert_eq!(told(equal, follows), because("colocation x: c with ip; pcs constraint config --full"));
+    assert_eq!(
+        told(equal, follows),
+        because("colocation constraint x: c with ip; pcs constraint config --full")
+    );
     let leads = "<rsc_colocation id='x' rsc='ip' with-rsc='c' with-rsc-role='Promoted' score='INFINITY'/>";
     assert_eq!(
         told(equal, leads),
@@ -483,7 +489,8 @@ fn a_small_clone_that_runs_elsewhere_says_why() {
         let meta = [("clone-max", "2"), ("resource-stickiness", stickiness)];
         about_clone(&meta, [("started", ""), ("started", ""), (gamma, "")], &rules)
     };
-    let because = |rest: &str| [format!("c runs on alpha and beta, not on its preferred node gamma: {rest}")];
+    let because =
+        |rest: &str| [format!("c is running on alpha and beta, not on its preferred node gamma: {rest}")];
     assert!(told("100", "beta", "stopped", "").is_empty());
     assert!(told("0", "gamma", "stopped", "").is_empty(), "one is on its way there");
     assert_eq!(

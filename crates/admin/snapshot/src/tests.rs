@@ -234,7 +234,7 @@ fn what_the_next_failure_will_do_is_said_before() {
     let rule = "<rsc_location id='here' rsc='web' node='n2' score='-INFINITY'/><rsc_order id='o1'";
     let bound = whole.replace("<rsc_order id='o1'", rule);
     let lone = (
-        "If n1 fails, web runs nowhere: location constraint here".to_string(),
+        "If n1 fails, web cannot fail over: location constraint here".to_string(),
         Some("pcs constraint config --full   (shows the constraints)".to_string()),
     );
     assert_eq!(foreseen(&bound, None), [lone.clone(), slow.clone()]);
@@ -247,7 +247,7 @@ fn what_the_next_failure_will_do_is_said_before() {
         )
         .replace(rule, &format!("<rsc_colocation id='c9' rsc='log' with-rsc='web' score='INFINITY'/>{rule}"))
         .replace("</lrm_resources>", &format!("{LOG}</lrm_resources>"));
-    let both = ("If n1 fails, web, log run nowhere: location constraint here".to_string(), lone.1);
+    let both = ("If n1 fails, web, log cannot fail over: location constraint here".to_string(), lone.1);
     assert_eq!(foreseen(&chained, None)[0], both);
 
     // Two nodes without `two_node`.
@@ -347,7 +347,7 @@ fn a_node_that_would_lose_an_address_or_lacks_an_agent_is_named() {
     let missing = "ocf:heartbeat:apache, required by web, is not installed on n2";
     assert_eq!(
         (all[1].0, all[1].1.clone()),
-        ("no-survivor", format!("If n1 fails, web runs nowhere: {missing}"))
+        ("no-survivor", format!("If n1 fails, web cannot fail over: {missing}"))
     );
 
     // A third node could take over, but the missing agent on the second still deserves a warning.
@@ -373,7 +373,7 @@ fn what_is_not_where_it_is_preferred_says_why() {
             snapshot.warnings.into_iter().filter(|one| one.code() == "displaced" && one.is_for_status());
         all.map(|one| format!("{one}; {}", one.remedy.as_ref().unwrap())).collect()
     };
-    let because = |rest: &str| [format!("g runs on n1, not on its preferred node n2: {rest}")];
+    let because = |rest: &str| [format!("g is running on n1, not on its preferred node n2: {rest}")];
     assert!(told(CIB, "n1", "").is_empty());
     assert_eq!(told(CIB, "n2", ""), because("that node is in standby; pcs node unstandby n2"));
     let whole = CIB.replace("name='standby' value='on'", "name='standby' value='off'");
@@ -437,7 +437,7 @@ fn json_has_the_text_of_reasons_and_warnings() {
     let text = "lone is banned from n1 by a constraint from a manual move or ban";
     assert_eq!(
         json["warnings"][1],
-        serde_json::json!({"code": "left-over", "weight": "notice", "about": "lone", "text": text, "fix": fix})
+        serde_json::json!({"code": "left-over", "weight": "notice", "about": "lone", "text": text, "fix": fix, "key": "left-over:lone"})
     );
     let text = "Fencing is disabled, so nothing prevents split brain; no fence device is configured";
     assert_eq!(json["protection"], serde_json::json!({"text": text, "next": "pcs stonith list"}));

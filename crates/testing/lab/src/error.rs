@@ -9,7 +9,7 @@ pub enum Error {
     NotUp,
     #[error("a lab is already up in {}; destroy it first with: relevo lab down", .0.display())]
     AlreadyUp(PathBuf),
-    #[error("there is no host {name}; the hosts are: {known}")]
+    #[error("unknown host {name}; the hosts are: {known}")]
     UnknownHost { name: String, known: String },
     #[error("{name} is powered off; power it on with: relevo lab boot {name}")]
     HostOff { name: String },

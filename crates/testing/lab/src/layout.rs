@@ -204,7 +204,7 @@ mod tests {
         let message = plan.host("nodo6").unwrap_err().to_string();
         assert_eq!(
             message,
-            "there is no host nodo6; the hosts are: host, dns, nodo1, nodo2, nodo3, nodo4, nodo5"
+            "unknown host nodo6; the hosts are: host, dns, nodo1, nodo2, nodo3, nodo4, nodo5"
         );
     }
 

@@ -115,7 +115,7 @@ pub(crate) struct Strips {
 impl Strips {
     fn find(wanted: &str) -> Result<&'static str> {
         NAMES.into_iter().find(|name| *name == wanted).ok_or_else(|| {
-            Error::Failed(format!("there is no power strip {wanted}; the lab has {}", NAMES.join(" and ")))
+            Error::Failed(format!("unknown power strip {wanted}; the lab has {}", NAMES.join(" and ")))
         })
     }
 
@@ -157,7 +157,7 @@ impl Strips {
     pub(crate) fn text(&self) -> String {
         let strip = |name: &str| {
             let strip = self.strips.get(name).cloned().unwrap_or_default();
-            let password = if strip.password.is_some() { ", wants a password" } else { "" };
+            let password = if strip.password.is_some() { ", requires a password" } else { "" };
             format!(
                 "{name}: {}, takes {} ms{password}\n",
                 self::name(strip.condition),

@@ -236,7 +236,7 @@ fn output_and_status_pass_through(lab: &Lab) {
     assert_eq!(message.status.code(), Some(1));
     assert!(
         String::from_utf8_lossy(&message.stderr)
-            .contains("there is no host nodo9; the hosts are: host, dns, nodo1")
+            .contains("unknown host nodo9; the hosts are: host, dns, nodo1")
     );
 }
 

@@ -81,7 +81,7 @@ fn each_state_has_one_line_and_the_next_command() {
             "",
             device("a", &[], "") + &device("b", &[], disabled),
             level_b,
-            "n1 cannot be fenced: b of level 1 is disabled. Next: pcs stonith enable b",
+            "n1 cannot be fenced: b in fencing level 1 is disabled. Next: pcs stonith enable b",
         ),
         (
             "",

@@ -21,7 +21,7 @@ pub(super) const TOOL: Tool = Tool {
                     "DEVICE",
                     "Register a device; with --agent, --option, --env-option",
                 ),
-                required("deregister", 'D', "DEVICE", "Forget a device"),
+                required("deregister", 'D', "DEVICE", "Unregister a device"),
                 required(
                     "register-level",
                     'r',
@@ -32,7 +32,7 @@ pub(super) const TOOL: Tool = Tool {
             ],
         ),
         (
-            "Questions",
+            "Queries",
             &[
                 required("list", 'l', "HOST", "List the devices that can fence this node"),
                 opt("list-registered", Some('L'), Value::None, "List all registered devices"),
@@ -61,7 +61,7 @@ pub(super) const TOOL: Tool = Tool {
             &[
                 required("fence", 'F', "HOST", "Fence a node (power off)"),
                 required("unfence", 'U', "HOST", "Unfence a node (power on)"),
-                required("reboot", 'B', "HOST", "Reboot a host"),
+                required("reboot", 'B', "HOST", "Fence a node (reboot)"),
                 required("confirm", 'C', "HOST", "Confirm that a node is safely down; verify this first"),
             ],
         ),

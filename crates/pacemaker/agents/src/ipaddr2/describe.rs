@@ -89,7 +89,7 @@ const ACTIONS: &[(&str, &str, &str, &str)] = &[
 pub(super) fn describe() -> String {
     metadata(
         ("IPaddr2", "1.0"),
-        "Floating IPv4 or IPv6 address (Linux)",
+        "Virtual IPv4 or IPv6 address (Linux)",
         "Manages a virtual IPv4 or IPv6 address: adds it to an interface, announces it to neighbours \
          and removes it on stop.",
         PARAMETERS,

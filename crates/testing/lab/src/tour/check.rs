@@ -43,12 +43,12 @@ impl Check {
         let list = |texts: &[&str]| texts.iter().map(|t| format!("“{t}”")).collect::<Vec<_>>().join(", ");
         match self {
             Check::Succeeds => "succeeds".into(),
-            Check::Says(texts) | Check::Shows(texts) => format!("says {}", list(texts)),
+            Check::Says(texts) | Check::Shows(texts) => format!("prints {}", list(texts)),
             Check::Refuses([]) => "is refused".into(),
             Check::Refuses(texts) => format!("is refused with {}", list(texts)),
-            Check::Lacks(texts) => format!("does not say {}", list(texts)),
-            Check::HeldBy(node) => format!("{FLOATING_ADDRESS} is on {node} and nowhere else"),
-            Check::HeldByNobody => format!("{FLOATING_ADDRESS} is nowhere"),
+            Check::Lacks(texts) => format!("does not print {}", list(texts)),
+            Check::HeldBy(node) => format!("{FLOATING_ADDRESS} is on {node} only"),
+            Check::HeldByNobody => format!("{FLOATING_ADDRESS} is on no node"),
             Check::Prints(..) => "the file is as the tutorial shows it".into(),
             Check::SameFile(path, length, mode) => {
                 format!("{path} has {length} bytes, mode {mode}, the same on all nodes")
@@ -71,7 +71,7 @@ impl Check {
             Check::Shows(texts) => contains(outcome, texts),
             Check::Lacks(texts) => {
                 succeeded().and_then(|()| match texts.iter().find(|t| outcome.text.contains(*t)) {
-                    Some(text) => Err(format!("it says “{text}”")),
+                    Some(text) => Err(format!("it prints “{text}”")),
                     None => Ok(()),
                 })
             }
@@ -89,7 +89,7 @@ impl Check {
 
 fn contains(outcome: &Outcome, texts: &[&str]) -> Verdict {
     match texts.iter().find(|text| !outcome.text.contains(*text)) {
-        Some(text) => Err(format!("it does not say “{text}”")),
+        Some(text) => Err(format!("it does not print “{text}”")),
         None => Ok(()),
     }
 }
@@ -115,7 +115,7 @@ fn holders_are(lab: &Lab, expected: &[&str]) -> Verdict {
         return Ok(());
     }
     Err(if holders.is_empty() {
-        "it is nowhere".into()
+        "it is on no node".into()
     } else {
         format!("it is on {}", holders.join(" and "))
     })

@@ -80,6 +80,17 @@ mod tests {
     }
 
     #[test]
+    fn the_old_master_command_takes_the_clone_id_first() {
+        for line in ["resource master ms A notify=true --force", "resource master A ms notify=true --force"] {
+            let text = run(&cib(&dummy("A")), line).unwrap().0.to_text();
+            assert!(
+                text.contains("<clone id=\"ms\"><primitive id=\"A\"") && text.contains("name=\"notify\""),
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
     fn clone_and_unclone() {
         let doc = cib(&dummy("A"));
         let (doc, _) = run(&doc, "resource promotable A meta interleave=true --force").unwrap();
