@@ -2,7 +2,7 @@
 
 use std::io::IsTerminal as _;
 
-use crate::run::{command, is_installed, is_root};
+use crate::run::{command, is_installed, is_root, target};
 
 /// Debian packages for `cargo xtask test`. Most are upstream's programs, which the tests compare with.
 pub const FOR_TESTS: &[&str] = &[
@@ -35,6 +35,9 @@ pub const FOR_TESTS: &[&str] = &[
     "openssl",
     "booth",
     "booth-pacemaker",
+    // `crm cluster`. The server is in `UNPACKED`, and needs this library.
+    "openssh-client",
+    "libwrap0",
     // Shell completion.
     "zsh",
     "fish",
@@ -50,6 +53,10 @@ pub const FOR_TESTS: &[&str] = &[
     "shellcheck",
 ];
 
+/// This package is not installed, because that would create host keys and start an SSH server on the machine. The tests run
+/// its sshd only inside the hosts of a lab.
+const UNPACKED: &str = "openssh-server";
+
 /// Further packages for `--full`: to build and test Relevo's packages, and for the fuzzer.
 pub const FOR_FULL: &[&str] = &[
     "ansible-core",
@@ -59,7 +66,6 @@ pub const FOR_FULL: &[&str] = &[
     "g++",
     "lintian",
     "mmdebstrap",
-    "openssh-client",
     "rpm",
     "systemd-container",
 ];
@@ -86,6 +92,20 @@ pub fn install(packages: &[&str]) -> Result<(), String> {
     }
     command("apt-get", &["update", "-q"])?;
     command("env", &[&["DEBIAN_FRONTEND=noninteractive"], install.as_slice()].concat())
+}
+
+/// Unpacks the package [`UNPACKED`] into `unpacked` in the target directory. If that fails, its tests are skipped.
+pub fn unpack() {
+    let directory = target().join("unpacked");
+    if is_installed(UNPACKED) || directory.join("usr").exists() {
+        return;
+    }
+    let script = r#"mkdir -p "$1" && cd "$1" && apt-get download -q "$2" && dpkg-deb -x "$2"_*.deb ."#;
+    let fetch = || command("sh", &["-c", script, "sh", &directory.to_string_lossy(), UNPACKED]);
+    // The package lists may be missing or out of date.
+    if let Err(error) = fetch().or_else(|_| command("apt-get", &["update", "-q"]).and_then(|()| fetch())) {
+        eprintln!("Could not unpack {UNPACKED}, so the tests that need it will be skipped: {error}");
+    }
 }
 
 fn is_confirmed() -> bool {

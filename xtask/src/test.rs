@@ -51,6 +51,9 @@ pub fn test(arguments: &[String]) -> Result<(), String> {
         Tier::Standard => prerequisites::install(prerequisites::FOR_TESTS)?,
         Tier::Full => prerequisites::install(&[prerequisites::FOR_TESTS, prerequisites::FOR_FULL].concat())?,
     }
+    if tier != Tier::Quick {
+        prerequisites::unpack();
+    }
     let mut report = Report::default();
     if run(&mut report, tier) && tier == Tier::Full {
         packages(&mut report);

@@ -373,10 +373,9 @@ fn the_crm_shell_has_the_common_commands() {
         ("crm resource meta A change x", "syntax in meta"),
         ("crm maintenance action A notify", "use start"),
         ("crm configure show related:B", "does not exist"),
-        ("crm history", "relevo events"),
-        ("crm cluster init", "pcs cluster setup"),
+        ("crm script", "crm cluster init"),
+        ("crm cluster geo_init", "pcs booth setup"),
         ("crm configure schema", "cibadmin --upgrade"),
-        ("crm corosync set a b", "pcs cluster config update"),
     ] {
         let answer = desk.run(None, &line.split(' ').collect::<Vec<_>>(), "");
         assert!(answer.status != 0 && answer.err.contains(said), "{line}: {}{}", answer.out, answer.err);

@@ -17,7 +17,9 @@ use common::{Cluster, PROGRAM, directory, machines};
 const PROMPTS: [(&str, Option<&str>); 4] =
     [("nodo1# ", Some("nodo1")), ("nodo2# ", Some("nodo2")), ("client$ ", Some("host")), ("$ ", None)];
 /// Commands that change nothing. A reader types slower than this test, so they are repeated until the cluster has caught up.
-const QUERIES: [&str; 9] = [
+const QUERIES: [&str; 11] = [
+    "crm status",
+    "crm history",
     "pcs status",
     "pcs stonith status",
     "pcs stonith history",
@@ -116,6 +118,14 @@ fn web_server() {
     let start = page("getting-started.md");
     play(&c, "web-server", &steps(start.split_once("\n## 5. ").unwrap().0));
     play(&c, "web-server", &steps(&page("how-to/web-server.md")));
+}
+
+#[test]
+fn crm() {
+    let Some(c) = common::ssh::machines_with_ssh("crm", 2) else { return };
+    // The reader types the password of root here.
+    c.ok("nodo2", &format!("{} crm cluster join ssh -y -c nodo1", common::ssh::WITH_PASSWORD));
+    play(&c, "crm", &steps(&page("how-to/crm.md")));
 }
 
 #[test]

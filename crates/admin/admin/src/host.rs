@@ -34,7 +34,7 @@ pub struct Credentials {
 /// # Errors
 /// When the known-hosts file cannot be read or parsed.
 pub fn known(paths: &Paths) -> Result<KnownHosts, Error> {
-    Ok(KnownHosts::load(&paths.known_hosts)?)
+    paths.ssh.as_ref().map_or_else(|| Ok(KnownHosts::load(&paths.known_hosts)?), |ssh| Ok(ssh.known_hosts()))
 }
 
 /// The hosts with these names. An unknown host has no token, and its name is its address.

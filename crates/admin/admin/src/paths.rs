@@ -19,6 +19,8 @@ pub struct Paths {
     pub qdevice_certificates: PathBuf,
     pub sbd_settings: PathBuf,
     pub agents: AgentDirs,
+    /// If set, other hosts are reached over SSH, and [`Paths::known_hosts`] is not used.
+    pub ssh: Option<crate::remote::ssh::Ssh>,
 }
 
 /// Where agents are.
@@ -71,6 +73,7 @@ impl Default for Paths {
             qdevice_certificates: "/etc/corosync/qdevice/net/nssdb".into(),
             sbd_settings: crate::sbd::config::default_path(),
             agents: AgentDirs::default(),
+            ssh: None,
         }
     }
 }

@@ -58,6 +58,8 @@ pub(crate) struct Command {
     /// Whether `crm --wait` waits for the cluster after this command.
     pub waits: bool,
     pub skill: Skill,
+    /// Whether only this shell itself uses the command.
+    is_hidden: bool,
     pub action: Action,
 }
 
@@ -77,7 +79,7 @@ impl Level {
 
     /// The entries that help and completion offer.
     pub fn offered(&self) -> impl Iterator<Item = &'static Command> + Clone + use<> {
-        self.entries().filter(|command| !command.is_refused())
+        self.entries().filter(|command| command.is_offered())
     }
 
     /// The entry that a word names: by its name or an alias, or by a prefix that only one entry has. As in crmsh, a level
@@ -147,6 +149,7 @@ impl Command {
             completers: &[],
             waits: false,
             skill: Skill::Operator,
+            is_hidden: false,
             action,
         }
     }
@@ -169,6 +172,10 @@ impl Command {
 
     pub const fn completes(self, completers: &'static [Completer]) -> Command {
         Command { completers, ..self }
+    }
+
+    pub const fn hidden(self) -> Command {
+        Command { is_hidden: true, ..self }
     }
 
     pub const fn waits(self) -> Command {
@@ -198,8 +205,9 @@ impl Command {
         }
     }
 
-    pub fn is_refused(&self) -> bool {
-        matches!(self.action, Action::Refuse(_))
+    /// Whether help and completion show the entry.
+    pub fn is_offered(&self) -> bool {
+        !self.is_hidden && !matches!(self.action, Action::Refuse(_))
     }
 
     /// The error for arguments that match none of the command's forms.
@@ -257,7 +265,7 @@ mod tests {
                     let found = level.find(name);
                     assert!(found.is_some_and(|found| std::ptr::eq(found, command)), "{} {name}", level.name);
                 }
-                assert!(command.is_refused() || !command.summary().is_empty(), "{}", command.name());
+                assert!(!command.is_offered() || !command.summary().is_empty(), "{}", command.name());
                 command.sublevel().into_iter().for_each(check);
             }
         }

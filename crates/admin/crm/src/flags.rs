@@ -96,6 +96,14 @@ impl Parsed {
         self.given.iter().filter(move |(name, _)| *name == long).map(|(_, value)| value.as_str())
     }
 
+    /// The values of an option that may be repeated, or hold several values separated by semicolons or spaces.
+    pub fn list(&self, long: &str) -> Vec<&str> {
+        self.values(long)
+            .flat_map(|value| value.split([';', ' ']))
+            .filter(|value| !value.is_empty())
+            .collect()
+    }
+
     /// The value of an option that may be given once.
     pub fn value(&self, long: &'static str) -> Result<Option<&str>, FlagError> {
         let mut values = self.values(long);

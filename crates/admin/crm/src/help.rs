@@ -48,7 +48,7 @@ pub(crate) fn of_flags(flags: &[Flag]) -> String {
 }
 
 fn sorted(commands: &'static [Command]) -> Vec<&'static Command> {
-    let mut offered: Vec<_> = commands.iter().filter(|command| !command.is_refused()).collect();
+    let mut offered: Vec<_> = commands.iter().filter(|command| command.is_offered()).collect();
     offered.sort_by_key(|command| command.name());
     offered
 }
@@ -164,6 +164,10 @@ pub(crate) fn man_page(description: &str, options: &[Flag]) -> String {
     for level in sorted(ROOT.commands).into_iter().filter_map(Command::sublevel) {
         let _ = writeln!(page, ".SH THE {} LEVEL\n{}.", level.name.to_uppercase(), roff(level.summary));
         roff_commands(&mut page, &format!("{} ", level.name), level.commands);
+        let is_top = |inner: &Level| ROOT.commands.iter().any(|top| top.name() == inner.name);
+        for inner in level.commands.iter().filter_map(Command::sublevel).filter(|inner| !is_top(inner)) {
+            roff_commands(&mut page, &format!("{} {} ", level.name, inner.name), inner.commands);
+        }
     }
     page
 }

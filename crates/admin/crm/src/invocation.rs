@@ -31,7 +31,7 @@ const OPTIONS: &[Flag] = &[
     Flag::new('F', "force", "", "Answer all questions with yes, and override failed checks"),
     Flag::new('n', "no", "", "Answer all questions with no"),
     Flag::new('w', "wait", "", "After each change, wait until the cluster is idle"),
-    Flag::new('H', "history", "DIRECTORY", "Use this report as the source of the history level"),
+    Flag::new('H', "history", "DIRECTORY", "Use this unpacked report as the source of the history level"),
     Flag::new('o', "opt", "OPTION=VALUE", "Set a preference for this run, such as core.pager=more"),
     Flag::new('d', "debug", "", "Accepted for compatibility; has no effect"),
     Flag::new('R', "regression-tests", "", "Accepted for compatibility; has no effect"),
@@ -61,6 +61,9 @@ fn run(arguments: Vec<OsString>) -> Result<i32, Error> {
     shell.settings = settings(&parsed)?;
     shell.apply_settings();
     shell.answers_no = parsed.has("no");
+    if let Some(source) = parsed.value("history")? {
+        shell.set_history_source(source)?;
+    }
     let script = parsed.value("file")?.map(Input::file).transpose()?;
     if !parsed.words.is_empty() {
         shell.run_once(&arguments::unquoted(parsed.words))?;

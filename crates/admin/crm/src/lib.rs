@@ -22,6 +22,7 @@ mod levels;
 mod navigation;
 mod obscure;
 mod output;
+mod peers;
 mod prompt;
 pub mod render;
 mod running;

@@ -14,6 +14,8 @@ const DEFAULT_SIZE: (usize, usize) = (80, 25);
 /// Set by the display style `plain`. Messages are also printed by code that has no session.
 static PLAIN_MESSAGES: AtomicBool = AtomicBool::new(false);
 
+static IS_QUIET: AtomicBool = AtomicBool::new(false);
+
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Colour {
     Red = 31,
@@ -53,7 +55,28 @@ pub(crate) fn warn(text: &(impl ToString + ?Sized)) {
 }
 
 pub(crate) fn info(text: &str) {
-    log("INFO", Colour::Green, text);
+    if !IS_QUIET.load(Ordering::Relaxed) {
+        log("INFO", Colour::Green, text);
+    }
+}
+
+/// Suppresses [`info`] for as long as it exists.
+pub(crate) struct Quiet(());
+
+pub(crate) fn quiet() -> Quiet {
+    IS_QUIET.store(true, Ordering::Relaxed);
+    Quiet(())
+}
+
+impl Drop for Quiet {
+    fn drop(&mut self) {
+        IS_QUIET.store(false, Ordering::Relaxed);
+    }
+}
+
+/// The differences between two texts, each given with its name.
+pub(crate) fn unified_diff((old_name, old): (&str, &str), (new_name, new): (&str, &str)) -> String {
+    similar::TextDiff::from_lines(old, new).unified_diff().header(old_name, new_name).to_string()
 }
 
 /// Asks until the answer is yes or no. The end of the input means no.

@@ -28,6 +28,7 @@ pub(crate) enum Key {
     Force,
     ObscurePattern,
     ReportOptions,
+    Hosts,
     SchedulerInputs,
     Style,
 }
@@ -63,6 +64,7 @@ pub(crate) const OPTIONS: &[Definition] = &[
     option(Key::Force, "core.force", "no", BOOLEAN),
     option(Key::ObscurePattern, "core.obscure_pattern", "passw*", &[]),
     option(Key::ReportOptions, "core.report_tool_options", "", &[]),
+    option(Key::Hosts, "core.hosts", "", &[]),
     option(Key::SchedulerInputs, "path.pe_state_dir", "/var/lib/pacemaker/pengine", &[]),
     option(Key::Style, "color.style", "color", &["plain", "color", "color-always", "uppercase"]),
 ];

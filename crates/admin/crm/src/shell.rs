@@ -1,6 +1,7 @@
 //! The state of a session, and the dispatch of commands through the tables.
 
 use admin::client_store::ClientStore;
+use admin::remote::ssh::host_name;
 use admin::store::Store;
 use pacemaker_client::{Cib, Place};
 use scheduler::{Cluster, Options};
@@ -79,6 +80,21 @@ impl Shell {
 
     pub(crate) fn discard_changes(&mut self) {
         self.pending = None;
+    }
+
+    /// Runs a command that has its own option `--force`.
+    pub(crate) fn with_force<T>(&mut self, is_forced: bool, command: impl FnOnce(&mut Shell) -> T) -> T {
+        let before = self.force;
+        self.force |= is_forced;
+        let result = command(self);
+        self.force = before;
+        result
+    }
+
+    /// Runs lines of the configure level in a session of their own, and commits them.
+    pub(crate) fn configure_lines(&self, lines: &str) -> Result<(), Error> {
+        let script = Input::Text(std::io::Cursor::new(format!("configure\n{lines}")));
+        Shell::new(self.force, self.place.clone()).run_script(script)
     }
 
     pub(crate) fn level(&self) -> &'static Level {
@@ -295,10 +311,6 @@ impl Shell {
         self.place.hand_on(command.arg(name));
         command
     }
-}
-
-pub(crate) fn host_name() -> String {
-    rustix::system::uname().nodename().to_string_lossy().into_owned()
 }
 
 pub(crate) fn scheduler_options() -> Options {

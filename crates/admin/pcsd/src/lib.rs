@@ -50,6 +50,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
             // Internal: the child process that checks a password.
             Ok(Some(Long(auth::user::CHECK_PASSWORD))) => return auth::user::check_password_child(),
             Ok(Some(Long(worker::protocol::OPTION))) => return worker::process::main(),
+            Ok(Some(Long(admin::remote::ssh::OPTION))) => return remote::one_call::main(),
             Ok(Some(Long("help") | Short('h'))) => {
                 sys::outln!(
                     "pcsd: the cluster's HTTPS node daemon\n\nUsage: pcsd [--port N] [--version [--full]]\nSettings: PCSD_PORT, PCSD_BIND_ADDR and others, in the environment or /etc/default/pcsd"

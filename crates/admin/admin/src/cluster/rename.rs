@@ -62,7 +62,7 @@ pub fn rename(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
 }
 
 /// GFS2 and DLM store the cluster's name on the shared disks.
-fn warn_about_shared_storage(env: &mut Env<'_>) {
+pub(super) fn warn_about_shared_storage(env: &mut Env<'_>) {
     let Ok(cib) = pacemaker_client::read_document(&env.paths.cib_dir.join("cib.xml")) else { return };
     let all = find::all(&cib);
     let of_agent = |provider: &'static str, kind: &'static str| {

@@ -103,8 +103,11 @@ pub fn setup(env: &mut Env<'_>, request: &Setup) -> Result<(), Error> {
     request.startup.run(env, &hosts)
 }
 
-/// Gives new nodes the tokens of `members`.
+/// Gives new nodes the tokens of `members`. SSH needs none.
 pub(super) fn send_tokens(env: &mut Env<'_>, new: &[Host], members: &[Host]) -> Result<(), Error> {
+    if env.paths.ssh.is_some() {
+        return Ok(());
+    }
     let body = Body::data_json(&host::known(env.paths)?.change_request(members, &[]));
     remote::broadcast_quietly(env, new, "remote/known_hosts_change", &body)?
         .require(Step::SendKnownHosts, Remedy::RepeatWithForce)

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use pcsd_client::{Connection, Request, send_on, send_over};
 use tokio::runtime::Runtime;
 
+use super::ssh::Ssh;
 use super::{Host, responses};
 
 /// The body of a request.
@@ -76,13 +77,20 @@ static RUNTIME: LazyLock<std::io::Result<Runtime>> =
 #[derive(Debug)]
 pub struct Client {
     runtime: &'static Runtime,
+    ssh: Option<Ssh>,
 }
 
 impl Client {
     /// # Errors
     /// When the event loop cannot be created.
     pub fn new() -> Result<Client, &'static std::io::Error> {
-        RUNTIME.as_ref().map(|runtime| Client { runtime })
+        RUNTIME.as_ref().map(|runtime| Client { runtime, ssh: None })
+    }
+
+    /// Sends the requests over SSH, if it is given, instead of to the hosts' pcsd.
+    #[must_use]
+    pub fn over(self, ssh: Option<Ssh>) -> Client {
+        Client { ssh, ..self }
     }
 
     /// Sends all requests at once. `each` gets the replies as they arrive.
@@ -108,7 +116,10 @@ impl Client {
             let begin = Instant::now();
             let mut tasks = tokio::task::JoinSet::new();
             for call in calls {
-                tasks.spawn(perform(call));
+                match &self.ssh {
+                    Some(ssh) => tasks.spawn(perform_over_ssh(ssh.clone(), call)),
+                    None => tasks.spawn(perform(call)),
+                };
             }
             loop {
                 match tokio::time::timeout(PROGRESS_INTERVAL, tasks.join_next()).await {
@@ -153,6 +164,14 @@ async fn perform(call: Call) -> (Host, Reply) {
         Err(cause) => Err(ReplyError::Unreachable { node: host.name.clone(), cause: cause.to_string() }),
     };
     (host, reply)
+}
+
+async fn perform_over_ssh(ssh: Ssh, call: Call) -> (Host, Reply) {
+    let reply = match ssh.send(&call).await {
+        Ok((status, body)) => classify(&call.host, &call.path, status, body),
+        Err(cause) => Err(ReplyError::Unreachable { node: call.host.name.clone(), cause: cause.to_string() }),
+    };
+    (call.host, reply)
 }
 
 fn classify(host: &Host, path: &str, status: u16, body: String) -> Reply {

@@ -49,7 +49,7 @@ pub(crate) fn call_each(
     let client = Client::new()
         .map_err(|error| Error::failed(RemoteReport::NoRuntime { reason: error.to_string() }))?;
     let (total, mut replies) = (calls.len(), Replies::new());
-    client.follow(calls, |event| match event {
+    client.over(env.paths.ssh.clone()).follow(calls, |event| match event {
         CallEvent::Reply(host, reply) => {
             each(env, host.name.clone(), &reply);
             replies.insert(host.name.clone(), reply);

@@ -24,6 +24,8 @@ pub mod client;
 mod fan_out;
 mod report;
 pub mod responses;
+#[allow(clippy::disallowed_methods, reason = "only the client sends requests, and it handles a dry run")]
+pub mod ssh;
 mod transfer;
 
 pub use client::{Body, Call, CallEvent, Client, Reply, ReplyError};

@@ -121,13 +121,8 @@ fn work_on(shell: &mut Shell, place: Place) -> Result<(), Error> {
     Ok(())
 }
 
-pub(super) fn create_and_use(
-    shell: &mut Shell,
-    name: &str,
-    content: &Document,
-    replace: bool,
-) -> Result<(), Error> {
-    let place = Place::shadow(name)?;
+pub(super) fn create(name: &str, content: &Document, replace: bool) -> Result<(), Error> {
+    Place::shadow(name)?;
     if name == "live" {
         return Err(ShadowError::ReservedName.into());
     }
@@ -136,7 +131,12 @@ pub(super) fn create_and_use(
     }
     shadow::create(name, content, replace)?;
     info(&format!("{name} shadow CIB created"));
-    work_on(shell, place)
+    Ok(())
+}
+
+fn create_and_use(shell: &mut Shell, name: &str, content: &Document, replace: bool) -> Result<(), Error> {
+    create(name, content, replace)?;
+    work_on(shell, Place::shadow(name)?)
 }
 
 fn new(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
@@ -225,7 +225,7 @@ fn delete(shell: &mut Shell, names: &[String]) -> Result<(), Error> {
 }
 
 /// The file of a scheduler input that is given by its path, its name or its number.
-pub(super) fn scheduler_input(directory: &Path, word: &str) -> Result<PathBuf, ShadowError> {
+fn scheduler_input(directory: &Path, word: &str) -> Result<PathBuf, ShadowError> {
     let named = [PathBuf::from(word), directory.join(word), directory.join(format!("{word}.bz2"))];
     if let Some(path) = named.into_iter().find(|path| path.is_file()) {
         return Ok(path);

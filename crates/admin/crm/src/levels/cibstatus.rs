@@ -300,7 +300,7 @@ fn operation(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
 }
 
 /// Runs `crm_simulate` on a CIB. The words are those of `[nograph] [v...] [scores] [utilization]`.
-pub(super) fn simulate(
+pub(crate) fn simulate(
     shell: &Shell,
     cib: &Document,
     options: &[&str],

@@ -17,9 +17,14 @@ macro_rules! level_errors {
 
 level_errors! {
     Agent(super::ra::AgentError),
+    Cluster(super::cluster::ClusterError),
+    Corosync(super::corosync::CorosyncError),
+    History(super::history::HistoryError),
     Maintenance(super::maintenance::MaintenanceError),
     Node(super::node::NodeError),
+    Peer(crate::peers::PeerError),
     Resource(super::resource::ResourceError),
+    Sbd(super::sbd::SbdError),
     Shadow(super::cib::ShadowError),
     Status(super::cibstatus::StatusError),
 }

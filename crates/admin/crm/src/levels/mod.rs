@@ -6,12 +6,14 @@ pub(crate) mod cibstatus;
 mod cluster;
 mod corosync;
 mod error;
+pub(crate) mod history;
 mod maintenance;
 mod node;
 mod node_fencing;
 mod options;
 pub(crate) mod ra;
 mod resource;
+mod sbd;
 mod site;
 mod status;
 
@@ -44,14 +46,15 @@ pub(crate) static ROOT: Level = Level::new(
         Command::level(&cluster::LEVEL),
         Command::level(&crate::configure_level::LEVEL),
         Command::level(&corosync::LEVEL),
+        Command::level(&history::LEVEL),
         Command::level(&maintenance::LEVEL),
         Command::level(&node::LEVEL),
         Command::level(&options::LEVEL),
         Command::level(&ra::LEVEL),
         Command::level(&resource::LEVEL),
+        Command::level(&sbd::LEVEL),
         Command::level(&site::LEVEL),
         Command::refused("assist", "define the objects with 'configure rsc_template' and 'configure colocation'"),
-        Command::refused("history", "'relevo events' shows what happened, and 'crm report' collects the logs"),
         Command::refused("script", "set up a cluster with 'crm cluster init', and its resources with 'crm configure'"),
         Command::refused("template", "'crm ra info AGENT' shows the parameters that a resource needs"),
     ],
@@ -60,6 +63,7 @@ pub(crate) static ROOT: Level = Level::new(
 /// What the levels keep between commands.
 #[derive(Default)]
 pub(crate) struct State {
+    history: history::Session,
     /// The status section that `cibstatus` has loaded or changed.
     status: Option<cibstatus::Status>,
     /// A shadow CIB without a name of the user's, which is deleted when it is no longer in use.

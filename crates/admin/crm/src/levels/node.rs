@@ -11,7 +11,7 @@ use crate::Error;
 use crate::command::{Command, Level, Skill};
 use crate::completion::{self, Request, choice, nothing};
 use crate::output::{info, say};
-use crate::shell::{CLIENT, Shell, host_name, unpack};
+use crate::shell::{CLIENT, Shell, unpack};
 
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
@@ -165,7 +165,7 @@ pub(super) fn is_online(doc: &Document, name: &str) -> bool {
 /// The name of this node in the running cluster, or else its host name.
 pub(super) fn local_name() -> String {
     let info = Controller::open(CLIENT, &Place::Live).and_then(|mut controller| controller.node_info(None));
-    info.ok().and_then(|info| info.name).unwrap_or_else(host_name)
+    info.ok().and_then(|info| info.name).unwrap_or_else(admin::remote::ssh::host_name)
 }
 
 /// The nodes that a command names: those listed, all with `--all`, or else the local one.

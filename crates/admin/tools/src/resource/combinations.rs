@@ -53,6 +53,7 @@ const APPLIES_TO: &[(&str, &[&str])] = &[
             "force-check",
             "force-promote",
             "force-demote",
+            "force-reload",
         ],
     ),
     ("utilization", PARAMETERS),

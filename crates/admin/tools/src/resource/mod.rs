@@ -128,6 +128,7 @@ const TOOL: Tool = Tool {
                     "Promote the resource locally, bypassing the cluster",
                 ),
                 opt("force-demote", None, Value::None, "Demote the resource locally, bypassing the cluster"),
+                opt("force-reload", None, Value::None, "Reload the resource locally, bypassing the cluster"),
             ],
         ),
         (
@@ -227,8 +228,15 @@ fn run(parsed: &Parsed) -> ExitCode {
 }
 
 /// Commands that run an agent on this node.
-const AGENT_COMMANDS: &[&str] =
-    &["validate", "force-start", "force-stop", "force-check", "force-promote", "force-demote"];
+const AGENT_COMMANDS: &[&str] = &[
+    "validate",
+    "force-start",
+    "force-stop",
+    "force-check",
+    "force-promote",
+    "force-demote",
+    "force-reload",
+];
 
 const NEEDS_RESOURCE: &[&str] = &[
     "query-xml",
@@ -253,6 +261,7 @@ const NEEDS_RESOURCE: &[&str] = &[
     "force-check",
     "force-promote",
     "force-demote",
+    "force-reload",
     "validate",
     "digests",
 ];

@@ -1,0 +1,250 @@
+//! SSH as the transport of requests to other hosts, for clusters that do not use pcsd.
+//!
+//! Each request starts `relevo pcsd --call` as root on the host. That program reads a [`Request`] from standard input, answers
+//! it with the handlers of pcsd, prints a [`Response`] and exits. The local node is served in the same way, without ssh.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::process::{Command, Stdio};
+
+use corosync_conf::Section;
+use serde::{Deserialize, Serialize};
+use tokio::io::AsyncWriteExt;
+
+use super::{Body, Call, Host, KnownHosts};
+
+/// The option that makes `pcsd` answer one request.
+pub const OPTION: &str = "call";
+/// Operations take a host with a token as authenticated. ssh authenticates by itself, so this one is never sent.
+const TOKEN: &str = "ssh";
+const CONNECT_TIMEOUT_S: u32 = 10;
+/// The exit status of a shell that cannot find a program.
+const NOT_FOUND: i32 = 127;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Request {
+    /// The name of a `/remote/` call.
+    pub name: String,
+    pub fields: Vec<(String, String)>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Response {
+    /// An HTTP status.
+    pub status: u16,
+    pub body: String,
+}
+
+/// Whether ssh may ask the user for a password or a passphrase.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Prompts {
+    Never,
+    Allowed,
+}
+
+/// The hosts that are reached over SSH.
+#[derive(Debug, Clone, Default)]
+pub struct Ssh {
+    /// The name of the local node.
+    pub local: String,
+    /// The addresses of the hosts, by name.
+    pub addresses: BTreeMap<String, String>,
+    /// The login user of each host on which it is not root. That user needs `sudo` without a password.
+    pub users: BTreeMap<String, String>,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Failure {
+    #[error("could not run ssh: {0}")]
+    Start(#[from] std::io::Error),
+    #[error("no answer within {0} seconds")]
+    Timeout(u64),
+    #[error("Relevo is not installed there, or is not in the PATH of ssh sessions")]
+    NotInstalled,
+    #[error("{0}")]
+    Exited(String),
+    #[error("this request cannot be sent over ssh")]
+    Unsupported,
+}
+
+/// Quotes a word for a POSIX shell.
+pub fn quote(word: &str) -> String {
+    format!("'{}'", word.replace('\'', r"'\''"))
+}
+
+/// The name of this host.
+pub fn host_name() -> String {
+    rustix::system::uname().nodename().to_string_lossy().into_owned()
+}
+
+/// The name under which corosync.conf lists this host.
+fn local_node(conf: &Section) -> Option<&str> {
+    let host = host_name();
+    let short = |name: &str| name.split('.').next().unwrap_or(name).to_ascii_lowercase();
+    let own = sys::rtnl::Rtnl::open().and_then(|mut rtnl| rtnl.addresses()).unwrap_or_default();
+    let is_own = |address: &str| address.parse::<IpAddr>().is_ok_and(|ip| own.iter().any(|own| own.ip == ip));
+    let by_address = conf.nodes().find(|node| node.addresses().any(|(_, address)| is_own(address)));
+    let by_name = || conf.nodes().find(|node| node.label() == Some(&host));
+    let by_short_name =
+        || conf.nodes().find(|node| node.label().is_some_and(|name| short(name) == short(&host)));
+    by_address.or_else(by_name).or_else(by_short_name)?.label()
+}
+
+impl Ssh {
+    /// The local node, and the nodes and the qnetd server of a cluster. A node is reached by its name if that resolves, so
+    /// that the user's ssh configuration applies, and otherwise by its first address.
+    pub fn of_cluster(conf: Option<&Section>) -> Ssh {
+        let mut ssh =
+            Ssh { local: conf.and_then(local_node).map_or_else(host_name, str::to_string), ..Ssh::default() };
+        for node in conf.into_iter().flat_map(Section::nodes) {
+            let Some(name) = node.label() else { continue };
+            ssh.add(name, node.addresses().next().map_or(name, |(_, address)| address));
+        }
+        if let Some(server) =
+            conf.and_then(Section::quorum_device).and_then(|device| device.value_in("net", "host"))
+        {
+            ssh.addresses.insert(server.into(), server.into());
+        }
+        ssh.addresses.insert(ssh.local.clone(), ssh.local.clone());
+        ssh
+    }
+
+    pub fn add(&mut self, name: &str, address: &str) {
+        let resolves = sys::names::address(name).is_ok_and(|found| found.iter().any(|ip| !ip.is_loopback()));
+        self.addresses.insert(name.into(), if resolves { name } else { address }.into());
+    }
+
+    pub(crate) fn known_hosts(&self) -> KnownHosts {
+        let mut known = KnownHosts::default();
+        for (name, address) in &self.addresses {
+            known.hosts.insert(
+                name.clone(),
+                Host { address: address.clone(), token: TOKEN.into(), ..Host::unknown(name) },
+            );
+        }
+        known
+    }
+
+    pub fn user(&self, host: &str) -> &str {
+        self.users.get(host).map_or("root", String::as_str)
+    }
+
+    /// A command that runs a shell script as root on a host. An unknown host key is accepted; a changed one is not.
+    pub fn command(&self, host: &str, script: &str, prompts: Prompts) -> Command {
+        if host == self.local {
+            let mut command = Command::new("/bin/sh");
+            command.args(["-c", script]);
+            return command;
+        }
+        let mut command = Command::new("ssh");
+        command.args(["-T", "-o", "StrictHostKeyChecking=accept-new", "-o", "LogLevel=ERROR"]);
+        command.args(["-o", &format!("ConnectTimeout={CONNECT_TIMEOUT_S}"), "-o", "ServerAliveInterval=15"]);
+        if prompts == Prompts::Never {
+            command.args(["-o", "BatchMode=yes"]);
+        }
+        let user = self.user(host);
+        let sudo = if user == "root" { "" } else { "sudo -n -H " };
+        command.args(["-l", user, "--", self.addresses.get(host).map_or(host, String::as_str)]);
+        command.arg(format!("{sudo}/bin/sh -c {}", quote(script)));
+        command
+    }
+
+    /// A command that runs one of Relevo's programs as root on a host.
+    pub fn program(&self, host: &str, words: &[&str]) -> Command {
+        if host == self.local {
+            let mut command = Command::new(sys::child::own_program());
+            command.args(words);
+            return command;
+        }
+        let words: Vec<String> = words.iter().map(|word| quote(word)).collect();
+        self.command(host, &format!("exec relevo {}", words.join(" ")), Prompts::Never)
+    }
+
+    /// Sends a request, and returns the status and the body of the response.
+    pub(super) async fn send(&self, call: &Call) -> Result<(u16, String), Failure> {
+        let name = call.path.strip_prefix("remote/").and_then(|rest| rest.split('?').next());
+        let fields = match &call.body {
+            Body::None => Vec::new(),
+            Body::Form(fields) => fields.clone(),
+            Body::Text(..) => return Err(Failure::Unsupported),
+        };
+        let request = Request { name: name.ok_or(Failure::Unsupported)?.into(), fields };
+        let script = qnetd_script(&request);
+        let (command, input) = match &script {
+            Some(script) => (self.command(&call.host.name, script, Prompts::Never), String::new()),
+            None => (
+                self.program(&call.host.name, &["pcsd", &format!("--{OPTION}")]),
+                serde_json::json!(request).to_string(),
+            ),
+        };
+        let output = tokio::time::timeout(call.timeout, exchange(command, input)).await;
+        let output = output.map_err(|_| Failure::Timeout(call.timeout.as_secs()))??;
+        let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+        // The login scripts of the remote user may have printed something first.
+        let last = stdout.lines().next_back().unwrap_or_default();
+        match (output.status.code(), serde_json::from_str::<Response>(last)) {
+            (Some(0), _) if script.is_some() => Ok((200, last.into())),
+            (_, Ok(response)) => Ok((response.status, response.body)),
+            (Some(NOT_FOUND), _) if script.is_none() => Err(Failure::NotInstalled),
+            _ if stderr.trim().is_empty() => Err(Failure::Exited(output.status.to_string())),
+            _ => Err(Failure::Exited(stderr.trim().into())),
+        }
+    }
+}
+
+async fn exchange(command: Command, input: String) -> std::io::Result<std::process::Output> {
+    let mut command = tokio::process::Command::from(command);
+    let mut child = command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .kill_on_drop(true)
+        .spawn()?;
+    if let Some(mut stdin) = child.stdin.take() {
+        // If ssh fails, it does not read its input; its exit status then has the cause.
+        let _ = stdin.write_all(input.as_bytes()).await;
+    }
+    child.wait_with_output().await
+}
+
+/// The script for a request to a qnetd server, which usually has only the package corosync-qnetd and not Relevo.
+fn qnetd_script(request: &Request) -> Option<String> {
+    const DATABASE: &str = "/etc/corosync/qnetd/nssdb";
+    let field =
+        |name: &str| request.fields.iter().find(|(own, _)| own == name).map(|(_, value)| quote(value));
+    match request.name.as_str() {
+        "qdevice_net_get_ca_certificate" => Some(format!("base64 -w0 {DATABASE}/qnetd-cacert.crt")),
+        "qdevice_net_sign_node_certificate" => Some(format!(
+            "set -e; file=$(mktemp); trap 'rm -f \"$file\"' EXIT; echo {} | base64 -d >\"$file\"; \
+             corosync-qnetd-certutil -s -c \"$file\" -n {1} >&2; base64 -w0 {DATABASE}/cluster-{1}.crt",
+            field("certificate_request")?,
+            field("cluster_name")?
+        )),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_quoted_word_reaches_the_shell_unchanged() {
+        let ssh = Ssh { local: "here".into(), ..Ssh::default() };
+        for word in ["", "it's", "$(id) `id` \"\\ ; *\n"] {
+            let script = format!("printf %s {}", quote(word));
+            assert_eq!(
+                ssh.command("here", &script, Prompts::Never).output().unwrap().stdout,
+                word.as_bytes()
+            );
+        }
+    }
+
+    #[test]
+    fn a_host_name_is_never_taken_for_an_option() {
+        let ssh = Ssh { users: [("-oX".into(), "ana".into())].into(), ..Ssh::default() };
+        let command = ssh.command("-oX", "true", Prompts::Never);
+        let words: Vec<_> = command.get_args().filter_map(|word| word.to_str()).collect();
+        assert!(words.ends_with(&["-l", "ana", "--", "-oX", "sudo -n -H /bin/sh -c 'true'"]), "{words:?}");
+    }
+}

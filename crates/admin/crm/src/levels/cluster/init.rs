@@ -1,0 +1,307 @@
+//! `crm cluster init`.
+
+use std::net::IpAddr;
+
+use admin::cluster::{NewNode, Plan, Setup};
+use admin::service::{self, State};
+use admin::{Code, Paths};
+use status::Whereabouts;
+
+use super::dialogue::Dialogue;
+use super::network::Network;
+use super::profile::Profile;
+use super::qdevice::Qdevice;
+use super::{ClusterError, INTERFACE, NO_SSH_AGENT, QUIET, SSH_AGENT, WATCHDOG, YES, services};
+use crate::Error;
+use crate::flags::{Flag, FlagError, Parsed, Position};
+use crate::levels::sbd::setup::{self as sbd, Sbd};
+use crate::output::{info, warn};
+use crate::peers::{Peers, require_root, user_and_host};
+use crate::shell::{Shell, unpack};
+
+/// The id of the virtual IP.
+const ADMIN_IP: &str = "admin-ip";
+
+pub(super) const FLAGS: &[Flag] = &[
+    YES,
+    QUIET,
+    Flag::new('F', "force", "", "Allow a restart of a cluster that runs resources"),
+    Flag::new('n', "name", "NAME", "The name of the cluster; the default is hacluster"),
+    Flag::new('N', "node", "[USER@]HOST", "A further node of the cluster; may be repeated"),
+    Flag::long("nodes", "HOSTS", "Further nodes, separated by spaces"),
+    Flag::new('A', "admin-ip", "ADDRESS", "Create a virtual IP with this address"),
+    INTERFACE,
+    Flag::new('t', "transport", "TRANSPORT", "knet (the default), udpu or udp"),
+    Flag::new('u', "unicast", "", "Accepted for compatibility; knet uses unicast"),
+    Flag::new('U', "multicast", "", "The same as --transport udp"),
+    Flag::new('M', "multi-heartbeats", "", "Ask for the address of a second link"),
+    Flag::new('I', "ipv6", "", "Use the IPv6 addresses of the interfaces"),
+    Flag::new('s', "sbd-device", "DEVICE", "A shared disk for SBD; may be given up to three times"),
+    Flag::new('S', "enable-sbd", "", "Use SBD without a shared disk"),
+    WATCHDOG,
+    Flag::long("qnetd-hostname", "[USER@]HOST", "Add a quorum device with this qnetd server"),
+    Flag::long("qnetd-port", "PORT", "The port of the qnetd server; the default is 5403"),
+    Flag::long("qdevice-port", "PORT", "The same as --qnetd-port"),
+    Flag::long("qdevice-algo", "ALGORITHM", "ffsplit (the default) or lms"),
+    Flag::long("qdevice-tie-breaker", "NODE", "lowest (the default), highest or a node id"),
+    Flag::long("qdevice-tls", "MODE", "on (the default), off or required"),
+    Flag::long("qdevice-heuristics", "COMMANDS", "Commands that test the node, separated by ';'"),
+    Flag::long("qdevice-heuristics-mode", "MODE", "on, sync (the default) or off"),
+    SSH_AGENT,
+    NO_SSH_AGENT,
+    Flag::long("no-overwrite-sshkey", "", "Accepted for compatibility; existing keys are always kept"),
+    Flag::new('x', "skip-csync2-sync", "", "Accepted for compatibility; csync2 is not used"),
+    Flag::new('o', "ocfs2-device", "DEVICE", "Not supported"),
+    Flag::new('g', "gfs2-device", "DEVICE", "Not supported"),
+    Flag::new('C', "cluster-lvm2", "", "Not supported"),
+    Flag::new('m', "mount-point", "PATH", "Not supported"),
+];
+
+/// The stage that an option belongs to; `cluster` if it only applies to a new cluster, and `None` if it applies to all.
+fn stage_of(option: &str) -> Option<&'static str> {
+    match option {
+        "admin-ip" => Some("admin"),
+        "sbd-device" | "enable-sbd" | "watchdog" => Some("sbd"),
+        "node" | "nodes" => Some("ssh"),
+        "name" | "interface" | "transport" | "multicast" | "multi-heartbeats" | "ipv6" => Some("cluster"),
+        _ => (option.starts_with("qnetd") || option.starts_with("qdevice")).then_some("qdevice"),
+    }
+}
+
+pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
+    let options = Parsed::new(FLAGS, words, Position::Anywhere)?;
+    let stage = match options.words.as_slice() {
+        [] => None,
+        [stage] if ["ssh", "admin", "sbd", "qdevice"].contains(&stage.as_str()) => Some(stage.as_str()),
+        [stage] => return Err(ClusterError::UnknownStage(stage.clone(), "init").into()),
+        _ => return Err(Error::BadArguments),
+    };
+    for option in FLAGS.iter().map(|flag| flag.long).filter(|option| options.has(option)) {
+        if ["ocfs2-device", "gfs2-device", "cluster-lvm2", "mount-point"].contains(&option) {
+            return Err(ClusterError::StorageOption(option).into());
+        }
+        if let Some(stage) = stage.filter(|stage| stage_of(option).is_some_and(|own| own != *stage)) {
+            return Err(ClusterError::OptionOfOtherStage { option, stage: stage.into() }.into());
+        }
+    }
+    shell.place.must_be_live("this command sets up the real cluster")?;
+    require_root()?;
+    let dialogue = Dialogue::new(shell, &options)?;
+    shell.with_force(options.has("force"), |shell| match stage {
+        None => create(shell, &options, &dialogue),
+        Some("ssh") => connect(shell, &options),
+        Some("admin") => {
+            shell.cib()?;
+            add_virtual_ip(
+                shell,
+                virtual_ip(&options, &dialogue, &Network::read()?)?
+                    .ok_or(ClusterError::MissingOption("admin-ip"))?,
+            )
+        }
+        Some("sbd") => {
+            let request =
+                sbd_request(&options, &dialogue, false)?.ok_or(ClusterError::MissingOption("sbd-device"))?;
+            sbd::replace(shell, &request)
+        }
+        Some(_) => Qdevice::requested(&options, &dialogue)?
+            .ok_or(ClusterError::MissingOption("qnetd-hostname"))?
+            .add_to_cluster(shell),
+    })
+}
+
+/// The further nodes, as `[USER@]HOST`.
+fn further_nodes<'o>(options: &'o Parsed, local: &str) -> Result<Vec<&'o str>, Error> {
+    let is_local = |host: &str| host == local || local.split('.').next() == Some(host);
+    let mut nodes = Vec::new();
+    for word in options.list("node").into_iter().chain(options.list("nodes")) {
+        if !is_local(user_and_host(word)?.1) && !nodes.contains(&word) {
+            nodes.push(word);
+        }
+    }
+    Ok(nodes)
+}
+
+/// The stage `ssh`.
+fn connect(shell: &Shell, options: &Parsed) -> Result<(), Error> {
+    let mut peers = Peers::over_ssh(shell);
+    // The sample configuration of a distribution lists only a placeholder for this node.
+    let mut nodes =
+        if peers.members.len() > 1 { peers.members.clone() } else { vec![peers.ssh.local.clone()] };
+    for word in further_nodes(options, &peers.ssh.local.clone())? {
+        nodes.push(peers.add_host(word)?);
+    }
+    nodes.iter().try_for_each(|node| peers.introduce(node))?;
+    peers.exchange_keys(&nodes, None)
+}
+
+/// Checks that this node may get a new cluster configuration.
+pub(super) fn require_free_node(dialogue: &Dialogue) -> Result<(), Error> {
+    if service::any(State::Active, &["corosync", "pacemaker"]) {
+        return Err(ClusterError::AlreadyRunning.into());
+    }
+    let paths = Paths::default();
+    match [paths.corosync_conf, paths.cib_dir.join("cib.xml")].into_iter().find(|path| path.exists()) {
+        Some(path) => dialogue.confirm(&format!(
+            "{} already exists. Replace this node's cluster configuration",
+            path.display()
+        )),
+        None => Ok(()),
+    }
+}
+
+/// The errors about an old configuration, which [`require_free_node`] has asked about.
+pub(super) const OLD_CONFIGURATION: [Code; 2] =
+    [Code::HostAlreadyInClusterConfig, Code::ClusterWillBeDestroyed];
+
+fn addresses(options: &Parsed, dialogue: &Dialogue, network: &Network) -> Result<Vec<IpAddr>, Error> {
+    let resolve = |word: &str| network.resolve(word, options.has("ipv6"));
+    let mut found = options.list("interface").into_iter().map(resolve).collect::<Result<Vec<_>, _>>()?;
+    if found.is_empty() {
+        let default = network.default_address(options.has("ipv6")).ok_or(ClusterError::NoAddress)?;
+        found.push(dialogue.value("Address for ring0", &default.to_string(), resolve)?);
+    }
+    if options.has("multi-heartbeats") && found.len() == 1 {
+        if !dialogue.is_interactive {
+            return Err(FlagError::Requires("multi-heartbeats", "interface twice").into());
+        }
+        found.push(dialogue.value("Address for ring1", "", resolve)?);
+    }
+    Ok(found)
+}
+
+fn virtual_ip(options: &Parsed, dialogue: &Dialogue, network: &Network) -> Result<Option<IpAddr>, Error> {
+    match options.value("admin-ip")? {
+        Some(word) => network.virtual_ip(word).map(Some),
+        None if dialogue.offer("Do you wish to configure a virtual IP address") => {
+            dialogue.value("Virtual IP", "", |word| network.virtual_ip(word)).map(Some)
+        }
+        None => Ok(None),
+    }
+}
+
+fn sbd_request(options: &Parsed, dialogue: &Dialogue, gets_qdevice: bool) -> Result<Option<Sbd>, Error> {
+    let mut devices: Vec<String> = options.list("sbd-device").into_iter().map(str::to_string).collect();
+    match (devices.is_empty(), options.has("enable-sbd")) {
+        (false, true) => return Err(FlagError::Conflict("sbd-device", "enable-sbd").into()),
+        (true, false) if dialogue.offer("Do you wish to use SBD") => {
+            devices = dialogue.value(
+                "Path of the shared disks, separated by ';', or 'none'",
+                "none",
+                |answer| {
+                    let devices: Vec<String> = answer
+                        .split(';')
+                        .filter(|_| answer != "none")
+                        .map(|path| path.trim().into())
+                        .collect();
+                    sbd::check_devices(&devices).map(|()| devices)
+                },
+            )?;
+        }
+        (true, false) if options.has("watchdog") => {
+            return Err(FlagError::Requires("watchdog", "sbd-device or --enable-sbd").into());
+        }
+        (true, false) => return Ok(None),
+        _ => {}
+    }
+    let request = Sbd::new(devices, options.value("watchdog")?, gets_qdevice)?;
+    if !request.devices.is_empty() {
+        dialogue
+            .confirm(&format!("All data on {} will be destroyed. Continue", request.devices.join(", ")))?;
+    }
+    Ok(Some(request))
+}
+
+/// Creates the cluster. All questions and checks come before the first change.
+fn create(shell: &mut Shell, options: &Parsed, dialogue: &Dialogue) -> Result<(), Error> {
+    require_free_node(dialogue)?;
+    let (network, mut peers) = (Network::read()?, Peers::alone(shell));
+    let local = peers.ssh.local.clone();
+    let addresses = addresses(options, dialogue, &network)?;
+    let qdevice = Qdevice::requested(options, dialogue)?;
+    let sbd = sbd_request(options, dialogue, qdevice.is_some())?;
+    let virtual_ip = virtual_ip(options, dialogue, &network)?;
+    let plan = Plan {
+        name: options.value("name")?.unwrap_or("hacluster").into(),
+        nodes: vec![NewNode {
+            name: local.clone(),
+            addresses: addresses.iter().map(ToString::to_string).collect(),
+        }],
+        transport: options
+            .value("transport")?
+            .unwrap_or(if options.has("multicast") { "udp" } else { "knet" })
+            .into(),
+        totem: Profile::detect().totem(),
+        ..Plan::default()
+    };
+    let further = further_nodes(options, &local)?.into_iter().map(|word| peers.add_host(word));
+    let further: Vec<String> = further.collect::<Result<_, _>>()?;
+    [&local].into_iter().chain(&further).try_for_each(|node| peers.introduce(node))?;
+    if let Some(qdevice) = &qdevice {
+        qdevice.prepare(&mut peers, &[std::slice::from_ref(&local), &further].concat())?;
+    }
+
+    info(&format!("Configuring corosync ({})", plan.transport));
+    peers.force.codes.extend(OLD_CONFIGURATION);
+    peers.run(|env| admin::cluster::setup(env, &Setup { plan, ..Setup::default() }))?;
+    peers.members = vec![local.clone()];
+    if let Some(qdevice) = &qdevice {
+        qdevice.add(&peers)?;
+    }
+    if let Some(sbd) = &sbd {
+        sbd.install(&peers)?;
+    }
+    info("Starting the cluster");
+    peers.run(|env| admin::cluster::enable(env, &admin::cluster::Target::Local))?;
+    services::start_all(&peers)?;
+    info("Loading the initial cluster configuration");
+    shell.configure_lines(
+        "property stonith-enabled=false\n\
+         op_defaults op-options: timeout=600\n\
+         rsc_defaults rsc-options: resource-stickiness=1 migration-threshold=3\n",
+    )?;
+    // These nodes join first, because a cluster with diskless SBD may have to restart for them.
+    for node in &further {
+        add_node(&mut peers, node, options, &addresses)?;
+    }
+    match &sbd {
+        Some(sbd) => sbd.activate(shell, &Peers::over_ssh(shell))?,
+        None => warn(
+            "fencing is disabled (stonith-enabled=false); configure a fence device before you store data in this cluster",
+        ),
+    }
+    if let Some(ip) = virtual_ip {
+        add_virtual_ip(shell, ip)?;
+    }
+    info(&format!("Done. To add a node, run there: crm cluster join -c {local}"));
+    Ok(())
+}
+
+/// Runs `crm cluster join` on another host.
+fn add_node(peers: &mut Peers, node: &str, options: &Parsed, addresses: &[IpAddr]) -> Result<(), Error> {
+    info(&format!("Adding node {node} to the cluster"));
+    let local = peers.ssh.local.clone();
+    let user = super::join::own_login(peers.ssh.user(node));
+    peers.ssh.users.insert(local.clone(), user.clone());
+    peers.exchange_keys(&[local.clone(), node.into()], None)?;
+    let login = format!("{user}@{}", addresses.first().map_or(local, ToString::to_string));
+    let mut words = vec!["cluster", "join", "--yes", "--cluster-node", &login];
+    // Interfaces have the same names on all nodes. An address is of this node only, and 'join' finds its counterpart.
+    let interfaces = options.list("interface");
+    if interfaces.iter().all(|word| word.parse::<IpAddr>().is_err()) {
+        words.extend(interfaces.into_iter().flat_map(|interface| ["--interface", interface]));
+    }
+    words.extend(options.has("quiet").then_some("--quiet"));
+    peers.crm(node, &words)
+}
+
+fn add_virtual_ip(shell: &mut Shell, ip: IpAddr) -> Result<(), Error> {
+    info(&format!("Configuring the virtual IP {ip}"));
+    shell.configure_lines(&format!(
+        "primitive {ADMIN_IP} ocf:heartbeat:IPaddr2 params ip={ip} op monitor interval=10 timeout=20\n"
+    ))?;
+    shell.wait_until_idle()?;
+    if Whereabouts::of(&unpack(&shell.load()?.1), ADMIN_IP).active.is_empty() {
+        warn(&format!("{ADMIN_IP} has not started; 'relevo why {ADMIN_IP}' shows the reason"));
+    }
+    Ok(())
+}

@@ -1,0 +1,79 @@
+//! `crm cluster remove`.
+
+use admin::ForceFlag;
+
+use super::dialogue::Dialogue;
+use super::{ClusterError, QUIET, YES, services};
+use crate::Error;
+use crate::flags::{Flag, FlagError, Parsed, Position};
+use crate::levels::sbd::setup as sbd;
+use crate::output::info;
+use crate::peers::{Peers, require_root, user_and_host};
+use crate::shell::Shell;
+
+pub(super) const FLAGS: &[Flag] = &[
+    YES,
+    QUIET,
+    Flag::new('c', "cluster-node", "HOST", "The node to remove, by name or address"),
+    Flag::new('F', "force", "", "Also remove this node itself, or a node that cannot be reached"),
+    Flag::long("qdevice", "", "Remove the quorum device"),
+];
+
+pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
+    let options = Parsed::new(FLAGS, words, Position::Anywhere)?;
+    let named: Vec<&str> =
+        options.words.iter().map(String::as_str).chain(options.values("cluster-node")).collect();
+    if options.has("qdevice") && !named.is_empty() {
+        return Err(FlagError::Conflict("qdevice", "cluster-node").into());
+    }
+    shell.place.must_be_live("this command changes the real cluster")?;
+    require_root()?;
+    shell.with_force(options.has("force"), |shell| {
+        let dialogue = Dialogue::new(shell, &options)?;
+        let peers = Peers::of_cluster(shell)?;
+        if options.has("qdevice") {
+            dialogue.confirm("Remove the quorum device from the cluster")?;
+            services::stopping_if_needed(
+                shell,
+                &peers,
+                "removing the quorum device",
+                admin::quorum::device::remove,
+            )?;
+            info("The quorum device was removed");
+            return sbd::adjust_fencing_delay(shell);
+        }
+        let member = |word: &str| peers.member(user_and_host(word)?.1);
+        let mut nodes = match named.as_slice() {
+            [] if !dialogue.is_interactive => return Err(ClusterError::MissingOption("cluster-node").into()),
+            [] => vec![dialogue.value("Name or address of the node to remove", "", member)?],
+            named => named.iter().map(|word| member(word)).collect::<Result<_, _>>()?,
+        };
+        nodes.sort();
+        nodes.dedup();
+        if nodes.contains(&peers.ssh.local) && !shell.force {
+            return Err(ClusterError::RemoveSelf.into());
+        }
+        dialogue.confirm(&format!("Remove {} from the cluster", nodes.join(", ")))?;
+        remove(shell, peers, &nodes)
+    })
+}
+
+fn remove(shell: &mut Shell, mut peers: Peers, nodes: &[String]) -> Result<(), Error> {
+    if shell.force {
+        peers.force.flags.extend([ForceFlag::Force, ForceFlag::SkipOffline]);
+    }
+    info(&format!("Removing {} from the cluster", nodes.join(", ")));
+    if nodes.len() == peers.members.len() {
+        peers.run(admin::cluster::destroy_all)?;
+        info("The cluster was destroyed");
+        return Ok(());
+    }
+    services::stopping_if_needed(shell, &peers, "removing a node from a cluster with diskless SBD", |env| {
+        admin::cluster::remove_nodes(env, nodes)
+    })?;
+    if !nodes.contains(&peers.ssh.local) {
+        sbd::adjust_fencing_delay(shell)?;
+    }
+    info("Done");
+    Ok(())
+}

@@ -1,0 +1,42 @@
+//! Hosts of a lab with an SSH server and without pcsd. All keys are in the hosts' own home directories.
+
+use std::path::{Path, PathBuf};
+
+use super::{Cluster, PROGRAM, machines};
+
+/// The password of root on all hosts.
+pub const ROOT_PASSWORD: &str = "rootpass";
+/// Makes ssh in a command take the password from a script, as if a user had typed it.
+pub const WITH_PASSWORD: &str = "SSH_ASKPASS=/root/password SSH_ASKPASS_REQUIRE=force";
+
+/// The machine's sshd, or the one that `cargo xtask test` unpacks.
+fn server() -> Option<PathBuf> {
+    let unpacked = Path::new(PROGRAM).ancestors().nth(2).unwrap().join("unpacked/usr/sbin/sshd");
+    [unpacked, "/usr/sbin/sshd".into()].into_iter().find(|path| path.exists())
+}
+
+/// Hosts on which root can log in with [`ROOT_PASSWORD`]; `None` if a prerequisite is missing.
+pub fn machines_with_ssh(name: &str, nodes: u8) -> Option<Cluster> {
+    let Some(server) = server() else {
+        test_support::skip!("sshd is missing; 'cargo xtask test' unpacks it");
+        return None;
+    };
+    let c = machines(name, nodes)?;
+    let script = format!(
+        r#"set -e
+        systemctl stop pcsd; systemctl disable pcsd
+        echo root:{ROOT_PASSWORD} | chpasswd
+        printf '#!/bin/sh\necho {ROOT_PASSWORD}\n' >/root/password; chmod 700 /root /root/password
+        grep -q ^sshd: /etc/passwd || echo sshd:x:990:65534::/run/sshd:/usr/sbin/nologin >>/etc/passwd
+        mkdir -p /run/sshd /root/sshd
+        ssh-keygen -q -t ed25519 -N '' -f /root/sshd/key
+        printf '%s\n' 'HostKey /root/sshd/key' 'PermitRootLogin yes' 'KexAlgorithms curve25519-sha256' \
+            "SetEnv PATH=$PATH" >/root/sshd/config
+        {} -f /root/sshd/config -E /var/log/sshd.log"#,
+        server.display()
+    );
+    for n in 1..=nodes {
+        c.ok(&format!("nodo{n}"), &script);
+    }
+    Some(c)
+}

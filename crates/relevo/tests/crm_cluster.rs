@@ -1,0 +1,273 @@
+//! `crm cluster`, `crm corosync` and `crm sbd` over a real SSH server, on hosts that do not run pcsd.
+
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+
+mod common;
+
+use common::Cluster;
+use common::ssh::{ROOT_PASSWORD, WITH_PASSWORD, machines_with_ssh};
+use common::terminal::{IN_SESSION, Session};
+
+const SBD: &str = include_str!("mocks/sbd.sh");
+
+fn shows(c: &Cluster, host: &str, line: &str, parts: &[&str]) {
+    let text = c.ok(host, &format!("{{ {line}; }}"));
+    assert!(parts.iter().all(|part| text.contains(part)), "{host}: {line} lacks one of {parts:?}\n{text}");
+}
+
+fn refuses(c: &Cluster, host: &str, line: &str, part: &str) {
+    let (status, text) = c.run(host, line);
+    assert!(status == 1 && text.contains(part), "{host}: {line}\n{text}");
+}
+
+fn is_running(c: &Cluster, host: &str) -> bool {
+    c.run(host, "systemctl is-active pacemaker").0 == 0
+}
+
+#[test]
+fn init_and_join_give_a_working_failover() {
+    let Some(c) = machines_with_ssh("crm-pair", 3) else { return };
+    refuses(&c, "nodo1", "crm cluster init </dev/null", "use -y");
+    refuses(&c, "nodo1", "crm cluster init -y -A 172.31.0.12", "already in use");
+    refuses(&c, "nodo1", "crm cluster init -y -i eth9", "eth9");
+    refuses(
+        &c,
+        "nodo2",
+        &format!("{WITH_PASSWORD} crm cluster join -y -c nodo3"),
+        "nodo3 is not in a cluster",
+    );
+    assert_ne!(c.run("nodo1", "test -e /etc/corosync/corosync.conf").0, 0);
+
+    c.ok("nodo1", "crm cluster init -y -A 172.31.0.100");
+    assert_eq!(c.holders(), ["nodo1"]);
+    refuses(&c, "nodo1", "crm cluster init -y", "are running on this node");
+    c.ok("nodo2", &format!("{WITH_PASSWORD} crm cluster join -y -c nodo1"));
+    shows(&c, "nodo2", "crm status", &["Online: [ nodo1.example.com nodo2.example.com ]"]);
+    assert_eq!(c.holders(), ["nodo1"]);
+    assert_eq!(
+        c.ok("nodo1", "crm history resource admin-ip").lines().count(),
+        1,
+        "the join must not restart the address"
+    );
+    assert_eq!(c.ok("nodo2", "crm corosync get quorum.two_node"), "1\n");
+    assert_ne!(c.run("nodo2", "test -e /var/lib/pcsd/known-hosts").0, 0);
+
+    shows(&c, "nodo2", "crm cluster run 'echo on $(hostname -s)'", &["on nodo1", "on nodo2"]);
+    refuses(&c, "nodo2", "crm cluster run 'test $(hostname -s) = nodo2'", "failed on nodo1.example.com");
+    c.ok(
+        "nodo1",
+        "mkdir /root/d && echo one >'/root/d/a b' && chmod 640 /root/d/* && cd /root && crm cluster copy d",
+    );
+    assert_eq!(c.ok("nodo2", "stat -c %a /root/d/*; crm cluster diff '/root/d/a b'"), "640\n");
+    shows(&c, "nodo2", "echo two >'/root/d/a b'; crm cluster diff '/root/d/a b'", &["-two\n+one\n"]);
+    shows(
+        &c,
+        "nodo1",
+        "crm corosync set totem.max_messages 20; crm corosync diff",
+        &["-    max_messages: 20"],
+    );
+    refuses(&c, "nodo1", "crm cluster health", "corosync.conf differs");
+    c.ok("nodo1", "crm corosync push && crm corosync reload");
+    assert_eq!(c.ok("nodo2", "crm corosync pull nodo1 2>/dev/null; crm corosync diff"), "");
+    shows(
+        &c,
+        "nodo1",
+        "crm corosync status; crm corosync status quorum; crm cluster status",
+        &["connected", "Quorate", "active/running/enabled"],
+    );
+
+    shows(&c, "nodo2", "crm cluster rename pair", &["crm cluster restart --all"]);
+    c.ok("nodo2", "crm cluster disable --all");
+    assert_eq!(c.run("nodo1", "systemctl is-enabled pacemaker").1, "disabled\n");
+    c.ok("nodo2", "crm cluster stop --all");
+    assert!(!is_running(&c, "nodo1") && !is_running(&c, "nodo2") && c.holders().is_empty());
+    c.ok("nodo1", "crm cluster enable --now --all && crm cluster restart --all --wait");
+    shows(
+        &c,
+        "nodo1",
+        "corosync-cmapctl -g totem.cluster_name; crm configure get_property cluster-name",
+        &["= pair\npair"],
+    );
+    c.until("the address is started", |c| c.holders().len() == 1);
+
+    let (active, other) = c.active_and_other();
+    c.lab.kill(&active).unwrap();
+    c.until("the address has moved", |c| c.has_address(&other));
+    shows(
+        &c,
+        &other,
+        &format!("crm history node {active}; crm history resource 'admin.*'"),
+        &["lost", "admin-ip"],
+    );
+    refuses(&c, &other, &format!("crm cluster remove -y {active}"), "use crm --force");
+    c.ok(&other, &format!("crm cluster remove -F {active}"));
+    assert!(c.has_address(&other) && !c.ok(&other, "crm node show").contains(&active));
+    refuses(&c, &other, &format!("crm cluster remove -y {other}"), "requires --force");
+    c.ok(&other, &format!("crm cluster remove -F {other}"));
+    assert!(!is_running(&c, &other) && !c.has_address(&other));
+}
+
+#[test]
+fn init_join_and_remove_ask_their_questions() {
+    let Some(c) = machines_with_ssh("crm-questions", 3) else { return };
+    let session = |host, command| {
+        Session::start(c.lab.command(host, &[&IN_SESSION[..], &["crm", "cluster", command]].concat()))
+    };
+    let mut s = session("nodo1", "init");
+    s.expect("Address for ring0 [172.31.0.11]: ").send("\r");
+    s.expect("quorum device (y/n)? ").send("n\r").expect("SBD (y/n)? ").send("n\r");
+    s.expect("virtual IP address (y/n)? ").send("y\r").expect("Virtual IP: ").send("192.0.2.1\r");
+    s.expect("no interface of this node is in the network").expect("Virtual IP: ").send("172.31.0.100\r");
+    assert_eq!(s.expect("Done").finish(), Some(0));
+
+    let mut s = session("nodo2", "join");
+    s.expect("existing node: ")
+        .send("172.31.0.11\r")
+        .expect("password: ")
+        .send(&format!("{ROOT_PASSWORD}\r"));
+    s.expect("Address for ring0 [172.31.0.12]: ").send("\r");
+    assert_eq!(s.expect("Done").finish(), Some(0));
+    // A third node joins through the second, and can then reach the first.
+    c.ok("nodo3", &format!("{WITH_PASSWORD} crm cluster join -y -c nodo2 -i eth0"));
+    c.ok("nodo3", "crm cluster run true");
+    c.all_online();
+
+    let mut s = session("nodo3", "remove");
+    s.expect("to remove: ")
+        .send("172.31.0.11\r")
+        .expect("Remove nodo1.example.com from the cluster (y/n)? ")
+        .send("y\r");
+    assert_eq!(s.expect("Done").finish(), Some(0));
+    c.until("the address has moved", |c| c.holders().len() == 1 && !c.has_address("nodo1"));
+    assert_ne!(c.run("nodo1", "test -e /etc/corosync/corosync.conf").0, 0);
+    assert_eq!(
+        c.ok("nodo2", "crm corosync get nodelist.node.name"),
+        "nodo2.example.com\nnodo3.example.com\n"
+    );
+
+    for n in [2, 3] {
+        c.ok(&format!("nodo{n}"), &format!("ip addr add 10.9.0.{n}/24 dev eth0"));
+    }
+    shows(
+        &c,
+        "nodo2",
+        "crm corosync link add nodo2=10.9.0.2 nodo3=10.9.0.3 options knet_link_priority=2; crm corosync link show",
+        &["Link 1:", "knet_link_priority:\t2"],
+    );
+    c.ok("nodo3", "crm corosync link remove 1");
+}
+
+#[test]
+fn a_quorum_device_is_set_up() {
+    if !std::path::Path::new("/usr/bin/corosync-qnetd").exists() {
+        return test_support::skip!("corosync-qnetd is not installed");
+    }
+    let Some(c) = machines_with_ssh("crm-qdevice", 3) else { return };
+    let has_votes = |votes: &'static str| {
+        move |c: &Cluster| c.run("nodo2", "crm corosync status quorum").1.contains(votes)
+    };
+    // The server needs only its own package.
+    c.ok("nodo3", "rm /run/relevo/bin/relevo");
+    c.ok(
+        "nodo1",
+        &format!("{WITH_PASSWORD} crm cluster init -y -n shop -N nodo1 -N nodo2 --qnetd-hostname nodo3"),
+    );
+    c.until("the device votes", has_votes("Total votes:      3"));
+    shows(
+        &c,
+        "nodo2",
+        "crm corosync status qnetd; crm corosync status qdevice",
+        &["Cluster \"shop\"", "Fifty-Fifty"],
+    );
+    refuses(&c, "nodo2", "crm cluster rename other", "quorum device");
+    c.ok("nodo2", "crm cluster remove -y --qdevice");
+    assert_eq!(c.ok("nodo1", "crm corosync get quorum.two_node"), "1\n");
+    c.ok("nodo2", "crm cluster init qdevice -y --qnetd-hostname nodo3 --qdevice-heuristics /bin/true");
+    c.until("the device votes again", has_votes("Total votes:      3"));
+}
+
+/// The lab does not start sbd together with Corosync as systemd does, so the mock is started beforehand.
+#[test]
+fn sbd_is_set_up_and_changed() {
+    let Some(c) = machines_with_ssh("crm-sbd", 2) else { return };
+    refuses(&c, "nodo1", "crm cluster init -y -S", "is the package sbd installed?");
+    for node in ["nodo1", "nodo2"] {
+        c.ok(node, SBD);
+        // These numbers are reserved for local use, and have no driver.
+        c.ok(node, "mknod /run/disk1 b 60 0; mknod /run/disk2 b 60 1; systemctl start sbd");
+    }
+    refuses(&c, "nodo1", "crm cluster init -y -s /dev/null", "block device");
+    refuses(&c, "nodo1", "crm cluster init -y -S -w other", "no watchdog 'other'");
+    c.ok("nodo1", "crm cluster init -y -S -w mock -A 172.31.0.100");
+    let property =
+        |name: &str| c.ok("nodo1", &format!("crm configure get_property {name}")).trim().to_string();
+    let timeout: u32 =
+        c.ok("nodo1", ". /etc/default/sbd; echo $SBD_WATCHDOG_TIMEOUT").trim().parse().unwrap();
+    assert_eq!(
+        (property("stonith-enabled"), property("stonith-watchdog-timeout")),
+        ("true".into(), (2 * timeout).to_string())
+    );
+    // The second node needs a tie breaker, which a running Corosync does not accept.
+    refuses(
+        &c,
+        "nodo2",
+        &format!("{WITH_PASSWORD} crm cluster join -y -c nodo1"),
+        "restart of the whole cluster",
+    );
+    assert_eq!(c.holders(), ["nodo1"]);
+    c.ok("nodo2", "crm --force cluster join -c nodo1");
+    shows(
+        &c,
+        "nodo2",
+        "crm sbd status; crm sbd configure show; crm cluster health sbd",
+        &["Diskless", "nodo2.example.com |YES     |YES     |/dev/mock"],
+    );
+
+    c.ok("nodo1", "crm --wait resource stop admin-ip");
+    refuses(&c, "nodo1", "crm cluster init sbd -y -s /run/disk1", "already configured");
+    c.ok("nodo1", "crm -F cluster init sbd -s /run/disk1");
+    assert_eq!(property("stonith-watchdog-timeout"), "0");
+    shows(
+        &c,
+        "nodo2",
+        "crm configure show stonith-sbd",
+        &["stonith:fence_sbd", "/run/disk1", "pcmk_delay_max=30s"],
+    );
+    refuses(&c, "nodo1", "crm sbd configure watchdog-timeout=70 msgwait-timeout=100", "at least twice");
+    c.ok("nodo1", "crm sbd configure watchdog-timeout=70 && crm -F sbd device add /run/disk2");
+    shows(
+        &c,
+        "nodo1",
+        "grep create /var/log/sbd-calls",
+        &["-d /run/disk1 -2 2 -3 1 -4 140 -1 70 create", "-d /run/disk2 -2 2 -3 1 -4 140 -1 70 create"],
+    );
+    shows(
+        &c,
+        "nodo2",
+        "cat /etc/default/sbd; crm resource param stonith-sbd show devices",
+        &["\"/run/disk1;/run/disk2\"", "/run/disk1,/run/disk2"],
+    );
+    assert!(property("stonith-timeout").parse::<u32>().unwrap() > 140);
+    c.ok("nodo1", "crm configure property stonith-timeout=60");
+    refuses(&c, "nodo1", "crm cluster health sbd", "stonith-timeout should be at least");
+    c.ok("nodo1", "crm sbd purge");
+    assert_eq!(property("stonith-enabled"), "false");
+    assert_eq!(c.run("nodo2", "systemctl is-enabled sbd").1, "disabled\n");
+
+    // The cluster must not rely on a watchdog that one node does not have.
+    c.ok("nodo2", "systemctl stop sbd");
+    refuses(&c, "nodo1", "crm cluster init sbd -y -S", "sbd is not running on nodo2.example.com");
+    assert_eq!(
+        (property("stonith-enabled"), property("stonith-watchdog-timeout")),
+        ("false".into(), "0".into())
+    );
+}
+
+#[test]
+fn a_cluster_of_pcs_is_managed_through_pcsd() {
+    let Some(c) = common::cluster("crm-pcsd", 2) else { return };
+    c.ok("nodo1", "crm cluster stop --all");
+    assert!(!is_running(&c, "nodo2"));
+    c.ok("nodo1", "crm cluster start --all --wait && crm corosync diff");
+    c.ok("nodo1", "crm --wait maintenance on CLUSTER_IP; crm maintenance action CLUSTER_IP validate-all");
+}
