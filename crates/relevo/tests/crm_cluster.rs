@@ -9,6 +9,10 @@ use common::ssh::{ROOT_PASSWORD, WITH_PASSWORD, machines_with_ssh};
 use common::terminal::{IN_SESSION, Session};
 
 const SBD: &str = include_str!("mocks/sbd.sh");
+/// Adds the user alice with root's password. She has root's id too, so that a script can stand in for sudo.
+const ADD_SUDOER: &str = r#"mkdir /root/alice; echo alice:x:0:0::/root/alice:/bin/sh >>/etc/passwd
+    grep ^root: /etc/shadow | sed s/^root/alice/ >>/etc/shadow
+    printf '#!/bin/sh\nshift 2; SUDO_USER=alice HOME=/root exec "$@"\n' >/run/relevo/bin/sudo; chmod +x /run/relevo/bin/sudo"#;
 
 fn shows(c: &Cluster, host: &str, line: &str, parts: &[&str]) {
     let text = c.ok(host, &format!("{{ {line}; }}"));
@@ -128,7 +132,11 @@ fn init_join_and_remove_ask_their_questions() {
     s.expect("Address for ring0 [172.31.0.12]: ").send("\r");
     assert_eq!(s.expect("Done").finish(), Some(0));
     // A third node joins through the second, and can then reach the first.
-    c.ok("nodo3", &format!("{WITH_PASSWORD} crm cluster join -y -c nodo2 -i eth0"));
+    for node in ["nodo2", "nodo3"] {
+        c.ok(node, ADD_SUDOER);
+    }
+    c.ok("nodo3", &format!("{WITH_PASSWORD} SUDO_USER=alice crm cluster join -y -c alice@nodo2 -i eth0"));
+    shows(&c, "nodo1", "crm cluster run 'echo as $SUDO_USER' nodo3", &["as alice"]);
     c.ok("nodo3", "crm cluster run true");
     c.all_online();
 
@@ -155,6 +163,19 @@ fn init_join_and_remove_ask_their_questions() {
         &["Link 1:", "knet_link_priority:\t2"],
     );
     c.ok("nodo3", "crm corosync link remove 1");
+
+    c.ok("nodo2", "crm --wait configure primitive app ocf:pacemaker:Dummy");
+    refuses(&c, "nodo2", "crm maintenance action app reload", "not in maintenance mode");
+    c.ok(
+        "nodo2",
+        "crm maintenance on app && crm maintenance action app reload && crm maintenance action app stop ssh",
+    );
+    refuses(
+        &c,
+        "nodo2",
+        "crm maintenance action app monitor ssh",
+        "failed on nodo2.example.com, nodo3.example.com",
+    );
 }
 
 #[test]
@@ -166,12 +187,12 @@ fn a_quorum_device_is_set_up() {
     let has_votes = |votes: &'static str| {
         move |c: &Cluster| c.run("nodo2", "crm corosync status quorum").1.contains(votes)
     };
+    refuses(&c, "nodo1", "crm cluster init -y --qnetd-hostname nodo3 --qdevice-algo best", "best");
+    refuses(&c, "nodo1", "crm cluster init -y qdevise", "stage 'qdevise'");
+    assert_ne!(c.run("nodo1", "test -e /etc/corosync/corosync.conf").0, 0);
     // The server needs only its own package.
     c.ok("nodo3", "rm /run/relevo/bin/relevo");
-    c.ok(
-        "nodo1",
-        &format!("{WITH_PASSWORD} crm cluster init -y -n shop -N nodo1 -N nodo2 --qnetd-hostname nodo3"),
-    );
+    c.ok("nodo1", &format!("{WITH_PASSWORD} crm cluster init -y -n shop --qnetd-hostname nodo3 nodo1 nodo2"));
     c.until("the device votes", has_votes("Total votes:      3"));
     shows(
         &c,
@@ -195,6 +216,8 @@ fn sbd_is_set_up_and_changed() {
         c.ok(node, SBD);
         // These numbers are reserved for local use, and have no driver.
         c.ok(node, "mknod /run/disk1 b 60 0; mknod /run/disk2 b 60 1; systemctl start sbd");
+        // Pacemaker looks for a process of this name.
+        c.ok(node, "ln -s /bin/sleep /run/sbd; /run/sbd 900 >/dev/null 2>&1 & echo $! >/run/sbd.pid; true");
     }
     refuses(&c, "nodo1", "crm cluster init -y -s /dev/null", "block device");
     refuses(&c, "nodo1", "crm cluster init -y -S -w other", "no watchdog 'other'");
@@ -207,6 +230,7 @@ fn sbd_is_set_up_and_changed() {
         (property("stonith-enabled"), property("stonith-watchdog-timeout")),
         ("true".into(), (2 * timeout).to_string())
     );
+    assert_eq!(c.holders(), ["nodo1"]);
     // The second node needs a tie breaker, which a running Corosync does not accept.
     refuses(
         &c,
@@ -269,5 +293,4 @@ fn a_cluster_of_pcs_is_managed_through_pcsd() {
     c.ok("nodo1", "crm cluster stop --all");
     assert!(!is_running(&c, "nodo2"));
     c.ok("nodo1", "crm cluster start --all --wait && crm corosync diff");
-    c.ok("nodo1", "crm --wait maintenance on CLUSTER_IP; crm maintenance action CLUSTER_IP validate-all");
 }

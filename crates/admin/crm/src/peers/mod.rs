@@ -10,7 +10,7 @@ use admin::cluster::conf;
 use admin::host::PcsdStatus;
 use admin::live::LiveStore;
 use admin::remote::ssh::{Prompts, Ssh};
-use admin::{Env, Force, Paths};
+use admin::{Env, Force, ForceFlag, Paths};
 
 use crate::Error;
 use crate::settings::Key;
@@ -42,6 +42,7 @@ pub(crate) struct Peers {
     pub members: Vec<String>,
     /// The errors that operations are to override.
     pub force: Force,
+    obeys_force: bool,
     uses_pcsd: bool,
 }
 
@@ -69,8 +70,13 @@ impl Peers {
     pub fn over_ssh(shell: &Shell) -> Peers {
         let conf = conf::read_lossy(&Paths::default());
         let members = conf.as_ref().map(|conf| conf.node_labels()).unwrap_or_default();
-        let mut peers =
-            Peers { ssh: Ssh::of_cluster(conf.as_ref()), members, force: Force::default(), uses_pcsd: false };
+        let mut peers = Peers {
+            ssh: Ssh::of_cluster(conf.as_ref()),
+            members,
+            force: Force::default(),
+            obeys_force: false,
+            uses_pcsd: false,
+        };
         peers.read_logins(shell);
         peers
     }
@@ -81,6 +87,7 @@ impl Peers {
             ssh: Ssh::of_cluster(None),
             members: Vec::new(),
             force: Force::default(),
+            obeys_force: false,
             uses_pcsd: false,
         };
         peers.read_logins(shell);
@@ -110,6 +117,14 @@ impl Peers {
         };
         peers.uses_pcsd = peers.run(is_usable).unwrap_or(false);
         Ok(peers)
+    }
+
+    /// Lets `crm --force` override the errors of operations, and skip the nodes that cannot be reached.
+    pub fn obey_force(&mut self, shell: &Shell) {
+        self.obeys_force = true;
+        if shell.force {
+            self.force.flags.extend([ForceFlag::Force, ForceFlag::SkipOffline]);
+        }
     }
 
     /// Makes a host known that is given as `[USER@]HOST`, and returns its name.
@@ -162,7 +177,7 @@ impl Peers {
         operation: impl FnOnce(&mut Env<'_>) -> Result<T, admin::Error>,
     ) -> Result<T, Failures> {
         let paths = Paths { ssh: (!self.uses_pcsd).then(|| self.ssh.clone()), ..Paths::default() };
-        let mut printer = reports::Printer::new(!self.uses_pcsd);
+        let mut printer = reports::Printer::new(!self.uses_pcsd, self.obeys_force);
         let mut store = LiveStore::default();
         let result =
             operation(&mut Env { force: self.force.clone(), ..Env::new(&paths, &mut store, &mut printer) });

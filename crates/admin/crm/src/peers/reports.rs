@@ -24,11 +24,13 @@ pub(super) struct Printer(Failures);
 pub struct Failures {
     reports: Vec<Report>,
     is_over_ssh: bool,
+    /// Whether `crm --force` would override the errors that can be overridden.
+    obeys_force: bool,
 }
 
 impl Printer {
-    pub fn new(is_over_ssh: bool) -> Printer {
-        Printer(Failures { reports: Vec::new(), is_over_ssh })
+    pub fn new(is_over_ssh: bool, obeys_force: bool) -> Printer {
+        Printer(Failures { reports: Vec::new(), is_over_ssh, obeys_force })
     }
 
     pub fn failures(mut self, error: admin::Error) -> Failures {
@@ -71,7 +73,9 @@ impl Failures {
         };
         let text = match (unreachable, report.kind()) {
             (Some((node, reason)), _) if self.is_over_ssh => {
-                format!("cannot reach {node} over ssh: {reason} ('crm cluster init ssh' sets up the keys)")
+                format!(
+                    "cannot reach {node} over ssh: {reason} (if keys are missing, run 'crm cluster init ssh')"
+                )
             }
             (_, Some(RemoteReport::Incomplete { failed, .. })) if self.is_over_ssh => {
                 format!(
@@ -81,7 +85,11 @@ impl Failures {
             }
             _ => report.to_string(),
         };
-        if report.open_flag().is_some() { text + "; to override this, use crm --force" } else { text }
+        if report.open_flag().is_some() && self.obeys_force {
+            text + "; to override this, use crm --force"
+        } else {
+            text
+        }
     }
 }
 

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use admin::cluster::{NewNode, Plan, Setup};
+use admin::remote::ssh::host_name;
 use admin::service::{self, State};
 use admin::{Code, Paths};
 use status::Whereabouts;
@@ -21,6 +22,8 @@ use crate::shell::{Shell, unpack};
 
 /// The id of the virtual IP.
 const ADMIN_IP: &str = "admin-ip";
+
+pub(super) const STAGES: &[&str] = &["ssh", "admin", "sbd", "qdevice"];
 
 pub(super) const FLAGS: &[Flag] = &[
     YES,
@@ -72,9 +75,10 @@ pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let options = Parsed::new(FLAGS, words, Position::Anywhere)?;
     let stage = match options.words.as_slice() {
         [] => None,
-        [stage] if ["ssh", "admin", "sbd", "qdevice"].contains(&stage.as_str()) => Some(stage.as_str()),
-        [stage] => return Err(ClusterError::UnknownStage(stage.clone(), "init").into()),
-        _ => return Err(Error::BadArguments),
+        [stage] if STAGES.contains(&stage.as_str()) => Some(stage.as_str()),
+        // crmsh 2 took the nodes as arguments. One of them must be this node, so that a misspelt stage is not taken for one.
+        nodes if nodes.iter().any(|node| is_local(node, &host_name())) => None,
+        [stage, ..] => return Err(ClusterError::UnknownStage(stage.clone(), "init").into()),
     };
     for option in FLAGS.iter().map(|flag| flag.long).filter(|option| options.has(option)) {
         if ["ocfs2-device", "gfs2-device", "cluster-lvm2", "mount-point"].contains(&option) {
@@ -109,12 +113,16 @@ pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     })
 }
 
+fn is_local(host: &str, local: &str) -> bool {
+    host == local || local.split('.').next() == Some(host)
+}
+
 /// The further nodes, as `[USER@]HOST`.
 fn further_nodes<'o>(options: &'o Parsed, local: &str) -> Result<Vec<&'o str>, Error> {
-    let is_local = |host: &str| host == local || local.split('.').next() == Some(host);
+    let arguments = options.words.iter().map(String::as_str).filter(|word| !STAGES.contains(word));
     let mut nodes = Vec::new();
-    for word in options.list("node").into_iter().chain(options.list("nodes")) {
-        if !is_local(user_and_host(word)?.1) && !nodes.contains(&word) {
+    for word in options.list("node").into_iter().chain(options.list("nodes")).chain(arguments) {
+        if !is_local(user_and_host(word)?.1, local) && !nodes.contains(&word) {
             nodes.push(word);
         }
     }
@@ -218,6 +226,7 @@ fn create(shell: &mut Shell, options: &Parsed, dialogue: &Dialogue) -> Result<()
     let local = peers.ssh.local.clone();
     let addresses = addresses(options, dialogue, &network)?;
     let qdevice = Qdevice::requested(options, dialogue)?;
+    qdevice.iter().try_for_each(|qdevice| qdevice.check(&peers))?;
     let sbd = sbd_request(options, dialogue, qdevice.is_some())?;
     let virtual_ip = virtual_ip(options, dialogue, &network)?;
     let plan = Plan {

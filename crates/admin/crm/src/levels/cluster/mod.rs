@@ -34,9 +34,9 @@ pub(super) static LEVEL: Level = Level::new(
     "cluster",
     "Cluster setup and services",
     &[
-        Command::new("init", "[<option>...] [<stage>]", "Create a cluster on this node", init::run)
+        Command::new("init", "[<option>...] [<stage>]\n[<option>...] <this_node> <node>...", "Create a cluster on this node", init::run)
             .flags(init::FLAGS)
-            .completes(&[|_| choice(&["ssh", "admin", "sbd", "qdevice"])])
+            .completes(&[|_| choice(init::STAGES)])
             .skill(Administrator)
             .details(
                 "Creates the keys and corosync.conf, and starts and enables the cluster. Fencing is\n\

@@ -2,6 +2,7 @@
 
 use admin::quorum::device::{self, DeviceOptions};
 use admin::remote::ssh::Prompts;
+use admin::{Env, Paths};
 
 use super::dialogue::Dialogue;
 use super::{ClusterError, services};
@@ -10,6 +11,7 @@ use crate::flags::{FlagError, Parsed};
 use crate::levels::sbd::setup as sbd;
 use crate::output::info;
 use crate::peers::{Peers, user_and_host};
+use crate::scratch::Scratch;
 use crate::shell::Shell;
 
 /// Creates the server's certificates if it has none, and starts it.
@@ -76,6 +78,18 @@ impl Qdevice {
             }
         }
         Ok(Some(Qdevice { login, options: device }))
+    }
+
+    /// Checks the options for a cluster that does not exist yet, by adding the device to a file.
+    pub fn check(&self, peers: &Peers) -> Result<(), Error> {
+        let directory = Scratch::new()?;
+        let paths = Paths { corosync_conf: directory.path().join("corosync.conf"), ..Paths::default() };
+        std::fs::write(&paths.corosync_conf, "nodelist {\nnode {\nnodeid: 1\n}\n}\n")?;
+        Ok(peers.run(|env| {
+            let env =
+                &mut Env { is_explicit_corosync_conf: true, ..Env::new(&paths, env.store, env.reporter) };
+            device::add(env, "net", &self.options)
+        })?)
     }
 
     /// Checks that the nodes have the client, and starts the server.

@@ -1,7 +1,5 @@
 //! `crm cluster remove`.
 
-use admin::ForceFlag;
-
 use super::dialogue::Dialogue;
 use super::{ClusterError, QUIET, YES, services};
 use crate::Error;
@@ -59,19 +57,24 @@ pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
 }
 
 fn remove(shell: &mut Shell, mut peers: Peers, nodes: &[String]) -> Result<(), Error> {
-    if shell.force {
-        peers.force.flags.extend([ForceFlag::Force, ForceFlag::SkipOffline]);
-    }
+    peers.obey_force(shell);
     info(&format!("Removing {} from the cluster", nodes.join(", ")));
     if nodes.len() == peers.members.len() {
         peers.run(admin::cluster::destroy_all)?;
         info("The cluster was destroyed");
         return Ok(());
     }
-    services::stopping_if_needed(shell, &peers, "removing a node from a cluster with diskless SBD", |env| {
-        admin::cluster::remove_nodes(env, nodes)
-    })?;
-    if !nodes.contains(&peers.ssh.local) {
+    let operation = |env: &mut admin::Env<'_>| admin::cluster::remove_nodes(env, nodes);
+    if nodes.contains(&peers.ssh.local) {
+        // A node that has removed itself could not start the others again, so it does not stop them.
+        peers.run(operation)?;
+    } else {
+        services::stopping_if_needed(
+            shell,
+            &peers,
+            "removing a node from a cluster with diskless SBD",
+            operation,
+        )?;
         sbd::adjust_fencing_delay(shell)?;
     }
     info("Done");
