@@ -90,10 +90,10 @@ fn the_side_with_quorum_goes_on_and_the_other_ones_changes_are_kept() {
     c.until("all have one configuration", |c| c.are_equal());
     assert_eq!((c.count("nodo3", "majority"), c.count("nodo3", "minority")), (2, 0), "{}", c.state());
 
-    let log = c.ok("nodo3", "grep 'gave way' /var/log/pacemaker/pacemaker.log");
+    let log = c.ok("nodo3", "grep 'was superseded' /var/log/pacemaker/pacemaker.log");
     assert_eq!(log.lines().count(), 1, "{log}");
     assert!(c.ok("nodo3", "pcs status").contains("Changes made on this node during a network partition"));
-    assert!(!c.ok("nodo1", "pcs status").contains("gave way"));
+    assert!(!c.ok("nodo1", "pcs status").contains("superseded"));
     let command = |start: &str| {
         let text = &log[log.find(start).unwrap_or_else(|| panic!("no {start} in {log}"))..];
         text.split(';').next().unwrap().trim().to_string()

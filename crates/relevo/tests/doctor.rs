@@ -20,7 +20,7 @@ fn one_node_tells_what_the_others_lack() {
         "nodo2",
         "pcs cluster disable; echo >> /etc/corosync/corosync.conf; echo '# x' >> /etc/corosync/corosync.conf",
     );
-    assert_eq!(other("the cluster does not start at boot"), Some(1));
+    assert_eq!(other("cluster services are not enabled at boot"), Some(1));
     assert_eq!(other("its /etc/corosync/corosync.conf differs from the local one"), Some(1));
     assert!(!c.run("nodo1", "relevo doctor --local").1.contains("✗ nodo2"));
 
@@ -28,6 +28,58 @@ fn one_node_tells_what_the_others_lack() {
     assert_eq!(other("pcsd is not responding"), Some(1));
     assert_eq!(other("link 0"), Some(1));
     c.lab.heal("nodo2").unwrap();
+}
+
+#[test]
+fn a_silenced_warning_is_hidden_on_all_nodes_until_it_is_unsilenced() {
+    let Some(c) = cluster("silence", 2) else { return };
+    const BOOT: &str = "not enabled at boot";
+    let doctor = || {
+        c.run("nodo1", "relevo doctor")
+            .1
+            .lines()
+            .filter(|line| line.starts_with('✗') && line.contains(BOOT))
+            .count()
+    };
+    let warns = |node: &str| c.ok(node, "pcs status").contains(BOOT);
+    c.ok("nodo1", "pcs cluster disable --all");
+    assert!(c.ok("nodo1", "relevo warnings").contains("boot:nodo1.example.com"));
+    assert_eq!((warns("nodo1"), warns("nodo2"), doctor()), (true, true, 2));
+
+    c.ok("nodo1", "relevo warnings silence boot:nodo2.example.com");
+    assert_eq!((warns("nodo1"), warns("nodo2"), doctor()), (true, false, 1));
+    c.ok("nodo2", "relevo warnings silence boot protection");
+    assert_eq!((warns("nodo1"), doctor()), (false, 0));
+    assert!(!c.ok("nodo1", "pcs status").contains("Fencing is disabled"));
+    assert!(c.ok("nodo1", "pcs status --full").contains("Silenced warnings: boot, "));
+    c.ok("nodo1", "crm_verify -L");
+    c.refused("relevo warnings silence no-quorum", "not a warning that can be silenced");
+
+    c.ok("nodo1", "relevo warnings unsilence --all");
+    assert_eq!((warns("nodo1"), warns("nodo2"), doctor()), (true, true, 2));
+}
+
+#[test]
+fn a_resource_that_cannot_run_fails_the_check_and_is_explained_in_the_log() {
+    let Some(c) = cluster("stuck", 2) else { return };
+    c.ok("nodo1", "pcs resource create bad ocf:heartbeat:IPaddr2 ip=203.0.113.7 nic=absent0 --force");
+    c.until("doctor reports it", |c| c.run("nodo1", "relevo doctor").1.contains("✗ bad cannot run: "));
+    let (active, other) = c.active_and_other();
+    c.ok("nodo1", &format!("pcs node standby {active}.example.com"));
+    c.until("the address moves", |c| c.has_address(&other));
+    let logs = || ["nodo1", "nodo2"].map(|node| c.ok(node, "cat /var/log/pacemaker/pacemaker.log")).concat();
+    // As Pacemaker 2.1.5 logs them.
+    for line in [
+        "notice: Actions: Move       CLUSTER_IP",
+        "notice: Initiating stop operation CLUSTER_IP_stop_0",
+        "notice: State transition S_TRANSITION_ENGINE -> S_IDLE",
+        "notice: Node nodo2.example.com state is now member",
+        "notice: Quorum acquired",
+        "warning: Unexpected result (",
+    ] {
+        c.until(line, |_| logs().contains(line));
+    }
+    assert!(c.ok("nodo1", "relevo events standby").contains("(pcs) changed"));
 }
 
 /// Makes the interface look managed by systemd-networkd, on the host that has the virtual IP.

@@ -65,7 +65,8 @@ fn a_lost_nodes_address_moves_only_once_the_node_is_off() {
     let moves = format!("moves from {other}.example.com to {active}.example.com");
     let lost = c.ok(&active, &format!("relevo what-if --node-down {other}"));
     assert!(
-        lost.contains(&format!("{other}.example.com is fenced; what ran there")) && lost.contains(&moves),
+        lost.contains(&format!("{other}.example.com is fenced; resources are recovered only"))
+            && lost.contains(&moves),
         "{lost}"
     );
     let standby = c.ok(&active, &format!("relevo what-if -- pcs node standby {other}.example.com"));
@@ -371,7 +372,7 @@ fn wrong_devices_are_explained() {
     c.ok("nodo1", &format!("pcs stonith create x fence_lab password=right {BOTH} --wait=20"));
     c.lab.strip("strip-a", "lies").unwrap();
     c.ok("nodo1", "pcs stonith fence nodo2.example.com");
-    let lie = "and yet nodo2.example.com was still running";
+    let lie = "but nodo2.example.com was still running";
     c.until("the lie is known", |c| c.ok("nodo1", "pcs stonith history").contains(lie));
     told(&["pcs status", "crm_mon -1"], &["Failed Fencing Actions", lie]);
 }

@@ -182,12 +182,12 @@ fn dry_runs_and_trial_files_leave_corosync_conf_alone() {
     let before = state();
     const LINK: &str = "cluster link add nodo1.example.com=172.31.1.11 nodo2.example.com=172.31.1.12";
     for (command, new, how) in [
-        ("cluster config update totem token=4000", "token: 4000", "may run"),
-        (LINK, "ring1_addr: 172.31.1.12", "may run"),
-        ("quorum update wait_for_all=0", "wait_for_all: 0", "has to be stopped"),
+        ("cluster config update totem token=4000", "token: 4000", "can keep running"),
+        (LINK, "ring1_addr: 172.31.1.12", "can keep running"),
+        ("quorum update wait_for_all=0", "wait_for_all: 0", "requires a stopped cluster"),
     ] {
         let (status, text) = c.run("nodo1", &format!("pcs {command} --dry-run"));
-        assert_eq!(status, i32::from(how != "may run"), "{text}");
+        assert_eq!(status, i32::from(how != "can keep running"), "{text}");
         assert!(
             text.contains(how) && text.lines().any(|line| line.starts_with('+') && line.ends_with(new)),
             "{text}"

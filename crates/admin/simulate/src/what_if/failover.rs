@@ -432,7 +432,7 @@ mod tests {
         assert_eq!(parts, ["fencing delay", "fencing of n1", "start of vip on n2", "start of web on n2"]);
         assert_eq!(case.total_ms(), 140_000);
         let without = answer(&[], &[], State::NoQuorum);
-        assert!(without.starts_with("This partition has no quorum") && !without.contains("none is"));
+        assert!(without.starts_with("This partition has no quorum") && !without.contains("no downtime"));
         let said = answer(&[case], &[], State::Normal);
         assert!(said.starts_with("If n1 fails, db, vip and web are recovered within 140 s:"), "{said}");
     }
