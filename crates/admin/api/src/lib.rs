@@ -164,6 +164,10 @@ impl Reporter for WithoutHints<'_> {
     }
 }
 
+/// Calls without parameters that ignore any that they get, as in earlier releases.
+const IGNORE_PARAMETERS: &[&str] =
+    &["cluster.get_corosync_conf", "nodes.status", "resource.get_configured_resources"];
+
 /// Runs a call and returns its result. Only the call's own parameters override errors.
 ///
 /// # Errors
@@ -181,7 +185,7 @@ pub fn call(env: &mut Env<'_>, call: Call) -> Result<Value, Error> {
     let mut reporter = WithoutHints(&mut *env.reporter);
     (entry.run)(
         &mut Env { request_timeout_s, ..Env::new(env.paths, &mut *env.store, &mut reporter) },
-        call.params,
+        if IGNORE_PARAMETERS.contains(&entry.name) { Value::Object(Default::default()) } else { call.params },
     )
 }
 

@@ -192,6 +192,20 @@ fn permissions_are_checked_before_parameters() {
 }
 
 #[test]
+fn calls_that_earlier_releases_accepted_with_any_parameters_still_are() {
+    let cluster = Cluster::new("lenient", &primitive("A"));
+    std::fs::write(&cluster.paths.corosync_conf, "totem {\n}\n").unwrap();
+    for name in ["cluster.get_corosync_conf", "nodes.status", "resource.get_configured_resources"] {
+        let (result, reports) = cluster.call(name, ALLOWED, json!({"unknown": 1}));
+        assert!(
+            reports.iter().all(|report| code_of(report).0 != "COMMAND_INVALID_PAYLOAD"),
+            "{name}: {reports:?}"
+        );
+        assert_eq!(result, cluster.call(name, ALLOWED, json!({})).0, "{name}");
+    }
+}
+
+#[test]
 fn invalid_payloads_and_unknown_commands_are_refused() {
     let cluster = Cluster::new("wrong", "");
     for (name, params) in [
