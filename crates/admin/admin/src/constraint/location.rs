@@ -71,12 +71,20 @@ pub struct NewRuleLocation {
 }
 
 /// Whether node names are checked. They are not in a file, or if the caller forces the operation.
-fn checks_nodes(env: &mut Env<'_>) -> bool {
+pub(super) fn checks_nodes(env: &mut Env<'_>) -> bool {
     let is_skipped = env.force.has(ForceFlag::Force) || !env.store.is_live();
     if is_skipped {
         env.warn(LocationReport::NodeCheckSkipped);
     }
     !is_skipped
+}
+
+/// The nodes in the CIB and in corosync.conf.
+pub(super) fn known_nodes(env: &Env<'_>, doc: &Document) -> Vec<String> {
+    nodes::names(doc)
+        .into_iter()
+        .chain(crate::cluster::conf::members(env.paths).unwrap_or_default())
+        .collect()
 }
 
 pub fn prefer(env: &mut Env<'_>, request: &Preferences) -> Result<(), Error> {
@@ -118,8 +126,7 @@ pub fn add(env: &mut Env<'_>, new: &NewLocation) -> Result<(), Error> {
 fn write(env: &mut Env<'_>, target: &Target, all: &[NewLocation], checks_nodes: bool) -> Result<(), Error> {
     env.change(|env, doc| {
         if checks_nodes {
-            let mut known = nodes::names(doc);
-            known.extend(crate::cluster::conf::members(env.paths).unwrap_or_default());
+            let known = known_nodes(env, doc);
             let unknown = all.iter().filter(|new| !known.contains(&new.node));
             let unknown: Vec<Report> =
                 unknown.map(|new| common::unknown_node(doc, &new.node).forceable_if(true)).collect();

@@ -10,12 +10,14 @@ pub mod order;
 pub mod set;
 pub mod text;
 pub mod ticket;
+mod update;
 
 use std::collections::BTreeSet;
 
 use cib_model::constraint::{self, Constraint, Kind};
 use cib_model::{find, id, removal};
 pub use export::config;
+pub use update::{Editable, editable, update};
 use xml::{Document, NodeId};
 
 use crate::report::{Common, common, quoted_list, strings};

@@ -16,7 +16,7 @@ reports! {
     }
 }
 
-const LOSS_POLICIES: &[&str] = &["fence", "stop", "freeze", "demote"];
+pub(super) const LOSS_POLICIES: &[&str] = &["fence", "stop", "freeze", "demote"];
 
 #[derive(Debug, Clone, Default)]
 pub struct NewTicket {

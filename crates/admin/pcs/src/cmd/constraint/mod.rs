@@ -113,6 +113,14 @@ pub const COMMANDS: &[Command] = &[
     },
     DELETE,
     DELETE.also("constraint remove"),
+    Command {
+        path: "constraint update",
+        synopsis: "<constraint id> <option>=[<value>]...",
+        about: "Change options of a constraint in place, such as score, node, rule, kind or loss-policy. An empty \
+                value restores the default.",
+        options: &["-f", "--force"],
+        run: update,
+    },
 ];
 
 const CONFIG: Command = Command {
@@ -240,6 +248,11 @@ fn references(context: &mut Context<'_>, words: &[String]) -> Outcome {
 fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
     words::unique(words::required(words)?)?;
     Ok(constraint::delete(&mut context.env(), words)?)
+}
+
+fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    let [id, options @ ..] = words else { return Err(Failure::USAGE) };
+    Ok(constraint::update(&mut context.env(), id, &words::pairs(words::required(options)?)?)?)
 }
 
 #[cfg(test)]
