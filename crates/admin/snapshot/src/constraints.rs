@@ -50,6 +50,9 @@ pub struct Constraint {
     pub kind: Kind,
     /// As it is written: a number, `INFINITY` or `-INFINITY`; empty when none is given.
     pub score: String,
+    /// `Mandatory`, `Optional` or `Serialize` for an order constraint, else empty.
+    #[serde(skip)]
+    pub order_kind: String,
     /// Whether a move or ban created it.
     pub is_left_over: bool,
 }
@@ -127,7 +130,16 @@ fn one(element: Element<'_>) -> Option<Constraint> {
     };
     let id = text("id");
     let is_left_over = simulate::why::is_left_over(&id);
-    Some(Constraint { kind, score: score.unwrap_or_default().to_string(), is_left_over, id })
+    let default_kind = if score == Some("0") { "Optional" } else { "Mandatory" };
+    let order_kind =
+        (element.name() == "rsc_order").then(|| element.attr("kind").unwrap_or(default_kind).to_string());
+    Some(Constraint {
+        kind,
+        order_kind: order_kind.unwrap_or_default(),
+        score: score.unwrap_or_default().to_string(),
+        is_left_over,
+        id,
+    })
 }
 
 /// A rule in pcs syntax, such as `#uname eq nodo1 and date gt 2026-01-01`.

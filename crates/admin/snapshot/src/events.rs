@@ -101,7 +101,7 @@ pub(crate) fn all(cluster: &Cluster, fencing: &Known, log_entries: &[Entry]) -> 
     kept
 }
 
-fn of_entry(entry: &Entry, effect: &Effect) -> Option<Event> {
+pub(crate) fn of_entry(entry: &Entry, effect: &Effect) -> Option<Event> {
     let of_node = |node: &String, change, noticed_after_ms| {
         Some((node.clone(), EventKind::Node { change, noticed_after_ms }, None))
     };

@@ -6,6 +6,7 @@
 mod causes;
 mod constraints;
 mod events;
+pub mod history;
 pub mod live;
 pub mod log_files;
 mod missing_agents;

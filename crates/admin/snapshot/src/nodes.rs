@@ -56,6 +56,10 @@ pub struct Node {
     pub id: String,
     pub name: String,
     pub kind: NodeKind,
+    /// The node that runs the virtual machine or container of a guest node.
+    pub host: Option<String>,
+    /// The bundle of which this guest node is a replica.
+    pub bundle: Option<String>,
     pub state: NodeState,
     /// Whether standby is set, even if the node is offline.
     pub is_standby: bool,
@@ -97,7 +101,13 @@ pub(crate) fn all(cluster: &Cluster, hosts: &[Host]) -> Vec<Node> {
         // These two attributes have commands and fields of their own.
         let mut attributes = pairs(entry, SetKind::Instance);
         attributes.retain(|(name, _)| !matches!(name.as_str(), "standby" | "maintenance"));
+        let launcher = cluster.guest_launcher(node);
+        let bundle = launcher.filter(|_| cluster.is_bundle_node(node)).map(|rsc| cluster.top_of(rsc, true));
         Node {
+            host: launcher
+                .and_then(|rsc| cluster.current_node(rsc))
+                .map(|host| cluster.node_name(host).to_string()),
+            bundle: bundle.map(|rsc| cluster.rscs[rsc].id.to_string()),
             id: n.id.to_string(),
             name: n.name.to_string(),
             kind: match (n.is_remote, cluster.is_guest(node)) {

@@ -158,7 +158,13 @@ fn resource(cluster: &Cluster, instances: &Instances<'_>, element: Element<'_>) 
     places.sort();
     places.dedup_by(|next, kept| next.node == kept.node);
     let is_disabled = own.iter().any(|rsc| cluster.is_disabled(*rsc));
-    let worst = members.iter().map(|member| member.state).max();
+    let mut worst = members.iter().map(|member| member.state).max();
+    // A bundle runs where its containers run, and need not have a member.
+    if let Some(bundle) = own.iter().find_map(|rsc| cluster.rscs[*rsc].bundle.as_ref()) {
+        let containers: Vec<RscIx> = bundle.replicas.iter().map(|replica| replica.container).collect();
+        let containers = primitive(cluster, &containers, element);
+        (places, worst) = (containers.places, worst.max(Some(containers.state)));
+    }
     Some(Resource {
         collection,
         state: worst.unwrap_or(if is_disabled { State::Disabled } else { State::Stopped }),

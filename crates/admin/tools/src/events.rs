@@ -1,5 +1,7 @@
 //! `relevo events`: prints the event log.
 
+mod summary;
+
 use std::ffi::OsString;
 use std::time::Duration;
 
@@ -11,23 +13,26 @@ use jiff::{Timestamp, tz::TimeZone};
 use crate::{err, out, out_raw};
 
 const HELP: &str = "\
-relevo events - what happened in the cluster, in plain words
+relevo events - show the cluster's event log
 
 Usage: relevo events [OPTIONS] [WORD…]
 
-  WORD…          Only entries with these words: a node, a resource, 'fenced'
-  --since WHEN   '2h', '3d', '2026-12-24', '2026-12-24 18:00'
-  --follow       Go on with what happens from now on
-  --json         One object a line
+  WORD…          Show only entries that contain these words, such as a node or resource
+  --since WHEN   Start at this time: '2h', '3d', '2026-12-24' or '2026-12-24 18:00'
+  --follow       Keep printing new entries
+  --summary      Show availability, downtime and failovers (default period: 30 days);
+                 WORD then selects resources
+  --json         Print JSON: one object per entry, or one for the summary
   -?, --help     Show this help
 
-All nodes have the same story, for weeks; who was away is told what happened meanwhile.
+Every node keeps the same log. A node that rejoins receives the entries that it missed.
 
 Examples: relevo events --since 1h
           relevo events vip
+          relevo events --summary --since 7d
 ";
 /// How often `--follow` checks for new entries.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The parsed command line.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -36,6 +41,7 @@ struct Request {
     since_ms: Option<i64>,
     follows: bool,
     is_json: bool,
+    is_summary: bool,
 }
 
 /// Runs the command and returns its exit status.
@@ -46,6 +52,7 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
         return 0;
     }
     match read(&words, Timestamp::now(), &TimeZone::system()) {
+        Ok(request) if request.is_summary => summary::show(&request).0,
         Ok(request) => show(&request).0,
         Err(problem) => {
             err(&format!("relevo events: {problem} (relevo events --help)"));
@@ -60,6 +67,7 @@ fn read(words: &[String], now: Timestamp, zone: &TimeZone) -> Result<Request, St
     while let Some(word) = rest.next() {
         match word.as_str() {
             "--follow" | "-f" => request.follows = true,
+            "--summary" => request.is_summary = true,
             "--json" => request.is_json = true,
             "--since" | "-S" => {
                 let text = rest.next().ok_or("--since needs a time, such as 2h")?;
@@ -72,6 +80,12 @@ fn read(words: &[String], now: Timestamp, zone: &TimeZone) -> Result<Request, St
             word => request.words.push(word.to_lowercase()),
         }
     }
+    if request.is_summary && request.follows {
+        return Err("--summary cannot be combined with --follow".into());
+    }
+    if request.is_summary && request.since_ms > Some(now.as_millisecond()) {
+        return Err("the time of --since is in the future".into());
+    }
     Ok(request)
 }
 
@@ -83,9 +97,9 @@ fn moment(text: &str, now: Timestamp, zone: &TimeZone) -> Result<i64, String> {
         return Ok(now.as_millisecond().saturating_sub(i64::try_from(ago).unwrap_or(i64::MAX)));
     }
     let local = text.parse::<DateTime>().ok().and_then(|date| date.to_zoned(zone.clone()).ok());
-    local
-        .map(|found| found.timestamp().as_millisecond())
-        .ok_or_else(|| format!("'{text}' is no time: say '2h', '3d', '2026-12-24' or '2026-12-24 18:00'"))
+    local.map(|found| found.timestamp().as_millisecond()).ok_or_else(|| {
+        format!("'{text}' is not a valid time; use '2h', '3d', '2026-12-24' or '2026-12-24 18:00'")
+    })
 }
 
 fn show(request: &Request) -> ExitCode {
@@ -93,18 +107,10 @@ fn show(request: &Request) -> ExitCode {
     loop {
         let entries = match snapshot::log_files::entries() {
             Ok(entries) => entries,
-            Err(error) => {
-                err(&format!(
-                    "relevo events: the story cannot be read: {error}. Root may read it: sudo relevo events"
-                ));
-                return ExitCode::NOPERM;
-            }
+            Err(error) => return unreadable(&error),
         };
         if entries.is_empty() && !request.follows {
-            err(
-                "relevo events: nothing is on record here: no cluster has run on this node yet. Start it: pcs cluster start",
-            );
-            return ExitCode::NOSUCH;
+            return empty();
         }
         // The log was rotated, and entries that were printed are gone.
         if entries.len() < printed {
@@ -115,7 +121,7 @@ fn show(request: &Request) -> ExitCode {
         let new = if printed == 0 { event_log::in_order(new) } else { new };
         for entry in &new {
             let text = formatter.format(entry);
-            if is_meant(request, entry, &text) {
+            if matches(request, entry, &text) {
                 out(&if request.is_json { entry.to_line() } else { line(entry, &text) });
             }
         }
@@ -123,11 +129,23 @@ fn show(request: &Request) -> ExitCode {
         if !request.follows || sys::console::is_closed() {
             return ExitCode::OK;
         }
-        std::thread::sleep(LOOK_EVERY);
+        std::thread::sleep(POLL_INTERVAL);
     }
 }
 
-fn is_meant(request: &Request, entry: &Entry, text: &str) -> bool {
+fn unreadable(error: &std::io::Error) -> ExitCode {
+    err(&format!("relevo events: cannot read the event log: {error}. Run it as root: sudo relevo events"));
+    ExitCode::NOPERM
+}
+
+fn empty() -> ExitCode {
+    err(
+        "relevo events: the event log is empty because no cluster has run on this node yet. Start it: pcs cluster start",
+    );
+    ExitCode::NOSUCH
+}
+
+fn matches(request: &Request, entry: &Entry, text: &str) -> bool {
     let text = text.to_lowercase();
     request.since_ms.is_none_or(|since_ms| entry.at_ms >= since_ms)
         && request.words.iter().all(|word| text.contains(word.as_str()))
@@ -149,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_are_read_as_people_write_them() {
+    fn ages_and_dates_are_parsed() {
         let now: Timestamp = "2026-12-24T18:00:00Z".parse().unwrap();
         let since = |text: &str| {
             let request = read(&["--since".into(), text.into()], now, &TimeZone::UTC)?;
@@ -166,7 +184,7 @@ mod tests {
             assert_eq!(since(text), Ok(minutes), "{text}");
         }
         for wrong in ["yesterdax", "", "24.12.2026"] {
-            assert!(since(wrong).unwrap_err().contains("is no time"), "{wrong}");
+            assert!(since(wrong).unwrap_err().contains("is not a valid time"), "{wrong}");
         }
         assert!(read(&["--sicne".into()], now, &TimeZone::UTC).unwrap_err().contains("--sicne"));
     }

@@ -9,6 +9,7 @@ mod attributes;
 mod change;
 mod changes;
 mod format;
+pub mod history;
 mod observer;
 
 use std::collections::BTreeMap;

@@ -1,0 +1,268 @@
+//! What the event log says about the past: where each resource ran, when it was unavailable, and how failovers went.
+//!
+//! [`History::new`] reads all entries once. [`History::summary`] gives the figures for a period. Time about which the log
+//! says nothing reliable is never counted as uptime or as downtime.
+
+mod failovers;
+mod gaps;
+mod placement;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use crate::{Entry, Event};
+
+pub use failovers::{Cause, Failover, Outage, Phase, Step};
+pub use gaps::{Gap, GapReason};
+
+/// The end of an interval that has not ended.
+pub const OPEN: i64 = i64::MAX;
+
+/// A half-open interval of Unix times in ms.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct Interval {
+    pub from_ms: i64,
+    pub to_ms: i64,
+}
+
+impl Interval {
+    /// The part that lies within `window`. An interval of no length counts if it lies within it.
+    #[must_use]
+    pub fn within(self, window: Interval) -> Option<Interval> {
+        let (from_ms, to_ms) = (self.from_ms.max(window.from_ms), self.to_ms.min(window.to_ms));
+        (from_ms < to_ms || (from_ms == to_ms && self.from_ms == self.to_ms))
+            .then_some(Interval { from_ms, to_ms })
+    }
+
+    #[must_use]
+    pub fn length_ms(self) -> u64 {
+        self.to_ms.abs_diff(self.from_ms)
+    }
+}
+
+/// The present state of a configured primitive. It accounts for resources that have run for longer than the log reaches back.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Current {
+    /// The nodes on which it is active, and whether it is promoted there.
+    pub nodes: Vec<(String, bool)>,
+    /// The ids of the group, clone or bundle that contain it.
+    pub parents: Vec<String>,
+    pub is_cloned: bool,
+    pub is_promotable: bool,
+    pub is_disabled: bool,
+    /// It has failed or an operation is pending, so `nodes` does not tell whether it is available.
+    pub is_changing: bool,
+}
+
+/// The time during which a resource was active on a node in one role.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Run {
+    pub node: String,
+    pub is_promoted: bool,
+    pub time: Interval,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Status {
+    /// Active on at least one node or, for a promotable clone, promoted on one.
+    Up,
+    Down,
+    /// Stopped because an administrator has disabled it.
+    Disabled,
+}
+
+/// The past of one primitive. Clone instances are combined.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ResourceHistory {
+    pub is_promotable: bool,
+    pub runs: Vec<Run>,
+    /// In chronological order. The status is unknown between these intervals.
+    pub statuses: Vec<(Status, Interval)>,
+    /// The times of its failed operations.
+    pub failures_ms: Vec<i64>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct History {
+    pub resources: BTreeMap<String, ResourceHistory>,
+    /// In chronological order, without overlaps.
+    pub gaps: Vec<Gap>,
+    /// In chronological order.
+    pub failovers: Vec<Failover>,
+}
+
+/// The figures of one resource for a period.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Availability {
+    pub resource: String,
+    pub up_ms: u64,
+    pub down_ms: u64,
+    pub disabled_ms: u64,
+    pub unknown_ms: u64,
+    pub outages: usize,
+    pub longest_outage_ms: u64,
+    pub failures: usize,
+}
+
+impl Availability {
+    /// Uptime as a percentage of uptime and downtime, such as `99.982`. It is rounded down, so that only a resource without
+    /// downtime gets `100`. `None` if there is neither.
+    #[must_use]
+    pub fn percent(&self) -> Option<String> {
+        let (up, down) = (u128::from(self.up_ms), u128::from(self.down_ms));
+        let thousandths = (up * 100_000).checked_div(up + down)?;
+        Some(if down == 0 {
+            "100".into()
+        } else {
+            format!("{}.{:03}", thousandths / 1_000, thousandths % 1_000)
+        })
+    }
+}
+
+/// The figures of all resources for a period.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Summary<'a> {
+    pub period: Interval,
+    /// Sorted by id.
+    pub resources: Vec<Availability>,
+    /// The parts of the period that the log does not cover.
+    pub gaps: Vec<Gap>,
+    pub failovers: Vec<&'a Failover>,
+}
+
+impl History {
+    /// `entries` are [in order](crate::in_order). `current` has the configured primitives by id, or is `None` if the cluster
+    /// is not running on this node.
+    #[must_use]
+    pub fn new(entries: &[Entry], current: Option<&BTreeMap<String, Current>>) -> History {
+        // If the clock was set back, the entries that follow keep the latest time until the clock has caught up.
+        let times = entries.iter().scan(i64::MIN, |latest_ms, entry| {
+            *latest_ms = entry.at_ms.max(*latest_ms);
+            Some(*latest_ms)
+        });
+        let timed: Vec<Timed<'_>> =
+            entries.iter().zip(times).map(|(entry, at_ms)| Timed { at_ms, entry }).collect();
+        let gaps = gaps::find(&timed, current.is_some());
+        let (mut resources, changes) = placement::replay(&timed, &gaps, current);
+        if let Some(current) = current {
+            resources.retain(|id, _| current.contains_key(id));
+        }
+        History { resources, failovers: failovers::find(&timed, &changes, &gaps), gaps }
+    }
+
+    #[must_use]
+    pub fn summary(&self, period: Interval) -> Summary<'_> {
+        let gap = |gap: &Gap| Some(Gap { time: gap.time.within(period)?, ..*gap });
+        let is_in_period = |failover: &&Failover| (period.from_ms..=period.to_ms).contains(&failover.at_ms);
+        Summary {
+            period,
+            resources: self.resources.iter().map(|(id, history)| history.availability(id, period)).collect(),
+            gaps: self.gaps.iter().filter_map(gap).collect(),
+            failovers: self.failovers.iter().filter(is_in_period).collect(),
+        }
+    }
+}
+
+impl Summary<'_> {
+    /// Keeps the resources whose id matches, and the failovers that concern them.
+    pub fn retain(&mut self, matches: impl Fn(&str) -> bool) {
+        self.resources.retain(|figures| matches(&figures.resource));
+        self.failovers.retain(|failover| {
+            failover.outages.iter().any(|outage| matches(&outage.resource))
+                || matches!(&failover.cause, Cause::OperationFailed { resource, .. } if matches(primitive_id(resource)))
+        });
+    }
+}
+
+impl ResourceHistory {
+    fn availability(&self, id: &str, period: Interval) -> Availability {
+        let failures =
+            self.failures_ms.iter().filter(|at_ms| (period.from_ms..=period.to_ms).contains(at_ms)).count();
+        let mut figures = Availability { resource: id.into(), failures, ..Availability::default() };
+        for (status, time) in &self.statuses {
+            let Some(length_ms) = time.within(period).map(Interval::length_ms) else { continue };
+            match status {
+                Status::Up => figures.up_ms += length_ms,
+                Status::Disabled => figures.disabled_ms += length_ms,
+                Status::Down => {
+                    figures.down_ms += length_ms;
+                    figures.outages += 1;
+                    figures.longest_outage_ms = figures.longest_outage_ms.max(length_ms);
+                }
+            }
+        }
+        let known_ms = figures.up_ms + figures.down_ms + figures.disabled_ms;
+        Availability { unknown_ms: period.length_ms().saturating_sub(known_ms), ..figures }
+    }
+}
+
+/// Formats a duration of up to months, with the two largest units.
+#[must_use]
+pub fn duration(ms: u64) -> String {
+    let (s, min, h) = (ms / 1_000, ms / 60_000, ms / 3_600_000);
+    let pair = |large: u64, unit: &str, small: u64, small_unit: &str| match small {
+        0 => format!("{large} {unit}"),
+        _ => format!("{large} {unit} {small} {small_unit}"),
+    };
+    match ms {
+        0 => "0 s".into(),
+        1..60_000 => crate::seconds(ms),
+        60_000..3_600_000 => pair(min, "min", s % 60, "s"),
+        3_600_000..86_400_000 => pair(h, "h", min % 60, "min"),
+        _ => pair(h / 24, "d", h % 24, "h"),
+    }
+}
+
+/// An entry with a time that never precedes that of the previous entry.
+#[derive(Debug, Clone, Copy)]
+struct Timed<'a> {
+    at_ms: i64,
+    entry: &'a Entry,
+}
+
+impl Timed<'_> {
+    /// When the operation began or the node failed.
+    fn began_ms(self) -> i64 {
+        self.at_ms.saturating_sub_unsigned(match self.entry.event {
+            Event::Operation { took_ms, .. } => took_ms,
+            Event::Lost { noticed_after_ms, .. } => noticed_after_ms.unwrap_or(0),
+            _ => 0,
+        })
+    }
+}
+
+/// The id of a primitive, without the number of a clone instance.
+#[must_use]
+pub fn primitive_id(instance: &str) -> &str {
+    instance.split_once(':').map_or(instance, |(id, _)| id)
+}
+
+/// The operations that the history distinguishes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Action {
+    Start,
+    Stop,
+    Promote,
+    Demote,
+    Monitor,
+    /// Any other operation on an active resource.
+    WhileActive,
+    Other,
+}
+
+impl Action {
+    fn of(operation: &str) -> Action {
+        match operation {
+            "start" | "migrate_from" => Action::Start,
+            "stop" => Action::Stop,
+            "promote" => Action::Promote,
+            "demote" => Action::Demote,
+            "monitor" | "asyncmon" => Action::Monitor,
+            "migrate_to" | "reload" | "reload-agent" => Action::WhileActive,
+            _ => Action::Other,
+        }
+    }
+}
