@@ -114,10 +114,10 @@ fn other_nodes_ask_for_the_rights_of_who_began_it() {
     assert!(text.contains("cluster1") && !text.contains("HIDDEN"), "{text}");
     c.ask("login", "-c /run/jar -d username=alice -d password=a1 -o /dev/null");
     let text = c.ask("manage/state.json", "-b /run/jar").1;
-    assert!(text.contains("No access rule lets alice") && !text.contains("HIDDEN"), "{text}");
+    assert!(text.contains("ACLs do not allow alice") && !text.contains("HIDDEN"), "{text}");
     let text =
         c.run("host", "timeout 2 curl -skN -b /run/jar https://nodo1.example.com:2224/manage/events").1;
-    assert!(text.contains("No access rule lets alice") && !text.contains("HIDDEN"), "{text}");
+    assert!(text.contains("ACLs do not allow alice") && !text.contains("HIDDEN"), "{text}");
 
     let log = c.run("nodo1", "cat /var/log/pcsd/pcsd.log").1;
     let line = r#"run_pcs ["cluster","stop","nodo2.example.com"] by 'alice' from 127.0.0.1: exit status 1"#;

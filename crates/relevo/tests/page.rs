@@ -14,6 +14,16 @@ use common::{Cluster, PASSWORD, cluster};
 const WITHIN_MS: i64 = 1_500;
 
 #[test]
+fn the_browser_scripts_pass_the_type_checker() {
+    let Some((directory, _)) = scripts() else { return };
+    let check = "node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict false --skipLibCheck --module nodenext \
+        --target es2023 --types node *.mjs";
+    let output =
+        std::process::Command::new("sh").args(["-c", check]).current_dir(directory).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
+}
+
+#[test]
 fn everybody_can_use_it() {
     let Some(scripts) = scripts() else { return };
     let Some(c) = cluster("page-reach", 2) else { return };
@@ -46,33 +56,66 @@ fn a_page_that_is_opened_is_live_at_once() {
 }
 
 /// The screenshots in the documentation, and the limit on their total size.
-const PICTURES: [&str; 3] = ["overview.webp", "phone.webp", "reason.webp"];
-const PICTURES_MAX_BYTES: u64 = 300_000;
+const PICTURES: [&str; 5] = ["overview.webp", "phone.webp", "reason.webp", "graph.webp", "timeline.webp"];
+const PICTURES_MAX_BYTES: u64 = 400_000;
 
 /// A web site on two nodes, with a virtual IP, a file system and a database.
 const SITE: &str = "pcs stonith create power fence_lab pcmk_host_list='nodo1.example.com nodo2.example.com'; \
-    pcs property set stonith-enabled=true; \
-    pcs resource create DATA ocf:heartbeat:Filesystem device=tmpfs directory=/run/site fstype=tmpfs; \
-    pcs constraint colocation add DATA with CLUSTER_IP; pcs constraint order CLUSTER_IP then DATA; \
+    pcs property set stonith-enabled=true; pcs resource defaults update resource-stickiness=100; \
+    pcs resource create DATA ocf:heartbeat:Filesystem device=tmpfs directory=/run/site fstype=tmpfs --group SITE; \
+    pcs resource create WEB ocf:pacemaker:Dummy --group SITE; \
+    pcs constraint colocation add SITE with CLUSTER_IP; pcs constraint order CLUSTER_IP then SITE; \
     pcs resource create DB ocf:pacemaker:Stateful promotable --wait=30; \
-    pcs constraint colocation add promoted DB-clone with CLUSTER_IP";
+    pcs constraint colocation add promoted DB-clone with CLUSTER_IP; \
+    pcs resource move CLUSTER_IP nodo1.example.com; crm_resource --wait";
 
-/// `RELEVO_PICTURES=1` puts them into `docs/pictures`.
+/// `RELEVO_PICTURES=1` puts the screenshots into `docs/pictures`.
 #[test]
-fn the_pictures_of_the_docs_can_be_made() {
+fn views_and_pictures_after_a_failover() {
     let Some(scripts) = scripts() else { return };
-    let Some(c) = cluster("page-pictures", 2) else { return };
+    let Some(c) = cluster("page-views", 2) else { return };
     for node in ["nodo1", "nodo2"] {
         // The agent requires modprobe, but lab hosts share the machine's kernel.
         c.ok(node, "printf '#!/bin/sh\\n' > /run/relevo/bin/modprobe && chmod +x /run/relevo/bin/modprobe");
     }
+    let runs_on = |node: &str| {
+        c.until(node, |c| {
+            let text = c.run("nodo2", "pcs status").1;
+            text.contains(&format!("Dummy):\t Started {node}"))
+                && text.contains(&format!("Promoted: [ {node}"))
+        });
+    };
     c.ok("nodo1", SITE);
-    // For reproducible screenshots, all client-facing resources run on the first node.
-    c.until("all of it is on one node", |c| {
-        let text = c.run("nodo1", "pcs status").1;
-        text.contains("Filesystem):\t Started nodo1") && text.contains("Promoted: [ nodo1.example.com ]")
-    });
+    runs_on("nodo1");
+    let killed = std::time::Instant::now();
+    c.lab.kill("nodo1").unwrap();
+    runs_on("nodo2");
+    let observed_ms = killed.elapsed().as_millis();
+    c.all_online();
+    c.ok("nodo2", "crm_resource --wait");
+
+    let summary = |node: &str| -> serde_json::Value {
+        serde_json::from_str(&c.ok(node, "relevo events --summary --json --since 1h CLUSTER_IP")).unwrap()
+    };
+    // The fenced node has received the events that it missed.
+    for summary in ["nodo2", "nodo1"].map(summary) {
+        let failover = &summary["failovers"][0];
+        assert_eq!(
+            failover["cause"],
+            serde_json::json!({"kind": "node-lost", "node": "nodo1.example.com"}),
+            "{summary}"
+        );
+        assert_eq!(failover["outages"][0]["to_node"], "nodo2.example.com", "{summary}");
+        // The downtime begins with the node's last sign of life, shortly before the power cut.
+        let down_ms = u128::from(failover["outages"][0]["down_ms"].as_u64().unwrap());
+        assert!((1..observed_ms + 3_000).contains(&down_ms), "observed {observed_ms} ms: {summary}");
+    }
+    let text = c.ok("nodo2", "relevo events --summary --since 1h");
+    let row = text.lines().find(|line| line.starts_with("CLUSTER_IP")).unwrap();
+    let downtime = row.split("  ").map(str::trim).filter(|cell| !cell.is_empty()).nth(2).unwrap();
     c.browse(&scripts, "pictures.mjs");
+    c.browse(&scripts, &format!("views.mjs '{downtime}'"));
+
     let docs = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../docs");
     let made = scripts.0.join("pictures");
     if std::env::var_os("RELEVO_PICTURES").is_some() {
@@ -99,6 +142,86 @@ fn the_pictures_of_the_docs_can_be_made() {
             "docs/how-to/web-ui.md does not show {name}"
         );
     }
+}
+
+/// `ana` may read everything except one resource, `eva` everything. Both have pcsd's full permission.
+const RESTRICTED: &str = "pcs resource create HIDDEN ocf:pacemaker:Dummy fake=hush; pcs resource create SHOWN ocf:pacemaker:Dummy; \
+    pcs resource create GONE ocf:pacemaker:Dummy --wait=30; pcs resource delete GONE; \
+    pcs stonith create power fence_lab password=pulgar; pcs stonith update power password=pulgar2; \
+    pcs constraint order HIDDEN then SHOWN id=o1; pcs constraint order SHOWN then CLUSTER_IP; \
+    pcs acl role create all read xpath /cib; \
+    pcs acl role create part deny xpath \"//*[@id='HIDDEN' or @first='HIDDEN']\"; \
+    pcs acl user create ana all part; pcs acl user create eva all; pcs acl enable; crm_resource --wait";
+
+#[test]
+fn history_and_logs_disclose_nothing_that_acls_hide() {
+    let Some(c) = cluster("page-acls", 2) else { return };
+    for node in ["nodo1", "nodo2"] {
+        c.ok(node, "for u in ana eva; do useradd $u -G haclient; echo $u:pw | chpasswd; done");
+    }
+    c.ok("nodo1", RESTRICTED);
+    let ask = |user: &str, more: &str, path: &str| {
+        let line = format!(
+            "curl -skL -c /run/{user}.jar -b /run/{user}.jar {more} 'https://nodo1.example.com:2224/{path}'"
+        );
+        c.run("host", &line).1
+    };
+    for (user, password) in [("hacluster", PASSWORD), ("ana", "pw"), ("eva", "pw")] {
+        ask(user, &format!("-d username={user} -d password={password}"), "login");
+    }
+    let logs = ["manage/log?id=nodo1.example.com", "manage/log?id=nodo2.example.com"];
+    assert!(
+        logs.iter().all(|log| !ask("eva", "", log).contains("HIDDEN")),
+        "logs require the full permission"
+    );
+    let full = r#"{"permissions": {"0": {"type": "group", "name": "haclient", "allow": {"full": "1"}}}}"#;
+    let grant = format!(
+        "curl -s --unix-socket /run/pcsd.socket --data-urlencode 'json_data={full}' http://localhost/remote/set_permissions"
+    );
+    assert_eq!(c.ok("nodo1", &grant), "Permissions saved");
+
+    let listed = c.ok("nodo1", "pcs config checkpoint");
+    let first = listed.split([' ', ':']).nth(1).unwrap();
+    let (diff, restore) =
+        (format!("manage/diff?from={first}"), format!("manage?do=restore&checkpoint={first}"));
+    let views = [
+        "manage/graph",
+        "manage/resource?id=SHOWN",
+        "manage/event-log",
+        "manage/timeline",
+        "manage/checkpoints",
+        &diff,
+    ];
+    for path in views.into_iter().chain(logs) {
+        let (all, part) = (ask("eva", "", path), ask("ana", "", path));
+        assert!(all.contains("HIDDEN") && !all.contains("pulgar"), "{path}: {all}");
+        let live = format!("manage/live?at=/{}", path.replace('?', "%3F"));
+        for text in [part, ask("ana", "-N --max-time 1", &live)] {
+            assert!(
+                text.contains("<main")
+                    && ["HIDDEN", "hush", "GONE", "pulgar"].iter().all(|word| !text.contains(word)),
+                "{path}: {text}"
+            );
+        }
+    }
+    assert!(ask("ana", "", "manage/graph").contains("/manage/resource?id=SHOWN"));
+    assert!(
+        !ask("ana", "", &restore).contains("id=\"panel\" class")
+            && ask("hacluster", "", &restore).contains("value=\"go\"")
+    );
+    assert!(
+        ask("ana", &format!("-d do=restore -d checkpoint={first} -d step=look"), "manage/do")
+            .starts_with("Permission denied")
+    );
+    // A node checks the ACLs itself when another one asks for its log.
+    let direct = |user: &str| {
+        let token = format!(
+            "$(curl -sk -d username={user} -d password=pw https://nodo2.example.com:2224/remote/auth)"
+        );
+        c.ok("host", &format!("curl -sk -b token={token} https://nodo2.example.com:2224/remote/relevo_log"))
+    };
+    assert!(direct("eva").contains("HIDDEN"));
+    assert_eq!(direct("ana").trim(), "Permission denied");
 }
 
 /// Saves the exporter's metrics and Relevo's for an idle cluster.
@@ -234,7 +357,7 @@ fn speak_with_it(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) {
         );
         c.ok("host", &line)
     };
-    assert_eq!(as_ana("-d username=ana -d password=a2", "ui/login"), "User name or password is wrong.");
+    assert_eq!(as_ana("-d username=ana -d password=a2", "ui/login"), "Incorrect user name or password.");
     assert_eq!(as_ana("-d username=ana -d password=a1", "ui/login"), "");
     assert!(as_ana(SCRIPT, "managec/dos/cluster_status").contains("\"username\":\"ana\""));
     assert_eq!(as_ana(&format!("{SCRIPT} -d x=1"), "managec/dos/cluster_stop"), "Permission denied");
@@ -261,7 +384,10 @@ fn speak_with_its_nodes(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) 
     // pcs-web-ui offers to force the action if the message names the option, and reads the messages as text.
     assert!(own("-d resid-F=true", "remove_resource").contains(", use --force to override"));
     assert!(own("-d resource=none", "resource_cleanup").contains("\"stderror\":\"Error"));
-    assert!(ask("nodo1", "-d clusterid-uno=true", "manage/removecluster").contains("stays on its list"));
+    assert!(
+        ask("nodo1", "-d clusterid-uno=true", "manage/removecluster")
+            .contains("cannot be removed from the list")
+    );
 
     // Cockpit has no session: the socket's credentials identify the user.
     for path in ["imported-cluster-list", "managec/uno/cluster_status"] {
@@ -309,7 +435,7 @@ fn make_one(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) {
             &format!("manage/can-add-cluster-or-nodes?cluster={name}&node_names%5B%5D={NODE}"),
         )
     };
-    assert!(free("dos").contains("'dos' is used already"));
+    assert!(free("dos").contains("'dos' is already in use"));
     assert_eq!(free("tres"), "");
     let names = format!("{SCRIPT} -d target_node={NODE} --data-urlencode 'node_names[]={NODE}'");
     assert_eq!(ask("nodo1", &names, "manage/send-known-hosts-to-node"), "success");
@@ -355,11 +481,11 @@ fn another_cluster_stands_on_the_same_page() {
         )
     };
     let text = add("nodo3.example.com", "wrong");
-    assert!(text.contains("That failed."), "{text}");
+    assert!(text.contains(">Failed.<"), "{text}");
     let text = add("nodo2.example.com", PASSWORD);
     assert!(
-        text.contains("The cluster name &#39;uno&#39; is used already")
-            || text.contains("'uno' is used already"),
+        text.contains("The cluster name &#39;uno&#39; is already in use")
+            || text.contains("'uno' is already in use"),
         "{text}"
     );
     add("nodo3.example.com", PASSWORD);
@@ -375,7 +501,7 @@ fn another_cluster_stands_on_the_same_page() {
     make_one(&c, &ask);
 
     c.lab.kill("nodo3").unwrap();
-    c.until("its silence is said", |_| ask("nodo1", "", "manage/clusters").contains(">does not answer<"));
+    c.until("its silence is said", |_| ask("nodo1", "", "manage/clusters").contains(">Unreachable<"));
     let text = ask("nodo1", "-d back=1 -d clusterid-dos=on", "manage/removecluster");
     assert!(text.contains("Other clusters") && !text.contains("nodo3.example.com</span>"), "{text}");
     speak_with_its_nodes(&c, &ask);

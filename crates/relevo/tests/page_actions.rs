@@ -107,16 +107,16 @@ fn what_was_begun_goes_on_without_its_page() {
         };
         *seen.borrow_mut() =
             c.ok("host", &format!("{LOOK} -H 'Accept-Language: es' '{root}/manage/work?id={at}'"));
-        seen.borrow().contains(">arrancando<")
+        seen.borrow().contains(">Iniciando<")
     });
     let page = seen.into_inner();
-    for part in [">aún sin noticias<", "http-equiv=\"refresh\"", "pcs cluster start --all --wait=60"] {
+    for part in [">En espera<", "http-equiv=\"refresh\"", "pcs cluster start --all --wait=60"] {
         assert!(page.contains(part), "{part}: {page}");
     }
     c.lab.thaw("nodo2").unwrap();
     c.all_online();
     c.until("the result waits for who comes back", |c| {
-        c.ok("host", &format!("{LOOK} {root}/manage")).contains("See what came of it")
+        c.ok("host", &format!("{LOOK} {root}/manage")).contains("View result")
     });
 }
 

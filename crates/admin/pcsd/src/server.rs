@@ -42,11 +42,13 @@ pub enum ServeError {
     Settings(#[from] crate::settings::SettingsError),
     #[error(transparent)]
     Certificate(#[from] CertificateError),
-    #[error("{place} cannot be used: {error}; which program has it: ss -ltnp sport = :{port}")]
+    #[error(
+        "cannot listen on {place}: {error}; to find the program that uses it, run: ss -ltnp sport = :{port}"
+    )]
     Listen { place: String, port: u16, error: std::io::Error },
-    #[error("{place} cannot be used: {error}")]
+    #[error("cannot listen on {place}: {error}")]
     Local { place: String, error: std::io::Error },
-    #[error("the runtime cannot start: {0}")]
+    #[error("cannot start the async runtime: {0}")]
     Runtime(#[from] std::io::Error),
 }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use sys::env_file::assignments;
 
+pub const LOG_FILE: &str = "/var/log/pcsd/pcsd.log";
 const FILES: [&str; 2] = ["/etc/default/pcsd", "/etc/sysconfig/pcsd"];
 const DEFAULT_SESSION_LIFETIME: Duration = Duration::from_secs(60 * 60);
 /// The supported settings, and an obsolete one that packages used to ship.
@@ -28,13 +29,13 @@ const WITHOUT_EFFECT: [(&str, &str); 10] = [
     ("PCSD_TASK_ABANDONED_TIMEOUT", KEPT_A_MINUTE),
     ("PCSD_TASK_UNRESPONSIVE_TIMEOUT", KEPT_A_MINUTE),
     ("PCSD_TASK_DELETION_TIMEOUT", KEPT_A_MINUTE),
-    ("PCSD_SSL_CIPHERS", "TLS 1.2 and 1.3 are offered with ciphers that have forward secrecy, and no others"),
+    ("PCSD_SSL_CIPHERS", "only TLS 1.2 and 1.3 with forward secrecy are offered"),
     ("PCSD_SSL_CERT_SYNC_ENABLED", "certificates are not sent to other nodes; each has its own"),
 ];
 
-const ONE_PROCESS_EACH: &str = "each call has a process of its own, 64 at once";
+const ONE_PROCESS_EACH: &str = "each call runs in its own process, up to 64 at a time";
 const KEPT_A_MINUTE: &str =
-    "a call that has ended is remembered for a minute, one that says nothing for an hour is ended";
+    "finished tasks are kept for a minute, and unresponsive tasks are killed after an hour";
 
 /// The paths of the daemon's files and local socket.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,11 +47,7 @@ pub struct Places {
 
 impl Default for Places {
     fn default() -> Places {
-        Places {
-            directory: "/var/lib/pcsd".into(),
-            log: "/var/log/pcsd/pcsd.log".into(),
-            socket: "/run/pcsd.socket".into(),
-        }
+        Places { directory: "/var/lib/pcsd".into(), log: LOG_FILE.into(), socket: "/run/pcsd.socket".into() }
     }
 }
 
@@ -118,7 +115,7 @@ impl Settings {
         };
         let mut odd: Vec<&String> = values.keys().filter(is_odd).collect();
         odd.sort();
-        notes.extend(odd.iter().map(|name| format!("{name} is no setting of pcsd")));
+        notes.extend(odd.iter().map(|name| format!("{name} is not a pcsd setting")));
         let options: Vec<&str> =
             value("PCSD_SSL_OPTIONS").into_iter().flat_map(|text| text.split(',')).map(str::trim).collect();
         if options.contains(&"OP_NO_TLSv1_3") {
@@ -168,6 +165,6 @@ mod tests {
         assert!(settings.notes[0].contains("PCSD_SSL_CIPHERS") && !settings.tls12);
         let settings = read("PCSD_WORKER_COUNT=2\nPCSD_PROT=2225").unwrap();
         assert_eq!(settings.notes.len(), 2, "{:?}", settings.notes);
-        assert_eq!(settings.notes[1], "PCSD_PROT is no setting of pcsd");
+        assert_eq!(settings.notes[1], "PCSD_PROT is not a pcsd setting");
     }
 }

@@ -1,19 +1,21 @@
 "use strict";
-// Keeps the page as the daemon sees the cluster. The daemon makes the markup; this only puts it into place.
+// Applies live updates. The daemon renders all markup; this script only merges it into the page.
 
-// The daemon says something every quarter of a second. After this silence the page says that it is no longer live.
+// The daemon sends a heartbeat every 250 ms. After this silence, the page shows that it is no longer live.
 const SILENCE_MS = 900;
-// After this silence it asks anew: the address may have moved to another node.
+// After this silence the page reconnects, because a virtual IP may have moved to another node.
 const RECONNECT_MS = 3000;
-// The daemon answers, but the cluster has not told it anything new for so long.
+// The state is stale if the cluster has not confirmed it for this long.
 const STALE_MS = 5000;
-// Time for the next page to come before it is asked for again.
+// How long to wait for the next page before requesting it again.
 const LEAVING_MS = 20000;
+// The pause in typing after which a filter is applied.
+const FILTER_MS = 200;
 
-const at = document.body.dataset.at;
+let at = document.body.dataset.at;
 const age = document.getElementById("age");
 
-// Makes the old tree like the new one with as few changes as possible: what somebody has open or is typing stays.
+// Updates the old tree with as few changes as possible, which preserves focus, input and open sections.
 function morph(old, fresh) {
   if (old.dataset?.keep !== undefined && old.id === fresh.id) return;
   if (old.nodeType !== fresh.nodeType || old.nodeName !== fresh.nodeName) {
@@ -38,7 +40,7 @@ function morph(old, fresh) {
 
 let leftAt = -Infinity;
 
-// A second request would break off the first one, and the result of some work is told only once.
+// A second request would abort the first, and the result of a job is shown only once.
 function leave(address) {
   if (performance.now() - leftAt < LEAVING_MS) return;
   leftAt = performance.now();
@@ -50,7 +52,7 @@ function show(markup) {
   fresh.id = "live";
   fresh.innerHTML = markup;
   morph(document.getElementById("live"), fresh);
-  // What took a while has ended: what came of it stands there.
+  // When a job has finished, go to its result.
   const result = document.querySelector("[data-go]");
   if (result) leave(result.href);
 }
@@ -58,7 +60,7 @@ function show(markup) {
 let source = null;
 let askedAt = 0;
 let heardAt = performance.now();
-// Age of the shown state when the daemon last spoke.
+// The age of the state at the last heartbeat.
 let ageMs = 0;
 
 function connect() {
@@ -69,62 +71,77 @@ function connect() {
   source.addEventListener("beat", (message) => {
     heardAt = performance.now();
     ageMs = Number(message.data);
-    // The regular look alone would come up to a quarter of a second late.
-    setTimeout(tellAge, SILENCE_MS + 10);
-    tellAge();
+    // The periodic check alone could be up to 250 ms late.
+    setTimeout(showAge, SILENCE_MS + 10);
+    showAge();
   });
   source.addEventListener("end", () => leave("/login"));
-  source.onerror = askWhetherLoggedIn;
+  source.onerror = checkSession;
 }
 
-// A daemon that was started anew, or another node at this address, does not know this session.
-async function askWhetherLoggedIn() {
+// A restarted daemon, or another node at this address, does not know this session.
+async function checkSession() {
   try {
     const answer = await fetch("/manage/session", { signal: AbortSignal.timeout(RECONNECT_MS) });
     if (answer.status === 401) leave("/login");
   } catch {
-    // Nobody answers: the page says so already, and asks again.
+    // The page already shows that the node is not responding, and retries.
   }
 }
 
-function tellAge() {
+function showAge() {
   const silenceMs = performance.now() - heardAt;
   const isSilent = silenceMs > SILENCE_MS;
   const isLive = !isSilent && ageMs <= STALE_MS;
   const time = new Date(Date.now() - silenceMs - ageMs).toLocaleTimeString(document.documentElement.lang);
   const text = isLive ? age.dataset.live : `${isSilent ? age.dataset.silent : age.dataset.stale} ${time}.`;
-  // Written only when it changes: a screen reader says every change.
+  // Write only changes, because a screen reader announces every write.
   if (age.textContent !== text) age.textContent = text;
   age.className = "pill " + (isLive ? "ok" : "bad");
   document.body.classList.toggle("old", !isLive);
 }
 
 if (age) {
-  // The result of a form has an address of its own; a reload should show the view, not send the form again.
+  // A reload should show the view instead of submitting the form again.
   if (["/manage/do", "/manage/permit"].includes(location.pathname)) history.replaceState(null, "", at);
-  // A new connection keeps the browser busy: the page is painted first, if somebody can see it.
+  // Connecting delays the first paint, so a visible page is painted first.
   if (document.hidden) connect();
   else requestAnimationFrame(() => setTimeout(connect));
   setInterval(() => {
-    tellAge();
+    showAge();
     const now = performance.now();
     if (now - heardAt > RECONNECT_MS && now - askedAt > RECONNECT_MS) {
       connect();
-      askWhetherLoggedIn();
+      checkSession();
     }
   }, 250);
-  // On a phone the row of views is longer than the screen.
-  const here = document.querySelector("nav [aria-current]");
-  if (here) here.parentElement.scrollLeft = here.offsetLeft - here.parentElement.clientWidth / 2;
-  // What was asked for is where one looks next; a screen reader says it.
+  // On a phone, the navigation is wider than the screen.
+  for (const here of document.querySelectorAll("nav [aria-current]")) {
+    here.parentElement.scrollLeft = here.offsetLeft - here.parentElement.clientWidth / 2;
+  }
+  // Move the focus to the form or the result, so that a screen reader announces it.
   const panel = document.querySelector("section#panel");
   if (panel) panel.querySelector("label input, label select, button")?.focus();
   else document.querySelector("#told .notice")?.focus();
 }
 
-// Some things take a while; a second press would do them twice.
+// A filter is part of the view's address, so a new event stream delivers the filtered list.
+let filterTimer = 0;
+document.addEventListener("input", ({ target: { form } }) => {
+  if (form?.dataset.live === undefined) return;
+  clearTimeout(filterTimer);
+  filterTimer = setTimeout(() => {
+    const query = String(new URLSearchParams([...new FormData(form)].filter(([, value]) => value)));
+    at = form.getAttribute("action") + (query && `?${query}`);
+    history.replaceState(null, "", at);
+    connect();
+  }, FILTER_MS);
+});
+
+// A second click must not run an action twice.
 document.addEventListener("submit", (event) => {
   const form = event.target;
+  if (form.method !== "post") return;
   if (form.dataset.sent) event.preventDefault();
   form.dataset.sent = "yes";
   form.classList.add("sent");

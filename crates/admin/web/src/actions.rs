@@ -25,6 +25,14 @@ impl Rights {
             Right::Full => self.full,
         }
     }
+
+    pub fn permit(self, action: &Action) -> bool {
+        self.allow(action.right) && (self.reads_whole_cib || !action.replaces_configuration())
+    }
+
+    pub fn may_read_logs(self) -> bool {
+        self.full && self.reads_whole_cib
+    }
 }
 
 #[derive(Debug)]
@@ -35,7 +43,7 @@ pub struct Action {
     /// The field that names the object of the action. The link that opens the form fills it in.
     pub about: &'static str,
     pub right: Right,
-    /// The template of the command; see [`Action::command`]. Empty for an action that only shows a preview.
+    /// The template of the command, which is one of pcs unless it begins with `relevo`; see [`Action::command`]. Empty for an action that only shows a preview.
     pub words: &'static str,
     /// A warning or explanation, in English and Spanish.
     pub note: (&'static str, &'static str),
@@ -151,7 +159,8 @@ impl Command {
             }
         };
         let all: Vec<String> = self.words.iter().chain(&self.options).map(quoted).collect();
-        format!("pcs {}", all.join(" "))
+        let program = if self.words.first().is_some_and(|first| first == "relevo") { "" } else { "pcs " };
+        format!("{program}{}", all.join(" "))
     }
 }
 
@@ -217,6 +226,11 @@ impl Action {
         Ok(command)
     }
 
+    /// Whether its object is the whole configuration.
+    pub fn replaces_configuration(&self) -> bool {
+        self.name == "restore"
+    }
+
     /// Whether it creates a resource or fence device from an agent.
     pub fn creates(&self) -> bool {
         matches!(self.name, "create" | "device-create")
@@ -232,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn gaps_are_filled_left_out_or_missed() {
+    fn placeholders_are_filled_omitted_or_reported() {
         let template = "resource move {resource} {node?}";
         assert_eq!(filled(template, "resource=web&node=n1").unwrap(), "pcs resource move web n1");
         assert_eq!(filled(template, "resource=web").unwrap(), "pcs resource move web");
@@ -252,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_user_types_is_one_word_and_no_option() {
+    fn user_input_is_one_argument_and_never_an_option() {
         let command = Command::fill("resource delete {resource}", &Form::parse("resource=--all+x'")).unwrap();
         assert_eq!((command.options.len(), &command.words[2][..]), (0, "--all x'"));
         assert_eq!(command.text(), r"pcs resource delete '--all x'\'''");
@@ -275,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_unique_and_every_gap_has_a_field() {
+    fn names_are_unique_and_every_placeholder_has_a_field() {
         for (at, action) in ACTIONS.iter().enumerate() {
             assert!(ACTIONS[..at].iter().all(|other| other.name != action.name), "{}", action.name);
             for slot in action.slots().iter().filter(|slot| slot.kind != SlotKind::Pairs) {

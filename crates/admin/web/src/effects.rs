@@ -19,17 +19,14 @@ pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
     let mut effects = Vec::new();
     let mut add = |text: String, is_loss: bool| effects.push(Effect { text, is_loss });
     if !scenario.lost.is_empty() && !scenario.keeps_quorum {
-        add(
-            say!(l, "The nodes that are left have no quorum.", "Los nodos que quedan no tienen quórum."),
-            true,
-        );
+        add(say!(l, "The remaining nodes have no quorum.", "Los nodos restantes no tienen quórum."), true);
     }
     if !found.fenced.is_empty() {
         let nodes = l.list(&found.fenced);
         let text = say!(
             l,
-            "First of all {nodes} must be fenced; what ran there starts elsewhere only after that.",
-            "Antes que nada hay que aislar {nodes}; lo que funcionaba allí no arranca en otro sitio hasta entonces."
+            "{nodes} must be fenced before any resource is recovered.",
+            "Hay que hacer fencing de {nodes} antes de recuperar los recursos."
         );
         add(text, false);
     }
@@ -42,13 +39,20 @@ pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
         add(format!("{}{}.", change.text(l), reason.unwrap_or_default()), is_loss);
     }
     if found.changes.is_empty() {
-        add(say!(l, "Every resource stays where it is.", "Todos los recursos se quedan donde están."), false);
+        add(
+            say!(
+                l,
+                "No resource is started, stopped or moved.",
+                "No se inicia, detiene ni mueve ningún recurso."
+            ),
+            false,
+        );
     }
     if !found.is_settled {
         let text = say!(
             l,
-            "The cluster would not come to rest: it goes on moving resources.",
-            "El clúster no llegaría al reposo: seguiría trasladando recursos."
+            "The cluster would not stabilize: it would keep moving resources.",
+            "El clúster no se estabilizaría: seguiría moviendo recursos."
         );
         add(text, true);
     }
@@ -56,21 +60,21 @@ pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
 }
 
 impl Translate for Change {
-    fn spanish(&self) -> Option<String> {
+    fn spanish(&self) -> String {
         let (id, [from, to]) =
             (&self.resource, [&self.from, &self.to].map(|nodes| Language::Spanish.list(nodes)));
-        Some(match self.kind {
-            Kind::Start => format!("{id} arranca en {to}"),
+        match self.kind {
+            Kind::Start => format!("{id} se inicia en {to}"),
             Kind::Stop if self.obstacle.is_some() => {
-                format!("{id} se para en {from} y no funciona en ningún sitio")
+                format!("{id} se detiene en {from} y no puede ejecutarse en ningún nodo")
             }
-            Kind::Stop => format!("{id} se para en {from}"),
-            Kind::Move => format!("{id} pasa de {from} a {to}"),
-            Kind::Restart => format!("{id} se para y se arranca de nuevo en {to}"),
+            Kind::Stop => format!("{id} se detiene en {from}"),
+            Kind::Move => format!("{id} se mueve de {from} a {to}"),
+            Kind::Restart => format!("{id} se reinicia en {to}"),
             Kind::Promote => format!("{id} se promueve en {to}"),
             Kind::Demote => format!("{id} se degrada en {to}"),
-            Kind::Nowhere => format!("{id} no arranca en ningún sitio"),
-        })
+            Kind::Nowhere => format!("{id} no puede iniciarse en ningún nodo"),
+        }
     }
 }
 
@@ -101,11 +105,10 @@ mod tests {
             left_running: Vec::new(),
         };
         let texts = |l| effects(l, &outlook).into_iter().map(|one| one.text).collect::<Vec<_>>();
-        assert_eq!(
-            texts(Language::English)[1..],
-            ["ip moves from n1 to n2.", "web stops on n1 and cannot run elsewhere: location constraint l1."]
-        );
-        assert_eq!(texts(Language::Spanish)[1], "ip pasa de n1 a n2.");
+        let [moved, stopped] = &outlook.found.changes[..] else { panic!() };
+        let reason = stopped.obstacle.as_ref().unwrap();
+        assert_eq!(texts(Language::English)[1..], [format!("{moved}."), format!("{stopped}: {reason}.")]);
+        assert_eq!(texts(Language::Spanish)[1], "ip se mueve de n1 a n2.");
         assert!(effects(Language::English, &outlook)[2].is_loss);
     }
 }

@@ -59,29 +59,29 @@ pub enum Progress {
 impl Step {
     pub(crate) fn state(&self, l: Language) -> (Tone, String) {
         let (tone, text) = match &self.progress {
-            None => (Tone::Quiet, l.say("nothing heard yet", "aún sin noticias")),
-            Some(Progress::Preparing) => (Tone::Busy, l.say("gets ready", "preparándose")),
-            Some(Progress::Configured) => {
-                (Tone::Busy, l.say("has its configuration", "tiene su configuración"))
+            None => (Tone::Quiet, l.say("Waiting", "En espera")),
+            Some(Progress::Preparing) => (Tone::Busy, l.say("Preparing", "Preparando")),
+            Some(Progress::Configured) => (Tone::Busy, l.say("Configured", "Configurado")),
+            Some(Progress::Reloaded) => {
+                (Tone::Good, l.say("Configuration reloaded", "Configuración recargada"))
             }
-            Some(Progress::Reloaded) => (Tone::Good, l.say("knows of the change", "conoce el cambio")),
-            Some(Progress::Enabled) => {
-                (Tone::Busy, l.say("will start with the machine", "arrancará con la máquina"))
-            }
+            Some(Progress::Enabled) => (Tone::Busy, l.say("Enabled at boot", "Habilitado en el arranque")),
             Some(Progress::Disabled) => {
-                (Tone::Good, l.say("will not start with the machine", "no arrancará con la máquina"))
+                (Tone::Good, l.say("Disabled at boot", "Deshabilitado en el arranque"))
             }
-            Some(Progress::Starting) => (Tone::Busy, l.say("starts", "arrancando")),
-            Some(Progress::Started) => (Tone::Good, l.say("runs", "en marcha")),
+            Some(Progress::Starting) => (Tone::Busy, l.say("Starting", "Iniciando")),
+            Some(Progress::Started) => (Tone::Good, l.say("Started", "Iniciado")),
             Some(Progress::StartTimedOut) => {
-                (Tone::Bad, l.say("has not started in time", "no ha arrancado a tiempo"))
+                (Tone::Bad, l.say("Start timed out", "Tiempo de inicio agotado"))
             }
             Some(Progress::ResourcesStopped) => {
-                (Tone::Busy, l.say("its services have stopped", "sus servicios se han parado"))
+                (Tone::Busy, l.say("Resources stopped", "Recursos detenidos"))
             }
-            Some(Progress::Stopped) => (Tone::Good, l.say("stopped", "parado")),
-            Some(Progress::Destroyed) => (Tone::Good, l.say("has no configuration", "sin configuración")),
-            Some(Progress::Done) => (Tone::Good, l.say("done", "hecho")),
+            Some(Progress::Stopped) => (Tone::Good, l.say("Stopped", "Detenido")),
+            Some(Progress::Destroyed) => {
+                (Tone::Good, l.say("Configuration deleted", "Configuración eliminada"))
+            }
+            Some(Progress::Done) => (Tone::Good, l.say("Done", "Completado")),
             Some(Progress::Failed(text)) => (Tone::Bad, text.as_str()),
             Some(Progress::Other(text)) => (Tone::Busy, text.as_str()),
         };
@@ -179,10 +179,10 @@ mod tests {
     }
 
     #[test]
-    fn each_node_is_as_far_as_its_last_line_says() {
+    fn each_node_shows_its_latest_progress() {
         let action = find("start-all").unwrap();
         let mut job = Job::new("1".into(), action, "", "x", 0, &names(&["a", "b"]), &names(&["a", "c"]));
-        assert_eq!(states(&job, Language::English).len(), 2, "who has nothing to do with it is not there");
+        assert_eq!(states(&job, Language::English).len(), 2, "unaffected nodes are not listed");
         let mut report = |node: &str, progress| job.report("a line", &[(node.into(), progress)]);
         report("a", Progress::Starting);
         report("a", Progress::Started);
@@ -191,17 +191,17 @@ mod tests {
         report("c", Progress::Reloaded);
         job.report("Waiting for node(s) to start...", &[]);
         let shown = states(&job, Language::Spanish);
-        assert_eq!(shown[0], ("a".into(), Tone::Good, "en marcha".into()));
+        assert_eq!(shown[0], ("a".into(), Tone::Good, "Iniciado".into()));
         assert_eq!(shown[1], ("b".into(), Tone::Bad, "Unable to connect to b (No route to host)".into()));
         assert_eq!(shown[2].0, "c");
         assert_eq!(job.lines().len(), 6);
         job.report("", &[("b".into(), Progress::Starting)]);
         let shown = states(&job, Language::English);
-        assert_eq!([&shown[0].2, &shown[1].2], ["runs", "starts"]);
+        assert_eq!([&shown[0].2, &shown[1].2], ["Started", "Starting"]);
     }
 
     #[test]
-    fn what_a_command_says_without_end_is_not_kept() {
+    fn output_is_bounded() {
         let mut job = Job::new("1".into(), find("destroy").unwrap(), "", "x", 0, &names(&["é"]), &[]);
         for _ in 0..LINES_MAX + 5 {
             let text = "é".repeat(LINE_MAX * 2);

@@ -1,13 +1,13 @@
 //! The page around a view: head, navigation, summary, and the form of an action.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use snapshot::{Snapshot, State};
+use snapshot::{Snapshot, State, WarningKind};
 
 use crate::components::pill;
 use crate::language::say;
 use crate::phrases::Tone;
 use crate::{
-    ClusterState, Draft, Flash, Language, Panel, SCRIPT, STYLE, View, Viewer, panel, permits, views,
+    ClusterState, Draft, Filter, Flash, Language, Panel, SCRIPT, STYLE, View, Viewer, panel, permits, views,
 };
 
 /// With `is_waiting`, the page reloads itself if JavaScript is disabled. Style and script are inline, so that the first
@@ -35,14 +35,14 @@ pub enum Sheet<'a> {
 
 /// The whole page.
 pub fn document(
-    scene: &ClusterState,
+    state: &ClusterState,
     view: &View,
     viewer: &Viewer,
     sheet: Option<Sheet<'_>>,
     flash: Option<&Flash>,
 ) -> String {
     let l = viewer.language;
-    let name = match scene {
+    let name = match state {
         ClusterState::Running(running) => running.snapshot.cluster_name.as_str(),
         ClusterState::Stopped(stopped) => stopped.cluster_name.as_str(),
         ClusterState::New => "",
@@ -53,8 +53,8 @@ pub fn document(
         html lang=(l.code()) {
             (head(title, matches!(view, View::Job(_))))
             body data-at=(view.address()) {
-                a.skip href="#content" { (l.say("Skip to the content", "Ir al contenido")) }
-                div #live { (content(scene, view, viewer, sheet, flash)) }
+                a.skip href="#content" { (l.say("Skip to content", "Ir al contenido")) }
+                div #live { (content(state, view, viewer, sheet, flash)) }
                 script { (PreEscaped(SCRIPT)) }
             }
         }
@@ -63,44 +63,35 @@ pub fn document(
 }
 
 /// The part of the page that is updated live.
-pub fn live(scene: &ClusterState, view: &View, viewer: &Viewer) -> String {
-    content(scene, view, viewer, None, None).into_string()
+pub fn live(state: &ClusterState, view: &View, viewer: &Viewer) -> String {
+    content(state, view, viewer, None, None).into_string()
 }
 
 fn content(
-    scene: &ClusterState,
+    state: &ClusterState,
     view: &View,
     viewer: &Viewer,
     sheet: Option<Sheet<'_>>,
     flash: Option<&Flash>,
 ) -> Markup {
-    let snapshot = match scene {
+    let snapshot = match state {
         ClusterState::Running(running) => Some(&running.snapshot),
         _ => None,
     };
     html! {
-        (header(scene, view, viewer))
+        (header(state, view, viewer))
         main #content tabindex="-1" {
             div #told data-keep="" {
                 @if let Some(flash) = flash { (outcome(viewer.language, flash)) }
             }
-            @if !matches!(view, View::Job(_)) { (views::notices(viewer)) }
+            // The element is always there, so that a live update finds those after it in their places.
+            div.notices { @if !matches!(view, View::Job(_)) { (views::notices(viewer)) } }
             @match sheet {
                 Some(Sheet::Action(panel)) => (panel::render(panel, view, viewer, snapshot)),
                 Some(Sheet::Permit(draft)) => (permits::render(draft, viewer)),
                 None => div #panel data-keep="" {},
             }
-            @match (view, scene) {
-                // These views do not depend on the cluster's state.
-                (View::Clusters, _) => (views::clusters(viewer)),
-                (View::Daemons, _) => (views::daemons(view, viewer)),
-                (View::Permissions, _) => (permits::list(viewer)),
-                (View::Watchdogs, _) => (views::watchdogs(view, viewer)),
-                (View::Job(id), _) => (views::job(id, viewer)),
-                (_, ClusterState::Running(running)) => (views::render(running, view, viewer)),
-                (_, ClusterState::Stopped(stopped)) => (views::stopped(stopped, view, viewer)),
-                (_, ClusterState::New) => (views::new(view, viewer)),
-            }
+            (views::render(state, view, viewer))
         }
     }
 }
@@ -110,47 +101,47 @@ fn outcome(l: Language, flash: &Flash) -> Markup {
     html! {
         div class={ "notice " (tone.class()) } role="status" tabindex="-1" {
             div {
-                strong { (if flash.is_good { l.say("Done.", "Hecho.") } else { l.say("That failed.", "Eso ha fallado.") }) } " "
+                strong { (if flash.is_good { l.say("Done.", "Completado.") } else { l.say("Failed.", "Error.") }) } " "
                 code { (flash.command) }
                 @match flash.text.lines().count() {
                     0 => {}
                     1 => { br; (flash.text) }
-                    _ => details { summary { (l.say("What it said", "Qué dijo")) } pre { (flash.text) } },
+                    _ => details { summary { (l.say("Output", "Salida")) } pre { (flash.text) } },
                 }
             }
         }
     }
 }
 
-fn header(scene: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
+fn header(state: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let navigation_entry = view.navigation_entry();
-    let chapters = [
+    let entries = [
         (View::Overview, l.say("Overview", "Resumen")),
-        (View::Resources, l.say("Resources", "Recursos")),
+        (View::Resources(Filter::default()), l.say("Resources", "Recursos")),
         (View::Nodes, l.say("Nodes", "Nodos")),
-        (View::Constraints, l.say("Rules", "Reglas")),
-        (View::Fencing, l.say("Fencing", "Aislamiento")),
-        (View::Events, l.say("Story", "Historia")),
-        (View::Settings, l.say("Settings", "Ajustes")),
+        (View::Constraints(Filter::default()), l.say("Constraints", "Restricciones")),
+        (View::Fencing, "Fencing"),
+        (View::Events(Filter::default()), l.say("Events", "Eventos")),
+        (View::Settings(Filter::default()), l.say("Settings", "Configuración")),
     ];
     let other = l.other();
     html! {
         header {
-            @match scene {
+            @match state {
                 ClusterState::Running(running) => {
                     b { (running.snapshot.cluster_name) }
                     (summary(l, &running.snapshot))
                 }
                 ClusterState::Stopped(stopped) => {
                     b { (stopped.cluster_name) }
-                    @if !stopped.is_hidden { (pill(Tone::Bad, &{ let here = &viewer.here; say!(l, "stopped on {here}", "parado en {here}") })) }
+                    @if !stopped.is_hidden { (pill(Tone::Bad, &{ let here = &viewer.here; say!(l, "Stopped on {here}", "Detenido en {here}") })) }
                 }
                 ClusterState::New => b { "Relevo" },
             }
-            @if matches!(scene, ClusterState::Running(_)) {
-                nav aria-label=(l.say("Views", "Vistas")) {
-                    @for (target, name) in &chapters {
+            @if matches!(state, ClusterState::Running(_)) {
+                nav aria-label=(l.say("Main", "Principal")) {
+                    @for (target, name) in &entries {
                         a href=(target.address()) aria-current=[(*target == navigation_entry).then_some("page")] { (name) }
                     }
                 }
@@ -160,40 +151,41 @@ fn header(scene: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
             }
             // The script writes the age of the state here.
             span #age data-keep="" role="status"
-                data-live=(l.say("live", "en directo"))
-                data-silent=(l.say("This node does not answer. What you see is from", "Este nodo no responde. Lo que ve es de las"))
-                data-stale=(l.say("The cluster does not answer. What you see is from", "El clúster no responde. Lo que ve es de las")) {}
+                data-live=(l.say("Live", "En directo"))
+                data-silent=(l.say("This node is not responding. Last update:", "Este nodo no responde. Última actualización:"))
+                data-stale=(l.say("The cluster is not responding. Last update:", "El clúster no responde. Última actualización:")) {}
             span.soft.user { (viewer.user) }
             a.soft href=(view.with(&[("lang", other.code())])) hreflang=(other.code()) lang=(other.code()) {
                 (other.say("English", "Español"))
             }
-            form method="post" action="/logout" { button.plain { (l.say("Log out", "Salir")) } }
+            form method="post" action="/logout" { button.plain { (l.say("Log out", "Cerrar sesión")) } }
         }
     }
 }
 
-/// A short summary of the nodes and resources.
+/// The cluster's problems, or else that it has none. Every page shows them.
 fn summary(l: Language, snapshot: &Snapshot) -> Markup {
-    let services: Vec<_> = snapshot
-        .resources
-        .iter()
-        .filter(|one| !one.is_fence_device && one.state != State::Disabled)
-        .collect();
-    let (all, down) = (services.len(), services.iter().filter(|one| one.is_in_trouble()).count());
-    let is_unprotected = snapshot.protection.as_ref().is_some_and(|protection| protection.remedy.is_some());
-    let (nodes, away) =
-        (snapshot.nodes.len(), snapshot.nodes.iter().filter(|node| !node.state.is_there()).count());
+    let primitives = snapshot.primitives();
+    let enabled = || {
+        primitives
+            .iter()
+            .map(|(one, _)| one)
+            .filter(|one| !one.is_fence_device && one.state != State::Disabled)
+    };
+    let (all, down) = (enabled().count(), enabled().filter(|one| one.is_in_trouble()).count());
+    let nodes = || snapshot.nodes.iter().filter(|node| node.bundle.is_none());
+    let (nodes, offline) = (nodes().count(), nodes().filter(|node| !node.state.is_there()).count());
     html! {
-        @if !snapshot.has_quorum { (pill(Tone::Bad, l.say("no quorum", "sin quórum"))) }
-        @if away > 0 { (pill(Tone::Warn, &say!(l, "{away} of {nodes} nodes away", "{away} de {nodes} nodos ausentes"))) }
+        @if !snapshot.has_quorum { (pill(Tone::Bad, l.say("No quorum", "Sin quórum"))) }
+        @if offline > 0 { (pill(Tone::Warn, &say!(l, "{offline} of {nodes} nodes offline", "{offline} de {nodes} nodos fuera de línea"))) }
         @if down > 0 {
-            (pill(Tone::Bad, &say!(l, "{down} of {all} services down", "{down} de {all} servicios caídos")))
+            (pill(Tone::Bad, &say!(l, "Resources down: {down}", "Recursos caídos: {down}")))
         } @else if all > 0 {
-            @let all = if all == 1 { l.say("the service runs", "el servicio funciona").to_string() } else { say!(l, "all {all} services run", "los {all} servicios funcionan") };
-            @let all = if services.len() == 2 { l.say("both services run", "los dos servicios funcionan").to_string() } else { all };
-            (pill(Tone::Good, &all))
+            (pill(Tone::Good, l.say("Resources OK", "Recursos OK")))
         }
-        @if is_unprotected { (pill(Tone::Warn, l.say("not protected", "sin protección"))) }
+        @if snapshot.warnings.iter().any(|warning| matches!(warning.kind, WarningKind::Unprotected(_))) {
+            (pill(Tone::Warn, if snapshot.is_fencing_off { l.say("Fencing disabled", "Fencing deshabilitado") } else { l.say("Fencing incomplete", "Fencing incompleto") }))
+        }
     }
 }
 
@@ -202,16 +194,16 @@ pub fn login(l: Language, note: &str) -> String {
     let page = html! {
         (DOCTYPE)
         html lang=(l.code()) {
-            (head(l.say("Log in", "Entrar"), false))
+            (head(l.say("Log in", "Iniciar sesión"), false))
             body.login {
                 main {
                     h1 { "Relevo" }
-                    p.soft { (l.say("Log in as a user of the cluster, for instance ", "Entre como usuario del clúster, por ejemplo ")) code { "hacluster" } "." }
+                    p.soft { (l.say("Log in as a member of the group haclient, such as ", "Inicie sesión como miembro del grupo haclient, por ejemplo ")) code { "hacluster" } "." }
                     @if !note.is_empty() { p.bad role="alert" { (note) } }
                     form method="post" action="/login" {
                         label { span { (l.say("User name", "Usuario")) } input name="username" autocomplete="username" autofocus required; }
                         label { span { (l.say("Password", "Contraseña")) } input name="password" type="password" autocomplete="current-password" required; }
-                        button.a.p { (l.say("Log in", "Entrar")) }
+                        button.a.p { (l.say("Log in", "Iniciar sesión")) }
                     }
                 }
                 script { (PreEscaped(SCRIPT)) }

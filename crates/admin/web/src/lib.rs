@@ -8,12 +8,14 @@ pub mod actions;
 mod components;
 mod effects;
 mod form;
+mod graph;
 mod job;
 mod language;
 mod layout;
 pub mod panel;
 pub mod permits;
 mod phrases;
+mod revisions;
 mod translate;
 mod view;
 mod views;
@@ -26,13 +28,16 @@ use std::sync::Arc;
 use base::iso8601::Zone;
 pub use effects::{Effect, effects};
 pub use form::Form;
+pub use graph::prepare_graph;
 pub use job::{Job, Progress};
 pub use language::Language;
 pub use layout::{Sheet, document, live, login};
 pub use panel::{Agent, Panel, Parameter};
 pub use permits::{Draft, Permit};
+pub use revisions::{Diff, Revision, Revisions};
 use snapshot::Snapshot;
-pub use view::View;
+use snapshot::history::EventLog;
+pub use view::{Filter, LIVE, View};
 use xml::Document;
 
 pub const STYLE: &str = include_str!("../assets/style.css");
@@ -68,12 +73,37 @@ pub struct Stopped {
     pub is_hidden: bool,
 }
 
-/// A user's permissions in `pcs_settings.conf`.
+/// A user's permissions in `pcs_settings.conf`, and in the CIB.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub struct Rights {
     pub write: bool,
     pub grant: bool,
     pub full: bool,
+    /// No ACL hides anything from the user. Only such users see data that ACLs cannot filter.
+    pub reads_whole_cib: bool,
+}
+
+/// The data from outside the CIB that one view needs.
+#[derive(Debug, Clone, Default)]
+pub enum Details {
+    /// The view needs none, or the user may not see them.
+    #[default]
+    None,
+    Events(Arc<EventLog>),
+    Revisions(Arc<Revisions>),
+    Diff(Arc<Diff>),
+    NodeLog(Arc<NodeLog>),
+    /// Why they could not be read.
+    Failed(String),
+}
+
+/// The end of a log.
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct NodeLog {
+    /// The file, or the command that printed it.
+    pub source: String,
+    /// Oldest first.
+    pub lines: Vec<String>,
 }
 
 /// The user, and the context of the request.
@@ -96,6 +126,14 @@ pub struct Viewer {
     pub other_clusters: Arc<[OtherCluster]>,
     /// This user's jobs whose result they have not seen yet.
     pub jobs: Arc<[Job]>,
+    pub details: Details,
+}
+
+impl Viewer {
+    /// The end of the current second.
+    fn now_ms(&self) -> i64 {
+        self.now_s * 1_000 + 999
+    }
 }
 
 /// The state of SBD and the other daemons on a node.

@@ -1,11 +1,12 @@
 //! The form of an action, with its preview and its buttons.
 
+use cib_model::properties::Property;
 use maud::{Markup, html};
 use serde::Deserialize;
 use snapshot::Snapshot;
 
 use crate::actions::{Action, Override, Slot, SlotKind};
-use crate::{Effect, Form, Language, View, Viewer};
+use crate::{Effect, Form, Language, View, Viewer, translate};
 
 /// A hidden field that is set if the object of the action was chosen before the form was opened.
 const FIXED: &str = "fixed";
@@ -20,6 +21,8 @@ pub struct Panel {
     pub agents: Vec<String>,
     /// The chosen agent.
     pub agent: Option<Agent>,
+    /// The present parameters of the resource, or options of the constraint, that the form edits.
+    pub current: Vec<(String, String)>,
     /// The known names, for a form that asks for a name and a value.
     pub names: Vec<Parameter>,
     /// The [`fingerprint`] of the action's object when the form was rendered.
@@ -81,6 +84,11 @@ impl Parameter {
         }
     }
 
+    /// The description of a cluster property.
+    fn description(&self, l: Language) -> Option<&'static str> {
+        Property::find(&self.name).map(|property| translate::property(l, property))
+    }
+
     /// The label of the empty choice.
     fn unset(&self, l: Language) -> String {
         let default = self.default.as_ref().filter(|value| !value.is_empty());
@@ -123,46 +131,52 @@ const FIELDS: &[Field] = &[
     field_of("resource", ("Resource", "Recurso"), Input::Resource),
     field_of(
         "resources",
-        (
-            "Resources in their order, with spaces between them",
-            "Recursos en su orden, separados por espacios",
-        ),
+        ("Resources in order, separated by spaces", "Recursos en orden, separados por espacios"),
         Input::Text,
     ),
-    field_of("other", ("The other one", "El otro"), Input::Resource),
+    field_of("other", ("Resource that it depends on", "Recurso del que depende"), Input::Resource),
     field_of("node", ("Node", "Nodo"), Input::Node),
     field_of("name", ("Name", "Nombre"), Input::Text),
-    field_of("value", ("Value (empty: remove)", "Valor (vacío: quitar)"), Input::Text),
-    field_of(
-        "group",
-        ("Group (a new name makes a new one)", "Grupo (un nombre nuevo crea uno)"),
-        Input::Group,
-    ),
+    field_of("value", ("Value (leave empty to remove)", "Valor (vacío para eliminarlo)"), Input::Text),
+    field_of("group", ("Group (existing or new)", "Grupo (existente o nuevo)"), Input::Group),
     field_of("id", ("Name", "Nombre"), Input::Text),
     field_of("agent", ("Agent", "Agente"), Input::Agent),
     field_of(
         "address",
-        ("Address (if its name does not lead to it)", "Dirección (si el nombre no lleva a él)"),
+        ("Address (if the name does not resolve)", "Dirección (si el nombre no se resuelve)"),
         Input::Text,
     ),
-    field_of("nodes", ("Names of all nodes", "Nombres de todos los nodos"), Input::Text),
+    field_of(
+        "nodes",
+        ("Node names, separated by spaces", "Nombres de los nodos, separados por espacios"),
+        Input::Text,
+    ),
     preset(
         "INFINITY",
-        field_of("score", ("Weight (INFINITY: always)", "Peso (INFINITY: siempre)"), Input::Text),
+        field_of(
+            "score",
+            ("Score (INFINITY means mandatory)", "Puntuación (INFINITY significa obligatorio)"),
+            Input::Text,
+        ),
     ),
-    field_of("ticket", ("Ticket", "Tique"), Input::Text),
+    field_of("ticket", ("Ticket", "Ticket"), Input::Text),
     field_of("rule", ("Rule, such as: rack eq b", "Regla, por ejemplo: rack eq b"), Input::Text),
-    field_of("constraint", ("Rule", "Regla"), Input::Text),
+    field_of("constraint", ("Constraint ID", "ID de la restricción"), Input::Text),
     preset("1", field_of("level", ("Level", "Nivel"), Input::Text)),
-    field_of("devices", ("Devices, tried together", "Dispositivos, usados juntos"), Input::Text),
-    field_of("watchdog", ("Watchdog (empty: /dev/watchdog)", "Watchdog (vacío: /dev/watchdog)"), Input::Text),
-    field_of("disk", ("Shared disk (empty: none)", "Disco compartido (vacío: ninguno)"), Input::Text),
+    field_of(
+        "devices",
+        ("Fence devices, all of which must succeed", "Dispositivos de fencing; todos deben tener éxito"),
+        Input::Text,
+    ),
+    field_of(
+        "watchdog",
+        ("Watchdog device (default: /dev/watchdog)", "Dispositivo watchdog (predeterminado: /dev/watchdog)"),
+        Input::Text,
+    ),
+    field_of("disk", ("Shared disk (optional)", "Disco compartido (opcional)"), Input::Text),
     field_of(
         "seconds",
-        (
-            "Seconds until a node resets itself (empty: 5)",
-            "Segundos hasta que un nodo se reinicia (vacío: 5)",
-        ),
+        ("Watchdog timeout in seconds (default: 5)", "Timeout del watchdog en segundos (predeterminado: 5)"),
         Input::Text,
     ),
     field_of("description", ("Description", "Descripción"), Input::Text),
@@ -178,16 +192,11 @@ const FIELDS: &[Field] = &[
             ]),
         ),
     ),
-    preset(
-        "/cib",
-        field_of(
-            "xpath",
-            ("Part of the configuration (XPath)", "Parte de la configuración (XPath)"),
-            Input::Text,
-        ),
-    ),
+    preset("/cib", field_of("xpath", ("Part of the CIB (XPath)", "Parte de la CIB (XPath)"), Input::Text)),
     field_of("role", ("Role", "Rol"), Input::Text),
     field_of("permission-id", ("Permission", "Permiso"), Input::Text),
+    field_of("warning", ("Warning", "Aviso"), Input::Text),
+    field_of("checkpoint", ("Checkpoint", "Checkpoint"), Input::Text),
     field_of("user", ("User", "Usuario"), Input::Text),
 ];
 
@@ -206,17 +215,21 @@ pub fn fingerprint(cib: &xml::Document, id: &str) -> String {
     found.map(|node| xml::md5_hex(cib.node_to_text(node).as_bytes())).unwrap_or_default()
 }
 
+fn value_of<'a>(pairs: &'a [(String, String)], name: &str) -> Option<&'a str> {
+    pairs.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
+}
+
 impl Panel {
     /// A form opened from a button. The object that the button names is not asked for again.
-    pub fn open(action: &'static Action, mut form: Form, snapshot: Option<&Snapshot>) -> Panel {
+    pub fn open(action: &'static Action, mut form: Form, current: Vec<(String, String)>) -> Panel {
         if form.has(action.about) {
             form.set(FIXED, "yes");
         }
-        Panel::new(action, form, snapshot)
+        Panel::new(action, form, current)
     }
 
     /// A form with these values. Unchanged parameters are dropped, and so are empty parameters of a new resource.
-    pub fn new(action: &'static Action, mut form: Form, snapshot: Option<&Snapshot>) -> Panel {
+    pub fn new(action: &'static Action, mut form: Form, current: Vec<(String, String)>) -> Panel {
         for slot in action.slots() {
             if let Some(known) =
                 field(slot.name).filter(|known| !known.preset.is_empty() && !form.has(known.name))
@@ -224,14 +237,10 @@ impl Panel {
                 form.set(known.name, known.preset);
             }
         }
-        let resource = snapshot.and_then(|snapshot| snapshot.resource(form.text("resource")));
-        let is_as_before = |name: &str, value: &str| match resource {
-            Some(resource) => {
-                let own = resource.option(name).unwrap_or_default();
-                // The form has a placeholder instead of a secret.
-                value == own || value == base::shown_value(name, own)
-            }
-            None => value.is_empty(),
+        let is_as_before = |name: &str, value: &str| {
+            let own = value_of(&current, name).unwrap_or_default();
+            // The form has a placeholder instead of a secret.
+            value == own || value == base::shown_value(name, own)
         };
         let kept = form.pairs().filter(|(name, value)| {
             name.strip_prefix("o_").is_none_or(|option| !is_as_before(option, value.trim()))
@@ -244,6 +253,7 @@ impl Panel {
             stage: Stage::Asking,
             agents: Vec::new(),
             agent: None,
+            current,
             names: Vec::new(),
             seen: String::new(),
         }
@@ -287,8 +297,7 @@ fn input(l: Language, panel: &Panel, slot: Slot, known: &Field, snapshot: Option
     let given = panel.form.text(known.name);
     let is_needed = matches!(slot.kind, SlotKind::Needed | SlotKind::List);
     let nodes = || snapshot.into_iter().flat_map(|snapshot| &snapshot.nodes).map(|node| node.name.as_str());
-    let none =
-        (!is_needed).then(|| ("", l.say("as the cluster likes", "como quiera el clúster").to_string()));
+    let none = (!is_needed).then(|| ("", l.say("automatic", "automático").to_string()));
     let label = l.say(known.label.0, known.label.1);
     html! {
         label {
@@ -319,7 +328,7 @@ fn input(l: Language, panel: &Panel, slot: Slot, known: &Field, snapshot: Option
                     input name="name" value=(given) list="names" required autocomplete="off";
                     datalist id="names" {
                         @for one in panel.names.iter().filter(|one| !one.deprecated) {
-                            option value=(one.name) { (one.shortdesc.as_deref().unwrap_or_default()) }
+                            option value=(one.name) { (one.description(l).unwrap_or_default()) }
                         }
                     }
                 }
@@ -362,18 +371,13 @@ fn value(l: Language, named: &Parameter, given: &str) -> Markup {
         } @else {
             input name="value" value=(given) placeholder=(named.default.as_deref().unwrap_or_default()) autocomplete="off";
         }
-        @if let Some(text) = named.longdesc.as_deref().or(named.shortdesc.as_deref()) { small { (text) } }
+        @if let Some(text) = named.description(l) { small { (text) } }
     }
 }
 
-fn parameter(
-    l: Language,
-    panel: &Panel,
-    current: Option<&snapshot::Resource>,
-    parameter: &Parameter,
-) -> Markup {
+fn parameter(l: Language, panel: &Panel, parameter: &Parameter) -> Markup {
     let name = format!("o_{}", parameter.name);
-    let own = current.and_then(|resource| resource.option(&parameter.name)).unwrap_or_default();
+    let own = value_of(&panel.current, &parameter.name).unwrap_or_default();
     let own = base::shown_value(&parameter.name, own);
     let given = if panel.form.pairs().any(|(known, _)| known == name) { panel.form.text(&name) } else { own };
     let (choices, unset) = (parameter.choices(), parameter.unset(l));
@@ -395,12 +399,10 @@ fn parameter(
     }
 }
 
-fn parameters(l: Language, panel: &Panel, snapshot: Option<&Snapshot>) -> Markup {
+fn parameters(l: Language, panel: &Panel) -> Markup {
     let Some(agent) = &panel.agent else { return html! {} };
-    let current = snapshot.and_then(|snapshot| snapshot.resource(panel.form.text("resource")));
     let is_set = |one: &Parameter| {
-        current.is_some_and(|resource| resource.option(&one.name).is_some())
-            || panel.form.has(&format!("o_{}", one.name))
+        value_of(&panel.current, &one.name).is_some() || panel.form.has(&format!("o_{}", one.name))
     };
     let shown = agent.parameters.iter().filter(|one| !one.deprecated || is_set(one));
     let (first, more): (Vec<&Parameter>, Vec<&Parameter>) =
@@ -408,11 +410,11 @@ fn parameters(l: Language, panel: &Panel, snapshot: Option<&Snapshot>) -> Markup
     html! {
         @if panel.action.creates() { input type="hidden" name="asked" value=(panel.form.text("agent")); }
         @if let Some(text) = &agent.shortdesc { p.soft { (text) } }
-        @for one in first { (parameter(l, panel, current, one)) }
+        @for one in first { (parameter(l, panel, one)) }
         @if !more.is_empty() {
             details {
-                summary { (l.say("More settings", "Más ajustes")) " (" (more.len()) ")" }
-                @for one in more { (parameter(l, panel, current, one)) }
+                summary { (l.say("Optional parameters", "Parámetros opcionales")) " (" (more.len()) ")" }
+                @for one in more { (parameter(l, panel, one)) }
             }
         }
     }
@@ -452,7 +454,7 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
                     input type="hidden" name=(slot.name) value=(panel.form.text(slot.name));
                 }
                 @for (slot, known) in asked { (input(l, panel, slot, known, snapshot)) }
-                (parameters(l, panel, snapshot))
+                (parameters(l, panel))
                 @if !action.logs_in_to.is_empty() {
                     label {
                         span { (l.say("Password of hacluster on the nodes", "Contraseña de hacluster en los nodos")) }
@@ -461,17 +463,17 @@ pub fn render(panel: &Panel, view: &View, viewer: &Viewer, snapshot: Option<&Sna
                 }
                 (outcome(l, panel))
                 @if can_force {
-                    label.check { input type="checkbox" name="force" value=(options); span { (l.say("Do it all the same", "Hacerlo de todos modos")) } }
+                    label.check { input type="checkbox" name="force" value=(options); span { (l.say("Override the errors", "Forzar a pesar de los errores")) } }
                 }
                 div.acts {
                     @if !action.words.is_empty() && (ready || can_force || !action.logs_in_to.is_empty()) {
-                        button.a.p name="step" value="go" { (l.say("Do it now", "Hacerlo ahora")) }
+                        button.a.p name="step" value="go" { (l.say("Apply", "Aplicar")) }
                     }
-                    @if matches!(panel.stage, Stage::Refused { .. }) && !has_fields && !can_force {
-                        button.a name="step" value="look" { (l.say("Try again", "Probar de nuevo")) }
+                    @if matches!(panel.stage, Stage::Refused { .. } | Stage::Overtaken { .. }) && !has_fields && !can_force {
+                        button.a name="step" value="look" { (l.say("Retry", "Reintentar")) }
                     }
                     @if has_fields && action.logs_in_to.is_empty() {
-                        button.a name="step" value="look" { (l.say("Show what would happen", "Ver qué pasaría")) }
+                        button.a name="step" value="look" { (l.say("Preview", "Vista previa")) }
                     }
                     a.a href=(view.address()) { (l.say("Cancel", "Cancelar")) }
                 }
@@ -485,11 +487,11 @@ fn outcome(l: Language, panel: &Panel) -> Markup {
         @match &panel.stage {
             Stage::Asking => {}
             Stage::Overtaken { by } => p.bad role="alert" {
-                (l.say("Meanwhile somebody has changed this: ", "Mientras tanto alguien ha cambiado esto: ")) (by)
-                (l.say(". What you see now is how it is. Look again, and decide.", ". Ahora ve cómo está. Mírelo de nuevo y decida."))
+                (l.say("The configuration was changed in the meantime by ", "La configuración ha sido modificada entretanto por ")) (by)
+                (l.say(". Nothing was applied. Review the current values and try again.", ". No se ha aplicado nada. Revise los valores actuales e inténtelo de nuevo."))
             },
             Stage::Gone { by } => p.bad role="alert" {
-                (panel.about()) (l.say(" is not there any more. Nothing was done. The last change was made by ", " ya no está. No se ha hecho nada. El último cambio lo hizo ")) (by) "."
+                (panel.about()) (l.say(" no longer exists. Nothing was applied. The last change was made by ", " ya no existe. No se ha aplicado nada. El último cambio lo hizo ")) (by) "."
             },
             Stage::Refused { command, text, .. } => {
                 p.bad role="alert" { (text) }

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use crate::actions::Right;
+use crate::components::tabs;
 use crate::language::say;
 use crate::{Form, Language, View, Viewer};
 
@@ -60,10 +61,10 @@ impl Right {
 
     fn meaning(self, l: Language) -> &'static str {
         match self {
-            Right::Read => l.say("see the cluster", "ver el clúster"),
-            Right::Write => l.say("change it", "cambiarlo"),
-            Right::Grant => l.say("give permissions", "dar permisos"),
-            Right::Full => l.say("do everything, nodes and keys too", "hacerlo todo, también nodos y claves"),
+            Right::Read => l.say("view the cluster", "ver el clúster"),
+            Right::Write => l.say("modify the cluster", "modificar el clúster"),
+            Right::Grant => l.say("change permissions and ACLs", "cambiar permisos y ACL"),
+            Right::Full => l.say("perform every operation", "realizar cualquier operación"),
         }
     }
 }
@@ -96,9 +97,9 @@ impl Permit {
     fn title(&self, l: Language) -> String {
         let name = &self.name;
         if self.is_group {
-            say!(l, "group {name}", "grupo {name}")
+            say!(l, "Group {name}", "Grupo {name}")
         } else {
-            say!(l, "user {name}", "usuario {name}")
+            say!(l, "User {name}", "Usuario {name}")
         }
     }
 }
@@ -114,13 +115,14 @@ pub(crate) fn list(viewer: &Viewer) -> Markup {
         div.title {
             h1 { (l.say("Permissions", "Permisos")) }
             @if viewer.rights.allow(Right::Grant) {
-                a.a href=(View::Permissions.with(&[("type", "user")])) { (l.say("Add a user or a group", "Añadir un usuario o un grupo")) }
+                a.a href=(View::Permissions.with(&[("type", "user")])) { (l.say("Add user or group", "Añadir usuario o grupo")) }
             }
         }
+        (tabs(viewer, &View::Permissions))
         p.soft {
             (l.say(
-                "They hold for this page and for pcs over the network, on all nodes of the cluster. hacluster may do everything.",
-                "Valen para esta página y para pcs por la red, en todos los nodos del clúster. hacluster puede hacerlo todo.",
+                "These permissions apply to the web UI and to remote pcs commands, on all nodes. The user hacluster always has full permission.",
+                "Estos permisos se aplican a la interfaz web y a las órdenes remotas de pcs, en todos los nodos. El usuario hacluster siempre tiene el permiso full.",
             ))
         }
         section.panel {
@@ -128,14 +130,14 @@ pub(crate) fn list(viewer: &Viewer) -> Markup {
                 ul.rows {
                     @for permit in &*viewer.permits {
                         li {
-                            span { strong { (permit.title(l)) } " " (l.say("may", "puede")) " " (if permit.allow.is_empty() { l.say("nothing", "nada").to_string() } else { meanings(l, &permit.allow) }) }
-                            a.a href=(to(permit)) aria-label={ (l.say("Change", "Cambiar")) " " (permit.title(l)) } { (l.say("Change", "Cambiar")) }
+                            span { strong { (permit.title(l)) } ": " (permit.allow.iter().map(|right| right.name()).collect::<Vec<_>>().join(", ")) " " small { (meanings(l, &permit.allow)) } }
+                            a.a href=(to(permit)) aria-label={ (l.say("Edit", "Editar")) " " (permit.title(l)) } { (l.say("Edit", "Editar")) }
                         }
                     }
                 }
-                @if viewer.permits.is_empty() { p.soft { (l.say("Nobody but hacluster may do anything.", "Nadie excepto hacluster puede hacer nada.")) } }
+                @if viewer.permits.is_empty() { p.soft { (l.say("Only hacluster has access.", "Solo hacluster tiene acceso.")) } }
             } @else {
-                p { (l.say("Who may give permissions sees them here.", "Quien puede dar permisos los ve aquí.")) }
+                p { (l.say("Viewing permissions requires the grant permission.", "Para ver los permisos se necesita el permiso grant.")) }
             }
         }
     }
@@ -156,27 +158,27 @@ pub(crate) fn render(draft: &Draft, viewer: &Viewer) -> Markup {
                     input type="hidden" name="type" value=(permit.kind());
                     input type="hidden" name="name" value=(permit.name);
                 } @else {
-                    label { span { (l.say("For", "Para")) } select name="type" {
-                        option value="user" selected[!permit.is_group] { (l.say("a user", "un usuario")) }
-                        option value="group" selected[permit.is_group] { (l.say("a group", "un grupo")) }
+                    label { span { (l.say("Type", "Tipo")) } select name="type" {
+                        option value="user" selected[!permit.is_group] { (l.say("User", "Usuario")) }
+                        option value="group" selected[permit.is_group] { (l.say("Group", "Grupo")) }
                     } }
                     label { span { (l.say("Name", "Nombre")) } input name="name" value=(permit.name) required autocomplete="off"; }
                 }
                 fieldset {
-                    legend { (l.say("May", "Puede")) }
+                    legend { (l.say("Permissions", "Permisos")) }
                     @for right in RIGHTS {
                         label.check {
                             input type="checkbox" name=(right.name()) value="1" checked[permit.allow.contains(&right)];
-                            span { (right.meaning(l)) " " small { "(" (right.name()) ")" } }
+                            span { strong { (right.name()) } ": " (right.meaning(l)) }
                         }
                     }
                 }
                 (outcome(draft, viewer))
                 div.acts {
                     @if matches!(draft.stage, DraftStage::Ready { .. }) {
-                        button.a.p name="step" value="go" { (l.say("Do it now", "Hacerlo ahora")) }
+                        button.a.p name="step" value="go" { (l.say("Apply", "Aplicar")) }
                     }
-                    button.a name="step" value="look" { (l.say("Show what would change", "Ver qué cambiaría")) }
+                    button.a name="step" value="look" { (l.say("Preview", "Vista previa")) }
                     a.a href=(View::Permissions.address()) { (l.say("Cancel", "Cancelar")) }
                 }
             }
@@ -200,13 +202,13 @@ fn outcome(draft: &Draft, viewer: &Viewer) -> Markup {
             DraftStage::NeedsFull => p.bad role="alert" {
                 (l.say(
                     "Permission denied\nOnly hacluster and users with Full permission can grant or revoke Full permission.",
-                    "Permiso denegado\nSolo hacluster y quienes pueden hacerlo todo pueden dar o quitar el permiso para hacerlo todo.",
+                    "Permiso denegado\nSolo hacluster y los usuarios con el permiso full pueden conceder o revocar el permiso full.",
                 ))
             },
             DraftStage::Overtaken => p.bad role="alert" {
                 (l.say(
-                    "Meanwhile somebody has changed the permissions. Look again, and decide.",
-                    "Mientras tanto alguien ha cambiado los permisos. Mírelos de nuevo y decida.",
+                    "The permissions were changed in the meantime. Nothing was applied. Review them and try again.",
+                    "Los permisos se han modificado entretanto. No se ha aplicado nada. Revíselos e inténtelo de nuevo.",
                 ))
             },
             DraftStage::Ready { lost } => {
@@ -214,22 +216,22 @@ fn outcome(draft: &Draft, viewer: &Viewer) -> Markup {
                 ul.effects {
                     @if !more.is_empty() {
                         @let what = meanings(l, &more);
-                        li { (say!(l, "From then on {title} may {what}.", "Desde entonces {title} puede {what}.")) }
+                        li { (say!(l, "{title} will be allowed to {what}.", "{title} podrá {what}.")) }
                     }
                     @if !less.is_empty() {
                         @let what = meanings(l, &less);
-                        li { (say!(l, "{title} may no longer {what}.", "{title} ya no puede {what}.")) }
+                        li { (say!(l, "{title} will no longer be allowed to {what}.", "{title} ya no podrá {what}.")) }
                     }
-                    @if new.is_empty() { li { (l.say("The entry leaves the list.", "La entrada sale de la lista.")) } }
-                    @else if more.is_empty() && less.is_empty() { li { (l.say("Everything stays as it is.", "Todo queda como está.")) } }
+                    @if new.is_empty() { li { (l.say("The entry will be removed.", "Se eliminará la entrada.")) } }
+                    @else if more.is_empty() && less.is_empty() { li { (l.say("Nothing changes.", "No hay cambios.")) } }
                     @if !lost.is_empty() {
                         @let what = meanings(l, lost);
-                        li.bad { strong { (say!(l, "You yourself can no longer {what} then.", "Entonces usted mismo ya no podrá {what}.")) } }
+                        li.bad { strong { (say!(l, "You will no longer be allowed to {what}.", "Usted ya no podrá {what}.")) } }
                     }
                     @if lost.contains(&Right::Full) {
                         li.bad { (l.say(
-                            "Only hacluster, or who may still do everything, can give that back to you.",
-                            "Solo hacluster, o quien aún pueda hacerlo todo, se lo puede devolver.",
+                            "Only hacluster or another user with full permission can restore it.",
+                            "Solo hacluster u otro usuario con el permiso full podrá devolvérselo.",
                         )) }
                     }
                 }

@@ -1,6 +1,10 @@
 //! States, constraints and events as text in the viewer's language.
 
-use snapshot::{Change, Constraint, Event, EventKind, Kind, Member, NodeState, State};
+use event_log::history::duration;
+use event_log::{ChangeAction, ChangedElement};
+use snapshot::{
+    Change, Collection, Constraint, Event, EventKind, Failure, Kind, Member, NodeState, Resource, State,
+};
 
 use crate::Language;
 use crate::language::say;
@@ -25,139 +29,165 @@ impl Tone {
             Tone::Bad => "bad",
         }
     }
+
+    /// For SVG. In HTML, the style sheet adds the symbol.
+    pub fn symbol(self) -> &'static str {
+        match self {
+            Tone::Good => "●",
+            Tone::Quiet => "○",
+            Tone::Busy => "◐",
+            Tone::Warn => "▲",
+            Tone::Bad => "■",
+        }
+    }
 }
 
 pub fn resource_state(l: Language, state: State) -> (Tone, &'static str) {
     match state {
-        State::Running => (Tone::Good, l.say("running", "en marcha")),
-        State::Starting => (Tone::Busy, l.say("starting", "arrancando")),
-        State::Stopping => (Tone::Busy, l.say("stopping", "parando")),
-        State::Promoting => (Tone::Busy, l.say("being promoted", "promoviéndose")),
-        State::Demoting => (Tone::Busy, l.say("being demoted", "degradándose")),
-        State::Migrating => (Tone::Busy, l.say("migrating", "migrando")),
-        State::Disabled => (Tone::Quiet, l.say("switched off", "apagado")),
-        State::Stopped => (Tone::Bad, l.say("down", "caído")),
-        State::Failed => (Tone::Bad, l.say("failed", "ha fallado")),
-        State::Blocked => (Tone::Bad, l.say("blocked", "bloqueado")),
+        State::Running => (Tone::Good, l.say("Started", "Iniciado")),
+        State::Starting => (Tone::Busy, l.say("Starting", "Iniciando")),
+        State::Stopping => (Tone::Busy, l.say("Stopping", "Deteniendo")),
+        State::Promoting => (Tone::Busy, l.say("Promoting", "Promoviendo")),
+        State::Demoting => (Tone::Busy, l.say("Demoting", "Degradando")),
+        State::Migrating => (Tone::Busy, l.say("Migrating", "Migrando")),
+        State::Disabled => (Tone::Quiet, l.say("Disabled", "Deshabilitado")),
+        State::Stopped => (Tone::Bad, l.say("Stopped", "Detenido")),
+        State::Failed => (Tone::Bad, l.say("Failed", "Con fallo")),
+        State::Blocked => (Tone::Bad, l.say("Blocked", "Bloqueado")),
+    }
+}
+
+/// The state of a resource. That of a group or clone is its worst member's, so others may still be running.
+pub fn overall_state(l: Language, resource: &Resource) -> (Tone, &'static str) {
+    match (resource.state, resource.members.is_empty() || resource.places.is_empty()) {
+        (State::Disabled, false) => (Tone::Quiet, l.say("Partly disabled", "Deshabilitado en parte")),
+        (State::Stopped, false) => (Tone::Bad, l.say("Partly stopped", "Detenido en parte")),
+        (state, _) => resource_state(l, state),
     }
 }
 
 pub fn node_state(l: Language, state: NodeState) -> (Tone, &'static str) {
     match state {
-        NodeState::Online => (Tone::Good, l.say("online", "en línea")),
-        NodeState::Standby => (Tone::Warn, l.say("standby", "en espera")),
-        NodeState::StandbyOnFail => (Tone::Warn, l.say("standby after a failure", "en espera tras un fallo")),
-        NodeState::Maintenance => (Tone::Warn, l.say("maintenance", "mantenimiento")),
-        NodeState::Pending => (Tone::Busy, l.say("joining", "entrando")),
-        NodeState::Leaving => (Tone::Busy, l.say("leaving", "saliendo")),
-        NodeState::Offline => (Tone::Bad, l.say("offline", "desconectado")),
-        NodeState::Lost => (Tone::Bad, l.say("lost, waits for fencing", "perdido, espera su aislamiento")),
+        NodeState::Online => (Tone::Good, l.say("Online", "En línea")),
+        NodeState::Standby => (Tone::Warn, "Standby"),
+        NodeState::StandbyOnFail => (Tone::Warn, "Standby (on-fail)"),
+        NodeState::Maintenance => (Tone::Warn, l.say("Maintenance", "Mantenimiento")),
+        NodeState::Pending => (Tone::Busy, l.say("Pending", "Pendiente")),
+        NodeState::Leaving => (Tone::Busy, l.say("Shutting down", "Deteniéndose")),
+        NodeState::Offline => (Tone::Bad, l.say("Offline", "Fuera de línea")),
+        NodeState::Lost => (Tone::Bad, l.say("Unclean, not fenced", "Unclean, sin fencing")),
     }
 }
 
 /// The name of a promotable clone's role; `None` for `Started`.
 pub fn role(l: Language, role: &str) -> Option<&'static str> {
     match role {
-        "Promoted" => Some(l.say("promoted", "promovido")),
-        "Unpromoted" => Some(l.say("follows", "réplica")),
+        "Promoted" => Some(l.say("Promoted", "Promovido")),
+        "Unpromoted" => Some(l.say("Unpromoted", "No promovido")),
         _ => None,
     }
 }
 
-/// The id with the role or the action before it.
-fn with_word(l: Language, member: &Member) -> String {
-    let word = match member.word.to_ascii_lowercase().as_str() {
-        "" | "started" | "start" => return member.id.clone(),
-        "promoted" | "master" => l.say("promoted", "promovido"),
-        "unpromoted" | "slave" => l.say("unpromoted", "no promovido"),
-        "stop" => l.say("the stop of", "la parada de"),
-        "promote" => l.say("the promotion of", "la promoción de"),
-        "demote" => l.say("the demotion of", "la degradación de"),
-        _ => return format!("{} {}", member.word, member.id),
-    };
-    format!("{word} {}", member.id)
-}
-
-/// The weight of a finite score; empty for an infinite one.
-fn weight_text(l: Language, score: &str) -> String {
-    match score.trim_start_matches(['-', '+']) {
-        "" | "INFINITY" => String::new(),
-        number => say!(l, " (weight {number})", " (peso {number})"),
+/// The agent of a primitive, or the kind of any other resource.
+pub fn kind(l: Language, resource: &Resource) -> &str {
+    match resource.collection {
+        Collection::None => &resource.agent,
+        Collection::Group => l.say("Group", "Grupo"),
+        Collection::Clone => l.say("Clone", "Clon"),
+        Collection::Promotable => l.say("Promotable clone", "Clon promocionable"),
+        Collection::Bundle => "Bundle",
     }
 }
 
-/// A constraint as a sentence.
-pub fn constraint(l: Language, constraint: &Constraint) -> String {
-    let (against, weight) = (constraint.is_against(), weight_text(l, &constraint.score));
-    let is_firm = weight.is_empty();
-    match &constraint.kind {
-        Kind::Location { resource, node: Some(node), .. } => {
-            let id = with_word(l, resource);
-            match (against, is_firm) {
-                (true, true) => say!(l, "{id} never runs on {node}.", "{id} nunca funciona en {node}."),
-                (true, false) => say!(l, "{id} avoids {node}{weight}.", "{id} evita {node}{weight}."),
-                (false, _) => say!(l, "{id} prefers {node}{weight}.", "{id} prefiere {node}{weight}."),
-            }
+pub fn failure(l: Language, Failure { operation, node, text, .. }: &Failure) -> String {
+    say!(l, "{operation} failed on {node}: {text}", "{operation} falló en {node}: {text}")
+}
+
+/// The text with an initial capital.
+fn capitalized(text: &str) -> String {
+    let mut chars = text.chars();
+    chars.next().into_iter().flat_map(char::to_uppercase).chain(chars).collect()
+}
+
+/// A resource in a role.
+fn instance(l: Language, Member { id, word }: &Member) -> String {
+    match word.to_ascii_lowercase().as_str() {
+        "promoted" | "master" => say!(l, "the promoted instance of {id}", "la instancia promovida de {id}"),
+        "unpromoted" | "slave" => {
+            say!(l, "an unpromoted instance of {id}", "una instancia no promovida de {id}")
         }
-        Kind::Location { resource, rule, .. } => {
-            let (id, rule) = (with_word(l, resource), rule.as_deref().unwrap_or_default());
-            match against {
-                true => say!(
-                    l,
-                    "{id} avoids nodes where {rule}{weight}.",
-                    "{id} evita los nodos donde {rule}{weight}."
-                ),
-                false => say!(
-                    l,
-                    "{id} prefers nodes where {rule}{weight}.",
-                    "{id} prefiere los nodos donde {rule}{weight}."
-                ),
+        _ => id.clone(),
+    }
+}
+
+/// The same at the beginning of a sentence. An id keeps its case.
+fn subject(l: Language, member: &Member) -> String {
+    let text = instance(l, member);
+    if text == member.id { text } else { capitalized(&text) }
+}
+
+fn action(l: Language, action: &str, id: &str) -> String {
+    match action {
+        "stop" => say!(l, "stop {id}", "detener {id}"),
+        "promote" => say!(l, "promote {id}", "promover {id}"),
+        "demote" => say!(l, "demote {id}", "degradar {id}"),
+        _ => say!(l, "start {id}", "iniciar {id}"),
+    }
+}
+
+/// What a constraint does, as a sentence. It does not give the score.
+pub fn constraint(l: Language, constraint: &Constraint) -> String {
+    let is_mandatory = matches!(constraint.score.trim_start_matches(['-', '+']), "" | "INFINITY");
+    let strength = (constraint.is_against(), is_mandatory);
+    let order = |steps: String| match constraint.order_kind.as_str() {
+        "Optional" => {
+            say!(l, "If both happen at the same time: {steps}.", "Si coinciden en el tiempo: {steps}.")
+        }
+        "Serialize" => say!(l, "Never at the same time: {steps}.", "Nunca a la vez: {steps}."),
+        _ => capitalized(&steps) + ".",
+    };
+    match &constraint.kind {
+        Kind::Location { resource, node, rule } => {
+            let (id, rule) = (subject(l, resource), rule.as_deref().unwrap_or_default());
+            let nodes =
+                node.clone().unwrap_or_else(|| say!(l, "nodes where {rule}", "los nodos donde {rule}"));
+            match strength {
+                (true, true) => say!(l, "{id} never runs on {nodes}.", "{id} nunca se ejecuta en {nodes}."),
+                (true, false) => say!(l, "{id} avoids {nodes}.", "{id} evita {nodes}."),
+                (false, _) => say!(l, "{id} prefers {nodes}.", "{id} prefiere {nodes}."),
             }
         }
         Kind::Colocation { resource, with } => {
-            let (id, other) = (with_word(l, resource), with_word(l, with));
-            match (against, is_firm) {
+            let (id, other) = (subject(l, resource), instance(l, with));
+            match strength {
                 (true, true) => {
-                    say!(l, "{id} never runs beside {other}.", "{id} nunca funciona junto a {other}.")
+                    say!(l, "{id} never runs with {other}.", "{id} nunca se ejecuta junto a {other}.")
                 }
                 (true, false) => {
-                    say!(l, "{id} keeps away from {other}{weight}.", "{id} se aleja de {other}{weight}.")
+                    say!(l, "{id} avoids running with {other}.", "{id} evita ejecutarse junto a {other}.")
                 }
-                (false, true) => {
-                    say!(
-                        l,
-                        "{id} runs only where {other} runs.",
-                        "{id} solo funciona donde funciona {other}."
-                    )
+                (false, true) => say!(l, "{id} runs with {other}.", "{id} se ejecuta junto a {other}."),
+                (false, false) => {
+                    say!(l, "{id} prefers to run with {other}.", "{id} prefiere ejecutarse junto a {other}.")
                 }
-                (false, false) => say!(
-                    l,
-                    "{id} likes to run beside {other}{weight}.",
-                    "{id} prefiere estar junto a {other}{weight}."
-                ),
             }
         }
-        Kind::Order { first, then, is_optional } => {
-            let (first, then) = (with_word(l, first), with_word(l, then));
-            match is_optional {
-                true => say!(
-                    l,
-                    "If both happen at once, {first} comes before {then}.",
-                    "Si ocurren a la vez, {first} va antes que {then}."
-                ),
-                false => say!(l, "First {first}, then {then}.", "Primero {first}, después {then}."),
-            }
+        Kind::Order { first, then, .. } => {
+            // `then-action` defaults to `first-action`.
+            let then = action(l, if then.word.is_empty() { &first.word } else { &then.word }, &then.id);
+            let first = action(l, &first.word, &first.id);
+            order(say!(l, "{first}, then {then}", "{first} y después {then}"))
         }
         Kind::Ticket { resource, ticket, .. } => {
-            let id = with_word(l, resource);
+            let id = subject(l, resource);
             say!(
                 l,
-                "{id} runs only while the ticket {ticket} is here.",
-                "{id} solo funciona mientras el tique {ticket} está aquí."
+                "{id} runs only while ticket {ticket} is granted.",
+                "{id} solo se ejecuta mientras el ticket {ticket} está concedido."
             )
         }
         Kind::Sets { of, sets, node, rule, ticket } => {
-            let all: Vec<String> = sets.iter().map(|set| l.list(set)).collect();
+            let all: Vec<String> = sets.iter().map(|set| set.join(", ")).collect();
             // A location or ticket applies to each resource alike.
             let each = || {
                 let all = l.list(&sets.concat());
@@ -166,19 +196,13 @@ pub fn constraint(l: Language, constraint: &Constraint) -> String {
             let kind = match (of.as_str(), ticket.clone()) {
                 ("order", _) => {
                     let all = all.join(l.say("; then ", "; después "));
-                    return say!(l, "In this order: {all}.", "En este orden: {all}.");
+                    return order(say!(l, "in this order: {all}", "en este orden: {all}"));
                 }
                 ("colocation", _) => {
                     let all = all.join("; ");
-                    return match against {
-                        true => say!(
-                            l,
-                            "On different nodes{weight}: {all}.",
-                            "En nodos distintos{weight}: {all}."
-                        ),
-                        false => {
-                            say!(l, "On the same node{weight}: {all}.", "En el mismo nodo{weight}: {all}.")
-                        }
+                    return match constraint.is_against() {
+                        true => say!(l, "On different nodes: {all}.", "En nodos distintos: {all}."),
+                        false => say!(l, "On the same node: {all}.", "En el mismo nodo: {all}."),
                     };
                 }
                 (_, Some(ticket)) => Kind::Ticket { resource: each(), ticket, loss_policy: String::new() },
@@ -189,139 +213,164 @@ pub fn constraint(l: Language, constraint: &Constraint) -> String {
     }
 }
 
-/// An event as a sentence, with its tone.
-pub fn event(l: Language, event: &Event) -> (Tone, String) {
+/// An event as a sentence.
+pub fn event(l: Language, event: &Event) -> String {
     let node = &event.node;
-    let why = event.failure.as_deref().filter(|text| !text.is_empty()).map(|text| format!(": {text}"));
-    let why = why.unwrap_or_default();
-    let is_bad = event.failure.is_some();
-    let text = match &event.what {
-        EventKind::Operation { resource: id, operation, away_ms, .. } => match (operation.as_str(), is_bad) {
-            ("start", false) if away_ms.is_some() => {
-                let away =
-                    away_ms.and_then(|ms| u64::try_from(ms).ok()).map(event_log::seconds).unwrap_or_default();
-                say!(
-                    l,
-                    "{id} started on {node}. It was away for {away}.",
-                    "{id} arrancó en {node}. Faltó durante {away}."
-                )
-            }
-            ("start", false) => say!(l, "{id} started on {node}.", "{id} arrancó en {node}."),
-            ("reload" | "reload-agent", false) => say!(
-                l,
-                "{id} took its new parameters on {node}.",
-                "{id} tomó sus nuevos parámetros en {node}."
-            ),
-            ("stop", false) => say!(l, "{id} stopped on {node}.", "{id} se paró en {node}."),
-            ("promote", false) => say!(l, "{id} was promoted on {node}.", "{id} se promovió en {node}."),
-            ("demote", false) => say!(l, "{id} was demoted on {node}.", "{id} se degradó en {node}."),
-            ("migrate_to", false) => {
-                say!(l, "{id} left {node} while running.", "{id} dejó {node} sin pararse.")
-            }
-            ("migrate_from", false) => {
-                say!(l, "{id} came to {node} while running.", "{id} llegó a {node} sin pararse.")
-            }
-            ("monitor" | "asyncmon", true) => {
+    let failure = event
+        .failure
+        .as_deref()
+        .map(|text| if text.is_empty() { String::new() } else { format!(": {text}") });
+    match &event.what {
+        EventKind::Operation { resource: id, operation, away_ms, .. } => match failure {
+            Some(why) if matches!(operation.as_str(), "monitor" | "asyncmon") => {
                 say!(l, "{id} failed on {node}{why}.", "{id} falló en {node}{why}.")
             }
-            ("start", true) => {
-                say!(l, "{id} did not start on {node}{why}.", "{id} no arrancó en {node}{why}.")
+            Some(why) => say!(
+                l,
+                "The {operation} operation of {id} failed on {node}{why}.",
+                "La operación {operation} de {id} falló en {node}{why}."
+            ),
+            None => {
+                let downtime = away_ms.map(|ms| duration(ms.unsigned_abs()));
+                let downtime = downtime.map(|time| match operation.as_str() {
+                    "promote" => say!(
+                        l,
+                        " No instance was promoted for {time}.",
+                        " No hubo instancia promovida durante {time}."
+                    ),
+                    _ => say!(l, " It was unavailable for {time}.", " No estuvo disponible durante {time}."),
+                });
+                completed(l, id, operation, node) + &downtime.unwrap_or_default()
             }
-            ("stop", true) => say!(l, "{id} did not stop on {node}{why}.", "{id} no se paró en {node}{why}."),
-            (other, true) => {
-                say!(l, "{other} of {id} failed on {node}{why}.", "{other} de {id} falló en {node}{why}.")
-            }
-            (other, false) => say!(l, "{other} of {id} on {node}.", "{other} de {id} en {node}."),
         },
-        EventKind::Fencing { by, is_pending, .. } => {
+        EventKind::Fencing { action, by, is_pending } => {
             let by = by.as_ref().map(|by| say!(l, " by {by}", " por {by}")).unwrap_or_default();
-            match (is_pending, is_bad) {
-                (true, _) => say!(l, "{node} is being fenced.", "{node} se está aislando."),
-                (_, true) => {
-                    say!(l, "{node} could not be fenced{by}{why}.", "{node} no se pudo aislar{by}{why}.")
+            let name = if action == "on" { "Unfencing" } else { "Fencing" };
+            match (is_pending, failure) {
+                (true, _) => say!(l, "{name} of {node} is in progress.", "{name} de {node} en curso."),
+                (_, Some(why)) => {
+                    say!(l, "{name} of {node}{by} failed{why}.", "{name} de {node}{by} fallido{why}.")
                 }
-                _ => say!(l, "{node} was fenced{by}.", "{node} fue aislado{by}."),
+                _ if action == "on" => {
+                    say!(l, "{node} was unfenced{by}.", "Unfencing de {node} completado{by}.")
+                }
+                _ => say!(
+                    l,
+                    "{node} was fenced{by} ({action}).",
+                    "Fencing de {node} completado{by} ({action})."
+                ),
             }
         }
-        EventKind::Node { change, noticed_after_ms } => became(l, node, *change, *noticed_after_ms),
+        EventKind::Node { change, noticed_after_ms } => membership(l, node, *change, *noticed_after_ms),
         EventKind::Found { resource: id, is_promoted: true } => {
-            say!(l, "{id} was found promoted on {node}.", "{id} se encontró promovido en {node}.")
+            say!(l, "A probe found {id} promoted on {node}.", "Un sondeo encontró {id} promovido en {node}.")
         }
-        EventKind::Found { resource: id, .. } => {
-            say!(l, "{id} was found running on {node}.", "{id} se encontró en marcha en {node}.")
-        }
+        EventKind::Found { resource: id, .. } => say!(
+            l,
+            "A probe found {id} running on {node}.",
+            "Un sondeo encontró {id} en ejecución en {node}."
+        ),
         EventKind::Attribute { name, to: Some(value), .. } => {
             say!(
                 l,
-                "The attribute {name} of {node} became {value}.",
-                "El atributo {name} de {node} pasó a {value}."
+                "Node attribute {name} of {node} was set to {value}.",
+                "El atributo {name} del nodo {node} cambió a {value}."
             )
         }
         EventKind::Attribute { name, .. } => {
-            say!(l, "The attribute {name} of {node} was deleted.", "Se borró el atributo {name} de {node}.")
+            say!(
+                l,
+                "Node attribute {name} of {node} was deleted.",
+                "Se eliminó el atributo {name} del nodo {node}."
+            )
         }
-        EventKind::Quorum { has: true } => say!(l, "There is quorum.", "Hay quórum."),
-        EventKind::Quorum { has: false } => say!(l, "Quorum is lost.", "Se perdió el quórum."),
-        EventKind::Configuration { user, changes, .. } => {
-            let changes = changes.iter().map(|change| changed(l, change)).collect::<Vec<_>>().join(", ");
-            say!(l, "{user} changed on {node}: {changes}.", "{user} cambió en {node}: {changes}.")
+        EventKind::Quorum { has: true } => say!(l, "Quorum was acquired.", "Se obtuvo el quórum."),
+        EventKind::Quorum { has: false } => say!(l, "Quorum was lost.", "Se perdió el quórum."),
+        EventKind::Configuration { user, client, changes } => {
+            let changes = changes.iter().map(|stored| change(l, stored)).collect::<Vec<_>>().join(", ");
+            say!(
+                l,
+                "{user} changed the configuration ({client} on {node}): {changes}.",
+                "{user} cambió la configuración ({client} en {node}): {changes}."
+            )
         }
-    };
-    let tone = match (&event.what, is_bad) {
-        (_, true)
-        | (
-            EventKind::Node { change: Change::Lost | Change::Stalled, .. } | EventKind::Quorum { has: false },
-            _,
-        ) => Tone::Bad,
-        (
-            EventKind::Fencing { .. }
-            | EventKind::Attribute { .. }
-            | EventKind::Node { change: Change::Crashed, .. },
-            _,
-        ) => Tone::Warn,
-        _ => Tone::Good,
-    };
-    (tone, text)
-}
-
-/// Replaces the XML element name with which a stored change begins by the UI's term.
-fn changed(l: Language, change: &str) -> String {
-    let words: Vec<&str> = change.split(' ').collect();
-    let [kind, id, end @ ("created" | "removed")] = words[..] else { return change.to_string() };
-    let kind = match kind {
-        "primitive" => l.say("resource", "recurso"),
-        "group" => l.say("group", "grupo"),
-        "clone" | "master" => l.say("clone", "clon"),
-        "rsc_location" | "rsc_colocation" | "rsc_order" | "rsc_ticket" => l.say("rule", "regla"),
-        "node" => l.say("node", "nodo"),
-        other => other,
-    };
-    match end {
-        "created" => say!(l, "{kind} {id} created", "{kind} {id}, nuevo"),
-        _ => say!(l, "{kind} {id} removed", "{kind} {id}, borrado"),
     }
 }
 
-fn became(l: Language, node: &str, change: Change, noticed_after_ms: Option<u64>) -> String {
+fn completed(l: Language, id: &str, operation: &str, node: &str) -> String {
+    match operation {
+        "start" => say!(l, "{id} started on {node}.", "{id} se inició en {node}."),
+        "stop" => say!(l, "{id} stopped on {node}.", "{id} se detuvo en {node}."),
+        "reload" | "reload-agent" => say!(l, "{id} was reloaded on {node}.", "{id} se recargó en {node}."),
+        "promote" => say!(l, "{id} was promoted on {node}.", "{id} se promovió en {node}."),
+        "demote" => say!(l, "{id} was demoted on {node}.", "{id} se degradó en {node}."),
+        "migrate_to" => {
+            say!(l, "{id} was live-migrated from {node}.", "{id} se migró en caliente desde {node}.")
+        }
+        "migrate_from" => say!(l, "{id} was live-migrated to {node}.", "{id} se migró en caliente a {node}."),
+        _ => say!(
+            l,
+            "The {operation} operation of {id} completed on {node}.",
+            "La operación {operation} de {id} terminó en {node}."
+        ),
+    }
+}
+
+/// A configuration change in the form in which the event log stores it.
+pub fn change(l: Language, stored: &str) -> String {
+    use event_log::Change as C;
+    let name = |element: &ChangedElement| {
+        let term = match element.name.as_str() {
+            "primitive" => "recurso",
+            "group" => "grupo",
+            "clone" | "master" => "clon",
+            "op" => "operación",
+            "node" => "nodo",
+            "rsc_location" => "restricción de ubicación",
+            "rsc_colocation" => "restricción de colocación",
+            "rsc_order" => "restricción de orden",
+            "rsc_ticket" => "restricción de ticket",
+            "fencing-level" => "nivel de fencing",
+            other => other,
+        };
+        element.id.as_ref().map_or(term.to_string(), |id| format!("{term} {id}"))
+    };
+    match C::from_stored(stored) {
+        change if l == Language::English => change.to_string(),
+        C::Element { element, action: ChangeAction::Created } => format!("se creó {}", name(&element)),
+        C::Element { element, action: ChangeAction::Removed } => format!("se eliminó {}", name(&element)),
+        C::Element { element, action: ChangeAction::Moved } => format!("se reordenó {}", name(&element)),
+        C::Modified { element, attributes } => format!("{}: {attributes}", name(&element)),
+        C::Pair { owner, name, value: None } => {
+            format!("{}se eliminó {name}", owner.map(|owner| owner + ": ").unwrap_or_default())
+        }
+        C::More(count) => format!("y {count} más"),
+        change @ (C::Pair { .. } | C::Other(_)) => change.to_string(),
+    }
+}
+
+fn membership(l: Language, node: &str, change: Change, noticed_after_ms: Option<u64>) -> String {
     match change {
-        Change::Started => say!(l, "The cluster was started on {node}.", "El clúster arrancó en {node}."),
-        Change::Stopped => say!(l, "The cluster was stopped on {node}.", "El clúster se paró en {node}."),
-        Change::Joined => say!(l, "{node} joined.", "{node} se unió."),
+        Change::Started => say!(l, "The cluster was started on {node}.", "Se inició el clúster en {node}."),
+        Change::Stopped => say!(l, "The cluster was stopped on {node}.", "Se detuvo el clúster en {node}."),
+        Change::Joined => say!(l, "{node} joined the cluster.", "{node} se unió al clúster."),
+        Change::Left => say!(l, "{node} left the cluster.", "{node} abandonó el clúster."),
         Change::Crashed => say!(
             l,
             "Pacemaker exited unexpectedly on {node}.",
             "Pacemaker terminó inesperadamente en {node}."
         ),
-        Change::Left => say!(l, "{node} left.", "{node} se fue."),
         Change::Stalled => say!(
             l,
-            "The other nodes formed a ring without {node}: it stalled, or they restarted.",
-            "Los demás nodos formaron un anillo sin {node}: se detuvo un momento, o ellos se reiniciaron."
+            "The other nodes formed a membership without {node}: it stalled, or they restarted.",
+            "Los demás nodos formaron una membresía sin {node}: se bloqueó, o ellos se reiniciaron."
         ),
-        Change::Lost => match noticed_after_ms.map(event_log::seconds) {
-            Some(after) => {
-                say!(l, "{node} was lost; noticed after {after}.", "Se perdió {node}; se notó a los {after}.")
-            }
+        Change::Lost => match noticed_after_ms.map(duration) {
+            Some(after) => say!(
+                l,
+                "{node} was lost; detected after {after}.",
+                "Se perdió {node}; se detectó tras {after}."
+            ),
             None => say!(l, "{node} was lost.", "Se perdió {node}."),
         },
     }
@@ -331,28 +380,44 @@ fn became(l: Language, node: &str, change: Change, noticed_after_ms: Option<u64>
 mod tests {
     use super::*;
 
-    fn location(node: Option<&str>, rule: Option<&str>, score: &str) -> Constraint {
-        let resource = Member { id: "web".into(), word: String::new() };
-        let kind =
-            Kind::Location { resource, node: node.map(str::to_string), rule: rule.map(str::to_string) };
-        Constraint { id: "l".into(), kind, score: score.into(), is_left_over: false }
+    fn member(id: &str, word: &str) -> Member {
+        Member { id: id.into(), word: word.into() }
+    }
+
+    fn text(l: Language, kind: Kind, score: &str) -> String {
+        constraint(
+            l,
+            &Constraint {
+                id: "c".into(),
+                kind,
+                score: score.into(),
+                order_kind: String::new(),
+                is_left_over: false,
+            },
+        )
     }
 
     #[test]
     fn constraints_as_sentences() {
-        let say = |one: Constraint| constraint(Language::English, &one);
-        assert_eq!(say(location(Some("n1"), None, "INFINITY")), "web prefers n1.");
-        assert_eq!(say(location(Some("n1"), None, "-INFINITY")), "web never runs on n1.");
-        assert_eq!(say(location(Some("n1"), None, "-50")), "web avoids n1 (weight 50).");
+        let location = |node: Option<&str>, score| {
+            let kind = Kind::Location {
+                resource: member("web", ""),
+                node: node.map(str::to_string),
+                rule: Some("rack eq b".into()),
+            };
+            text(Language::English, kind, score)
+        };
+        assert_eq!(location(Some("n1"), "INFINITY"), "web prefers n1.");
+        assert_eq!(location(Some("n1"), "-INFINITY"), "web never runs on n1.");
+        assert_eq!(location(Some("n1"), "-50"), "web avoids n1.");
+        assert_eq!(location(None, "7"), "web prefers nodes where rack eq b.");
+        let with = || Kind::Colocation { resource: member("web", ""), with: member("db", "Promoted") };
+        assert_eq!(text(Language::English, with(), "INFINITY"), "web runs with the promoted instance of db.");
         assert_eq!(
-            say(location(None, Some("rack eq b"), "7")),
-            "web prefers nodes where rack eq b (weight 7)."
+            text(Language::Spanish, with(), "INFINITY"),
+            "web se ejecuta junto a la instancia promovida de db."
         );
-        let promoted = Member { id: "db".into(), word: "Promoted".into() };
-        let with =
-            Kind::Colocation { resource: Member { id: "ip".into(), word: String::new() }, with: promoted };
-        let together =
-            Constraint { id: "c".into(), kind: with, score: "INFINITY".into(), is_left_over: false };
-        assert_eq!(constraint(Language::Spanish, &together), "ip solo funciona donde funciona promovido db.");
+        let order = Kind::Order { first: member("a", "stop"), then: member("b", ""), is_optional: false };
+        assert_eq!(text(Language::English, order, ""), "Stop a, then stop b.");
     }
 }

@@ -32,6 +32,10 @@ fn running() -> ClusterState {
     ClusterState::Running(Arc::new(Running { snapshot, cib }))
 }
 
+fn current(snapshot: &Snapshot) -> Vec<(String, String)> {
+    snapshot.resource("ip").unwrap().options.clone()
+}
+
 fn viewer(rights: Rights) -> Viewer {
     Viewer {
         user: EVIL.replace("&lt;", "<").replace("&gt;", ">"),
@@ -58,6 +62,7 @@ fn viewer(rights: Rights) -> Viewer {
             ..OtherCluster::default()
         }]),
         jobs: Arc::new([job()]),
+        details: Details::None,
     }
 }
 
@@ -72,18 +77,134 @@ fn job() -> Job {
     job
 }
 
-const ALL: Rights = Rights { write: true, grant: true, full: true };
+const ALL: Rights = Rights { write: true, grant: true, full: true, reads_whole_cib: true };
+
+/// When the node is lost in the event log of [`details`].
+const FAILOVER_MS: i64 = 503_000;
+
+/// What pcsd loads for a view, with names and values that would be markup if they were not escaped.
+fn details(view: &View) -> Details {
+    let ClusterState::Running(running) = running() else { panic!() };
+    let old =
+        Document::parse(&running.cib.to_text().replace("10.0.0.1", EVIL).replace("hidden", "old-hidden"))
+            .unwrap();
+    let revision = || Revision::new("1", &running.cib, Some(900), Some(("0", &old)));
+    let log = r#"{"at_ms":100000,"event":"operation","resource":"ip","operation":"start","node":"<script>","took_ms":20,"failure":null}
+        {"at_ms":200000,"event":"changed","user":"<script>","client":"pcs","node":"n1","changes":["ip: x=<script>"]}
+        {"at_ms":503000,"event":"lost","node":"<script>","noticed_after_ms":3000}
+        {"at_ms":504500,"event":"fenced","node":"<script>","action":"reboot","by":"n1","failure":null}
+        {"at_ms":505000,"event":"operation","resource":"ip","operation":"start","node":"n1","took_ms":100,"failure":null}"#;
+    let entries: Vec<_> = log.lines().filter_map(event_log::Entry::read).collect();
+    match view {
+        View::Events(_) | View::Timeline(_) | View::Failover(_) => {
+            Details::Events(Arc::new(EventLog::new(&entries, Some(&running.snapshot))))
+        }
+        View::Checkpoints(_) => Details::Revisions(Arc::new(Revisions {
+            page: vec![revision()],
+            names: vec![LIVE.into(), "1".into()],
+        })),
+        View::Diff(..) => Details::Diff(Arc::new(Diff::new([revision(), revision()], &running.cib, &old))),
+        View::Log(..) => Details::NodeLog(Arc::new(NodeLog {
+            source: "<script>".into(),
+            lines: vec!["error: <script>".into()],
+        })),
+        _ => Details::None,
+    }
+}
+
+/// The text of the view at this URL, for a user with all permissions.
+fn text(address: &str) -> String {
+    let view = View::at(address).unwrap();
+    let page = document(&running(), &view, &Viewer { details: details(&view), ..viewer(ALL) }, None, None);
+    let main = page.split_once("<main").unwrap().1;
+    main.split('<')
+        .filter_map(|part| part.split_once('>'))
+        .flat_map(|(_, text)| text.split_whitespace())
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
+#[test]
+fn the_timeline_has_availability_phases_and_gaps() {
+    let timeline = text("/manage/timeline?show=hour");
+    // Up from 100 s to 1,001 s, except between 500 s and 505 s.
+    for part in [
+        "99.445% 5.00 s 1 44 min 59 s",
+        "Detection 3.00 s · Fencing 1.50 s · Start 0.10 s",
+        "00:01:40 : before the first entry",
+    ] {
+        assert!(timeline.contains(part), "{part}: {timeline}");
+    }
+    let failover = text("/manage/failover?id=503000");
+    assert!(
+        failover
+            .contains("Detection +0 s 3.00 s Fencing +3.00 s 1.50 s Stop Did not occur Start +4.90 s 0.10 s"),
+        "{failover}"
+    );
+    assert!(text("/manage/failover?id=1").contains("Not found"));
+}
+
+#[test]
+fn lists_are_filtered() {
+    for (address, count) in [
+        ("resources?q=IPADDR2+10.0", "1 of 1"),
+        ("resources?q=hidden", "0 of 1"),
+        ("resources?show=disabled", "0 of 1"),
+        ("resources?on=n2", "0 of 1"),
+        ("constraints?show=location&q=prefers", "1 of 1"),
+        ("constraints?show=order", "0 of 1"),
+        ("event-log?show=error", "1 of 5"),
+        ("event-log?show=warning", "2 of 5"),
+        ("event-log?on=n1&q=started", "1 of 5"),
+        ("event-log?page=4294967295", "5 of 5"),
+    ] {
+        let text = text(&format!("/manage/{address}"));
+        assert!(text.contains(&format!("Filter {count} ")), "{address}: {text}");
+    }
+}
+
+#[test]
+fn settings_list_every_property_with_value_and_default() {
+    let settings = text("/manage/settings");
+    for property in cib_model::properties::PROPERTIES.iter().filter(|one| !one.is_hidden()) {
+        assert!(settings.contains(property.name), "{}", property.name);
+    }
+    assert!(
+        settings.contains("Actions stonith-enabled also fencing-enabled false true Whether"),
+        "{settings}"
+    );
+    assert!(settings.contains("no-quorum-policy stop stop "), "{settings}");
+    assert!(!text("/manage/settings?show=set").contains("no-quorum-policy"));
+}
+
+#[test]
+fn restoring_and_logs_require_full_permission_and_the_whole_cib() {
+    let restore = find("restore").unwrap();
+    assert!(ALL.permit(restore) && ALL.may_read_logs());
+    for rights in [Rights { full: false, ..ALL }, Rights { reads_whole_cib: false, ..ALL }] {
+        assert!(!rights.permit(restore) && !rights.may_read_logs());
+        assert!(!document(&running(), &View::Nodes, &viewer(rights), None, None).contains("/manage/log"));
+    }
+}
 
 fn views() -> Vec<View> {
     let one = |id: &str| [View::Resource(id.into()), View::Node(id.into())];
     let lists = [
         View::Overview,
-        View::Resources,
+        View::Resources(Filter::default()),
+        View::Resources(Filter::search("\"><script>")),
+        View::Graph(Filter::default()),
         View::Nodes,
-        View::Constraints,
+        View::Log("<script>".into(), Filter::default()),
+        View::Constraints(Filter::default()),
+        View::Constraint("l".into()),
         View::Fencing,
-        View::Events,
-        View::Settings,
+        View::Events(Filter::default()),
+        View::Timeline(Filter::default()),
+        View::Failover(FAILOVER_MS),
+        View::Checkpoints(Filter::default()),
+        View::Diff("1".into(), LIVE.into()),
+        View::Settings(Filter::default()),
         View::Access,
         View::Permissions,
         View::Watchdogs,
@@ -112,10 +233,10 @@ fn document(
 }
 
 #[test]
-fn nothing_that_a_user_wrote_becomes_markup() {
+fn user_input_never_becomes_markup() {
     for view in views() {
         for language in [Language::English, Language::Spanish] {
-            let viewer = Viewer { language, ..viewer(ALL) };
+            let viewer = Viewer { language, details: details(&view), ..viewer(ALL) };
             let page = document(&running(), &view, &viewer, None, None);
             assert_eq!(page.matches("<script").count(), 0, "{view:?}: none but our own\n{page}");
             assert!(page.contains(&format!("lang=\"{}\"", language.code())));
@@ -124,9 +245,13 @@ fn nothing_that_a_user_wrote_becomes_markup() {
 }
 
 #[test]
-fn who_may_only_look_has_nothing_to_press() {
+fn a_read_only_user_is_offered_no_changes() {
     for view in views() {
-        let page = document(&running(), &view, &viewer(Rights::default()), None, None);
+        let viewer = Viewer {
+            details: details(&view),
+            ..viewer(Rights { reads_whole_cib: true, ..Rights::default() })
+        };
+        let page = document(&running(), &view, &viewer, None, None);
         let offered: Vec<&str> =
             page.split("do=").skip(1).filter_map(|rest| rest.split(['&', '"']).next()).collect();
         let more: Vec<&&str> = offered
@@ -142,14 +267,18 @@ fn who_may_only_look_has_nothing_to_press() {
 fn secrets_are_not_shown() {
     let page = document(&running(), &View::Resource("ip".into()), &viewer(ALL), None, None);
     assert!(page.contains("10.0.0.1") && !page.contains("hidden<"), "{page}");
+    for view in views() {
+        let text = text(&view.address());
+        assert!(!text.contains("hidden"), "{view:?}: {text}");
+    }
 }
 
 #[test]
-fn a_form_shows_what_would_happen_before_it_does_it() {
+fn a_form_is_previewed_before_it_can_be_applied() {
     let scene = running();
     let ClusterState::Running(running) = &scene else { panic!() };
     let form = Form::parse("resource=ip&node=n2");
-    let mut panel = Panel::new(find("move").unwrap(), form, Some(&running.snapshot));
+    let mut panel = Panel::new(find("move").unwrap(), form, current(&running.snapshot));
     let page =
         |panel: &Panel| document(&scene, &View::Overview, &viewer(ALL), Some(Sheet::Action(panel)), None);
     assert!(!page(&panel).contains("value=\"go\""), "nothing to do before it was looked at");
@@ -162,17 +291,17 @@ fn a_form_shows_what_would_happen_before_it_does_it() {
 }
 
 #[test]
-fn a_property_comes_with_its_values_and_what_they_mean() {
+fn a_property_form_has_choices_and_a_description() {
     let ClusterState::Running(running) = running() else { panic!() };
     let form = Form::parse("name=no-quorum-policy&value=freeze");
-    let mut panel = Panel::new(find("property").unwrap(), form, Some(&running.snapshot));
-    let text = r#"[{"name": "no-quorum-policy", "longdesc": "What a partition does when it has no quorum.", "type": "enum", "default": "stop",
+    let mut panel = Panel::new(find("property").unwrap(), form, current(&running.snapshot));
+    let text = r#"[{"name": "no-quorum-policy", "longdesc": "", "type": "enum", "default": "stop",
         "enum": ["freeze", "stop"]}, {"name": "batch-limit", "shortdesc": "Most actions at once", "type": "integer"}]"#;
     panel.names = serde_json::from_str(text).unwrap();
     let page = |panel: &Panel| {
         document(
             &ClusterState::Running(running.clone()),
-            &View::Settings,
+            &View::Settings(Filter::default()),
             &viewer(ALL),
             Some(Sheet::Action(panel)),
             None,
@@ -182,8 +311,8 @@ fn a_property_comes_with_its_values_and_what_they_mean() {
     for part in [
         "<option value=\"freeze\" selected>freeze</option>",
         "default (stop)",
-        "What a partition does when it has no quorum.",
-        "<option value=\"batch-limit\">Most actions at once</option>",
+        cib_model::properties::purpose("no-quorum-policy"),
+        "<option value=\"batch-limit\">",
     ] {
         assert!(shown.contains(part), "{part}: {shown}");
     }
@@ -193,10 +322,10 @@ fn a_property_comes_with_its_values_and_what_they_mean() {
 }
 
 #[test]
-fn an_option_that_is_as_it_was_is_no_change() {
+fn unchanged_parameters_are_dropped() {
     let ClusterState::Running(running) = running() else { panic!() };
     let update = |fields: &str| {
-        let panel = Panel::new(find("update").unwrap(), Form::parse(fields), Some(&running.snapshot));
+        let panel = Panel::new(find("update").unwrap(), Form::parse(fields), current(&running.snapshot));
         panel.action.command(&panel.form).map(|command| command.text())
     };
     assert!(update("resource=ip&o_ip=10.0.0.1&o_nic=").is_err());
@@ -205,7 +334,7 @@ fn an_option_that_is_as_it_was_is_no_change() {
 }
 
 #[test]
-fn what_somebody_else_changes_leaves_another_fingerprint() {
+fn a_change_alters_the_fingerprint_of_its_object() {
     let cib = |value: &str| {
         let text = format!(
             "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources><primitive id='a' type='{value}'/></resources>\
@@ -232,15 +361,15 @@ fn a_node_without_a_cluster_says_how_to_begin() {
 }
 
 #[test]
-fn who_may_see_nothing_is_not_told_that_it_stands_still() {
+fn a_hidden_cluster_is_not_reported_as_stopped() {
     let hidden = Stopped { cluster_name: "demo".into(), is_hidden: true, ..Stopped::default() };
     let page = document(&ClusterState::Stopped(hidden), &View::Overview, &viewer(ALL), None, None);
     assert!(page.contains("pcs acl user create") && !page.contains("do=node-start"), "{page}");
-    assert!(!page.contains("stopped on") && !page.contains("does not run"), "{page}");
+    assert!(!page.contains("Stopped on") && !page.contains("not running"), "{page}");
 }
 
 #[test]
-fn who_gives_up_a_permission_is_told_before() {
+fn a_user_is_warned_before_giving_up_a_permission() {
     let (scene, viewer) = (running(), viewer(ALL));
     let mut draft =
         Draft { permit: Permit::read(&Form::parse("type=user&name=ana&read=1&grant=1")), ..Draft::default() };
@@ -250,34 +379,35 @@ fn who_gives_up_a_permission_is_told_before() {
     draft.stage = DraftStage::Ready { lost: Vec::new() };
     let harmless = page(&draft);
     assert!(
-        harmless.contains("From then on user ana may see the cluster and give permissions."),
+        harmless.contains("User ana will be allowed to view the cluster and change permissions and ACLs."),
         "{harmless}"
     );
-    assert!(harmless.contains("value=\"go\"") && !harmless.contains("You yourself"), "{harmless}");
+    assert!(harmless.contains("value=\"go\"") && !harmless.contains("You will no longer"), "{harmless}");
     draft.stage = DraftStage::Ready { lost: vec![Right::Full] };
     let page = page(&draft);
     assert!(
-        page.contains("You yourself can no longer do everything") && page.contains("Only hacluster"),
+        page.contains("You will no longer be allowed to perform every operation")
+            && page.contains("Only hacluster"),
         "{page}"
     );
 }
 
 #[test]
-fn permissions_are_for_those_who_may_give_them() {
+fn viewing_permissions_requires_grant() {
     let page = |rights| document(&ClusterState::New, &View::Permissions, &viewer(rights), None, None);
-    assert!(page(ALL).contains("see the cluster and change it"));
+    assert!(page(ALL).contains("view the cluster and modify the cluster"));
     let plain = page(Rights { write: true, ..Rights::default() });
-    assert!(!plain.contains("see the cluster") && !plain.contains("type=user"), "{plain}");
+    assert!(!plain.contains("view the cluster") && !plain.contains("type=user"), "{plain}");
 }
 
 #[test]
-fn what_takes_a_while_says_how_far_each_node_is() {
+fn a_job_shows_the_progress_of_each_node() {
     let page = |view: &View, jobs: Vec<Job>| {
         document(&ClusterState::New, view, &Viewer { jobs: jobs.into(), ..viewer(ALL) }, None, None)
     };
     let view = View::Job("7".into());
     let shown = page(&view, vec![job()]);
-    for part in ["under way for 10 s", "aria-live=\"polite\"", "http-equiv=\"refresh\"", "ok\">runs<"] {
+    for part in ["In progress for 10 s", "aria-live=\"polite\"", "http-equiv=\"refresh\"", "ok\">Started<"] {
         assert!(shown.contains(part), "{part}: {shown}");
     }
     assert!(!shown.contains("data-go"), "there is nothing to see yet");
@@ -286,24 +416,27 @@ fn what_takes_a_while_says_how_far_each_node_is() {
     let mut done = job();
     done.has_ended = true;
     let ended = page(&view, vec![done]);
-    assert!(ended.contains("data-go") && !ended.contains("under way"), "{ended}");
-    assert!(page(&view, Vec::new()).contains("Nothing of this kind"));
+    assert!(ended.contains("data-go") && !ended.contains("In progress"), "{ended}");
+    assert!(page(&view, Vec::new()).contains("No such task"));
 }
 
 #[test]
-fn what_has_to_be_known_before_a_command_is_no_part_of_it() {
+fn the_note_of_a_remedy_is_outside_its_command() {
     let fix = status::Remedy::ConfirmPending("n1".into());
     let shown = components::remedy(Language::Spanish, &fix).into_string();
-    assert_eq!(shown, "<code>pcs stonith confirm n1</code> (solo si ha visto que está apagado)");
+    assert_eq!(shown, "<code>pcs stonith confirm n1</code> (solo si ha comprobado que el nodo está apagado)");
 }
 
 #[test]
-fn a_node_that_is_away_stands_above_every_view() {
-    assert!(document(&running(), &View::Settings, &viewer(ALL), None, None).contains(">1 of 2 nodes away<"));
+fn every_view_reports_offline_nodes() {
+    assert!(
+        document(&running(), &View::Settings(Filter::default()), &viewer(ALL), None, None)
+            .contains(">1 of 2 nodes offline<")
+    );
 }
 
 #[test]
-fn rules_for_sets_and_roles_say_all_that_they_mean() {
+fn set_and_role_constraints_are_described() {
     let set = |id: &str| {
         format!("<resource_set id='{id}'><resource_ref id='a'/><resource_ref id='b'/></resource_set>")
     };
@@ -322,9 +455,50 @@ fn rules_for_sets_and_roles_say_all_that_they_mean() {
         snapshot.constraints.iter().map(|one| phrases::constraint(Language::English, one)).collect();
     let expected = [
         "Each of a and b never runs on n1.",
-        "Each of a and b runs only while the ticket T is here.",
-        "On different nodes (weight 5): a and b.",
-        "promoted db prefers nodes where defined fast (weight 9).",
+        "Each of a and b runs only while ticket T is granted.",
+        "On different nodes: a, b.",
+        "The promoted instance of db prefers nodes where defined fast.",
     ];
     assert_eq!(said, expected);
+}
+
+#[test]
+fn remote_nodes_guest_nodes_and_bundles_are_identified() {
+    let started = |id: &str, provider: &str, kind: &str| {
+        format!(
+            "<lrm_resource id='{id}' class='ocf' provider='{provider}' type='{kind}'><lrm_rsc_op id='{id}_last_0' operation='start' \
+             operation_key='{id}_start_0' interval='0' call-id='5' rc-code='0' op-status='0' transition-key='1:1:0:x' \
+             transition-magic='0:0;1:1:0:x'/></lrm_resource>"
+        )
+    };
+    let text = format!(
+        "<cib crm_feature_set='3.16.1' have-quorum='1' dc-uuid='1'><configuration><crm_config/><nodes><node id='1' uname='n1'/></nodes>\
+         <resources><primitive id='far' class='ocf' provider='pacemaker' type='remote'/><primitive id='vm' class='ocf' \
+         provider='heartbeat' type='VirtualDomain'><meta_attributes id='m'><nvpair id='p' name='remote-node' value='guest'/>\
+         </meta_attributes></primitive><bundle id='cache'><podman image='redis'/></bundle><bundle id='site'><podman image='httpd'/>\
+         <network control-port='3121'/><primitive id='httpd' class='ocf' provider='heartbeat' type='apache'/></bundle></resources>\
+         <constraints/></configuration><status><node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' \
+         expected='member'><lrm id='1'><lrm_resources>{}</lrm_resources></lrm></node_state></status></cib>",
+        [started("vm", "heartbeat", "VirtualDomain"), started("cache-podman-0", "heartbeat", "podman")]
+            .concat()
+    );
+    let cib = Arc::new(Document::parse(&text).unwrap());
+    let snapshot = Snapshot::new(&cib, &Outside::default()).unwrap();
+    let cache = snapshot.resource("cache").unwrap();
+    assert_eq!((cache.state, cache.places[0].node.as_str()), (snapshot::State::Running, "n1"));
+    let state = ClusterState::Running(Arc::new(Running { snapshot, cib }));
+    let page = |view| document(&state, &view, &viewer(ALL), None, None);
+    let nodes = page(View::Nodes);
+    for kind in ["Cluster node, DC", "Remote node", "Guest node on n1", "Replica of bundle site"] {
+        assert!(nodes.contains(kind), "{kind}: {nodes}");
+    }
+    let overview = page(View::Overview);
+    assert!(
+        overview.contains("<span>cache</span><em>Bundle</em>") && !overview.contains("node?id=site-0"),
+        "{overview}"
+    );
+    assert!(
+        !page(View::Node("far".into())).contains("do=node-"),
+        "a remote node does not run the cluster services"
+    );
 }

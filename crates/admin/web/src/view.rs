@@ -6,15 +6,25 @@ use crate::Form;
 pub enum View {
     #[default]
     Overview,
-    Resources,
+    Resources(Filter),
     Resource(String),
+    Graph(Filter),
     Nodes,
     Node(String),
+    /// A log file of this node.
+    Log(String, Filter),
     Daemons,
-    Constraints,
+    Constraints(Filter),
+    Constraint(String),
     Fencing,
-    Events,
-    Settings,
+    Events(Filter),
+    Timeline(Filter),
+    /// The failover that was detected at this Unix time in ms.
+    Failover(i64),
+    Checkpoints(Filter),
+    /// The difference between two checkpoints. Each is a number, or [`LIVE`].
+    Diff(String, String),
+    Settings(Filter),
     Access,
     Permissions,
     Watchdogs,
@@ -26,31 +36,110 @@ pub enum View {
 
 /// The path prefix of all views.
 pub const ROOT: &str = "/manage";
+/// Stands for the current configuration in place of a checkpoint's number, as in pcs.
+pub const LIVE: &str = "live";
+/// Longer filter values are truncated.
+const FILTER_CHARS_MAX: usize = 200;
+
+/// The part of a list that the user has selected. Empty values select everything.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
+pub struct Filter {
+    /// Words that must all occur, in any case.
+    pub text: String,
+    /// The view's main choice, such as a state, a severity or a period.
+    pub show: String,
+    pub node: String,
+    /// Counted from zero.
+    pub page: usize,
+}
+
+impl Filter {
+    pub fn search(text: &str) -> Filter {
+        Filter { text: text.into(), ..Filter::default() }
+    }
+
+    /// The names differ from those of the fields of actions, which share the query.
+    fn parse(query: &Form) -> Filter {
+        let text = |name: &str| {
+            query.text(name).chars().take(FILTER_CHARS_MAX).collect::<String>().trim_end().to_string()
+        };
+        let page = query.text("page").parse::<u32>().map_or(0, |page| page.saturating_sub(1) as usize);
+        Filter { text: text("q"), show: text("show"), node: text("on"), page }
+    }
+
+    fn pairs(&self) -> impl Iterator<Item = (&'static str, String)> {
+        let page = if self.page == 0 { String::new() } else { (self.page + 1).to_string() };
+        let all = [
+            ("q", self.text.clone()),
+            ("show", self.show.clone()),
+            ("on", self.node.clone()),
+            ("page", page),
+        ];
+        all.into_iter().filter(|(_, value)| !value.is_empty())
+    }
+
+    pub fn is_empty(&self) -> bool {
+        *self == Filter::default()
+    }
+
+    /// Whether the text contains all words. It is computed only if there are any.
+    pub fn matches<T: AsRef<str>>(&self, text: impl FnOnce() -> T) -> bool {
+        self.text.is_empty() || {
+            let text = text().as_ref().to_lowercase();
+            self.text.to_lowercase().split_whitespace().all(|word| text.contains(word))
+        }
+    }
+
+    pub(crate) fn matches_node(&self, node: &str) -> bool {
+        self.node.is_empty() || self.node == node
+    }
+}
 
 impl View {
     /// Whether the view can change while the CIB stays the same.
     pub fn changes_without_cib(&self) -> bool {
-        matches!(self, View::Clusters | View::Daemons | View::Permissions | View::Watchdogs | View::Job(_))
+        matches!(
+            self,
+            View::Clusters
+                | View::Daemons
+                | View::Permissions
+                | View::Watchdogs
+                | View::Job(_)
+                | View::Timeline(_)
+                | View::Failover(_)
+                | View::Checkpoints(_)
+        )
     }
 
     /// Parses the path after the prefix, and the query. Returns `None` for an unknown view.
     pub fn parse(path: &str, query: &Form) -> Option<View> {
+        let (id, filter) = (query.text("id").to_string(), Filter::parse(query));
         Some(match path.trim_matches('/') {
             "" => View::Overview,
-            "resources" => View::Resources,
-            "resource" => View::Resource(query.text("id").to_string()),
+            "resources" => View::Resources(filter),
+            "resource" => View::Resource(id),
+            "graph" => View::Graph(filter),
             "nodes" => View::Nodes,
-            "node" => View::Node(query.text("id").to_string()),
+            "node" => View::Node(id),
+            "log" => View::Log(id, filter),
             "daemons" => View::Daemons,
-            "rules" => View::Constraints,
+            // `rules` and `story` are the paths of earlier releases. `events` is taken by the stream of states.
+            "constraints" | "rules" => View::Constraints(filter),
+            "event-log" | "story" => View::Events(filter),
+            "constraint" => View::Constraint(id),
             "fencing" => View::Fencing,
-            "story" => View::Events,
-            "settings" => View::Settings,
+            "timeline" => View::Timeline(filter),
+            "failover" => View::Failover(id.parse().unwrap_or_default()),
+            "checkpoints" => View::Checkpoints(filter),
+            "diff" => {
+                View::Diff(query.text("from").into(), query.optional("to").unwrap_or_else(|| LIVE.into()))
+            }
+            "settings" => View::Settings(filter),
             "access" => View::Access,
             "permissions" => View::Permissions,
             "watchdogs" => View::Watchdogs,
             "clusters" => View::Clusters,
-            "work" => View::Job(query.text("id").to_string()),
+            "work" => View::Job(id),
             _ => return None,
         })
     }
@@ -61,23 +150,55 @@ impl View {
         View::parse(path.strip_prefix(ROOT)?, &Form::parse(query))
     }
 
-    fn place(&self) -> (&'static str, Option<&str>) {
+    /// The path after the prefix.
+    pub(crate) fn path(&self) -> &'static str {
         match self {
-            View::Overview => ("", None),
-            View::Resources => ("/resources", None),
-            View::Resource(id) => ("/resource", Some(id)),
-            View::Nodes => ("/nodes", None),
-            View::Node(name) => ("/node", Some(name)),
-            View::Daemons => ("/daemons", None),
-            View::Constraints => ("/rules", None),
-            View::Fencing => ("/fencing", None),
-            View::Events => ("/story", None),
-            View::Settings => ("/settings", None),
-            View::Access => ("/access", None),
-            View::Permissions => ("/permissions", None),
-            View::Watchdogs => ("/watchdogs", None),
-            View::Clusters => ("/clusters", None),
-            View::Job(id) => ("/work", Some(id)),
+            View::Overview => "",
+            View::Resources(_) => "/resources",
+            View::Resource(_) => "/resource",
+            View::Graph(_) => "/graph",
+            View::Nodes => "/nodes",
+            View::Node(_) => "/node",
+            View::Log(..) => "/log",
+            View::Daemons => "/daemons",
+            View::Constraints(_) => "/constraints",
+            View::Constraint(_) => "/constraint",
+            View::Fencing => "/fencing",
+            View::Events(_) => "/event-log",
+            View::Timeline(_) => "/timeline",
+            View::Failover(_) => "/failover",
+            View::Checkpoints(_) => "/checkpoints",
+            View::Diff(..) => "/diff",
+            View::Settings(_) => "/settings",
+            View::Access => "/access",
+            View::Permissions => "/permissions",
+            View::Watchdogs => "/watchdogs",
+            View::Clusters => "/clusters",
+            View::Job(_) => "/work",
+        }
+    }
+
+    /// The URL without a query, as the target of a form.
+    pub(crate) fn action(&self) -> String {
+        format!("{ROOT}{}", self.path())
+    }
+
+    fn query(&self) -> Vec<(&'static str, String)> {
+        match self {
+            View::Resource(id) | View::Node(id) | View::Constraint(id) | View::Job(id) => {
+                vec![("id", id.clone())]
+            }
+            View::Failover(at_ms) => vec![("id", at_ms.to_string())],
+            View::Log(node, filter) => [("id", node.clone())].into_iter().chain(filter.pairs()).collect(),
+            View::Diff(from, to) => vec![("from", from.clone()), ("to", to.clone())],
+            View::Resources(filter)
+            | View::Graph(filter)
+            | View::Constraints(filter)
+            | View::Events(filter)
+            | View::Timeline(filter)
+            | View::Checkpoints(filter)
+            | View::Settings(filter) => filter.pairs().collect(),
+            _ => Vec::new(),
         }
     }
 
@@ -87,22 +208,28 @@ impl View {
 
     /// The URL with additional query parameters.
     pub fn with(&self, more: &[(&str, &str)]) -> String {
-        let (path, id) = self.place();
-        let mut query = form_urlencoded::Serializer::new(String::new());
-        query.extend_pairs(id.map(|id| ("id", id)));
-        query.extend_pairs(more);
-        let query = query.finish();
+        let query = form_urlencoded::Serializer::new(String::new())
+            .extend_pairs(self.query())
+            .extend_pairs(more)
+            .finish();
         let mark = if query.is_empty() { "" } else { "?" };
-        format!("{ROOT}{path}{mark}{query}")
+        format!("{}{mark}{query}", self.action())
     }
 
-    /// The navigation entry to which the view belongs.
+    /// The entry of the main navigation to which the view belongs.
     pub(crate) fn navigation_entry(&self) -> View {
+        let all = Filter::default();
         match self {
-            View::Resource(_) => View::Resources,
-            View::Node(_) | View::Daemons => View::Nodes,
-            View::Access | View::Permissions => View::Settings,
+            View::Resources(_) | View::Resource(_) | View::Graph(_) => View::Resources(all),
+            View::Node(_) | View::Log(..) | View::Daemons => View::Nodes,
+            View::Constraints(_) | View::Constraint(_) => View::Constraints(all),
             View::Watchdogs => View::Fencing,
+            View::Events(_)
+            | View::Timeline(_)
+            | View::Failover(_)
+            | View::Checkpoints(_)
+            | View::Diff(..) => View::Events(all),
+            View::Settings(_) | View::Access | View::Permissions | View::Clusters => View::Settings(all),
             other => other.clone(),
         }
     }
@@ -113,18 +240,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_leads_to_its_view() {
+    fn a_view_is_parsed_from_its_address() {
+        let filter = Filter { text: "a&b c".into(), show: "error".into(), node: "n1".into(), page: 2 };
         let all = [
             View::Overview,
             View::Resource("a b&c=d/é".into()),
             View::Node("n1".into()),
             View::Job("7".into()),
+            View::Events(filter.clone()),
+            View::Log("n2".into(), filter),
+            View::Failover(17),
+            View::Diff("3".into(), LIVE.into()),
         ];
         for view in all {
-            let address = view.with(&[("do", "x")]);
+            let address = view.with(&[("do", "x"), ("node", "n9")]);
             assert_eq!(View::at(&address), Some(view), "{address}");
         }
         assert_eq!(View::at("/manage/other"), None);
         assert_eq!(View::at("https://elsewhere/manage"), None);
+    }
+
+    #[test]
+    fn the_paths_of_earlier_releases_work() {
+        assert_eq!(View::at("/manage/rules"), Some(View::Constraints(Filter::default())));
+        assert_eq!(View::at("/manage/story"), Some(View::Events(Filter::default())));
     }
 }

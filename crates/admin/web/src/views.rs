@@ -1,79 +1,91 @@
 //! The views, one file each.
 
 mod access;
+mod checkpoints;
 mod clusters;
 mod constraints;
 mod daemons;
+mod events;
+mod failover;
 mod fencing;
+mod graph;
 mod job;
+mod log;
 mod nodes;
 mod overview;
 mod resource;
+mod resources;
 mod settings;
 mod start;
+mod timeline;
 mod watchdogs;
 
 use maud::{Markup, html};
 
-use crate::{Running, View, Viewer, components, permits};
+use crate::{ClusterState, Details, View, Viewer, permits};
 
-pub(crate) use clusters::render as clusters;
-pub(crate) use daemons::render as daemons;
-pub(crate) use job::{notices, render as job};
-pub(crate) use start::{new, stopped};
-pub(crate) use watchdogs::render as watchdogs;
+pub(crate) use job::notices;
 
-/// The most events in the event log view.
-const EVENTS_MAX: usize = 200;
+pub(crate) fn render(state: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
+    use ClusterState::Running;
+    match (view, state) {
+        // These views do not need a running cluster.
+        (View::Clusters, _) => clusters::render(view, viewer),
+        (View::Daemons, _) => daemons::render(view, viewer),
+        (View::Permissions, _) => permits::list(viewer),
+        (View::Watchdogs, _) => watchdogs::render(view, viewer),
+        (View::Job(id), _) => job::render(id, viewer),
+        (View::Log(node, filter), _) => log::render(node, filter, view, viewer),
+        (_, ClusterState::Stopped(stopped)) => start::stopped(stopped, view, viewer),
+        (_, ClusterState::New) => start::new(view, viewer),
 
-pub(crate) fn render(running: &Running, view: &View, viewer: &Viewer) -> Markup {
-    let snapshot = &running.snapshot;
-    match view {
-        View::Overview => overview::render(snapshot, view, viewer),
-        View::Resources => resource::list(snapshot, view, viewer),
-        View::Resource(id) => resource::one(running, id, view, viewer),
-        View::Nodes => nodes::list(snapshot, view, viewer),
-        View::Node(name) => nodes::one(snapshot, name, view, viewer),
-        View::Constraints => constraints::render(snapshot, view, viewer),
-        View::Fencing => fencing::render(snapshot, view, viewer),
-        View::Events => event_list(running, viewer),
-        View::Settings => settings::render(snapshot, view, viewer),
-        View::Access => access::render(snapshot, view, viewer),
-        View::Permissions => permits::list(viewer),
-        View::Watchdogs => watchdogs::render(view, viewer),
-        View::Daemons => daemons::render(view, viewer),
-        View::Clusters => clusters::render(viewer),
-        View::Job(id) => job::render(id, viewer),
-    }
-}
-
-fn event_list(running: &Running, viewer: &Viewer) -> Markup {
-    let l = viewer.language;
-    let events: Vec<_> = running.snapshot.events.iter().take(EVENTS_MAX).collect();
-    let change = &running.snapshot.change;
-    html! {
-        h1 { (l.say("Story", "Historia")) }
-        p.soft {
-            (l.say(
-                "What happened, and who changed what, as this node has kept it. All of it: relevo events.",
-                "Lo que pasó y quién cambió qué, como lo ha guardado este nodo. Todo: relevo events.",
-            ))
-            @if !change.time.is_empty() {
-                " " (l.say("Last change of the configuration:", "Último cambio de la configuración:")) " " (change.time)
-                @if !change.user.is_empty() { ", " (change.user) " (" (change.client) ", " (change.node) ")" }
-                "."
-            }
+        (View::Overview, Running(running)) => overview::render(&running.snapshot, view, viewer),
+        (View::Resources(filter), Running(running)) => {
+            resources::render(&running.snapshot, filter, view, viewer)
         }
-        section.panel { (components::event_list(viewer, &events)) }
+        (View::Resource(id), Running(running)) => resource::render(running, id, view, viewer),
+        (View::Graph(filter), Running(running)) => graph::render(running, filter, view, viewer),
+        (View::Nodes, Running(running)) => nodes::list(&running.snapshot, view, viewer),
+        (View::Node(name), Running(running)) => nodes::one(&running.snapshot, name, view, viewer),
+        (View::Constraints(filter), Running(running)) => {
+            constraints::list(&running.snapshot, filter, view, viewer)
+        }
+        (View::Constraint(id), Running(running)) => constraints::one(running, id, view, viewer),
+        (View::Fencing, Running(running)) => fencing::render(&running.snapshot, view, viewer),
+        (View::Events(filter), Running(running)) => events::render(&running.snapshot, filter, view, viewer),
+        (View::Timeline(filter), Running(running)) => {
+            timeline::render(&running.snapshot, filter, view, viewer)
+        }
+        (View::Failover(at_ms), Running(_)) => failover::render(*at_ms, view, viewer),
+        (View::Checkpoints(filter), Running(_)) => checkpoints::list(filter, view, viewer),
+        (View::Diff(..), Running(_)) => checkpoints::diff(view, viewer),
+        (View::Settings(filter), Running(running)) => settings::render(running, filter, view, viewer),
+        (View::Access, Running(running)) => access::render(&running.snapshot, view, viewer),
     }
 }
 
 /// The page for an object that does not exist.
-pub(crate) fn missing(viewer: &Viewer, what: &str, back: &View) -> Markup {
+fn missing(viewer: &Viewer, what: &str, back: &View) -> Markup {
     let l = viewer.language;
     html! {
         h1 { (what) }
-        p { (l.say("The cluster has nothing of this name (any more).", "El clúster no tiene (ya) nada con este nombre.")) }
-        p { a.a href=(back.address()) { (l.say("Show all", "Ver todo")) } }
+        p { (l.say("Not found. It may have been deleted.", "No se ha encontrado. Puede que se haya eliminado.")) }
+        p { a.a href=(back.address()) { (l.say("Back to the list", "Volver a la lista")) } }
+    }
+}
+
+/// Explains why a view lacks its [`Details`].
+fn unavailable(viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    html! {
+        section.panel {
+            @match &viewer.details {
+                Details::Failed(reason) => p.bad { (l.say("The data cannot be read: ", "No se pueden leer los datos: ")) (reason) },
+                _ => p { (l.say(
+                    "ACLs cannot filter historical data, so this view requires read access to the whole CIB: a role that may read /cib, and no deny permission.",
+                    "Las ACL no pueden filtrar los datos históricos, por lo que esta vista requiere acceso de lectura a toda la CIB: un rol que pueda leer /cib y ningún permiso deny.",
+                )) },
+            }
+        }
     }
 }

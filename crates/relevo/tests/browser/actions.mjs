@@ -1,4 +1,4 @@
-// The actions of the page, on a cluster with CLUSTER_IP: each is done, and what it says would happen is what happens. Those that cut
+// Runs the actions of the web UI on a cluster with CLUSTER_IP, and checks their previews and results. Those that cut
 // power, add or remove nodes, or concern the whole cluster are in whole.mjs.
 
 import { PASSWORD, act, check, start, visitor } from "./browser.mjs";
@@ -11,7 +11,7 @@ const [one, two] = ["nodo1.example.com", "nodo2.example.com"];
 const resource = (id) => `/manage/resource?id=${id}`;
 const node = (name) => `/manage/node?id=${name}`;
 const done = new Set();
-// All faults are told at once: one run takes a minute.
+// All failures are reported together, because one run takes a minute.
 const wrong = [];
 
 async function does(path, action, fields, expected) {
@@ -24,40 +24,44 @@ async function does(path, action, fields, expected) {
   }
 }
 
-// Where something is, as the page shows it once the cluster has come to rest.
+// Waits until a view shows the text.
 async function sees(path, text) {
   await open(path);
   await page.locator("main").getByText(text).first().waitFor().catch(() => wrong.push(`${path} does not show "${text}"`));
 }
 
 await does("/manage/resources", "create", { id: "WEB", agent: "ocf:pacemaker:Dummy" }, /WEB starts on nodo/);
-await sees(resource("WEB"), "running");
+await sees(resource("WEB"), /^Started$/);
 await does(resource("WEB"), "disable", {}, /WEB stops on/);
-await sees(resource("WEB"), "switched off");
+await sees(resource("WEB"), /^Disabled$/);
 await does(resource("WEB"), "enable", {}, /WEB starts on/);
-await sees(resource("WEB"), "running");
+await sees(resource("WEB"), /^Started$/);
 await does(resource("WEB"), "together", { other: "CLUSTER_IP", score: "INFINITY" });
 await does(resource("WEB"), "after", { other: "CLUSTER_IP" });
-await sees("/manage/rules", "WEB runs only where CLUSTER_IP runs.");
+await sees("/manage/constraints", "WEB runs with CLUSTER_IP.");
 await does(resource("CLUSTER_IP"), "move", { node: two });
-await sees("/manage", "clients reach 172.31.0.100 on nodo2");
+await sees("/manage", "Virtual IP 172.31.0.100 on nodo2");
 await does(node(two), "standby", {}, /CLUSTER_IP moves from nodo2.example.com to nodo1.example.com/);
-await sees("/manage", "clients reach 172.31.0.100 on nodo1");
+await sees("/manage", "Virtual IP 172.31.0.100 on nodo1");
 await does(node(two), "unstandby", {});
 await does(resource("CLUSTER_IP"), "ban", { node: one }, /CLUSTER_IP moves/);
-await sees("/manage", "is banned from nodo1.example.com by a constraint from a manual move or ban");
+await sees("/manage", "pcs resource clear CLUSTER_IP");
 await does(resource("CLUSTER_IP"), "clear", {});
+await does("/manage", "silence", {});
+check((await page.getByRole("link", { name: "Configure fencing" }).count()) === 0, "the silenced warning is still shown");
+await does("/manage/settings", "unsilence", {});
+await sees("/manage", "Configure fencing");
 await does(resource("CLUSTER_IP"), "prefer", { node: one, score: "50" });
 await does(resource("CLUSTER_IP"), "avoid", { node: two, score: "10" });
-await sees("/manage/rules", "CLUSTER_IP prefers nodo1.example.com (weight 50).");
-await does("/manage/rules", "location-rule", { resource: "WEB", score: "5", rule: "rack eq b" });
-await does("/manage/rules", "ticket", { resource: "WEB", ticket: "T" });
-await does("/manage/rules", "rule-delete", {});
+await sees("/manage/constraints", "CLUSTER_IP prefers nodo1.example.com.");
+await does("/manage/constraints", "location-rule", { resource: "WEB", score: "5", rule: "rack eq b" });
+await does("/manage/constraints", "ticket", { resource: "WEB", ticket: "T" });
+await does("/manage/constraints", "rule-delete", {});
 await does(resource("CLUSTER_IP"), "update", { o_lvs_support: "false" });
 await sees(resource("CLUSTER_IP"), "lvs_support");
 await does(resource("WEB"), "meta", { name: "priority", value: "7" });
 await does(resource("WEB"), "unmanage", {});
-await sees(resource("WEB"), "not managed");
+await sees(resource("WEB"), /^Unmanaged$/);
 await does(resource("WEB"), "manage", {});
 await does(resource("WEB"), "refresh", {});
 await does(resource("CLUSTER_IP"), "restart", {}, /CLUSTER_IP/);
@@ -72,7 +76,7 @@ await does(resource("EXTRA-clone"), "unclone", {});
 await does(resource("EXTRA"), "delete", {}, /EXTRA stops/);
 await does("/manage/resources", "create", { id: "DB", agent: "ocf:pacemaker:Stateful" });
 await does(resource("DB"), "promotable", {});
-await sees(resource("DB"), "promoted");
+await sees(resource("DB"), /^Promoted:/);
 await does(resource("DB-clone"), "delete", {}, /DB stops/);
 await does(node(one), "maintenance", {});
 await sees(node(one), "maintenance");
@@ -100,26 +104,26 @@ await does(resource("power"), "device-update", { o_pcmk_host_list: `${one} ${two
 await does("/manage/fencing", "level-add", { level: "1", node: two, devices: "power" });
 await does("/manage/fencing", "level-remove", {});
 await does(resource("power"), "device-delete", { force: "yes" });
-// The test has spoilt this node's tokens.
-await sees("/manage/daemons", "does not accept this node");
+// The test has invalidated this node's tokens.
+await sees("/manage/daemons", "this node is not authenticated to it");
 await does("/manage/daemons", "auth", { password: PASSWORD });
 await does(node(two), "node-stop", {});
 await sees(node(two), "offline");
-await sees("/manage/daemons", /corosync starts with the machine\s*stopped/);
+await sees("/manage/daemons", /corosync enabled at boot\s*Stopped/);
 await does(node(two), "node-start", {});
 await sees(node(two), "online");
 await does("/manage/nodes", "disable-all", {});
 await does("/manage/nodes", "enable-all", {});
 await does("/manage/resources", "create", { id: "ONE", agent: "ocf:pacemaker:Dummy" });
 await does("/manage/resources", "create", { id: "TWO", agent: "ocf:pacemaker:Dummy" });
-await does("/manage/rules", "order-set", { resources: "ONE TWO" });
-await does("/manage/rules", "together-set", { resources: "ONE TWO" });
-await does("/manage/rules", "ticket-set", { resources: "ONE TWO", ticket: "S" }, /TWO stops/);
+await does("/manage/constraints", "order-set", { resources: "ONE TWO" });
+await does("/manage/constraints", "together-set", { resources: "ONE TWO" });
+await does("/manage/constraints", "ticket-set", { resources: "ONE TWO", ticket: "S" }, /TWO stops/);
 await sees("/manage", "is not granted");
 await inspect(page, "not-running", true);
 await does(resource("WEB"), "delete", {});
 
-// Who may do what: what would change is said before it does.
+// A change of permissions has a preview.
 async function permit(control, name, rights, expected) {
   await open("/manage/permissions");
   await page.getByRole("link", { name: control }).click();
@@ -132,25 +136,25 @@ async function permit(control, name, rights, expected) {
   await panel.locator("button[value=go]").click();
   await page.locator("#told .notice.ok").waitFor();
 }
-await permit("Add a user or a group", "ana", ["read", "grant"], "From then on user ana may see the cluster and give permissions.");
-await permit("Change user ana", "", ["read"], "user ana may no longer give permissions.");
-await sees("/manage/permissions", "user ana may see the cluster");
-await permit("Add a user or a group", "eva", ["write"], "From then on user eva may change it.");
-await permit("Change user eva", "", [], "The entry leaves the list.");
+await permit("Add user or group", "ana", ["read", "grant"], "User ana will be allowed to view the cluster and change permissions and ACLs.");
+await permit("Edit User ana", "", ["read"], "User ana will no longer be allowed to change permissions and ACLs.");
+await sees("/manage/permissions", "User ana: read");
+await permit("Add user or group", "eva", ["write"], "User eva will be allowed to modify the cluster.");
+await permit("Edit User eva", "", [], "The entry will be removed.");
 
-// A question changes nothing and has no button that does.
+// A simulation has no button that applies it.
 await open(`${node(one)}&do=down&node=${one}`);
 await page.locator(".effects li").first().waitFor();
 check((await page.locator("button[value=go]").count()) === 0, "a question must not do anything");
 
-// What pcs refuses is said, and nothing happens.
+// A refusal is shown.
 await open("/manage/resources?do=create&agent=ocf:heartbeat:IPaddr2&id=CLUSTER_IP");
 await page.fill("[name=o_ip]", "172.31.0.101");
 await page.click("button[value=look]");
 await page.getByText("'CLUSTER_IP' already exists").waitFor();
 await inspect(page, "refused");
 
-// Two people change the same thing: the second one sees it, and decides.
+// A concurrent change of the same object is detected.
 const other = await visitor(browser, "nodo2.example.com");
 await open(`${resource("CLUSTER_IP")}&do=update&resource=CLUSTER_IP`);
 await page.fill("[name=o_ip]", "172.31.0.100");
@@ -160,15 +164,15 @@ await page.click("button[value=look]");
 await page.locator("button[value=go]").waitFor();
 await act(other, resource("CLUSTER_IP"), "update", { o_arp_count: "3" });
 await page.click("button[value=go]");
-await page.getByText("Meanwhile somebody has changed this").waitFor();
+await page.getByText("The configuration was changed in the meantime").waitFor();
 await inspect(page, "overtaken");
 
-// What is gone while its form is open is not asked for again.
+// So is its deletion while the form is open.
 await act(visit, "/manage/resources", "create", { id: "SHORT", agent: "ocf:pacemaker:Dummy" });
 await open(`${resource("SHORT")}&do=disable&resource=SHORT`);
 await act(other, resource("SHORT"), "delete", {});
 await page.click("button[value=go]");
-await page.getByText("SHORT is not there any more").waitFor();
+await page.getByText("SHORT no longer exists").waitFor();
 await inspect(page, "gone");
 
 wrong.push(...visit.faults);

@@ -1,26 +1,26 @@
-// What all tests in a browser use. The page is used as a person does: controls are pressed, forms filled in.
+// Helpers for the browser tests, which operate the web UI through its controls.
 
 import { chromium } from "playwright-core";
 import { inspect } from "./inspect.mjs";
 
 export const PASSWORD = process.env.PASSWORD;
-const PATIENCE_MS = Number(process.env.PATIENCE_MS ?? 30_000);
+const TIMEOUT_MS = Number(process.env.TIMEOUT_MS ?? 30_000);
 
 export function check(holds, text) {
   if (!holds) throw new Error(text);
 }
 
 export async function start() {
-  // Without these the browser asks its makers' hosts for news.
+  // Without these options, the browser contacts its vendor.
   const args = ["--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"];
   return chromium.launch({ executablePath: process.env.CHROMIUM, args });
 }
 
-// A person at a browser, logged in at a node.
+// A browser session, logged in at a node.
 export async function visitor(browser, node, options = {}) {
   const context = await browser.newContext({ ignoreHTTPSErrors: true, viewport: { width: 1280, height: 900 }, locale: "en-US", ...options });
   const page = await context.newPage();
-  page.setDefaultTimeout(PATIENCE_MS);
+  page.setDefaultTimeout(TIMEOUT_MS);
   const faults = [];
   page.on("pageerror", (error) => faults.push(error.message));
   page.on("console", (message) => message.text().includes("Content Security Policy") && faults.push(message.text()));
@@ -34,10 +34,10 @@ export async function visitor(browser, node, options = {}) {
   return { page, open, faults, root };
 }
 
-// Presses the control of an action, fills in its form, looks what would happen, does it, and waits for the word that it is done.
+// Opens the form of an action, fills it in, previews and applies it, and waits for success. Returns the predicted effects.
 export async function act({ page, open }, path, action, fields = {}, name) {
   await open(path);
-  // The control that asks for everything, or else the first one that is about something.
+  // Prefer the control without a preselected object.
   const general = name ? page.getByRole("link", { name }) : page.locator(`a[href$="do=${action}"]`);
   const control = ((await general.count()) > 0 ? general : page.locator(`a[href*="do=${action}&"]`)).first();
   await control.waitFor({ state: "attached" });
@@ -59,7 +59,7 @@ export async function act({ page, open }, path, action, fields = {}, name) {
   const go = panel.locator("button[value=go]");
   // Without fields the form is its own preview.
   if ((await look.count()) > 0) await inspect(page, `${action}-1-form`);
-  // The settings of an agent come when the agent is chosen.
+  // An agent's parameters appear once the agent is chosen.
   for (let turns = 0; turns < 3 && (await look.count()) > 0; turns++) {
     await Promise.all([page.waitForEvent("domcontentloaded"), look.click()]);
     await fill();
@@ -68,7 +68,7 @@ export async function act({ page, open }, path, action, fields = {}, name) {
   const force = panel.locator("[name=force]");
   await go.or(force).first().waitFor();
   if (fields.force) {
-    // Some refusals come only when it is done.
+    // Some refusals occur only when the action is applied.
     if ((await force.count()) === 0) await go.click();
     await force.check();
   }

@@ -1,18 +1,17 @@
-// Looks at a page as it is now through the eyes of all: axe-core speaks for those who hear it or see little, by day and by night, and
-// nothing may be wider than a phone, a desk or a wall.
+// Checks the current page with axe-core, in light and dark mode, and checks that it fits three screen widths.
 
 import { mkdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 
 const SHOTS = process.env.SHOTS;
-// Width and scheme. There are many states: each is seen in one of these ways, the next one in the next, or all of them in all.
+// Width and colour scheme. To save time, successive pages are checked in successive variants, unless all are requested.
 const WAYS = [[390, "light"], [1280, "dark"], [1920, "light"], [390, "dark"], [1280, "light"], [1920, "dark"]];
 const IN_ALL_WAYS = process.env.LOOK === "all";
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const wrong = [];
 const seen = new Set();
 
-// Each state once: the same form comes in many tests.
+// Each page is checked once, although the same form occurs in many tests.
 export async function inspect(page, name, inAllWays = IN_ALL_WAYS) {
   if (seen.has(name)) return;
   seen.add(name);
@@ -24,7 +23,7 @@ export async function inspect(page, name, inAllWays = IN_ALL_WAYS) {
     const part = way === own ? "document" : 'document.querySelector("section#panel") ?? document';
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ width, height: before.height });
-    // The policy of the page keeps strangers' scripts out; this one comes by way of the browser's own tools.
+    // The Content-Security-Policy forbids a script element, so axe-core is injected through the DevTools protocol.
     if (!(await page.evaluate("'axe' in window"))) await page.evaluate(`{ ${axe} }; null`);
     const found = await page.evaluate(`axe.run(${part}, { resultTypes: ["violations"] })`);
     const where = `${name} ${width} ${colorScheme}`;
@@ -42,7 +41,7 @@ export async function inspect(page, name, inAllWays = IN_ALL_WAYS) {
   await page.setViewportSize(before);
 }
 
-// To be called in the end: one run tells of all that was found.
+// Call last: reports all findings together.
 export function judge() {
   if (wrong.length > 0) throw new Error(wrong.join("\n"));
 }

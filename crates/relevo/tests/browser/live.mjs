@@ -1,5 +1,5 @@
-// What two people see at two nodes while the active one loses its power. The test behind this one pulls the plug when it reads
-// "ready"; the name of that node is the argument, and that of the other one.
+// Watches the web UI of two nodes while the active one loses power. The test cuts the power when it reads "ready". The arguments are
+// the names of the active and the other node.
 
 import { check, start, visitor } from "./browser.mjs";
 
@@ -7,13 +7,13 @@ const [dying, other] = process.argv.slice(2).map((name) => `${name}.example.com`
 const browser = await start();
 const [there, here] = [await visitor(browser, dying), await visitor(browser, other)];
 for (const { page } of [there, here]) {
-  await page.getByText("live", { exact: true }).waitFor();
+  await page.getByText("Live", { exact: true }).waitFor();
   await page.getByText(`on ${dying}`).first().waitFor();
 }
 console.log("ready");
 // Both clocks are this machine's.
 // This looks with each frame; a locator would look twice a second.
-const isSaid = () => document.getElementById("age").textContent.includes("This node does not answer");
+const isSaid = () => document.getElementById("age").textContent.includes("This node is not responding");
 const silent = there.page.waitForFunction(isSaid).then(() => Date.now());
 const moved = here.page.locator(".clients").getByText(other).waitFor().then(() => Date.now());
 const [silentAt, movedAt] = await Promise.all([silent, moved]);
@@ -22,9 +22,9 @@ const dead = here.page.locator("article.node").filter({ hasText: dying });
 await dead.getByText("offline").waitFor();
 check(await there.page.evaluate("document.body.classList.contains('old')"), "what is old looks old");
 
-// Then the cluster is stopped on the other node, and its daemon is started anew.
+// Then the cluster is stopped on the other node, and its pcsd is restarted.
 console.log("stop");
-await here.page.getByText("The cluster does not run on this node").first().waitFor({ timeout: 5000 });
+await here.page.getByText("The cluster is not running on this node").first().waitFor({ timeout: 5000 });
 console.log("restart");
 await here.page.waitForURL("**/login", { timeout: 15000 });
 console.log("told");

@@ -1,4 +1,4 @@
-// Somebody who has only the page makes a cluster of two fresh machines and gives it a floating address.
+// Creates a two-node cluster with a virtual IP, using only the web UI.
 
 import { PASSWORD, act, check, start, visitor } from "./browser.mjs";
 import { inspect, judge } from "./inspect.mjs";
@@ -8,12 +8,12 @@ const begun = Date.now();
 const visit = await visitor(browser, "nodo1.example.com");
 const { page } = visit;
 await act(visit, "/manage", "setup", { name: "cluster1", nodes: "nodo1.example.com nodo2.example.com", password: PASSWORD });
-await page.getByText("This cluster runs nothing yet").waitFor();
+await page.getByText("No resources are configured").waitFor();
 await inspect(page, "new-cluster");
-await act(visit, "/manage/fencing", "property", {}, "Go without");
-await act(visit, "/manage", "create", { o_ip: "172.31.0.100", o_cidr_netmask: "16" }, "Add a floating address");
+await act(visit, "/manage/fencing", "property", {}, "Disable fencing");
+await act(visit, "/manage", "create", { o_ip: "172.31.0.100", o_cidr_netmask: "16" }, "Add a virtual IP");
 await page.goto(`${visit.root}/manage`);
-await page.getByText("clients reach 172.31.0.100").waitFor();
+await page.getByText("Virtual IP 172.31.0.100").waitFor();
 judge();
 check(visit.faults.length === 0, visit.faults.join("\n"));
 console.log(`ready after ${Date.now() - begun} ms`);

@@ -1,5 +1,4 @@
-// The pictures in the documentation: a pair that serves a site, as a person sees it in the morning, on the phone at night, and when
-// it is asked why something runs where it runs.
+// Takes the screenshots of the documentation.
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { start, visitor } from "./browser.mjs";
@@ -24,14 +23,16 @@ async function keep(page, name) {
 }
 
 const views = [
-  ["overview", "/manage", { viewport: { width: 1280, height: 840 } }],
+  ["overview", "/manage", { viewport: { width: 1280, height: 900 } }],
   ["phone", "/manage", { viewport: { width: 390, height: 844 }, colorScheme: "dark" }],
-  ["reason", "/manage/resource?id=DATA", { viewport: { width: 1280, height: 720 } }],
+  ["reason", "/manage/resource?id=CLUSTER_IP", { viewport: { width: 1280, height: 800 } }],
+  ["graph", "/manage/graph", { viewport: { width: 1280, height: 720 } }],
+  ["timeline", "/manage/timeline?show=hour", { viewport: { width: 1280, height: 820 } }],
 ];
 for (const [name, path, options] of views) {
-  const { page, open } = await visitor(browser, "nodo1.example.com", options);
+  const { page, open } = await visitor(browser, "nodo2.example.com", options);
   await open(path);
-  await page.getByText("live", { exact: true }).waitFor();
+  await page.getByText("Live", { exact: true }).waitFor();
   await keep(page, name);
 }
 await browser.close();

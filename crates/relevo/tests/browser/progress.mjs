@@ -1,5 +1,4 @@
-// What somebody sees who starts a cluster of which one node takes its time. The cluster is stopped, and nodo2 stands still until
-// this says "waiting".
+// The progress view while one node is slow to start. The cluster is stopped, and nodo2 is frozen until this script prints "waiting".
 
 import { check, start, visitor } from "./browser.mjs";
 import { inspect, judge } from "./inspect.mjs";
@@ -15,28 +14,28 @@ await inspect(page, "start-all");
 await page.locator("section#panel button[value=go]").click();
 await page.waitForURL("**/manage/work?id=*");
 const address = page.url();
-await row(page, one, "starts");
-await row(page, two, "nothing heard yet");
+await row(page, one, "Starting");
+await row(page, two, "Waiting");
 check((await page.locator("[aria-live=polite]").count()) === 1, "a screen reader hears of it");
 await inspect(page, "progress");
 
-// It is still there after a reload, for who went elsewhere, in Spanish, and without a script.
+// The view survives a reload and navigation, and works in Spanish and without JavaScript.
 await page.reload();
-await row(page, one, "starts");
+await row(page, one, "Starting");
 await open("/manage");
 await inspect(page, "under-way");
-await page.getByRole("link", { name: "See how far it is" }).click();
+await page.getByRole("link", { name: "View progress" }).click();
 check(page.url() === address, "the way back");
 const plain = await browser.newContext({
   ignoreHTTPSErrors: true, javaScriptEnabled: false, locale: "es-ES", storageState: await page.context().storageState(),
 });
 const there = await plain.newPage();
 await there.goto(address);
-await row(there, one, "arrancando");
-await row(there, two, "aún sin noticias");
+await row(there, one, "Iniciando");
+await row(there, two, "En espera");
 
 console.log("waiting");
-// Both pages come to the result by themselves. Its news is told once.
+// Both pages go to the result automatically. Only one shows its message.
 await Promise.all([page, there].map((one) => one.waitForURL(`${root}/manage`, { timeout: 60_000 })));
 const texts = (await Promise.all([page, there].map((one) => one.locator("#told").textContent()))).join(" ");
 check(texts.includes("pcs cluster start --all"), `the command that does the same: ${texts}`);

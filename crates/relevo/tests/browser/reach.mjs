@@ -1,4 +1,4 @@
-// The page for everybody: screen readers, keyboards, phones, dark rooms, Spanish.
+// Accessibility: screen readers, keyboard use, phones, dark mode and Spanish.
 
 import { check, start, visitor } from "./browser.mjs";
 import { inspect, judge } from "./inspect.mjs";
@@ -11,9 +11,9 @@ const views = {
   nodes: "/manage/nodes",
   node: "/manage/node?id=nodo1.example.com",
   daemons: "/manage/daemons",
-  rules: "/manage/rules",
+  constraints: "/manage/constraints",
   fencing: "/manage/fencing",
-  story: "/manage/story",
+  events: "/manage/event-log",
   settings: "/manage/settings",
   access: "/manage/access",
   permissions: "/manage/permissions",
@@ -28,12 +28,12 @@ for (const [name, locale] of [["en", "en-US"], ["es", "es-ES"]]) {
   const { page, open, faults } = await visitor(browser, "nodo1.example.com", { locale });
   for (const [view, path] of Object.entries(views)) {
     await open(path);
-    await page.getByText(name === "es" ? "en directo" : "live", { exact: true }).waitFor();
+    await page.getByText(name === "es" ? "En directo" : "Live", { exact: true }).waitFor();
     await inspect(page, `${view}-${name}`, true);
   }
   await open("/manage");
   await page.getByText(name === "es" ? "2 de 2 votos" : "2 of 2 votes").waitFor();
-  // A wrong password is said, and opens nothing.
+  // A wrong password is reported, and opens no session.
   await page.locator("header button").click();
   await page.fill("[name=username]", "hacluster");
   await page.fill("[name=password]", "wrong");
@@ -56,11 +56,15 @@ await page.keyboard.press("Tab");
 await page.keyboard.press("Enter");
 await page.locator("section#panel").waitFor();
 // The first field of the form has the focus.
-await page.waitForFunction(() => document.activeElement.name === "id");
+await page.waitForFunction(() => document.activeElement.getAttribute("name") === "id");
 // The other language stays chosen.
 await page.getByRole("link", { name: "Español" }).click();
 await page.getByRole("heading", { name: "Recursos" }).waitFor();
 await open("/manage/nodes");
 await page.getByRole("heading", { name: "Nodos" }).waitFor();
-console.log("everybody gets in");
+// The URLs of earlier releases keep working.
+for (const [path, name] of [["rules", "Restricciones"], ["story", "Eventos"]]) {
+  await open(`/manage/${path}`);
+  await page.getByRole("heading", { name }).waitFor();
+}
 await browser.close();

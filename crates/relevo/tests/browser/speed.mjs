@@ -17,7 +17,7 @@ for (let turn = 0; turn < turns; turn++) {
     return paint().startTime;
   });
   console.log(`paint ${paintMs}`);
-  await first.page.getByText("live", { exact: true }).waitFor();
+  await first.page.getByText("Live", { exact: true }).waitFor();
 }
 
 // Runs in the page: the time of the frame in which the first node's card has this word.
@@ -33,9 +33,9 @@ function shownAt(word) {
 }
 
 const second = await visitor(browser, "nodo2.example.com");
-await second.page.getByText("live", { exact: true }).waitFor();
+await second.page.getByText("Live", { exact: true }).waitFor();
 for (let turn = 0; turn < turns; turn++) {
-  const times = [first, second].map(({ page }) => page.evaluate(shownAt, turn % 2 === 0 ? "standby" : "online"));
+  const times = [first, second].map(({ page }) => page.evaluate(shownAt, turn % 2 === 0 ? "Standby" : "Online"));
   // The cluster comes to rest meanwhile.
   await Promise.all([first, second].map(({ page }) => page.evaluate(() => new Promise((resolve) => setTimeout(resolve, 500)))));
   console.log(`ready ${turn}`);

@@ -1,5 +1,5 @@
-// What concerns nodes and the whole cluster: another node comes, one is fenced, one that cannot be fenced is confirmed to be off, all
-// is stopped and started, and in the end nothing is left. The test cuts the power between the two parts.
+// Actions on nodes and on the whole cluster: add, fence, confirm fencing, remove, stop, start and destroy.
+// The test cuts the power between the two parts.
 
 import { PASSWORD, act, check, start, visitor } from "./browser.mjs";
 import { judge } from "./inspect.mjs";
@@ -20,18 +20,18 @@ if (process.argv[2] === "before") {
   await act(visit, "/manage/fencing", "device-create", { id: "power", agent: "fence_lab" });
   await act(visit, "/manage/settings", "property", { name: "stonith-enabled", value: "true" });
   await act(visit, node(3), "fence", {});
-  await sees("/manage/story", "nodo3.example.com was fenced");
+  await sees("/manage/event-log", "nodo3.example.com was fenced");
 } else {
-  await sees("/manage", "is waiting to be fenced");
+  await sees("/manage", "Unclean, not fenced");
   await act(visit, node(3), "confirm", {});
   await sees(node(3), "offline");
   await act(visit, node(3), "node-remove", { force: "yes" });
   await act(visit, "/manage/nodes", "stop-all", {});
-  await sees("/manage", "The cluster does not run on this node");
+  await sees("/manage", "The cluster is not running on this node");
   await act(visit, "/manage", "start-all", {});
-  await sees("/manage", "clients reach 172.31.0.100");
+  await sees("/manage", "Virtual IP 172.31.0.100");
   await act(visit, "/manage/settings", "destroy", {});
-  await sees("/manage", "This machine belongs to no cluster yet");
+  await sees("/manage", "This host is not part of a cluster");
 }
 judge();
 check(visit.faults.length === 0, visit.faults.join("\n"));

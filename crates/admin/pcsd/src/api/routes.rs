@@ -66,7 +66,7 @@ pub async fn call_v1(
     let user = acting_for(user, headers);
     let call = Call { command: command.into(), is_old: true, params, request_timeout: None };
     let Some(id) = shared.tasks.create(&owner, peer.address, user, Value::Null, call) else {
-        return answer("exception", Some("Too many calls at once"), json!([]), Value::Null);
+        return answer("exception", Some("Too many concurrent calls"), json!([]), Value::Null);
     };
     let Some(mut task) = shared.tasks.wait(&id, &owner).await else {
         return answer("exception", Some("Internal server error"), json!([]), Value::Null);
@@ -169,7 +169,7 @@ fn begin(shared: &AppState, peer: &Peer, user: User, mut body: Value) -> Result<
     };
     let call = Call { command, is_old: false, params, request_timeout: options.request_timeout };
     let id = shared.tasks.create(&owner, peer.address, user, shown, call);
-    let id = id.ok_or(Refusal(StatusCode::SERVICE_UNAVAILABLE, Some("Too many calls at once.".into())))?;
+    let id = id.ok_or(Refusal(StatusCode::SERVICE_UNAVAILABLE, Some("Too many concurrent calls.".into())))?;
     Ok((id, owner))
 }
 

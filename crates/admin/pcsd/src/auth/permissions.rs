@@ -76,10 +76,10 @@ pub fn get(directory: &Path) -> Value {
     json!({
         "user_types": [kind("user", "User", ""), kind("group", "Group", "")],
         "permission_types": [
-            kind("read", "Read", "See the cluster and its configuration"),
-            kind("write", "Write", "Change the cluster, but not who may do what"),
-            kind("grant", "Grant", "Change who may do what, and the access rules"),
-            kind("full", "Full", "Everything: nodes, keys and certificates as well"),
+            kind("read", "Read", "View the cluster's status and configuration"),
+            kind("write", "Write", "Modify the cluster, except permissions and ACLs"),
+            kind("grant", "Grant", "Modify permissions and ACLs"),
+            kind("full", "Full", "Unrestricted access, including nodes, keys and certificates"),
         ],
         "permissions_dependencies": {"also_allows": IMPLIED.iter().copied().collect::<std::collections::BTreeMap<_, _>>()},
         "users_permissions": entries,

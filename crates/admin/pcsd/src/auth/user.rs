@@ -30,11 +30,11 @@ pub struct User {
 pub enum Refusal {
     #[error("bad username or password")]
     Password,
-    #[error("not a member of the group {GROUP}; usermod -a -G {GROUP} NAME makes one")]
+    #[error("not a member of the group {GROUP}; to add the user, run: usermod -a -G {GROUP} NAME")]
     Group,
-    #[error("passwords cannot be checked: {0}")]
+    #[error("cannot verify passwords: {0}")]
     Check(#[from] std::io::Error),
-    #[error("PAM did not answer within {} s", PAM_TIMEOUT.as_secs())]
+    #[error("PAM did not respond within {} s", PAM_TIMEOUT.as_secs())]
     Late,
 }
 

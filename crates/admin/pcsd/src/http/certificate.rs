@@ -18,15 +18,15 @@ use crate::log::Log;
 /// Why there is no usable certificate.
 #[derive(Debug, thiserror::Error)]
 pub enum CertificateError {
-    #[error("{0}: {1}; remove pcsd.crt and pcsd.key there to have new ones made")]
+    #[error("{0}: {1}; remove pcsd.crt and pcsd.key from that directory to generate new ones")]
     Unreadable(String, String),
-    #[error("a certificate cannot be made: {0}")]
+    #[error("cannot generate a certificate: {0}")]
     Make(#[from] rcgen::Error),
-    #[error("a certificate cannot be stored: {0}")]
+    #[error("cannot save the certificate: {0}")]
     Store(#[from] io::Error),
     #[error(transparent)]
     Key(#[from] KeyError),
-    #[error("TLS cannot be set up: {0}")]
+    #[error("cannot set up TLS: {0}")]
     Tls(#[from] rustls::Error),
 }
 
@@ -39,7 +39,7 @@ pub enum ReplaceError {
     NoKey,
     #[error("Invalid certificate: {0}")]
     InvalidCertificate(rustls_pki_types::pem::Error),
-    #[error("Invalid certificate: there is none in it")]
+    #[error("Invalid certificate: no certificate found")]
     EmptyChain,
     #[error("Invalid key: {0}")]
     InvalidKey(rustls_pki_types::pem::Error),

@@ -89,7 +89,9 @@ impl Table {
         }
         self.warned = Some(Instant::now());
         let result = match closed.map(|peer| (peer.user.get(), peer.address)) {
-            Some((Some(user), address)) => format!("closing the oldest of '{user}' from {address}"),
+            Some((Some(user), address)) => {
+                format!("closing the oldest connection of '{user}' from {address}")
+            }
             Some((None, address)) => format!("closing an unauthenticated one from {address}"),
             None => "refusing new ones".to_string(),
         };

@@ -95,7 +95,7 @@ pub struct Posted {
 pub async fn posted(shared: &AppState, peer: &Peer, request: Request) -> Result<Posted, Response> {
     let headers = request.headers().clone();
     if is_cross_site(&headers) {
-        let text = "This form came from a page of another site.";
+        let text = "Cross-site form submission rejected.";
         return Err((refuse(shared, peer, StatusCode::FORBIDDEN), text).into_response());
     }
     // A script would follow a redirect to the login page, and mistake that page for success.

@@ -60,7 +60,7 @@ async fn metrics(State(shared): App, headers: HeaderMap) -> Response {
         None => None,
     };
     let Some(user) = user.filter(|user| access::is_allowed(&shared.directory, user, Access::Read)) else {
-        let text = "a token is needed: curl -d username=NAME -d password=… https://NODE:2224/remote/auth\n";
+        let text = "A token is required. To get one: curl -d username=NAME -d password=… https://NODE:2224/remote/auth\n";
         return (StatusCode::UNAUTHORIZED, [(header::WWW_AUTHENTICATE, "Bearer")], text).into_response();
     };
     let text = client::query(&user, &Request::Metrics).await.unwrap_or_else(metrics::unavailable);

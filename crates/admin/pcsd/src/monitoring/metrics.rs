@@ -11,23 +11,23 @@ use xml::Element;
 
 /// The help text of each metric.
 const HELP: &[(&str, &str)] = &[
-    ("ha_cluster_corosync_member_votes", "Votes of each node that is a member"),
-    ("ha_cluster_corosync_quorate", "Whether this part of the cluster has quorum"),
-    ("ha_cluster_corosync_quorum_votes", "Votes, by type"),
-    ("ha_cluster_corosync_ring_errors", "Links that do not work to nodes that answer at another one"),
+    ("ha_cluster_corosync_member_votes", "Quorum votes of each member node"),
+    ("ha_cluster_corosync_quorate", "Whether this partition has quorum"),
+    ("ha_cluster_corosync_quorum_votes", "Quorum votes by type"),
     (
-        "ha_cluster_pacemaker_config_last_change",
-        "When the configuration was changed last, in seconds since 1970",
+        "ha_cluster_corosync_ring_errors",
+        "Number of faulty links to nodes that are reachable over another link",
     ),
-    ("ha_cluster_pacemaker_fail_count", "Failures that count, by node and resource"),
+    ("ha_cluster_pacemaker_config_last_change", "Unix time of the last configuration change"),
+    ("ha_cluster_pacemaker_fail_count", "Fail count by node and resource"),
     ("ha_cluster_pacemaker_location_constraints", "Scores of location constraints"),
-    ("ha_cluster_pacemaker_migration_threshold", "Failures after which a resource leaves its node"),
-    ("ha_cluster_pacemaker_node_attributes", "Attributes of nodes, with their values as labels"),
+    ("ha_cluster_pacemaker_migration_threshold", "The migration-threshold of each resource by node"),
+    ("ha_cluster_pacemaker_node_attributes", "Node attributes, with their values as labels"),
     ("ha_cluster_pacemaker_nodes", "1 for each status that a node has, 0 for the others"),
     ("ha_cluster_pacemaker_resources", "1 for each status that a resource has, 0 for the others"),
-    ("ha_cluster_pacemaker_stonith_enabled", "Whether lost nodes are fenced"),
-    ("ha_cluster_scrape_duration_seconds", "How long the cluster took to answer"),
-    ("ha_cluster_scrape_success", "Whether the cluster answered"),
+    ("ha_cluster_pacemaker_stonith_enabled", "Whether fencing is enabled"),
+    ("ha_cluster_scrape_duration_seconds", "Duration of the scrape"),
+    ("ha_cluster_scrape_success", "Whether the scrape succeeded"),
 ];
 
 /// Samples by metric and labels.
@@ -121,11 +121,8 @@ impl Metrics {
         let there = snapshot.nodes.iter().filter(|node| node.links.iter().any(|link| link.is_up));
         let broken = there.flat_map(|node| &node.links).filter(|link| !link.is_up).count();
         all.add("ha_cluster_corosync_ring_errors", &[], broken as f64);
-        let changed = jiff::fmt::strtime::parse("%a %b %e %H:%M:%S %Y", &snapshot.change.time).ok();
-        let changed =
-            changed.and_then(|time| time.to_datetime().ok()?.to_zoned(jiff::tz::TimeZone::system()).ok());
-        if let Some(changed) = changed {
-            all.add("ha_cluster_pacemaker_config_last_change", &[], changed.timestamp().as_second() as f64);
+        if let Some(changed_s) = crate::node::local::last_written_s(&snapshot.change.time) {
+            all.add("ha_cluster_pacemaker_config_last_change", &[], changed_s as f64);
         }
         for constraint in &snapshot.constraints {
             if let Kind::Location { resource, node: Some(node), .. } = &constraint.kind {

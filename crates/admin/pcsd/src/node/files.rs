@@ -27,7 +27,7 @@ pub enum FileError {
     MissingType { id: String },
     #[error("file '{id}': unsupported 'type' ('{kind}')")]
     UnsupportedType { id: String, kind: String },
-    #[error("'name' must be the name of a file")]
+    #[error("'name' must be a file name")]
     InvalidName,
     #[error("Configuration directory for booth '{BOOTH}' is missing. Is booth installed?")]
     BoothNotInstalled,

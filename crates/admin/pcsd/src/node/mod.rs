@@ -3,6 +3,7 @@
 pub mod files;
 pub mod known_hosts;
 pub mod local;
+pub mod logs;
 pub mod programs;
 pub mod services;
 pub mod sync;

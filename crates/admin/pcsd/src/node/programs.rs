@@ -79,7 +79,7 @@ async fn complete(mut command: Command, program: &str, input: Vec<u8>, limit: Du
     };
     match tokio::time::timeout(limit, work).await {
         Ok(ended) => ended,
-        Err(_) => Ended::failed(format!("{program} did not end within {} s", limit.as_secs())),
+        Err(_) => Ended::failed(format!("{program} timed out after {} s", limit.as_secs())),
     }
 }
 

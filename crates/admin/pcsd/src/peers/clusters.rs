@@ -31,24 +31,24 @@ const CLUSTERS_MAX: usize = 32;
 /// Why the list of clusters cannot be changed.
 #[derive(Debug, thiserror::Error)]
 pub enum ListError {
-    #[error("Name one of its nodes")]
+    #[error("A node name is required")]
     NoNode,
     /// The errors of the login, as pcs prints them.
     #[error("{0}")]
     Login(String),
-    #[error("This node belongs to the cluster '{0}', which stays on its list as long as it does")]
+    #[error("Cluster '{0}' cannot be removed from the list because this node belongs to it")]
     OwnCluster(String),
-    #[error("The cluster name '{0}' is used already")]
+    #[error("The cluster name '{0}' is already in use")]
     NameInUse(String),
-    #[error("There can be {CLUSTERS_MAX} clusters on the list")]
+    #[error("The list is limited to {CLUSTERS_MAX} clusters")]
     Full,
-    #[error("'{0}' does not answer, or does not accept this host's token")]
+    #[error("'{0}' is unreachable or rejects this host's token")]
     Unreachable(String),
-    #[error("'{0}' belongs to no cluster, or its cluster does not run")]
+    #[error("'{0}' is not part of a running cluster")]
     NoCluster(String),
     #[error(transparent)]
     KnownHosts(#[from] known_hosts::ChangeError),
-    #[error("the list cannot be stored: {0}")]
+    #[error("cannot save the list: {0}")]
     Store(#[from] std::io::Error),
 }
 
@@ -118,7 +118,7 @@ async fn look_at_all(directory: &Path) -> Vec<OtherCluster> {
             return other_cluster(&name, &known[node], answer);
         }
         let problem = match some(&nodes).as_slice() {
-            [] => "no token for any of its nodes is known here: add it again".to_string(),
+            [] => "this node is not authenticated to any of its nodes; add the cluster again".to_string(),
             asked => format!("asked: {}", asked.join(", ")),
         };
         let nodes = nodes.into_iter().map(|node| (node, "unknown".into())).collect();

@@ -92,7 +92,7 @@ pub async fn check_auth(
 
 #[derive(Debug, thiserror::Error)]
 enum SendError {
-    #[error("other nodes cannot be asked for a user of the name '{0}'")]
+    #[error("the user name '{0}' cannot be forwarded to other nodes")]
     UserName(String),
     #[error(transparent)]
     Request(#[from] pcsd_client::Error),

@@ -17,7 +17,7 @@ use crate::http::certificate::TlsConfig;
 use crate::http::request::{DataError, data};
 use crate::node::local::{COROSYNC_CONF, check_host, cluster_name, members, software, totem};
 use crate::node::services::systemctl;
-use crate::node::{files, known_hosts, programs, sync};
+use crate::node::{files, known_hosts, logs, programs, sync};
 use crate::peers::forward::Reply;
 use crate::peers::{forward, overview};
 use crate::remote::{add_ons, legacy, status};
@@ -117,6 +117,7 @@ async fn states(name: &str, form: &HashMap<String, String>, context: &CallContex
         "check_host" => Answer::ok(check_host().await.to_string()),
         // The doctor exits with 1 when it finds a problem.
         "relevo_doctor" => Answer::ok(programs::run("doctor", &["--json"], SHORT).await.stdout),
+        logs::CALL => log(form, context.user).await,
         "get_sw_versions" => Answer::ok(software().to_string()),
         "capabilities" => Answer::ok(capabilities()),
         "manage_services" => match data(form) {
@@ -172,6 +173,16 @@ async fn states(name: &str, form: &HashMap<String, String>, context: &CallContex
         "get_avail_resource_agents" => agents(context).await,
         _ => return None,
     })
+}
+
+/// The end of a log of this node. Logs are not filtered by ACLs.
+async fn log(form: &HashMap<String, String>, user: &User) -> Answer {
+    if !crate::ui::context::read("", user).await.is_whole_for(user) {
+        return Answer::denied();
+    }
+    let text = |name: &str| form.get(name).cloned().unwrap_or_default();
+    let filter = web::Filter { show: text("source"), text: text("words"), ..web::Filter::default() };
+    logs::read(&filter).await.map_or_else(Answer::bad, |log| Answer::ok(json!(log).to_string()))
 }
 
 /// The calls about files, keys, tokens and permissions.
@@ -403,7 +414,7 @@ async fn remove_nodes(user: &User, form: &HashMap<String, String>) -> Answer {
             .ok_or(DataError::Shape("node_list should be an Array"))?;
         let names =
             list.iter().map(|name| name.as_str().filter(|name| !name.starts_with('-')).map(str::to_string));
-        names.collect::<Option<Vec<_>>>().ok_or(DataError::Shape("a node's name is expected"))
+        names.collect::<Option<Vec<_>>>().ok_or(DataError::Shape("a node name is expected"))
     });
     let names = match names {
         Ok(names) => names,

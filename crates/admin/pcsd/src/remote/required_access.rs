@@ -47,7 +47,7 @@ pub fn needed(call: &str) -> Option<Access> {
         // Some files require more; see `files::may_change`.
         | "put_file"
         | "remove_file" => Some(Access::Write),
-        // Keys, tokens and permissions. Unknown calls also require the highest permission.
+        // Keys, tokens, permissions and logs. Unknown calls also require the highest permission.
         _ => Some(Access::Full),
     }
 }
@@ -58,8 +58,14 @@ mod tests {
 
     #[test]
     fn secrets_and_permissions_require_full_access() {
-        for call in ["get_cluster_known_hosts", "set_corosync_conf", "set_configs", "cluster_destroy", "new"]
-        {
+        for call in [
+            "get_cluster_known_hosts",
+            "set_corosync_conf",
+            "set_configs",
+            "cluster_destroy",
+            "relevo_log",
+            "new",
+        ] {
             assert_eq!(needed(call), Some(Access::Full), "{call}");
         }
         assert_eq!(needed("get_corosync_conf"), Some(Access::Read));

@@ -131,10 +131,10 @@ pub async fn answer(
         serde_json::to_string_pretty(&json!({"status": status, "data": data})).ok()
     };
     let (Ok(words), Ok(options)) = (list("command"), list("options")) else {
-        return (say("error", json!({})), "not understood".into());
+        return (say("error", json!({})), "invalid request".into());
     };
     let Some(access) = needed(&words) else {
-        return (say("bad_command", json!({})), "not allowed to anybody".into());
+        return (say("bad_command", json!({})), "command not allowed".into());
     };
     if access.is_some_and(|access| !may(access)) {
         return (None, "403".into());

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use admin::constraint::Editable;
 use admin::{Force, ForceFlag};
 use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderMap, StatusCode};
@@ -13,14 +14,14 @@ use serde_json::{Value, json};
 use snapshot::{NodeKind, Snapshot};
 use web::actions::{Command, Override, find};
 use web::panel::{Parameter, Stage, fingerprint};
-use web::{Agent, ClusterState, Flash, Form, Job, Language, Panel, Sheet, View, Viewer};
+use web::{Agent, ClusterState, Filter, Flash, Form, Job, Language, Panel, Sheet, View, Viewer};
 
 use crate::auth::access;
 use crate::auth::user::User;
 use crate::http::connections::Peer;
 use crate::http::identity::{Posted, posted};
 use crate::state::{App, AppState};
-use crate::ui::context::{set_flash, shown, viewer};
+use crate::ui::context::{set_flash, shown, viewer_of};
 use crate::ui::jobs::{Ended, QUICK};
 use crate::ui::live_state::Observed;
 use crate::ui::requests;
@@ -46,8 +47,40 @@ pub fn snapshot(shown: &Observed) -> Option<&Snapshot> {
 /// The current state of the action's object, used to detect concurrent changes.
 fn now(shown: &Observed, panel: &Panel) -> String {
     match &shown.scene {
+        // Any change invalidates the preview of a restore, and may reuse the checkpoint's number.
+        ClusterState::Running(running) if panel.action.replaces_configuration() => {
+            let configuration = running.cib.child(running.cib.root(), "configuration");
+            configuration
+                .map(|all| xml::md5_hex(running.cib.node_to_text(all).as_bytes()))
+                .unwrap_or_default()
+        }
         ClusterState::Running(running) => fingerprint(&running.cib, panel.form.text(panel.action.about)),
         _ => String::new(),
+    }
+}
+
+/// The options of the constraint that a form names.
+fn constraint_options(shown: &Observed, form: &Form) -> Option<Vec<Editable>> {
+    let ClusterState::Running(running) = &shown.scene else { return None };
+    admin::constraint::editable(&running.cib, form.text("constraint"))
+}
+
+/// The present options of the constraint, or parameters of the resource, that a form names.
+pub fn current(shown: &Observed, form: &Form) -> Vec<(String, String)> {
+    if let Some(options) = constraint_options(shown, form) {
+        return options.into_iter().map(|option| (option.name.into(), option.value)).collect();
+    }
+    let resource = snapshot(shown).and_then(|snapshot| snapshot.resource(form.text("resource")));
+    resource.map(|resource| resource.options.clone()).unwrap_or_default()
+}
+
+fn parameter(option: Editable) -> Parameter {
+    Parameter {
+        name: option.name.into(),
+        default: option.default.map(str::to_string),
+        enum_values: Some(option.choices.iter().map(ToString::to_string).collect()),
+        required: option.default.is_none(),
+        ..Parameter::default()
     }
 }
 
@@ -109,6 +142,11 @@ pub async fn prepare(
     if let Some(name) = panel.agent_name(snapshot(shown)) {
         panel.agent = agent(shared, user, &name, is_device).await;
     }
+    if panel.action.name == "constraint-update" {
+        let options = constraint_options(shown, &panel.form);
+        panel.agent = options
+            .map(|all| Agent { shortdesc: None, parameters: all.into_iter().map(parameter).collect() });
+    }
     if panel.action.name == "property" {
         panel.names = properties(user).await;
     }
@@ -156,7 +194,9 @@ fn next(view: View, panel: &Panel) -> View {
     let about = panel.form.text(panel.action.about);
     let is_removal = panel.action.name.contains("delete") || panel.action.name.contains("remove");
     match &view {
-        View::Resource(id) if is_removal && id == about => View::Resources,
+        View::Resource(id) if is_removal && id == about => View::Resources(Filter::default()),
+        View::Constraint(id) if is_removal && id == about => View::Constraints(Filter::default()),
+        View::Diff(..) if panel.action.replaces_configuration() => View::Checkpoints(Filter::default()),
         View::Node(name) if is_removal && name == about => View::Nodes,
         _ if panel.action.name == "create" => View::Resource(panel.form.text("id").to_string()),
         _ => view,
@@ -171,18 +211,19 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
     let view = View::at(form.text("back")).unwrap_or_default();
     let Some(action) = find(form.text("do")) else { return Redirect::to(&view.address()).into_response() };
     let shown = shown(&shared, &user).await;
-    let viewer = viewer(&shared, &user, &headers, &shown.here);
-    if !viewer.rights.allow(action.right) {
+    let viewer = viewer_of(&shared, &user, &headers, &shown, &view).await;
+    if !viewer.rights.permit(action) {
         shared.log.info(&format!("'{}' from {}: {}: not permitted", user.name, peer.address, action.name));
         let text = viewer
             .language
-            .say("You may not do this (pcs_settings.conf).", "No puede hacer esto (pcs_settings.conf).");
+            .say("Permission denied (pcs_settings.conf).", "Permiso denegado (pcs_settings.conf).");
         return (StatusCode::FORBIDDEN, text).into_response();
     }
-    let is_order = form.text("step") == "go" && !action.words.is_empty();
-    let panel = Panel::new(action, form, snapshot(&shown));
+    let is_confirmed = form.text("step") == "go" && !action.words.is_empty();
+    let current = current(&shown, &form);
+    let panel = Panel::new(action, form, current);
     let context = ActionContext { shared: &shared, user: &user, shown: &shown, viewer: &viewer, view: &view };
-    if !is_order {
+    if !is_confirmed {
         let panel = prepare(&shared, &user, &shown, viewer.language, panel).await;
         return context.page(&panel);
     }
@@ -232,8 +273,8 @@ impl ActionContext<'_> {
         let Some(id) = self.begin(&panel, command, operation, peer) else {
             let mut panel = again(panel).await;
             let text = self.viewer.language.say(
-                "Too much is under way at once. Wait until something of it has ended.",
-                "Hay demasiado en curso a la vez. Espere a que acabe algo.",
+                "Too many tasks are in progress. Try again when one has finished.",
+                "Hay demasiadas tareas en curso. Inténtelo de nuevo cuando termine alguna.",
             );
             panel.stage = Stage::Refused { command: String::new(), text: text.into(), overrides: Vec::new() };
             return Err(panel);
@@ -322,7 +363,7 @@ pub async fn result(
         set_flash(shared, headers, Flash { is_good: true, command: ended.command, text });
         return Redirect::to(&next(ended.view, &ended.panel).address()).into_response();
     }
-    let viewer = viewer(shared, user, headers, &shown.here);
+    let viewer = viewer_of(shared, user, headers, shown, &ended.view).await;
     let mut panel = prepare(shared, user, shown, viewer.language, ended.panel).await;
     panel.stage = refused(ended.command, &panel.form, &ended.outcome);
     Html(web::document(&shown.scene, &ended.view, &viewer, Some(Sheet::Action(&panel)), None)).into_response()

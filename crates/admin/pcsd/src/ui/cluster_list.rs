@@ -47,7 +47,7 @@ async fn add(State(shared): App, Extension(peer): Extension<Peer>, request: Requ
     change(shared, peer, request, |shared, user, form| async move {
         let node = form.text("node-name").trim().to_string();
         let done = add_cluster(&shared, &user, &node, form.text("password")).await;
-        (format!("{node}: Add a cluster"), done)
+        (format!("{node}: Add cluster"), done)
     })
     .await
 }
@@ -55,7 +55,7 @@ async fn add(State(shared): App, Extension(peer): Extension<Peer>, request: Requ
 async fn remove(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
     change(shared, peer, request, |shared, _, form| async move {
         let gone: Vec<String> = form.starting("clusterid-").map(|(name, _)| name.to_string()).collect();
-        (format!("{}: Take off the list", gone.join(", ")), forget(&shared.directory, &gone).await)
+        (format!("{}: Remove from list", gone.join(", ")), forget(&shared.directory, &gone).await)
     })
     .await
 }

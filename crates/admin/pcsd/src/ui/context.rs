@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, header};
 use base::iso8601::Zone;
-use web::{Language, Rights, Viewer};
+use web::{Details, Language, Rights, View, Viewer};
 
 use crate::auth::access::Access;
 use crate::auth::user::User;
@@ -14,7 +14,7 @@ use crate::http::identity::SESSION_COOKIE;
 use crate::http::request::cookie;
 use crate::state::AppState;
 use crate::ui::live_state::{Latest, Observed};
-use crate::ui::{jobs, live_state};
+use crate::ui::{details, jobs, live_state};
 
 /// A state that was confirmed within this time is shown without reading the cluster again.
 pub const FRESH: Duration = Duration::from_millis(1_500);
@@ -27,13 +27,18 @@ pub fn language(headers: &HeaderMap) -> Language {
     chosen.unwrap_or_else(|| Language::preferred(wanted.unwrap_or_default()))
 }
 
-pub fn viewer(shared: &AppState, user: &User, headers: &HeaderMap, here: &str) -> Viewer {
+pub fn viewer(shared: &AppState, user: &User, headers: &HeaderMap, shown: &Observed) -> Viewer {
     let may = |access| access::is_allowed(&shared.directory, user, access);
     Viewer {
         user: user.name.clone(),
-        rights: Rights { write: may(Access::Write), grant: may(Access::Grant), full: may(Access::Full) },
+        rights: Rights {
+            write: may(Access::Write),
+            grant: may(Access::Grant),
+            full: may(Access::Full),
+            reads_whole_cib: shown.is_whole_for(user),
+        },
         language: language(headers),
-        here: here.to_string(),
+        here: shown.here.clone(),
         port: shared.port,
         now_s: sys::clock::now_s(),
         zone: Zone::Local(sys::clock::utc_offset_s),
@@ -45,7 +50,20 @@ pub fn viewer(shared: &AppState, user: &User, headers: &HeaderMap, here: &str) -
         watchdogs: shared.watchdogs.known(),
         other_clusters: shared.other_clusters.known(),
         jobs: shared.jobs.of(user, jobs::QUICK),
+        details: Details::None,
     }
+}
+
+/// The viewer, with the data from outside the CIB that the view needs.
+pub async fn viewer_of(
+    shared: &AppState,
+    user: &User,
+    headers: &HeaderMap,
+    shown: &Observed,
+    view: &View,
+) -> Viewer {
+    let viewer = viewer(shared, user, headers, shown);
+    Viewer { details: details::load(shared, user, shown, &viewer, view).await, ..viewer }
 }
 
 /// The cluster as this user may see it now.
@@ -53,20 +71,20 @@ pub async fn shown(shared: &AppState, user: &User) -> Arc<Observed> {
     let seen: Latest = shared.state.borrow().clone();
     let is_fresh =
         shared.state.receiver_count() > 0 && seen.at.elapsed() < FRESH && !seen.shown.here.is_empty();
-    if is_fresh && !seen.shown.is_restricted(&user.name) {
+    if is_fresh && !seen.shown.is_restricted(user) {
         return seen.shown;
     }
-    read(seen.shown, user).await
+    read(&seen.shown.here, user).await
 }
 
 /// Reads the cluster on a blocking thread, as the user if ACLs apply to that user.
-pub async fn read(fallback: Arc<Observed>, user: &User) -> Arc<Observed> {
-    let name = user.name.clone();
+pub async fn read(here: &str, user: &User) -> Arc<Observed> {
+    let user = user.clone();
     let read = tokio::task::spawn_blocking(move || {
         let all = live_state::read("");
-        if all.is_restricted(&name) { live_state::read(&name) } else { all }
+        if all.is_restricted(&user) { live_state::read(&user.name) } else { all }
     });
-    read.await.map_or(fallback, Arc::new)
+    Arc::new(read.await.unwrap_or_else(|_| Observed::hidden(here.into())))
 }
 
 /// Stores the result of an action for the next page of this session.

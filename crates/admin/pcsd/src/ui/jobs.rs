@@ -177,7 +177,7 @@ mod tests {
     fn begun(jobs: &Jobs, owner: &User, id: &str) -> Option<()> {
         let action = find("start-all").unwrap();
         let job = Job::new(id.into(), action, "", "pcs x", 0, &[], &[]);
-        let panel = Panel::new(action, Form::parse("password=hush"), None);
+        let panel = Panel::new(action, Form::parse("password=hush"), Vec::new());
         jobs.begin(owner, job, &command(), &panel, &View::Nodes)
     }
 

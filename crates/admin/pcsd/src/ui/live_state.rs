@@ -9,13 +9,15 @@ use std::time::{Duration, Instant};
 
 use base::ExitCode;
 use pacemaker_client::{Cib, Error};
+use snapshot::history::EventLog;
 use snapshot::live::Facts;
 use snapshot::{Snapshot, live};
-use tokio::sync::watch;
-use web::{ClusterState, Language, Rights, Running, Stopped, View, Viewer};
+use tokio::sync::{OnceCell, watch};
+use web::{ClusterState, Language, Rights, Running, Stopped, View};
 use xml::Document;
 
 use crate::auth::access::SUPERUSER;
+use crate::auth::user::User;
 
 /// The client name of the connection.
 const CLIENT: &str = "pcsd";
@@ -35,11 +37,15 @@ pub struct Observed {
     pub scene: ClusterState,
     /// The name of this node.
     pub here: String,
+    /// Whether it was read under a user's ACLs.
+    is_filtered: bool,
+    /// The whole event log, read when a view first needs it. A new entry causes a new state.
+    pub event_log: OnceCell<Arc<EventLog>>,
     views: Mutex<HashMap<Key, Arc<str>>>,
 }
 
 /// The view, user, language and permissions for which HTML was rendered.
-type Key = (View, String, Language, Rights);
+pub type Key = (View, String, Language, Rights);
 
 /// The latest state, and when the cluster last confirmed it.
 #[derive(Clone)]
@@ -57,26 +63,56 @@ impl Latest {
 
 impl Observed {
     fn new(scene: ClusterState, here: String) -> Observed {
-        Observed { scene, here, views: Mutex::default() }
+        Observed { scene, here, is_filtered: false, event_log: OnceCell::new(), views: Mutex::default() }
+    }
+
+    /// A state that discloses nothing.
+    pub fn hidden(here: String) -> Observed {
+        Observed::new(ClusterState::Stopped(Stopped { is_hidden: true, ..Stopped::default() }), here)
     }
 
     /// Renders a view, or returns it from the cache.
-    pub fn view(&self, view: &View, viewer: &Viewer, make: impl FnOnce() -> String) -> Arc<str> {
-        let key = (view.clone(), viewer.user.clone(), viewer.language, viewer.rights);
-        let known = self.views.lock().ok().and_then(|views| views.get(&key).cloned());
-        known.unwrap_or_else(|| {
-            let made: Arc<str> = make().into();
-            if let Some(mut views) = self.views.lock().ok().filter(|views| views.len() < VIEWS_MAX) {
-                views.insert(key, made.clone());
-            }
-            made
-        })
+    pub async fn view(&self, key: Key, make: impl Future<Output = String>) -> Arc<str> {
+        if let Some(known) = self.views.lock().ok().and_then(|views| views.get(&key).cloned()) {
+            return known;
+        }
+        let made: Arc<str> = make.await.into();
+        if let Some(mut views) = self.views.lock().ok().filter(|views| views.len() < VIEWS_MAX) {
+            views.insert(key, made.clone());
+        }
+        made
     }
 
-    /// Whether ACLs restrict what this user may see.
-    pub fn is_restricted(&self, user: &str) -> bool {
-        matches!(&self.scene, ClusterState::Running(running) if running.snapshot.access.is_enabled && user != SUPERUSER)
+    /// Whether this state has more than the user's ACLs allow, so that it must be read again as that user.
+    pub fn is_restricted(&self, user: &User) -> bool {
+        matches!(&self.scene, ClusterState::Running(running) if !reads_everything(running, user))
     }
+
+    /// Whether ACLs are known to hide nothing from the user. Without a CIB, that is known only of the superuser.
+    pub fn is_whole_for(&self, user: &User) -> bool {
+        let is_running = matches!(self.scene, ClusterState::Running(_));
+        user.name == SUPERUSER || (is_running && !self.is_filtered && !self.is_restricted(user))
+    }
+}
+
+/// Whether the user may read the root of the CIB and is denied nothing. A `deny` counts even if it matches nothing today,
+/// because it may match a deleted resource in the event log or in a checkpoint.
+fn reads_everything(running: &Running, user: &User) -> bool {
+    let groups = user.groups.join(" ");
+    let Some(rights) =
+        cib::acl::Rights::of(&running.cib, cib::acl::User { name: &user.name, groups: &groups })
+    else {
+        return true;
+    };
+    let is_own = |role: &&snapshot::Role| {
+        role.users.contains(&user.name) || role.groups.iter().any(|group| user.groups.contains(group))
+    };
+    let mut permissions =
+        running.snapshot.access.roles.iter().filter(is_own).flat_map(|role| &role.permissions);
+    let marks = rights.marks(&running.cib);
+    permissions.all(|permission| permission.kind != "deny")
+        && marks.contains_key(&running.cib.root())
+        && marks.values().all(|kind| *kind != cib::acl::Kind::Deny)
 }
 
 fn shown(cib: Document, facts: Facts) -> Observed {
@@ -108,10 +144,11 @@ pub fn read(user: &str) -> Observed {
             Some(mut facts) => {
                 facts.starts_at_boot = starts_at_boot();
                 // The event log is not filtered by ACLs.
-                if !user.is_empty() && user != SUPERUSER {
+                let is_filtered = !user.is_empty() && user != SUPERUSER;
+                if is_filtered {
                     facts.log_entries.clear();
                 }
-                shown(overview.cib, facts)
+                Observed { is_filtered, ..shown(overview.cib, facts) }
             }
             None => stopped(None, String::new(), false),
         },
@@ -217,25 +254,50 @@ fn follow(state: &watch::Sender<Latest>) -> Result<(), Error> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn rendered_views_are_cached() {
+    #[tokio::test]
+    async fn rendered_views_are_cached() {
         let shown = Observed::new(ClusterState::New, "n1".into());
-        let make = |text: &str, write| {
-            let viewer = Viewer {
-                user: "ana".into(),
-                rights: Rights { write, ..Rights::default() },
-                language: Language::English,
-                here: "n1".into(),
-                port: 2224,
-                now_s: 0,
-                zone: base::iso8601::Zone::default(),
-                permits: Arc::default(),
-                watchdogs: Arc::default(),
-                other_clusters: Arc::default(),
-                jobs: Arc::default(),
-            };
-            shown.view(&View::Overview, &viewer, || text.to_string()).to_string()
+        let make = async |text: &str, write| {
+            let key =
+                (View::Overview, "ana".to_string(), Language::English, Rights { write, ..Rights::default() });
+            shown.view(key, async { text.to_string() }).await.to_string()
         };
-        assert_eq!([make("a", true), make("b", true), make("c", false)], ["a", "a", "c"]);
+        assert_eq!([make("a", true).await, make("b", true).await, make("c", false).await], ["a", "a", "c"]);
+    }
+
+    #[test]
+    fn only_a_user_without_any_restriction_sees_history() {
+        let role = |id: &str, kind: &str, xpath: &str| {
+            format!(
+                "<acl_role id='{id}'><acl_permission id='{id}-p' kind='{kind}' xpath='{xpath}'/></acl_role>"
+            )
+        };
+        let text = format!(
+            "<cib><configuration><crm_config><cluster_property_set id='o'><nvpair id='e' name='enable-acl' value='true'/>\
+             </cluster_property_set></crm_config><nodes/><resources/><constraints/><acls>{}{}{}\
+             <acl_target id='ana'><role id='all'/></acl_target><acl_target id='eva'><role id='part'/></acl_target>\
+             <acl_group id='night'><role id='not-deleted'/></acl_group></acls></configuration><status/></cib>",
+            role("all", "read", "/cib"),
+            role("part", "write", "/cib/configuration"),
+            role("not-deleted", "deny", "//primitive[@id=\"deleted\"]")
+        );
+        let cib = Arc::new(Document::parse(&text).unwrap());
+        let snapshot = Snapshot::new(&cib, &snapshot::Outside::default()).unwrap();
+        let running = Observed::new(ClusterState::Running(Arc::new(Running { snapshot, cib })), "n1".into());
+        let users = [
+            (SUPERUSER, "haclient"),
+            ("ana", "haclient"),
+            ("ana", "night"),
+            ("eva", "haclient"),
+            ("luis", "haclient"),
+        ];
+        let sees = |state: &Observed| {
+            users.map(|(name, group)| {
+                state.is_whole_for(&User { name: name.into(), groups: vec![group.into()] })
+            })
+        };
+        assert_eq!(sees(&running), [true, true, false, false, false]);
+        assert_eq!(sees(&Observed { is_filtered: true, ..running }), [true, false, false, false, false]);
+        assert_eq!(sees(&Observed::new(ClusterState::New, "n1".into())), [true, false, false, false, false]);
     }
 }

@@ -3,6 +3,7 @@
 pub mod actions;
 pub mod cluster_list;
 pub mod context;
+mod details;
 pub mod jobs;
 pub mod live_state;
 pub mod pages;

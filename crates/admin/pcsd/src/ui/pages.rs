@@ -24,9 +24,9 @@ use crate::http::identity::{SESSION_COOKIE, log_in, refuse, user_of, watcher};
 use crate::http::request::{cookie, is_cross_site, login_form};
 use crate::remote::status;
 use crate::state::{App, AppState};
-use crate::ui::context::{FRESH, LANGUAGE_COOKIE, language, read, shown, viewer};
+use crate::ui::context::{FRESH, LANGUAGE_COOKIE, language, read, shown, viewer, viewer_of};
 use crate::ui::live_state::{Latest, Observed};
-use crate::ui::{actions, permits};
+use crate::ui::{actions, details, permits};
 use crate::web_ui::assets;
 
 /// The heartbeat interval. A page that misses several heartbeats shows a warning.
@@ -92,12 +92,13 @@ async fn show(
         return actions::result(&shared, &user, &shown, &headers, ended).await;
     }
     fetch_remote_state(&shared, &user, &view).await;
-    let viewer = viewer(&shared, &user, &headers, &shown.here);
+    let viewer = viewer_of(&shared, &user, &headers, &shown, &view).await;
     let draft = if view == View::Permissions { permits::open(&query, &viewer) } else { None };
-    let action = find(query.text("do")).filter(|action| viewer.rights.allow(action.right));
+    let action = find(query.text("do")).filter(|action| viewer.rights.permit(action));
     let panel = match action {
         Some(action) => {
-            let panel = Panel::open(action, query, actions::snapshot(&shown));
+            let current = actions::current(&shown, &query);
+            let panel = Panel::open(action, query, current);
             Some(actions::prepare(&shared, &user, &shown, viewer.language, panel).await)
         }
         None => None,
@@ -128,8 +129,8 @@ async fn open_session(shared: &AppState, peer: &Peer, request: Request) -> Resul
     if is_cross_site(request.headers()) {
         return Err((
             refuse(shared, peer, StatusCode::FORBIDDEN),
-            "This log-in came from a page of another site. Log in here:",
-            "Esta entrada vino de una página de otro sitio. Entre aquí:",
+            "The login request came from another site and was rejected. Log in here:",
+            "La solicitud de inicio de sesión procedía de otro sitio y se ha rechazado. Inicie sesión aquí:",
         ));
     }
     let unreadable =
@@ -139,20 +140,24 @@ async fn open_session(shared: &AppState, peer: &Peer, request: Request) -> Resul
     let Some(user) = log_in(shared, peer, text("username"), text("password")).await else {
         return Err((
             StatusCode::UNAUTHORIZED,
-            "User name or password is wrong.",
-            "El usuario o la contraseña no son correctos.",
+            "Incorrect user name or password.",
+            "Usuario o contraseña incorrectos.",
         ));
     };
     if !access::is_allowed(&shared.directory, &user, Access::Read) {
         return Err((
             StatusCode::FORBIDDEN,
-            "This user may not look at the cluster (pcs_settings.conf).",
-            "Este usuario no puede ver el clúster (pcs_settings.conf).",
+            "This user does not have the read permission (pcs_settings.conf).",
+            "Este usuario no tiene el permiso read (pcs_settings.conf).",
         ));
     }
     let secret = shared.sessions.open(&user.name).map_err(|_| {
         let code = StatusCode::INTERNAL_SERVER_ERROR;
-        (code, "The kernel gives no random numbers.", "El núcleo no da números aleatorios.")
+        (
+            code,
+            "Cannot create a session: no random numbers are available.",
+            "No se puede crear la sesión: no hay números aleatorios disponibles.",
+        )
     })?;
     Ok(format!("{SESSION_COOKIE}={secret}; Path=/; Secure; HttpOnly; SameSite=Lax"))
 }
@@ -243,15 +248,22 @@ async fn message(
 ) -> Option<String> {
     let user = watcher(shared, headers).await?;
     let Some(view) = view else { return Some(status::cluster(&user).await.to_string()) };
-    let shown = if seen.shown.is_restricted(&user.name) {
-        read(seen.shown.clone(), &user).await
+    let shown = if seen.shown.is_restricted(&user) {
+        read(&seen.shown.here, &user).await
     } else {
         seen.shown.clone()
     };
-    let viewer = viewer(shared, &user, headers, &shown.here);
-    let make = || web::live(&shown.scene, view, &viewer);
+    let mut viewer = viewer(shared, &user, headers, &shown);
+    let key = (view.clone(), viewer.user.clone(), viewer.language, viewer.rights);
     let is_own = view.changes_without_cib() || !viewer.jobs.is_empty();
-    let markup = if is_own { make().into() } else { shown.view(view, &viewer, make) };
+    let make = async {
+        // The page keeps the log with which it was loaded.
+        if !matches!(view, View::Log(..)) {
+            viewer.details = details::load(shared, &user, &shown, &viewer, view).await;
+        }
+        web::live(&shown.scene, view, &viewer)
+    };
+    let markup = if is_own { make.await.into() } else { shown.view(key, make).await };
     // A carriage return ends a line in server-sent events, and HTML does not need it.
     Some(markup.replace('\r', " "))
 }

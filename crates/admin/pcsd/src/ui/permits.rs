@@ -58,7 +58,7 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
         Err(refusal) => return refusal,
     };
     let shown = shown(&shared, &user).await;
-    let viewer = viewer(&shared, &user, &headers, &shown.here);
+    let viewer = viewer(&shared, &user, &headers, &shown);
     if !viewer.rights.allow(Right::Grant) {
         return (StatusCode::FORBIDDEN, "Permission denied").into_response();
     }

@@ -20,7 +20,7 @@ pub fn force(form: &Form) -> Force {
 /// What the preview of an action simulates; `None` if its effect cannot be predicted.
 pub fn preview(panel: &Panel) -> Option<Preview> {
     match operation(panel) {
-        // The only action without an operation is the question "What if it fails?".
+        // The only action without an operation is "Simulate failure".
         None | Some(Operation::Node(_, N::Fence)) => Some(Preview::NodeLoss(panel.form.text("node").into())),
         Some(Operation::Node(name, N::Stop | N::Remove)) => {
             Some(Preview::Operation(Operation::Node(name, N::Standby(true))))
@@ -110,6 +110,9 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
         }),
         "sbd-disable" => Operation::Cluster(C::DisableSbd),
         "property" => Operation::SetProperties(pair()),
+        "silence" => Operation::SilenceWarning(text("warning")),
+        "unsilence" => Operation::UnsilenceWarning(text("warning")),
+        "restore" => Operation::RestoreCheckpoint(text("checkpoint")),
         "default" => Operation::SetResourceDefaults(pair()),
         "op-default" => Operation::SetOperationDefaults(pair()),
 
@@ -134,6 +137,7 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
         "together-set" => sets(SetKind::Colocation, option("score")),
         "order-set" => sets(SetKind::Order, Vec::new()),
         "ticket-set" => sets(SetKind::Ticket, option("ticket")),
+        "constraint-update" => Operation::Constraint(K::Update(text("constraint"), parameters())),
         "rule-delete" => Operation::Constraint(K::Delete(text("constraint"))),
 
         "role-create" => Operation::Acl(A::CreateRole {
@@ -186,11 +190,11 @@ mod tests {
     #[test]
     fn each_operation_has_the_values_of_its_command() {
         let fields = "resource resources other node name value group id agent address nodes score ticket rule constraint level \
-            devices watchdog disk seconds description permission xpath role permission-id user o_option";
+            devices watchdog disk seconds description permission xpath role permission-id user checkpoint warning o_option";
         let mut form = Form::default();
         fields.split(' ').for_each(|field| form.set(field, &format!("@{field}@")));
         for action in ACTIONS {
-            let panel = Panel::new(action, form.clone(), None);
+            let panel = Panel::new(action, form.clone(), Vec::new());
             let operation = operation(&panel);
             assert_eq!(operation.is_none(), action.words.is_empty(), "{}", action.name);
             let (operation, command) =
@@ -207,7 +211,7 @@ mod tests {
 
     #[test]
     fn a_preview_simulates_operations_that_act_outside_the_cib() {
-        let of = |name| preview(&Panel::new(find(name).unwrap(), Form::parse("node=n1"), None));
+        let of = |name| preview(&Panel::new(find(name).unwrap(), Form::parse("node=n1"), Vec::new()));
         assert_eq!(of("fence"), Some(Preview::NodeLoss("n1".into())));
         assert_eq!(of("down"), of("fence"));
         assert_eq!(of("node-stop"), of("standby"));

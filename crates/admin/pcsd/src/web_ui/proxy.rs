@@ -150,7 +150,7 @@ impl Target<'_> {
         for node in self.in_turn().await {
             let reply = ask_node(&self.shared.directory, node, user, question, limit).await;
             if let Reply::Unreachable(reason) = &reply {
-                self.shared.log.info(&format!("No answer of {node} to {}: {reason}", question.path));
+                self.shared.log.info(&format!("No response from {node} to {}: {reason}", question.path));
             }
             match reply {
                 Reply::Answer(answer) if !matches!(answer.code, 404 | 500..) && !is_stopped(&answer) => {

@@ -124,11 +124,11 @@ async fn can_add(
     all.extend(own.map(|(nodes, name)| (name, nodes)));
     let mut errors = Vec::new();
     if all.iter().any(|(name, _)| name == wanted.text("cluster")) {
-        errors.push(format!("The cluster name '{}' is used already", wanted.text("cluster")));
+        errors.push(format!("The cluster name '{}' is already in use", wanted.text("cluster")));
     }
     for node in list(&query, "node_names[]") {
         if let Some((cluster, _)) = all.iter().find(|(_, nodes)| nodes.contains(&node)) {
-            errors.push(format!("The node '{node}' belongs to the cluster '{cluster}' already"));
+            errors.push(format!("The node '{node}' already belongs to cluster '{cluster}'"));
         }
     }
     let code = if errors.is_empty() { StatusCode::OK } else { StatusCode::BAD_REQUEST };
@@ -179,7 +179,7 @@ async fn set_up(State(shared): App, Extension(peer): Extension<Peer>, request: R
     let question = pcsd_client::Request::post("api/v1/cluster-setup/v1", "application/json", data);
     let answer = ask_host(&shared, &user, form.text("target_node"), &question, SETUP).await;
     let (from, node) = (peer.address, form.text("target_node"));
-    shared.log.info(&format!("'{}' from {from}: a new cluster made by {node}: {}", user.name, answer.code));
+    shared.log.info(&format!("'{}' from {from}: cluster setup through {node}: {}", user.name, answer.code));
     answer.into_response()
 }
 

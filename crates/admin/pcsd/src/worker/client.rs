@@ -75,7 +75,7 @@ impl Outcome {
         match self.end {
             End::Success | End::Fail => None,
             End::Crashed => Some("pcs failed".into()),
-            End::TimedOut(limit) => Some(format!("pcs did not end within {} s", limit.as_secs())),
+            End::TimedOut(limit) => Some(format!("pcs timed out after {} s", limit.as_secs())),
         }
     }
 

@@ -49,6 +49,9 @@ pub(super) fn run(env: &mut Env<'_>, operation: Operation) -> Result<Value, Erro
         Operation::SetOperationDefaults(pairs) => {
             defaults::update(env, defaults::Section::Operations, &Pairs(pairs))
         }
+        Operation::RestoreCheckpoint(number) => admin::checkpoint::restore(env, &number),
+        Operation::SilenceWarning(key) => admin::warnings::silence(env, &[key]),
+        Operation::UnsilenceWarning(key) => admin::warnings::unsilence(env, &[key]),
         Operation::Local(operation) => return on_local_files(env, operation),
         Operation::PropertyDefinitions => return Ok(json!(property::definitions())),
     }?;
@@ -246,6 +249,7 @@ fn on_constraints(env: &mut Env<'_>, operation: ConstraintOperation) -> Result<(
                 SetKind::Ticket => set::add_ticket(env, &new),
             }
         }
+        C::Update(id, options) => constraint::update(env, &id, &Pairs(options)),
         C::Delete(id) => constraint::delete(env, &[id]),
     }
 }

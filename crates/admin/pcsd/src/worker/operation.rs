@@ -16,6 +16,9 @@ pub enum Operation {
     SetProperties(Pairs),
     SetResourceDefaults(Pairs),
     SetOperationDefaults(Pairs),
+    RestoreCheckpoint(String),
+    SilenceWarning(String),
+    UnsilenceWarning(String),
     /// Returns the definitions of all cluster properties.
     PropertyDefinitions,
 }
@@ -39,6 +42,9 @@ impl Operation {
             ),
             Self::Constraint(_)
             | Self::Acl(_)
+            | Self::RestoreCheckpoint(_)
+            | Self::SilenceWarning(_)
+            | Self::UnsilenceWarning(_)
             | Self::SetProperties(_)
             | Self::SetResourceDefaults(_)
             | Self::SetOperationDefaults(_) => true,
@@ -151,6 +157,7 @@ pub enum ConstraintOperation {
         sets: Vec<(Vec<String>, Pairs)>,
         options: Pairs,
     },
+    Update(String, Pairs),
     Delete(String),
 }
 

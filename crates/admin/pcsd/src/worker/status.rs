@@ -26,7 +26,7 @@ pub(super) fn cluster(place: &Place) -> Value {
         Ok(overview) => admin::status::xml_of(&overview),
         Err(error) if error.exit() == ExitCode::INSUFFICIENT_PRIV => {
             let user = std::env::var("CIB_user").unwrap_or_default();
-            return json!({"running": null, "reason": format!("No access rule lets {user} see this cluster")});
+            return json!({"running": null, "reason": format!("ACLs do not allow {user} to view this cluster")});
         }
         Err(_) => return Value::Null,
     };

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use snapshot::Snapshot;
 
-use crate::components::{act, pill};
+use crate::components::{act, pill, tabs};
 use crate::phrases::Tone;
 use crate::{View, Viewer};
 
@@ -11,19 +11,20 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     let l = viewer.language;
     let access = &snapshot.access;
     let (tone, text) = match access.is_enabled {
-        true => (Tone::Good, l.say("applied", "se aplican")),
-        false => (Tone::Warn, l.say("not applied", "no se aplican")),
+        true => (Tone::Good, l.say("Enabled", "Habilitadas")),
+        false => (Tone::Warn, l.say("Disabled", "Deshabilitadas")),
     };
     html! {
         div.title {
-            h1 { (l.say("Access rules", "Reglas de acceso")) } (pill(tone, text))
+            h1 { (l.say("Access control lists", "Listas de control de acceso")) } (pill(tone, text))
             (act(viewer, view, if access.is_enabled { "acl-disable" } else { "acl-enable" }, &[]))
             (act(viewer, view, "role-create", &[]))
         }
+        (tabs(viewer, view))
         p.soft {
             (l.say(
-                "They hold for users of the group haclient, but not for root and hacluster.",
-                "Valen para los usuarios del grupo haclient, pero no para root ni hacluster.",
+                "ACLs limit which parts of the CIB the members of the group haclient may read and change. They do not apply to root and hacluster.",
+                "Las ACL limitan qué partes de la CIB pueden leer y modificar los miembros del grupo haclient. No se aplican a root ni a hacluster.",
             ))
         }
         @for role in &access.roles {
@@ -45,6 +46,6 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
                 }
             }
         }
-        @if access.roles.is_empty() { p { (l.say("There is no role yet.", "Aún no hay ningún rol.")) } }
+        @if access.roles.is_empty() { p { (l.say("No roles are configured.", "No hay roles configurados.")) } }
     }
 }

@@ -2,19 +2,20 @@
 
 use maud::{Markup, html};
 
-use crate::components::pill;
+use crate::components::{pill, tabs};
 use crate::language::say;
 use crate::phrases::Tone;
-use crate::{Language, OtherCluster, Viewer, components};
+use crate::{Language, OtherCluster, View, Viewer, components};
 
-pub(crate) fn render(viewer: &Viewer) -> Markup {
+pub(crate) fn render(view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     html! {
-        h1 { (l.say("Other clusters", "Otros clústeres")) }
+        div.title { h1 { (l.say("Other clusters", "Otros clústeres")) } }
+        (tabs(viewer, view))
         p.soft {
             (l.say(
-                "All nodes of this cluster show the same list. The others are asked every few seconds how they are.",
-                "Todos los nodos de este clúster muestran la misma lista. A los otros se les pregunta cada pocos segundos cómo están.",
+                "All nodes of this cluster share this list. The status is polled every few seconds.",
+                "Todos los nodos de este clúster comparten esta lista. El estado se consulta cada pocos segundos.",
             ))
         }
         div.columns { @for cluster in &*viewer.other_clusters { (one(viewer, cluster)) } }
@@ -34,12 +35,12 @@ fn one(viewer: &Viewer, cluster: &OtherCluster) -> Markup {
                         None => (cluster.name),
                     }
                 }
-                @if !cluster.problem.is_empty() { (pill(Tone::Bad, l.say("does not answer", "no responde"))) } @else {
-                    @if !cluster.has_quorum { (pill(Tone::Bad, l.say("no quorum", "sin quórum"))) }
+                @if !cluster.problem.is_empty() { (pill(Tone::Bad, l.say("Unreachable", "Inaccesible"))) } @else {
+                    @if !cluster.has_quorum { (pill(Tone::Bad, l.say("No quorum", "Sin quórum"))) }
                     @if down > 0 {
-                        (pill(Tone::Bad, &say!(l, "{down} of {all} services down", "{down} de {all} servicios caídos")))
+                        (pill(Tone::Bad, &say!(l, "{down} of {all} resources not running", "{down} de {all} recursos sin ejecutarse")))
                     } @else if all > 0 {
-                        (pill(Tone::Good, &say!(l, "{all} of {all} services run", "{all} de {all} servicios funcionan")))
+                        (pill(Tone::Good, l.say("All resources started", "Todos los recursos iniciados")))
                     }
                 }
             }
@@ -49,20 +50,20 @@ fn one(viewer: &Viewer, cluster: &OtherCluster) -> Markup {
                     li {
                         span { (node) }
                         @match state.as_str() {
-                            "online" => (pill(Tone::Good, l.say("online", "en línea"))),
-                            "standby" => (pill(Tone::Quiet, l.say("standby", "en espera"))),
-                            "offline" => (pill(Tone::Bad, l.say("offline", "desconectado"))),
-                            _ => (pill(Tone::Quiet, l.say("unknown", "desconocido"))),
+                            "online" => (pill(Tone::Good, l.say("Online", "En línea"))),
+                            "standby" => (pill(Tone::Quiet, l.say("Standby", "Standby"))),
+                            "offline" => (pill(Tone::Bad, l.say("Offline", "Fuera de línea"))),
+                            _ => (pill(Tone::Quiet, l.say("Unknown", "Desconocido"))),
                         }
                     }
                 }
             }
-            p.soft { (l.say("As of ", "Estado de las ")) (components::time(viewer, cluster.at_s)) }
+            p.soft { (l.say("Updated ", "Actualizado: ")) (components::time(viewer, cluster.at_s)) }
             @if viewer.rights.full {
                 form method="post" action="/manage/removecluster" {
                     input type="hidden" name={ "clusterid-" (cluster.name) } value="on";
                     input type="hidden" name="back" value="1";
-                    button.a { (l.say("Take it off this list", "Quitar de esta lista")) }
+                    button.a { (l.say("Remove from list", "Quitar de la lista")) }
                 }
             }
         }
@@ -75,9 +76,9 @@ fn add(l: Language) -> Markup {
             h2 { (l.say("Add a cluster", "Añadir un clúster")) }
             form.fields method="post" action="/manage/existingcluster" {
                 input type="hidden" name="back" value="1";
-                label { span { (l.say("One of its nodes", "Uno de sus nodos")) } input name="node-name" required; }
+                label { span { (l.say("Name of one of its nodes", "Nombre de uno de sus nodos")) } input name="node-name" required; }
                 label {
-                    span { (l.say("Password of hacluster there", "Contraseña de hacluster allí")) }
+                    span { (l.say("Password of hacluster on that node", "Contraseña de hacluster en ese nodo")) }
                     input name="password" type="password" autocomplete="off" required;
                 }
                 div.acts { button.a.p { (l.say("Add", "Añadir")) } }

@@ -1,54 +1,150 @@
-//! Constraints as sentences.
+//! The list of constraints, and the page of one constraint.
 
+use cib_model::constraint;
 use maud::{Markup, html};
 use snapshot::{Constraint, Kind, Snapshot};
 
-use crate::components::act;
-use crate::phrases;
-use crate::{View, Viewer};
+use super::missing;
+use crate::components::{
+    act, act_named, filter_form, link, match_count, menu, pill, places, resource_link, select, state_of,
+};
+use crate::phrases::{self, Tone};
+use crate::{Filter, Language, Running, View, Viewer};
 
-/// A title, the actions that add a constraint, and the filter for the list.
-type Section<'a> = (&'static str, &'static [&'static str], &'a dyn Fn(&Constraint) -> bool);
+/// The actions that create a constraint.
+const CREATE: [&str; 9] = [
+    "prefer",
+    "avoid",
+    "location-rule",
+    "together",
+    "together-set",
+    "after",
+    "order-set",
+    "ticket",
+    "ticket-set",
+];
+const TYPES: [&str; 4] = ["location", "colocation", "order", "ticket"];
 
-pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
+fn type_of(constraint: &Constraint) -> &str {
+    match &constraint.kind {
+        Kind::Location { .. } => "location",
+        Kind::Colocation { .. } => "colocation",
+        Kind::Order { .. } => "order",
+        Kind::Ticket { .. } => "ticket",
+        Kind::Sets { of, .. } => of,
+    }
+}
+
+fn type_name(l: Language, name: &str) -> &'static str {
+    match name {
+        "location" => l.say("Location", "Ubicación"),
+        "colocation" => l.say("Colocation", "Colocación"),
+        "order" => l.say("Order", "Orden"),
+        _ => "Ticket",
+    }
+}
+
+/// The score or, for an order constraint, its kind.
+fn score(constraint: &Constraint) -> &str {
+    [&constraint.score, &constraint.order_kind]
+        .into_iter()
+        .find(|text| !text.is_empty())
+        .map_or("–", String::as_str)
+}
+
+pub(super) fn list(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let place = |one: &Constraint| matches!(&one.kind, Kind::Location { .. }) || is_set(one, "location");
-    let company =
-        |one: &Constraint| matches!(&one.kind, Kind::Colocation { .. }) || is_set(one, "colocation");
-    let order = |one: &Constraint| matches!(&one.kind, Kind::Order { .. }) || is_set(one, "order");
-    let other = |one: &Constraint| !place(one) && !company(one) && !order(one);
-    let sections: [Section<'_>; 4] = [
-        (
-            l.say("Where resources run", "Dónde funcionan los recursos"),
-            &["prefer", "avoid", "location-rule"],
-            &place,
-        ),
-        (l.say("What belongs together", "Qué va junto"), &["together", "together-set"], &company),
-        (l.say("In which order", "En qué orden"), &["after", "order-set"], &order),
-        (l.say("Tickets", "Tiques"), &["ticket", "ticket-set"], &other),
-    ];
+    let mut shown: Vec<&Constraint> = snapshot
+        .constraints
+        .iter()
+        .filter(|one| filter.show.is_empty() || filter.show == type_of(one))
+        .filter(|one| filter.matches(|| format!("{} {} {}", one.id, phrases::constraint(l, one), score(one))))
+        .collect();
+    shown.sort_by_key(|one| TYPES.iter().position(|name| *name == type_of(one)));
+    let types: Vec<_> = [("", l.say("All types", "Todos los tipos"))]
+        .into_iter()
+        .chain(TYPES.map(|name| (name, type_name(l, name))))
+        .collect();
     html! {
-        h1 { (l.say("Rules", "Reglas")) }
-        @for (title, actions, fits) in sections {
-            section.panel {
-                h2 { (title) }
-                ul.rows {
-                    @for one in snapshot.constraints.iter().filter(|one| fits(one)) {
-                        li {
-                            span {
-                                (phrases::constraint(l, one))
-                                @if one.is_left_over { " " span.pill.warn { (l.say("left by a move by hand", "dejada por un traslado manual")) } }
-                            }
-                            (act(viewer, view, "rule-delete", &[("constraint", &one.id)]))
-                        }
-                    }
-                }
-                div.acts { @for name in actions { (act(viewer, view, name, &[])) } }
+        div.title {
+            h1 { (l.say("Constraints", "Restricciones")) }
+            a.a href=(View::Graph(Filter::default()).address()) { (l.say("Dependency graph", "Grafo de dependencias")) }
+            (menu(l.say("Add constraint", "Añadir restricción"), html! { @for name in CREATE { (act(viewer, view, name, &[])) } }))
+        }
+        section.panel {
+            div.tools {
+                (filter_form(l, view, filter, select("show", l.say("Type", "Tipo"), &filter.show, &types)))
+                (match_count(l, shown.len(), snapshot.constraints.len()))
             }
+            (table(&shown, view, viewer))
         }
     }
 }
 
-fn is_set(constraint: &Constraint, kind: &str) -> bool {
-    matches!(&constraint.kind, Kind::Sets { of, .. } if of == kind)
+pub(super) fn table(constraints: &[&Constraint], view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    if constraints.is_empty() {
+        return html! { p.soft { (l.say("No constraints.", "No hay restricciones.")) } };
+    }
+    let score_title = l.say("Score or kind", "Puntuación o tipo");
+    html! {
+        table.constraints {
+            thead { tr {
+                th { (l.say("Type", "Tipo")) } th { (l.say("Constraint", "Restricción")) } th { (score_title) } th { "ID" }
+                th { span.unseen { (l.say("Actions", "Acciones")) } }
+            } }
+            tbody { @for one in constraints {
+                tr {
+                    th.tight scope="row" { (type_name(l, type_of(one))) }
+                    td { (description(l, one)) }
+                    td.tight data-label=(score_title) { (score(one)) }
+                    td data-label="ID" { small { (link(&View::Constraint(one.id.clone()), &one.id)) } }
+                    td.buttons { (buttons(one, view, viewer)) }
+                }
+            } }
+        }
+    }
+}
+
+fn description(l: Language, constraint: &Constraint) -> Markup {
+    html! {
+        (phrases::constraint(l, constraint))
+        @if constraint.is_left_over { " " (pill(Tone::Warn, l.say("From a move or ban", "De un move o ban"))) }
+    }
+}
+
+fn buttons(constraint: &Constraint, view: &View, viewer: &Viewer) -> Markup {
+    let (l, fields) = (viewer.language, [("constraint", constraint.id.as_str())]);
+    html! {
+        (act_named(viewer, view, "constraint-update", &fields, l.say("Edit", "Editar")))
+        (act_named(viewer, view, "rule-delete", &fields, l.say("Delete", "Eliminar")))
+    }
+}
+
+pub(super) fn one(running: &Running, id: &str, view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    let found = running.snapshot.constraints.iter().find(|one| one.id == id);
+    let Some((one, element)) = found.zip(constraint::all(&running.cib).find(|one| one.id() == id)) else {
+        return missing(viewer, id, &View::Constraints(Filter::default()));
+    };
+    html! {
+        div.title { h1 { (id) } }
+        div.acts { (buttons(one, view, viewer)) }
+        div.columns {
+            section.panel {
+                dl {
+                    dt { (l.say("Type", "Tipo")) } dd { (type_name(l, type_of(one))) }
+                    dt { (l.say("Effect", "Efecto")) } dd { (description(l, one)) }
+                    dt { (l.say("Score or kind", "Puntuación o tipo")) } dd { (score(one)) }
+                }
+                h2.sub { (l.say("Resources", "Recursos")) }
+                ul.rows {
+                    @for resource in element.resources().filter_map(|id| running.snapshot.resource(id)) {
+                        li { span { (resource_link(&resource.id)) " " (state_of(l, resource)) } span { (places(l, &resource.places)) } }
+                    }
+                }
+            }
+            section.panel { h2 { "XML" } pre { (running.cib.node_to_pretty(element.node())) } }
+        }
+    }
 }

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use crate::components::{act, pill};
+use crate::components::{act, pill, tabs};
 use crate::phrases::Tone;
 use crate::{Daemon, Language, View, Viewer};
 
@@ -10,31 +10,32 @@ pub(crate) fn render(view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let names: Vec<&str> = viewer.watchdogs.iter().map(|node| node.name.as_str()).collect();
     html! {
-        div.title { h1 { (l.say("Daemons", "Demonios")) } (act(viewer, view, "auth", &[("nodes", &names.join(" "))])) }
-        p.soft { (l.say("Each node is asked every few seconds.", "Se pregunta a cada nodo cada pocos segundos.")) }
+        div.title { h1 { (l.say("Nodes", "Nodos")) } (act(viewer, view, "auth", &[("nodes", &names.join(" "))])) }
+        (tabs(viewer, view))
+        p.soft { (l.say("The status is polled from each node every few seconds.", "El estado se consulta a cada nodo cada pocos segundos.")) }
         div.columns {
             @for node in &*viewer.watchdogs {
                 section.panel {
                     h2 { (node.name) }
                     ul.rows { @for daemon in &node.daemons { (row(l, daemon)) } }
                     @if !node.is_known {
-                        p.bad { (l.say("It does not answer, or does not accept this node.", "No responde, o no acepta a este nodo.")) }
+                        p.bad { (l.say("The node is unreachable, or this node is not authenticated to it.", "El nodo no está accesible, o este nodo no está autenticado ante él.")) }
                     }
                 }
             }
         }
-        @if names.is_empty() { p.soft { (l.say("No node has answered.", "Ningún nodo ha respondido.")) } }
+        @if names.is_empty() { p.soft { (l.say("No node has responded.", "Ningún nodo ha respondido.")) } }
     }
 }
 
 fn row(l: Language, daemon: &Daemon) -> Markup {
     let (tone, state) = match daemon.runs {
-        true => (Tone::Good, l.say("running", "funciona")),
-        false => (Tone::Quiet, l.say("stopped", "parado")),
+        true => (Tone::Good, l.say("Running", "En ejecución")),
+        false => (Tone::Quiet, l.say("Stopped", "Detenido")),
     };
     let boot = match daemon.is_enabled {
-        true => l.say("starts with the machine", "arranca con la máquina"),
-        false => l.say("does not start with the machine", "no arranca con la máquina"),
+        true => l.say("enabled at boot", "habilitado en el arranque"),
+        false => l.say("disabled at boot", "deshabilitado en el arranque"),
     };
     html! { li { span { strong { (daemon.name) } " " small { (boot) } } (pill(tone, state)) } }
 }

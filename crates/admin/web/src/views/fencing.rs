@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use snapshot::{Event, EventKind, Snapshot};
 
-use crate::components::{act, act_named, event_list, link, places, remedy, state_of};
+use crate::components::{act, act_named, event_list, link, places, remedy, state_of, tabs};
 use crate::translate::Translate;
 use crate::{View, Viewer};
 
@@ -16,11 +16,12 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     let is_off = snapshot.is_fencing_off;
     let (switch, value) = ("stonith-enabled", if is_off { "true" } else { "false" });
     html! {
-        div.title { h1 { (l.say("Fencing", "Aislamiento")) } (act(viewer, view, "device-create", &[])) }
+        div.title { h1 { "Fencing" } (act(viewer, view, "device-create", &[])) }
+        (tabs(viewer, view))
         p.soft {
             (l.say(
-                "When a node is lost, nobody knows what it still does. A fence device cuts its power, so that its services can start elsewhere without running twice.",
-                "Cuando se pierde un nodo, nadie sabe qué hace todavía. Un dispositivo de aislamiento le corta la corriente, para que sus servicios arranquen en otro sitio sin funcionar dos veces.",
+                "Fencing (STONITH) powers off or isolates a node whose state is unknown, so that its resources can be recovered without running on two nodes at once.",
+                "El fencing (STONITH) apaga o aísla un nodo cuyo estado se desconoce, para poder recuperar sus recursos sin que se ejecuten en dos nodos a la vez.",
             ))
         }
         @if let Some(protection) = &snapshot.protection {
@@ -28,12 +29,12 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
                 p { strong { (protection.verdict.text(l)) "." } @if let Some(next) = &protection.remedy { " " (remedy(l, next)) } }
                 // Disabling fencing is not offered while it works.
                 @if protection.remedy.is_some() && (!devices.is_empty() || !is_off) {
-                    (act_named(viewer, view, "property", &[("name", switch), ("value", value)], if is_off { l.say("Switch it on", "Activarlo") } else { l.say("Go without (for trying only)", "Seguir sin él (solo para probar)") }))
+                    (act_named(viewer, view, "property", &[("name", switch), ("value", value)], if is_off { l.say("Enable fencing", "Habilitar el fencing") } else { l.say("Disable fencing (testing only)", "Deshabilitar el fencing (solo para pruebas)") }))
                 }
             }
         }
         section.panel {
-            h2 { (l.say("Devices", "Dispositivos")) }
+            h2 { (l.say("Fence devices", "Dispositivos de fencing")) }
             ul.rows {
                 @for one in &devices {
                     li {
@@ -42,10 +43,10 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
                     }
                 }
             }
-            @if devices.is_empty() { p.soft { (l.say("There is none yet.", "Aún no hay ninguno.")) } }
+            @if devices.is_empty() { p.soft { (l.say("No fence devices are configured.", "No hay dispositivos de fencing configurados.")) } }
         }
         section.panel {
-            h2 { (l.say("Levels", "Niveles")) }
+            h2 { (l.say("Fencing levels", "Niveles de fencing")) }
             ul.rows {
                 @for level in &snapshot.levels {
                     li {
@@ -55,11 +56,10 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
                 }
             }
             @if snapshot.levels.is_empty() {
-                p.soft { (l.say("Without levels every device that can is tried.", "Sin niveles se prueba cada dispositivo que pueda.")) }
+                p.soft { (l.say("Without levels, the cluster tries every device that can fence the node.", "Sin niveles, el clúster prueba todos los dispositivos que pueden hacer fencing del nodo.")) }
             }
             div.acts { (act(viewer, view, "level-add", &[])) }
         }
-        p { (link(&View::Watchdogs, l.say("Nodes that end themselves: watchdogs (SBD)", "Nodos que se apagan solos: watchdogs (SBD)"))) }
-        section.panel { h2 { (l.say("History", "Historial")) } (event_list(viewer, &events)) }
+        section.panel { h2 { (l.say("Fencing history", "Historial de fencing")) } (event_list(viewer, &events)) }
     }
 }

@@ -1,45 +1,102 @@
-//! All nodes, and one of them.
+//! The list of nodes, and the page of one node.
 
 use maud::{Markup, html};
-use snapshot::{Node, NodeKind, NodeState, Resource, Snapshot};
+use snapshot::{Collection, Node, NodeKind, NodeState, Resource, Snapshot};
 
 use super::missing;
-use crate::components::{act, event_list, link, pairs, pill, state_of};
-use crate::phrases;
-use crate::{View, Viewer};
+use crate::components::{act, link, menu, pairs, pill, recent_events, resource_link, state_of, tabs};
+use crate::language::say;
+use crate::phrases::{self, Tone};
+use crate::{Filter, Language, View, Viewer};
+
+const EVENTS_MAX: usize = 20;
+
+fn kind(l: Language, node: &Node) -> String {
+    let kind = match (node.kind, &node.bundle) {
+        (NodeKind::Member, _) => say!(l, "Cluster node", "Nodo del clúster"),
+        (NodeKind::Remote, _) => say!(l, "Remote node", "Nodo remoto"),
+        (NodeKind::Guest, None) => say!(l, "Guest node", "Nodo invitado"),
+        (NodeKind::Guest, Some(bundle)) => {
+            say!(l, "Replica of bundle {bundle}", "Réplica del bundle {bundle}")
+        }
+    };
+    node.host.as_ref().map(|host| say!(l, "{kind} on {host}", "{kind} en {host}")).unwrap_or(kind)
+}
+
+/// The node's kind, its addresses and whether it is the DC, as one line.
+pub(super) fn facts(l: Language, snapshot: &Snapshot, node: &Node, with_kind: bool) -> String {
+    // corosync.conf may have the node's name instead of an address.
+    let addresses = node.addresses.iter().filter(|one| **one != node.name).cloned();
+    let dc = (snapshot.dc.as_ref() == Some(&node.name)).then(|| "DC".to_string());
+    with_kind.then(|| kind(l, node)).into_iter().chain(addresses).chain(dc).collect::<Vec<_>>().join(" · ")
+}
+
+/// The primitives and bundles that run on a node.
+fn resources<'a>(snapshot: &'a Snapshot, node: &Node) -> Vec<&'a Resource> {
+    let bundles = snapshot.resources.iter().filter(|one| one.collection == Collection::Bundle);
+    let all = snapshot.primitives().into_iter().map(|(one, _)| one).chain(bundles);
+    all.filter(|one| one.places.iter().any(|place| place.node == node.name)).collect()
+}
+
+fn log_button(node: &Node, viewer: &Viewer) -> Markup {
+    let text = viewer.language.say("Log", "Registro");
+    html! {
+        @if viewer.rights.may_read_logs() && node.bundle.is_none() {
+            a.a href=(View::Log(node.name.clone(), Filter::default()).address()) aria-label={ (text) ": " (node.name) } { (text) }
+        }
+    }
+}
 
 pub(super) fn list(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
+    let (votes, count) = (l.say("Votes", "Votos"), l.say("Resources", "Recursos"));
     html! {
-        div.title {
-            h1 { (l.say("Nodes", "Nodos")) } (act(viewer, view, "node-add", &[]))
-            a.a href=(View::Daemons.address()) { (l.say("Daemons", "Demonios")) }
-        }
+        div.title { h1 { (l.say("Nodes", "Nodos")) } (act(viewer, view, "node-add", &[])) }
+        (tabs(viewer, view))
         section.panel {
             table {
                 thead { tr {
-                    th { (l.say("Name", "Nombre")) } th { (l.say("State", "Estado")) } th { (l.say("Addresses", "Direcciones")) }
-                    th { (l.say("Votes", "Votos")) } th { (l.say("Runs", "Ejecuta")) }
+                    th { (l.say("Name", "Nombre")) } th { (l.say("State", "Estado")) } th { (l.say("Type", "Tipo")) } th { (l.say("Addresses", "Direcciones")) }
+                    th.number { (votes) } th.number { (count) } th { span.unseen { (l.say("Actions", "Acciones")) } }
                 } }
                 tbody { @for node in &snapshot.nodes {
                     @let (tone, state) = phrases::node_state(l, node.state);
                     tr {
                         th scope="row" { (link(&View::Node(node.name.clone()), &node.name)) }
                         td { (pill(tone, state)) }
+                        td { (kind(l, node)) @if snapshot.dc.as_ref() == Some(&node.name) { ", DC" } }
                         td { (node.addresses.join(", ")) }
-                        td { (node.votes.map_or_else(|| "–".to_string(), |votes| votes.to_string())) }
-                        td { (on(snapshot, node).len()) }
+                        td.number data-label=(votes) { @if let Some(votes) = node.votes { (votes) } }
+                        td.number data-label=(count) { (resources(snapshot, node).len()) }
+                        td.buttons {
+                            @if node.bundle.is_none() { (act(viewer, view, if node.is_standby { "unstandby" } else { "standby" }, &[("node", &node.name)])) }
+                            (log_button(node, viewer))
+                        }
                     }
                 } }
             }
         }
-        div.acts { (act(viewer, view, "start-all", &[])) (act(viewer, view, "stop-all", &[])) (act(viewer, view, "enable-all", &[])) (act(viewer, view, "disable-all", &[])) }
+        div.acts { @for name in ["start-all", "stop-all", "enable-all", "disable-all"] { (act(viewer, view, name, &[])) } }
     }
 }
 
-fn on<'a>(snapshot: &'a Snapshot, node: &Node) -> Vec<&'a Resource> {
-    let runs = |one: &&Resource| one.places.iter().any(|place| place.node == node.name);
-    snapshot.primitives().into_iter().map(|(one, _)| one).filter(runs).collect()
+fn actions(node: &Node, view: &View, viewer: &Viewer) -> Markup {
+    let act = |action: &str| act(viewer, view, action, &[("node", &node.name)]);
+    // Other nodes do not run Corosync; their connection resource starts and stops them.
+    let is_member = node.kind == NodeKind::Member;
+    let more = html! {
+        (act("attribute")) (act("utilization")) (act("fence"))
+        @if node.state == NodeState::Lost { (act("confirm")) }
+        @if is_member { (act("node-remove")) }
+    };
+    html! {
+        (act(if node.is_standby { "unstandby" } else { "standby" }))
+        (act(if node.is_maintenance { "unmaintenance" } else { "maintenance" }))
+        @if is_member { (act(if node.state.is_there() { "node-stop" } else { "node-start" })) }
+        @if node.state.is_there() { (act("down")) }
+        (log_button(node, viewer))
+        (menu(viewer.language.say("More", "Más"), more))
+    }
 }
 
 pub(super) fn one(snapshot: &Snapshot, name: &str, view: &View, viewer: &Viewer) -> Markup {
@@ -47,52 +104,37 @@ pub(super) fn one(snapshot: &Snapshot, name: &str, view: &View, viewer: &Viewer)
     let Some(node) = snapshot.node(name) else { return missing(viewer, name, &View::Nodes) };
     let (tone, state) = phrases::node_state(l, node.state);
     let events: Vec<_> = snapshot.events.iter().filter(|event| event.node == name).collect();
-    let act = |action: &str| act(viewer, view, action, &[("node", name)]);
-    let is_away = matches!(node.state, NodeState::Offline | NodeState::Lost);
+    let resources = resources(snapshot, node);
     html! {
         div.title { h1 { (node.name) } (pill(tone, state)) }
-        p.soft {
-            @match node.kind {
-                NodeKind::Member => {}
-                NodeKind::Remote => { (l.say("remote node", "nodo remoto")) " · " }
-                NodeKind::Guest => { (l.say("guest node", "nodo invitado")) " · " }
-            }
-            // If corosync.conf has host names instead of addresses, do not repeat the name.
-            @let leads = (snapshot.dc.as_deref() == Some(name)).then(|| l.say("leads the cluster", "dirige el clúster"));
-            @let facts: Vec<&str> = node.addresses.iter().map(String::as_str).filter(|one| *one != node.name).chain(leads).collect();
-            (facts.join(" · "))
-        }
+        p.soft { (facts(l, snapshot, node, true)) }
         div.acts {
-            (act(if node.is_standby { "unstandby" } else { "standby" }))
-            (act(if node.is_maintenance { "unmaintenance" } else { "maintenance" }))
-            @if is_away { (act("node-start")) } @else { (act("node-stop")) (act("down")) }
-            details.more {
-                summary.a { (l.say("More", "Más")) }
-                div.acts { (act("attribute")) (act("utilization")) (act("fence")) @if node.state == NodeState::Lost { (act("confirm")) } (act("node-remove")) }
+            @match &node.bundle {
+                Some(bundle) => a.a href=(View::Resource(bundle.clone()).address()) { "Bundle " (bundle) },
+                None => (actions(node, view, viewer)),
             }
         }
         div.columns {
             section.panel {
-                h2 { (l.say("Runs here", "Funciona aquí")) }
-                ul.rows {
-                    @for one in on(snapshot, node) { li { (link(&View::Resource(one.id.clone()), &one.id)) (state_of(l, one)) } }
-                }
-                @if on(snapshot, node).is_empty() { p.soft { (l.say("Nothing.", "Nada.")) } }
+                h2 { (l.say("Resources", "Recursos")) }
+                ul.rows { @for one in &resources { li { (resource_link(&one.id)) (state_of(l, one)) } } }
+                @if resources.is_empty() { p.soft { (l.say("No resources run on this node.", "No se ejecuta ningún recurso en este nodo.")) } }
             }
             section.panel {
-                h2 { (l.say("Connections", "Conexiones")) }
+                h2 { (l.say("Corosync links", "Enlaces de Corosync")) }
                 ul.rows {
                     @for one in &node.links {
-                        @let (tone, text) = if one.is_up { (phrases::Tone::Good, l.say("connected", "conectado")) } else { (phrases::Tone::Bad, l.say("no answer", "sin respuesta")) };
-                        li { span { (l.say("link", "enlace")) " " (one.number) ": " (one.address) } (pill(tone, text)) }
+                        @let (tone, text) = if one.is_up { (Tone::Good, l.say("Connected", "Conectado")) } else { (Tone::Bad, l.say("Disconnected", "Desconectado")) };
+                        li { span { (l.say("Link", "Enlace")) " " (one.number) ": " (one.address) } (pill(tone, text)) }
                     }
                 }
-                @if node.name == viewer.here { p.soft { (l.say("You are looking from here.", "Está mirando desde aquí.")) } }
-                @else if node.links.is_empty() { p.soft { (l.say("None is known.", "No se conoce ninguna.")) } }
-                (pairs(l.say("Attributes", "Atributos"), &node.attributes))
-                (pairs(l.say("Capacity", "Capacidad"), &node.utilization))
+                @if node.name == viewer.here { p.soft { (l.say("This node serves the web UI. Its links are listed with the other nodes.", "Este nodo sirve la interfaz web. Sus enlaces aparecen en los demás nodos.")) } }
+                @else if node.kind != NodeKind::Member { p.soft { (l.say("This node is connected through Pacemaker Remote.", "Este nodo se conecta mediante Pacemaker Remote.")) } }
+                @else if node.links.is_empty() { p.soft { (l.say("No link status is available.", "No hay información de los enlaces.")) } }
+                (pairs(l.say("Node attributes", "Atributos del nodo"), &node.attributes))
+                (pairs(l.say("Utilization", "Utilización"), &node.utilization))
             }
         }
-        section.panel { h2 { (l.say("History", "Historial")) } (event_list(viewer, &events)) }
+        (recent_events(viewer, &events, EVENTS_MAX, Filter { node: name.into(), ..Filter::default() }))
     }
 }

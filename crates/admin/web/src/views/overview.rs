@@ -1,173 +1,305 @@
 //! The cluster at a glance.
 
 use maud::{Markup, html};
-use snapshot::{Node, NodeState, Resource, Snapshot};
+use simulate::why::Reason;
+use snapshot::{Collection, Node, NodeKind, NodeState, Resource, Snapshot, State, Warning, Weight};
+use status::Remedy;
 
-use crate::components::{act, act_named, event_list, link, pill, remedy, state_of, warning};
+use crate::components::{
+    act, act_named, link, pill, recent_events, remedy, resource_link, state_of, warning,
+};
 use crate::language::say;
 use crate::phrases::{self, Tone, resource_state};
 use crate::translate::Translate;
-use crate::{View, Viewer};
+use crate::{Filter, Language, View, Viewer};
 
-/// Events that the overview shows.
-const EVENTS: usize = 8;
-/// The most resources on a node's card. The node's own page has them all.
-const CHIPS: usize = 12;
+const EVENTS_MAX: usize = 8;
+/// Further warnings are collapsed.
+const WARNINGS_MAX: usize = 4;
+/// The most top-level resources on a node's card. The node's own page has them all.
+const CARD_RESOURCES_MAX: usize = 5;
+/// In a cluster with more primitives than this, the cards do not list the members of groups.
+const DETAILED_MAX: usize = 30;
+/// The most virtual IPs, and the most names in one row of the stopped resources.
+const ADDRESSES_MAX: usize = 4;
+const NAMES_MAX: usize = 12;
 
 pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let services: Vec<(&Resource, Vec<&str>)> =
-        snapshot.primitives().into_iter().filter(|(one, _)| !one.is_fence_device).collect();
-    let down: Vec<&Resource> = services
+    let services: Vec<&Resource> =
+        snapshot.primitives().into_iter().map(|(one, _)| one).filter(|one| !one.is_fence_device).collect();
+    let events: Vec<_> = snapshot.events.iter().take(EVENTS_MAX).collect();
+    let warnings: Vec<_> = snapshot
+        .warnings
         .iter()
-        .map(|(one, _)| *one)
-        .filter(|one| one.is_in_trouble() || one.places.is_empty())
+        .filter(|one| one.weight == Weight::Serious || !snapshot.is_repeated(one))
         .collect();
-    let events: Vec<_> = snapshot.events.iter().take(EVENTS).collect();
+    let (first, more) = warnings.split_at(warnings.len().min(WARNINGS_MAX));
+    let is_detailed = services.len() <= DETAILED_MAX;
     html! {
         h1.unseen { (snapshot.cluster_name) }
-        @if !snapshot.warnings.is_empty() {
-            ul.notices { @for one in &snapshot.warnings { (warning(viewer, view, one)) } }
+        (tiles(l, snapshot, &services))
+        @if !first.is_empty() { ul.notices { @for one in first { (warning(viewer, view, one)) } } }
+        @if !more.is_empty() {
+            details {
+                summary { (l.say("More warnings", "Más avisos")) " (" (more.len()) ")" }
+                ul.notices { @for one in more { (warning(viewer, view, one)) } }
+            }
         }
-        div.overview {
+        div.overview.small[is_detailed && snapshot.nodes.len() <= 3] {
             div.now {
-                section.panel.stage aria-label=(l.say("Nodes and what they run", "Nodos y lo que ejecutan")) {
-                    (addresses(viewer, &services))
-                    div.nodes { @for one in &snapshot.nodes { (card(snapshot, one, &services, viewer)) } }
-                    (health_summary(snapshot, viewer))
+                (problems(snapshot, &services, view, viewer))
+                section.panel aria-label=(l.say("Nodes and their resources", "Nodos y sus recursos")) {
+                    (addresses(l, &services))
+                    // The replicas of a bundle appear on the cards of their hosts.
+                    div.nodes { @for node in snapshot.nodes.iter().filter(|node| node.bundle.is_none()) { (card(l, snapshot, node, is_detailed)) } }
                 }
-                @if services.is_empty() { (beginning(view, viewer)) }
-                @if !down.is_empty() {
-                    section.panel {
-                        h2 { (l.say("Not running", "Sin funcionar")) }
-                        ul.rows {
-                            @for one in down {
-                                li {
-                                    div {
-                                        (link(&View::Resource(one.id.clone()), &one.id)) " " (state_of(l, one))
-                                        @for failure in one.failures.iter().take(1) { p { (failure.text) " (" (failure.node) ")" } }
-                                        // The lack of quorum is a warning above.
-                                        @if let Some(reason) = one.reason.as_ref().filter(|reason| !snapshot.is_lack_of_quorum(reason)) {
-                                            p { (reason.kind.text(l)) "." @if let Some(fix) = &reason.remedy { " " (remedy(l, fix)) } }
-                                        }
-                                    }
-                                    div.acts {
-                                        @if one.is_disabled { (act(viewer, view, "enable", &[("resource", &one.id)])) }
-                                        @else if !one.failures.is_empty() { (act(viewer, view, "cleanup", &[("resource", &one.id)])) }
-                                    }
+                @if snapshot.resources.iter().all(|one| one.is_fence_device) { (first_steps(view, viewer)) }
+            }
+            (recent_events(viewer, &events, EVENTS_MAX, Filter::default()))
+        }
+    }
+}
+
+/// The state of nodes, resources, quorum and fencing.
+fn tiles(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
+    let tile = |view: View, title: &str, tone: Tone, value: &str, detail: &str| {
+        html! { a class={ "tile " (tone.class()) } href=(view.address()) { small { (title) } strong { (value) } small { (detail) } } }
+    };
+    let counts = |parts: &[(usize, &str)]| {
+        let parts =
+            parts.iter().filter(|(count, _)| *count > 0).map(|(count, text)| format!("{text}: {count}"));
+        parts.collect::<Vec<_>>().join(" · ")
+    };
+    let nodes = |test: fn(NodeState) -> bool| {
+        snapshot.nodes.iter().filter(|node| node.bundle.is_none() && test(node.state)).count()
+    };
+    let (all, online, usable) = (nodes(|_| true), nodes(NodeState::is_there), nodes(NodeState::is_usable));
+    let node_tone = if online < all {
+        Tone::Bad
+    } else if usable < all {
+        Tone::Warn
+    } else {
+        Tone::Good
+    };
+    let node_value = say!(l, "{online} of {all} online", "{online} de {all} en línea");
+    let node_detail = match nodes(|state| {
+        matches!(state, NodeState::Standby | NodeState::StandbyOnFail | NodeState::Maintenance)
+    }) {
+        0 => snapshot.dc.as_ref().map(|dc| format!("DC: {dc}")).unwrap_or_default(),
+        count => counts(&[(count, l.say("Standby or maintenance", "Standby o mantenimiento"))]),
+    };
+
+    let resources = |test: &dyn Fn(State) -> bool| services.iter().filter(|one| test(one.state)).count();
+    let [started, stopped, disabled] =
+        [State::Running, State::Stopped, State::Disabled].map(|wanted| resources(&|state| state == wanted));
+    let (all, failed) = (services.len(), resources(&|state| matches!(state, State::Failed | State::Blocked)));
+    let resource_tone = if stopped + failed > 0 {
+        Tone::Bad
+    } else if started == 0 {
+        Tone::Quiet
+    } else {
+        Tone::Good
+    };
+    let resource_value = say!(l, "{started} of {all} started", "{started} de {all} iniciados");
+    let resource_detail = counts(&[
+        (failed, l.say("Failed", "Con fallos")),
+        (stopped, l.say("Stopped", "Detenidos")),
+        (disabled, l.say("Disabled", "Deshabilitados")),
+    ]);
+
+    let links = || snapshot.nodes.iter().flat_map(|node| &node.links);
+    let (up, all) = (links().filter(|link| link.is_up).count(), links().count());
+    let votes = snapshot.votes.map(|snapshot::Votes { present, expected, .. }| {
+        say!(l, "{present} of {expected} votes", "{present} de {expected} votos")
+    });
+    let links = (all > 0).then(|| say!(l, "{up} of {all} links up", "{up} de {all} enlaces activos"));
+    let quorum_detail = votes.into_iter().chain(links).collect::<Vec<_>>().join(" · ");
+    let (quorum_tone, quorum) = match snapshot.has_quorum {
+        true => (if up < all { Tone::Warn } else { Tone::Good }, l.say("Quorate", "Con quórum")),
+        false => (Tone::Bad, l.say("No quorum", "Sin quórum")),
+    };
+
+    let (fencing_tone, fencing) = match &snapshot.protection {
+        _ if snapshot.is_fencing_off => (Tone::Warn, l.say("Disabled", "Deshabilitado")),
+        Some(protection) if protection.remedy.is_some() => (Tone::Bad, l.say("Incomplete", "Incompleto")),
+        _ => (Tone::Good, l.say("Enabled", "Habilitado")),
+    };
+    let devices = snapshot.primitives().len() - services.len();
+    html! {
+        div.tiles {
+            (tile(View::Nodes, l.say("Nodes", "Nodos"), node_tone, &node_value, &node_detail))
+            (tile(View::Resources(Filter::default()), l.say("Resources", "Recursos"), resource_tone, &resource_value, &resource_detail))
+            (tile(View::Nodes, l.say("Quorum", "Quórum"), quorum_tone, quorum, &quorum_detail))
+            (tile(View::Fencing, "Fencing", fencing_tone, fencing, &say!(l, "Devices: {devices}", "Dispositivos: {devices}")))
+        }
+    }
+}
+
+fn names(ids: &[&str]) -> Markup {
+    html! {
+        @for (at, id) in ids.iter().take(NAMES_MAX).enumerate() { @if at > 0 { ", " } (resource_link(id)) }
+        @if ids.len() > NAMES_MAX { " +" (ids.len() - NAMES_MAX) }
+    }
+}
+
+/// Whether a serious warning, which stays at the top of the page, already gives this reason.
+fn is_stated_by_warning(snapshot: &Snapshot, reason: &Reason) -> bool {
+    let states = |warning: &Warning| {
+        warning.weight == Weight::Serious && warning.remedy.is_some() && warning.remedy == reason.remedy
+    };
+    snapshot.is_lack_of_quorum(reason) || snapshot.warnings.iter().any(states)
+}
+
+/// The resources that do not run. Each root cause is given once.
+fn problems(snapshot: &Snapshot, services: &[&Resource], view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    let causes = snapshot.causes();
+    let ids = |state| {
+        services
+            .iter()
+            .filter(|one| one.state == state && one.reason.is_none())
+            .map(|one| one.id.as_str())
+            .collect::<Vec<_>>()
+    };
+    let (unexplained, disabled) = (ids(State::Stopped), ids(State::Disabled));
+    let failed: Vec<_> =
+        services.iter().filter(|one| matches!(one.state, State::Failed | State::Blocked)).collect();
+    let stopped = || pill(Tone::Bad, resource_state(l, State::Stopped).1);
+    html! {
+        @if !(causes.is_empty() && failed.is_empty() && unexplained.is_empty() && disabled.is_empty()) {
+            section.panel {
+                h2 { (l.say("Stopped and failed resources", "Recursos detenidos o con fallos")) }
+                ul.rows {
+                    @for one in failed {
+                        li {
+                            div {
+                                (state_of(l, one)) " " (resource_link(&one.id))
+                                @if let Some(failure) = one.failures.first() { p { (phrases::failure(l, failure)) } }
+                            }
+                            (act(viewer, view, "cleanup", &[("resource", &one.id)]))
+                        }
+                    }
+                    @for cause in &causes {
+                        li {
+                            div {
+                                (stopped()) " " (names(&cause.stopped))
+                                @if !is_stated_by_warning(snapshot, cause.reason) {
+                                    p { (l.say("Reason: ", "Motivo: ")) (cause.reason.kind.text(l)) "." @if let Some(fix) = cause.remedy() { " " (remedy(l, fix)) } }
                                 }
+                                @if !cause.following.is_empty() { p { (l.say("Stopped as a result: ", "Detenidos como consecuencia: ")) (names(&cause.following)) } }
+                            }
+                            @match cause.remedy() {
+                                Some(Remedy::CleanUpResource(id)) => (act(viewer, view, "cleanup", &[("resource", id)])),
+                                Some(Remedy::ClearResource(id)) => (act(viewer, view, "clear", &[("resource", id)])),
+                                Some(Remedy::EnableResource(id)) => (act(viewer, view, "enable", &[("resource", id)])),
+                                Some(Remedy::EndStandby(node)) => (act(viewer, view, "unstandby", &[("node", node)])),
+                                _ => {}
                             }
                         }
                     }
+                    @if !unexplained.is_empty() { li { div { (stopped()) " " (names(&unexplained)) } } }
+                    @if !disabled.is_empty() {
+                        li {
+                            div { (pill(Tone::Quiet, resource_state(l, State::Disabled).1)) " " (names(&disabled)) }
+                            @if let [id] = disabled[..] { (act(viewer, view, "enable", &[("resource", id)])) }
+                        }
+                    }
                 }
-            }
-            section.panel {
-                h2 { (l.say("Story", "Historia")) }
-                (event_list(viewer, &events))
-                @if snapshot.events.len() > EVENTS { p { (link(&View::Events, l.say("All of it", "Toda"))) } }
             }
         }
     }
 }
 
 /// The virtual IPs, and the nodes that have them.
-fn addresses(viewer: &Viewer, services: &[(&Resource, Vec<&str>)]) -> Markup {
-    let l = viewer.language;
-    let floating: Vec<(&str, &str)> = services
+fn addresses(l: Language, services: &[&Resource]) -> Markup {
+    let all: Vec<(&str, &str)> = services
         .iter()
-        .filter(|(one, _)| one.agent.ends_with(":IPaddr2") || one.agent.ends_with(":IPaddr"))
-        .filter_map(|(one, _)| Some((one.option("ip")?, one.places.first()?.node.as_str())))
+        .filter(|one| one.agent.ends_with(":IPaddr2") || one.agent.ends_with(":IPaddr"))
+        .filter_map(|one| Some((one.option("ip")?, one.places.first()?.node.as_str())))
         .collect();
     html! {
-        @if !floating.is_empty() {
+        @if (1..=ADDRESSES_MAX).contains(&all.len()) {
             p.clients {
-                (l.say("clients reach", "los clientes llegan a"))
-                @for (at, (address, node)) in floating.iter().enumerate() {
-                    @if at > 0 { "," }
-                    " " strong { (address) } " " (l.say("on", "en")) " " (node)
+                @for (address, node) in all {
+                    span { (l.say("Virtual IP", "IP virtual")) " " strong { (address) } " " (l.say("on", "en")) " " (node) }
                 }
             }
         }
     }
 }
 
-/// The state of quorum, links and fencing.
-fn health_summary(snapshot: &Snapshot, viewer: &Viewer) -> Markup {
-    let l = viewer.language;
-    let links = || snapshot.nodes.iter().flat_map(|node| &node.links);
-    let (up, all) = (links().filter(|link| link.is_up).count(), links().count());
-    html! {
-        p.footing {
-            @if let Some(snapshot::Votes { present, expected, .. }) = snapshot.votes {
-                @let (tone, word) = if snapshot.has_quorum { (Tone::Good, l.say("quorum", "quórum")) } else { (Tone::Bad, l.say("no quorum", "sin quórum")) };
-                (pill(tone, &say!(l, "{word}: {present} of {expected} votes", "{word}: {present} de {expected} votos")))
-            }
-            @if all > 0 {
-                (pill(if up == all { Tone::Good } else { Tone::Warn }, &say!(l, "links from here: {up} of {all}", "enlaces desde aquí: {up} de {all}")))
-            }
-            // A fencing problem is a warning above.
-            @if snapshot.protection.as_ref().is_some_and(|protection| protection.remedy.is_none()) {
-                (pill(Tone::Good, l.say("protected against running twice", "protegido contra la doble ejecución")))
-            }
-        }
-    }
-}
-
-fn card(snapshot: &Snapshot, node: &Node, services: &[(&Resource, Vec<&str>)], viewer: &Viewer) -> Markup {
-    let l = viewer.language;
+fn card(l: Language, snapshot: &Snapshot, node: &Node, is_detailed: bool) -> Markup {
     let (tone, state) = phrases::node_state(l, node.state);
-    let here: Vec<(&Resource, &str)> = services
-        .iter()
-        .filter_map(|(one, _)| Some((*one, one.places.iter().find(|place| place.node == node.name)?.role)))
-        .collect();
-    let cut: Vec<_> = node.links.iter().filter(|link| !link.is_up).collect();
-    let is_here = node.state != NodeState::Offline;
+    let mut here: Vec<&Resource> =
+        snapshot.resources.iter().filter(|one| !one.is_fence_device && runs_on(one, node)).collect();
+    let limit = if is_detailed { here.len() } else { CARD_RESOURCES_MAX };
+    if here.len() > limit {
+        here.sort_by_key(|one| !one.is_in_trouble());
+    }
+    let more = here.len().saturating_sub(limit);
     html! {
         article class={ "node " (tone.class()) } {
             h2 { (link(&View::Node(node.name.clone()), &node.name)) " " (pill(tone, state)) }
-            small {
-                // If corosync.conf has host names instead of addresses, do not repeat the name.
-                @let addresses: Vec<&str> = node.addresses.iter().map(String::as_str).filter(|one| *one != node.name).collect();
-                (addresses.join(", "))
-                @if snapshot.dc.as_deref() == Some(&node.name) { @if !addresses.is_empty() { " · " } (l.say("leads the cluster", "dirige el clúster")) }
+            small { (super::nodes::facts(l, snapshot, node, node.kind != NodeKind::Member)) }
+            @if node.state != NodeState::Offline {
+                @for link in node.links.iter().filter(|link| !link.is_up) { p.bad { (l.say("Link down: ", "Enlace caído: ")) (link.address) } }
             }
-            @if is_here { @for link in cut { p.bad { (l.say("no connection at ", "sin conexión en ")) (link.address) } } }
-            ul {
-                @for (one, role) in here.iter().take(CHIPS) {
-                    @let (tone, _) = resource_state(l, one.state);
-                    li {
-                        a class={ "chip " (tone.class()) } href=(View::Resource(one.id.clone()).address()) {
-                            span { (one.id) }
-                            em { (phrases::role(l, role).unwrap_or_else(|| kind(one))) }
-                        }
-                    }
-                }
-                @if here.len() > CHIPS { li { a.chip href=(View::Node(node.name.clone()).address()) { "+" (here.len() - CHIPS) } } }
+            ul { @for one in here.iter().take(limit) { (chip(l, one, node, is_detailed)) } }
+            @if more > 0 {
+                p { (link(&View::Resources(Filter { node: node.name.clone(), ..Filter::default() }), &say!(l, "{more} more", "{more} más"))) }
             }
-            @if here.is_empty() { p.soft { (l.say("runs nothing", "no ejecuta nada")) } }
+            @if here.is_empty() { p.soft { (l.say("No resources", "Sin recursos")) } }
         }
     }
 }
 
-/// The address of a virtual IP, or else the type of the agent.
-fn kind(resource: &Resource) -> &str {
-    resource.option("ip").unwrap_or_else(|| resource.agent.rsplit(':').next().unwrap_or_default())
+fn runs_on(resource: &Resource, node: &Node) -> bool {
+    resource.places.iter().any(|place| place.node == node.name)
+}
+
+/// A resource on a card. A group is a frame around its members; a clone is shown as its instance.
+fn chip(l: Language, resource: &Resource, node: &Node, is_detailed: bool) -> Markup {
+    let (is_instance, resource) = match (resource.collection, &resource.members[..]) {
+        (Collection::Clone | Collection::Promotable, [member]) => (true, member),
+        _ => (false, resource),
+    };
+    let place = resource.places.iter().find(|place| place.node == node.name);
+    let state =
+        if place.is_none() && resource.state == State::Running { State::Stopped } else { resource.state };
+    let (tone, state_text) = resource_state(l, state);
+    let is_frame = resource.collection == Collection::Group && is_detailed;
+    let count = resource.members.len();
+    let detail = match (place.and_then(|place| phrases::role(l, place.role)), resource.collection) {
+        _ if state != State::Running && !is_frame => state_text.to_string(),
+        (Some(role), _) => role.to_string(),
+        (_, Collection::None) if is_instance => say!(l, "Clone", "Clon"),
+        (_, Collection::None) => {
+            resource.option("ip").or(resource.agent.rsplit(':').next()).unwrap_or_default().to_string()
+        }
+        (_, Collection::Group) if !is_frame => say!(l, "Group of {count}", "Grupo de {count}"),
+        _ => phrases::kind(l, resource).to_string(),
+    };
+    html! {
+        li.group[is_frame] {
+            a class={ "chip " (tone.class()) } href=(View::Resource(resource.id.clone()).address()) { span { (resource.id) } em { (detail) } }
+            @if is_frame { ul { @for member in &resource.members { (chip(l, member, node, true)) } } }
+        }
+    }
 }
 
 /// The first steps, for a cluster without resources.
-fn beginning(view: &View, viewer: &Viewer) -> Markup {
+fn first_steps(view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     html! {
         section.panel.empty {
-            h2 { (l.say("This cluster runs nothing yet", "Este clúster aún no ejecuta nada")) }
-            p {
-                (l.say(
-                    "Most begin with an address that moves to the other node when one fails.",
-                    "Lo habitual es empezar con una dirección que pasa al otro nodo cuando uno falla.",
-                ))
-            }
+            h2 { (l.say("No resources are configured", "No hay recursos configurados")) }
+            p { (l.say(
+                "Most clusters start with a virtual IP: an address that moves to another node when its node fails.",
+                "La mayoría de los clústeres empiezan con una IP virtual: una dirección que pasa a otro nodo cuando falla el suyo.",
+            )) }
             div.acts {
-                (act_named(viewer, view, "create", &[("agent", "ocf:heartbeat:IPaddr2"), ("id", "CLUSTER_IP")], l.say("Add a floating address", "Añadir una dirección flotante")))
+                (act_named(viewer, view, "create", &[("agent", "ocf:heartbeat:IPaddr2"), ("id", "CLUSTER_IP")], l.say("Add a virtual IP", "Añadir una IP virtual")))
                 (act(viewer, view, "create", &[]))
             }
         }

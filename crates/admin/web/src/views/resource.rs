@@ -1,144 +1,124 @@
-//! The list of resources, and the page of one resource.
+//! The page of one resource.
 
 use std::sync::Arc;
 
+use event_log::history::primitive_id;
 use maud::{Markup, html};
 use scheduler::{Options, schedule_shared};
 use simulate::why::{self, Answer};
 use snapshot::{Collection, Event, EventKind, Resource, Snapshot};
 
-use super::missing;
-use crate::components::{act, event_list, link, pairs, places, remedy, state_of, time};
-use crate::phrases;
+use super::{constraints, missing};
+use crate::components::{
+    act, link, menu, pairs, pill, places, recent_events, remedy, resource_link, state_of, time,
+};
+use crate::graph::{self, Graph, subtree};
+use crate::language::say;
+use crate::phrases::{self, Tone};
 use crate::translate::Translate;
-use crate::{Language, Running, View, Viewer};
+use crate::{Filter, Language, Running, View, Viewer};
 
-/// Instances of a clone whose reasons are shown.
-const ANSWERS_MAX: usize = 4;
+/// The most members or instances whose reasons are shown.
+const ANSWERS_MAX: usize = 16;
+const NEIGHBOURS_MAX: usize = 12;
+const EVENTS_MAX: usize = 20;
 
-pub(super) fn list(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
-    let l = viewer.language;
-    let services: Vec<&Resource> = snapshot.resources.iter().filter(|one| !one.is_fence_device).collect();
-    html! {
-        div.title { h1 { (l.say("Resources", "Recursos")) } (act(viewer, view, "create", &[])) }
-        section.panel {
-            table {
-                thead { tr {
-                    th { (l.say("Name", "Nombre")) } th { (l.say("State", "Estado")) } th { (l.say("Runs on", "Funciona en")) }
-                    th { (l.say("Agent", "Agente")) }
-                } }
-                tbody { @for one in &services { (row(l, one, 0)) } }
-            }
-            @if services.is_empty() { p.soft { (l.say("There is none yet.", "Aún no hay ninguno.")) } }
-        }
-    }
-}
-
-fn row(l: Language, resource: &Resource, depth: usize) -> Markup {
-    html! {
-        tr {
-            th scope="row" class={ "in" (depth.min(3)) } { (link(&View::Resource(resource.id.clone()), &resource.id)) }
-            td { (state_of(l, resource)) @if !resource.is_managed { " " small { (l.say("not managed", "no gestionado")) } } }
-            td {
-                (places(l, &resource.places))
-                @if let Some(reason) = resource.reason.as_ref().filter(|_| resource.members.is_empty()) { p { small { (reason.kind.text(l)) } } }
-            }
-            td.soft { (kind(l, resource)) }
-        }
-        @for member in &resource.members { (row(l, member, depth + 1)) }
-    }
-}
-
-fn kind(l: Language, resource: &Resource) -> String {
-    match resource.collection {
-        Collection::None => resource.agent.clone(),
-        Collection::Group => l.say("group", "grupo").to_string(),
-        Collection::Clone => l.say("clone", "clon").to_string(),
-        Collection::Promotable => l.say("promotable clone", "clon promovible").to_string(),
-        Collection::Bundle => l.say("bundle", "paquete de contenedores").to_string(),
-    }
-}
-
-pub(super) fn one(running: &Running, id: &str, view: &View, viewer: &Viewer) -> Markup {
+pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let snapshot = &running.snapshot;
-    let Some(resource) = snapshot.resource(id) else { return missing(viewer, id, &View::Resources) };
-    let around = snapshot.resources.iter().find(|top| top.id != id && contains(top, id));
-    let events = events(snapshot, resource);
-    let rules: Vec<_> = snapshot.constraints.iter().filter(|rule| rule.concerns(id)).collect();
+    let Some(resource) = snapshot.resource(id) else {
+        return missing(viewer, id, &View::Resources(Filter::default()));
+    };
+    let all = || snapshot.resources.iter().flat_map(subtree);
+    let parent = all().find(|one| one.members.iter().any(|member| member.id == id));
+    let own = subtree(resource);
+    let is_own = |name: &str| own.iter().any(|one| one.id == primitive_id(name));
+    let events = snapshot
+        .events
+        .iter()
+        .filter(|event| matches!(&event.what, EventKind::Operation { resource, .. } if is_own(resource)));
+    let events: Vec<&Event> = events.collect();
+    // The constraints of its members and ancestors affect it too.
+    let related: Vec<&Resource> =
+        all().filter(|one| is_own(&one.id) || subtree(one).iter().any(|member| member.id == id)).collect();
+    let constraints: Vec<_> = snapshot
+        .constraints
+        .iter()
+        .filter(|one| related.iter().any(|resource| one.concerns(&resource.id)))
+        .collect();
     html! {
         div.title {
             h1 { (resource.id) } (state_of(l, resource))
-            @if !resource.is_managed { span.pill.warn { (l.say("not managed", "no gestionado")) } }
+            @if !resource.is_managed { (pill(Tone::Warn, l.say("Unmanaged", "No gestionado"))) }
         }
         p.soft {
-            (kind(l, resource))
-            @if let Some(around) = around { " · " (l.say("in", "en")) " " (link(&View::Resource(around.id.clone()), &around.id)) }
+            (phrases::kind(l, resource))
+            @if let Some(parent) = parent { " · " (l.say("in", "en")) " " (resource_link(&parent.id)) }
             @if !resource.description.is_empty() { " · " (resource.description) }
         }
-        div.acts { (actions(resource, around, view, viewer)) }
-        div.columns {
+        div.acts { (actions(resource, parent, view, viewer)) }
+        div.beside {
             section.panel {
                 dl {
-                    dt { (l.say("Runs on", "Funciona en")) } dd { (places(l, &resource.places)) (since(viewer, resource, &events)) }
+                    dt { (l.say("Node", "Nodo")) } dd { (places(l, &resource.places)) }
+                    (since(viewer, resource, &events))
                     @for failure in &resource.failures {
-                        dt { (l.say("Failed", "Falló")) }
+                        dt { (l.say("Failure", "Fallo")) }
                         dd.bad {
-                            (failure.text) " (" (failure.operation) ", " (failure.node) ")"
+                            (phrases::failure(l, failure))
                             @if let Some(at_s) = failure.at_s { ", " (time(viewer, at_s)) }
-                            @if let Some(until_s) = failure.until_s { "; " (l.say("forgotten at ", "se olvida a las ")) (time(viewer, until_s)) }
+                            @if let Some(until_s) = failure.until_s { "; " (l.say("expires ", "caduca el ")) (time(viewer, until_s)) }
                         }
+                    }
+                    @if viewer.rights.reads_whole_cib {
+                        dt { (l.say("Availability", "Disponibilidad")) } dd { (link(&View::Timeline(Filter::search(id)), l.say("Timeline", "Cronología"))) }
                     }
                 }
                 (why(running, resource, viewer))
                 @if !resource.members.is_empty() {
                     h2.sub { (l.say("Members", "Miembros")) }
-                    ul.rows { @for member in &resource.members { li { (link(&View::Resource(member.id.clone()), &member.id)) (state_of(l, member)) } } }
+                    ul.rows { @for member in &resource.members { li { (resource_link(&member.id)) (state_of(l, member)) } } }
                 }
-                @if !rules.is_empty() {
-                    h2.sub { (l.say("Rules", "Reglas")) }
-                    ul.rows { @for rule in rules { li { span { (phrases::constraint(l, rule)) } (act(viewer, view, "rule-delete", &[("constraint", &rule.id)])) } } }
-                }
+                (configuration(l, resource))
             }
-            section.panel {
-                (pairs(l.say("Settings", "Ajustes"), &resource.options))
-                (pairs(l.say("Meta attributes", "Metaatributos"), &resource.meta))
-                (pairs(l.say("Utilization", "Utilización"), &resource.utilization))
-                @if !resource.operations.is_empty() {
-                    h2.sub { (l.say("Operations", "Operaciones")) }
-                    dl { @for one in &resource.operations {
-                        dt { (one.name) }
-                        dd {
-                            @let is_repeated = !matches!(one.interval.as_str(), "" | "0" | "0s");
-                            @if is_repeated { (l.say("every ", "cada ")) (one.interval) }
-                            @if is_repeated && !one.timeout.is_empty() { ", " }
-                            @if !is_repeated || !one.timeout.is_empty() { (l.say("within ", "en ")) (or_dash(&one.timeout)) }
-                        }
-                    } }
-                }
-            }
+            (neighbourhood(l, running, id))
         }
-        section.panel { h2 { (l.say("History", "Historial")) } (event_list(viewer, &events)) }
+        section.panel { h2 { (l.say("Constraints", "Restricciones")) } (constraints::table(&constraints, view, viewer)) }
+        (recent_events(viewer, &events, EVENTS_MAX, Filter::search(if resource.members.is_empty() { id } else { "" })))
     }
 }
 
-fn or_dash(text: &str) -> &str {
-    if text.is_empty() { "–" } else { text }
+fn configuration(l: Language, resource: &Resource) -> Markup {
+    html! {
+        (pairs(l.say("Parameters", "Parámetros"), &resource.options))
+        (pairs(l.say("Meta attributes", "Metaatributos"), &resource.meta))
+        (pairs(l.say("Utilization", "Utilización"), &resource.utilization))
+        @if !resource.operations.is_empty() {
+            h2.sub { (l.say("Operations", "Operaciones")) }
+            dl { @for one in &resource.operations {
+                @let interval = (!matches!(one.interval.as_str(), "" | "0" | "0s")).then(|| format!("interval={}", one.interval));
+                @let timeout = (!one.timeout.is_empty()).then(|| format!("timeout={}", one.timeout));
+                dt { (one.name) } dd { (interval.into_iter().chain(timeout).collect::<Vec<_>>().join(" ")) }
+            } }
+        }
+    }
 }
 
-fn contains(top: &Resource, id: &str) -> bool {
-    top.members.iter().any(|member| member.id == id || contains(member, id))
-}
-
-/// The events of a resource and its members. Clone instances have a numeric suffix in the history.
-fn events<'a>(snapshot: &'a Snapshot, resource: &Resource) -> Vec<&'a Event> {
-    let is_own = |name: &str| {
-        let plain = name.split(':').next().unwrap_or_default();
-        resource.id == plain || contains(resource, plain)
-    };
-    let fits =
-        |event: &&Event| matches!(&event.what, EventKind::Operation { resource, .. } if is_own(resource));
-    snapshot.events.iter().filter(fits).collect()
+/// The resource in the dependency graph; empty for a primitive without any dependency.
+fn neighbourhood(l: Language, running: &Running, id: &str) -> Markup {
+    let around = Graph::new(running).around(id, NEIGHBOURS_MAX);
+    let around =
+        around.filter(|(part, _)| part.has_edges() || part.resources().any(|one| !one.members.is_empty()));
+    html! {
+        @if let Some((part, omitted)) = around {
+            section.panel {
+                div.title { h2 { (l.say("Dependencies", "Dependencias")) } (link(&View::Graph(Filter::search(id)), l.say("Whole graph", "Grafo completo"))) }
+                div.drawings { (graph::render(l, running, &part, id)) }
+                @if omitted > 0 { p.soft { (say!(l, "Further neighbours in the whole graph: {omitted}", "Más vecinos en el grafo completo: {omitted}")) } }
+                @if part.has_edges() { (graph::legend(l)) }
+            }
+        }
+    }
 }
 
 fn since(viewer: &Viewer, resource: &Resource, events: &[&Event]) -> Markup {
@@ -148,43 +128,36 @@ fn since(viewer: &Viewer, resource: &Resource, events: &[&Event]) -> Markup {
             && event.failure.is_none()
             && matches!(&event.what, EventKind::Operation { operation, .. } if operation == "start" || operation == "migrate_from")
     };
-    let l = viewer.language;
-    html! {
-        @if let Some(start) = events.iter().find(is_start) { ", " (l.say("since", "desde")) " " (time(viewer, start.at_s)) }
-    }
+    html! { @if let Some(start) = events.iter().find(is_start) { dt { (viewer.language.say("Since", "Desde")) } dd { (time(viewer, start.at_s)) } } }
 }
 
-fn actions(resource: &Resource, around: Option<&Resource>, view: &View, viewer: &Viewer) -> Markup {
+fn actions(resource: &Resource, parent: Option<&Resource>, view: &View, viewer: &Viewer) -> Markup {
     let id = resource.id.as_str();
-    let act = |name: &str| act(viewer, view, name, &[("resource", id)]);
+    let own = |name: &str| act(viewer, view, name, &[("resource", id)]);
     if resource.is_fence_device {
         return html! {
-            (act("device-update")) (act(if resource.is_disabled { "enable" } else { "disable" })) (act("cleanup"))
-            (act("refresh")) (act("meta")) (act("device-delete"))
+            (own("device-update")) (own(if resource.is_disabled { "enable" } else { "disable" })) (own("cleanup"))
+            (own("refresh")) (own("meta")) (own("device-delete"))
         };
     }
     let is_primitive = resource.collection == Collection::None;
-    let is_cloned = matches!(resource.collection, Collection::Clone | Collection::Promotable);
-    html! {
-        @if resource.is_disabled { (act("enable")) } @else { (act("move")) (act("disable")) (act("restart")) }
-        @if is_primitive { (act("update")) }
-        @if !resource.failures.is_empty() { (act("cleanup")) }
-        details.more {
-            summary.a { (viewer.language.say("More", "Más")) }
-            div.acts {
-                (act("ban")) (act("clear")) (act("prefer")) (act("avoid")) (act("together")) (act("after"))
-                (act("location-rule")) (act("ticket")) (act("meta")) @if is_primitive { (act("demand")) } (act("refresh"))
-                (act(if resource.is_managed { "unmanage" } else { "manage" }))
-                @if is_cloned { (act("unclone")) } @else if around.is_none() { (act("clone")) (act("promotable")) }
-                @match around {
-                    Some(group) if group.collection == Collection::Group =>
-                        (crate::components::act(viewer, view, "ungroup", &[("resource", id), ("group", &group.id)])),
-                    None if is_primitive => (act("group")),
-                    _ => {}
-                }
-                (act("delete"))
-            }
+    let more = html! {
+        (own("ban")) (own("clear")) (own("prefer")) (own("avoid")) (own("together")) (own("after"))
+        (own("location-rule")) (own("ticket")) (own("meta")) @if is_primitive { (own("demand")) } (own("refresh"))
+        (own(if resource.is_managed { "unmanage" } else { "manage" }))
+        @match (resource.collection, parent) {
+            (Collection::Clone | Collection::Promotable, _) => (own("unclone")),
+            (Collection::None | Collection::Group, None) => { (own("clone")) (own("promotable")) @if is_primitive { (own("group")) } }
+            (_, Some(group)) if group.collection == Collection::Group => (act(viewer, view, "ungroup", &[("resource", id), ("group", &group.id)])),
+            _ => {}
         }
+        (own("delete"))
+    };
+    html! {
+        @if resource.is_disabled { (own("enable")) } @else { (own("move")) (own("disable")) (own("restart")) }
+        @if is_primitive { (own("update")) }
+        @if subtree(resource).iter().any(|one| !one.failures.is_empty()) { (own("cleanup")) }
+        (menu(viewer.language.say("More", "Más"), more))
     }
 }
 
@@ -193,47 +166,52 @@ fn why(running: &Running, resource: &Resource, viewer: &Viewer) -> Markup {
     let options = Options { now_s: viewer.now_s, zone: viewer.zone, trail: true, ..Options::default() };
     let decision = schedule_shared(Arc::clone(&running.cib), &options).ok();
     let answers = decision.and_then(|decision| why::explain(&decision, &resource.id)).unwrap_or_default();
-    html! { @for answer in answers.iter().take(ANSWERS_MAX) { (answered(viewer.language, &running.snapshot, answer)) } }
+    html! {
+        @for (index, answer) in answers.iter().take(ANSWERS_MAX).enumerate() { (placement(viewer.language, &running.snapshot, answer, index == 0)) }
+    }
 }
 
 /// A reason as text. A constraint is described rather than named by its id.
 fn cause(l: Language, snapshot: &Snapshot, reason: &why::Reason) -> String {
     // Other reasons say more than the constraint does, such as that a move left it or that the primary is stopped.
-    let is_the_rule = reason.remedy == Some(status::Remedy::ShowConstraints);
-    match snapshot.constraints.iter().find(|rule| is_the_rule && rule.id == reason.cause) {
-        Some(rule) => phrases::constraint(l, rule).trim_end_matches('.').to_string(),
+    let is_the_constraint = reason.remedy == Some(status::Remedy::ShowConstraints);
+    match snapshot.constraints.iter().find(|one| is_the_constraint && one.id == reason.cause) {
+        Some(constraint) => phrases::constraint(l, constraint).trim_end_matches('.').to_string(),
         None => reason.kind.text(l),
     }
 }
 
-fn answered(l: Language, snapshot: &Snapshot, answer: &Answer) -> Markup {
+/// The score on each node. Nodes with the same score and reasons share a line.
+fn placement(l: Language, snapshot: &Snapshot, answer: &Answer, is_first: bool) -> Markup {
+    let explanation = |group: &why::NodeGroup<'_>| {
+        // The default score of zero explains nothing.
+        let steps = group
+            .steps
+            .iter()
+            .filter(|step| step.from != step.to && step.reason.kind != why::ReasonKind::DefaultScore);
+        let mut reasons: Vec<String> =
+            group.place.unusable.iter().map(|reason| reason.kind.text(l)).collect();
+        reasons.extend(steps.map(|step| cause(l, snapshot, &step.reason)));
+        reasons.dedup();
+        let reasons =
+            if reasons.is_empty() { say!(l, "no preference", "sin preferencia") } else { reasons.join("; ") };
+        match group.place.score.map(|score| base::Score::new(score.into())) {
+            Some(score) => say!(l, ", score {score}: {reasons}", ", puntuación {score}: {reasons}"),
+            None => format!(": {reasons}"),
+        }
+    };
+    let id = &answer.resource;
     html! {
-        div.why {
-            h2.sub {
+        details.why open[is_first] {
+            summary {
                 @match &answer.wanted_on {
-                    Some(node) => { (l.say("Why on ", "Por qué en ")) (node) }
-                    None => (l.say("Why nowhere", "Por qué en ningún sitio")),
+                    Some(node) => (say!(l, "Why {id} is placed on {node}", "Por qué {id} se asigna a {node}")),
+                    None => (say!(l, "Why {id} is not placed on any node", "Por qué {id} no se asigna a ningún nodo")),
                 }
-                @if answer.resource.contains(':') { " (" (answer.resource) ")" }
             }
             ul {
-                @for reason in &answer.reasons {
-                    li { (reason.kind.text(l)) @if let Some(fix) = &reason.remedy { " " (remedy(l, fix)) } }
-                }
-                @for place in &answer.nodes {
-                    // The default score of zero explains nothing.
-                    @let steps: Vec<_> = place.steps.iter().filter(|step| step.from != step.to && step.reason.kind != why::ReasonKind::DefaultScore).collect();
-                    li {
-                        strong { (place.node) } ": "
-                        @if let Some(reason) = &place.unusable { (reason.kind.text(l)) }
-                        @else if steps.is_empty() { (if place.chosen { l.say("as good as any", "tan bueno como cualquiera") } else { l.say("it could run there as well", "también podría funcionar allí") }) }
-                        @for (at, step) in steps.iter().enumerate() {
-                            @if at > 0 || place.unusable.is_some() { "; " }
-                            (cause(l, snapshot, &step.reason))
-                            @if step.to == Some(-base::INFINITY) { " (" (l.say("never there", "nunca allí")) ")" }
-                        }
-                    }
-                }
+                @for reason in &answer.reasons { li { (reason.kind.text(l)) @if let Some(fix) = &reason.remedy { " " (remedy(l, fix)) } } }
+                @for group in answer.node_groups() { li { strong { (group.nodes.join(", ")) } (explanation(&group)) } }
             }
         }
     }

@@ -3,30 +3,33 @@
 use maud::{Markup, html};
 
 use crate::components::{act, link};
-use crate::{Stopped, View, Viewer};
+use crate::{Filter, Stopped, View, Viewer};
 
 pub(crate) fn stopped(stopped: &Stopped, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     if stopped.is_hidden {
         return html! {
-            h1 { (l.say("The access rules do not let you see this cluster", "Las reglas de acceso no le dejan ver este clúster")) }
-            p { (l.say("Who may change them lets you in:", "Quien puede cambiarlas le da paso:")) " "
+            h1 { (l.say("ACLs do not allow you to view this cluster", "Las ACL no le permiten ver este clúster")) }
+            p { (l.say("An administrator can assign you a role:", "Un administrador puede asignarle un rol:")) " "
                 code { "pcs acl user create " (viewer.user) " " (l.say("ROLE", "ROL")) } }
         };
     }
     let others = stopped.nodes.iter().filter(|(name, _)| *name != viewer.here);
     html! {
-        h1 { (l.say("The cluster does not run on this node", "El clúster no funciona en este nodo")) }
+        h1 { (l.say("The cluster is not running on this node", "El clúster no está en ejecución en este nodo")) }
         @if !stopped.reason.is_empty() { p { (stopped.reason) } }
         section.panel {
-            h2 { (l.say("Start it", "Arrancarlo")) }
+            h2 { (l.say("Start the cluster", "Iniciar el clúster")) }
             div.acts {
                 (act(viewer, view, "node-start", &[("node", &viewer.here)])) (act(viewer, view, "start-all", &[]))
-                a.a href=(View::Daemons.address()) { (l.say("Daemons", "Demonios")) }
+                a.a href=(View::Daemons.address()) { (l.say("Cluster services", "Servicios del clúster")) }
+                @if viewer.rights.may_read_logs() {
+                    a.a href=(View::Log(viewer.here.clone(), Filter::default()).address()) { (l.say("Log", "Registro")) }
+                }
             }
         }
         section.panel {
-            h2 { (l.say("Look from another node", "Mirar desde otro nodo")) }
+            h2 { (l.say("Web UI of the other nodes", "Interfaz web de los demás nodos")) }
             ul.rows {
                 @for (name, address) in others {
                     @let host = if address.contains(':') { format!("[{address}]") } else { address.clone() };
@@ -41,15 +44,15 @@ pub(crate) fn new(view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     html! {
         section.panel.empty {
-            h1 { (l.say("This machine belongs to no cluster yet", "Esta máquina aún no pertenece a ningún clúster")) }
+            h1 { (l.say("This host is not part of a cluster", "Este equipo no forma parte de ningún clúster")) }
             p {
                 (l.say(
-                    "Relevo must be installed on the other machines too, and the user hacluster must have the same password everywhere.",
-                    "Relevo debe estar instalado también en las otras máquinas, y el usuario hacluster debe tener la misma contraseña en todas.",
+                    "To create one, install Relevo on all hosts and give the user hacluster the same password on each.",
+                    "Para crear uno, instale Relevo en todos los equipos y asigne al usuario hacluster la misma contraseña en todos.",
                 ))
             }
             div.acts { (act(viewer, view, "setup", &[("nodes", &viewer.here)])) }
-            p { (link(&View::Clusters, l.say("Look at other clusters", "Ver otros clústeres"))) }
+            p { (link(&View::Clusters, l.say("View other clusters", "Ver otros clústeres"))) }
         }
     }
 }

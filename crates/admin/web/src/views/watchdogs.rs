@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use crate::components::{act, pill};
+use crate::components::{act, pill, tabs};
 use crate::phrases::Tone;
 use crate::{Language, View, Viewer, Watchdog};
 
@@ -10,11 +10,12 @@ pub(crate) fn render(view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let is_on = viewer.watchdogs.iter().any(|node| node.is_enabled || node.runs);
     html! {
-        div.title { h1 { (l.say("Watchdogs (SBD)", "Watchdogs (SBD)")) } }
+        div.title { h1 { "Fencing" } }
+        (tabs(viewer, view))
         p.soft {
             (l.say(
-                "With SBD a node that has lost the others, or its shared disk, resets itself. It needs a watchdog in every node.",
-                "Con SBD, un nodo que ha perdido a los demás, o su disco compartido, se reinicia solo. Cada nodo necesita un watchdog.",
+                "With SBD, a node resets itself when it loses quorum or its shared disk. Every node needs a watchdog device.",
+                "Con SBD, un nodo se reinicia a sí mismo cuando pierde el quórum o su disco compartido. Cada nodo necesita un dispositivo watchdog.",
             ))
         }
         section.panel {
@@ -30,7 +31,7 @@ pub(crate) fn render(view: &View, viewer: &Viewer) -> Markup {
                     }
                 }
             }
-            @if viewer.watchdogs.is_empty() { p.soft { (l.say("No node has answered.", "Ningún nodo ha respondido.")) } }
+            @if viewer.watchdogs.is_empty() { p.soft { (l.say("No node has responded.", "Ningún nodo ha respondido.")) } }
             div.acts { (act(viewer, view, if is_on { "sbd-disable" } else { "sbd-enable" }, &[])) }
         }
     }
@@ -38,13 +39,15 @@ pub(crate) fn render(view: &View, viewer: &Viewer) -> Markup {
 
 fn state(l: Language, node: &Watchdog) -> (Tone, &'static str) {
     match (node.is_known, node.is_installed, node.is_enabled, node.runs) {
-        (false, ..) => (Tone::Quiet, l.say("unknown", "desconocido")),
-        (_, false, ..) => (Tone::Quiet, l.say("not installed", "no instalado")),
-        (.., true, true) => (Tone::Good, l.say("watches", "vigila")),
+        (false, ..) => (Tone::Quiet, l.say("Unknown", "Desconocido")),
+        (_, false, ..) => (Tone::Quiet, l.say("Not installed", "No instalado")),
+        (.., true, true) => (Tone::Good, l.say("Active", "Activo")),
         (.., true, false) => {
-            (Tone::Warn, l.say("begins with the next start", "empieza en el próximo arranque"))
+            (Tone::Warn, l.say("Enabled from the next cluster start", "Habilitado desde el próximo inicio"))
         }
-        (.., false, true) => (Tone::Warn, l.say("ends with the next stop", "acaba en la próxima parada")),
-        (.., false, false) => (Tone::Quiet, l.say("off", "apagado")),
+        (.., false, true) => {
+            (Tone::Warn, l.say("Active until the cluster stops", "Activo hasta detener el clúster"))
+        }
+        (.., false, false) => (Tone::Quiet, l.say("Disabled", "Deshabilitado")),
     }
 }

@@ -1,0 +1,147 @@
+//! Reads the end of this node's logs for the web UI. The caller checks the user's permissions.
+
+use std::io::{Read, Seek, SeekFrom};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use corosync_conf::Section;
+use web::{Filter, NodeLog};
+
+/// The name of the `/remote/` call.
+pub const CALL: &str = "relevo_log";
+/// The bytes at the end of a file, or the lines of the journal, that are searched.
+const TAIL_BYTES: u64 = 1 << 20;
+const JOURNAL_LINES: &str = "5000";
+const JOURNAL_TIMEOUT: Duration = Duration::from_secs(5);
+/// The most lines that are returned, and the most characters of each.
+const LINES_MAX: usize = 500;
+const LINE_CHARS_MAX: usize = 1_000;
+const PACEMAKER_SETTINGS: [&str; 2] = ["/etc/default/pacemaker", "/etc/sysconfig/pacemaker"];
+const PACEMAKER_LOG: &str = "/var/log/pacemaker/pacemaker.log";
+
+/// The latest lines that contain the filter's words. `filter.show` names the daemon; the default is Pacemaker.
+pub async fn read(filter: &Filter) -> Result<NodeLog, String> {
+    let (unit, file) = match filter.show.as_str() {
+        "corosync" => ("corosync", corosync_file()),
+        "pcsd" => ("pcsd", Some(crate::settings::LOG_FILE.into())),
+        _ => ("pacemaker", Some(pacemaker_file())),
+    };
+    let (source, text) = match file.filter(|file| file.is_file()) {
+        Some(file) => {
+            let source = file.display().to_string();
+            let text =
+                tokio::task::spawn_blocking(move || tail(&file)).await.map_err(|error| error.to_string())?;
+            (source.clone(), text.map_err(|error| format!("{source}: {error}"))?)
+        }
+        None => {
+            let source = format!("journalctl -u {unit}");
+            (
+                source.clone(),
+                journal(unit)
+                    .await
+                    .map_err(|error| format!("{unit} has no log file, and '{source}' failed: {error}"))?,
+            )
+        }
+    };
+    Ok(NodeLog { source, lines: lines(&text, filter) })
+}
+
+fn pacemaker_file() -> PathBuf {
+    let mut texts = PACEMAKER_SETTINGS.iter().filter_map(|path| std::fs::read_to_string(path).ok());
+    let set = texts.find_map(|text| {
+        sys::env_file::assignments(&text).find(|(name, value)| name == "PCMK_logfile" && !value.is_empty())
+    });
+    set.map_or(PACEMAKER_LOG.into(), |(_, path)| path.into())
+}
+
+fn corosync_file() -> Option<PathBuf> {
+    let conf = Section::parse_lossy(&std::fs::read_to_string(corosync_conf::PATH).ok()?);
+    let logging = conf.all("logging").find(|logging| logging.value("to_logfile") == Some("yes"))?;
+    logging.value("logfile").map(PathBuf::from)
+}
+
+/// The last complete lines of a file.
+fn tail(path: &Path) -> std::io::Result<String> {
+    let mut file = std::fs::File::open(path)?;
+    let start = file.metadata()?.len().saturating_sub(TAIL_BYTES);
+    file.seek(SeekFrom::Start(start))?;
+    let mut bytes = Vec::new();
+    file.take(TAIL_BYTES).read_to_end(&mut bytes)?;
+    // A partial line could be a secret without its name.
+    let partial =
+        if start == 0 { 0 } else { bytes.iter().position(|byte| *byte == b'\n').unwrap_or(bytes.len()) };
+    Ok(String::from_utf8_lossy(&bytes[partial..]).into_owned())
+}
+
+async fn journal(unit: &str) -> std::io::Result<String> {
+    let mut command = tokio::process::Command::new("journalctl");
+    command.args(["--quiet", "--no-pager", "--lines", JOURNAL_LINES, "--unit", unit]).kill_on_drop(true);
+    let output = tokio::time::timeout(JOURNAL_TIMEOUT, command.output()).await??;
+    match output.status.success() {
+        true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
+        false => Err(std::io::Error::other(String::from_utf8_lossy(&output.stderr).trim().to_string())),
+    }
+}
+
+/// Lines are searched after masking, so that a search cannot confirm a secret.
+fn lines(text: &str, filter: &Filter) -> Vec<String> {
+    let shown = text
+        .lines()
+        .rev()
+        .filter(|line| !line.is_empty())
+        .map(|line| masked(&line.chars().take(LINE_CHARS_MAX).collect::<String>()));
+    let mut lines: Vec<String> = shown.filter(|line| filter.matches(|| line)).take(LINES_MAX).collect();
+    lines.reverse();
+    lines
+}
+
+/// Hides the rest of a line after `SECRET=` or `name="SECRET"`. Where the value ends is unknown, because it may contain spaces.
+fn masked(line: &str) -> String {
+    let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
+    let secret = line.match_indices('=').find_map(|(at, _)| {
+        let name = line[..at].rsplit(|c| !is_name(c)).next().unwrap_or_default();
+        let rest = line[at + 1..].trim_start_matches(['"', '\'']);
+        let value = rest.split(|c| !is_name(c)).next().unwrap_or_default();
+        match name {
+            "name" if base::is_secret_name(value) => {
+                Some(format!("{}{value} ", &line[..line.len() - rest.len()]))
+            }
+            // Pacemaker ends the result of an operation with its call number and its key.
+            "key" if line[..at].rsplit(' ').nth(1).is_some_and(|word| word.starts_with("call=")) => None,
+            _ => base::is_secret_name(name).then(|| line[..=at].to_string()),
+        }
+    });
+    secret.map_or_else(|| line.to_string(), |start| start + base::HIDDEN_VALUE)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secrets_are_hidden_and_cannot_be_searched() {
+        let text = "ip=10.0.0.1 é=1\nfence: OCF_RESKEY_passwd='hush hush' x=1\n<nvpair name=\"password\" value=\"hush\"/>\n";
+        assert_eq!(
+            lines(text, &Filter::default()),
+            ["ip=10.0.0.1 é=1", "fence: OCF_RESKEY_passwd=********", "<nvpair name=\"password ********"]
+        );
+        assert_eq!(
+            ["ok | call=9 key=vip_start_0", "run key=hush"].map(masked),
+            ["ok | call=9 key=vip_start_0", "run key=********"]
+        );
+        assert_eq!(lines(text, &Filter::search("hush")), [""; 0]);
+        assert_eq!(lines(text, &Filter::search("IP 10.0")).len(), 1);
+    }
+
+    #[test]
+    fn only_the_end_of_a_large_file_is_read() {
+        let path = std::env::temp_dir().join(format!("relevo-pcsd-tail-{}", std::process::id()));
+        std::fs::write(&path, (0..200_000).map(|number| format!("line {number}\n")).collect::<String>())
+            .unwrap();
+        let text = tail(&path).unwrap();
+        std::fs::remove_file(&path).unwrap();
+        assert!(text.starts_with("\nline ") && !text.contains("line 7\n"));
+        let shown = lines(&text, &Filter::default());
+        assert_eq!((shown.len(), shown.last().unwrap().as_str()), (LINES_MAX, "line 199999"));
+    }
+}

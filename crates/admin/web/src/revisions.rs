@@ -1,0 +1,161 @@
+//! Versions of the configuration, and the differences between them, without secrets.
+
+use std::time::Duration;
+
+use cib_model::nvset;
+use similar::{ChangeTag, TextDiff};
+use xml::Document;
+
+/// Unchanged lines that are shown around a change.
+const CONTEXT_LINES: usize = 3;
+/// The most lines of a diff that are shown.
+const LINES_MAX: usize = 3_000;
+/// After this time, the diff is completed without looking for the smallest one.
+const DIFF_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A checkpoint or the current configuration.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Revision {
+    /// The number of the checkpoint, or [`LIVE`](crate::LIVE).
+    pub name: String,
+    /// `admin_epoch.epoch`.
+    pub version: String,
+    /// When it was written.
+    pub at_s: Option<i64>,
+    /// The author of the last change that it contains.
+    pub user: String,
+    pub client: String,
+    pub node: String,
+    /// The name of the preceding checkpoint, and the changes since then as the event log stores them.
+    pub previous: Option<(String, Vec<String>)>,
+}
+
+impl Revision {
+    pub fn new(
+        name: &str,
+        cib: &Document,
+        at_s: Option<i64>,
+        previous: Option<(&str, &Document)>,
+    ) -> Revision {
+        let text = |name: &str| cib.attr(cib.root(), name).unwrap_or_default().to_string();
+        Revision {
+            name: name.into(),
+            version: format!("{}.{}", text("admin_epoch"), text("epoch")),
+            at_s,
+            user: text("update-user"),
+            client: text("update-client"),
+            node: text("update-origin"),
+            previous: previous.map(|(name, old)| (name.into(), changes(old, cib))),
+        }
+    }
+}
+
+/// One page of the configuration history.
+#[derive(Debug, Clone, Default)]
+pub struct Revisions {
+    /// Newest first.
+    pub page: Vec<Revision>,
+    /// The names of all revisions, newest first.
+    pub names: Vec<String>,
+}
+
+impl Revisions {
+    pub const PAGE_SIZE: usize = 20;
+}
+
+fn changes(old: &Document, new: &Document) -> Vec<String> {
+    xml::patch::diff(old, new).map(|patch| event_log::changes(patch.root_element(), new)).unwrap_or_default()
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Line {
+    Same(String),
+    Removed(String),
+    Added(String),
+    /// Unchanged lines are omitted here.
+    Skipped,
+}
+
+/// The difference between two configurations.
+#[derive(Debug, Clone)]
+pub struct Diff {
+    pub(crate) revisions: [Revision; 2],
+    pub(crate) changes: Vec<String>,
+    pub(crate) lines: Vec<Line>,
+    pub(crate) is_truncated: bool,
+}
+
+impl Diff {
+    pub fn new(revisions: [Revision; 2], old: &Document, new: &Document) -> Diff {
+        // The real values are compared, so that a changed secret shows as a changed line.
+        let [old_text, new_text] = [old, new].map(configuration);
+        let shown = [old, new].map(|cib| configuration(&masked(cib)));
+        let [old_shown, new_shown] = shown.each_ref().map(|text| text.lines().collect::<Vec<_>>());
+        let line = |shown: &[&str], index: Option<usize>| {
+            index.and_then(|index| shown.get(index)).copied().unwrap_or_default().to_string()
+        };
+        let diff = TextDiff::configure().timeout(DIFF_TIMEOUT).diff_lines(&old_text, &new_text);
+        let mut lines = Vec::new();
+        for group in diff.grouped_ops(CONTEXT_LINES) {
+            lines.extend((!lines.is_empty()).then_some(Line::Skipped));
+            lines.extend(group.iter().flat_map(|op| diff.iter_changes(op)).map(
+                |change| match change.tag() {
+                    ChangeTag::Equal => Line::Same(line(&new_shown, change.new_index())),
+                    ChangeTag::Delete => Line::Removed(line(&old_shown, change.old_index())),
+                    ChangeTag::Insert => Line::Added(line(&new_shown, change.new_index())),
+                },
+            ));
+        }
+        let is_truncated = lines.len() > LINES_MAX;
+        lines.truncate(LINES_MAX);
+        Diff { revisions, changes: changes(old, new), lines, is_truncated }
+    }
+}
+
+fn configuration(cib: &Document) -> String {
+    cib.child(cib.root(), "configuration").map(|section| cib.node_to_pretty(section)).unwrap_or_default()
+}
+
+/// A copy in which secret values are replaced.
+fn masked(cib: &Document) -> Document {
+    let mut copy = cib.clone();
+    for pair in nvset::pairs_below(cib.root_element()) {
+        if let Some((name, value)) = pair.entry().filter(|(name, _)| base::is_secret_name(name)) {
+            copy.set_attr(pair.node(), "value", base::shown_value(name, value));
+        }
+    }
+    copy
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_changed_secret_is_a_changed_line_without_its_value() {
+        let cib = |password: &str, ip: &str| {
+            let text = format!(
+                "<cib><configuration><resources><primitive id='p'><instance_attributes id='i'><nvpair id='a' name='password' \
+                 value='{password}'/><nvpair id='b' name='ip' value='{ip}'/></instance_attributes></primitive></resources>\
+                 </configuration><status/></cib>"
+            );
+            Document::parse(&text).unwrap()
+        };
+        let diff =
+            Diff::new(Default::default(), &cib("old&#10;hush", "10.0.0.1"), &cib("new-hush", "10.0.0.2"));
+        assert!(!format!("{diff:?}").contains("hush"), "{diff:?}");
+        let added: Vec<&str> = diff
+            .lines
+            .iter()
+            .filter_map(|line| if let Line::Added(text) = line { Some(text.trim()) } else { None })
+            .collect();
+        assert_eq!(
+            added,
+            [
+                r#"<nvpair id="a" name="password" value="********"/>"#,
+                r#"<nvpair id="b" name="ip" value="10.0.0.2"/>"#
+            ]
+        );
+        assert!(Diff::new(Default::default(), &cib("a", "b"), &cib("a", "b")).lines.is_empty());
+    }
+}

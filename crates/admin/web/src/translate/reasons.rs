@@ -1,0 +1,142 @@
+//! The scheduler's reasons in Spanish.
+
+use scheduler::Role;
+use simulate::why::reason::{
+    Colocation, ColocationOrigin, Fact, FactEffect, Failure, MissingPrimary, parenthesized,
+};
+use simulate::why::{NodeCondition, ReasonKind};
+
+use super::Translate;
+
+impl Translate for NodeCondition {
+    fn spanish(&self) -> String {
+        let text = match self {
+            Self::Unclean => "en estado desconocido (unclean), pendiente de fencing",
+            Self::Offline => "fuera de línea",
+            Self::ShuttingDown => "deteniéndose",
+            Self::StandbyOnFail => "en standby tras un fallo (on-fail=standby)",
+            Self::Standby => "en standby",
+            Self::Maintenance => "en mantenimiento",
+        };
+        text.into()
+    }
+}
+
+impl Translate for Fact {
+    fn spanish(&self) -> String {
+        let value = self.value.as_ref().map_or("no está definido".into(), |value| format!("vale {value}"));
+        let effect = match &self.effect {
+            FactEffect::Health => String::new(),
+            FactEffect::Satisfies(expression) => format!(", por lo que se cumple '{expression}'"),
+            FactEffect::IsScore => ", que es la puntuación".into(),
+        };
+        format!("{} {value} en {}{effect}", self.name, self.node)
+    }
+}
+
+/// The facts after a separator, or nothing.
+fn facts(separator: &str, facts: &[Fact]) -> String {
+    let all = facts.iter().map(Fact::spanish).collect::<Vec<_>>().join("; ");
+    if all.is_empty() { all } else { format!("{separator}{all}") }
+}
+
+fn failure(failure: Failure, nodes: &[String]) -> String {
+    let place = if nodes.is_empty() { "en ese nodo".into() } else { format!("en {}", nodes.join(", ")) };
+    match failure {
+        Failure::MigrationThreshold => format!("su contador de fallos alcanzó migration-threshold {place}"),
+        Failure::OnFailBan => format!("una operación con on-fail=stop o ban falló {place}"),
+        Failure::Hard => format!("falló {place} con un error permanente"),
+        Failure::Fatal => format!("falló {place} con un error fatal, que se repetiría en todos los nodos"),
+        Failure::Start => format!("su inicio falló {place}"),
+        Failure::Stop => format!("su parada falló {place}"),
+        Failure::Probe => format!("su sondeo (probe) falló {place}"),
+    }
+}
+
+impl Translate for ReasonKind {
+    fn spanish(&self) -> String {
+        match self {
+            Self::DefaultScore => "puntuación predeterminada".into(),
+            Self::Stickiness => "ya se ejecuta en ese nodo (resource-stickiness)".into(),
+            Self::UnmanagedOnNode => "se ejecuta en ese nodo y no está gestionado".into(),
+            Self::PromotionScore => "su agente le ha dado una puntuación de promoción en ese nodo".into(),
+            Self::ShutdownLock => "está reservado para el nodo que se apagó (shutdown-lock)".into(),
+            Self::NoCapacity => "el nodo no tiene capacidad suficiente (utilization)".into(),
+            Self::CloneMaxReached => "ya se ejecutan todas las instancias (clone-max)".into(),
+            Self::NoRoomForInstance => "el nodo no admite otra instancia, o el clon no puede ejecutarse en él".into(),
+            Self::TicketNotGranted => "el ticket del que depende no está concedido".into(),
+            Self::TicketInStandby => "el ticket del que depende está en standby".into(),
+            Self::TicketLost => "se perdió el ticket del que depende".into(),
+            Self::PromotionTicketNotGranted => "el ticket del rol Promoted no está concedido".into(),
+            Self::Failure { failure: kind, nodes, exit_reason } => failure(*kind, nodes) + &parenthesized(exit_reason.as_ref()),
+            Self::Other(cause) => cause.clone(),
+            Self::LeftOver { constraint } => format!("la restricción {constraint}, creada por un move o ban"),
+            Self::Location { constraint, rule: None, .. } => format!("la restricción de ubicación {constraint}"),
+            Self::Location { constraint, rule: Some(rule), facts: all } => {
+                format!("la restricción de ubicación {constraint} (regla {rule}{})", facts(": ", all))
+            }
+            Self::NodeHealth { strategy, facts: all } => format!("la salud del nodo (node-health-strategy={strategy}{})", facts("; ", all)),
+            Self::Colocation(colocation) => colocation.spanish(),
+            Self::Dependent { resource, constraint } => format!("{resource} tendría que moverse con él ({constraint}) y prefiere su nodo actual"),
+            Self::Removed => "se ha eliminado de la configuración".into(),
+            Self::Disabled => "está deshabilitado (target-role=Stopped)".into(),
+            Self::TargetUnpromoted => "su target-role es Unpromoted".into(),
+            Self::Unmanaged => "no está gestionado, así que el clúster no lo inicia ni lo detiene".into(),
+            Self::Blocked => "está bloqueado tras un fallo".into(),
+            Self::MultipleActive => "está bloqueado porque está activo en varios nodos (multiple-active=block)".into(),
+            Self::InMaintenance => "está en modo de mantenimiento (maintenance=true)".into(),
+            Self::OrderedAfterDisabled { resource } => format!("debe iniciarse después de {resource}, que está deshabilitado"),
+            Self::StopAllResources => "stop-all-resources está activado".into(),
+            Self::MaintenanceMode => "el clúster está en modo de mantenimiento".into(),
+            Self::NoFenceDevices => "el fencing está habilitado pero no hay ningún dispositivo, así que no se inicia ningún recurso".into(),
+            Self::NoQuorum { freeze: true } => "esta partición no tiene quórum (no-quorum-policy=freeze)".into(),
+            Self::NoQuorum { freeze: false } => "esta partición no tiene quórum".into(),
+            Self::OrderedAfter { resource } => format!("debe iniciarse después de {resource}, que no puede iniciarse"),
+            Self::WaitsFor { action } => format!("espera a una acción que ahora no se puede ejecutar: {action}"),
+            Self::Unrunnable { task, reason } => format!("la operación {task} no se puede ejecutar ahora: {reason}"),
+            Self::Node(condition) => condition.spanish(),
+            Self::NamedNode { node, condition } => format!("{node} está {}", condition.spanish()),
+            Self::PreferredNode(condition) => format!("ese nodo está {}", condition.spanish()),
+            Self::AllNodes(condition) => format!("todos los nodos están {}", condition.spanish()),
+            Self::NoUsableNode(nodes) => {
+                let each: Vec<String> = nodes.iter().map(|(node, condition)| format!("{node}: {}", condition.spanish())).collect();
+                format!("no hay ningún nodo disponible ({})", each.join("; "))
+            }
+            Self::AllowedNode { node, condition, ban } => {
+                format!("{node} está {}, y en los demás nodos lo impide {}", condition.spanish(), ban.spanish())
+            }
+            Self::NoPromotionScore => "su agente no le ha dado puntuación de promoción en ese nodo".into(),
+            Self::LowerPromotionScore { own, rival } => format!("su puntuación de promoción es menor en ese nodo ({own} frente a {rival})"),
+            Self::PromotionRefused { score } => format!("su agente impide promoverlo en ese nodo (puntuación de promoción {score})"),
+            Self::HeldByStickiness => "resource-stickiness lo mantiene en su nodo actual".into(),
+            Self::OtherScores => "otras puntuaciones pesan más".into(),
+        }
+    }
+}
+
+impl Translate for Colocation {
+    fn spanish(&self) -> String {
+        let Self { origin, dependent, primary, primary_role, missing } = self;
+        let text = match origin {
+            ColocationOrigin::Group => format!("{dependent} va después de {primary} en su grupo"),
+            ColocationOrigin::Container => format!("{dependent} pertenece al contenedor {primary}"),
+            ColocationOrigin::Implicit => format!("{dependent} debe ejecutarse junto a {primary}"),
+            ColocationOrigin::Constraint { id, is_negative } => {
+                let relation = if *is_negative { "separado de" } else { "junto a" };
+                let roles = [
+                    (Role::Promoted, "la instancia promovida de "),
+                    (Role::Unpromoted, "una instancia no promovida de "),
+                ];
+                let instance =
+                    roles.iter().find(|(role, _)| role == primary_role).map_or("", |(_, text)| text);
+                format!("la restricción de colocación {id}: {dependent} {relation} {instance}{primary}")
+            }
+        };
+        text + match missing {
+            Some(MissingPrimary::Stopped) => ", que está detenido",
+            Some(MissingPrimary::Disabled) => ", que está deshabilitado",
+            Some(MissingPrimary::NotPromoted) => ", y no se puede promover ninguna instancia",
+            None => "",
+        }
+    }
+}

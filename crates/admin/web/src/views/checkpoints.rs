@@ -1,0 +1,151 @@
+//! The configuration history: the checkpoints of this node, and the difference between two of them.
+
+use maud::{Markup, html};
+
+use super::unavailable;
+use crate::components::{act_named, link, pager, select, tabs, time};
+use crate::language::say;
+use crate::revisions::Line;
+use crate::{Details, Diff, Filter, LIVE, Language, Revision, Revisions, View, Viewer, phrases};
+
+/// The most changes in one row of the list.
+const CHANGES_MAX: usize = 4;
+
+fn name(l: Language, name: &str) -> String {
+    if name == LIVE { say!(l, "Current", "Actual") } else { format!("Checkpoint {name}") }
+}
+
+fn author(l: Language, revision: &Revision) -> Markup {
+    let Revision { user, client, node, .. } = revision;
+    html! { @if user.is_empty() { "–" } @else { (user) " " small { (say!(l, "({client} on {node})", "({client} en {node})")) } } }
+}
+
+fn restore(revision: &Revision, viewer: &Viewer) -> Markup {
+    // The form opens above the difference that restoring would make.
+    let (view, text) =
+        (View::Diff(LIVE.into(), revision.name.clone()), viewer.language.say("Restore", "Restaurar"));
+    html! { @if revision.name != LIVE { (act_named(viewer, &view, "restore", &[("checkpoint", &revision.name)], text)) } }
+}
+
+pub(super) fn list(filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    html! {
+        div.title { h1 { (l.say("Events", "Eventos")) } }
+        (tabs(viewer, view))
+        @if let Details::Revisions(revisions) = &viewer.details {
+            section.panel {
+                (compare(l, &revisions.names))
+                table {
+                    thead { tr {
+                        th { (l.say("Version", "Versión")) } th { (l.say("Time", "Fecha")) } th { (l.say("Changed by", "Modificado por")) }
+                        th { (l.say("Changes", "Cambios")) } th { span.unseen { (l.say("Actions", "Acciones")) } }
+                    } }
+                    tbody { @for revision in &revisions.page { (row(revision, viewer)) } }
+                }
+                (pager(l, filter, revisions.names.len().div_ceil(Revisions::PAGE_SIZE), View::Checkpoints))
+            }
+            p.soft {
+                (l.say(
+                    "Each node keeps its own checkpoints. Changes in quick succession can share one; it then names the author of the last. ",
+                    "Cada nodo guarda sus propios checkpoints. Varios cambios seguidos pueden compartir uno, que indica entonces el autor del último. ",
+                ))
+                (link(&View::Events(Filter { show: "configuration".into(), ..Filter::default() }), l.say("The event log lists every change.", "El registro de eventos incluye todos los cambios.")))
+            }
+        } @else { (unavailable(viewer)) }
+    }
+}
+
+/// The form that selects two revisions. The user's choice survives live updates.
+fn compare(l: Language, names: &[String]) -> Markup {
+    let labels: Vec<String> = names.iter().map(|one| name(l, one)).collect();
+    let options: Vec<(&str, &str)> =
+        names.iter().zip(&labels).map(|(name, label)| (name.as_str(), label.as_str())).collect();
+    html! {
+        div.tools #compare data-keep="" {
+            @if let Some(latest) = names.get(1) {
+                form.filter action=(View::Diff(String::new(), String::new()).action()) {
+                    (select("from", l.say("From", "Desde"), latest, &options))
+                    span aria-hidden="true" { "→" }
+                    (select("to", l.say("To", "Hasta"), LIVE, &options))
+                    button.a { (l.say("Compare", "Comparar")) }
+                }
+            }
+        }
+    }
+}
+
+fn row(revision: &Revision, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    html! {
+        tr {
+            th.tight scope="row" { (name(l, &revision.name)) " " small { (revision.version) } }
+            td.tight { @if let Some(at_s) = revision.at_s { (time(viewer, at_s)) } }
+            td { (author(l, revision)) }
+            td {
+                @if let Some((_, changes)) = &revision.previous {
+                    ul { @for change in changes.iter().take(CHANGES_MAX) { li { (phrases::change(l, change)) } } }
+                    @if changes.len() > CHANGES_MAX { "…" }
+                    @if changes.is_empty() { span.soft { (l.say("None", "Ninguno")) } }
+                }
+            }
+            td.buttons {
+                @if let Some((previous, _)) = &revision.previous {
+                    a.a href=(View::Diff(previous.clone(), revision.name.clone()).address()) aria-label={ "Diff: " (name(l, &revision.name)) } { "Diff" }
+                }
+                (restore(revision, viewer))
+            }
+        }
+    }
+}
+
+pub(super) fn diff(view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    html! {
+        div.title { h1 { (l.say("Configuration changes", "Cambios de configuración")) } }
+        (tabs(viewer, view))
+        @match &viewer.details {
+            Details::Diff(diff) => (difference(diff, viewer)),
+            _ => (unavailable(viewer)),
+        }
+    }
+}
+
+fn difference(diff: &Diff, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    html! {
+        section.panel {
+            ul.rows {
+                @for (revision, side) in diff.revisions.iter().zip([l.say("From", "Desde"), l.say("To", "Hasta")]) {
+                    li {
+                        span {
+                            span.soft { (side) ": " } strong { (name(l, &revision.name)) } " " small { (revision.version) }
+                            @if let Some(at_s) = revision.at_s { " · " (time(viewer, at_s)) }
+                            " · " (author(l, revision))
+                        }
+                        (restore(revision, viewer))
+                    }
+                }
+            }
+        }
+        section.panel {
+            h2 { (l.say("Summary", "Resumen")) }
+            ul { @for change in &diff.changes { li { (phrases::change(l, change)) } } }
+            @if diff.lines.is_empty() { p.soft { (l.say("The configurations are identical.", "Las configuraciones son idénticas.")) } }
+        }
+        @if !diff.lines.is_empty() {
+            section.panel {
+                h2 { "XML" }
+                pre.lines { @for line in &diff.lines { @match line {
+                    Line::Same(text) => span { "  " (text) },
+                    Line::Removed(text) => del { "- " (text) },
+                    Line::Added(text) => ins { "+ " (text) },
+                    Line::Skipped => span.soft { "…" },
+                } } }
+                @if diff.is_truncated {
+                    p { (l.say("The rest is omitted. To see all of it: ", "Se omite el resto. Para verlo entero: "))
+                        code { "pcs config checkpoint diff " (diff.revisions[0].name) " " (diff.revisions[1].name) } }
+                }
+            }
+        }
+    }
+}
