@@ -7,26 +7,28 @@ use admin::remote::KnownHosts;
 use admin::rule;
 use admin::sbd::config as sbd;
 use corosync_conf::Section;
-use crm::{configure, input, render};
+use crm_lang::change::{self, Method};
+use crm_lang::{Environment, render, script};
 use web::View;
 use xml::Document;
 
 use crate::documents::text;
 
-const EMPTY: &str = "<cib validate-with='pacemaker-3.9'><configuration><crm_config/><nodes/><resources/><constraints/>\
-    </configuration><status/></cib>";
+const EMPTY: &str = "<cib validate-with='pacemaker-3.9' admin_epoch='0' epoch='1' num_updates='0'><configuration>\
+    <crm_config/><nodes/><resources/><constraints/></configuration><status/></cib>";
 
-fn loaded(lines: &str) -> Option<Document> {
-    let mut doc = Document::parse(EMPTY).ok()?;
-    let words = |(index, line)| Some((index + 1, input::split(line).ok().filter(|words| !words.is_empty())?));
-    let lines: Vec<(usize, Vec<String>)> = lines.lines().enumerate().filter_map(words).collect();
-    configure::load(&mut doc, &lines, true).ok().map(|()| doc)
-}
-
-/// A file for `crm configure load`.
+/// A file for `crm configure load`. What is shown afterwards must load, and change nothing.
 pub fn crm(data: &[u8]) {
-    let Some(doc) = text(data).and_then(loaded) else { return };
-    let _ = render::all(&doc);
+    let environment = Environment::default();
+    let load = |doc: &Document, text: &str| change::load(doc, text, Method::Replace, &environment).map(|changed| changed.doc);
+    let Some(empty) = Document::parse(EMPTY).ok() else { return };
+    let Ok(doc) = script::decode(data).and_then(|text| load(&empty, &text)) else { return };
+    let shown = render::statements(&doc, &crm_lang::objects(&doc), &environment, render::Format::default());
+    let _ = crm_lang::graph::dot(&doc, "");
+    if cib::schema::validate(&doc).is_ok() {
+        let again = load(&doc, shown.as_str()).unwrap_or_else(|error| panic!("{error}\n{}", shown.as_str()));
+        assert_eq!(again.to_text(), doc.to_text(), "{}", shown.as_str());
+    }
 }
 
 /// The condition of a rule, as `pcs constraint location … rule` takes it.

@@ -20,7 +20,7 @@ use std::collections::HashMap;
 
 pub use error::{Error, Problem, SyntaxError};
 pub use object::{Key, Kind, Object, objects};
-pub use parse::{DATE_SPEC_FIELDS, OPERATION_ATTRIBUTES};
+pub use parse::{DATE_SPEC_FIELDS, OPERATION_ATTRIBUTES, bundle_options};
 
 /// What the language needs to know about the system on which it is used.
 #[derive(Debug, Clone, Default)]

@@ -36,6 +36,19 @@ pub fn decode(bytes: &[u8]) -> Result<String, Error> {
     }
 }
 
+/// Decodes the line with this number of a stream that is read line by line.
+///
+/// # Errors
+/// As [`decode`], and if only a carriage return ends a line, because the stream is not split there.
+pub fn decode_line(bytes: &[u8], number: usize) -> Result<String, Error> {
+    match decode(bytes) {
+        Ok(line) if !line.trim_end().contains('\n') => Ok(line),
+        Ok(_) => Err(Error::ControlCharacter('\r').at(Some(number))),
+        Err(Error::AtLine { error, .. }) => Err(error.at(Some(number))),
+        Err(error) => Err(error),
+    }
+}
+
 /// A line together with its continuation lines.
 #[derive(Debug, Default)]
 pub struct LogicalLine {

@@ -406,7 +406,6 @@ fn lines(doc: &Document) -> String {
         .collect()
 }
 
-/// crmsh 4.4.1 shows this text as it is after loading it.
 #[test]
 fn every_kind_of_object_is_shown_as_it_was_typed() {
     let text = r#"rsc_template T ocf:pacemaker:Dummy params $id=shared $value:fake="a b"
@@ -418,7 +417,7 @@ primitive F stonith:fence_x
 bundle U docker image="a:1" network control-port=3121 port-mapping id=p port=80 storage storage-mapping id=s source-dir="/a" target-dir="/b" primitive C
 tag t A B
 colocation c -inf: ( A B ) U:Started
-location l /^A.*/ role=Started resource-discovery=never rule $id=r site: site string:ne param{site}
+location l /^A.*/ role=Started resource-discovery=never rule $id=r site: site version:ne param{site}
 location m { A B } rule $id-ref=r
 order o Serialize: [ A:start B:start sequential=true ] U symmetrical=false
 fencing_topology F

@@ -6,7 +6,7 @@ use admin::AgentDirs;
 use admin::agent::Library;
 use cib_model::resource::{Kind, Resource};
 use pacemaker_client::{Cib, Place};
-use xml::{Document, Element};
+use xml::Document;
 
 use crate::command::{Command, Level};
 use crate::levels::ROOT;
@@ -118,14 +118,6 @@ pub(crate) fn primitives(request: &Request<'_>) -> Vec<String> {
 
 pub(crate) fn nodes(request: &Request<'_>) -> Vec<String> {
     request.cib().map(cib_model::nodes::names).unwrap_or_default()
-}
-
-/// The ids of all resources, and of everything else that stands directly in a section of the configuration.
-pub(crate) fn object_ids(request: &Request<'_>) -> Vec<String> {
-    let configuration = request.cib().and_then(|doc| doc.root_element().child("configuration"));
-    let objects = configuration.into_iter().flat_map(Element::children).flat_map(Element::children);
-    let ids = objects.filter_map(|object| object.attr("uname").or(object.attr("id")));
-    ids.map(str::to_string).chain(resources(request)).collect()
 }
 
 /// Agents, one part at a time: the class, the provider, the type. The agents of `ocf:heartbeat` need no prefix.

@@ -29,14 +29,13 @@ pub enum Error {
     NeedsConfirmation,
     #[error("could not read from the terminal: {0}")]
     Terminal(#[from] rustyline::error::ReadlineError),
-    /// One argument is malformed.
-    #[error("bad syntax: {0}")]
-    Syntax(String),
+    #[error(transparent)]
+    Language(#[from] crm_lang::Error),
+    #[error(transparent)]
+    Configure(#[from] crate::configure::ConfigureError),
     /// `kind` is "object", "resource" or "node".
     #[error("{kind} {id} does not exist{}", did_you_mean(.near.as_deref()))]
     NotFound { kind: &'static str, id: String, near: Option<String> },
-    #[error("{0} is already in use")]
-    IdInUse(String),
     #[error("Not our node: {0}")]
     UnknownNode(String),
     /// `kind` is "command" or "level".
@@ -74,10 +73,6 @@ fn did_you_mean(near: Option<&str>) -> String {
 impl Error {
     pub(crate) fn usage(command: &str, form: impl Into<String>) -> Error {
         Error::Usage { command: command.into(), form: form.into() }
-    }
-
-    pub(crate) fn syntax(text: impl Into<String>) -> Error {
-        Error::Syntax(text.into())
     }
 
     pub(crate) fn invalid(text: impl Into<String>) -> Error {

@@ -1,33 +1,24 @@
 //! The `crm` shell. Its commands are grouped in levels, and are read from a prompt, a script or the program's arguments.
 //!
 //! Each level in `levels` has one table of commands (see `command`), from which `shell` dispatches and `help` and
-//! `completion` derive their output. Handlers call operations of [`admin`], or another of Relevo's tools. [`configure`]
-//! parses the configuration language into CIB elements, and [`render`] does the reverse.
+//! `completion` derive their output. Handlers call operations of [`admin`], or another of Relevo's tools. The
+//! language of the `configure` level is in [`crm_lang`].
 
-mod agents;
 mod arguments;
-mod canonical;
 mod command;
 mod completion;
-pub mod configure;
-mod configure_level;
-mod editing;
+mod configure;
 mod error;
-mod fence_lint;
 mod flags;
 mod help;
 pub mod input;
 mod invocation;
 mod levels;
 mod navigation;
-mod obscure;
 mod output;
 mod peers;
 mod prompt;
-pub mod render;
-mod running;
 mod scratch;
-mod selection;
 mod settings;
 pub mod shell;
 

@@ -75,7 +75,9 @@ impl Shell {
     }
 
     pub(crate) fn has_pending_changes(&self) -> bool {
-        self.pending.as_ref().is_some_and(|(loaded, changed)| loaded.to_text() != changed.to_text())
+        self.pending
+            .as_ref()
+            .is_some_and(|(loaded, changed)| !loaded.is_same(loaded.root(), changed, changed.root()))
     }
 
     pub(crate) fn discard_changes(&mut self) {
@@ -162,7 +164,7 @@ impl Shell {
         while !self.has_quit {
             let number = count + 1;
             let Some(line) = counted_line(input, &mut count)? else { break };
-            let result = split(&line).and_then(|words| self.execute(&words));
+            let result = split(&line).map_err(Error::from).and_then(|words| self.execute(&words));
             result.map_err(|error| {
                 if self.is_script { Error::at(format!("line {number}"), error) } else { error }
             })?;

@@ -19,8 +19,8 @@ use crate::{Environment, Error, Kind, Object};
 pub(crate) use access::{SHORTCUTS, expand_shortcut};
 pub(crate) use cluster::apply_to_all_nodes;
 pub(crate) use constraints::EXPLICIT_SET;
-pub use resources::OPERATION_ATTRIBUTES;
 pub(crate) use resources::check_operation_attribute;
+pub use resources::{OPERATION_ATTRIBUTES, bundle_options};
 pub use rules::DATE_SPEC_FIELDS;
 use words::Words;
 

@@ -148,7 +148,7 @@ const RUNTIMES: &[&str] = &["docker", "podman", "rkt"];
 const BUNDLE_PARTS: &[&str] = &["docker", "podman", "rkt", "network", "storage", "primitive"];
 
 /// The attributes of a part of a bundle.
-fn bundle_options(part: &str) -> &'static [&'static str] {
+pub fn bundle_options(part: &str) -> &'static [&'static str] {
     match part {
         "network" => &["ip-range-start", "control-port", "host-interface", "host-netmask", "add-host"],
         "port-mapping" => &["id", "port", "internal-port", "range"],
@@ -189,7 +189,7 @@ pub(super) fn bundle(words: &mut Words<'_>, xml: &mut Document) -> Parsed {
                 return Err(words.error_in_previous(Problem::Repeated));
             }
             Some("primitive") => {
-                drop(xml.append_with(root, MEMBER, &[("id", words.reference("a primitive")?)]))
+                xml.append_with(root, MEMBER, &[("id", words.reference("a primitive")?)]);
             }
             Some(name) => {
                 let part = child_or_new(xml, root, name);

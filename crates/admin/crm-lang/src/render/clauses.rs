@@ -5,6 +5,7 @@ use xml::Element;
 
 use super::{Part, Writer, Written};
 use crate::DATE_SPEC_FIELDS;
+use crate::compare::is_default;
 
 /// The keywords for instance attributes and for meta attributes.
 pub(super) type Keywords = [&'static str; 2];
@@ -96,7 +97,7 @@ impl Writer<'_> {
             return Some(());
         };
         self.out.word(attribute).space();
-        if let Some(kind) = expression.attr("type") {
+        if let Some(kind) = expression.attr("type").filter(|kind| !is_default(expression, "type", kind)) {
             self.out.push(kind).push(":");
         }
         self.out.mark(Part::Keyword, operation);

@@ -14,7 +14,7 @@ use std::collections::{HashMap, HashSet};
 use cib_model::nvset::NvPair;
 use xml::{Document, Element};
 
-use crate::compare::form;
+use crate::compare::{form, is_default};
 use crate::object::{comments, elements, node_names, section};
 use crate::parse::{self, Instruction};
 use crate::{Environment, Kind, Object, script};
@@ -156,15 +156,19 @@ impl Writer<'_> {
     }
 
     fn xml(&mut self, object: Object<'_>) {
-        let doc = object.element.document();
-        let text = if matches!(object.kind, Kind::RscDefaults | Kind::OpDefaults) {
-            // Only the section tells the two kinds of defaults apart.
-            let mut wrapped = Document::new(object.kind.section());
-            wrapped.import(wrapped.root(), doc, object.element.id());
-            wrapped.to_pretty()
-        } else {
-            doc.node_to_pretty(object.element.id())
-        };
+        let mut xml = Document::new(object.kind.section());
+        let copy = xml.import(xml.root(), object.element.document(), object.element.id());
+        // As in crmsh, inner elements lose the attributes that state a default.
+        let defaults = xml.element(copy).descendants().skip(1).flat_map(|part| {
+            let names = part.attrs().filter(move |(name, value)| is_default(part, name, value));
+            names.map(move |(name, _)| (part.id(), name.to_string()))
+        });
+        for (part, name) in defaults.collect::<Vec<_>>() {
+            xml.remove_attr(part, &name);
+        }
+        // Only the section tells the two kinds of defaults apart.
+        let is_defaults = matches!(object.kind, Kind::RscDefaults | Kind::OpDefaults);
+        let text = xml.node_to_pretty(if is_defaults { xml.root() } else { copy });
         self.out.keyword("xml");
         for (number, line) in text.split(['\n', '\r']).filter(|line| !line.trim().is_empty()).enumerate() {
             if number == 0 { self.out.space() } else { self.out.continuation("") }.push(line.trim_end());

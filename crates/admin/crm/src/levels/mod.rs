@@ -44,7 +44,7 @@ pub(crate) static ROOT: Level = Level::new(
         Command::level(&cib::LEVEL),
         Command::level(&cibstatus::LEVEL),
         Command::level(&cluster::LEVEL),
-        Command::level(&crate::configure_level::LEVEL),
+        Command::level(&crate::configure::LEVEL),
         Command::level(&corosync::LEVEL),
         Command::level(&history::LEVEL),
         Command::level(&maintenance::LEVEL),

@@ -8,11 +8,12 @@ use cib_model::resource::Resource;
 use xml::Document;
 
 use super::attributes::{Attributes, actions};
+use crate::Error;
 use crate::command::Skill::Administrator;
 use crate::command::{ANY, Command, Level};
 use crate::completion::{Request, agent_parameters, choice, nodes, nothing, primitives, resources};
+use crate::configure::fence_lint;
 use crate::shell::Shell;
-use crate::{Error, fence_lint};
 
 #[derive(Debug, thiserror::Error)]
 pub enum ResourceError {

@@ -1,0 +1,139 @@
+//! The commands that define, change and delete single objects.
+
+use cib_model::nvset::{self, SetKind};
+use cib_model::resource::Resource;
+use crm_lang::change::{self, Changed, Method};
+use crm_lang::{Kind, Object, objects, select};
+use xml::Document;
+
+use super::ConfigureError;
+use super::agents::{self, Primitive, advised_timeout};
+use crate::Error;
+use crate::shell::{Shell, warn};
+
+/// Applies a statement of the language.
+pub(super) fn statement(shell: &mut Shell, keyword: &str, words: &[String]) -> Result<(), Error> {
+    let doc = shell.working()?;
+    let changed = change::command(&doc, &[&[keyword.to_string()], words].concat(), &shell.environment())?;
+    shell.accept(&doc, changed)
+}
+
+/// Without arguments, this lists the properties.
+pub(super) fn property(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
+    if words.is_empty() {
+        return super::show::get_property(shell, words);
+    }
+    statement(shell, "property", words)?;
+    let mut values = words.iter().filter_map(|word| word.strip_prefix("maintenance-mode="));
+    if values.any(|value| !base::is_true(value)) {
+        for object in shell.working_copy().into_iter().flat_map(objects) {
+            let kind = if object.kind == Kind::Node { SetKind::Instance } else { SetKind::Meta };
+            if nvset::value(object.element, kind, "maintenance").is_some_and(base::is_true) {
+                warn(&format!(
+                    "{} stays in maintenance, because it has its own attribute maintenance=true",
+                    object.name()
+                ));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// `delete [--force] <id>...`. With force, running resources are stopped first, and ids that do not exist are ignored.
+pub(super) fn delete(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
+    let (options, ids): (Vec<&String>, Vec<&String>) =
+        words.iter().partition(|word| matches!(word.as_str(), "--force" | "-f"));
+    if ids.is_empty() {
+        return Err(Error::BadArguments);
+    }
+    let force = shell.force || !options.is_empty();
+    let deleted = |doc: &Document| {
+        let all = objects(doc);
+        let mut doomed = Vec::new();
+        for id in &ids {
+            match select::find(&all, id) {
+                Ok(object) => doomed.push(object),
+                Err(_) if force => {}
+                Err(error) => return Err(error),
+            }
+        }
+        change::delete(doc, &doomed)
+    };
+    let mut doc = shell.working()?;
+    let mut changed = deleted(&doc)?;
+    if force && shell.stop_removed(&doc, &changed.doc)? {
+        // The stop has changed the resources in the CIB.
+        shell.catch_up()?;
+        doc = shell.working()?;
+        changed = deleted(&doc)?;
+    }
+    shell.accept(&doc, changed)
+}
+
+/// `erase [nodes]`
+pub(super) fn erase(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
+    let doc = shell.working()?;
+    let changed = match words {
+        [] => change::load(&doc, "", Method::Replace, &shell.environment())?,
+        [word] if word == "nodes" => change::delete(
+            &doc,
+            &Vec::from_iter(objects(&doc).into_iter().filter(|object| object.kind == Kind::Node)),
+        )?,
+        _ => return Err(Error::BadArguments),
+    };
+    shell.accept(&doc, changed)
+}
+
+pub(super) fn set(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
+    let [path, value] = words else { return Err(Error::BadArguments) };
+    let doc = shell.working()?;
+    shell.accept(&doc, change::set(&doc, path, value)?.into())
+}
+
+pub(super) fn primitive<'d>(all: &[Object<'d>], id: &str) -> Result<Primitive<'d>, Error> {
+    let found = Primitive::of(select::find(all, id)?).filter(|found| found.object.kind == Kind::Primitive);
+    found.ok_or_else(|| ConfigureError::NotPrimitive(id.into()).into())
+}
+
+/// Gives the operations of primitives the timeouts that their agents advise, and adds the operations that the cluster runs
+/// without being told to.
+pub(super) fn default_timeouts(shell: &mut Shell, ids: &[String]) -> Result<(), Error> {
+    let before = shell.working()?;
+    let all = objects(&before);
+    let mut doc = before.clone();
+    for id in std::collections::BTreeSet::from_iter(ids) {
+        let primitive = primitive(&all, id)?;
+        let (element, agent) = (primitive.object.element, primitive.agent());
+        let metadata = agents::metadata(&agent)
+            .ok_or_else(|| ConfigureError::NoAgent { resource: id.clone(), agent: agent.to_string() })?;
+        let resource = Resource::of(element);
+        let mut implied = vec!["start", "stop"];
+        if resource.and_then(|resource| resource.meta("allow-migrate")).is_some_and(base::is_true) {
+            implied.extend(["migrate_to", "migrate_from"]);
+        }
+        if resource.and_then(Resource::wrapper).is_some_and(Resource::is_promotable) {
+            implied.extend(["promote", "demote"]);
+        }
+        for op in primitive.object.parts().filter(|part| part.name() == "op") {
+            let action = op.attr("name").filter(|action| *action == "monitor" || implied.contains(action));
+            if let Some(timeout) =
+                action.and_then(|action| advised_timeout(&metadata, action, op.attr("role")))
+            {
+                doc.set_attr(op.id(), "timeout", timeout);
+            }
+        }
+        for action in implied
+            .into_iter()
+            .filter(|action| !primitive.operations().any(|op| op.attr("name") == Some(action)))
+        {
+            if let Some(timeout) = advised_timeout(&metadata, action, None) {
+                change::add_operation(
+                    &mut doc,
+                    element.id(),
+                    &[("name", action), ("timeout", timeout), ("interval", "0")],
+                );
+            }
+        }
+    }
+    shell.accept(&before, Changed::from(doc))
+}
