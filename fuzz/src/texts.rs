@@ -20,7 +20,9 @@ const EMPTY: &str = "<cib validate-with='pacemaker-3.9' admin_epoch='0' epoch='1
 /// A file for `crm configure load`. What is shown afterwards must load, and change nothing.
 pub fn crm(data: &[u8]) {
     let environment = Environment::default();
-    let load = |doc: &Document, text: &str| change::load(doc, text, Method::Replace, &environment).map(|changed| changed.doc);
+    let load = |doc: &Document, text: &str| {
+        change::load(doc, text, Method::Replace, &environment).map(|changed| changed.doc)
+    };
     let Some(empty) = Document::parse(EMPTY).ok() else { return };
     let Ok(doc) = script::decode(data).and_then(|text| load(&empty, &text)) else { return };
     let shown = render::statements(&doc, &crm_lang::objects(&doc), &environment, render::Format::default());

@@ -375,7 +375,7 @@ fn the_crm_shell_has_the_common_commands() {
         ("crm configure show related:B", "does not exist"),
         ("crm script", "crm cluster init"),
         ("crm cluster geo_init", "pcs booth setup"),
-        ("crm configure schema", "cibadmin --upgrade"),
+        ("crm configure upgrade", "upgrade force"),
     ] {
         let answer = desk.run(None, &line.split(' ').collect::<Vec<_>>(), "");
         assert!(answer.status != 0 && answer.err.contains(said), "{line}: {}{}", answer.out, answer.err);

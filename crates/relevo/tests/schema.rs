@@ -236,16 +236,14 @@ fn every_interface_rejects_with_the_same_message() {
         &c,
         "crm configure primitive bad ocf:pacemaker:Dummy op monitor interval=9 role=Nonsense",
         1,
-        &[
-            "op[@id='bad-monitor-9']: 'Nonsense' is not a valid value for 'role': expected one of Stopped, Started, Promoted, Unpromoted, Master, Slave",
-        ],
+        &["at 'role=Nonsense': expected one of Stopped, Started, Promoted, Unpromoted, Master, Slave"],
     );
     refused(&c, "crm configure colocation bad inf: CLUSTER_IP NOPE", 1, &["object NOPE does not exist"]);
     refused(
         &c,
         "crm configure order bad Sometimes: CLUSTER_IP CLUSTER_IP",
         1,
-        &["'Sometimes'", "Mandatory, Optional or Serialize"],
+        &["'Sometimes:'", "Mandatory, Optional, Serialize"],
     );
     assert_eq!(c.ok("nodo1", "cibadmin -Q -o configuration"), before);
 }

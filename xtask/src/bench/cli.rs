@@ -69,7 +69,13 @@ fn cases() -> Vec<Case> {
             since: SINCE_START,
         })
     });
-    live.chain([waiting]).chain(on_files).collect()
+    let shown = SIZES.iter().map(|size| Case {
+        what: format!("`crm configure show` of a file, {size} resources"),
+        command: format!("CIB_file=/run/{size}.xml crm configure show"),
+        undo: ":".into(),
+        since: SINCE_START,
+    });
+    live.chain([waiting]).chain(on_files).chain(shown).collect()
 }
 
 /// A script that writes a CIB file with `size` virtual IPs, each with the default pcs operations and a constraint.

@@ -21,9 +21,9 @@ pub(crate) fn form(object: Element<'_>, is_significant: &dyn Fn(&str) -> bool) -
 
 fn write_form(element: Element<'_>, is_top: bool, is_significant: &dyn Fn(&str) -> bool, text: &mut String) {
     let keeps_id = |id: &str| is_top || is_reference(element) || is_significant(id);
-    let attributes = element.attrs().filter(|(name, value)| {
-        (*name != "id" || keeps_id(value)) && !is_default(element, name, value)
-    });
+    let attributes = element
+        .attrs()
+        .filter(|(name, value)| (*name != "id" || keeps_id(value)) && !is_default(element, name, value));
     let mut attributes: Vec<(&str, &str)> = attributes
         .map(|(name, value)| (name, if holds_role(element, name) { role::primary(value) } else { value }))
         .collect();
@@ -56,9 +56,13 @@ fn write_form(element: Element<'_>, is_top: bool, is_significant: &dyn Fn(&str) 
 /// Whether an attribute only states what applies without it.
 pub(crate) fn is_default(element: Element<'_>, name: &str, value: &str) -> bool {
     match (element.name(), name, value) {
-        ("rule", "boolean-op", "and") | ("node", "type", "member") | ("resource_set", "sequential" | "require-all", "true") => true,
+        ("rule", "boolean-op", "and")
+        | ("node", "type", "member")
+        | ("resource_set", "sequential" | "require-all", "true") => true,
         // The other comparisons are numeric by default.
-        ("expression", "type", "string") => !matches!(element.attr("operation"), Some("lt" | "gt" | "lte" | "gte")),
+        ("expression", "type", "string") => {
+            !matches!(element.attr("operation"), Some("lt" | "gt" | "lte" | "gte"))
+        }
         _ => false,
     }
 }

@@ -31,7 +31,10 @@ fn meaning(doc: &Document) -> Vec<String> {
                 format!("{name}={}", value.replace("Unpromoted", "Slave").replace("Promoted", "Master"))
             })
             .filter(|pair| element.name() == "rsc_order" || !DEFAULTS.contains(&pair.as_str()))
-            .filter(|pair| pair != "type=string" || element.attr("operation").is_some_and(|name| name.starts_with(['l', 'g'])))
+            .filter(|pair| {
+                pair != "type=string"
+                    || element.attr("operation").is_some_and(|name| name.starts_with(['l', 'g']))
+            })
             .collect();
         let mut children: Vec<Element<'_>> = element.children().collect();
         children.sort_by_key(|child| child.name());
