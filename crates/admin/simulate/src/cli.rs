@@ -276,7 +276,8 @@ impl Args {
                 request.utilization = true;
                 request.process = true;
             }
-            "pending" => {}
+            // These ask for what the output always has.
+            "pending" | "text-fancy" => {}
             "all-actions" => self.all_actions = true,
             "live-check" => {
                 self.source = Source::Live;

@@ -45,7 +45,7 @@ const TOOL: Tool = Tool {
                 ),
                 opt("bump", Some('B'), Value::None, "Increment the CIB epoch"),
                 opt("patch", Some('P'), Value::None, "Apply a patch created by crm_diff"),
-                opt("empty", Some('a'), Value::None, "Show an empty configuration"),
+                opt("empty", Some('a'), Value::Optional("SCHEMA"), "Show an empty configuration, optionally for this schema"),
                 opt("md5-sum", Some('5'), Value::None, "Show the on-disk digest of the input"),
                 opt(
                     "md5-sum-versioned",
@@ -140,7 +140,14 @@ fn run(parsed: &Parsed) -> ExitCode {
         return ExitCode::USAGE;
     };
     if command == "empty" {
-        out_raw(&cib::empty_cib().to_pretty());
+        let mut empty = cib::empty_cib();
+        if let Some(schema) = parsed.value("empty") {
+            if !cib::schema::is_known(schema) {
+                err(&format!("cibadmin: Warning: {schema} is not a known schema"));
+            }
+            empty.set_attr(empty.root(), "validate-with", schema);
+        }
+        out_raw(&empty.to_pretty());
         return ExitCode::OK;
     }
     let dangerous = matches!(command, "delete-all" | "erase" | "upgrade") || parsed.has("no-bcast");

@@ -50,10 +50,7 @@ fn read(parsed: &Parsed, file: &str, text: &str) -> Result<Option<Document>, Exi
         None if file == "original" && parsed.has("stdin") => "-",
         None => return Ok(None),
     };
-    pacemaker_client::read_document(path.as_ref()).map(Some).map_err(|error| {
-        bad(&error);
-        error.exit()
-    })
+    pacemaker_client::read_document(path.as_ref()).map(Some).map_err(|error| bad(&error))
 }
 
 /// The patch from `original` to `new`. Without versions, a newer version alone is not a difference. For CIBs, the order of

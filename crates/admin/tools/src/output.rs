@@ -19,7 +19,7 @@ struct Output {
 }
 
 /// Settings for HTML output.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Clone)]
 pub(crate) struct Page {
     pub title: String,
     /// Start with a CGI header.
@@ -29,9 +29,24 @@ pub(crate) struct Page {
 }
 
 impl Page {
+    /// The page that the HTML options ask for.
+    pub fn new(parsed: &crate::options::Parsed, default_title: &str) -> Page {
+        Page {
+            title: parsed.value("html-title").unwrap_or(default_title).to_string(),
+            is_cgi: parsed.has("html-cgi") || parsed.has("web-cgi"),
+            stylesheet: parsed.value("html-stylesheet").map(str::to_string),
+            lines: String::new(),
+        }
+    }
+
     fn html(&self) -> String {
         let items: Vec<Item> = self.lines.lines().map(Item::line).collect();
-        let mut text = tree::html(&self.title, &items);
+        self.with_items(&items)
+    }
+
+    /// The page with these items in place of its lines.
+    pub fn with_items(&self, items: &[Item]) -> String {
+        let mut text = tree::html(&self.title, items);
         if let Some(address) = &self.stylesheet {
             let address = address.replace('&', "&amp;").replace('"', "&quot;");
             text = text.replacen(

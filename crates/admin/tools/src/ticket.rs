@@ -73,6 +73,7 @@ const TOOL: Tool = Tool {
                     Value::None,
                     "Force an action that may start or stop resources immediately",
                 ),
+                opt("xml-file", Some('x'), Value::Required("FILE"), ""),
                 opt("set-name", Some('n'), Value::Required("ID"), ""),
                 opt("nvpair", Some('i'), Value::Required("ID"), ""),
             ],
@@ -102,7 +103,7 @@ pub fn crm_ticket(arguments: Vec<OsString>) -> i32 {
 
 fn run(parsed: &Parsed) -> Result<(), ExitCode> {
     let command = parsed.last_of(COMMANDS).unwrap_or("info");
-    let (_, doc) = session::load_cib("crm_ticket")?;
+    let doc = load(parsed, command)?;
     if matches!(command, "info" | "details" | "raw") {
         return list(&doc, parsed.value("ticket"), command);
     }
@@ -120,7 +121,7 @@ fn run(parsed: &Parsed) -> Result<(), ExitCode> {
              booth. If you grant it manually while another site holds it, the same resources run at \
              both sites and may corrupt their data. To proceed anyway, use --force."
         ));
-        return Err(ExitCode::UNSAFE);
+        return Err(if command == "cleanup" { ExitCode::INSUFFICIENT_PRIV } else { ExitCode::UNSAFE });
     }
     match command {
         "query-xml" => query(&doc, ticket),
@@ -140,6 +141,19 @@ fn run(parsed: &Parsed) -> Result<(), ExitCode> {
         "activate" => set(&doc, ticket, "standby", "false"),
         _ => forget(&doc, ticket, parsed.has("force")),
     }
+}
+
+/// The CIB to query. Upstream also reads `--xml-file` for a change, but then makes it in the cluster.
+fn load(parsed: &Parsed, command: &str) -> Result<Document, ExitCode> {
+    let Some(path) = parsed.value("xml-file") else { return Ok(session::load_cib("crm_ticket")?.1) };
+    if !matches!(command, "info" | "details" | "raw" | "query-xml" | "constraints" | "get-attr") {
+        err("crm_ticket: --xml-file is only for queries; to change a file, set CIB_file=FILE");
+        return Err(ExitCode::USAGE);
+    }
+    pacemaker_client::read_document(path.as_ref()).map_err(|error| {
+        err(&format!("crm_ticket: Could not read the CIB: {error}"));
+        error.exit()
+    })
 }
 
 fn states<'a>(doc: &'a Document) -> impl Iterator<Item = Element<'a>> {

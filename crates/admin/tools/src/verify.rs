@@ -43,12 +43,12 @@ fn source(parsed: &Parsed) -> Result<Document, ExitCode> {
     let doc = if let Some(text) = parsed.value("xml-text") {
         Document::parse(text).map_err(|error| {
             err(&format!("crm_verify: Couldn't parse input: {error}"));
-            ExitCode::DATAERR
+            ExitCode::CONFIG
         })?
     } else if let Some(path) = file {
         pacemaker_client::read_document(path.as_ref()).map_err(|error| {
             err(&format!("crm_verify: Couldn't parse input: {error}"));
-            error.exit()
+            ExitCode::CONFIG
         })?
     } else if parsed.has("live-check") {
         let loaded = crate::open_cib("crm_verify").and_then(|mut cib| cib.query(None, 0));

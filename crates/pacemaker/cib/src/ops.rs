@@ -64,7 +64,7 @@ fn refusal(object: Element<'_>, operation: &str, error: CibError) -> Document {
     if let Some(id) = object.attr("id") {
         failed.set_attr(update, "id", id);
     }
-    failed.set_attr(update, "object_type", object.name());
+    failed.set_attr(update, "object-type", object.name());
     failed.set_attr(update, "operation", operation);
     failed.set_attr(update, "reason", &error.to_string());
     failed.import(update, object.document(), object.id());

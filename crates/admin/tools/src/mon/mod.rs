@@ -104,6 +104,7 @@ const TOOL: Tool = Tool {
                 opt("as-html", Some('h'), Value::Required("FILE"), ""),
                 opt("web-cgi", Some('w'), Value::None, ""),
                 opt("html-cgi", None, Value::None, "Add CGI headers to HTML output"),
+                opt("html-stylesheet", None, Value::Required("URI"), "Stylesheet of the HTML page"),
                 opt("html-title", None, Value::Required("TITLE"), "Title of the HTML page"),
             ],
         ),
@@ -269,8 +270,7 @@ pub(crate) fn render(shape: &Shape, overview: &mut Overview, command: &str) -> S
         Format::Xml => xml(shape, &mut cluster, overview, command, &outside),
         Format::Html => {
             let items = status::sections(&mut cluster, &shape.show, &shape.sections, &outside);
-            let header = if shape.cgi { "Content-Type: text/html\n\n" } else { "" };
-            format!("{header}{}", tree::html(&shape.title, &items))
+            shape.page.with_items(&items)
         }
         Format::Text => {
             let items = status::sections(&mut cluster, &shape.show, &shape.sections, &outside);

@@ -3,6 +3,7 @@
 use status::{Sections, Show};
 
 use crate::options::Parsed;
+use crate::output::Page;
 
 /// Layout of the output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,9 +30,7 @@ pub struct Shape {
     pub simple: bool,
     pub file: Option<String>,
     pub verbose: usize,
-    /// The title of the HTML page, and whether a CGI header precedes it.
-    pub title: String,
-    pub cgi: bool,
+    pub page: Page,
 }
 
 const INTERVAL_MS: u64 = 5000;
@@ -107,8 +106,7 @@ impl Shape {
             simple: parsed.has("simple-status"),
             file: parsed.value("output-to").or(parsed.value("as-html")).map(str::to_string),
             verbose: parsed.count("verbose"),
-            title: parsed.value("html-title").unwrap_or("Cluster Status").to_string(),
-            cgi: parsed.has("html-cgi") || parsed.has("web-cgi"),
+            page: Page::new(parsed, "Cluster Status"),
         })
     }
 }

@@ -43,12 +43,7 @@ fn choose_format(command: &str, parsed: &Parsed) -> Result<(), (String, ExitCode
     let is_page = format == Some("html");
     output::begin(command, format.filter(|_| !is_page), parsed.value("output-to"))?;
     if is_page {
-        output::begin_page(Page {
-            title: parsed.value("html-title").unwrap_or(command).to_string(),
-            is_cgi: parsed.has("html-cgi"),
-            stylesheet: parsed.value("html-stylesheet").map(str::to_string),
-            ..Page::default()
-        });
+        output::begin_page(Page::new(parsed, command));
     }
     Ok(())
 }
