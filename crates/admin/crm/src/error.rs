@@ -75,10 +75,6 @@ impl Error {
         Error::Usage { command: command.into(), form: form.into() }
     }
 
-    pub(crate) fn invalid(text: impl Into<String>) -> Error {
-        Error::Invalid(text.into())
-    }
-
     pub(crate) fn not_found(kind: &'static str, id: &str) -> Error {
         Error::NotFound { kind, id: id.into(), near: None }
     }

@@ -45,7 +45,12 @@ const TOOL: Tool = Tool {
                 ),
                 opt("bump", Some('B'), Value::None, "Increment the CIB epoch"),
                 opt("patch", Some('P'), Value::None, "Apply a patch created by crm_diff"),
-                opt("empty", Some('a'), Value::Optional("SCHEMA"), "Show an empty configuration, optionally for this schema"),
+                opt(
+                    "empty",
+                    Some('a'),
+                    Value::Optional("SCHEMA"),
+                    "Show an empty configuration, optionally for this schema",
+                ),
                 opt("md5-sum", Some('5'), Value::None, "Show the on-disk digest of the input"),
                 opt(
                     "md5-sum-versioned",

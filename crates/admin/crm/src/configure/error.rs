@@ -42,6 +42,8 @@ pub enum ConfigureError {
     Pending,
     #[error("{} already exists; remove it to get the default styles again", .0.display())]
     StylesExist(PathBuf),
+    #[error(transparent)]
+    Test(super::rsctest::TestError),
 }
 
 fn next_step(saved: Option<&PathBuf>) -> String {

@@ -8,6 +8,7 @@ mod complete;
 mod error;
 pub(crate) mod fence_lint;
 mod objects;
+mod rsctest;
 mod running;
 mod show;
 mod syntax;

@@ -1,10 +1,10 @@
 //! The table of the `configure` level.
 
-use super::{commit, complete, objects, show, syntax, text, tools};
+use super::{commit, complete, objects, rsctest, show, syntax, text, tools};
 use crate::command::Skill::{Administrator, Expert};
 use crate::command::{ANY, Command, Level};
 use crate::completion::{agents, choice, files, nodes, nothing, primitives, resources};
-use crate::levels::{cib, cibstatus, ra};
+use crate::levels::{cib, cibstatus, history, ra};
 use crate::shell::Shell;
 
 /// A command that is a statement of the configuration language.
@@ -199,8 +199,17 @@ pub(crate) static LEVEL: Level = Level::new(
             .arguments(0, 1)
             .completes(&[|_| choice(&["force"])])
             .skill(Administrator),
+        Command::new("rsctest", "<rsc>... [<node>...]", "Start and stop resources outside the cluster", rsctest::rsctest)
+            .details(
+                "The resources must be stopped on all nodes, and need not be committed. On each of the nodes, or else on \
+                 all, they are started in this order and stopped in reverse. Other nodes are reached over SSH.",
+            )
+            .arguments(1, ANY)
+            .completes(&[resources, |request| [resources(request), nodes(request)].concat()])
+            .skill(Expert),
         Command::level(&cib::LEVEL),
         Command::level(&cibstatus::LEVEL),
+        Command::level(&history::LEVEL),
         Command::level(&ra::LEVEL),
         Command::refused("assist", "define the objects with 'rsc_template' and 'colocation'"),
         Command::refused("template", "'crm ra info AGENT' shows the parameters that a resource needs"),
