@@ -72,6 +72,7 @@ fn init_and_join_give_a_working_failover() {
     );
     refuses(&c, "nodo1", "crm cluster health", "corosync.conf differs");
     c.ok("nodo1", "crm corosync push && crm corosync reload");
+    c.ok("nodo1", "crm cluster health");
     assert_eq!(c.ok("nodo2", "crm corosync pull nodo1 2>/dev/null; crm corosync diff"), "");
     shows(
         &c,
@@ -103,6 +104,8 @@ fn init_and_join_give_a_working_failover() {
         &format!("crm history node {active}; crm history resource 'admin.*'"),
         &["lost", "admin-ip"],
     );
+    refuses(&c, &other, "crm cluster restart --all", &format!("cannot reach {active}"));
+    assert!(c.has_address(&other));
     refuses(&c, &other, &format!("crm cluster remove -y {active}"), "use crm --force");
     c.ok(&other, &format!("crm cluster remove -F {active}"));
     assert!(c.has_address(&other) && !c.ok(&other, "crm node show").contains(&active));

@@ -25,11 +25,12 @@ const GROUP: &str = "haclient";
 type Finding = Result<String, (String, String)>;
 
 const HELP: &str = "\
-Usage: relevo doctor [--local] [--resources] [--json]
+Usage: relevo doctor [--local] [--no-pcs] [--resources] [--json]
 
 Checks this host and the other nodes of its cluster for common problems, and suggests a fix for each.
 
   --local       Check this host only
+  --no-pcs      Skip the checks that matter only to pcs and pcsd, for a cluster that is managed with crm
   --resources   Check only whether Relevo supports everything in the configuration. This also works before
                 Relevo's Pacemaker is installed; set CIB_file to check another configuration
   --json        Print JSON, for this host only
@@ -94,7 +95,8 @@ impl Found {
 }
 
 pub fn main(args: Vec<OsString>) -> i32 {
-    let is_known = |word: &OsString| matches!(word.to_str(), Some("--local" | "--resources" | "--json"));
+    let is_known =
+        |word: &OsString| matches!(word.to_str(), Some("--local" | "--no-pcs" | "--resources" | "--json"));
     if let Some(word) = args.iter().find(|word| !is_known(word)) {
         if word == "--help" || word == "-h" {
             sys::out!("{HELP}");
@@ -108,14 +110,16 @@ pub fn main(args: Vec<OsString>) -> i32 {
     let silenced = cib.as_ref().map(Silenced::of).unwrap_or_default();
     let mut findings: Vec<Found> = match has("--resources") {
         true => resources::look().into_iter().map(Found::from).collect(),
-        false => machine(cib.as_ref(), &silenced),
+        false => machine(cib.as_ref(), &silenced, !has("--no-pcs")),
     };
     let timeouts = Detection::read().ok().flatten().filter(|_| !has("--resources"));
     if has("--json") {
         return print_json(findings, timeouts.as_ref());
     }
     if !has("--local") && !has("--resources") {
-        findings.extend(others::look(&others::nodes(&snapshot::live::host_name()), &silenced));
+        if !has("--no-pcs") {
+            findings.extend(others::look(&others::nodes(&snapshot::live::host_name()), &silenced));
+        }
         findings.extend(
             cib.filter(|_| is_live).into_iter().flat_map(cluster::stopped_resources).map(Found::from),
         );
@@ -138,22 +142,18 @@ fn print_timeouts(timeouts: &Detection) {
     }
 }
 
-fn machine(cib: Option<&Document>, silenced: &Silenced) -> Vec<Found> {
+fn machine(cib: Option<&Document>, silenced: &Silenced, uses_pcs: bool) -> Vec<Found> {
     let here = snapshot::live::facts(None).map_or_else(snapshot::live::host_name, |facts| facts.here);
     let silenceable = |topic: Topic, finding| Found::silenceable(finding, &topic.of(&here), silenced);
-    let mut findings = vec![
-        programs().into(),
-        user().into(),
-        silenceable(Topic::Password, password()),
-        agents().into(),
-        silenceable(Topic::FenceAgents, fence_agents()),
-        log_in().into(),
-    ];
+    let mut findings = vec![programs(uses_pcs).into(), user().into()];
+    findings.extend(uses_pcs.then(|| silenceable(Topic::Password, password())));
+    findings.extend([agents().into(), silenceable(Topic::FenceAgents, fence_agents())]);
+    findings.extend(uses_pcs.then(|| log_in().into()));
     findings.extend(directories().into_iter().chain(configuration()).map(Found::from));
     if resources::is_manager_ours() {
         findings.extend(resources::look().into_iter().map(Found::from));
     }
-    findings.extend(services(cib.is_some_and(cluster::has_promotable_clone), silenceable));
+    findings.extend(services(cib.is_some_and(cluster::has_promotable_clone), uses_pcs, silenceable));
     findings.extend(firewall().map(|finding| silenceable(Topic::Firewall, finding)));
     findings.extend(network().into_iter().map(|finding| silenceable(Topic::Network, finding)));
     findings
@@ -195,12 +195,13 @@ fn install(debian: &str, others: &str, is_again: bool) -> String {
     }
 }
 
-fn programs() -> Finding {
+fn programs(uses_pcs: bool) -> Finding {
     let directories =
         ["/usr/sbin", "/usr/bin", "/usr/local/sbin", "/usr/lib/pacemaker", "/usr/libexec/pacemaker"];
     let is_there = |name: &&str| directories.iter().any(|directory| Path::new(directory).join(name).exists());
     // The crm shell is a separate, optional package.
-    let missing: Vec<&str> = crate::names().filter(|name| *name != "crm" && !is_there(name)).collect();
+    let is_needed = |name: &&str| *name != "crm" && (uses_pcs || !matches!(*name, "pcs" | "pcsd"));
+    let missing: Vec<&str> = crate::names().filter(|name| is_needed(name) && !is_there(name)).collect();
     let wrong = format!("missing programs: {}", missing.join(" "));
     check(
         missing.is_empty(),
@@ -314,7 +315,11 @@ fn configuration() -> Vec<Finding> {
     findings
 }
 
-fn services(has_promotable_clone: bool, silenceable: impl Fn(Topic, Finding) -> Found) -> Vec<Found> {
+fn services(
+    has_promotable_clone: bool,
+    uses_pcs: bool,
+    silenceable: impl Fn(Topic, Finding) -> Found,
+) -> Vec<Found> {
     if !Path::new("/run/systemd/system").exists() {
         let text = "systemd is not running, so nothing starts the cluster services";
         return vec![Err((text.into(), "start them manually".into())).into()];
@@ -326,7 +331,7 @@ fn services(has_promotable_clone: bool, silenceable: impl Fn(Topic, Finding) -> 
         "pcsd is not running",
         "systemctl enable --now pcsd",
     );
-    let mut findings = vec![silenceable(Topic::Pcsd, pcsd)];
+    let mut findings = Vec::from_iter(uses_pcs.then(|| silenceable(Topic::Pcsd, pcsd)));
     if Path::new(CONFIGURATION).exists() {
         let is_enabled = asked("is-enabled", "corosync") && asked("is-enabled", "pacemaker");
         let wrong = "cluster services are not enabled at boot";

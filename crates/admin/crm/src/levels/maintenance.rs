@@ -41,6 +41,7 @@ pub(super) static LEVEL: Level = Level::new(
         )
         .arguments(0, 1)
         .completes(&[resources])
+        .waits()
         .skill(Administrator),
         Command::new(
             "off",

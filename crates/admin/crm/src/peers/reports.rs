@@ -60,10 +60,6 @@ impl Failures {
         self.reports.iter().filter_map(Report::kind).any(matches)
     }
 
-    pub fn has_code(&self, code: Code) -> bool {
-        self.reports.iter().any(|report| report.code() == code)
-    }
-
     /// The text of a report. Where the original advises a command of pcs, the advice is replaced.
     fn text(&self, report: &Report) -> String {
         let unreachable = match (report.kind(), report.kind()) {

@@ -122,7 +122,7 @@ pub(super) fn health(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     }
     let peers = Peers::over_ssh(shell);
     let (nodes, _) = compared_nodes(&peers, &[])?;
-    let checked = run_everywhere(&peers, &nodes, |node| peers.ssh.program(node, &["doctor", "--local"]));
+    let checked = run_everywhere(&peers, &nodes, |node| peers.ssh.program(node, &["doctor", "--no-pcs"]));
     match compare_file(&peers, corosync_conf::PATH, &nodes, false) {
         Ok(differences) if !differences.is_empty() => {
             say(&differences);

@@ -7,7 +7,7 @@ use admin::cluster::conf::{self, ConfReport};
 use admin::cluster::{self, Component, Target};
 use admin::quorum::state::QuorumState;
 use admin::service::{Query, State};
-use admin::{Code, Env, ForceFlag, Paths, Wait};
+use admin::{Env, ForceFlag, Paths, Wait};
 use cib_model::resource::{Kind, Resource};
 use pacemaker_client::{Cib, Controller, Place};
 use status::Whereabouts;
@@ -175,15 +175,10 @@ pub(super) fn stop(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
 
 pub(super) fn restart(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let mut selection = Selection::parse(shell, &[ALL, FORCE, WAIT], words)?;
-    // The nodes that have stopped are started again even if another node cannot be reached.
-    match selection.stop(shell) {
-        Err(Error::Level(crate::levels::LevelError::Peer(PeerError::Operation(failures))))
-            if failures.has_code(Code::NodeCommunicationErrorUnableToConnect) =>
-        {
-            selection.start().and(Err(failures.into()))
-        }
-        stopped => stopped.and_then(|()| selection.start()),
-    }
+    // With a node missing, the others might not regain quorum after the restart.
+    selection.peers.reachable(&selection.target, |_, _| Ok(()))?;
+    selection.stop(shell)?;
+    selection.start()
 }
 
 pub(super) fn enable(shell: &mut Shell, words: &[String]) -> Result<(), Error> {

@@ -77,10 +77,10 @@ pub(super) static LEVEL: Level = Level::new(
             .waits(),
         Command::new("manage", "<rsc>", "Put a resource under the cluster's control", |shell, ids| control::set_meta(shell, ids, "is-managed", "true"))
             .arguments(1, 1)
-            .completes(&[resources]),
+            .completes(&[resources]).waits(),
         Command::new("unmanage", "<rsc>", "Keep the cluster from starting or stopping a resource", |shell, ids| control::set_meta(shell, ids, "is-managed", "false"))
             .arguments(1, 1)
-            .completes(&[resources])
+            .completes(&[resources]).waits()
             .details("Monitor operations continue. 'maintenance' suspends them too."),
         Command::new("maintenance", "<rsc> [on|off]", "Switch maintenance mode for a resource", control::maintenance)
             .arguments(1, 2)
