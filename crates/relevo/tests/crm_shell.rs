@@ -209,6 +209,7 @@ fn the_history_of_a_report_is_read_from_its_scheduler_inputs() {
     home.shows("crm -H report history latest", &["Move", "ash -> birch"]);
     home.shows("crm -H report history diff 1 2", &["--- 1", "standby=on"]);
     home.shows("crm -H report history show -1 status", &["Online: [ ash birch ]"]);
+    home.shows("crm -H report history graph 1", &["digraph", "website"]);
     home.shows("crm -H report history transition showdot 2", &["website_start_0 birch"]);
     home.shows("crm -H report history transition save 1 before; crm cib list", &["before"]);
     home.shows(

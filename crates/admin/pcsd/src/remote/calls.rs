@@ -46,7 +46,8 @@ pub struct CallContext<'a> {
     pub directory: &'a Path,
     /// The user on whose behalf the call runs.
     pub user: &'a User,
-    pub tls: &'a TlsConfig,
+    /// `None` if the call has not come through the HTTPS server.
+    pub tls: Option<&'a TlsConfig>,
 }
 
 /// Answers a call whose permissions have been checked; `None` if there is no such call.
@@ -229,7 +230,7 @@ async fn settings(name: &str, form: &HashMap<String, String>, context: &CallCont
         "set_permissions" => set_permissions(form, context).await,
         "set_certs" => {
             let text = |name: &str| form.get(name).map_or("", |text| text.trim());
-            match context.tls.set(context.directory, text("ssl_cert"), text("ssl_key")) {
+            match context.tls?.set(context.directory, text("ssl_cert"), text("ssl_key")) {
                 Ok(()) => Answer::ok("success"),
                 Err(error) => Answer::bad(error.to_string()),
             }

@@ -5,8 +5,6 @@ use admin::remote::ssh::{OPTION, Request, Response};
 use crate::auth::access::SUPERUSER;
 use crate::auth::user::User;
 use crate::http::answer::Answer;
-use crate::http::certificate::TlsConfig;
-use crate::log::Log;
 use crate::remote::calls::{self, CallContext};
 use crate::settings::Places;
 
@@ -34,10 +32,7 @@ fn answer() -> std::io::Result<Answer> {
     }
     let (directory, user) =
         (Places::default().directory, User { name: SUPERUSER.into(), groups: Vec::new() });
-    let log = Log::open("/dev/null".as_ref(), false);
-    let tls = TlsConfig::load(&directory, &admin::remote::ssh::host_name(), false, &log)
-        .map_err(std::io::Error::other)?;
-    let context = CallContext { directory: &directory, user: &user, tls: &tls };
+    let context = CallContext { directory: &directory, user: &user, tls: None };
     let form = request.fields.into_iter().collect();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let found = runtime.block_on(calls::call(&request.name, &form, &context));
