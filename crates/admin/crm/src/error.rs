@@ -36,17 +36,16 @@ pub enum Error {
     /// `kind` is "object", "resource" or "node".
     #[error("{kind} {id} does not exist{}", did_you_mean(.near.as_deref()))]
     NotFound { kind: &'static str, id: String, near: Option<String> },
-    #[error("Not our node: {0}")]
-    UnknownNode(String),
     /// `kind` is "command" or "level".
     #[error("{name}: No such {kind}{}", did_you_mean(*.near))]
     NoSuchCommand { kind: &'static str, name: String, near: Option<&'static str> },
     /// A command of crmsh that this shell lacks.
     #[error("{command} is not supported; {alternative}")]
     Unsupported { command: String, alternative: &'static str },
-    /// The input is well formed, but cannot be applied to this configuration or in this state.
-    #[error("{0}")]
-    Invalid(String),
+    #[error("resource {0} is not running; name the node")]
+    StoppedAndNoNode(String),
+    #[error("resource {id} is active on several nodes ({}); name the node", .nodes.join(", "))]
+    SeveralNodes { id: String, nodes: Vec<String> },
     #[error("Could not connect to the CIB: is the cluster running on this node?")]
     NotRunning,
     #[error(transparent)]
@@ -101,13 +100,10 @@ impl From<ClientFailure> for Error {
                 Error::not_found("resource", id)
             }
             (_, Some(MoveReport::StoppedAndNoNode { resource_id })) => {
-                Error::Invalid(format!("resource {resource_id} does not run: name the node"))
+                Error::StoppedAndNoNode(resource_id.clone())
             }
             (_, Some(MoveReport::SeveralInstancesAndNoNode { resource_id, active, .. })) => {
-                Error::Invalid(format!(
-                    "resource {resource_id} is active on several nodes ({}): name the node",
-                    active.join(", ")
-                ))
+                Error::SeveralNodes { id: resource_id.clone(), nodes: active.clone() }
             }
             _ => Error::Operation(report),
         }

@@ -10,7 +10,7 @@ use xml::Document;
 use crate::command::{Action, Command, Level};
 use crate::input::{Input, counted_line, split};
 use crate::levels::{self, ROOT};
-pub(crate) use crate::output::{ask, error, info, say, warn};
+use crate::output::info;
 use crate::settings::{Key, Settings};
 use crate::{Error, help};
 

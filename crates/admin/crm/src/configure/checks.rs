@@ -10,7 +10,7 @@ use crm_lang::{Key, Kind, OPERATION_ATTRIBUTES, Object, compare, objects};
 use xml::Document;
 
 use super::agents::{Agents, Primitive, advised_timeout};
-use crate::shell::{error, warn};
+use crate::output::{error, warn};
 
 /// Parameters that every OCF agent takes through the shell library.
 const OCF_PARAMETERS: &[&str] = &["trace_ra", "trace_file", "trace_dir"];

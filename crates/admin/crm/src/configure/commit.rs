@@ -12,8 +12,9 @@ use xml::Document;
 
 use super::{ConfigureError, checks, fence_lint};
 use crate::Error;
+use crate::output::{ask, error, info, say, warn};
 use crate::settings::Key;
-use crate::shell::{Shell, ask, error, info, say, scheduler_options, warn};
+use crate::shell::{Shell, scheduler_options};
 
 fn has_same_configuration(a: &Document, b: &Document) -> bool {
     let sections = a.child(a.root(), "configuration").zip(b.child(b.root(), "configuration"));

@@ -4,7 +4,8 @@ use cib_model::resource::Resource;
 use fencer::lint::AgentMetadata;
 use xml::{Document, Element};
 
-use crate::shell::{unpack, warn};
+use crate::output::warn;
+use crate::shell::unpack;
 
 /// Warns about the misconfigurations that a change introduces. They are not errors, because a device may be created before
 /// its nodes.

@@ -27,8 +27,9 @@ use pacemaker_client::Place;
 use xml::Document;
 
 use crate::Error;
+use crate::output::info;
 use crate::settings::Key;
-use crate::shell::{Shell, info};
+use crate::shell::Shell;
 
 pub use error::ConfigureError;
 pub(crate) use table::LEVEL;

@@ -9,7 +9,8 @@ use xml::Document;
 use super::ConfigureError;
 use super::agents::{self, Primitive, advised_timeout};
 use crate::Error;
-use crate::shell::{Shell, warn};
+use crate::output::warn;
+use crate::shell::Shell;
 
 /// Applies a statement of the language.
 pub(super) fn statement(shell: &mut Shell, keyword: &str, words: &[String]) -> Result<(), Error> {

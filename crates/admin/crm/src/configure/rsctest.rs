@@ -9,9 +9,10 @@ use crm_lang::{Kind, objects, select};
 use scheduler::Cluster;
 
 use crate::Error;
+use crate::output::{error, info};
 use crate::peers::Peers;
 use crate::scratch::Scratch;
-use crate::shell::{Shell, error, info, unpack};
+use crate::shell::{Shell, unpack};
 
 /// The exit status of `timeout` when the time is up.
 const TIMED_OUT: i32 = 124;

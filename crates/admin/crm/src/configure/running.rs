@@ -9,7 +9,8 @@ use xml::Document;
 
 use super::ConfigureError;
 use crate::Error;
-use crate::shell::{Shell, info, unpack};
+use crate::output::info;
+use crate::shell::{Shell, unpack};
 
 /// The resources that are in `before` and not in `after`, and have a history of their own. A group has none, so its members
 /// keep running without it.

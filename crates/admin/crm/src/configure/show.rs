@@ -9,8 +9,9 @@ use xml::Document;
 use super::ConfigureError;
 use crate::Error;
 use crate::output::columns;
+use crate::output::say;
 use crate::settings::Key;
-use crate::shell::{Shell, say};
+use crate::shell::Shell;
 
 /// The arguments `[xml] [<selector>...]`.
 pub(super) struct Selection<'w> {

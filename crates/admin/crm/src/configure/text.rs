@@ -12,8 +12,9 @@ use xml::Document;
 use super::show::{Selection, xml_text};
 use super::{ConfigureError, checks};
 use crate::Error;
+use crate::output::{ask, error, warn};
 use crate::scratch::Scratch;
-use crate::shell::{Shell, ask, error, warn};
+use crate::shell::Shell;
 
 /// Reads a file, standard input for `-`, or a URL.
 fn read(source: &str) -> Result<Vec<u8>, Error> {

@@ -8,9 +8,10 @@ use xml::Document;
 
 use super::ConfigureError;
 use crate::Error;
+use crate::output::{info, say};
 use crate::scratch::Scratch;
 use crate::settings::{SettingError, user_directory};
-use crate::shell::{Shell, info, say};
+use crate::shell::Shell;
 
 fn write(directory: &Scratch, name: &str, text: &str) -> Result<PathBuf, Error> {
     let path = directory.path().join(name);
