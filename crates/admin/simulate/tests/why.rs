@@ -332,7 +332,7 @@ fn in_a_group_each_names_the_one_before_it_and_who_is_switched_off() {
     let decision = schedule(&Document::parse(&text).expect("well-formed"), &options).expect("a decision");
     let of = |id: &str| obstacle_now(&decision, id).expect("a reason");
     assert_eq!(of("b").remedy.as_ref().map(ToString::to_string).as_deref(), Some("pcs resource enable b"));
-    assert_eq!(of("c").to_string(), "c follows b in their group, which is disabled");
+    assert_eq!(of("c").to_string(), "c follows group member b, which is disabled");
     assert_eq!(of("c").remedy.as_ref().map(ToString::to_string).as_deref(), Some("pcs resource enable b"));
 }
 
@@ -588,7 +588,9 @@ fn the_root_cause_is_at_the_end_of_the_dependencies() {
         <expression id="e" attribute="disk" operation="not_defined"/></rule></rsc_location>"#;
     let decision = decide(&Setup { constraints, ..PLAIN });
     let reason = obstacle_now(&decision, "web").expect("a reason");
-    let (resource, root) = simulate::why::root_cause(&decision, &reason).expect("a root cause");
-    assert_eq!((resource.as_str(), root.cause.as_str()), ("db", "r"));
-    assert_eq!(simulate::why::root_cause(&decision, &root), None);
+    let mut roots = simulate::why::Roots::new(&decision);
+    let root = roots.of(&reason).expect("a root cause");
+    assert_eq!((root.resource.as_str(), root.reason.cause.as_str()), ("db", "r"));
+    assert_eq!(roots.of(&root.reason), None);
+    assert_eq!(roots.of(&reason), Some(root));
 }

@@ -9,7 +9,7 @@ use lexopt::{Arg, Parser, ValueExt};
 use scheduler::{Decision, Options, schedule};
 use serde_json::{Value, json};
 
-use super::{Answer, Reason, explain, explain_all, ids, obstacle_now, root_cause, text};
+use super::{Answer, Reason, Roots, explain, explain_all, ids, obstacle_now, text};
 use crate::Live;
 use crate::query::{self, Failure};
 
@@ -111,23 +111,28 @@ fn unknown(decision: &Decision, id: &str) -> Failure {
 }
 
 fn long(decision: &Decision, answers: &[Answer]) -> String {
+    let mut roots = Roots::new(decision);
     let one = |answer: &Answer| {
         let obstacle = answer.wanted_on.is_none().then(|| obstacle_now(decision, &answer.resource)).flatten();
-        let root = obstacle.as_ref().and_then(|reason| root_cause(decision, reason));
+        let root = obstacle.as_ref().and_then(|reason| roots.of(reason));
         text::answer(answer, obstacle.as_ref(), root.as_ref())
     };
     answers.iter().map(one).collect::<Vec<_>>().join("\n")
 }
 
 fn short(decision: &Decision, answers: &[Answer]) -> String {
-    let mut out = String::new();
+    let (mut out, mut roots) = (String::new(), Roots::new(decision));
     for answer in answers {
         out.push_str(&text::headline(answer));
         out.push('\n');
         let idle = answer.wanted_on.is_none().then(|| obstacle_now(decision, &answer.resource)).flatten();
-        if let Some(reason) = answer.reasons.first().or(idle.as_ref()) {
+        let Some(reason) = answer.reasons.first().or(idle.as_ref()) else { continue };
+        // The root cause has a line of its own.
+        if let Some(root) = roots.of(reason).filter(|root| root.resource != answer.resource) {
+            out.push_str(&format!("  Reason: depends on {}, which cannot run\n", root.resource));
+        } else {
             let next = reason.remedy.as_ref().map(|fix| format!(". Next: {fix}")).unwrap_or_default();
-            out.push_str(&format!("  Reason: {}{next}\n", reason.kind));
+            out.push_str(&format!("  Reason: {reason}{next}\n"));
         }
     }
     out + &displaced(decision, None)

@@ -7,6 +7,7 @@ mod command;
 mod displacement;
 mod promotion;
 pub mod reason;
+mod roots;
 mod text;
 
 use base::Task;
@@ -16,6 +17,7 @@ use cib_model::nvset::{self, SetKind};
 pub use command::main;
 pub use displacement::{Displaced, Displacement, displaced};
 pub use reason::{NodeCondition, Reason, ReasonKind};
+pub use roots::{Root, Roots};
 use scheduler::{
     Action, ActionFlags, ActionReason, Cluster, Decision, NoQuorum, NodeFlags, NodeIx, ResourceFlags, Role,
     RscIx, Variant, slot,
@@ -187,20 +189,6 @@ pub fn obstacle_now(decision: &Decision, id: &str) -> Option<Reason> {
         })
     });
     awaited.or_else(|| obstacle(decision, id))
-}
-
-/// The resource at the end of a chain of dependencies, and why it cannot run; `None` if `reason` is the root cause itself.
-pub fn root_cause(decision: &Decision, reason: &Reason) -> Option<(String, Reason)> {
-    let mut chain: Vec<(String, Reason)> = Vec::new();
-    while let Some(Remedy::ExplainResource(id)) = &chain.last().map_or(reason, |(_, last)| last).remedy {
-        let Some(first) = idle(decision, id).map(|answer| answer.resource) else { break };
-        let Some(next) = obstacle_now(decision, id) else { break };
-        if chain.iter().any(|(seen, _)| *seen == first) {
-            return None;
-        }
-        chain.push((first, next));
-    }
-    chain.pop()
 }
 
 /// The first primitive of a resource that is to run nowhere.

@@ -346,7 +346,7 @@ impl fmt::Display for Colocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { origin, dependent, primary, primary_role, missing } = self;
         match origin {
-            ColocationOrigin::Group => write!(f, "{dependent} follows {primary} in their group"),
+            ColocationOrigin::Group => write!(f, "{dependent} follows group member {primary}"),
             ColocationOrigin::Container => write!(f, "{dependent} runs in container {primary}"),
             ColocationOrigin::Implicit => write!(f, "{dependent} is implicitly colocated with {primary}"),
             ColocationOrigin::Constraint { id, is_negative } => {

@@ -6,7 +6,7 @@ use base::INFINITY;
 use status::Remedy;
 
 use super::reason::{Colocation, ColocationOrigin};
-use super::{Answer, NodeCondition, NodeGroup, Outlook, Place, Reason, ReasonKind, Step};
+use super::{Answer, NodeCondition, NodeGroup, Outlook, Place, Reason, ReasonKind, Root, Step};
 
 /// Width of a score.
 const SCORE_WIDTH: usize = 9;
@@ -69,12 +69,12 @@ pub(super) fn headline(answer: &Answer) -> String {
 }
 
 /// The whole answer. `obstacle` is why the resource cannot run anywhere, and `root` the end of its chain of dependencies.
-pub(super) fn answer(answer: &Answer, obstacle: Option<&Reason>, root: Option<&(String, Reason)>) -> String {
+pub(super) fn answer(answer: &Answer, obstacle: Option<&Reason>, root: Option<&Root>) -> String {
     let mut out = headline(answer) + "\n";
     for reason in answer.reasons.iter().chain(obstacle.filter(|_| answer.reasons.is_empty())) {
         let _ = writeln!(out, "  Reason: {reason}");
     }
-    if let Some((resource, reason)) = root {
+    if let Some(Root { resource, reason }) = root {
         let _ = writeln!(out, "  Root cause: {resource} cannot run: {reason}");
     }
     out.push_str("Scores:\n");
@@ -83,7 +83,7 @@ pub(super) fn answer(answer: &Answer, obstacle: Option<&Reason>, root: Option<&(
     }
     out.push_str(tie(answer));
     let mut fixes = fixes(answer);
-    if let Some(fix) = root.and_then(|(_, reason)| reason.remedy.clone()) {
+    if let Some(fix) = root.and_then(|root| root.reason.remedy.clone()) {
         fixes.retain(|other| *other != fix && !matches!(other, Remedy::ExplainResource(_)));
         fixes.insert(0, fix);
     }
