@@ -213,6 +213,7 @@ fn history_and_logs_disclose_nothing_that_acls_hide() {
         ask("ana", &format!("-d do=restore -d checkpoint={first} -d step=look"), "manage/do")
             .starts_with("Permission denied")
     );
+    assert!(ask("eva", "", &format!("{}&show=corosync", logs[1])).contains("[QUORUM]"));
     // A node checks the ACLs itself when another one asks for its log.
     let direct = |user: &str| {
         let token = format!(

@@ -165,13 +165,8 @@ fn header(state: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
 
 /// The cluster's problems, or else that it has none. Every page shows them.
 fn summary(l: Language, snapshot: &Snapshot) -> Markup {
-    let primitives = snapshot.primitives();
-    let enabled = || {
-        primitives
-            .iter()
-            .map(|(one, _)| one)
-            .filter(|one| !one.is_fence_device && one.state != State::Disabled)
-    };
+    let services = views::services(snapshot);
+    let enabled = || services.iter().filter(|one| one.state != State::Disabled);
     let (all, down) = (enabled().count(), enabled().filter(|one| one.is_in_trouble()).count());
     let nodes = || snapshot.nodes.iter().filter(|node| node.bundle.is_none());
     let (nodes, offline) = (nodes().count(), nodes().filter(|node| !node.state.is_there()).count());

@@ -492,7 +492,9 @@ fn remote_nodes_guest_nodes_and_bundles_are_identified() {
     for kind in ["Cluster node, DC", "Remote node", "Guest node on n1", "Replica of bundle site"] {
         assert!(nodes.contains(kind), "{kind}: {nodes}");
     }
+    assert!(page(View::Resources(Filter { node: "n1".into(), ..Filter::default() })).contains("id=cache"));
     let overview = page(View::Overview);
+    assert!(overview.contains("2 of 4 started"), "a bundle without a primitive counts: {overview}");
     assert!(
         overview.contains("<span>cache</span><em>Bundle</em>") && !overview.contains("node?id=site-0"),
         "{overview}"

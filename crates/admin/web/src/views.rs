@@ -21,6 +21,7 @@ mod timeline;
 mod watchdogs;
 
 use maud::{Markup, html};
+use snapshot::{Collection, Resource, Snapshot};
 
 use crate::{ClusterState, Details, View, Viewer, permits};
 
@@ -62,6 +63,13 @@ pub(crate) fn render(state: &ClusterState, view: &View, viewer: &Viewer) -> Mark
         (View::Settings(filter), Running(running)) => settings::render(running, filter, view, viewer),
         (View::Access, Running(running)) => access::render(&running.snapshot, view, viewer),
     }
+}
+
+/// The resources that summaries count: primitives other than fence devices, and bundles without a primitive.
+pub(crate) fn services(snapshot: &Snapshot) -> Vec<&Resource> {
+    let all = snapshot.resources.iter().flat_map(crate::graph::subtree);
+    all.filter(|one| one.members.is_empty() && one.collection != Collection::Group && !one.is_fence_device)
+        .collect()
 }
 
 /// The page for an object that does not exist.

@@ -22,8 +22,9 @@ const BOX_HEIGHT: u32 = 46;
 const HEADER_HEIGHT: u32 = 44;
 const PADDING: u32 = 6;
 const LINE_HEIGHT: u32 = 15;
-/// A drawing of up to this width is still legible when it is scaled to fit a phone. Wider ones scroll.
-const SHRINKABLE_MAX: f64 = 520.0;
+/// Drawings of up to these widths are still legible when they are scaled to fit the screen. Wider ones scroll.
+const PHONE_WIDTH_MAX: f64 = 520.0;
+const DESKTOP_WIDTH_MAX: f64 = 1_600.0;
 const CORNER_RADIUS: f64 = 20.0;
 /// The most members that a box lists.
 const MEMBERS_MAX: usize = 12;
@@ -128,7 +129,7 @@ pub(crate) fn render(l: Language, running: &Running, part: &Part<'_>, focus: &st
     let (width, height) = (layout.size.0.ceil(), layout.size.1.ceil());
     let first = part.resources().next().map_or("", |first| &first.id);
     html! {
-        svg.graph.fit[width <= SHRINKABLE_MAX] width=(width) height=(height) viewBox={ "0 0 " (width) " " (height) } role="group"
+        svg.graph.fit[width <= PHONE_WIDTH_MAX].fit-desktop[width <= DESKTOP_WIDTH_MAX] width=(width) height=(height) viewBox={ "0 0 " (width) " " (height) } role="group"
             aria-label=(say!(l, "Dependencies of {first}", "Dependencias de {first}")) {
             // The lines come first, so that none covers a label.
             @for (link, (points, _)) in links.iter().zip(&layout.edges) { path class=(link.class()) d=(curve(points)) {} }

@@ -26,8 +26,7 @@ const NAMES_MAX: usize = 12;
 
 pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let services: Vec<&Resource> =
-        snapshot.primitives().into_iter().map(|(one, _)| one).filter(|one| !one.is_fence_device).collect();
+    let services = super::services(snapshot);
     let events: Vec<_> = snapshot.events.iter().take(EVENTS_MAX).collect();
     let warnings: Vec<_> = snapshot
         .warnings
@@ -125,7 +124,7 @@ fn tiles(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
         Some(protection) if protection.remedy.is_some() => (Tone::Bad, l.say("Incomplete", "Incompleto")),
         _ => (Tone::Good, l.say("Enabled", "Habilitado")),
     };
-    let devices = snapshot.primitives().len() - services.len();
+    let devices = snapshot.primitives().iter().filter(|(one, _)| one.is_fence_device).count();
     html! {
         div.tiles {
             (tile(View::Nodes, l.say("Nodes", "Nodos"), node_tone, &node_value, &node_detail))

@@ -45,6 +45,10 @@ fn rows<'a>(
     depth: usize,
     filter: &Filter,
 ) -> Vec<(&'a Resource, usize)> {
+    // The primitive of a bundle runs on a guest node, but also counts as running on its host.
+    let is_host = resource.collection == Collection::Bundle
+        && resource.places.iter().any(|place| place.node == filter.node);
+    let filter = if is_host { &Filter { node: String::new(), ..filter.clone() } } else { filter };
     let names = format!("{ancestors} {} {}", resource.id, resource.description);
     let members: Vec<_> =
         resource.members.iter().flat_map(|member| rows(member, &names, depth + 1, filter)).collect();
