@@ -57,15 +57,18 @@ pub const FOR_TESTS: &[&str] = &[
 /// its sshd only inside the hosts of a lab.
 const UNPACKED: &str = "openssh-server";
 
-/// Further packages for `--full`: to build and test Relevo's packages, and for the fuzzer.
+/// Further packages for `--full`: to build and test Relevo's packages, for the fuzzer, and for bundles.
 pub const FOR_FULL: &[&str] = &[
     "ansible-core",
     "apt-utils",
     "binutils",
+    "crun",
     "debhelper",
     "g++",
+    "iptables",
     "lintian",
     "mmdebstrap",
+    "podman",
     "rpm",
     "systemd-container",
 ];

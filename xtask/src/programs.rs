@@ -14,6 +14,7 @@ use crate::run::{root, side_by_side, target, without_package};
 
 /// The longest lab programs, which start first so that none of them runs alone at the end.
 const LONGEST: &[&str] = &[
+    "relevo/remote_suite",
     "relevo/page_actions",
     "relevo/mixed",
     "corosync/knet",
@@ -27,8 +28,9 @@ const LONGEST: &[&str] = &[
     "relevo/resources",
 ];
 
-/// Long matrices for `--full`. Shorter tests in `relevo/ring` and `relevo/knet` cover the same capabilities.
-const FULL_ONLY: &[&str] = &["corosync/knet", "corosync/hostile"];
+/// Long matrices for `--full`. Shorter tests in `relevo/ring`, `relevo/knet` and `relevo/remote` cover the same
+/// capabilities.
+const FULL_ONLY: &[&str] = &["corosync/knet", "corosync/hostile", "relevo/remote_suite"];
 
 /// A test program, ready to run.
 pub struct Program {

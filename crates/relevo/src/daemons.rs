@@ -88,6 +88,9 @@ pub fn controld(args: Vec<OsString>) -> i32 {
 }
 
 pub fn based(args: Vec<OsString>) -> i32 {
+    if args == [pacemakerd::AUTHENTICATE] {
+        return pacemakerd::authenticate_main();
+    }
     run("pacemaker-based", "Cluster Information Base manager options", CONFIGURATION, &args)
 }
 

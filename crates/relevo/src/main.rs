@@ -4,6 +4,7 @@ mod complete;
 mod daemons;
 mod doctor;
 mod manager;
+mod remoted;
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -23,6 +24,8 @@ const PYTHON_OUTPUT_LOST: u8 = 120;
 const DAEMONS: &[(&str, Entry)] = &[
     ("pacemakerd", manager::main),
     ("pacemaker-fenced", pacemakerd::fenced_main),
+    (remoted::NAMES[0], remoted::main),
+    (remoted::NAMES[1], remoted::main),
     ("pacemaker-attrd", daemons::attrd),
     ("pacemaker-based", daemons::based),
     ("pacemaker-controld", daemons::controld),
@@ -75,7 +78,11 @@ fn run() -> u8 {
     let own = words.next().unwrap_or_default();
     let mut rest: Vec<OsString> = words.collect();
     let name = Path::new(&own).file_name().unwrap_or_default().to_string_lossy().into_owned();
-    if let Some(entry) = find(&name) {
+    // sbd and container images need `pacemaker-remoted` to be a copy of this program, not a link. The daemon then starts
+    // its built-in agents under that name.
+    let is_subcommand = remoted::NAMES.contains(&name.as_str())
+        && rest.first().is_some_and(|word| word.to_str().and_then(find).is_some());
+    if let Some(entry) = find(&name).filter(|_| !is_subcommand) {
         end_with_the_reader(&name, &rest);
         return delivered(&name, status(entry(rest)));
     }

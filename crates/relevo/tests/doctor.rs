@@ -142,13 +142,10 @@ fn what_a_configuration_needs_in_vain_is_named() {
     for (cib, words) in [
         (ocf("controld"), "it needs ocf:pacemaker:controld"),
         (ocf("absent"), "it needs ocf:pacemaker:absent"),
-        (ocf("remote"), "not yet supported (it)"),
         (one("class='stonith' type='fence_watchdog'"), "it needs fence_watchdog"),
         (one("class='stonith' type='external/ipmi'"), "it needs fence_legacy"),
         (with("resources", "<template id='it' class='nagios' type='check_tcp'/>"), "it is of class nagios"),
-        (with("resources", "<bundle id='it'/>"), "not yet supported (it)"),
         (sbd("true"), "relies on sbd"),
-        ("<cib remote-tls-port='1234'/>".into(), "remote-tls-port"),
         ("<cib".into(), "cannot be read"),
     ] {
         let (status, text) = of_configuration(&cib);

@@ -316,7 +316,11 @@ fn inputs_of_decisions_are_kept() {
 fn what_cannot_be_run_is_refused_with_a_reason() {
     let Some(c) = cluster("refused", 2) else { return };
     for (name, create, reason) in [
-        ("far", "pcs resource create far ocf:pacemaker:remote server=172.31.0.77 --force", "remote nodes"),
+        (
+            "far",
+            "pcs resource create far ocf:pacemaker:remote server=172.31.0.77 port=x --force",
+            "port=x is not a number",
+        ),
         (
             "own",
             "pcs resource create own ocf:heartbeat:IPaddr2 ip=172.31.0.11",

@@ -26,7 +26,6 @@ reports! {
         FileNotSupported = LiveEnvironmentRequired("This command does not support passing '-f': it requires a live cluster"),
         CopyNotSupported { reason: String } = LiveEnvironmentRequired("{reason}"),
         ClusterRequired = LiveEnvironmentRequired("This command requires a live cluster"),
-        Unsupported { description: String } = Other("{description}"),
         FencingMisconfigured { description: String } = Other("{description}"),
         ConfirmedByForce = Other(
             "Using --force to confirm this action is deprecated and might be removed in a future release, use --yes instead"
@@ -223,10 +222,6 @@ impl<'a> Env<'a> {
     fn put(&mut self, before: &Document, after: &Document) -> Result<(), StoreError> {
         self.store.save(before, after)?;
         if self.store.is_live() {
-            let old = status::unsupported(before);
-            for found in status::unsupported(after).into_iter().filter(|found| !old.contains(found)) {
-                self.warn(EnvReport::Unsupported { description: found.to_string() });
-            }
             let found = crate::fencing::lint::new_findings(before, after, &Library::new(&self.paths.agents));
             found
                 .into_iter()

@@ -100,6 +100,26 @@ fn a_lost_node_is_fenced_and_its_resources_move() {
 }
 
 #[test]
+fn a_lost_remote_node_is_fenced_and_a_lost_guest_is_restarted() {
+    let remote = r#"<primitive id="far" class="ocf" provider="pacemaker" type="remote"><operations>
+        <op id="far-m" name="monitor" interval="30s"/></operations></primitive>"#;
+    let guest = resource(
+        "vm",
+        r#"<meta_attributes id="g"><nvpair id="g-n" name="remote-node" value="far"/></meta_attributes>"#,
+    );
+    let constraints = r#"<rsc_location id="l1" rsc="web" node="far" score="100"/>
+        <rsc_location id="l2" rsc="web" node="beta" score="50"/>"#;
+    let scenario = Scenario { lost: vec!["far".into()], keeps_quorum: true, failed: Vec::new() };
+    let found = ask(cluster("", "", &[FENCED, remote].concat(), constraints, false), &scenario).unwrap();
+    assert_eq!(
+        (of(&found, "web"), found.fenced),
+        (vec![(Kind::Move, "far".into(), "beta".into())], vec!["far".into()])
+    );
+    let found = ask(cluster("", "", &[FENCED, &guest].concat(), constraints, false), &scenario).unwrap();
+    assert_eq!(of(&found, "web"), [(Kind::Restart, String::new(), "far".into())]);
+}
+
+#[test]
 fn a_resource_that_may_run_nowhere_else_stops_and_says_why() {
     let ban = r#"<rsc_location id="l1" rsc="web" node="beta" score="-INFINITY"/>"#;
     let found = ask(cluster(UNFENCED, "", "", ban, false), &lost(true)).unwrap();

@@ -12,7 +12,7 @@ use xml::{Document, Element, NodeId};
 
 use crate::missing_agents::{self, MissingAgent};
 use crate::warnings::{Obstacle, Warning, WarningKind};
-use crate::{Collection, Operation, Resource, Snapshot, State};
+use crate::{Collection, NodeKind, Operation, Resource, Snapshot, State};
 
 /// The limit of nodes × nodes × resources for the failover check, beyond which a status would take too long. `relevo
 /// what-if` has no limit.
@@ -39,7 +39,8 @@ pub(crate) fn all(snapshot: &Snapshot, cib: &Arc<Document>, options: &Options) -
 /// Warns if the loss of one more node would cost quorum.
 fn quorum(snapshot: &Snapshot) -> Option<Warning> {
     let votes = snapshot.votes.filter(|votes| !votes.can_shrink)?;
-    let there: Vec<_> = snapshot.nodes.iter().filter(|node| node.state.is_there()).collect();
+    let there: Vec<_> =
+        snapshot.nodes.iter().filter(|node| node.kind == NodeKind::Member && node.state.is_there()).collect();
     let needed = |votes_of: u32| votes.present.saturating_sub(votes_of) < votes.quorum;
     let is_tight = there.len() > 1 && there.iter().any(|node| needed(node.votes.unwrap_or(1)));
     is_tight.then(|| Warning::notice(WarningKind::LastVote, Remedy::ShowQuorum))

@@ -8,7 +8,7 @@ use simulate::why::{Displaced, ReasonKind};
 use status::fencing::Known;
 use status::protection::{PendingFencing, Verdict};
 use status::silenced::{Key, Silenced, Topic};
-use status::{Notice, Remedy, Unsupported};
+use status::{Notice, Remedy};
 
 use crate::{Kind, MissingAgent, Snapshot, State};
 
@@ -47,7 +47,7 @@ pub enum WarningKind {
     NetworkdRemovesAddresses {
         node: String,
     },
-    Unsupported(Unsupported),
+
     /// A constraint from a move or ban. `node` is `None` if the constraint has a rule.
     LeftOver {
         resource: String,
@@ -120,7 +120,7 @@ impl Warning {
             WarningKind::StopAllResources => "stop-all-resources",
             WarningKind::ClockSkew { .. } => "clocks",
             WarningKind::NetworkdRemovesAddresses { .. } => "network",
-            WarningKind::Unsupported(_) => "unserved",
+
             WarningKind::LeftOver { .. } => "left-over",
             WarningKind::Blocked { .. } => "blocked",
             WarningKind::Displaced(_) => "displaced",
@@ -176,7 +176,6 @@ impl Warning {
                 | WarningKind::PendingFencing(_)
                 | WarningKind::MaintenanceMode
                 | WarningKind::StopAllResources
-                | WarningKind::Unsupported(_)
                 | WarningKind::LeftOver { .. }
                 | WarningKind::Blocked { .. }
         )
@@ -214,7 +213,7 @@ impl fmt::Display for Warning {
                 f,
                 "systemd-networkd on {node} removes virtual IPs whenever it reconfigures their interface"
             ),
-            WarningKind::Unsupported(feature) => feature.fmt(f),
+
             WarningKind::LeftOver { resource, node, effect } => {
                 let node = node.as_deref().unwrap_or("its node");
                 match effect {
@@ -292,9 +291,7 @@ pub(crate) fn all(snapshot: &Snapshot, cluster: &Cluster, fencing: &Known) -> Ve
     }
     found.extend(cluster.nodes.iter().filter_map(|node| clock(cluster, node)));
     found.extend(cluster.nodes.iter().filter_map(network));
-    for feature in status::unsupported(&cluster.doc) {
-        found.push(Warning::serious(WarningKind::Unsupported(feature), None));
-    }
+
     for constraint in snapshot.constraints.iter().filter(|constraint| constraint.is_left_over) {
         let Kind::Location { resource, node, .. } = &constraint.kind else { continue };
         let effect = match (constraint.is_against(), resource.word.as_str()) {

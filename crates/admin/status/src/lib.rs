@@ -27,7 +27,7 @@ pub mod sections;
 pub mod silenced;
 pub mod ticket;
 pub mod tree;
-mod unsupported;
+
 mod whereabouts;
 pub mod xml;
 
@@ -36,7 +36,7 @@ pub use remedy::Remedy;
 pub use rule_state::{rule_state, state_of_rule};
 use scheduler::Cluster;
 pub use sections::{sections, status_text};
-pub use unsupported::{Unsupported, unsupported};
+
 pub use whereabouts::{Whereabouts, instances};
 
 /// Display options and filters.

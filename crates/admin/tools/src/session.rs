@@ -69,11 +69,6 @@ pub fn load_cib(tool: &str) -> Result<(pacemaker_client::Cib, Document), ExitCod
     }
 }
 
-/// The configuration that the running cluster does not support.
-pub fn unsupported(cib: &Document) -> Vec<String> {
-    status::unsupported(cib).iter().map(ToString::to_string).collect()
-}
-
 /// Prints a failure as `crm_resource` and related tools do.
 pub fn failed(status: ExitCode) -> ExitCode {
     crate::err(&format!("Error performing operation: {}", status.text()));

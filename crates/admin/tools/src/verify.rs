@@ -83,10 +83,7 @@ fn verify(parsed: &Parsed, command: &str) -> ExitCode {
     let found = admin::verify::check(&doc, verbose);
     let status = if found.verdict().is_some() { ExitCode::CONFIG } else { ExitCode::OK };
     let verdict = found.verdict().filter(|_| !parsed.has("quiet"));
-    if parsed.has("live-check") && session::is_live() {
-        // These are not configuration errors, so they do not affect the exit status.
-        session::unsupported(&doc).iter().for_each(|found| err(&format!("warning: {found}")));
-    }
+
     if parsed.value("output-as") == Some("xml") {
         let errors = found.lines.iter().map(String::as_str).chain(verdict);
         let (mut result, _) = xml_result::open(command);

@@ -80,3 +80,25 @@ macro_rules! err {
 macro_rules! errln {
     ($($format:tt)+) => { $crate::console::write_error((::std::format!($($format)+) + "\n").as_bytes()) };
 }
+
+/// Writes a prompt and reads one line of standard input; `None` at its end. On a terminal, a line that is not `shown` is not
+/// echoed.
+pub fn ask(prompt: &mut impl Write, question: &str, shown: bool) -> Option<String> {
+    use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
+    let stdin = io::stdin();
+    let saved = tcgetattr(&stdin).ok().filter(|_| !shown);
+    if let Some(saved) = &saved {
+        let mut quiet = saved.clone();
+        quiet.local_modes.remove(LocalModes::ECHO);
+        // Turn echo off before the prompt, without discarding input that was typed ahead.
+        let _ = tcsetattr(&stdin, OptionalActions::Drain, &quiet);
+    }
+    let _ = write!(prompt, "{question}").and_then(|()| prompt.flush());
+    let mut line = String::new();
+    let read = stdin.read_line(&mut line);
+    if let Some(saved) = saved {
+        let _ = tcsetattr(&stdin, OptionalActions::Drain, &saved);
+        let _ = writeln!(prompt);
+    }
+    matches!(read, Ok(1..)).then(|| line.trim_end_matches(['\n', '\r']).to_string())
+}

@@ -8,6 +8,7 @@ mod dummy;
 mod environment;
 pub mod installed;
 pub mod ipaddr2;
+mod remote;
 mod stateful;
 mod systemd;
 
@@ -60,7 +61,8 @@ impl Agent {
 }
 
 /// All agents.
-pub const AGENTS: &[Agent] = &[ipaddr2::AGENT, dummy::OF_HEARTBEAT, dummy::OF_PACEMAKER, stateful::AGENT];
+pub const AGENTS: &[Agent] =
+    &[ipaddr2::AGENT, dummy::OF_HEARTBEAT, dummy::OF_PACEMAKER, stateful::AGENT, remote::AGENT];
 
 /// The built-in agent for `ocf:provider:name`.
 pub fn find(provider: &str, name: &str) -> Option<&'static Agent> {
@@ -75,6 +77,7 @@ pub const ENTRIES: &[(&str, Entry)] = &[
     ("IPaddr2", |arguments| ipaddr2_program(&arguments)),
     ("Dummy", |arguments| run_as_program(dummy_of_caller(), &arguments)),
     ("Stateful", |arguments| run_as_program(&stateful::AGENT, &arguments)),
+    ("remote", |arguments| run_as_program(&remote::AGENT, &arguments)),
     ("systemd-unit", |arguments| systemd::main(&arguments)),
 ];
 

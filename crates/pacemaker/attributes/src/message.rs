@@ -7,6 +7,8 @@ use crate::table::{Definition, SetType, Task, Update};
 
 /// Task of a message that carries a table.
 pub const SYNC: &str = "sync-response";
+/// Marks a value of a remote node, whose id is its name.
+pub const IS_REMOTE: &str = "attr_is_remote";
 
 /// An empty message with this task.
 pub fn new(element: &str, task: &str) -> Document {
@@ -77,13 +79,14 @@ impl<'a> Entry<'a> {
     /// The update for this attribute and node.
     pub fn update(self, name: &str, node: &str) -> Update {
         let is_utilization = self.text("attr_set_type") == Some(SetType::Utilization.element());
+        let id = if self.text(IS_REMOTE) == Some("1") { Some(node) } else { self.text("attr_host_id") };
         Update {
             // The entries of a table have no task.
             task: self.text("task").and_then(read_task).unwrap_or(Task::Both),
             name: name.to_string(),
             value: self.attr("attr_value").map(str::to_string),
             node: node.to_string(),
-            node_id: self.node().and(self.text("attr_host_id")).unwrap_or("").to_string(),
+            node_id: self.node().and(id).unwrap_or("").to_string(),
             delay_ms: self.text("attr_dampening").and_then(base::configured_interval_ms),
             definition: Definition {
                 is_private: self.text("attr_is_private") == Some("1"),
@@ -117,12 +120,14 @@ pub fn read_task(name: &str) -> Option<Task> {
 
 fn write(message: &mut Document, place: NodeId, update: &Update) {
     let Definition { is_private, set, set_type } = &update.definition;
+    let is_remote = update.node_id == update.node && update.node.parse::<base::NodeId>().is_err();
     let delay = update.delay_ms.map(|ms| format!("{ms}ms"));
     for (name, value) in [
         ("attr_name", Some(update.name.as_str())),
         ("attr_value", update.value.as_deref()),
         ("attr_host", Some(&update.node)),
-        ("attr_host_id", Some(update.node_id.as_str()).filter(|id| !id.is_empty())),
+        ("attr_host_id", Some(update.node_id.as_str()).filter(|id| !id.is_empty() && !is_remote)),
+        (IS_REMOTE, is_remote.then_some("1")),
         ("attr_is_private", Some(if *is_private { "1" } else { "0" })),
         ("attr_dampening", delay.as_deref()),
         ("attr_set", set.as_deref()),

@@ -29,13 +29,14 @@ pub fn connection_hosts<'a>(cib: &'a Document, node: &'a str) -> impl Iterator<I
 /// The remote nodes to which a cluster node is connected, according to its history.
 pub fn connections(state: Element<'_>) -> impl Iterator<Item = &str> {
     let resources = state.path(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::children);
-    let is_connection = |resource: &Element<'_>| {
-        resource.attr("type") == Some("remote") && resource.attr("provider") == Some("pacemaker")
-    };
     resources
-        .filter(is_connection)
-        .filter(|resource| is_connected(*resource))
+        .filter(|resource| is_connection(*resource) && is_connected(*resource))
         .filter_map(|resource| resource.attr("id"))
+}
+
+/// Whether a `<primitive>` or `<lrm_resource>` has the agent `ocf:pacemaker:remote`.
+pub fn is_connection(resource: Element<'_>) -> bool {
+    resource.attr("type") == Some("remote") && resource.attr("provider") == Some("pacemaker")
 }
 
 fn is_connected(resource: Element<'_>) -> bool {

@@ -1,6 +1,6 @@
 //! The state machine: roles, inputs, outputs, and when to ask the scheduler.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use base::NodeId;
 use base::iso8601::{Moment, Zone};
@@ -20,6 +20,7 @@ use crate::message::Messages;
 use crate::peers::{Join, Peers};
 use crate::quorum::QuorumHistory;
 use crate::quorum_loss::QuorumLoss;
+use crate::remote_nodes::Attempt;
 use crate::shutdown::Escalation;
 use crate::stop_retry::StopRetry;
 use crate::transition::{Graph, Kind};
@@ -125,6 +126,8 @@ pub enum Output {
     ClearFailures { resource: String, node: String, operation: Option<(String, u64)> },
     /// Fence a node, or unfence it with `on`; answer with [`Controller::handle_fenced`].
     Fence { action: i32, node: String, how: String, delay_s: i64, digests: [Option<String>; 2] },
+    /// A remote node runs nothing any more: drop its attributes, and tell the other nodes.
+    RemoteDown(String),
     /// Save this for the next controller on this node ([`Controller::restore_fence_race`]); `None` discards it.
     SaveFenceRace(Option<FenceRace>),
     /// This node is isolated and exiting, and has given up stopping these resources: they may still be running.
@@ -187,6 +190,8 @@ pub struct Controller {
     /// Transitions in progress: the regular one, and urgent stops on another node.
     pub(crate) graphs: Vec<Graph>,
     pub(crate) eviction: Option<Eviction>,
+    /// By remote node.
+    pub(crate) attempts: BTreeMap<String, Attempt>,
     pub(crate) quorum_loss_state: QuorumLoss,
     pub(crate) fenced: Fenced,
     /// SBD runs on this node.
@@ -247,6 +252,7 @@ impl Controller {
             is_instant: None,
             graphs: Vec::new(),
             eviction: None,
+            attempts: BTreeMap::new(),
             quorum_loss_state: QuorumLoss::default(),
             fenced: Fenced::default(),
             has_stalled: false,
@@ -293,6 +299,7 @@ impl Controller {
             self.attribute_waits.next_ms(),
             self.stop_retry_state.next_ms,
             self.refused_until_ms,
+            self.next_attempt_deadline_ms(),
         ]
         .into_iter()
         .flatten()
@@ -467,11 +474,7 @@ impl Controller {
         for id in left {
             self.election.forget(*id);
             let name = self.peers.0.get(id).map(|peer| peer.name.clone()).unwrap_or_default();
-            for graph in &mut self.graphs {
-                if !graph.fail_node(&name).is_empty() {
-                    graph.abort("Node with pending actions lost");
-                }
-            }
+            self.fail_actions_on(&name);
         }
         if self.has_stalled {
             self.wait_for_others(env);
@@ -576,6 +579,7 @@ impl Controller {
             let mut graph =
                 Graph::read_some(graph, id as i32, |a| !self.is_alone || a.kind != Kind::Controller);
             graph.holders = ActiveNodes::of(env.cib, &graph.starts());
+            self.hold_unreachable_nodes(&mut graph);
             if self.defers_fencing(env, &graph) {
                 self.log(&format!(
                     "Deferring transition {id}: nodes scheduled for fencing may be about to join"
@@ -672,6 +676,7 @@ impl Controller {
     }
 
     fn advance(&mut self, env: &Env<'_>) {
+        self.detach_slow_attempts(env);
         self.run_graphs(env);
         if self.role != Role::Dc {
             return;

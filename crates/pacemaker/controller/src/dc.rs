@@ -195,6 +195,7 @@ impl Controller {
         self.is_accepted = false;
         self.dc = None;
         self.graphs.retain(|graph| graph.purpose == Purpose::QuorumLoss);
+        self.attempts.clear();
         self.eviction = None;
         self.join_deadline_ms = None;
         self.finalization_deadline_ms = None;

@@ -1,5 +1,6 @@
 //! Dispatches the actions of a transition to nodes, the fencer and controllers.
 
+use base::Task;
 use xml::Element;
 
 use crate::core::{Controller, Env, Output};
@@ -46,13 +47,20 @@ impl Controller {
         let Some(graph) = self.graphs.iter().find(|graph| graph.id == transition) else { return };
         let (Some(action), Some(element)) = (graph.action(id), graph.element(id)) else { return };
         let (node, operation) = (action.node.clone(), action.operation.clone());
+        let host = action.host().to_string();
         if let Some(objection) = self.objection(env, graph, action) {
             return self.refuse(env, transition, id, &objection);
         }
         let is_over = match action.kind {
-            Kind::Pseudo => true,
+            Kind::Pseudo => {
+                if matches!(operation, Task::Fence | Task::MaintenanceNodes) {
+                    let pseudo = element.document().extract(element.id());
+                    self.start_pseudo_action(env, &operation, &pseudo);
+                }
+                true
+            }
             Kind::Resource => {
-                if !self.peers.by_name(&node).is_some_and(|peer| peer.is_running) {
+                if !self.peers.by_name(&host).is_some_and(|peer| peer.is_running) {
                     if let Some(graph) = self.graph_mut(transition) {
                         graph.confirm(id, true);
                         graph.abort("Target node of an action lost");
@@ -64,9 +72,9 @@ impl Controller {
                 let key = format!("{id}:{transition}:{}:{}", action.target_rc, self.config.uuid);
                 op.set_attr(root, "transition-key", &key);
                 self.log_initiation(id, op.root_element(), &node);
-                let route = Route { task: "lrm_invoke", to: "lrmd", from: "tengine", host: Some(&node) };
+                let route = Route { task: "lrm_invoke", to: "lrmd", from: "tengine", host: Some(&host) };
                 let message = self.messages.request("execute_rsc_action", route, env.wall_s, Some(&op));
-                self.outputs.push_back(Output::Send { host: Some(node), message });
+                self.outputs.push_back(Output::Send { host: Some(host), message });
                 false
             }
             Kind::Controller => {
@@ -89,6 +97,7 @@ impl Controller {
         xml: Element<'_>,
     ) -> bool {
         let resource = xml.child("primitive").and_then(|rsc| rsc.attr("id")).unwrap_or("");
+        let host = xml.attr("router_node").unwrap_or(node);
         match operation {
             "stonith" => {
                 self.order_fencing(env, id, node, xml);
@@ -97,11 +106,11 @@ impl Controller {
             "do_shutdown" => self.order_shutdown(env, node),
             "lrm_delete" => self.lift_lock(node, resource),
             // Upstream drops its record of the last failure only when its own controller is asked.
-            "clear_failcount" if self.runs_pacemaker(node) => {
-                let route = Route { task: operation, to: "crmd", from: "tengine", host: Some(node) };
+            "clear_failcount" if self.runs_pacemaker(host) => {
+                let route = Route { task: operation, to: "crmd", from: "tengine", host: Some(host) };
                 let message =
                     self.messages.request("te_crm_command", route, env.wall_s, Some(xml.document()));
-                self.outputs.push_back(Output::Send { host: Some(node.to_string()), message });
+                self.outputs.push_back(Output::Send { host: Some(host.to_string()), message });
             }
             "clear_failcount" => {
                 self.outputs.push_back(Output::ClearFailures {

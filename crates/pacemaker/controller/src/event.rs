@@ -240,7 +240,9 @@ fn result_of(op: Element<'_>, path: &str, node_id: Option<&str>, cib: &Document)
     };
     let resource =
         quoted_after(path, "lrm_resource[@id='").map(str::to_string).or_else(|| resource_of(op, id))?;
-    OperationResult::read(op, &resource, op.attr("on_node").or_else(by_id)?)
+    // The id of a remote node is its name. Upstream's `on_node` names the host of the connection instead.
+    let remote = node_id.filter(|id| id.parse::<base::NodeId>().is_err());
+    OperationResult::read(op, &resource, remote.or(op.attr("on_node")).or_else(by_id)?)
 }
 
 fn resource_of(op: Element<'_>, id: &str) -> Option<String> {

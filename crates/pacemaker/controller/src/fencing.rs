@@ -11,6 +11,7 @@ use xml::{Document, Element};
 
 use crate::core::{Controller, Env, Output, Role};
 use crate::peers::Join;
+use crate::remote_nodes::is_remote_node;
 use crate::transition::Graph;
 
 /// How long a fencing result is kept in case the DC fails before recording it, in ms.
@@ -106,6 +107,9 @@ impl Controller {
     /// The node may still be a member, because its loss has not been detected yet or it is already back. It is then asked to
     /// rejoin, so that it is either declared lost or reports its current resources.
     fn mark_fenced(&mut self, env: &Env<'_>, node: &str) {
+        if self.peers.by_name(node).is_none() && is_remote_node(env.cib, node) {
+            return self.mark_remote_down(node, Some(env.wall_s));
+        }
         let Some(peer) = self.peers.by_name_mut(node) else {
             return self.log(&format!("{node} was fenced, but is not a known node"));
         };

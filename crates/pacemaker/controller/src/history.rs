@@ -23,6 +23,8 @@ pub fn task_of(op: Element<'_>) -> Option<Task> {
 #[derive(Debug, Clone)]
 pub struct Record {
     pub resource: String,
+    /// The remote node that ran it; `None` for the node that makes the record.
+    pub remote_node: Option<String>,
     /// class, provider, type
     pub agent: (String, Option<String>, String),
     pub operation: Task,
@@ -81,6 +83,7 @@ impl Record {
         };
         Record {
             resource: operation.resource.clone(),
+            remote_node: operation.remote_node.clone(),
             agent: (agent.class, agent.provider, agent.kind),
             operation: operation.task.clone(),
             interval_ms: operation.interval_ms,
@@ -216,6 +219,7 @@ mod tests {
 
     fn record() -> Record {
         Record {
+            remote_node: None,
             resource: "vip".into(),
             agent: ("ocf".into(), Some("heartbeat".into()), "IPaddr2".into()),
             operation: "monitor".into(),

@@ -208,7 +208,9 @@ impl Controller {
         if *operation == Task::Fence {
             return self.against_fencing(env, graph, action);
         }
-        let is_there = |node: &str| self.peers.by_name(node).map(|peer| peer.is_running);
+        // A resource that does not require fencing may also leave a running node before that is fenced.
+        let is_fenced = |node: &str| graph.fencing_targets().any(|target| target == node);
+        let is_there = |node: &str| self.peers.by_name(node).map(|peer| peer.is_running && !is_fenced(node));
         against_start(env, &graph.holders, action, is_there)
     }
 

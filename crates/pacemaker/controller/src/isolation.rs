@@ -77,7 +77,7 @@ impl Controller {
                 let view = with_everything_stopped(self.with_own_state(cib), self.config.id);
                 self.with_stop_retries(view)
             }
-            None => self.with_quorum_loss(cib.clone()),
+            None => self.without_unreachable_nodes(self.with_quorum_loss(cib.clone())),
         }
     }
 
@@ -159,7 +159,12 @@ impl Controller {
 /// A view of the CIB with only this node, in which all resources must stop.
 fn with_everything_stopped(mut view: Document, node: NodeId) -> Document {
     set_options(&mut view, &STOP_ALL);
-    show_only(&mut view, &[node]);
+    // Resources on remote nodes keep running, for the cluster node that takes over. Guests stop with this node.
+    let remotes: Vec<_> = cib_model::nodes::remotes(&view)
+        .into_iter()
+        .filter(|remote| remote.name == remote.resource)
+        .collect();
+    show_only(&mut view, &[node], |name| !remotes.iter().any(|remote| remote.name == name));
     // A shutdown request or a fail count could keep a stop from being tried. Maintenance mode still holds.
     let states = view.root_element().child("status").into_iter().flat_map(Element::children);
     let pairs = states.filter_map(|state| state.child("transient_attributes")).flat_map(pairs_below);
@@ -185,12 +190,21 @@ pub(crate) fn set_options(view: &mut Document, values: &[(&str, &str)]) {
     }
 }
 
-/// Shows these nodes as online, and removes the state of all others.
-pub(crate) fn show_only(view: &mut Document, nodes: &[NodeId]) {
+/// Shows these nodes as online, and removes the state of all others, except for the remote nodes that are connected to them
+/// and that `keeps_remote` accepts.
+pub(crate) fn show_only(view: &mut Document, nodes: &[NodeId], keeps_remote: impl Fn(&str) -> bool) {
     let ids: Vec<String> = nodes.iter().map(NodeId::to_string).collect();
     let Some(status) = view.child(view.root(), "status") else { return };
+    let shown =
+        view.element(status).children().filter(|state| ids.iter().any(|id| state.attr("id") == Some(id)));
+    let (remotes, hidden): (BTreeSet<String>, BTreeSet<String>) = shown
+        .flat_map(cib_model::remote::connections)
+        .map(str::to_string)
+        .partition(|name| keeps_remote(name));
+    // They are online but have no history in this view, so they would be probed again and again.
+    hidden.iter().for_each(|node| crate::remote_nodes::keep_off(view, node));
     for state in view.child_elements(status) {
-        if view.name(state) != "node_state" {
+        if view.name(state) != "node_state" || view.attr(state, "id").is_some_and(|id| remotes.contains(id)) {
             continue;
         }
         if !view.attr(state, "id").is_some_and(|id| ids.iter().any(|known| known == id)) {
@@ -211,7 +225,10 @@ fn taken_over(cib: &Document, node: NodeId) -> BTreeSet<String> {
     let states =
         cib.root_element().child("status").into_iter().flat_map(|status| status.children_named("node_state"));
     let (own, others): (Vec<_>, Vec<_>) = states.partition(|state| state.attr("id") == Some(&id));
-    let is_there = |state: &Element<'_>| state.attr("crmd") == Some("online");
+    let is_there = |state: &Element<'_>| {
+        state.attr("crmd") == Some("online")
+            || cib_model::remote::is_remote(*state) && crate::pending::is_in_ring(*state)
+    };
     let elsewhere: Vec<(&str, Activity)> = others.into_iter().filter(is_there).flat_map(active).collect();
     let is_double = |(id, here): &(&str, Activity)| {
         elsewhere.iter().any(|(other, there)| {

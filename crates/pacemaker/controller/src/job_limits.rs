@@ -46,7 +46,7 @@ fn limits_of(action: &Action) -> Vec<(Limit, String)> {
             .into_iter()
             .flat_map(|limit| ends.iter().map(move |node| (limit, node.clone())))
             .collect(),
-        None if action.is_job => vec![(Limit::Jobs, action.node.clone())],
+        None if action.is_job => vec![(Limit::Jobs, action.job_node().to_string())],
         None => Vec::new(),
     }
 }

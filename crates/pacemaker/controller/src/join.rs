@@ -423,7 +423,7 @@ impl Controller {
         };
         peer.join = Join::Confirmed;
         let name = peer.name.clone();
-        let xpath = crate::shutdown_locks::outdated_history(env, &name);
+        let xpath = crate::shutdown_locks::outdated_history(env, &format!("//node_state[@uname='{name}']"));
         self.change_cib(Operation::Delete, Some(&xpath), options::XPATH | options::MULTIPLE, None);
         if let Some(state) = body(message).filter(|state| state.name() == "node_state") {
             let state = state.document().extract(state.id());

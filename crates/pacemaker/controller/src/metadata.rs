@@ -50,6 +50,11 @@ impl Metadata {
         Some(Metadata { restart, secret, has_old_reload })
     }
 
+    /// That of `ocf:pacemaker:remote`, whose file may not be installed. Only `reconnect_interval` can be reloaded.
+    pub fn of_remote_connection() -> Metadata {
+        Metadata { restart: Some(["addr", "port", "server"].map(String::from).into()), ..Metadata::default() }
+    }
+
     /// The action that reloads the agent's parameters, whichever of the two the DC requests.
     pub fn reload_action(&self) -> &'static str {
         if self.has_old_reload { "reload" } else { "reload-agent" }

@@ -95,7 +95,7 @@ impl Controller {
         let root = view.root();
         view.set_attr(root, "have-quorum", "0");
         set_options(&mut view, &WITHOUT_FENCING);
-        show_only(&mut view, &members);
+        show_only(&mut view, &members, |_| !self.quorate);
         Some(view)
     }
 

@@ -33,6 +33,9 @@ impl Controller {
             let meant = self.graphs.iter_mut().find(|graph| ours && graph.id == key.transition);
             return meant.into_iter().for_each(|graph| graph.hear(&result.node, env.now_ms));
         }
+        if result.operation == Task::Start {
+            self.note_connection_result(&result.resource);
+        }
         let meant = self.graphs.iter().find(|graph| ours && graph.id == key.transition);
         if meant.is_some_and(|graph| graph.has_removed(key.action)) {
             return;

@@ -46,9 +46,10 @@ impl Locks {
     }
 }
 
-/// XPath of the history that is deleted when a node joins: everything except its locks.
-pub(crate) fn outdated_history(env: &Env<'_>, node: &str) -> String {
-    let history = format!("//node_state[@uname='{node}']/lrm");
+/// XPath of the history that is deleted when a node joins: everything except its locks. `state` is the XPath of its
+/// `<node_state>`.
+pub fn outdated_history(env: &Env<'_>, state: &str) -> String {
+    let history = format!("{state}/lrm");
     if !env.options().is_on(LOCK) {
         return history;
     }

@@ -114,12 +114,21 @@ impl Controller {
                 graph.slots.set_job_limit(&peer.name, throttle.job_limit());
             }
         }
-        if let Some(is_instant) = self.is_instant {
-            graph.exempt(|node, action| {
-                !self.runs_pacemaker(node)
-                    && Operation::read(action).is_ok_and(|operation| is_instant(&operation))
-            });
-        }
+        graph.assign_jobs(|action, xml, slots| {
+            action.loads_router = self.runs_pacemaker(action.host());
+            if action.loads_router {
+                return;
+            }
+            if action.host() != action.node {
+                // The agent runs on the remote node, which does not report its capacity.
+                return assumed.into_iter().for_each(|own| slots.set_job_limit(&action.node, own.maximum));
+            }
+            // A connection needs no process, and one that waits for a dead host must not hold up the others.
+            let is_instant =
+                |is_instant: fn(&Operation) -> bool| Operation::read(xml).is_ok_and(|op| is_instant(&op));
+            action.is_job = !xml.child("primitive").is_some_and(cib_model::remote::is_connection)
+                && !self.is_instant.is_some_and(is_instant);
+        });
         self.graphs.push(graph);
     }
 }

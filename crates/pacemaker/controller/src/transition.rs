@@ -15,6 +15,8 @@ const DEFAULT_CLUSTER_DELAY_MS: u64 = 60_000;
 /// Maximum actions in flight when the graph sets no `batch-limit`. Queues are bounded, and results that arrive together are
 /// written together.
 const IN_FLIGHT_MAX: usize = 3_000;
+/// A reachable remote node is connected well within this time, in ms.
+const SLOW_CONNECTION_MS: u64 = 3_000;
 
 /// How an action is executed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,6 +29,13 @@ pub(crate) enum Kind {
     Controller,
 }
 
+/// What the start of a resource `ocf:pacemaker:remote` connects to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Connects {
+    Remote,
+    Guest,
+}
+
 #[derive(Debug)]
 pub(crate) struct Action {
     pub id: i32,
@@ -35,6 +44,11 @@ pub(crate) struct Action {
     resource: Option<String>,
     pub operation: Task,
     pub node: String,
+    /// For an action on a remote node, the cluster node that holds its connection.
+    router: Option<String>,
+    /// The router is upstream Pacemaker, which counts the action among its own jobs.
+    pub loads_router: bool,
+    pub connects: Option<Connects>,
     pub target_rc: i32,
     /// The operation's timeout plus its `start-delay`.
     timeout_ms: u64,
@@ -45,7 +59,8 @@ pub(crate) struct Action {
     pub is_job: bool,
     /// For a notification, the operation that it announces.
     announces: Option<Task>,
-    /// Runs even if the transition is aborted: a pre-notification must be followed by its post-notification.
+    /// Runs even if the transition is aborted: a pre-notification must be followed by its post-notification, and the
+    /// `migrate_to` of a connection by its `migrate_from`, because the scheduler routes later actions through the target.
     is_promised: bool,
     /// `on-fail=ignore`: the transition continues regardless of the result.
     may_fail: bool,
@@ -59,6 +74,16 @@ pub(crate) struct Action {
 }
 
 impl Action {
+    /// The cluster node that gets the action.
+    pub fn host(&self) -> &str {
+        self.router.as_deref().unwrap_or(&self.node)
+    }
+
+    /// The node whose job limit applies.
+    pub fn job_node(&self) -> &str {
+        if self.loads_router { self.host() } else { &self.node }
+    }
+
     fn is_probe(&self) -> bool {
         self.kind == Kind::Resource && self.operation == Task::Monitor && self.interval_ms == 0
     }
@@ -117,7 +142,14 @@ impl Action {
         let ends = || {
             ["CRM_meta_migrate_source", "CRM_meta_migrate_target"].map(|end| value(end).unwrap_or("").into())
         };
+        let is_connection = element.child("primitive").is_some_and(cib_model::remote::is_connection);
+        let is_promised = is_connection && operation == Task::MigrateFrom;
+        let connects = if value("CRM_meta_container").is_some() { Connects::Guest } else { Connects::Remote };
         Some(Action {
+            router: element.attr("router_node").map(str::to_string),
+            loads_router: false,
+            connects: (is_connection && kind == Kind::Resource && operation == Task::Start)
+                .then_some(connects),
             id: element.attr("id")?.parse().ok()?,
             kind,
             element: element.id(),
@@ -130,7 +162,7 @@ impl Action {
             migration: (migrates && kind == Kind::Resource).then(|| Box::new(ends())),
             is_job: kind == Kind::Resource,
             announces: value("CRM_meta_notify_operation").filter(|_| is_notification).map(Task::from),
-            is_promised: false,
+            is_promised,
             may_fail: value("CRM_meta_on_fail").is_some_and(|how| how.eq_ignore_ascii_case("ignore")),
             place,
             missing: 0,
@@ -176,6 +208,9 @@ pub(crate) struct Graph {
     removals: BTreeMap<Removal, i32>,
     /// When each node last reported the start or completion of an action.
     heard_ms: BTreeMap<String, u64>,
+    /// The starts of connections in flight, by remote node, and when the latest of them will count as slow.
+    connecting: BTreeMap<String, i32>,
+    slow_at_ms: Option<u64>,
     /// Number of in-flight actions other than recurring monitors.
     awaited: usize,
     /// Deadlines of the actions in flight.
@@ -211,7 +246,7 @@ impl Graph {
             // A resource's priority is included here too, and does not make an action promised.
             let is_tale = action.kind == Kind::Pseudo || action.operation == Task::Notify;
             let priority = synapse.attr("priority").and_then(|text| text.parse::<i32>().ok());
-            action.is_promised = is_tale && priority.is_some_and(|priority| priority >= base::INFINITY);
+            action.is_promised |= is_tale && priority.is_some_and(|priority| priority >= base::INFINITY);
             let triggers = synapse.child("inputs").into_iter().flat_map(|inputs| inputs.children());
             let ids = triggers.filter_map(|trigger| trigger.children().next()?.attr("id")?.parse().ok());
             inputs.push((action.id, ids.collect()));
@@ -230,6 +265,8 @@ impl Graph {
             removals: BTreeMap::new(),
             heard_ms: BTreeMap::new(),
             awaited: 0,
+            connecting: BTreeMap::new(),
+            slow_at_ms: None,
             deadlines: BTreeSet::new(),
             open: actions.len(),
             actions,
@@ -271,17 +308,27 @@ impl Graph {
         self.actions.values().any(|action| action.kind != Kind::Pseudo)
     }
 
-    /// Whether the transition fences a node.
-    pub fn fences(&self) -> bool {
-        let fencings = self.actions.values().filter(|action| action.operation == Task::Fence);
-        let mut orders = fencings.filter_map(|action| self.text.element(action.element).child("attributes"));
-        orders.any(|meta| meta.attr("CRM_meta_stonith_action") != Some("on"))
+    /// The nodes that the transition fences with a device.
+    pub fn fencing_targets(&self) -> impl Iterator<Item = &str> {
+        let is_off = |action: &&Action| {
+            let meta = self.text.element(action.element).child("attributes");
+            meta.is_some_and(|meta| meta.attr("CRM_meta_stonith_action") != Some("on"))
+        };
+        let fencings = self
+            .actions
+            .values()
+            .filter(|action| action.operation == Task::Fence && action.kind == Kind::Controller);
+        fencings.filter(is_off).map(|action| action.node.as_str())
     }
 
-    /// Exempts the resource actions that `is_exempt` selects from their node's job limit.
-    pub fn exempt(&mut self, is_exempt: impl Fn(&str, Element<'_>) -> bool) {
+    pub fn fences(&self) -> bool {
+        self.fencing_targets().next().is_some()
+    }
+
+    /// Lets `assign` choose which job limit each resource action counts towards, if any.
+    pub fn assign_jobs(&mut self, mut assign: impl FnMut(&mut Action, Element<'_>, &mut Slots)) {
         for action in self.actions.values_mut().filter(|action| action.is_job) {
-            action.is_job = !is_exempt(&action.node, self.text.element(action.element));
+            assign(action, self.text.element(action.element), &mut self.slots);
         }
     }
 
@@ -291,13 +338,16 @@ impl Graph {
         let notified = |action: &Action| {
             action.announces.as_ref().and(action.resource()).map(|id| instance_of(id).to_string())
         };
-        let elsewhere = self.actions.values().filter(|action| action.node != node);
+        let elsewhere = self.actions.values().filter(|action| action.host() != node);
         let shared: BTreeSet<String> = elsewhere.filter_map(notified).collect();
-        let is_held = |action: &&mut Action| {
-            action.kind == Kind::Resource
-                && (action.node != node || notified(action).is_some_and(|id| shared.contains(&id)))
-        };
-        for action in self.actions.values_mut().filter(is_held) {
+        self.hold(|action| action.host() != node || notified(action).is_some_and(|id| shared.contains(&id)));
+    }
+
+    /// Holds back these resource actions, and so everything that waits for them.
+    pub fn hold(&mut self, is_held: impl Fn(&Action) -> bool) {
+        for action in
+            self.actions.values_mut().filter(|action| action.kind == Kind::Resource && is_held(action))
+        {
             action.missing += 1;
             self.ready.remove(&(action.place, action.id));
         }
@@ -325,10 +375,13 @@ impl Graph {
             if action.is_recurring() {
                 self.recurring.insert(action.name(), id);
             }
-            if action.kind == Kind::Controller {
-                let nodes =
-                    self.text.element(action.element).child("downed").into_iter().flat_map(|d| d.children());
-                self.downed.extend(nodes.filter_map(|node| node.attr("id").map(str::to_string)));
+            let nodes =
+                self.text.element(action.element).child("downed").into_iter().flat_map(|d| d.children());
+            self.downed.extend(nodes.filter_map(|node| node.attr("id").map(str::to_string)));
+            if let Some(node) = action.resource.as_ref().filter(|_| action.connects.is_some()) {
+                self.downed.remove(node);
+                self.connecting.insert(node.clone(), id);
+                self.slow_at_ms = Some(now_ms + SLOW_CONNECTION_MS);
             }
             if action.removes_history() {
                 self.removals
@@ -364,6 +417,9 @@ impl Graph {
         action.confirmed = true;
         self.running.remove(&id);
         self.slots.release(action);
+        if let Some(node) = action.resource.as_ref().filter(|_| action.connects.is_some()) {
+            self.connecting.remove(node);
+        }
         if action.is_recurring() {
             self.recurring.remove(&action.name());
         }
@@ -411,6 +467,31 @@ impl Graph {
         let name = (node.clone(), resource.clone(), operation.clone(), *interval_ms);
         let found = self.recurring.get(&name).copied();
         found.is_some_and(|id| self.confirm(id, failed))
+    }
+
+    pub fn is_connecting(&self, node: &str) -> bool {
+        self.connecting.contains_key(node)
+    }
+
+    /// In an aborted transition, gives up waiting for the slow starts of connections to remote nodes that `may_detach`
+    /// accepts. Returns each remote node, the cluster node that connects to it, and the deadline of the action.
+    pub fn detach_slow_connections(
+        &mut self,
+        now_ms: u64,
+        may_detach: impl Fn(&str) -> bool,
+    ) -> Vec<(String, String, u64)> {
+        let mut detached = Vec::new();
+        if self.aborted.is_none() || self.slow_at_ms.take_if(|at_ms| *at_ms <= now_ms).is_none() {
+            return detached;
+        }
+        for (node, id) in self.connecting.clone() {
+            let action = self.actions.get(&id).filter(|action| action.connects == Some(Connects::Remote));
+            if let Some(action) = action.filter(|_| may_detach(&node)) {
+                detached.push((node, action.node.clone(), action.deadline_ms.unwrap_or(now_ms)));
+                self.confirm(id, true);
+            }
+        }
+        detached
     }
 
     /// Whether this transition has begun to bring down the node with this id.
@@ -477,7 +558,8 @@ impl Graph {
     }
 
     pub fn deadline_ms(&self) -> Option<u64> {
-        self.deadlines.first().map(|(at_ms, _)| *at_ms)
+        let slow_at_ms = self.slow_at_ms.filter(|_| self.aborted.is_some());
+        self.deadlines.first().map(|(at_ms, _)| *at_ms).into_iter().chain(slow_at_ms).min()
     }
 
     /// Fails and returns the actions that have timed out without a result. A node that still reports other actions is only
@@ -504,7 +586,9 @@ impl Graph {
 
     /// Fails the in-flight operations of a lost node, which can no longer complete. Fencing of that node is unaffected.
     pub fn fail_node(&mut self, node: &str) -> Vec<i32> {
-        let is_lost = |action: &&Action| action.kind == Kind::Resource && action.node == node;
+        let is_lost = |action: &&Action| {
+            action.kind == Kind::Resource && (action.node == node || action.host() == node)
+        };
         let lost: Vec<i32> = self.running().filter(is_lost).map(|action| action.id).collect();
         for id in &lost {
             self.confirm(*id, true);
@@ -520,7 +604,7 @@ fn shut_down_after_probes(actions: &BTreeMap<i32, Action>, inputs: &mut [(i32, B
         let Some(shutdown) = actions.get(id).filter(|action| action.operation == Task::Shutdown) else {
             continue;
         };
-        let probes = actions.values().filter(|action| action.is_probe() && action.node == shutdown.node);
+        let probes = actions.values().filter(|action| action.is_probe() && action.host() == shutdown.node);
         inputs.extend(probes.map(|action| action.id));
     }
 }

@@ -11,6 +11,7 @@ mod changes;
 mod format;
 pub mod history;
 mod observer;
+mod remotes;
 
 use std::collections::BTreeMap;
 

@@ -7,6 +7,7 @@ use xml::{Document, Element};
 
 use crate::active::found_promoted;
 use crate::attributes::Pending;
+use crate::remotes::Remotes;
 use crate::{Entry, Event};
 
 /// The `crm-debug-origin` of the old history that the DC writes when a node joins.
@@ -23,6 +24,7 @@ pub struct Observer {
     /// The last result of each operation. Both are hashed to save memory.
     seen: HashMap<u64, u64>,
     attributes: Pending,
+    remotes: Remotes,
 }
 
 impl Observer {
@@ -40,7 +42,7 @@ impl Observer {
             self.attributes.compare(before, after, at_ms);
         }
         let mut entries = Vec::new();
-        for event in self.operations(message) {
+        for event in self.operations(message, before) {
             if let Event::Operation { operation, took_ms, .. } = &event {
                 entries.extend(self.attributes.causes(
                     operation,
@@ -54,33 +56,41 @@ impl Observer {
     }
 
     /// The events for the operation results in a message.
-    fn operations(&mut self, message: &Document) -> Vec<Event> {
+    fn operations(&mut self, message: &Document, before: &Document) -> Vec<Event> {
         let root = message.root_element();
         let is_change = root.attr("cib_op") == Some("cib_modify");
         let Some(data) = root.child("cib_calldata").filter(|_| is_change) else { return Vec::new() };
         let mut found = Vec::new();
         for part in data.children() {
             match part.name() {
-                "node_state" => self.state(part, &mut found),
-                "status" => part.children_named("node_state").for_each(|state| self.state(state, &mut found)),
+                "node_state" => self.state(part, before, &mut found),
+                "status" => {
+                    part.children_named("node_state").for_each(|state| self.state(state, before, &mut found))
+                }
                 _ => {}
             }
         }
         found
     }
 
-    fn state(&mut self, state: Element<'_>, found: &mut Vec<Event>) {
+    fn state(&mut self, state: Element<'_>, before: &Document, found: &mut Vec<Event>) {
         if state.attr("crm-debug-origin") == Some(JOIN_ORIGIN) {
             return;
         }
+        found.extend(self.remotes.updated(state, before));
         let node = state.attr("uname").unwrap_or_default();
+        // The id of a remote node is its name. Its `on_node` names the host of the connection.
+        let remote = state.attr("id").filter(|id| id.parse::<base::NodeId>().is_err());
         let resources = state.path(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::children);
         for resource in resources {
             let id = resource.attr("id").unwrap_or_default();
             for operation in resource.children_named("lrm_rsc_op") {
-                let node = operation.attr("on_node").unwrap_or(node);
-                if self.is_new(node, id, operation) {
-                    found.extend(event(node, id, operation));
+                let node = remote.or(operation.attr("on_node")).unwrap_or(node);
+                if self.is_new(node, id, operation)
+                    && let Some(event) = event(node, id, operation)
+                {
+                    let lost = self.remotes.lost_by(resource, &event, before);
+                    found.extend([event].into_iter().chain(lost));
                 }
             }
         }
@@ -165,7 +175,8 @@ mod tests {
     }
 
     fn texts(observer: &mut Observer, operations: &[String]) -> Vec<String> {
-        let found = observer.operations(&message("do_update_resource", &operations.concat()));
+        let found =
+            observer.operations(&message("do_update_resource", &operations.concat()), &Document::new("cib"));
         let words = found.into_iter().map(|event| match event {
             Event::Operation { operation, failure, .. } => format!("{operation} {failure:?}"),
             other => format!("{other:?}"),
@@ -202,7 +213,9 @@ mod tests {
     #[test]
     fn what_a_node_ran_before_it_joined_is_no_news() {
         let start = operation("vip_last_0", "start", 0, 6, [0, 0, 0]);
-        assert!(Observer::default().operations(&message(JOIN_ORIGIN, &start)).is_empty());
+        assert!(
+            Observer::default().operations(&message(JOIN_ORIGIN, &start), &Document::new("cib")).is_empty()
+        );
     }
 
     #[test]

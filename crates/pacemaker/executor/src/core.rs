@@ -201,8 +201,7 @@ impl Executor {
         if self.resources.entry(id.clone()).or_default().queue.len() >= MAX_QUEUED {
             let finish =
                 Finish::new(FinishStatus::Error, 1, "too many operations are queued for this resource");
-            let report =
-                Report { cancelled: false, finish: Some(finish), ..cancelled(operation, call_id, wall_s) };
+            let report = Report::ended(operation, call_id, wall_s, finish);
             self.outputs.push_back(Output::Report(Box::new(report)));
             return call_id;
         }
@@ -215,7 +214,11 @@ impl Executor {
             self.end_recurring(&id, wall_s, |_| true);
         }
         if operation.start_delay_ms > 0 && operation.is_recorded_at_start() {
-            self.outputs.push_back(Output::Report(Box::new(pending(&operation, call_id, wall_s, 0))));
+            self.outputs.push_back(Output::Report(Box::new(Report::pending(
+                operation.clone(),
+                call_id,
+                wall_s,
+            ))));
         }
         let not_before_ms = now_ms.saturating_add(operation.start_delay_ms);
         let waiting = Waiting { operation, call_id, queued_ms: now_ms, not_before_ms, answered: false };
@@ -272,15 +275,17 @@ impl Executor {
             let is_running =
                 resource.running.as_ref().is_some_and(|running| running.call_id == recurring.call_id);
             let finish = Finish::new(FinishStatus::Done, if is_running { 0 } else { recurring.last.0 }, "");
-            let report =
-                Report { finish: Some(finish), ..cancelled(recurring.operation, recurring.call_id, wall_s) };
+            let report = Report {
+                finish: Some(finish),
+                ..Report::cancelled(recurring.operation, recurring.call_id, wall_s)
+            };
             self.outputs.push_back(Output::Cancelled(Box::new(report)));
         }
         let (ended, kept): (VecDeque<Waiting>, VecDeque<Waiting>) =
             resource.queue.drain(..).partition(|waiting| ends(&waiting.operation));
         resource.queue = kept;
         for waiting in ended {
-            let report = cancelled(waiting.operation, waiting.call_id, wall_s);
+            let report = Report::cancelled(waiting.operation, waiting.call_id, wall_s);
             self.outputs.push_back(Output::Report(Box::new(report)));
         }
         let running = resource.running.as_mut();
@@ -348,7 +353,7 @@ impl Executor {
     fn end(&mut self, id: &str, running: Running, finish: Finish, now_ms: u64, wall_s: i64) {
         if running.is_cancelled() {
             if !running.answered {
-                let report = cancelled(running.operation, running.call_id, running.started_wall_s);
+                let report = Report::cancelled(running.operation, running.call_id, running.started_wall_s);
                 self.outputs.push_back(Output::Report(Box::new(report)));
             }
             return;
@@ -420,9 +425,9 @@ impl Executor {
             return;
         }
         let asked = resource.ready(now_ms);
-        let needs_place = asked
-            .and_then(|place| resource.queue.get(place))
-            .is_some_and(|waiting| !waiting.operation.is_instant);
+        let needs_place = asked.and_then(|place| resource.queue.get(place)).is_some_and(|waiting| {
+            !waiting.operation.is_instant && !waiting.operation.agent.is_remote_connection()
+        });
         if needs_place && self.taken >= self.places {
             resource.waits_for_slot = true;
             self.waiting.push_back(id.to_string());
@@ -450,7 +455,8 @@ impl Executor {
             && operation.start_delay_ms == 0
             && operation.is_recorded_at_start()
         {
-            let report = pending(&operation, call_id, wall_s, running.queue_ms);
+            let report =
+                Report { queue_ms: running.queue_ms, ..Report::pending(operation.clone(), call_id, wall_s) };
             self.outputs.push_back(Output::Report(Box::new(report)));
         }
         resource.running = Some(running);
@@ -469,32 +475,6 @@ fn due(recurring: &[Recurring], now_ms: u64) -> Option<Waiting> {
         not_before_ms: now_ms,
         answered: true,
     })
-}
-
-fn pending(operation: &Operation, call_id: i32, wall_s: i64, queue_ms: u64) -> Report {
-    Report {
-        operation: operation.clone(),
-        call_id,
-        finish: None,
-        timed_out: false,
-        cancelled: false,
-        last_rc_change_s: wall_s,
-        exec_ms: 0,
-        queue_ms,
-    }
-}
-
-fn cancelled(operation: Operation, call_id: i32, wall_s: i64) -> Report {
-    Report {
-        operation,
-        call_id,
-        finish: Some(Finish::new(FinishStatus::Done, 0, "")),
-        timed_out: false,
-        cancelled: true,
-        last_rc_change_s: wall_s,
-        exec_ms: 0,
-        queue_ms: 0,
-    }
 }
 
 fn same(left: &Operation, right: &Operation) -> bool {

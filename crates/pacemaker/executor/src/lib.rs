@@ -11,4 +11,7 @@ mod timetable;
 
 pub use agent::{OwnAgents, Stamp};
 pub use core::{Executor, Kill, Output};
-pub use operation::{Agent, BadOperation, Finish, FinishStatus, Operation, Report, is_meta};
+pub use operation::{
+    Agent, BadOperation, DEFAULT_TIMEOUT_MS, Finish, FinishStatus, Operation, Report, is_meta,
+    read_parameters, target_rc, write_parameters,
+};

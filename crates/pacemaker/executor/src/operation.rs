@@ -1,8 +1,8 @@
 //! Operations and their results.
 
-use base::Task;
+use base::{OpStatus, Task};
 use serde::{Deserialize, Serialize};
-use xml::Element;
+use xml::{Document, Element, NodeId};
 
 /// Default operation timeout, in ms.
 pub const DEFAULT_TIMEOUT_MS: u64 = 20_000;
@@ -13,6 +13,17 @@ pub struct Agent {
     pub class: String,
     pub provider: Option<String>,
     pub kind: String,
+}
+
+impl Agent {
+    pub fn remote_connection() -> Agent {
+        Agent { class: "ocf".into(), provider: Some("pacemaker".into()), kind: "remote".into() }
+    }
+
+    /// Whether this is `ocf:pacemaker:remote`, which the daemon implements itself.
+    pub fn is_remote_connection(&self) -> bool {
+        self.kind == "remote" && self.provider.as_deref() == Some("pacemaker") && self.class == "ocf"
+    }
 }
 
 /// An operation that the DC asks for.
@@ -30,6 +41,8 @@ pub struct Operation {
     pub target_rc: i32,
     /// It completes immediately, so it is not recorded as pending.
     pub is_instant: bool,
+    /// The remote or guest node that runs it; `None` for this node.
+    pub remote_node: Option<String>,
 }
 
 /// An `<rsc_op>` that lacks a required field.
@@ -49,7 +62,7 @@ impl Operation {
         let meta = |name: &str| attributes.and_then(|a| a.attr(name));
         let number = |name: &str| meta(name).and_then(|text| text.parse::<u64>().ok());
         let key = op.attr("transition-key").unwrap_or("").to_string();
-        let target = key.split(':').nth(2).and_then(|text| text.parse().ok()).unwrap_or(0);
+
         let own_id = primitive.attr("id").ok_or(BadOperation("resource id"))?;
         Ok(Operation {
             resource: own_id.to_string(),
@@ -62,11 +75,29 @@ impl Operation {
             interval_ms: number("CRM_meta_interval").unwrap_or(0),
             timeout_ms: number("CRM_meta_timeout").filter(|ms| *ms > 0).unwrap_or(DEFAULT_TIMEOUT_MS),
             start_delay_ms: number("CRM_meta_start_delay").unwrap_or(0),
-            parameters: attributes.map(parameters).unwrap_or_default(),
+            parameters: attributes.map(read_parameters).unwrap_or_default(),
+            target_rc: target_rc(&key),
             transition_key: key,
-            target_rc: target,
             is_instant: false,
+            remote_node: None,
         })
+    }
+
+    /// An operation without parameters, for a result that does not come from its agent.
+    pub fn without_agent_call(resource: &str, agent: Agent, task: Task) -> Operation {
+        Operation {
+            resource: resource.to_string(),
+            agent,
+            task,
+            interval_ms: 0,
+            timeout_ms: 0,
+            start_delay_ms: 0,
+            parameters: Vec::new(),
+            transition_key: String::new(),
+            target_rc: 0,
+            is_instant: true,
+            remote_node: None,
+        }
     }
 
     /// Whether the operation is recorded as pending when it starts (`record-pending`).
@@ -83,7 +114,27 @@ impl Operation {
     }
 }
 
-fn parameters(attributes: Element<'_>) -> Vec<(String, String)> {
+/// The result that the DC expects, from a transition key.
+pub fn target_rc(transition_key: &str) -> i32 {
+    transition_key.split(':').nth(2).and_then(|text| text.parse().ok()).unwrap_or(0)
+}
+
+/// Appends an `<attributes>` element that [`read_parameters`] reads.
+pub fn write_parameters(document: &mut Document, parent: NodeId, parameters: &[(String, String)]) {
+    let attributes = document.append(parent, "attributes");
+    for (name, value) in parameters {
+        let is_plain = name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
+            && name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.'));
+        if is_plain {
+            document.set_attr(attributes, name, value);
+        } else {
+            document.append_with(attributes, "param", &[("name", name), ("value", value)]);
+        }
+    }
+}
+
+/// The parameters in an `<attributes>` element.
+pub fn read_parameters(attributes: Element<'_>) -> Vec<(String, String)> {
     let odd = attributes.children_named("param").filter_map(|param| {
         Some((param.attr("name")?.to_string(), param.attr("value").unwrap_or("").to_string()))
     });
@@ -119,6 +170,42 @@ pub enum FinishStatus {
     Done,
     Error,
     NotInstalled,
+    // The others come only from remote nodes and their connections.
+    TimedOut,
+    NotConnected,
+    NotSupported,
+    ErrorHard,
+    ErrorFatal,
+    NoSecrets,
+}
+
+impl FinishStatus {
+    const STATUSES: [(FinishStatus, OpStatus); 9] = [
+        (FinishStatus::Done, OpStatus::Done),
+        (FinishStatus::Error, OpStatus::Error),
+        (FinishStatus::NotInstalled, OpStatus::NotInstalled),
+        (FinishStatus::TimedOut, OpStatus::Timeout),
+        (FinishStatus::NotConnected, OpStatus::NotConnected),
+        (FinishStatus::NotSupported, OpStatus::NotSupported),
+        (FinishStatus::ErrorHard, OpStatus::ErrorHard),
+        (FinishStatus::ErrorFatal, OpStatus::ErrorFatal),
+        (FinishStatus::NoSecrets, OpStatus::NoSecrets),
+    ];
+
+    /// The status that another executor has reported. One that no finished agent can have is an error.
+    pub fn of(status: OpStatus) -> FinishStatus {
+        FinishStatus::STATUSES
+            .iter()
+            .find(|(_, known)| *known == status)
+            .map_or(FinishStatus::Error, |(own, _)| *own)
+    }
+
+    fn op_status(self) -> OpStatus {
+        FinishStatus::STATUSES
+            .iter()
+            .find(|(own, _)| *own == self)
+            .map_or(OpStatus::Error, |(_, status)| *status)
+    }
 }
 
 /// A result for the history.
@@ -135,6 +222,51 @@ pub struct Report {
     pub last_rc_change_s: i64,
     pub exec_ms: u64,
     pub queue_ms: u64,
+}
+
+impl Report {
+    /// An operation that has begun.
+    pub fn pending(operation: Operation, call_id: i32, wall_s: i64) -> Report {
+        Report {
+            operation,
+            call_id,
+            finish: None,
+            timed_out: false,
+            cancelled: false,
+            last_rc_change_s: wall_s,
+            exec_ms: 0,
+            queue_ms: 0,
+        }
+    }
+
+    /// The result of an operation that ran no agent.
+    pub fn ended(operation: Operation, call_id: i32, wall_s: i64, finish: Finish) -> Report {
+        Report { finish: Some(finish), ..Report::pending(operation, call_id, wall_s) }
+    }
+
+    pub fn cancelled(operation: Operation, call_id: i32, wall_s: i64) -> Report {
+        Report {
+            cancelled: true,
+            ..Report::ended(operation, call_id, wall_s, Finish::new(FinishStatus::Done, 0, ""))
+        }
+    }
+
+    /// The status, exit status and exit reason for the history; `None` while the operation runs.
+    pub fn outcome(&self) -> Option<(OpStatus, i32, String)> {
+        let (finish, Operation { agent, timeout_ms, .. }) = (self.finish.as_ref()?, &self.operation);
+        Some(match self.timed_out {
+            // A connection knows what it was waiting for.
+            true if agent.is_remote_connection() => (OpStatus::Timeout, 1, finish.exit_reason.clone()),
+            true => {
+                let kind = if agent.class == "stonith" { "Fence" } else { "Resource" };
+                let timeout =
+                    cib_model::text::readable_interval(u32::try_from(*timeout_ms).unwrap_or(u32::MAX));
+                (OpStatus::Timeout, 1, format!("{kind} agent did not complete within {timeout}"))
+            }
+            false if self.cancelled => (OpStatus::Cancelled, finish.rc, finish.exit_reason.clone()),
+            false => (finish.status.op_status(), finish.rc, finish.exit_reason.clone()),
+        })
+    }
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The fencing configuration in the CIB: devices, levels and options. The caller reads it and passes it in as a whole.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use base::OpStatus;
 use xml::Document;
@@ -20,6 +20,8 @@ pub struct Settings {
     pub watchdog_ms: u64,
     /// The nodes that self-fence; empty means all.
     pub watchdog_nodes: Vec<String>,
+    /// The remote and guest nodes.
+    pub remote_nodes: Vec<String>,
     /// Permanent attributes of nodes.
     pub attributes: BTreeMap<String, Vec<(String, String)>>,
 }
@@ -167,8 +169,10 @@ impl Fencer {
         if self.config.nodes.is_empty() {
             return;
         }
-        let is_known = |name: &&String| !self.names.values().any(|known| known.eq_ignore_ascii_case(name));
-        let strangers: Vec<String> = device.plugs.keys().filter(is_known).cloned().collect();
+        let all = self.names.values().chain(&self.settings.remote_nodes);
+        let known: BTreeSet<String> = all.map(|name| name.to_ascii_lowercase()).collect();
+        let is_unknown = |name: &&String| !known.contains(&name.to_ascii_lowercase());
+        let strangers: Vec<String> = device.plugs.keys().filter(is_unknown).cloned().collect();
         let nodes: Vec<String> = self.names.values().cloned().collect();
         for name in strangers {
             let text = format!(

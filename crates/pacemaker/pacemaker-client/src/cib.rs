@@ -12,6 +12,7 @@ use crate::connection::Connection;
 use crate::error::Error;
 use crate::file::{FileCib, acting_user};
 use crate::place::Place;
+use crate::remote_cib::RemoteCib;
 use crate::shadow;
 
 /// Timeout of one call (upstream: PCMK__IPC_TIMEOUT).
@@ -46,6 +47,7 @@ impl Cib {
     pub fn open(client: &str, place: &Place) -> Result<Cib, Error> {
         let path = match place {
             Place::Live => return LiveCib::open(client).map(Cib::Live),
+            Place::Remote(port) => return LiveCib::open_remote(client, *port).map(Cib::Live),
             Place::File(path) => path.clone(),
             Place::Shadow(name) => Some(shadow::file(name))
                 .filter(|path| path.exists())
@@ -141,10 +143,21 @@ fn needs_newest(before: &Document, after: &Document) -> Option<Document> {
 /// Maximum attempts for a change that conflicts with concurrent ones.
 const APPLY_ATTEMPTS: usize = 20;
 
-/// The CIB of the running cluster.
+/// How a [`LiveCib`] is reached.
+#[derive(Debug)]
+enum Channel {
+    Local(Connection),
+    /// Notifications have a connection of their own, as upstream's server expects.
+    Remote {
+        calls: Box<RemoteCib>,
+        notifications: Option<Box<RemoteCib>>,
+    },
+}
+
+/// The CIB of a running cluster.
 #[derive(Debug)]
 pub struct LiveCib {
-    connection: Connection,
+    channel: Channel,
     client_id: String,
     call_id: i32,
     acts_for: String,
@@ -178,7 +191,25 @@ impl LiveCib {
             .attr("cib_clientid")
             .ok_or_else(|| Error::Protocol("the registration reply has no client id".into()))?
             .to_string();
-        Ok(LiveCib { connection, client_id, call_id: 0, acts_for: acting_user(), limit: CALL_TIMEOUT })
+        Ok(LiveCib {
+            channel: Channel::Local(connection),
+            client_id,
+            call_id: 0,
+            acts_for: acting_user(),
+            limit: CALL_TIMEOUT,
+        })
+    }
+
+    fn open_remote(client: &str, port: u16) -> Result<LiveCib, Error> {
+        let channel =
+            Channel::Remote { calls: Box::new(RemoteCib::open(port, client)?), notifications: None };
+        Ok(LiveCib {
+            channel,
+            client_id: client.to_string(),
+            call_id: 0,
+            acts_for: String::new(),
+            limit: CALL_TIMEOUT,
+        })
     }
 
     /// As [`Cib::query`].
@@ -203,7 +234,7 @@ impl LiveCib {
     /// # Errors
     /// On a connection error.
     pub fn watch(&mut self) -> Result<(), Error> {
-        let mut message = Document::new("cib-callback");
+        let mut message = Document::new("cib_command");
         let root = message.root();
         for (name, value) in [
             ("t", "cib"),
@@ -213,7 +244,15 @@ impl LiveCib {
         ] {
             message.set_attr(root, name, value);
         }
-        self.connection.request(&message, CALL_TIMEOUT).map(|_| ())
+        match &mut self.channel {
+            Channel::Local(connection) => connection.request(&message, CALL_TIMEOUT).map(|_| ()),
+            Channel::Remote { calls, notifications } => {
+                notifications
+                    .insert(Box::new(RemoteCib::open(calls.port(), &self.client_id)?))
+                    .post(&message);
+                Ok(())
+            }
+        }
     }
 
     /// Waits for a change notification; `None` on timeout.
@@ -221,12 +260,20 @@ impl LiveCib {
     /// # Errors
     /// [`Error::NotConnected`] if Pacemaker disconnects.
     pub fn next_change(&mut self, timeout: Duration) -> Result<Option<Document>, Error> {
-        self.connection.event(timeout)
+        match &mut self.channel {
+            Channel::Local(connection) => connection.event(timeout),
+            Channel::Remote { calls, notifications } => {
+                notifications.as_mut().unwrap_or(calls).receive(timeout)
+            }
+        }
     }
 
     /// Readable when a notification is pending.
     pub fn event_fd(&self) -> BorrowedFd<'_> {
-        self.connection.event_fd()
+        match &self.channel {
+            Channel::Local(connection) => connection.event_fd(),
+            Channel::Remote { calls, notifications } => notifications.as_ref().unwrap_or(calls).fd(),
+        }
     }
 
     fn call(
@@ -260,7 +307,13 @@ impl LiveCib {
             let holder = message.append(root, "cib_calldata");
             message.import(holder, input, input.root());
         }
-        let reply = self.connection.request(&message, self.limit)?;
+        let reply = match &mut self.channel {
+            Channel::Local(connection) => connection.request(&message, self.limit)?,
+            Channel::Remote { calls, .. } => {
+                calls.post(&message);
+                calls.receive(self.limit)?.ok_or(Error::Timeout)?
+            }
+        };
         answer(reply.root_element(), &call_id)
     }
 }

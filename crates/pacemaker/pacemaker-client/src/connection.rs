@@ -40,8 +40,11 @@ impl Connection {
     /// # Errors
     /// [`Error::NotConnected`] if the service is not running, [`Error::Denied`] if this user lacks permission.
     pub fn open(service: &str) -> Result<Connection, Error> {
-        let client = qb::Client::connect(service, MESSAGE_BYTES)?;
-        Ok(Connection { client, next_id: 0 })
+        Ok(Connection::connect(service)?)
+    }
+
+    pub(crate) fn connect(service: &str) -> Result<Connection, qb::ConnectError> {
+        Ok(Connection { client: qb::Client::connect(service, MESSAGE_BYTES)?, next_id: 0 })
     }
 
     /// Sends a request and waits for the response to it.
@@ -99,6 +102,6 @@ impl Connection {
     }
 }
 
-fn parse(text: &str) -> Result<Document, Error> {
+pub(crate) fn parse(text: &str) -> Result<Document, Error> {
     Document::parse(text).map_err(|error| Error::Protocol(error.to_string()))
 }

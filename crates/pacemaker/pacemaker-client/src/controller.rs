@@ -65,6 +65,9 @@ pub struct Controller {
     /// The user's target CIB. The live cluster is changed only if it is the target.
     place: Place,
     limit: Duration,
+    /// The CIB in which the hosts of remote nodes are looked up, and the names of the cluster nodes.
+    status: Option<Document>,
+    members: Option<Vec<String>>,
 }
 
 impl Controller {
@@ -76,7 +79,16 @@ impl Controller {
         let connection = Connection::open("crmd")?;
         let (client_name, place) = (client.to_string(), place.clone());
         let (pid, limit) = (std::process::id(), CALL_TIMEOUT);
-        let mut controller = Controller { connection, client: client_name, pid, counter: 0, place, limit };
+        let mut controller = Controller {
+            connection,
+            client: client_name,
+            pid,
+            counter: 0,
+            place,
+            limit,
+            status: None,
+            members: None,
+        };
         let mut options = Document::new("options");
         let root = options.root();
         for (name, value) in [
@@ -164,14 +176,15 @@ impl Controller {
     pub fn reprobe(&mut self, node: Option<&str>) -> Result<(), Error> {
         self.place.must_be_live("this command would reprobe resources in the live cluster")?;
         let Some(node) = node else {
-            // Each controller clears only its own node's history.
+            // Each controller clears only the history of its own node and of its remote nodes.
             let cib = Cib::open(&self.client, &self.place)?.query(None, 0)?;
             return online_nodes(&cib).iter().try_for_each(|node| self.reprobe(Some(node)));
         };
         let mut data = Document::new("data_for_probe_again");
         let root = data.root();
         data.set_attr(root, "on_node", node);
-        let request = self.message("probe_again", Some(&data), Some(node), Some("crmd"));
+        let host = self.route(&mut data, node)?;
+        let request = self.message("probe_again", Some(&data), Some(&host), Some("crmd"));
         self.call(&request).map(|_| ())
     }
 
@@ -245,8 +258,26 @@ impl Controller {
             "attributes",
             &[("crm_feature_set", base::CRM_FEATURE_SET), ("CRM_meta_timeout", "60000")],
         );
-        let request = self.message(task, Some(&data), host, Some("crmd"));
+        let host = host.map(|node| self.route(&mut data, node)).transpose()?;
+        let request = self.message(task, Some(&data), host.as_deref(), Some("crmd"));
         self.call(&request).map(|_| ())
+    }
+
+    /// The cluster node that executes a request for a node. For a remote node, the request names it too.
+    fn route(&mut self, request: &mut Document, node: &str) -> Result<String, Error> {
+        if self.members.is_none() {
+            self.members = Some(self.nodes()?.into_iter().map(|member| member.name).collect());
+        }
+        if self.members.iter().flatten().any(|member| member.eq_ignore_ascii_case(node)) {
+            return Ok(node.to_string());
+        }
+        if self.status.is_none() {
+            self.status = Some(Cib::open(&self.client, &self.place)?.query(None, 0)?);
+        }
+        let host = self.status.iter().flat_map(|cib| cib_model::remote::connection_hosts(cib, node)).next();
+        let host = host.ok_or_else(|| Error::NoRouter(node.to_string()))?;
+        request.set_attr(request.root(), "router_node", host);
+        Ok(host.to_string())
     }
 
     fn message(

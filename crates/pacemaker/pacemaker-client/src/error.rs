@@ -10,6 +10,11 @@ pub enum Error {
     /// The daemon is not running.
     #[error("Transport endpoint is not connected")]
     NotConnected,
+    /// The host that `CIB_server` names cannot be reached, or has refused the login.
+    #[error("cannot connect to the CIB at {server} port {port}: {cause}")]
+    RemoteHost { server: String, port: u16, cause: String },
+    #[error("no cluster node is connected to the remote node {0}")]
+    NoRouter(String),
     /// The daemon denied access to this user.
     #[error("Permission denied")]
     Denied,
@@ -45,7 +50,7 @@ impl Error {
     /// The exit status for this error.
     pub fn exit(&self) -> ExitCode {
         match self {
-            Error::NotConnected => ExitCode::DISCONNECT,
+            Error::NotConnected | Error::RemoteHost { .. } | Error::NoRouter(_) => ExitCode::DISCONNECT,
             Error::Denied => ExitCode::INSUFFICIENT_PRIV,
             Error::Timeout => ExitCode::TIMEOUT,
             Error::Protocol(_) => ExitCode::PROTOCOL,
@@ -91,6 +96,8 @@ impl From<qb::ConnectError> for Error {
     fn from(error: qb::ConnectError) -> Self {
         match error {
             qb::ConnectError::NotRunning { .. } | qb::ConnectError::Again { .. } => Error::NotConnected,
+            // A remote node that no cluster is connected to.
+            qb::ConnectError::System { errno: sys::Errno::REMOTEIO, .. } => Error::NotConnected,
             qb::ConnectError::Access { .. } => Error::Denied,
             qb::ConnectError::Timeout { .. } => Error::Timeout,
             other => Error::Protocol(other.to_string()),

@@ -1,5 +1,7 @@
 //! Resource operation history: where it exists, whether it has failures, and cleanup.
 
+use std::collections::BTreeSet;
+
 use xml::{Document, Element};
 
 use crate::attributes::Attributes;
@@ -54,14 +56,20 @@ pub fn online_nodes(cib: &Document) -> Vec<String> {
         .collect()
 }
 
-/// The histories on member nodes, of the given resources (including their instances) or of all. If both resources and node
+/// Names of the remote and guest nodes that a member is connected to.
+pub fn connected_remote_nodes(cib: &Document) -> BTreeSet<&str> {
+    let states = cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
+    states.filter(|state| is_member(*state)).flat_map(cib_model::remote::connections).collect()
+}
+
+/// The histories on members and connected remote nodes, of the given resources (including their instances) or of all. If both resources and node
 /// are given, histories that are shutdown-locked to that offline node are included.
 pub fn histories(cib: &Document, resources: Option<&[String]>, node: Option<&str>) -> Vec<History> {
-    let mut found = Vec::new();
+    let (mut found, remotes) = (Vec::new(), connected_remote_nodes(cib));
     let states = cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
     for state in states {
         let name = state.attr("uname").unwrap_or_default();
-        let is_away = !is_member(state);
+        let is_away = !is_member(state) && !remotes.contains(name);
         if node.is_some_and(|wanted| wanted != name) || (is_away && (node.is_none() || resources.is_none())) {
             continue;
         }

@@ -13,7 +13,7 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The launcher's reply to a ping.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Ping {
-    /// `init`, `starting_daemons`, `wait_for_ping`, `running`, `shutting_down`, `shutdown_complete`.
+    /// `init`, `starting_daemons`, `wait_for_ping`, `running`, `shutting_down`, `shutdown_complete`, `remote`.
     pub state: String,
     pub from: String,
     pub result: String,
@@ -24,7 +24,8 @@ pub struct Ping {
 /// A connection to the launcher.
 #[derive(Debug)]
 pub struct Launcher {
-    connection: Connection,
+    /// `None` on a remote node, which has no launcher.
+    connection: Option<Connection>,
     client: String,
 }
 
@@ -32,12 +33,20 @@ impl Launcher {
     /// # Errors
     /// [`Error::NotConnected`] if the launcher is not running.
     pub fn open(client: &str) -> Result<Launcher, Error> {
-        Ok(Launcher { connection: Connection::open("pacemakerd")?, client: client.to_string() })
+        let connection = match Connection::connect("pacemakerd") {
+            Err(qb::ConnectError::System { errno: sys::Errno::REMOTEIO, .. }) => None,
+            other => Some(other?),
+        };
+        Ok(Launcher { connection, client: client.to_string() })
     }
 
     /// # Errors
     /// On a connection error.
     pub fn ping(&mut self) -> Result<Ping, Error> {
+        if self.connection.is_none() {
+            let (state, from, result) = ("remote".into(), "pacemaker-remoted".into(), "ok".into());
+            return Ok(Ping { state, from, result, last_good_s: sys::clock::now_s() });
+        }
         let reply = self.ask("ping")?;
         let data = reply.root_element().child("crm_xml").and_then(|d| d.children().next());
         let text = |name: &str| data.and_then(|d| d.attr(name)).unwrap_or_default().to_string();
@@ -62,7 +71,7 @@ impl Launcher {
         }
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
-            match self.connection.event(left) {
+            match self.connection()?.event(left) {
                 Ok(Some(_)) => {}
                 Ok(None) => return Err(Error::Timeout),
                 Err(Error::NotConnected) => return Ok(()),
@@ -71,16 +80,20 @@ impl Launcher {
         }
     }
 
+    fn connection(&mut self) -> Result<&mut Connection, Error> {
+        self.connection.as_mut().ok_or(Error::NotConnected)
+    }
+
     /// Sends a request. The first reply is only an acknowledgement.
     fn ask(&mut self, task: &str) -> Result<Document, Error> {
         let from = format!("{}_{}", std::process::id(), self.client);
         let reference = format!("{task}-{}-0-0", self.client);
         let message = request(task, None, None, Some("pacemakerd"), &from, &reference);
         let deadline = Instant::now() + CALL_TIMEOUT;
-        let mut reply = self.connection.request(&message, CALL_TIMEOUT)?;
+        let mut reply = self.connection()?.request(&message, CALL_TIMEOUT)?;
         while reply.root_element().name() == "ack" {
             let left = deadline.saturating_duration_since(Instant::now());
-            reply = self.connection.event(left)?.ok_or(Error::Timeout)?;
+            reply = self.connection()?.event(left)?.ok_or(Error::Timeout)?;
         }
         Ok(reply)
     }

@@ -16,6 +16,7 @@ mod launcher;
 mod overview;
 mod place;
 pub mod placement;
+mod remote_cib;
 pub mod shadow;
 mod split;
 pub mod versions;
@@ -28,7 +29,8 @@ pub use error::Error;
 pub use fencing::{FenceError, FenceFailure, FenceOrder, Fencer, HistoryOf, LevelTarget};
 pub use file::{FileCib, read_document, write_document};
 pub use history::{
-    FailedOperation, History, forget, forget_counts, forget_failures, histories, online_nodes,
+    FailedOperation, History, connected_remote_nodes, forget, forget_counts, forget_failures, histories,
+    online_nodes,
 };
 pub use launcher::{Launcher, Ping};
 pub use overview::{Overview, overview};

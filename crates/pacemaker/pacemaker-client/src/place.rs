@@ -24,11 +24,13 @@ pub enum Place {
     File(PathBuf),
     /// A shadow CIB, by its name.
     Shadow(String),
+    /// The live CIB of the host that `CIB_server` names, at this port. Only the CIB can be reached there.
+    Remote(u16),
 }
 
 impl Place {
     /// Selects the target, in order of precedence: the file given as an option, a shadow CIB (`CIB_shadow`), a file
-    /// (`CIB_file`), or the live cluster.
+    /// (`CIB_file`), another host (`CIB_port`), or the live cluster.
     ///
     /// # Errors
     /// When the environment names something that cannot be used.
@@ -59,11 +61,12 @@ impl Place {
             return Ok(Place::File(file.into()));
         }
         match given(PORT) {
-            Some(port) => Err(Error::Place(format!(
-                "{PORT}={} requests remote CIB administration, which is not supported: unset {PORT} \
-                 and run the command on a node of that cluster",
-                port.display()
-            ))),
+            Some(port) => {
+                let number = port.to_str().and_then(|text| text.trim().parse().ok()).filter(|port| *port > 0);
+                let invalid =
+                    || Error::Place(format!("{PORT}={} is not a number from 1 to 65535", port.display()));
+                number.map(Place::Remote).ok_or_else(invalid)
+            }
             None => Ok(Place::Live),
         }
     }
@@ -94,7 +97,7 @@ impl Place {
     /// The file that holds the CIB; `None` for the live cluster.
     pub fn path(&self) -> Option<PathBuf> {
         match self {
-            Place::Live => None,
+            Place::Live | Place::Remote(_) => None,
             Place::File(path) => Some(path.clone()),
             Place::Shadow(name) => Some(shadow::file(name)),
         }
@@ -118,6 +121,7 @@ impl Place {
             Place::Live => None,
             Place::File(path) => Some((FILE, path.clone().into())),
             Place::Shadow(name) => Some((SHADOW, name.into())),
+            Place::Remote(port) => Some((PORT, port.to_string().into())),
         }
     }
 
@@ -128,6 +132,10 @@ impl Place {
     pub fn must_be_live(&self, what: &str) -> Result<(), Error> {
         match self.variable() {
             None => Ok(()),
+            Some((PORT, port)) => Err(Error::Place(format!(
+                "{PORT}={} gives access only to the CIB of another host, but {what}: run the command on a node of that cluster",
+                port.display()
+            ))),
             Some((name, value)) => Err(Error::TrialCopy(format!(
                 "{name}={} selects a copy of the configuration, but {what}: unset {name} if that is what you want",
                 value.display()

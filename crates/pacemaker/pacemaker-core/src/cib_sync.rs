@@ -44,6 +44,7 @@ impl Pacemaker {
                     // Another copy may have other devices, alerts and resources under the same epoch.
                     (self.fences.checked_version, self.options_read, self.orphans_probed) =
                         (None, None, None);
+                    self.restore_remote_states();
                     self.controller.handle_cib_replaced(&env!(self));
                     self.attributes.write_again();
                 }

@@ -9,6 +9,8 @@ use crate::recording::format::maybe;
 
 /// The cluster user, which has the same privileges as root.
 pub const DAEMON_USER: &str = "hacluster";
+/// A user id without privileges.
+const NOBODY: u32 = 65_534;
 
 /// The IPC service that a client is connected to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -41,6 +43,14 @@ pub struct Client {
     pub(crate) watcher: Option<Watcher>,
     /// The request that it waits on.
     pub waiting_id: Option<i32>,
+    pub(crate) proxied: Option<Proxied>,
+}
+
+/// Where a client on a remote node is.
+#[derive(Debug, Clone)]
+pub(crate) struct Proxied {
+    pub node: String,
+    pub session: String,
 }
 
 /// The user whose ACLs apply to a client's notifications.
@@ -94,8 +104,15 @@ impl Clients {
     pub fn add(&mut self, service: Service, conn: u64, name: String, (uid, user): (u32, String)) {
         let uuid = format!("{}-{:012x}", self.prefix, self.next);
         self.next += 1;
-        let client = Client { service, conn, uuid, name, uid, user, watcher: None, waiting_id: None };
+        let client =
+            Client { service, conn, uuid, name, uid, user, watcher: None, waiting_id: None, proxied: None };
         self.known.insert((service, conn), client);
+    }
+
+    /// Adds a client on a remote node. Its user is the name of that node.
+    pub(crate) fn add_proxied(&mut self, service: Service, conn: u64, proxied: Proxied) {
+        self.add(service, conn, "proxy".into(), (NOBODY, proxied.node.clone()));
+        self.known.entry((service, conn)).and_modify(|client| client.proxied = Some(proxied));
     }
 
     pub fn remove(&mut self, service: Service, conn: u64) {
@@ -109,6 +126,11 @@ impl Clients {
 
     pub(crate) fn client(&self, service: Service, conn: u64) -> Option<&Client> {
         self.known.get(&(service, conn))
+    }
+
+    /// The remote node on which the client of a request runs.
+    pub(crate) fn remote_node_of(&self, request: &Request) -> Option<&str> {
+        Some(&self.client(request.service, request.conn)?.proxied.as_ref()?.node)
     }
 
     pub(crate) fn client_mut(&mut self, service: Service, conn: u64) -> Option<&mut Client> {

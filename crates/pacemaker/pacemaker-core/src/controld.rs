@@ -14,6 +14,19 @@ use crate::output::Group;
 
 /// Status of an acknowledgement that says "an answer follows".
 const INDETERMINATE: i32 = 112;
+/// What tools ask of a controller.
+const CLIENT_TASKS: [&str; 10] = [
+    "hello",
+    "ping",
+    "node-info",
+    "list-nodes",
+    "noop",
+    "lrm_delete",
+    "lrm_fail",
+    "lrm_refresh",
+    "probe_again",
+    "rm_node_cache",
+];
 
 impl Pacemaker {
     /// Sends to one node's controller or to all. Messages to this node bypass Corosync.
@@ -31,7 +44,10 @@ impl Pacemaker {
             return;
         };
         let Some(client) = self.clients.client(request.service, request.conn) else { return };
-        if self.may_not_command(client, request.groups.as_deref(), message.root_element()) {
+        // A remote node must not pose as a controller.
+        let is_for_peers = client.proxied.is_some()
+            && !CLIENT_TASKS.contains(&message.root_element().attr("crm_task").unwrap_or(""));
+        if is_for_peers || self.may_not_command(client, request.groups.as_deref(), message.root_element()) {
             return self.refuse_command(&request);
         }
         self.clients.acknowledge(&request, INDETERMINATE);
@@ -40,6 +56,12 @@ impl Pacemaker {
         let root = message.root();
         message.set_attr(root, "crm_sys_from", &client.uuid);
         message.set_attr(root, "src", &self.identity.name);
+        let asks_for_own_node = message.attr(root, "crm_task") == Some("node-info")
+            && message.attr(root, "uname").is_none()
+            && matches!(message.attr(root, "id"), None | Some("0"));
+        if let Some(proxied) = client.proxied.as_ref().filter(|_| asks_for_own_node) {
+            message.set_attr(root, "uname", &proxied.node);
+        }
         let top = message.root_element();
         let host = top.attr("crm_host_to").map(str::to_string);
         let target = match (host, top.attr("crm_sys_to")) {
@@ -107,6 +129,8 @@ impl Pacemaker {
             ("lrm_delete", _) => self.delete_history(root),
             ("lrm_fail", _) => self.fail_resource(root),
             ("probe_again", _) => self.probe_again(root),
+            ("remote_state", _) => self.remote_node_announced(root),
+            ("maintenance_nodes", _) => self.set_remote_maintenance(root),
             ("lrm_refresh" | "rm_node_cache" | "noop", _) => {}
             _ => {
                 let is_accepted = task == "join_ack_nack";
@@ -114,8 +138,11 @@ impl Pacemaker {
                     self.join_as_asked();
                 }
                 // A joining node reports its resource history.
-                let history =
-                    if is_accepted { self.history.to_xml() } else { History::new(self.identity.id).to_xml() };
+                let history = if is_accepted {
+                    self.local.history.to_xml()
+                } else {
+                    History::new(self.identity.id).to_xml()
+                };
                 self.controller.handle_message(&env!(self), node, from, &message, &history);
             }
         }
@@ -177,6 +204,17 @@ impl Pacemaker {
             content.set_attr(root, "uname", &peer.name);
             content.set_attr(root, "crmd", if peer.is_member { "member" } else { "lost" });
             content.set_attr(root, "remote_node", "false");
+        } else if let Some(node) = name.as_deref().filter(|node| self.is_remote_node(node)) {
+            let is_up = self.remotes.is_connected(node)
+                || cib_model::remote::connection_hosts(&self.cib, node).next().is_some();
+            for (name, value) in [
+                ("id", node),
+                ("uname", node),
+                ("crmd", if is_up { "member" } else { "lost" }),
+                ("remote_node", "true"),
+            ] {
+                content.set_attr(root, name, value);
+            }
         }
         self.reply(request, "handle_node_info_request", &content);
     }
@@ -215,11 +253,11 @@ impl Pacemaker {
             return;
         };
         if op.attr("mode") != Some("cib") {
-            self.forget_resource(&resource);
+            self.forget_resource(self.remote_target(op), &resource);
         } else if let Some(node) = op.attr("on_node").filter(|node| *node != self.identity.name) {
             self.controller.lift_lock(node, &resource);
         } else {
-            self.forget_history(&resource);
+            self.forget_history(None, &resource);
         }
         self.reply_done(message);
     }
@@ -240,11 +278,16 @@ impl Pacemaker {
         self.reply_done(message);
     }
 
-    /// `crm_resource --refresh` of everything: forget all results of this node.
+    /// `crm_resource --refresh` of everything: forgets all results of a remote node, or of this node and its remote nodes.
     fn probe_again(&mut self, message: Element<'_>) {
-        let ids: Vec<String> = self.history.resources().map(str::to_string).collect();
-        for id in ids {
-            self.forget_resource(&id);
+        let nodes: Vec<Option<String>> = match body(message).and_then(|data| self.remote_target(data)) {
+            Some(node) => vec![Some(node.to_string())],
+            None => self.remotes.connected().into_iter().map(Some).chain([None]).collect(),
+        };
+        for remote in nodes.iter().map(Option::as_deref) {
+            let ids: Vec<String> =
+                self.resources_of(remote).history.resources().map(str::to_string).collect();
+            ids.iter().for_each(|id| self.forget_resource(remote, id));
         }
         let reply = History::new(self.identity.id).to_xml();
         self.reply(message, "handle_reprobe_op", &reply);
@@ -255,7 +298,14 @@ impl Pacemaker {
         if std::mem::replace(&mut self.has_joined, true) {
             return;
         }
-        let standby = match self.config.start_state.as_deref().unwrap_or("default") {
+        if let Some(state) = self.config.start_state.clone() {
+            self.apply_start_state(None, &state);
+        }
+    }
+
+    /// Applies the `PCMK_node_start_state` of a remote node, or else of this one.
+    pub(crate) fn apply_start_state(&mut self, remote: Option<&str>, state: &str) {
+        let standby = match state {
             "standby" => "on",
             "online" => "off",
             "default" => return,
@@ -266,18 +316,19 @@ impl Pacemaker {
                 return self.log.warning("pacemaker-controld", &text);
             }
         };
-        let text = format!("Joining with standby={standby}, as set by PCMK_node_start_state");
+        let node = remote.unwrap_or(&self.identity.name);
+        let text = format!("{node} joins with standby={standby}, as set by PCMK_node_start_state");
         self.log.notice("pacemaker-controld", &text);
-        self.set_own_attribute("standby", Some(standby));
+        self.set_node_attribute(remote, "standby", Some(standby));
     }
 
-    /// Sets a permanent attribute of this node, or removes it.
-    pub(crate) fn set_own_attribute(&mut self, name: &str, value: Option<&str>) {
-        let id = self.identity.id.to_string();
+    /// Sets a permanent attribute of a remote node, or else of this one, or removes it.
+    pub(crate) fn set_node_attribute(&mut self, remote: Option<&str>, name: &str, value: Option<&str>) {
+        let id = remote.map_or_else(|| self.identity.id.to_string(), str::to_string);
         let known =
             self.cib.root_element().path(&["configuration", "nodes"]).and_then(|nodes| nodes.find_id(&id));
         let pair = known.into_iter().flat_map(pairs_below).find(|pair| pair.is_named(name));
-        if pair.is_none() && value.is_none() {
+        if (value.is_none() || remote.is_some()) && pair.and_then(NvPair::value) == value {
             return;
         }
         let ids = pair.and_then(|pair| Some((pair.set()?.id()?.to_string(), pair.id()?.to_string())));
@@ -290,7 +341,11 @@ impl Pacemaker {
         };
         let mut nodes = Document::new("nodes");
         let root = nodes.root();
-        let node = nodes.append_with(root, "node", &[("id", &id), ("uname", &self.identity.name)]);
+        let node =
+            nodes.append_with(root, "node", &[("id", &id), ("uname", remote.unwrap_or(&self.identity.name))]);
+        if remote.is_some() {
+            nodes.set_attr(node, "type", "remote");
+        }
         let set = nodes.append_with(node, SetKind::Instance.element(), &[("id", &set)]);
         append_pair(&mut nodes, set, &pair, name, value);
         let bits = options::CAN_CREATE | options::QUORUM_OVERRIDE;

@@ -16,7 +16,8 @@ use crate::alerts::Alerts;
 use crate::clients::{Clients, Request, Service};
 use crate::corosync_loss::CorosyncLoss;
 use crate::fence::Fences;
-use crate::history::History;
+use crate::remote_nodes::{NodeResources, Remotes};
+
 use crate::metadata_cache::MetadataCache;
 use crate::output::{Group, Log, Members, Output};
 use crate::results::Results;
@@ -92,13 +93,14 @@ pub struct Pacemaker {
     pub(crate) attribute_members: crate::attrd::Membership,
     pub(crate) shutdown: crate::pacemakerd::Shutdown,
     pub(crate) described: MetadataCache,
-    pub(crate) started: Started,
+    pub(crate) local: NodeResources,
+    pub(crate) remotes: Remotes,
     pub(crate) observer: event_log::Observer,
     /// The host's one-minute load average, in hundredths.
     pub(crate) load: u32,
     /// Configuration version at the last check for orphans.
     pub(crate) orphans_probed: Option<[String; 2]>,
-    pub(crate) locks: controller::Locks,
+
     /// Orphans whose probe was inconclusive, with the CIB version at that time.
     pub(crate) unresolved_orphans: BTreeMap<String, [String; 2]>,
     /// Whether this node has joined since its daemon was started.
@@ -106,7 +108,7 @@ pub struct Pacemaker {
     pub(crate) alerts: Alerts,
     /// Configuration version from which this node's options were read.
     pub(crate) options_read: Option<cib::Epochs>,
-    pub(crate) history: History,
+
     /// Messages that we sent to ourselves.
     pub(crate) loopback: VecDeque<Document>,
     pub(crate) fences: Fences,
@@ -171,16 +173,17 @@ impl Pacemaker {
             attribute_members: Default::default(),
             shutdown: Default::default(),
             described: MetadataCache::new(config.agents),
-            started: Started::new(started),
+            local: NodeResources::new(identity.id, Started::new(started)),
+            remotes: Remotes::default(),
             observer: event_log::Observer::default(),
             load: 0,
             orphans_probed: None,
-            locks: controller::Locks::default(),
+
             unresolved_orphans: BTreeMap::new(),
             has_joined: false,
             alerts: Alerts::default(),
             options_read: None,
-            history: History::new(identity.id),
+
             loopback: VecDeque::new(),
             fences: Fences::new(&identity, &config),
             floating: VirtualIps::default(),
@@ -200,7 +203,7 @@ impl Pacemaker {
     pub fn poll_output(&mut self) -> Option<Output> {
         loop {
             let line = self.log.poll().map(Output::Log);
-            let next = line.or_else(|| self.clients.poll_answer().map(Output::Answer));
+            let next = line.or_else(|| self.poll_local_answer().map(Output::Answer));
             match next.or_else(|| self.outputs.pop_front()) {
                 Some(Output::Send { group, to, text }) if let Some(alone) = &mut self.alone => {
                     alone.keep(group, to.as_deref(), text);
@@ -223,6 +226,7 @@ impl Pacemaker {
             self.fences.poll_timeout(),
             self.answers.poll_timeout(),
             self.results.poll_timeout(),
+            self.remotes.poll_timeout(),
             self.short_timeouts.poll_timeout(),
             self.alone.as_ref().and_then(CorosyncLoss::poll_timeout),
         ];
@@ -248,6 +252,7 @@ impl Pacemaker {
         if due(self.executor.poll_timeout()) {
             self.executor.handle_timeout(now.ms, now.wall_s);
         }
+        self.remotes_timeout();
         if due(self.attributes.poll_timeout()) {
             self.attributes_timeout();
         }
@@ -306,6 +311,9 @@ impl Pacemaker {
         match group {
             Group::Controller => {
                 self.note_members(members);
+                if self.controller.peers().any(|peer| peer.is_running && !members.nodes.contains(&peer.id)) {
+                    self.remotes.last_peer_loss_ms = Some(now.ms);
+                }
                 self.controller.note_hosts_that_answer(&members.hosts_up);
                 if members.after_pause {
                     self.controller.handle_own_pause();
@@ -425,7 +433,7 @@ impl Pacemaker {
             let name = self.identity.name.clone();
             self.controller_message(self.identity.id, &name, message);
         } else {
-            return self.fencer_output();
+            return self.remote_output() || self.fencer_output();
         }
         true
     }
@@ -446,6 +454,10 @@ impl Pacemaker {
             }
             Wish::Fence { action, node, how, delay_s, digests } => {
                 self.fence(action, &node, &how, delay_s, digests);
+            }
+            Wish::RemoteDown(node) => {
+                self.purge_attributes(&node);
+                self.announce_remote_node(&node, false);
             }
             Wish::SaveFenceRace(turns) => self.outputs.push_back(Output::SaveFenceRace(turns)),
             Wish::StillRuns(resources) => self.leave_behind(&resources),

@@ -67,7 +67,7 @@ impl Pacemaker {
     /// joined yet has no DC, and itself stops whatever its predecessor left running.
     pub(crate) fn handle_shutdown_request(&mut self, now: Now) {
         self.begin(now);
-        let runs_something = self.started.resources().next().is_some();
+        let runs_something = self.local.started.resources().next().is_some();
         if self.controller.role() != Role::Starting || !runs_something {
             return self.controller.handle_shutdown_request(&env!(self));
         }

@@ -75,9 +75,12 @@ impl History {
 
     /// The differences from an earlier report (`<lrm_resources>`): resources with newer results, and those whose results
     /// have been removed.
-    fn since(&self, told: Element<'_>) -> (Vec<Document>, Vec<String>) {
-        let known: BTreeMap<&str, Element<'_>> =
-            told.children().filter_map(|resource| Some((resource.attr("id")?, resource))).collect();
+    pub fn since(&self, told: Option<Element<'_>>) -> (Vec<Document>, Vec<String>) {
+        let known: BTreeMap<&str, Element<'_>> = told
+            .into_iter()
+            .flat_map(Element::children)
+            .filter_map(|resource| Some((resource.attr("id")?, resource)))
+            .collect();
         let is_told = |id: &str, now: &Document| {
             known.get(id).is_some_and(|told| results_of(*told) == results_of(now.root_element()))
         };
@@ -109,9 +112,9 @@ impl Pacemaker {
     /// They are written again, or a finished operation would appear pending forever.
     pub(crate) fn restore_history(&mut self, change: &Document) {
         let Some(told) = history_in_join(change.root_element(), &self.identity) else { return };
-        let (newer, removed) = self.history.since(told);
-        newer.iter().for_each(|resource| self.add_result(resource));
-        removed.iter().for_each(|resource| self.forget_history(resource));
+        let (newer, removed) = self.local.history.since(Some(told));
+        newer.iter().for_each(|resource| self.add_result(None, resource));
+        removed.iter().for_each(|resource| self.forget_history(None, resource));
     }
 }
 

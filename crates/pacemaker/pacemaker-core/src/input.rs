@@ -14,6 +14,7 @@ use crate::clients::{Request, Service};
 use crate::core::{Now, Pacemaker};
 use crate::output::{Group, Members};
 use crate::recording::format::{KeptOnDisk, text};
+use crate::remote_nodes::LinkEvent;
 
 /// An input event.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -119,6 +120,11 @@ pub enum Input {
         #[serde(with = "KeptOnDisk")]
         kept: Kept,
     },
+    /// Something has happened on a link that [`Output::Dial`](crate::Output::Dial) asked for.
+    Link {
+        link: u64,
+        event: LinkEvent,
+    },
     /// A shutdown of this node was requested.
     ShutdownRequest,
     /// Corosync has closed its connections. If it returns soon, the driver starts over with a new [`Pacemaker`].
@@ -164,12 +170,13 @@ impl Pacemaker {
             Input::AgentFile { agent, stamp } => self.handle_agent_file(now, &agent, stamp),
             Input::FenceAgentEnd { run, ended } => self.handle_fence_agent_end(now, run, ended),
             Input::Watchdog { runs, timeout_ms } => {
-                self.handle_watchdog(now, crate::fence::Sbd { runs, timeout_ms })
+                self.handle_watchdog(now, remote::Sbd { runs, timeout_ms })
             }
             Input::AddressesGone(gone) => self.handle_addresses_gone(now, gone.as_ref()),
             Input::NetworkForgets(file) => self.handle_network_forgets(now, file.as_deref()),
             Input::Load(load) => self.handle_load(now, load),
             Input::Saved { number, kept } => self.handle_saved(now, number, kept),
+            Input::Link { link, event } => self.handle_link(now, link, &event),
             Input::ShutdownRequest => self.handle_shutdown_request(now),
             Input::CorosyncGone => self.handle_corosync_gone(now),
             Input::CorosyncLost => self.handle_corosync_lost(now),

@@ -1,4 +1,4 @@
-//! Local executor integration: runs operations, and records their results in the history and the CIB.
+//! Runs operations, here or on a connected remote node, and records their results in the history and the CIB.
 
 use base::{OcfExit, OpStatus, Task};
 use cib::{Operation as CibOperation, options};
@@ -6,7 +6,7 @@ use controller::alerts::Event;
 use controller::history::{Record, status_of};
 use controller::{Env, TransitionKey};
 use executor::{Agent, Finish, FinishStatus, Kill, Operation, Output as Wish, Report, Stamp};
-use xml::{Document, Element, NodeId};
+use xml::{Document, Element};
 
 use crate::core::{Now, Pacemaker, env};
 use crate::metadata_cache::Admission;
@@ -23,6 +23,7 @@ const NO_DC: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 impl Pacemaker {
     /// Executes an operation requested by the DC.
     pub(crate) fn invoke(&mut self, op: Element<'_>) {
+        let remote = self.remote_target(op);
         match op.attr("operation") {
             Some("cancel") => self.cancel(op),
             Some("delete") => self.delete(op),
@@ -38,17 +39,27 @@ impl Pacemaker {
             }
             _ => match Operation::read(op) {
                 Ok(operation) => {
-                    self.locks.note_action(&operation.resource, op);
-                    self.order(operation);
+                    self.resources_of(remote).locks.note_action(&operation.resource, op);
+                    self.order(Operation { remote_node: remote.map(str::to_string), ..operation });
                 }
                 Err(error) => self.refuse_action(op, &error.to_string()),
             },
         }
     }
 
-    /// Runs an operation on a resource of this node.
+    /// The remote node that an action is for; `None` if it is for this node.
+    pub(crate) fn remote_target<'a>(&self, op: Element<'a>) -> Option<&'a str> {
+        let is_peer = |node: &str| self.controller.peers().any(|peer| peer.name.eq_ignore_ascii_case(node));
+        op.attr("on_node").filter(|node| !node.is_empty() && !is_peer(node))
+    }
+
+    /// Runs an operation.
     pub(crate) fn order(&mut self, mut operation: Operation) {
-        self.started.apply(&self.cib, &mut operation);
+        let resources = match &operation.remote_node {
+            Some(node) => &self.remotes.get_mut(node).resources,
+            None => &self.local,
+        };
+        resources.started.apply(&self.cib, &mut operation);
         match self.described.admit(operation) {
             Admission::Run(operation) => self.execute(operation),
             Admission::Stat(agent) => self.outputs.push_back(Output::StatAgent(agent)),
@@ -66,7 +77,8 @@ impl Pacemaker {
 
     fn execute(&mut self, mut operation: Operation) {
         self.described.name_reload(&mut operation);
-        operation.is_instant = self.config.agents.is_some_and(|agents| (agents.is_instant)(&operation));
+        operation.is_instant = operation.remote_node.is_none()
+            && self.config.agents.is_some_and(|agents| (agents.is_instant)(&operation));
         if matches!(operation.task, Task::Start | Task::MigrateFrom) {
             self.remember_start(&operation, Source::Start);
         }
@@ -74,14 +86,21 @@ impl Pacemaker {
             let what = readable(operation.task.as_str(), operation.interval_ms);
             let text = format!(
                 "Requesting local execution of {what} operation for {} on {}",
-                operation.resource, self.identity.name
+                operation.resource,
+                operation.remote_node.as_ref().unwrap_or(&self.identity.name)
             );
             self.log.notice("pacemaker-controld", &text);
         }
         let postponed = operation.interval_ms > 0 && operation.start_delay_ms > POSTPONED_MS;
         let early = postponed.then(|| operation.clone());
-        let now = self.now.ms;
-        let call_id = self.executor.execute(now, self.now.wall_s, operation);
+        let Now { ms, wall_s, .. } = self.now;
+        let call_id = match operation.remote_node.clone() {
+            Some(node) => {
+                self.remotes.get_mut(&node).connection.execute(ms, wall_s, operation);
+                -1
+            }
+            None => self.executor.execute(ms, wall_s, operation),
+        };
         if let Some(operation) = early {
             let finish = Finish::new(FinishStatus::Done, operation.target_rc, "");
             self.send_to_dc(&self.record_of(&self.report(operation, call_id, finish)));
@@ -96,9 +115,9 @@ impl Pacemaker {
         let name = op.attr("operation").unwrap_or("monitor").to_string();
         let text = format!("Cannot execute {name} for {resource}: {reason}");
         self.log.error("pacemaker-controld", &text);
-        let operation = Operation { resource, ..without_agent_call(op, &name, 0) };
+        let operation = Operation { resource, ..self.without_agent_call(op, &name, 0) };
         let finish = Finish::new(FinishStatus::Error, 1, reason);
-        let call_id = self.executor.next_call();
+        let call_id = self.reserve_call_id(&operation);
         let report = self.report(operation, call_id, finish);
         if report.operation.resource.is_empty() || report.operation.agent.class.is_empty() {
             self.send_to_dc(&self.record_of(&report));
@@ -112,22 +131,29 @@ impl Pacemaker {
         let Some(resource) = op.child("primitive").and_then(|p| p.attr("id")) else { return };
         let name = meta("CRM_meta_operation").unwrap_or("monitor");
         let interval_ms = meta("CRM_meta_interval").and_then(|text| text.parse().ok()).unwrap_or(0);
-        let known = self.executor.cancel(self.now.wall_s, resource, &name.into(), interval_ms);
-        self.remove_entry(resource, &controller::history::operation_key(resource, name, interval_ms));
+        let (remote, Now { ms, wall_s, .. }) = (self.remote_target(op), self.now);
+        let known = match remote {
+            Some(node) => {
+                self.remotes.get_mut(node).connection.cancel(ms, wall_s, resource, &name.into(), interval_ms);
+                None
+            }
+            None => self.executor.cancel(wall_s, resource, &name.into(), interval_ms),
+        };
+        self.remove_entry(remote, resource, &controller::history::operation_key(resource, name, interval_ms));
         let call_id = known.map_or(-1, |(call_id, _)| call_id);
         self.send_to_dc(&Record { call_id, ..self.acknowledgement(op, name, interval_ms) });
     }
 
     fn delete(&mut self, op: Element<'_>) {
         let Some(resource) = op.child("primitive").and_then(|p| p.attr("id")) else { return };
-        self.forget_resource(resource);
+        self.forget_resource(self.remote_target(op), resource);
         self.send_to_dc(&self.acknowledgement(op, "delete", 0));
     }
 
     /// The successful result of an action that needs no agent.
     fn acknowledgement(&self, op: Element<'_>, name: &str, interval_ms: u64) -> Record {
         let finish = Finish::new(FinishStatus::Done, 0, "");
-        self.record_of(&self.report(without_agent_call(op, name, interval_ms), -1, finish))
+        self.record_of(&self.report(self.without_agent_call(op, name, interval_ms), -1, finish))
     }
 
     /// Sends a result that is not kept in the history to the DC, or to this node's controller if it asked itself.
@@ -136,8 +162,8 @@ impl Pacemaker {
             TransitionKey::parse(&record.transition_key).is_some_and(|key| key.uuid == self.config.uuid);
         let dc = if is_own { Some(self.identity.name.as_str()) } else { self.controller.dc_name() };
         let Some(dc) = dc.map(str::to_string) else { return };
-        let entry = record.to_xml(&self.identity.name, "send_direct_ack");
-        let state = self.wrap(&entry);
+        let entry = record.to_xml(self.node_of(record), "send_direct_ack");
+        let state = self.wrap(record.remote_node.as_deref(), &entry);
         let mut message = Document::new("create_request_adv");
         let root = message.root();
         for (name, value) in [
@@ -159,25 +185,14 @@ impl Pacemaker {
     }
 
     /// `<node_state><lrm><lrm_resources>` around an `<lrm_resource>`.
-    fn wrap(&self, resource: &Document) -> Document {
-        let (mut state, resources) = self.empty_state();
-        state.import(resources, resource, resource.root());
-        state
+    fn wrap(&self, remote: Option<&str>, resource: &Document) -> Document {
+        let mut state = self.state_update(remote);
+        state.add(resource.root_element());
+        state.into_document()
     }
 
-    /// An empty node state, and the element to add resources to.
-    pub(crate) fn empty_state(&self) -> (Document, NodeId) {
-        let mut state = Document::new("node_state");
-        let root = state.root();
-        let id = self.identity.id.to_string();
-        for (name, value) in
-            [("id", id.as_str()), ("uname", &self.identity.name), ("crm-debug-origin", "do_update_resource")]
-        {
-            state.set_attr(root, name, value);
-        }
-        let lrm = state.append_with(root, "lrm", &[("id", &id)]);
-        let resources = state.append(lrm, "lrm_resources");
-        (state, resources)
+    fn node_of<'a>(&'a self, record: &'a Record) -> &'a str {
+        record.remote_node.as_ref().unwrap_or(&self.identity.name)
     }
 
     pub(crate) fn executor_output(&mut self, output: Wish) {
@@ -185,10 +200,13 @@ impl Pacemaker {
             Wish::Run { call_id, operation } => {
                 if operation.agent.class == "stonith" {
                     self.operate_device(call_id, &operation);
+                } else if operation.agent.is_remote_connection() {
+                    self.operate_connection(call_id, &operation);
                 } else {
                     self.outputs.push_back(Output::Run { call_id, operation });
                 }
             }
+            Wish::Kill { call_id, why } if self.give_up_connection(call_id, why) => {}
             Wish::Kill { call_id, why } => {
                 if why == Kill::TooLong {
                     let text = format!("Operation {call_id} timed out: killing its agent");
@@ -199,13 +217,14 @@ impl Pacemaker {
                 }
             }
             Wish::Report(report) => self.record(&report),
-            Wish::Cancelled(report) => self.alert_result(&self.record_of(&report)),
+            Wish::Cancelled(report) => self.alert_cancellation(&report),
         }
     }
 
     /// Records a result in the local history and the CIB, or sends it directly to the DC.
-    fn record(&mut self, report: &Report) {
-        if report.operation.task == Task::MetaData {
+    pub(crate) fn record(&mut self, report: &Report) {
+        let is_local = report.operation.remote_node.is_none();
+        if report.operation.task == Task::MetaData && is_local {
             for operation in self.described.answered(report) {
                 self.execute(operation);
             }
@@ -213,7 +232,8 @@ impl Pacemaker {
         }
         let record = self.record_of(report);
         // The location of a fence device does not matter, and a probe that found nothing changes nothing.
-        if report.operation.agent.class != "stonith"
+        if is_local
+            && report.operation.agent.class != "stonith"
             && (!is_probe(&report.operation)
                 || matches!(OcfExit(record.rc), OcfExit::OK | OcfExit::RUNNING_PROMOTED))
         {
@@ -226,7 +246,13 @@ impl Pacemaker {
             &report.operation,
             record.status == OpStatus::Done && matches!(record.rc, 0 | 7 | 8),
         );
-        if record.status == OpStatus::Done {
+        if report.operation.agent.is_remote_connection() && record.interval_ms > 0 && record.is_failure() {
+            self.connection_failed(&record.resource);
+        }
+        if is_local && record.interval_ms > 0 && !report.cancelled && record.is_failure() {
+            self.container_failed(&record.resource);
+        }
+        if is_local && record.status == OpStatus::Done {
             self.floating.note(&report.operation, record.rc);
         }
         if report.finish.is_some() && !report.cancelled {
@@ -264,14 +290,19 @@ impl Pacemaker {
             record.operation.as_str(),
             record.interval_ms,
         );
-        let entry = self.history.entry(&record.resource, &key);
+        let remote = record.remote_node.as_deref();
+        let entry = self.resources_of(remote).history.entry(&record.resource, &key);
         if entry.is_some_and(|entry| status_of(entry) == Some(OpStatus::Pending)) {
-            self.remove_entry(&record.resource, &key);
+            self.remove_entry(remote, &record.resource, &key);
         }
     }
 
+    pub(crate) fn alert_cancellation(&mut self, report: &Report) {
+        self.alert_result(&self.record_of(report));
+    }
+
     fn alert_result(&mut self, record: &Record) {
-        if let Some(event) = Event::operation(&self.identity.name, record) {
+        if let Some(event) = Event::operation(self.node_of(record), record) {
             self.alert(&event);
         }
     }
@@ -290,80 +321,126 @@ impl Pacemaker {
             "Result of {} operation for {resource} on {}: {result}{reason} | call={call_id} \
              key={resource}_{operation}_{interval_ms} rc={rc} exec-time={exec_ms}ms",
             readable(operation.as_str(), *interval_ms),
-            self.identity.name,
+            self.node_of(record),
         );
         self.log.line("pacemaker-controld", level, &text);
     }
 
     fn write_record(&mut self, record: &Record, origin: &str) {
-        let mut entry = record.to_xml(&self.identity.name, origin);
-        self.locks.write(record, &mut entry);
-        self.add_result(&entry);
-        self.history.keep(entry);
+        let (remote, mut entry) =
+            (record.remote_node.as_deref(), record.to_xml(self.node_of(record), origin));
+        self.resources_of(remote).locks.write(record, &mut entry);
+        self.add_result(remote, &entry);
+        self.resources_of(remote).history.keep(entry);
     }
 
     /// Cancels a resource's recurring operations and forgets its history and start parameters. An orphan that may still
     /// run keeps the parameters, and is probed with them.
-    pub(crate) fn forget_resource(&mut self, resource: &str) {
-        self.executor.forget(self.now.wall_s, resource);
-        if self.started.get(resource).is_some() && is_configured(&self.cib, resource) {
-            self.forget_start(resource);
+    pub(crate) fn forget_resource(&mut self, remote: Option<&str>, resource: &str) {
+        match remote {
+            Some(node) => {
+                self.remotes.get_mut(node).connection.forget(self.now.ms, self.now.wall_s, resource)
+            }
+            None => self.executor.forget(self.now.wall_s, resource),
         }
-        self.forget_history(resource);
+        if self.resources_of(remote).started.get(resource).is_some() && is_configured(&self.cib, resource) {
+            self.forget_start(remote, resource);
+        }
+        self.forget_history(remote, resource);
         self.orphans_probed = None;
     }
 
     /// Removes all results of a resource, here and in the CIB.
-    pub(crate) fn forget_history(&mut self, resource: &str) {
-        self.history.remove(resource);
-        let xpath = format!("//node_state[@uname='{}']//lrm_resource[@id='{resource}']", self.identity.name);
+    pub(crate) fn forget_history(&mut self, remote: Option<&str>, resource: &str) {
+        self.resources_of(remote).history.remove(resource);
+        let xpath = format!(
+            "//node_state[@uname='{}']//lrm_resource[@id='{resource}']",
+            remote.unwrap_or(&self.identity.name)
+        );
         self.write_cib(CibOperation::Delete, &xpath, options::XPATH | options::QUORUM_OVERRIDE, None);
     }
 
-    pub(crate) fn remove_entry(&mut self, resource: &str, key: &str) {
-        self.history.remove_entry(resource, key);
+    pub(crate) fn remove_entry(&mut self, remote: Option<&str>, resource: &str, key: &str) {
+        self.resources_of(remote).history.remove_entry(resource, key);
         let xpath = format!(
             "//node_state[@uname='{}']//lrm_resource[@id='{resource}']/lrm_rsc_op[@id='{key}']",
-            self.identity.name
+            remote.unwrap_or(&self.identity.name)
         );
         self.write_cib(CibOperation::Delete, &xpath, options::XPATH | options::QUORUM_OVERRIDE, None);
     }
 
     /// Writes the result of a monitor that never ran, as a failure.
     pub(crate) fn pretend_failure(&mut self, op: Element<'_>) {
-        let call_id = self.executor.next_call();
-        // An upstream DC counts the failure only if its transition number is -1.
-        let transition_key = format!("{call_id}:-1:0:{NO_DC}");
-        let operation = Operation { transition_key, target_rc: 0, ..without_agent_call(op, "asyncmon", 0) };
-        if operation.resource.is_empty() {
-            return;
+        let operation = self.without_agent_call(op, "asyncmon", 0);
+        if !operation.resource.is_empty() {
+            self.record_unrequested(
+                operation,
+                Finish::new(FinishStatus::Done, 1, "Simulated failure"),
+                "fail_lrm_resource",
+            );
         }
-        let finish = Finish::new(FinishStatus::Done, 1, "Simulated failure");
+    }
+
+    /// Writes that the connection to a remote node is stopped, although no transition has asked for that.
+    pub(crate) fn record_connection_stop(&mut self, node: &str) {
+        let operation = Operation::without_agent_call(node, Agent::remote_connection(), Task::Stop);
+        self.record_unrequested(operation, Finish::new(FinishStatus::Done, 0, ""), "do_update_resource");
+    }
+
+    /// Writes the failure of a connection again.
+    pub(crate) fn record_connection_failure(&mut self, node: &str, reason: &str) {
+        let operation = Operation::without_agent_call(node, Agent::remote_connection(), "asyncmon".into());
+        self.record_unrequested(operation, Finish::new(FinishStatus::Done, 1, reason), "fail_lrm_resource");
+    }
+
+    fn record_unrequested(&mut self, operation: Operation, finish: Finish, origin: &str) {
+        let call_id = self.reserve_call_id(&operation);
+        // An upstream DC counts a failure only if its transition number is -1.
+        let operation =
+            Operation { transition_key: format!("{call_id}:-1:0:{NO_DC}"), target_rc: 0, ..operation };
         let record = self.record_of(&self.report(operation, call_id, finish));
         self.alert_result(&record);
-        self.write_record(&record, "fail_lrm_resource");
+        self.write_record(&record, origin);
+    }
+
+    /// A call id for a result that no agent has produced.
+    fn reserve_call_id(&mut self, operation: &Operation) -> i32 {
+        match &operation.remote_node {
+            Some(node) => self.remotes.get_mut(node).connection.reserve_call_id(&operation.resource),
+            None => self.executor.next_call(),
+        }
+    }
+
+    /// An operation on the resource of a request, for a result that does not come from its agent.
+    fn without_agent_call(&self, op: Element<'_>, name: &str, interval_ms: u64) -> Operation {
+        let primitive = op.child("primitive");
+        let attr = |name: &str| primitive.and_then(|p| p.attr(name));
+        let text = |name: &str| attr(name).unwrap_or_default().to_string();
+        let agent = Agent {
+            class: text("class"),
+            provider: attr("provider").map(str::to_string),
+            kind: text("type"),
+        };
+        let transition_key = op.attr("transition-key").unwrap_or("").to_string();
+        Operation {
+            interval_ms,
+            target_rc: TransitionKey::parse(&transition_key).map_or(0, |key| key.target_rc),
+            transition_key,
+            remote_node: self.remote_target(op).map(str::to_string),
+            ..Operation::without_agent_call(&text("id"), agent, name.into())
+        }
     }
 
     /// The result of an operation that ran no agent.
     fn report(&self, operation: Operation, call_id: i32, finish: Finish) -> Report {
-        Report {
-            operation,
-            call_id,
-            finish: Some(finish),
-            timed_out: false,
-            cancelled: false,
-            last_rc_change_s: self.now.wall_s,
-            exec_ms: 0,
-            queue_ms: 0,
-        }
+        Report::ended(operation, call_id, self.now.wall_s, finish)
     }
 
     fn record_of(&self, report: &Report) -> Record {
         let operation = &report.operation;
         let pending = Record::pending(operation, self.described.digests(operation), report.last_rc_change_s);
         let pending = Record { exec_ms: report.exec_ms, queue_ms: report.queue_ms, ..pending };
-        let Some(finish) = &report.finish else { return pending };
-        let (status, rc, exit_reason) = outcome(report, finish);
+        let Some((status, rc, exit_reason)) = report.outcome() else { return pending };
         Record { call_id: report.call_id, status, rc, exit_reason, ..pending }
     }
 }
@@ -375,43 +452,4 @@ pub(crate) fn is_probe(operation: &Operation) -> bool {
 /// The human-readable name of an operation.
 fn readable(name: &str, interval_ms: u64) -> &str {
     if name == "monitor" && interval_ms == 0 { "probe" } else { name }
-}
-
-/// An operation on the resource of a request, for a result that does not come from its agent.
-fn without_agent_call(op: Element<'_>, name: &str, interval_ms: u64) -> Operation {
-    let primitive = op.child("primitive");
-    let attr = |name: &str| primitive.and_then(|p| p.attr(name)).map(str::to_string);
-    let transition_key = op.attr("transition-key").unwrap_or("").to_string();
-    Operation {
-        resource: attr("id").unwrap_or_default(),
-        agent: Agent {
-            class: attr("class").unwrap_or_default(),
-            provider: attr("provider"),
-            kind: attr("type").unwrap_or_default(),
-        },
-        task: name.into(),
-        interval_ms,
-        timeout_ms: 0,
-        start_delay_ms: 0,
-        parameters: Vec::new(),
-        target_rc: TransitionKey::parse(&transition_key).map_or(0, |key| key.target_rc),
-        transition_key,
-        is_instant: true,
-    }
-}
-
-fn outcome(report: &Report, finish: &Finish) -> (OpStatus, i32, String) {
-    if report.timed_out {
-        let Operation { agent, timeout_ms, .. } = &report.operation;
-        let kind = if agent.class == "stonith" { "Fence" } else { "Resource" };
-        let timeout = cib_model::text::readable_interval(u32::try_from(*timeout_ms).unwrap_or(u32::MAX));
-        return (OpStatus::Timeout, 1, format!("{kind} agent did not complete within {timeout}"));
-    }
-    let status = match finish.status {
-        _ if report.cancelled => OpStatus::Cancelled,
-        FinishStatus::Done => OpStatus::Done,
-        FinishStatus::Error => OpStatus::Error,
-        FinishStatus::NotInstalled => OpStatus::NotInstalled,
-    };
-    (status, finish.rc, finish.exit_reason.clone())
 }

@@ -55,7 +55,9 @@ impl MetadataCache {
 
     /// Decides whether an operation can run now.
     pub fn admit(&mut self, operation: Operation) -> Admission {
-        let same = |(_, waiting): &((String, String), Operation)| waiting.resource == operation.resource;
+        let same = |(_, waiting): &((String, String), Operation)| {
+            waiting.resource == operation.resource && waiting.remote_node == operation.remote_node
+        };
         // Operations on one resource stay in order.
         if let Some((key, _)) = self.waiting.iter().find(|waiting| same(waiting)) {
             let key = key.clone();
@@ -66,6 +68,10 @@ impl MetadataCache {
             return Admission::Run(operation);
         }
         let key = key(&operation.agent);
+        if operation.agent.is_remote_connection() {
+            self.own.entry(key).or_insert_with(|| Some(Metadata::of_remote_connection()));
+            return Admission::Run(operation);
+        }
         if let Some(agents) = self.agents.filter(|agents| (agents.is_instant)(&operation)) {
             let own = || (agents.metadata)(&operation.agent).as_deref().and_then(Metadata::read);
             self.own.entry(key).or_insert_with(own);
@@ -101,6 +107,7 @@ impl MetadataCache {
             transition_key: String::new(),
             target_rc: 0,
             is_instant: false,
+            remote_node: None,
         };
         self.asked.insert(key, stamp);
         vec![question]
@@ -126,7 +133,9 @@ impl MetadataCache {
 
     fn metadata_of(&self, operation: &Operation) -> Option<&Metadata> {
         let key = key(&operation.agent);
-        let metadata = match self.agents.is_some_and(|agents| (agents.is_instant)(operation)) {
+        let metadata = match operation.agent.is_remote_connection()
+            || self.agents.is_some_and(|agents| (agents.is_instant)(operation))
+        {
             true => self.own.get(&key).and_then(Option::as_ref),
             false => self.known.get(&key).and_then(|known| known.metadata.as_ref()),
         };

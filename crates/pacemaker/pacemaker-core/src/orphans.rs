@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use executor::Operation;
-use xml::Document;
+use xml::{Document, Element};
 
 use crate::core::Pacemaker;
 
@@ -17,7 +17,14 @@ pub(crate) fn is_configured(cib: &Document, resource: &str) -> bool {
     let id = resource.split(':').next().unwrap_or(resource);
     cib.root_element()
         .path(&["configuration", "resources"])
-        .is_some_and(|resources| resources.find_id(id).is_some())
+        .is_some_and(|resources| resources.find_id(id).is_some() || is_in_bundle(resources, id))
+}
+
+/// Whether a resource is a container or an address that the scheduler creates for a bundle.
+fn is_in_bundle(resources: Element<'_>, id: &str) -> bool {
+    let bundles = resources.children_named("bundle").filter_map(|bundle| bundle.attr("id"));
+    let mut parts = bundles.filter_map(|bundle| id.strip_prefix(bundle));
+    parts.any(|part| ["-podman-", "-docker-", "-rkt-", "-ip-"].iter().any(|kind| part.starts_with(kind)))
 }
 
 impl Pacemaker {
@@ -33,8 +40,13 @@ impl Pacemaker {
             return;
         }
         self.orphans_probed = Some(version.clone());
-        let unknown: Vec<&str> =
-            self.started.resources().map(|(id, _)| id).filter(|id| !self.history.contains(id)).collect();
+        let unknown: Vec<&str> = self
+            .local
+            .started
+            .resources()
+            .map(|(id, _)| id)
+            .filter(|id| !self.local.history.contains(id))
+            .collect();
         if unknown.is_empty() {
             return;
         }
@@ -44,7 +56,10 @@ impl Pacemaker {
             .flat_map(|all| all.descendants())
             .filter_map(|rsc| rsc.attr("id"))
             .collect();
-        let is_orphan = |id: &str| !configured.contains(id.split(':').next().unwrap_or(id));
+        let is_orphan = |id: &str| {
+            !configured.contains(id.split(':').next().unwrap_or(id))
+                && !resources.is_some_and(|all| is_in_bundle(all, id))
+        };
         // Probing again immediately would give the same result and loop forever.
         let is_unclear = |id: &str| self.unresolved_orphans.get(id) == Some(&version);
         let strays = unknown.into_iter().filter(|id| is_orphan(id) && !is_unclear(id));
@@ -66,7 +81,7 @@ impl Pacemaker {
     }
 
     fn look_at(&mut self, resource: &str) {
-        let Some(start) = self.started.get(resource) else { return };
+        let Some(start) = self.local.started.get(resource) else { return };
         let mut parameters = start.parameters.clone();
         parameters.push(("crm_feature_set".into(), base::CRM_FEATURE_SET.into()));
         self.order(Operation {
@@ -80,6 +95,7 @@ impl Pacemaker {
             transition_key: UNSCHEDULED_PROBE_KEY.into(),
             target_rc: 7,
             is_instant: false,
+            remote_node: None,
         });
     }
 }

@@ -110,6 +110,17 @@ pub enum Output {
     KillFenceAgent(u64),
     /// Check whether a watchdog daemon is running; answer with [`Input::Watchdog`](crate::Input::Watchdog).
     CheckWatchdog,
+    /// Connect to a remote node; answer with [`Input::Link`](crate::Input::Link).
+    Dial {
+        link: u64,
+        server: String,
+        port: u16,
+    },
+    SendRemote {
+        link: u64,
+        text: String,
+    },
+    CloseLink(u64),
     /// Run an alert agent; `number` is this node's alert sequence number.
     Alert {
         alert: Alert,

@@ -1,10 +1,10 @@
-//! Batches local operation results into CIB updates.
+//! Batches operation results, and the states of remote nodes, into CIB updates.
 //!
 //! Every node processes the whole CIB for each update. With one update per result, a transition's duration would be
 //! quadratic in the number of resources. So only one update is in flight at a time, and results that arrive meanwhile go
 //! into the next: batches grow with the load. A lone result is written in the same loop iteration, without delay.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use base::OpStatus;
 use cib::{Operation, options};
@@ -24,7 +24,10 @@ const OPERATIONS_MAX: usize = 500;
 /// Results that have not been written yet.
 #[derive(Debug, Default)]
 pub(crate) struct Results {
-    batch: Option<Batch>,
+    /// By the name of the remote node; this node has the empty name.
+    batch: BTreeMap<String, StateUpdate>,
+    /// XPaths that are deleted before the batch is written.
+    erasures: Vec<String>,
     /// History entries for which the batch holds a final result.
     ended: BTreeSet<String>,
     operations: usize,
@@ -33,20 +36,56 @@ pub(crate) struct Results {
     sent_ms: u64,
 }
 
-/// This node's `<node_state>` with the new results.
+/// A `<node_state>` with new results.
 #[derive(Debug)]
-struct Batch {
+pub(crate) struct StateUpdate {
     state: Document,
     /// `<lrm_resources>`, and what is in it.
-    place: NodeId,
+    place: Option<NodeId>,
     resources: HashMap<String, NodeId>,
+}
+
+impl StateUpdate {
+    fn new(id: &str, name: &str) -> StateUpdate {
+        let mut state = Document::new("node_state");
+        for (name, value) in [("id", id), ("uname", name), ("crm-debug-origin", "do_update_resource")] {
+            state.set_attr(state.root(), name, value);
+        }
+        StateUpdate { state, place: None, resources: HashMap::new() }
+    }
+
+    fn of_remote_node(node: &str) -> StateUpdate {
+        let mut update = StateUpdate::new(node, node);
+        update.state.set_attr(update.state.root(), "remote_node", "true");
+        update
+    }
+
+    /// Adds an `<lrm_resource>`.
+    pub fn add(&mut self, entry: Element<'_>) {
+        let StateUpdate { state, place, resources } = self;
+        let place = *place.get_or_insert_with(|| {
+            let id = state.attr(state.root(), "id").unwrap_or_default().to_string();
+            let lrm = state.append_with(state.root(), "lrm", &[("id", &id)]);
+            state.append(lrm, "lrm_resources")
+        });
+        let id = entry.attr("id").unwrap_or_default();
+        match resources.get(id) {
+            Some(known) => cib::merge(state, *known, entry),
+            None => {
+                resources.insert(id.to_string(), state.import(place, entry.document(), entry.id()));
+            }
+        }
+    }
+
+    pub fn into_document(self) -> Document {
+        self.state
+    }
 }
 
 impl Results {
     /// The deadline for writing the batch, in ms.
     pub fn poll_timeout(&self) -> Option<u64> {
-        (self.batch.is_some() && self.in_flight > 0)
-            .then_some(self.sent_ms.saturating_add(IN_FLIGHT_TIMEOUT_MS))
+        (!self.is_empty() && self.in_flight > 0).then_some(self.sent_ms.saturating_add(IN_FLIGHT_TIMEOUT_MS))
     }
 
     /// Records that one of our updates was applied or rejected.
@@ -59,13 +98,25 @@ impl Results {
         self.in_flight = 0;
     }
 
+    fn is_empty(&self) -> bool {
+        self.batch.is_empty() && self.erasures.is_empty()
+    }
+
     fn is_due(&self, now_ms: u64) -> bool {
-        self.batch.is_some() && self.poll_timeout().is_none_or(|at| at <= now_ms)
+        !self.is_empty() && self.poll_timeout().is_none_or(|at| at <= now_ms)
     }
 
     /// Takes the batch for sending.
     fn take(&mut self, now_ms: u64) -> Option<Document> {
-        let Batch { state, .. } = self.batch.take()?;
+        let mut states = std::mem::take(&mut self.batch).into_values().map(StateUpdate::into_document);
+        let mut state = states.next()?;
+        if states.len() > 0 {
+            let mut status = Document::new("status");
+            for state in std::iter::once(state).chain(states) {
+                status.import(status.root(), &state, state.root());
+            }
+            state = status;
+        }
         self.ended.clear();
         (self.operations, self.sent_ms) = (0, now_ms);
         self.in_flight = self.in_flight.saturating_add(1);
@@ -74,47 +125,66 @@ impl Results {
 
     /// Adds an `<lrm_resource>` if there is room; `empty` is the node's state without any. A final result keeps its history
     /// entry until it has been sent to the DC, because the next operation with the same entry would overwrite it.
-    fn add(&mut self, entry: &Document, empty: impl FnOnce() -> (Document, NodeId)) -> bool {
+    fn add(&mut self, node: &str, entry: &Document, empty: impl FnOnce() -> StateUpdate) -> bool {
         let entry = entry.root_element();
-        let hides = |op: Element<'_>| place_of(op).is_some_and(|place| self.ended.contains(&place));
+        let hides = |op: Element<'_>| place_of(node, op).is_some_and(|place| self.ended.contains(&place));
         if self.operations >= OPERATIONS_MAX || entry.children().any(hides) {
             return false;
         }
         for op in entry.children() {
             self.operations += 1;
             if status_of(op) != Some(OpStatus::Pending) {
-                self.ended.extend(place_of(op));
+                self.ended.extend(place_of(node, op));
             }
         }
-        let Batch { state, place, resources } = self.batch.get_or_insert_with(|| {
-            let (state, place) = empty();
-            Batch { state, place, resources: HashMap::new() }
-        });
-        let id = entry.attr("id").unwrap_or_default();
-        match resources.get(id) {
-            Some(known) => cib::merge(state, *known, entry),
-            None => {
-                resources.insert(id.to_string(), state.import(*place, entry.document(), entry.id()));
-            }
-        }
+        self.batch.entry(node.to_string()).or_insert_with(empty).add(entry);
         true
+    }
+
+    /// Sets attributes of a remote node's `<node_state>`.
+    pub fn set_state(&mut self, node: &str, attributes: &[(&str, &str)]) {
+        let state = &mut self
+            .batch
+            .entry(node.to_string())
+            .or_insert_with(|| StateUpdate::of_remote_node(node))
+            .state;
+        attributes.iter().for_each(|(name, value)| state.set_attr(state.root(), name, value));
+    }
+
+    pub fn erase(&mut self, xpath: String) {
+        self.erasures.push(xpath);
+    }
+
+    /// Deletes a remote node's history at this XPath, and its results in the batch.
+    pub fn erase_history(&mut self, node: &str, xpath: String) {
+        self.batch.remove(node);
+        self.erase(xpath);
     }
 }
 
-/// Resource and name of an entry of the history.
-fn place_of(op: Element<'_>) -> Option<String> {
-    Some(format!("{} {}", op.parent()?.attr("id")?, op.attr("id")?))
+/// Node, resource and name of an entry of the history.
+fn place_of(node: &str, op: Element<'_>) -> Option<String> {
+    Some(format!("{node} {} {}", op.parent()?.attr("id")?, op.attr("id")?))
 }
 
 impl Pacemaker {
+    /// An update without results for a remote node, or else for this one.
+    pub(crate) fn state_update(&self, remote: Option<&str>) -> StateUpdate {
+        remote.map_or_else(
+            || StateUpdate::new(&self.identity.id.to_string(), &self.identity.name),
+            StateUpdate::of_remote_node,
+        )
+    }
+
     /// Takes an `<lrm_resource>` with new results; [`Pacemaker::write_results`] writes it.
-    pub(crate) fn add_result(&mut self, entry: &Document) {
+    pub(crate) fn add_result(&mut self, remote: Option<&str>, entry: &Document) {
+        let node = remote.unwrap_or("");
         let mut results = std::mem::take(&mut self.results);
-        if !results.add(entry, || self.empty_state()) {
+        if !results.add(node, entry, || self.state_update(remote)) {
             self.results = results;
             self.write_results();
             results = std::mem::take(&mut self.results);
-            results.add(entry, || self.empty_state());
+            results.add(node, entry, || self.state_update(remote));
         }
         self.results = results;
     }
@@ -139,9 +209,16 @@ impl Pacemaker {
 
     /// Writes the batched results immediately.
     pub(crate) fn write_results(&mut self) {
-        let Some(state) = self.results.take(self.now.ms) else { return };
-        let bits = options::CAN_CREATE | options::QUORUM_OVERRIDE;
-        self.internal_cib(CALL, Operation::Modify, Some("status"), bits, Some(&state));
+        // Both are taken first, because sending any change writes the batch.
+        let (erasures, state) = (std::mem::take(&mut self.results.erasures), self.results.take(self.now.ms));
+        if !erasures.is_empty() {
+            let bits = options::XPATH | options::MULTIPLE | options::QUORUM_OVERRIDE;
+            self.write_cib(Operation::Delete, &erasures.join("|"), bits, None);
+        }
+        if let Some(state) = state {
+            let bits = options::CAN_CREATE | options::QUORUM_OVERRIDE;
+            self.internal_cib(CALL, Operation::Modify, Some("status"), bits, Some(&state));
+        }
     }
 }
 
@@ -154,11 +231,7 @@ mod tests {
         let text = format!(
             "<lrm_resource id='{resource}'><lrm_rsc_op id='{entry}' operation='start' op-status='{status}'/></lrm_resource>"
         );
-        results.add(&Document::parse(&text).unwrap(), || {
-            let state = Document::new("node_state");
-            let root = state.root();
-            (state, root)
-        })
+        results.add("", &Document::parse(&text).unwrap(), || StateUpdate::new("1", "n1"))
     }
 
     #[test]
@@ -168,8 +241,9 @@ mod tests {
             assert!(add(&mut results, &format!("r{number}"), "last_0", "0"));
         }
         assert!(!add(&mut results, "more", "last_0", "0"), "a change has an end");
-        let state = results.batch.unwrap().state;
-        assert_eq!(state.root_element().children().count(), OPERATIONS_MAX);
+        let state = results.take(0).unwrap();
+        let resources = state.root_element().path(&["lrm", "lrm_resources"]).unwrap();
+        assert_eq!(resources.children().count(), OPERATIONS_MAX);
     }
 
     /// Work is measured in updates: each makes every node process the whole CIB.
@@ -205,9 +279,9 @@ mod tests {
         assert!(!add(&mut results, "a", "last_0", "-1"), "the next one must wait");
         assert!(add(&mut results, "a", "monitor_5000", "0"));
         assert!(add(&mut results, "b", "last_0", "0"));
-        let state = results.batch.unwrap().state;
-        let resources: Vec<usize> =
-            state.root_element().children().map(|all| all.children().count()).collect();
+        let state = results.take(0).unwrap();
+        let resources = state.root_element().path(&["lrm", "lrm_resources"]).unwrap();
+        let resources: Vec<usize> = resources.children().map(|all| all.children().count()).collect();
         assert_eq!(resources, [2, 1]);
     }
 }

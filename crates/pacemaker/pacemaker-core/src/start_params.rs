@@ -99,23 +99,32 @@ impl Started {
 
 impl Pacemaker {
     pub(crate) fn remember_start(&mut self, operation: &Operation, source: Source) {
-        if let Some(start) = self.started.remember(operation, source) {
+        // A connection ends with the daemon, and its stop needs no parameters.
+        if operation.agent.is_remote_connection() {
+            return;
+        }
+        let remote = operation.remote_node.as_deref();
+        if let Some(start) =
+            self.resources_of(remote).started.remember(operation, source).filter(|_| remote.is_none())
+        {
             let resource = operation.resource.clone();
             self.outputs.push_back(Output::Remember { resource, start: Some(start) });
         }
     }
 
-    pub(crate) fn forget_start(&mut self, resource: &str) {
-        if self.started.forget(resource) {
+    pub(crate) fn forget_start(&mut self, remote: Option<&str>, resource: &str) {
+        if self.resources_of(remote).started.forget(resource) && remote.is_none() {
             self.outputs.push_back(Output::Remember { resource: resource.to_string(), start: None });
         }
     }
 
     /// Updates the record after an operation. `rc` is `None` if the agent gave no result.
     pub(crate) fn note_running(&mut self, operation: &Operation, rc: Option<OcfExit>) {
-        let resource = &operation.resource;
+        let (resource, remote) = (&operation.resource, operation.remote_node.as_deref());
+        let is_stale =
+            self.resources_of(remote).started.get(resource).is_some_and(|start| !start.is_in(operation));
         match (operation.task.as_str(), rc) {
-            ("stop", Some(OcfExit::OK)) => self.forget_start(resource),
+            ("stop", Some(OcfExit::OK)) => self.forget_start(remote, resource),
             ("start" | "migrate_from" | "reload" | "reload-agent", Some(OcfExit::OK)) => {
                 self.remember_start(operation, Source::Start);
             }
@@ -123,11 +132,9 @@ impl Pacemaker {
             (_, Some(OcfExit::OK | OcfExit::RUNNING_PROMOTED)) => {
                 self.remember_start(operation, Source::Probe)
             }
-            (_, Some(OcfExit::NOT_RUNNING)) => self.forget_start(resource),
+            (_, Some(OcfExit::NOT_RUNNING)) => self.forget_start(remote, resource),
             // A record from before a restart of the daemon must not outrank a parameter that was corrected since.
-            _ if self.started.get(resource).is_some_and(|start| !start.is_in(operation)) => {
-                self.forget_start(resource)
-            }
+            _ if is_stale => self.forget_start(remote, resource),
             _ => {}
         }
     }

@@ -1,5 +1,7 @@
 //! Frames around XML: upstream's headers for messages between nodes (592 bytes over CPG) and for messages to local clients
-//! (40 bytes over IPC).
+//! (40 bytes over IPC). [`stream`] has the frames on TCP connections.
+
+pub mod stream;
 
 use std::io::{Read, Write};
 
@@ -30,8 +32,8 @@ const FLAG_COMPRESSED: u32 = 0x1;
 pub enum FrameError {
     #[error("the message is truncated")]
     Short,
-    #[error("the decompressed message exceeds {MAX_TEXT_BYTES} bytes")]
-    TooLarge,
+    #[error("the decompressed message exceeds {0} bytes")]
+    TooLarge(usize),
     #[error("the message cannot be decompressed")]
     Compression,
     #[error("unknown protocol version {0}")]
@@ -112,7 +114,7 @@ impl PeerMessage {
             text_of(plain)?
         } else {
             let packed = body.get(..at(588)? as usize).ok_or(FrameError::Short)?;
-            text_of(&decompress(packed)?)?
+            text_of(&decompress(packed, MAX_TEXT_BYTES)?)?
         };
         Ok(PeerMessage {
             to_id: NodeId(at(32)?),
@@ -171,7 +173,7 @@ impl ClientMessage {
         }
         let text = match at(28)? as usize {
             0 => text_of(body.get(..at(24)? as usize).ok_or(FrameError::Short)?)?,
-            packed => text_of(&decompress(body.get(..packed).ok_or(FrameError::Short)?)?)?,
+            packed => text_of(&decompress(body.get(..packed).ok_or(FrameError::Short)?, MAX_TEXT_BYTES)?)?,
         };
         Ok(ClientMessage { id: at(0)? as i32, flags: at(32)?, text })
     }
@@ -184,11 +186,11 @@ fn compress(text: &[u8]) -> Option<Vec<u8>> {
     encoder.finish().ok()
 }
 
-fn decompress(packed: &[u8]) -> Result<Vec<u8>, FrameError> {
+fn decompress(packed: &[u8], limit: usize) -> Result<Vec<u8>, FrameError> {
     let mut text = Vec::new();
-    let read = BzDecoder::new(packed).take(MAX_TEXT_BYTES as u64 + 1).read_to_end(&mut text);
+    let read = BzDecoder::new(packed).take(limit as u64 + 1).read_to_end(&mut text);
     read.map_err(|_| FrameError::Compression)?;
-    if text.len() > MAX_TEXT_BYTES { Err(FrameError::TooLarge) } else { Ok(text) }
+    if text.len() > limit { Err(FrameError::TooLarge(limit)) } else { Ok(text) }
 }
 
 fn text_of(bytes: &[u8]) -> Result<String, FrameError> {

@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, VecDeque};
 
 use controller::alerts::{Alert, Event, Moment};
 use pacemaker_core::Level;
+use remote::server::AlertCall;
 use sys::accounts::{group_id, user_id};
 use sys::child::{Child, ChildExit, Spawn};
-use sys::poll::Interest;
+use sys::poll::{Interest, Poller};
 
-use crate::daemon::Daemon;
+use crate::log::Log;
 
 /// The first poller token for alert agents.
 pub(crate) const FIRST_TOKEN: u64 = 1 << 41;
@@ -19,15 +20,6 @@ const RUNNING_MAX: usize = 8;
 const WAITING_MAX: usize = 10_000;
 const SIGKILL: i32 = 9;
 
-/// A queued alert agent invocation.
-#[derive(Debug)]
-struct Call {
-    id: String,
-    path: String,
-    timeout_ms: u64,
-    environment: Vec<(String, String)>,
-}
-
 #[derive(Debug)]
 struct Running {
     child: Child,
@@ -36,50 +28,48 @@ struct Running {
 }
 
 /// The alerts of this node.
-#[derive(Debug, Default)]
 pub(crate) struct Alerts {
-    waiting: VecDeque<Call>,
+    log: Log,
+    waiting: VecDeque<AlertCall>,
     running: BTreeMap<u64, Running>,
     next_token: u64,
 }
 
+/// The call of an alert's agent for an event that happens now.
+pub(crate) fn call(alert: &Alert, event: &Event, number: u64) -> AlertCall {
+    let now = sys::clock::local_now();
+    let print = |format: &str| jiff::fmt::strtime::format(format, &now).ok();
+    let microseconds = now.timestamp().subsec_microsecond().unsigned_abs();
+    let moment = Moment { epoch_s: now.timestamp().as_second(), microseconds, print: &print };
+    AlertCall {
+        id: alert.id.clone(),
+        path: alert.path.clone(),
+        timeout_ms: alert.timeout_ms,
+        environment: alert.environment(event, number, base::PACEMAKER_VERSION, &moment),
+    }
+}
+
 impl Alerts {
+    pub fn new(log: Log) -> Alerts {
+        Alerts { log, waiting: VecDeque::new(), running: BTreeMap::new(), next_token: 0 }
+    }
+
     pub fn poll_timeout(&self) -> Option<u64> {
         self.running.values().map(|running| running.until_ms).min()
     }
 
-    /// Queues an alert for an event. Returns false if the queue is full.
-    fn note(&mut self, alert: &Alert, event: &Event, number: u64) -> bool {
+    /// Runs an alert agent as soon as there is room.
+    pub fn run(&mut self, poller: &Poller, call: AlertCall) {
         if self.waiting.len() >= WAITING_MAX {
-            return false;
+            return self.log.warning(LOG_NAME, "The alert queue is full: dropping alerts");
         }
-        let now = sys::clock::local_now();
-        let print = |format: &str| jiff::fmt::strtime::format(format, &now).ok();
-        let microseconds = now.timestamp().subsec_microsecond().unsigned_abs();
-        let moment = Moment { epoch_s: now.timestamp().as_second(), microseconds, print: &print };
-        self.waiting.push_back(Call {
-            id: alert.id.clone(),
-            path: alert.path.clone(),
-            timeout_ms: alert.timeout_ms,
-            environment: alert.environment(event, number, base::PACEMAKER_VERSION, &moment),
-        });
-        true
-    }
-}
-
-impl Daemon {
-    /// Runs an alert for an event.
-    pub(crate) fn alert(&mut self, alert: &Alert, event: &Event, number: u64) {
-        if !self.alerts.note(alert, event, number) {
-            let text = "The alert queue is full: dropping alerts";
-            self.log.warning(LOG_NAME, text);
-        }
-        self.run_alerts();
+        self.waiting.push_back(call);
+        self.start_waiting(poller);
     }
 
-    fn run_alerts(&mut self) {
-        while self.alerts.running.len() < RUNNING_MAX {
-            let Some(call) = self.alerts.waiting.pop_front() else { return };
+    fn start_waiting(&mut self, poller: &Poller) {
+        while self.running.len() < RUNNING_MAX {
+            let Some(call) = self.waiting.pop_front() else { return };
             let mut spawn = Spawn::new(&call.path).env("LC_ALL", "C");
             for (name, value) in call.environment {
                 spawn = spawn.env(name, value);
@@ -96,25 +86,25 @@ impl Daemon {
                     continue;
                 }
             };
-            let token = FIRST_TOKEN + self.alerts.next_token;
-            self.alerts.next_token += 1;
+            let token = FIRST_TOKEN + self.next_token;
+            self.next_token += 1;
             let fds = [Some(child.exit_fd()), child.stdout_fd(), child.stderr_fd()];
             for fd in fds.into_iter().flatten() {
-                let _ = self.poller.add(fd, token, Interest::READ);
+                let _ = poller.add(fd, token, Interest::READ);
             }
             let until_ms = sys::clock::monotonic_ms().saturating_add(call.timeout_ms);
-            self.alerts.running.insert(token, Running { child, id: call.id, until_ms });
+            self.running.insert(token, Running { child, id: call.id, until_ms });
         }
     }
 
     /// An alert agent has produced output or exited.
-    pub(crate) fn alert_ready(&mut self, token: u64) {
-        let Some(running) = self.alerts.running.get_mut(&token) else { return };
+    pub fn ready(&mut self, poller: &Poller, token: u64) {
+        let Some(running) = self.running.get_mut(&token) else { return };
         running.child.read_output();
         let Some(exit) = running.child.try_wait().ok().flatten() else { return };
-        let Some(mut running) = self.alerts.running.remove(&token) else { return };
+        let Some(mut running) = self.running.remove(&token) else { return };
         for fd in [Some(running.child.exit_fd()), running.child.stdout_fd(), running.child.stderr_fd()] {
-            let _ = fd.map(|fd| self.poller.remove(fd));
+            let _ = fd.map(|fd| poller.remove(fd));
         }
         running.child.read_output();
         let end = match exit {
@@ -129,12 +119,12 @@ impl Daemon {
         for line in String::from_utf8_lossy(running.child.stderr()).lines().take(MAX_LOGGED_LINES) {
             self.log.line(LOG_NAME, level, &format!("alert {} error output [ {line} ]", running.id));
         }
-        self.run_alerts();
+        self.start_waiting(poller);
     }
 
     /// Kills alert agents that have timed out.
-    pub(crate) fn alerts_timeout(&mut self, now_ms: u64) {
-        for running in self.alerts.running.values_mut().filter(|running| running.until_ms <= now_ms) {
+    pub fn handle_timeout(&mut self, now_ms: u64) {
+        for running in self.running.values_mut().filter(|running| running.until_ms <= now_ms) {
             self.log.notice(LOG_NAME, &format!("Alert {} timed out: killing its agent", running.id));
             let _ = running.child.signal_group(SIGKILL);
             running.until_ms = u64::MAX;

@@ -22,6 +22,18 @@ pub fn directory(path: &Path, mode: u32) -> io::Result<()> {
     give(&File::open(path)?, mode)
 }
 
+/// Creates a directory that belongs to root and that everyone may read.
+///
+/// # Errors
+/// Any I/O error.
+pub fn root_directory(path: &Path) -> io::Result<()> {
+    if path.is_dir() {
+        return Ok(());
+    }
+    fs::create_dir_all(path)?;
+    fs::set_permissions(path, Permissions::from_mode(0o755))
+}
+
 /// Opens a file for appending.
 ///
 /// # Errors

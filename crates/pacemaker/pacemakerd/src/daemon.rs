@@ -13,6 +13,7 @@ use controller::Age;
 use corosync_client::{Cfg, CfgEvent, Quorum, QuorumEvent};
 use pacemaker_core::recording::Origin;
 use pacemaker_core::{Group, Identity, Input, Level, Now, Output, Pacemaker, Request};
+use remote_transport::Links;
 use runner::{Runner, own_agents};
 use sys::accounts::groups_of;
 use sys::poll::{Interest, Poller, Ready};
@@ -22,6 +23,7 @@ use xml::Document;
 
 use crate::addresses::{Network, Vanished};
 use crate::alerts::Alerts;
+use crate::cib_server::CibServer;
 use crate::cpg::{GroupEvent, Member};
 use crate::endpoints::{Endpoints, SERVICES};
 use crate::event_store::{self, EventStore};
@@ -43,6 +45,8 @@ const TOKEN_POLICY: u64 = 3;
 const TOKEN_SAVED: u64 = 4;
 const TOKEN_ADDRESSES: u64 = 5;
 const TOKEN_CFG: u64 = 6;
+const TOKEN_REMOTE_NODES: u64 = 7;
+const TOKEN_REMOTE_CIB: u64 = 8;
 const TOKEN_GROUP: u64 = 10;
 const TOKEN_SERVICE: u64 = 30;
 const TOKEN_AGENT: u64 = 1_000;
@@ -78,6 +82,8 @@ pub struct Daemon {
     pub(crate) cfg: Cfg,
     pub(crate) bus: Vec<Member>,
     pub(crate) endpoints: Endpoints,
+    pub(crate) remote_links: Links,
+    pub(crate) cib_server: CibServer,
     pub(crate) manager: Pacemaker,
     /// The recording of the core's inputs, if enabled.
     recording: Option<Recording>,
@@ -124,17 +130,7 @@ impl Daemon {
         let identity = crate::node::identity(local_id)?;
         let settings = Arc::new(Settings::load());
         let log = Log::start(settings.clone(), &identity.name, verbose);
-        for name in settings.without_effect() {
-            log.warning(
-                "pacemakerd",
-                &format!("PCMK_{name} has no effect in Relevo; docs/reference/settings.md lists the supported variables"),
-            );
-        }
-        for (name, value, known) in settings.misunderstood() {
-            let text =
-                format!("Ignoring invalid PCMK_{name}={value} and using the default; expected {known}");
-            log.warning("pacemakerd", &text);
-        }
+        settings.warn_of_mistakes(&log, "pacemakerd");
         let poller = Poller::new()?;
         poller.add(&*signals, TOKEN_SIGNAL, Interest::READ)?;
         let uuid = random_uuid();
@@ -142,6 +138,9 @@ impl Daemon {
         for (index, (_, server)) in endpoints.servers().enumerate() {
             poller.add(server.fd(), TOKEN_SERVICE + index as u64, Interest::READ)?;
         }
+        let remote_links = Links::new(remote::MAX_REQUEST_BYTES)?;
+        poller.add(remote_links.fd(), TOKEN_REMOTE_NODES, Interest::READ)?;
+        let cib_server = CibServer::new(&poller, TOKEN_REMOTE_CIB, &settings, log.clone())?;
         let (saver, state) = Saver::open(&log)?;
         poller.add(saver.wake(), TOKEN_SAVED, Interest::READ)?;
         let watcher = Watcher::open().ok();
@@ -174,6 +173,9 @@ impl Daemon {
             identity,
             runner: Runner::new(TOKEN_AGENT, settings.for_agents("pacemaker-execd"), nodes),
             fence_agents: Agents::new(settings.for_agents("pacemaker-fenced")),
+            alerts: Alerts::new(log.clone()),
+            remote_links,
+            cib_server,
             settings,
             log,
             poller,
@@ -187,7 +189,7 @@ impl Daemon {
             saver,
             event_writer: EventStore::start(Path::new(event_store::DIRECTORY)),
             missed: Some(missed),
-            alerts: Alerts::default(),
+
             policy,
             load: LoadSampler::new(now.ms),
             watcher,
@@ -214,8 +216,7 @@ impl Daemon {
             self.bus.clear();
             crate::sbd::report_shutdown(&self.manager, self.endpoints, &self.log);
         }
-        // Give the log thread time to flush.
-        std::thread::sleep(Duration::from_millis(5));
+        self.log.settle();
         status
     }
 
@@ -262,6 +263,8 @@ impl Daemon {
             while self.write_collected() {
                 self.pump();
             }
+            self.remote_links.flush();
+            self.cib_server.links.flush();
             if let Some(status) = self.exit {
                 self.log.notice("pacemakerd", "Stopped");
                 return status;
@@ -301,7 +304,7 @@ impl Daemon {
         let now_ms = sys::clock::monotonic_ms();
         let due = |at: Option<u64>| at.is_some_and(|at| at <= now_ms);
         if due(self.alerts.poll_timeout()) {
-            self.alerts_timeout(now_ms);
+            self.alerts.handle_timeout(now_ms);
         }
         if due(self.orphan.as_ref().and_then(crate::reconnect::Reconnect::poll_timeout)) {
             self.try_reconnect(now_ms);
@@ -316,6 +319,7 @@ impl Daemon {
             self.exit = Some(self.exit_status());
         }
         self.check_network(now_ms);
+        self.cib_server.follow(self.manager.copy().root_element(), now_ms);
         self.short_timeouts.discard_events();
         self.handle_input(Input::Timeout);
         for index in 0..self.bus.len() {
@@ -335,6 +339,11 @@ impl Daemon {
             }
             TOKEN_QUORUM => self.quorum_events(),
             TOKEN_CFG => self.cfg_events(),
+            TOKEN_REMOTE_NODES => self.remote_events(),
+            TOKEN_REMOTE_CIB => {
+                let inputs = self.cib_server.dispatch(&self.poller, sys::clock::monotonic_ms());
+                self.client_inputs(inputs);
+            }
             TOKEN_POLICY => self.decisions(),
             TOKEN_ADDRESSES => self.note_address_changes(),
             TOKEN_SAVED => {
@@ -342,7 +351,7 @@ impl Daemon {
                     self.handle_input(Input::Saved { number, kept });
                 }
             }
-            token if token >= crate::alerts::FIRST_TOKEN => self.alert_ready(token),
+            token if token >= crate::alerts::FIRST_TOKEN => self.alerts.ready(&self.poller, token),
             token if token >= crate::fence::agents::TOKEN => {
                 if let Some((run, ended)) = self.fence_agents.ready(&self.poller, token) {
                     self.handle_input(Input::FenceAgentEnd { run, ended });
@@ -352,19 +361,24 @@ impl Daemon {
             token if token >= TOKEN_SERVICE => {
                 if let Some((service, _)) = SERVICES.get((token - TOKEN_SERVICE) as usize) {
                     self.endpoints.make_room(*service, self.manager.copy().text_bytes());
-                    for input in self.endpoints.dispatch(*service) {
-                        match input {
-                            // The request cannot be served without Corosync; the connection closes soon.
-                            Input::Request(_) if self.orphan.is_some() => {}
-                            Input::Request(request) => self.client_request(request),
-                            other => self.handle_input(other),
-                        }
-                    }
+                    let inputs = self.endpoints.dispatch(*service);
+                    self.client_inputs(inputs);
                 }
             }
             token => {
                 let index = (token - TOKEN_GROUP) as usize;
                 self.bus_events(index);
+            }
+        }
+    }
+
+    fn client_inputs(&mut self, inputs: Vec<Input>) {
+        for input in inputs {
+            match input {
+                // The request cannot be served without Corosync; the connection closes soon.
+                Input::Request(_) if self.orphan.is_some() => {}
+                Input::Request(request) => self.client_request(request),
+                other => self.handle_input(other),
             }
         }
     }

@@ -1,11 +1,13 @@
 //! The daemon's IPC endpoints.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use pacemaker_core::{Answer, DAEMON_USER, Input, Request, Service};
 use pacemaker_wire::{ClientMessage, FLAG_CLIENT_RESPONSE, FLAG_SERVER_EVENT};
 use qb::{ConnId, Server, ServerEvent, ServerOptions};
-use sys::accounts;
+use sys::{Errno, accounts};
 use xml::Document;
 
 /// Maximum message size that every client can send and receive, in bytes.
@@ -40,16 +42,38 @@ impl Endpoints {
     /// # Errors
     /// As [`Endpoints::open`].
     pub fn open_some(wanted: impl Fn(Service) -> bool) -> Result<Endpoints, qb::ServerError> {
+        Endpoints::bind(wanted, |_| None)
+    }
+
+    /// Opens the endpoints of a remote node. Clients are told that there is no cluster here while `has_cluster` is false,
+    /// and always at the `pacemakerd` endpoint: that is how tools recognise a remote node.
+    ///
+    /// # Errors
+    /// As [`Endpoints::open`].
+    pub fn open_proxies(has_cluster: &Arc<AtomicBool>) -> Result<Endpoints, qb::ServerError> {
+        let gate =
+            |service| Some(if service == Service::Manager { Arc::default() } else { has_cluster.clone() });
+        Endpoints::bind(|service| service != Service::Executor, gate)
+    }
+
+    fn bind(
+        wanted: impl Fn(Service) -> bool,
+        gate: impl Fn(Service) -> Option<Arc<AtomicBool>>,
+    ) -> Result<Endpoints, qb::ServerError> {
         let (user, group) = (accounts::user_id(DAEMON_USER), accounts::group_id(DAEMON_GROUP));
         let mut servers = BTreeMap::new();
         for (service, name) in SERVICES.into_iter().filter(|(service, _)| wanted(*service)) {
+            let gate = gate(service);
             let options = ServerOptions::new(MAX_MESSAGE_BYTES).access(move |who| {
+                if gate.as_ref().is_some_and(|is_open| !is_open.load(Ordering::Relaxed)) {
+                    return Err(Errno::REMOTEIO.raw_os_error());
+                }
                 let known = who.uid == 0
                     || who.gid == 0
                     || user == Some(who.uid)
                     || group == Some(who.gid)
                     || accounts::groups_of(&user_name(who.uid)).iter().any(|group| group == DAEMON_GROUP);
-                if known { Ok(()) } else { Err(libc_eacces()) }
+                if known { Ok(()) } else { Err(Errno::ACCESS.raw_os_error()) }
             });
             servers.insert(service, Server::bind(name, options)?);
         }
@@ -97,11 +121,18 @@ impl Endpoints {
                         groups: None,
                     })),
                     // A malformed request cannot be answered, so disconnect the client.
-                    Err(_) => server.disconnect(conn),
+                    Err(_) => {
+                        server.disconnect(conn);
+                        inputs.push(Input::Disconnected { service, conn: conn.0 });
+                    }
                 },
             }
         }
         inputs
+    }
+
+    pub fn disconnect(&mut self, service: Service, conn: u64) {
+        self.0.get_mut(&service).into_iter().for_each(|server| server.disconnect(ConnId(conn)));
     }
 
     /// Sends a message to a client, unless it has disconnected.
@@ -117,10 +148,6 @@ impl Endpoints {
             }
         };
     }
-}
-
-fn libc_eacces() -> i32 {
-    13
 }
 
 /// A user's name, or else the uid.

@@ -6,6 +6,7 @@
 mod addresses;
 mod alerts;
 mod attributes;
+mod cib_server;
 mod cluster_files;
 mod cpg;
 mod daemon;
@@ -23,6 +24,8 @@ mod outputs;
 mod pe_inputs;
 mod reconnect;
 mod recording;
+mod remote_links;
+pub mod remoted;
 mod replay;
 mod saver;
 mod sbd;
@@ -32,6 +35,7 @@ mod settings;
 mod short_timeouts;
 mod start_params;
 
+pub use cib_server::{AUTHENTICATE, authenticate_main};
 pub use fence::standalone::main as fenced_main;
 pub use replay::main as replay_main;
 
@@ -105,6 +109,14 @@ fn prepare_process() {
     if let Err(error) = entered.and_then(|()| std::env::set_current_dir(directory)) {
         sys::errln!("pacemakerd: cannot change to {CORE_DIRECTORY}: {error}");
     }
+}
+
+/// Checks that this node can read the key for remote nodes, unless it uses certificates.
+///
+/// # Errors
+/// Why it cannot.
+pub fn check_remote_key() -> Result<(), remote_transport::Failure> {
+    settings::Settings::load().remote_security().check_key()
 }
 
 /// This daemon is exiting permanently and its resources must move. The other nodes wait for it as long as its Corosync is in

@@ -3,12 +3,14 @@
 
 use std::fs::File;
 use std::io::Write;
+use std::net::SocketAddr;
 use std::os::unix::net::UnixDatagram;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::time::Duration;
 
 use pacemaker_core::Level;
+use runner::Ended;
 
 use crate::cluster_files;
 use crate::settings::Settings;
@@ -17,6 +19,8 @@ use crate::settings::Settings;
 const MAX_QUEUED: usize = 4_096;
 /// The writer pauses this long after a line, so that further lines are batched and need not wake it.
 const PAUSE: Duration = Duration::from_millis(1);
+/// Maximum lines of an agent's output that are logged.
+const MAX_LOGGED_LINES: usize = 200;
 const SYSTEM_LOG: &str = "/dev/log";
 const FILE_MODE: u32 = 0o660;
 const DIRECTORY_MODE: u32 = 0o770;
@@ -86,6 +90,31 @@ impl Log {
         {
             self.line(daemon, Level::Debug, &text);
         }
+    }
+
+    /// Logs an agent's output: prominently after a failure, otherwise at a lower level.
+    pub fn agent_output(&self, daemon: &str, ended: &Ended) {
+        let failed = ended.finish.rc != 0;
+        let errors = if failed { Level::Notice } else { Level::Info };
+        let output = if failed && ended.errors.is_empty() { Level::Notice } else { Level::Debug };
+        for (bytes, what, level) in
+            [(&ended.errors, "error output", errors), (&ended.output, "output", output)]
+        {
+            for line in String::from_utf8_lossy(bytes).lines().take(MAX_LOGGED_LINES) {
+                self.line(daemon, level, &format!("{} {what} [ {line} ]", ended.label));
+            }
+        }
+    }
+
+    /// Logs a connection that was closed before it had authenticated.
+    pub fn refusal(&self, daemon: &str, peer: SocketAddr, reason: &str, is_last: bool) {
+        let more = if is_last { "; further refusals within this minute are not logged" } else { "" };
+        self.warning(daemon, &format!("Refused a connection from {}: {reason}{more}", peer.ip()));
+    }
+
+    /// Gives the writer time to finish before the process exits.
+    pub fn settle(&self) {
+        std::thread::sleep(5 * PAUSE);
     }
 
     pub fn notice(&self, daemon: &str, text: &str) {

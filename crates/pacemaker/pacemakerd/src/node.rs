@@ -115,7 +115,7 @@ impl Daemon {
     }
 }
 
-fn host_name() -> String {
+pub(crate) fn host_name() -> String {
     let text = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let name = text.trim();
     if name.is_empty() { "localhost".to_string() } else { name.to_string() }

@@ -3,25 +3,27 @@
 use std::path::Path;
 
 use executor::{Finish, Operation};
-use pacemaker_core::{Group, Input, Level, Output, Start};
-use runner::Ended;
+use pacemaker_core::{Group, Input, Output, Start};
+
 use runner::command::stamp;
 
+use crate::cib_server::FIRST_CONN;
 use crate::daemon::{Daemon, EXIT_FAULT};
 use crate::settings::{EMERGENCY_KEYS, end_host, is_on_host};
-use crate::{attributes, fence_race, sbd, start_params};
+use crate::{alerts, attributes, fence_race, sbd, start_params};
 
 /// How long an exiting node waits for its last messages to be sent, in ms.
 const LEAVE_GRACE_MS: u64 = 300;
 /// Exit status that asks the supervisor not to start the daemon again.
 const EXIT_FATAL: i32 = 100;
-/// Maximum lines of an agent's output that are logged.
-const MAX_LOGGED_LINES: usize = 200;
 
 impl Daemon {
     pub(crate) fn carry_out(&mut self, output: Output) {
         match output {
             Output::Log(line) => self.log.line(line.daemon, line.level, &line.text),
+            Output::Answer(answer) if answer.conn >= FIRST_CONN => {
+                self.cib_server.links.send(answer.conn - FIRST_CONN, answer.text)
+            }
             Output::Answer(answer) => self.endpoints.answer(answer),
             Output::Send { group, to, text } => self.send(group, to.as_deref(), text),
             Output::Run { call_id, operation } => self.run_agent(call_id, operation),
@@ -54,7 +56,14 @@ impl Daemon {
             }
             Output::KillFenceAgent(run) => self.fence_agents.kill(run),
             Output::CheckWatchdog => self.handle_input(sbd::look()),
-            Output::Alert { alert, event, number } => self.alert(&alert, &event, number),
+            Output::Dial { link, server, port } => {
+                self.remote_links.dial(link, &server, port, self.settings.remote_security())
+            }
+            Output::SendRemote { link, text } => self.remote_links.send(link, text),
+            Output::CloseLink(link) => self.remote_links.close(link),
+            Output::Alert { alert, event, number } => {
+                self.alerts.run(&self.poller, alerts::call(&alert, &event, number))
+            }
             Output::Schedule { id, cib, now_s } => {
                 if !self.policy.ask(id, cib, now_s) {
                     self.log.error("pacemaker-schedulerd", "The scheduler thread has exited");
@@ -97,22 +106,8 @@ impl Daemon {
             return;
         }
         if let Some(ended) = self.runner.ready(&self.poller, token) {
-            self.log_output(&ended);
+            self.log.agent_output("pacemaker-execd", &ended);
             self.operation_ended(ended.call_id, ended.finish);
-        }
-    }
-
-    /// Logs an agent's output: prominently after a failure, otherwise at a lower level.
-    fn log_output(&self, ended: &Ended) {
-        let failed = ended.finish.rc != 0;
-        let errors = if failed { Level::Notice } else { Level::Info };
-        let output = if failed && ended.errors.is_empty() { Level::Notice } else { Level::Debug };
-        for (bytes, what, level) in
-            [(&ended.errors, "error output", errors), (&ended.output, "output", output)]
-        {
-            for line in String::from_utf8_lossy(bytes).lines().take(MAX_LOGGED_LINES) {
-                self.log.line("pacemaker-execd", level, &format!("{} {what} [ {line} ]", ended.label));
-            }
         }
     }
 

@@ -44,11 +44,16 @@ fn setting(name: &str) -> Option<String> {
     std::env::var(name).ok().or_else(|| SETTINGS_FILES.iter().find_map(in_file))
 }
 
-pub(crate) fn look() -> Input {
-    Input::Watchdog {
+pub(crate) fn state() -> remote::Sbd {
+    remote::Sbd {
         runs: runs(),
         timeout_ms: setting(TIMEOUT).as_deref().and_then(base::configured_interval_ms),
     }
+}
+
+pub(crate) fn look() -> Input {
+    let remote::Sbd { runs, timeout_ms } = state();
+    Input::Watchdog { runs, timeout_ms }
 }
 
 /// `None` if the setting is missing or invalid; sbd then uses a default that depends on how it was built.

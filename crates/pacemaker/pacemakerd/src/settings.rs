@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use base::is_true;
+use remote_transport::Security;
 use sys::env_file::assignments;
+
+use crate::log::Log;
 
 /// The Debian and Red Hat locations; the first file that has a setting wins.
 const FILES: [&str; 2] = ["/etc/default/pacemaker", "/etc/sysconfig/pacemaker"];
@@ -16,8 +19,13 @@ const LOG_FILE: &str = "/var/log/pacemaker/pacemaker.log";
 
 /// The supported settings. Any others that are set are reported in the log.
 const HONOURED: &[&str] = &[
+    "authkey_location",
+    "ca_file",
+    "cert_file",
+    "crl_file",
     "debug",
     "fail_fast",
+    "key_file",
     "logfacility",
     "logfile",
     "logfile_mode",
@@ -27,8 +35,15 @@ const HONOURED: &[&str] = &[
     "panic_action",
     "record",
     "record_limit",
+    "remote_address",
+    "remote_pid1",
+    "remote_port",
     "stderr",
+    "tls_priorities",
 ];
+
+/// X.509 needs all of these.
+const CERTIFICATE_FILES: [&str; 3] = ["ca_file", "cert_file", "key_file"];
 
 /// The settings of this node.
 #[derive(Debug, Clone, Default)]
@@ -65,6 +80,41 @@ impl Settings {
         let known =
             [PREFIX, OLD_PREFIX].into_iter().find_map(|prefix| self.0.get(&format!("{prefix}{name}")));
         known.map(|value| value.trim()).filter(|value| !value.is_empty())
+    }
+
+    /// Overrides a setting with an option of the command line, if that is given.
+    pub fn set(&mut self, name: &str, value: Option<&str>) {
+        self.0.extend(value.map(|value| (format!("{PREFIX}{name}"), value.to_string())));
+    }
+
+    pub fn remote_security(&self) -> Security {
+        Security::of_remote_nodes(|name| self.text(name).map(str::to_string))
+    }
+
+    /// Logs the settings that have no effect or an invalid value.
+    pub fn warn_of_mistakes(&self, log: &Log, daemon: &str) {
+        for name in self.without_effect() {
+            log.warning(
+                daemon,
+                &format!("PCMK_{name} has no effect in Relevo; docs/reference/settings.md lists the supported variables"),
+            );
+        }
+        for (name, value, known) in self.misunderstood() {
+            let text =
+                format!("Ignoring invalid PCMK_{name}={value} and using the default; expected {known}");
+            log.warning(daemon, &text);
+        }
+        let missing: Vec<&str> =
+            CERTIFICATE_FILES.into_iter().filter(|name| self.text(name).is_none()).collect();
+        if (1..CERTIFICATE_FILES.len()).contains(&missing.len()) {
+            log.warning(
+                daemon,
+                &format!(
+                    "X.509 certificates are not used: PCMK_{} must be set too",
+                    missing.join(" and PCMK_")
+                ),
+            );
+        }
     }
 
     pub fn is_on(&self, name: &str) -> bool {

@@ -6,43 +6,28 @@ use std::net::IpAddr;
 use base::Task;
 use executor::{Finish, FinishStatus, Operation};
 
-const INSTALLED_NOT: i32 = 5;
 const CONFIGURED_NOT: i32 = 6;
 const RUNNING_NOT: i32 = 7;
 
 /// The result of an operation on such a resource; `None` for all others. `nodes` has the addresses of the nodes.
 pub fn refused(operation: &Operation, nodes: &[(IpAddr, String)]) -> Option<Finish> {
-    let (rc, reason) = reason(operation, nodes)?;
+    let reason = reason(operation, nodes)?;
     let finish = |rc, reason: String| Some(Finish::new(FinishStatus::Done, rc, reason));
     match operation.task {
         Task::Monitor | Task::Status => finish(RUNNING_NOT, String::new()),
         Task::Stop | Task::Demote | Task::Notify | Task::MigrateTo => finish(0, String::new()),
-        _ => finish(rc, reason),
+        _ => finish(CONFIGURED_NOT, reason),
     }
 }
 
-fn reason(operation: &Operation, nodes: &[(IpAddr, String)]) -> Option<(i32, String)> {
+fn reason(operation: &Operation, nodes: &[(IpAddr, String)]) -> Option<String> {
     let agent = &operation.agent;
-    match (agent.class.as_str(), agent.provider.as_deref(), agent.kind.as_str()) {
-        ("ocf", Some("pacemaker"), "remote") => {
-            Some((INSTALLED_NOT, "Relevo does not connect to remote nodes yet".into()))
-        }
-        ("ocf", _, "IPaddr2" | "IPaddr") => {
-            let ip = operation
-                .parameters
-                .iter()
-                .find(|(name, _)| name == "ip")?
-                .1
-                .trim()
-                .parse::<IpAddr>()
-                .ok()?;
-            let (_, node) = nodes.iter().find(|(address, _)| *address == ip)?;
-            let text =
-                format!("{ip} is the address of node {node}: choose an unused address for the virtual IP");
-            Some((CONFIGURED_NOT, text))
-        }
-        _ => None,
+    if agent.class != "ocf" || !matches!(agent.kind.as_str(), "IPaddr2" | "IPaddr") {
+        return None;
     }
+    let ip = operation.parameters.iter().find(|(name, _)| name == "ip")?.1.trim().parse::<IpAddr>().ok()?;
+    let (_, node) = nodes.iter().find(|(address, _)| *address == ip)?;
+    Some(format!("{ip} is the address of node {node}: choose an unused address for the virtual IP"))
 }
 
 #[cfg(test)]
@@ -64,8 +49,8 @@ mod tests {
     /// A failed stop gets the node fenced.
     #[test]
     fn only_the_start_fails() {
-        let end = |name| end("ocf", "pacemaker", "remote", name, "");
-        assert!(end("start").is_some_and(|(rc, reason)| rc == 5 && reason.contains("yet")));
+        let end = |name| end("ocf", "heartbeat", "IPaddr", name, "172.31.0.11");
+        assert!(end("start").is_some_and(|(rc, _)| rc == 6));
         assert_eq!(end("monitor"), Some((7, String::new())));
         assert_eq!(end("stop"), Some((0, String::new())));
     }

@@ -41,24 +41,35 @@ pub(super) fn look() -> Vec<Finding> {
 fn of_configuration(cib: &Document) -> Vec<Finding> {
     let root = cib.root_element();
     let within = |section| root.path(&["configuration", section]).into_iter().flat_map(|it| it.descendants());
-    let mut faults: Vec<String> = status::unsupported(cib).iter().map(ToString::to_string).collect();
+
     let resources = within("resources").filter(|element| matches!(element.name(), "primitive" | "template"));
-    faults.extend(resources.filter_map(|resource| lack(&resource)));
+    let mut faults: Vec<String> = resources.filter_map(|resource| lack(&resource)).collect();
     // Pacemaker sets this option itself when it finds sbd.
     let has_sbd =
         |pair: Element<'_>| pair.attr("name") == Some("have-watchdog") && pair.attr("value") == Some("true");
     if within("crm_config").any(has_sbd) {
         faults.push("the cluster relies on sbd, which has not been validated with Relevo".into());
     }
-    for port in ["remote-tls-port", "remote-clear-port"] {
-        if root.attr(port).is_some_and(|number| number != "0") {
-            faults.push(format!("{port} is set, but Relevo does not support remote CIB administration"));
-        }
+    let mut findings: Vec<Finding> = faults.into_iter().map(|text| Err((text, WAY_BACK.into()))).collect();
+    if findings.is_empty() {
+        findings.push(Ok("Relevo supports everything in the configuration".into()));
     }
-    if faults.is_empty() {
-        return vec![Ok("Relevo supports everything in the configuration".into())];
+    let has_guest = |element: Element<'_>| element.name() == "bundle" && element.child("primitive").is_some();
+    if !cib_model::nodes::remotes(cib).is_empty() || within("resources").any(has_guest) {
+        findings.push(remote_key());
     }
-    faults.into_iter().map(|text| Err((text, WAY_BACK.into()))).collect()
+    findings
+}
+
+/// A connection that cannot start gets its remote node fenced.
+fn remote_key() -> Finding {
+    match pacemakerd::check_remote_key() {
+        Ok(()) => Ok("this node has credentials for remote nodes".into()),
+        Err(cause) => Err((
+            format!("this node cannot connect to remote nodes: {cause}"),
+            "ls -l /etc/pacemaker/authkey".into(),
+        )),
+    }
 }
 
 /// What a resource or template needs that is missing. Agents from other packages are not checked, because a node does not
@@ -82,8 +93,7 @@ fn lack(resource: &Element<'_>) -> Option<String> {
 fn is_gone(kind: &str) -> bool {
     match kind {
         "controld" | "o2cb" => true,
-        // This agent is reported with the remote nodes.
-        "remote" => false,
+
         _ => {
             let file = Path::new(agents::installed::DIRECTORY).join("pacemaker").join(kind);
             agents::find("pacemaker", kind).is_none() && !file.exists()

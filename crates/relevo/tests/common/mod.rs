@@ -58,17 +58,50 @@ pub fn machines(name: &str, nodes: u8) -> Option<Cluster> {
 
 /// The same with the programs of this stack.
 pub fn machines_with(name: &str, nodes: u8, stack: lab::Stack) -> Option<Cluster> {
-    let turn = turn();
-    let mut options = LabOptions::new(PROGRAM);
-    (options.nodes, options.stack) = (nodes, stack);
-    options.dir = Some(directory(name));
-    let lab = lab_up(&options)?;
+    machines_of(name, LabOptions { nodes, stack, ..LabOptions::new(PROGRAM) })
+}
+
+fn machines_of(name: &str, options: LabOptions) -> Option<Cluster> {
+    let (turn, nodes) = (turn(), options.nodes);
+    let lab = lab_up(&LabOptions { dir: Some(directory(name)), ..options })?;
     Some(Cluster { lab, nodes, _turn: turn })
 }
 
 /// The same with these transport arguments; empty means the default of pcs.
 pub fn cluster_over(name: &str, nodes: u8, transport: &str) -> Option<Cluster> {
-    let cluster = machines(name, nodes)?;
+    Some(set_up(machines(name, nodes)?, transport))
+}
+
+/// A two-node cluster with a virtual IP, and remote hosts that do not belong to it yet.
+pub fn cluster_with_remotes(name: &str, remotes: u8) -> Option<Cluster> {
+    Some(set_up(machines_of(name, LabOptions { remotes, ..LabOptions::new(PROGRAM) })?, ""))
+}
+
+/// Runs scenarios of the acceptance suite for remote nodes, and checks that this many pass.
+pub fn remote_suite(name: &str, arguments: &[&str], count: usize) {
+    let Some(runner) = test_support::upstream_data("tools/remotesuite.py") else { return };
+    if !test_support::has_namespaces() {
+        return;
+    }
+    let _turn = turn();
+    let mut command = std::process::Command::new("python3");
+    let output = command
+        .arg(runner)
+        .arg(PROGRAM)
+        .args(arguments)
+        .env("RELEVO_LAB_DIR", directory(name))
+        .output()
+        .unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        text.ends_with(&format!("\n{count}/{count}\n")),
+        "{text}{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
+}
+
+fn set_up(cluster: Cluster, transport: &str) -> Cluster {
+    let nodes = cluster.nodes;
     let list: Vec<String> =
         (1..=nodes).map(|n| format!("nodo{n}.example.com addr=172.31.0.{}", 10 + u32::from(n))).collect();
     for n in 1..=nodes {
@@ -88,7 +121,7 @@ pub fn cluster_over(name: &str, nodes: u8, transport: &str) -> Option<Cluster> {
         cluster.ok("nodo1", line);
     }
     cluster.until("the address is somewhere", |c| c.holders().len() == 1);
-    Some(cluster)
+    cluster
 }
 
 impl Cluster {

@@ -1,11 +1,11 @@
 //! `sim SEED` replays one ring with its log; `sim FROM TO` and `sim --seeds N` run many, on all processors. `--seeds` also
 //! runs some whole clusters. `sim cluster SEED` replays a whole cluster with its Pacemaker daemons, and `sim cluster FROM
 //! TO` runs many. `sim record SEED DIRECTORY` writes a recording of each daemon, `sim scenario FILE` runs a scenario, and
-//! `sim load N` measures a cluster with N resources.
+//! `sim load N` and `sim remotes N` measure a cluster with N resources or remote nodes.
 
 use std::process::ExitCode;
 
-use cluster_sim::STATEFUL_SEEDS;
+use cluster_sim::{Load, REMOTE_SEEDS, STATEFUL_SEEDS};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The number of rings that `--seeds` runs per whole cluster, which is much slower to simulate.
@@ -24,11 +24,14 @@ fn main() -> ExitCode {
     {
         return record(seed, directory);
     }
-    if let [kind, resources] = words.as_slice()
-        && kind == "load"
-        && let Ok(resources) = resources.parse()
+    if let [kind, count] = words.as_slice()
+        && let Ok(count) = count.parse()
     {
-        return load(resources);
+        match kind.as_str() {
+            "load" => return measure(&format!("{count} resources"), Load::new(count)),
+            "remotes" => return measure(&format!("{count} remote nodes"), Load::with_remotes(count)),
+            _ => {}
+        }
     }
     let counts = words.first().is_some_and(|word| word == "--seeds");
     let is_cluster = words.first().is_some_and(|word| word == "cluster");
@@ -46,6 +49,12 @@ fn main() -> ExitCode {
                     STATEFUL_SEEDS + count.div_ceil(2 * RINGS_PER_CLUSTER),
                     cluster,
                 ),
+                many(
+                    "clusters with remote nodes",
+                    REMOTE_SEEDS,
+                    REMOTE_SEEDS + count.div_ceil(2 * RINGS_PER_CLUSTER),
+                    cluster,
+                ),
             ];
             if ends.contains(&false) { ExitCode::FAILURE } else { ExitCode::SUCCESS }
         }
@@ -58,7 +67,7 @@ fn main() -> ExitCode {
         [_, _] => ExitCode::FAILURE,
         _ => {
             eprintln!(
-                "usage: sim SEED | sim FROM TO | sim --seeds N | sim cluster SEED | sim cluster FROM TO | sim record SEED DIRECTORY | sim scenario FILE | sim load N"
+                "usage: sim SEED | sim FROM TO | sim --seeds N | sim cluster SEED | sim cluster FROM TO | sim record SEED DIRECTORY | sim scenario FILE | sim load N | sim remotes N"
             );
             ExitCode::from(64)
         }
@@ -96,21 +105,19 @@ fn play(file: &str) -> ExitCode {
     }
 }
 
-fn load(resources: u32) -> ExitCode {
-    let mut load = match cluster_sim::Load::new(resources) {
+fn measure(size: &str, load: Result<Load, String>) -> ExitCode {
+    let mut load = match load {
         Ok(load) => load,
         Err(problem) => {
             println!("{problem}");
             return ExitCode::FAILURE;
         }
     };
-    for (what, part) in
-        [("started", cluster_sim::Load::start as fn(&mut _) -> _), ("moved", cluster_sim::Load::move_away)]
-    {
+    for (what, part) in [("started", Load::start as fn(&mut _) -> _), ("moved", Load::move_away)] {
         let begin = std::time::Instant::now();
         match part(&mut load) {
             Ok(time) => println!(
-                "{resources} resources, {what}: {:.2} s of this machine, {:.1} s in the cluster",
+                "{size}, {what}: {:.2} s of this machine, {:.1} s in the cluster",
                 begin.elapsed().as_secs_f64(),
                 time.as_secs_f64()
             ),

@@ -17,6 +17,11 @@ fn clusters_with_promotable_clones_tickets_and_hangs_survive_their_faults() {
     survive(cluster_sim::STATEFUL_SEEDS, SEEDS / 2);
 }
 
+#[test]
+fn clusters_with_remote_and_guest_nodes_survive_their_faults() {
+    survive(cluster_sim::REMOTE_SEEDS, SEEDS / 2);
+}
+
 fn survive(first: u64, count: u64) {
     let seeds =
         first + std::env::var("RELEVO_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(count);
@@ -59,6 +64,38 @@ fn survive(first: u64, count: u64) {
 #[test]
 fn clusters_that_once_failed() {
     for (seed, what) in [
+        (
+            cluster_sim::REMOTE_SEEDS + 19,
+            "a remote node shut down while its connection was moving, and kept its shutdown attribute",
+        ),
+        (
+            cluster_sim::REMOTE_SEEDS + 25,
+            "the attempt to connect to a failed guest held up all recovery until its timeout",
+        ),
+        (
+            cluster_sim::REMOTE_SEEDS + 53,
+            "a connection was refused its start while its old host was being fenced",
+        ),
+        (
+            cluster_sim::REMOTE_SEEDS + 238,
+            "an abort left a connection half moved, so stops failed and the remote node was fenced",
+        ),
+        (
+            cluster_sim::REMOTE_SEEDS + 354,
+            "actions on a remote node that was fenced as it connected got no result",
+        ),
+        (
+            cluster_sim::REMOTE_SEEDS + 370,
+            "an isolated node probed its remote node forever, and never exited",
+        ),
+        (
+            cluster_sim::REMOTE_SEEDS + 428,
+            "the failure of a connection expired before fencing worked, and it counted as running",
+        ),
+        (
+            cluster_sim::REMOTE_SEEDS + 792,
+            "in a partition, fencing a healthy remote node delayed the fencing of the peer: both died",
+        ),
         (
             817,
             "a node came back while the order to switch it off was on its way: it was switched off seconds later",

@@ -14,9 +14,13 @@ use std::process::{Child, Command, Output, Stdio};
 pub struct LabOptions {
     /// Number of nodes, 1 to 64.
     pub nodes: u8,
+    /// Number of remote hosts, up to 100.
+    pub remotes: u8,
     pub stack: Stack,
     /// The multi-call program; usually the running one.
     pub program: PathBuf,
+    /// Replaces the `pacemaker-remoted` of the stack.
+    pub remoted: Option<PathBuf>,
     /// The lab's directory; `None` for the default.
     pub dir: Option<PathBuf>,
 }
@@ -29,6 +33,8 @@ impl LabOptions {
             stack: Stack::Relevo,
             program: program.into(),
             dir: None,
+            remotes: 0,
+            remoted: None,
         }
     }
 }
@@ -53,15 +59,27 @@ impl Lab {
                 crate::layout::MAX_NODES
             )));
         }
+        if options.remotes > crate::layout::MAX_REMOTES {
+            return Err(Error::Usage(format!(
+                "--remotes takes a number up to {}",
+                crate::layout::MAX_REMOTES
+            )));
+        }
         if control::call(&layout.control(), &["status"]).is_ok() {
             return Err(Error::AlreadyUp(layout.dir));
         }
         crate::reference::ensure(options.stack)?;
+        if options.remotes > 0 && options.remoted.is_none() {
+            crate::reference::ensure_remoted(options.stack)?;
+        }
         // Remove leftovers from a lab that was not shut down cleanly.
         let _ = std::fs::remove_dir_all(&layout.dir);
-        let program = std::fs::canonicalize(&options.program)
-            .context(|| format!("cannot find {}", options.program.display()))?;
-        let plan = Plan { nodes: options.nodes, stack: options.stack, program };
+        let find = |path: &PathBuf| {
+            std::fs::canonicalize(path).context(|| format!("cannot find {}", path.display()))
+        };
+        let (program, remoted) = (find(&options.program)?, options.remoted.as_ref().map(find).transpose()?);
+        let plan =
+            Plan { nodes: options.nodes, remotes: options.remotes, stack: options.stack, program, remoted };
         make_directory(&layout)?;
         std::fs::write(layout.plan_file(), plan.encode()).context(|| "cannot write the plan".into())?;
         let lab = Lab { layout, plan };

@@ -36,6 +36,8 @@ const PING_PATHS: [&str; 4] = ["/usr/bin/ping", "/bin/ping", "/usr/sbin/ping", "
 const AGENT_DIRECTORY: &str = "/usr/sbin";
 /// Where a host sees the machine's own `/usr/sbin`.
 const MACHINE_SBIN: &str = "/run/relevo/machine-sbin";
+/// The same directory, for a guest inside the host that has its own `/run`.
+const MACHINE_SBIN_FOR_GUESTS: &str = "/var/lib/relevo-lab/machine-sbin";
 /// Name of the switch.
 pub(crate) const BRIDGE: &str = "switch";
 
@@ -51,7 +53,7 @@ pub(crate) fn boot(layout: &Layout, name: &str) -> Result<u32> {
     let host = plan.host(name)?;
     let switch = own_net_namespace()?;
     // Query this before creating the namespaces, because the first child in the new PID namespace becomes its process 1.
-    let commands = if host.role == Role::Node { crate::services::commands(&plan) } else { Vec::new() };
+    let commands = if host.is_server() { crate::services::commands(&plan) } else { Vec::new() };
     let kinds = Kinds::NET.and(Kinds::MOUNT).and(Kinds::UTS).and(Kinds::IPC).and(Kinds::PID);
     namespace::unshare(kinds).context(|| "cannot create namespaces".into())?;
     let inside = own_net_namespace()?;
@@ -117,7 +119,7 @@ fn prepare_run(plan: &Plan, host: &Host, files: &HostFiles, commands: &[String])
     for (dir, mode) in [("lock", 0o1777), ("crm", 0o750), ("resource-agents", 0o755), ("user", 0o755)] {
         make(&run.join(dir), mode)?;
     }
-    if host.role == Role::Node {
+    if host.is_server() {
         // Makes pcs use its systemd code path.
         make(&run.join("systemd/system"), 0o755)?;
     }
@@ -129,6 +131,15 @@ fn prepare_run(plan: &Plan, host: &Host, files: &HostFiles, commands: &[String])
     std::fs::write(&program, "").context(|| format!("cannot create {}", program.display()))?;
     namespace::bind(&plan.program, &program)
         .context(|| format!("cannot mount {} in the host", plan.program.display()))?;
+    if host.role == Role::Remote {
+        // pcs looks for the unit.
+        let unit = run.join("systemd/system/pacemaker_remote.service");
+        std::fs::write(&unit, "[Service]\n").context(|| format!("cannot create {}", unit.display()))?;
+    }
+    if let Some(remoted) = &plan.remoted {
+        let link = own.join("bin/pacemaker-remoted");
+        symlink(remoted, &link).context(|| format!("cannot create {}", link.display()))?;
+    }
     link_commands(commands, &own.join("bin"))?;
     add_harmless(&own.join("bin"))?;
     namespace::mount("tmpfs", Path::new("/dev/shm"), "mode=1777").context(|| "cannot mount /dev/shm".into())
@@ -168,14 +179,16 @@ fn overlay_sbin(run: &Path, commands: &[String]) {
     let add = || -> std::io::Result<()> {
         std::fs::create_dir(&upper)?;
         std::fs::create_dir(&work)?;
-        let machine = run.join("relevo/machine-sbin");
-        std::fs::create_dir(&machine)?;
-        namespace::bind(Path::new(AGENT_DIRECTORY), &machine)?;
+        for machine in [run.join(MACHINE_SBIN.trim_start_matches("/run/")), MACHINE_SBIN_FOR_GUESTS.into()] {
+            std::fs::create_dir_all(&machine)?;
+            namespace::bind(Path::new(AGENT_DIRECTORY), &machine)?;
+        }
         for name in commands.iter().filter(|name| is_called_by_agents(name)) {
             // A node of a mixed cluster changes to upstream's tools by removing its links.
             let own = format!("{BIN_DIRECTORY}/{name}");
-            let text =
-                format!("#!/bin/sh\n[ -e {own} ] && exec {own} \"$@\"\nexec {MACHINE_SBIN}/{name} \"$@\"\n");
+            let text = format!(
+                "#!/bin/sh\n[ -e {own} ] && exec {own} \"$@\"\nexec {MACHINE_SBIN_FOR_GUESTS}/{name} \"$@\"\n"
+            );
             write_script(&upper.join(name), &text)?;
         }
         symlink(PROGRAM, upper.join("fence_lab"))?;

@@ -3,7 +3,7 @@
 use crate::api::{Lab, LabOptions};
 use crate::error::{Context, Error, Result};
 use crate::files::resolver_file;
-use crate::layout::{DEFAULT_NODES, Layout, Stack};
+use crate::layout::{Layout, MAX_NODES, MAX_REMOTES, Stack};
 use crate::watch::{self, Format, WatchOptions};
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -11,7 +11,9 @@ use std::path::PathBuf;
 const HELP: &str = "usage: relevo lab COMMAND
 
   up [--nodes N] [--stack relevo|reference] [--engine relevo|reference]
-                        create and boot the hosts host, dns, nodo1 … nodoN;
+     [--remotes N] [--remoted PROGRAM]
+                        create and boot the hosts host, dns, nodo1 … nodoN, and
+                        remote1 … remoteN with the service pacemaker_remote;
                         'reference' selects upstream's whole stack, or only its Corosync
   down                  destroy the lab
   status                list the hosts with their addresses and states
@@ -102,8 +104,8 @@ fn run(words: &[&str], raw: &[OsString]) -> Result<i32> {
         ["tour", options @ ..] => {
             let keep = options.contains(&"--keep");
             let options: Vec<&str> = options.iter().copied().filter(|o| *o != "--keep").collect();
-            let (_, stack) = up_options(&options)?;
-            crate::tour::run(&own_program()?, stack, keep)
+            let lab = up_options(&options, own_program()?)?;
+            crate::tour::run(&lab.program, lab.stack, keep)
         }
         [other, ..] => Err(Error::Usage(unknown(other))),
     }
@@ -127,8 +129,13 @@ fn own_program() -> Result<PathBuf> {
     std::env::current_exe().context(|| "cannot find the running program".into())
 }
 
-fn up_options(options: &[&str]) -> Result<(u8, Stack)> {
-    let (mut nodes, mut stack, mut engine) = (DEFAULT_NODES, Stack::Relevo, Stack::Relevo);
+fn up_options(options: &[&str], program: PathBuf) -> Result<LabOptions> {
+    let (mut lab, mut engine) = (LabOptions::new(program), Stack::Relevo);
+    let count = |option: &str, value: Option<&&str>, range: std::ops::RangeInclusive<u8>| {
+        value.and_then(|n| n.parse().ok()).filter(|n| range.contains(n)).ok_or_else(|| {
+            Error::Usage(format!("{option} takes a number from {} to {}", range.start(), range.end()))
+        })
+    };
     let mut rest = options.iter();
     let choice = |option: &str, value: Option<&&str>, other: Stack| match value {
         Some(&"relevo") => Ok(Stack::Relevo),
@@ -137,26 +144,23 @@ fn up_options(options: &[&str]) -> Result<(u8, Stack)> {
     };
     while let Some(option) = rest.next() {
         match *option {
-            "--nodes" => {
-                let number = rest
-                    .next()
-                    .and_then(|n| n.parse().ok())
-                    .filter(|n| (1..=crate::layout::MAX_NODES).contains(n));
-                nodes = number.ok_or_else(|| {
-                    Error::Usage(format!("--nodes takes a number from 1 to {}", crate::layout::MAX_NODES))
-                })?;
+            "--nodes" => lab.nodes = count(option, rest.next(), 1..=MAX_NODES)?,
+            "--remotes" => lab.remotes = count(option, rest.next(), 0..=MAX_REMOTES)?,
+            "--remoted" => {
+                let path = rest.next().ok_or_else(|| Error::Usage("--remoted takes a program".into()))?;
+                lab.remoted = Some(path.into());
             }
-            "--stack" => stack = choice("--stack", rest.next(), Stack::Reference)?,
+            "--stack" => lab.stack = choice("--stack", rest.next(), Stack::Reference)?,
             "--engine" => engine = choice("--engine", rest.next(), Stack::ReferenceEngine)?,
             other => return Err(Error::Usage(format!("unknown option {other}"))),
         }
     }
-    Ok((nodes, if stack == Stack::Relevo { engine } else { stack }))
+    Ok(LabOptions { stack: if lab.stack == Stack::Relevo { engine } else { lab.stack }, ..lab })
 }
 
 fn up(options: &[&str]) -> Result<i32> {
-    let (nodes, stack) = up_options(options)?;
-    let lab = Lab::up(&LabOptions { nodes, stack, ..LabOptions::new(own_program()?) })?;
+    let lab = Lab::up(&up_options(options, own_program()?)?)?;
+    let stack = lab.plan().stack;
     let names: Vec<String> = lab.plan().hosts().iter().map(|h| h.name.clone()).collect();
     sys::outln!("up: {} ({stack}); next: relevo lab shell nodo1", names.join(", "));
     Ok(0)
@@ -239,6 +243,11 @@ mod tests {
 
     #[test]
     fn options_of_up() {
+        let remote = up_options(&["--remotes", "3", "--remoted", "/x"], "relevo".into()).unwrap();
+        assert_eq!((remote.remotes, remote.remoted), (3, Some("/x".into())));
+        let up_options =
+            |words: &[&str]| up_options(words, "relevo".into()).map(|lab| (lab.nodes, lab.stack));
+        assert!(up_options(&["--remotes", "101"]).is_err());
         assert_eq!(up_options(&[]).unwrap(), (2, Stack::Relevo));
         assert_eq!(
             up_options(&["--nodes", "5", "--engine", "reference"]).unwrap(),

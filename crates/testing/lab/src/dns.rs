@@ -160,7 +160,8 @@ mod tests {
     use proptest::prelude::*;
 
     fn zone() -> Zone {
-        Zone::new(&Plan { nodes: 2, stack: Stack::Relevo, program: "/x".into() }).unwrap()
+        Zone::new(&Plan { nodes: 2, remotes: 0, stack: Stack::Relevo, program: "/x".into(), remoted: None })
+            .unwrap()
     }
 
     fn ask(name: &str, kind: RecordType) -> Message {

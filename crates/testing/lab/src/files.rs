@@ -89,7 +89,7 @@ impl HostFiles {
         self.once("group", 0o644, || names.group.clone())?;
         self.once("shadow", 0o640, || names.shadow.clone())?;
         self.once("gshadow", 0o640, || names.gshadow.clone())?;
-        if host.role == Role::Node {
+        if host.starts_pcsd() {
             self.once("relevo-lab/enabled", 0o644, || "pcsd\n".to_owned())?;
         }
         Ok(())

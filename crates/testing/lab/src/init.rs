@@ -35,7 +35,8 @@ pub(crate) fn run(name: &str, plan: &str) -> Result<()> {
         UnixListener::bind(SUPERVISOR_SOCKET).context(|| format!("cannot listen in {RUN_DIRECTORY}"))?;
     let _ = std::fs::set_permissions(SUPERVISOR_SOCKET, PermissionsExt::from_mode(0o600));
     listener.set_nonblocking(true).context(|| "cannot listen".into())?;
-    let services = if host.role == Role::Node { crate::services::services(plan.stack) } else { Vec::new() };
+    let services =
+        if host.is_server() { crate::services::services(plan.stack, host.role) } else { Vec::new() };
     let supervisor = Arc::new(Supervisor::new(services));
     if host.role == Role::NameServer {
         let plan = plan.clone();

@@ -4,7 +4,7 @@ use crate::boot::BRIDGE;
 use crate::control::{self, Answer};
 use crate::error::{Context, Error, Result};
 use crate::files::{Accounts, HostFiles};
-use crate::layout::{Host, Layout, Plan, Role};
+use crate::layout::{Host, Layout, Plan};
 use crate::strip::Strips;
 use std::collections::BTreeMap;
 use std::io::{PipeReader, PipeWriter};
@@ -178,7 +178,7 @@ impl Keeper {
             ["strip", name, changes @ ..] => self.strips.change(name, changes).map(|()| String::new()),
             ["log-in", strip, password] => self.strips.log_in(strip, password),
             ["plugs"] => {
-                let nodes = self.plan.hosts().into_iter().filter(|host| host.role == Role::Node);
+                let nodes = self.plan.hosts().into_iter().filter(Host::is_server);
                 Ok(nodes.map(|node| format!("{}\n", node.full_name())).collect())
             }
             ["power", name] => {

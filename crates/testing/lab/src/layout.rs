@@ -14,6 +14,11 @@ pub const FLOATING_ADDRESS: Ipv4Addr = Ipv4Addr::new(172, 31, 0, 100);
 pub const INTERFACE: &str = "eth0";
 /// Maximum number of nodes. They must fit between the first node's address and the virtual IP.
 pub const MAX_NODES: u8 = 64;
+/// Maximum number of remote hosts. Their addresses follow 172.31.0.150.
+pub const MAX_REMOTES: u8 = 100;
+/// pcsd is enabled on this many remote hosts. Upstream's needs too much memory to run on all of them.
+pub const REMOTES_WITH_PCSD: u8 = 4;
+const REMOTES_AFTER: u8 = 150;
 /// Default number of nodes.
 pub const DEFAULT_NODES: u8 = 2;
 /// Environment variable that overrides the lab's default directory.
@@ -61,6 +66,8 @@ pub enum Role {
     Person,
     NameServer,
     Node,
+    /// A host that can run `pacemaker-remoted`.
+    Remote,
 }
 
 /// One host.
@@ -76,6 +83,15 @@ pub struct Host {
 impl Host {
     pub fn address(&self) -> Ipv4Addr {
         Ipv4Addr::new(172, 31, 0, self.number)
+    }
+
+    /// Whether it has the cluster software, and an outlet on the power strips.
+    pub fn is_server(&self) -> bool {
+        matches!(self.role, Role::Node | Role::Remote)
+    }
+
+    pub(crate) fn starts_pcsd(&self) -> bool {
+        self.is_server() && self.number <= REMOTES_AFTER + REMOTES_WITH_PCSD
     }
 
     pub fn full_name(&self) -> String {
@@ -97,9 +113,12 @@ impl Host {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Plan {
     pub nodes: u8,
+    pub remotes: u8,
     pub stack: Stack,
     /// The multi-call program that runs in the hosts.
     pub program: PathBuf,
+    /// Replaces the `pacemaker-remoted` of the stack.
+    pub remoted: Option<PathBuf>,
 }
 
 impl Plan {
@@ -108,6 +127,8 @@ impl Plan {
         let host = |name: &str, role, number| Host { name: name.to_owned(), role, number };
         let mut hosts = vec![host("host", Role::Person, 1), host("dns", Role::NameServer, 10)];
         hosts.extend((1..=self.nodes).map(|n| host(&format!("nodo{n}"), Role::Node, 10 + n)));
+        hosts
+            .extend((1..=self.remotes).map(|n| host(&format!("remote{n}"), Role::Remote, REMOTES_AFTER + n)));
         hosts
     }
 
@@ -122,7 +143,14 @@ impl Plan {
     }
 
     pub(crate) fn encode(&self) -> String {
-        format!("nodes={}\nstack={}\nprogram={}\n", self.nodes, self.stack.name(), self.program.display())
+        let Plan { nodes, remotes, stack, program, remoted } = self;
+        let remoted =
+            remoted.as_ref().map(|path| format!("remoted={}\n", path.display())).unwrap_or_default();
+        format!(
+            "nodes={nodes}\nremotes={remotes}\nstack={}\nprogram={}\n{remoted}",
+            stack.name(),
+            program.display()
+        )
     }
 
     pub(crate) fn decode(text: &str) -> Option<Plan> {
@@ -131,6 +159,8 @@ impl Plan {
             nodes: value("nodes")?.parse().ok().filter(|n| (1..=MAX_NODES).contains(n))?,
             stack: Stack::from_name(value("stack")?)?,
             program: PathBuf::from(value("program")?),
+            remotes: value("remotes").unwrap_or("0").parse().ok().filter(|n| *n <= MAX_REMOTES)?,
+            remoted: value("remoted").map(PathBuf::from),
         })
     }
 }
@@ -193,7 +223,13 @@ mod tests {
 
     #[test]
     fn plan_round_trip_and_names() {
-        let plan = Plan { nodes: 5, stack: Stack::ReferenceEngine, program: "/x/relevo".into() };
+        let plan = Plan {
+            nodes: 5,
+            remotes: 1,
+            stack: Stack::ReferenceEngine,
+            program: "/x/relevo".into(),
+            remoted: Some("/x/other".into()),
+        };
         assert_eq!(Plan::decode(&plan.encode()), Some(plan.clone()));
         assert_eq!(Plan::decode("nodes=0\nstack=relevo\nprogram=x\n"), None);
         let node = plan.host("nodo5.example.com").unwrap();
@@ -204,14 +240,15 @@ mod tests {
         let message = plan.host("nodo6").unwrap_err().to_string();
         assert_eq!(
             message,
-            "unknown host nodo6; the hosts are: host, dns, nodo1, nodo2, nodo3, nodo4, nodo5"
+            "unknown host nodo6; the hosts are: host, dns, nodo1, nodo2, nodo3, nodo4, nodo5, remote1"
         );
+        assert_eq!(plan.host("remote1").unwrap().address().to_string(), "172.31.0.151");
     }
 
     proptest! {
         #[test]
-        fn plans_are_read_as_they_were_written(nodes in 1..=MAX_NODES, stack in 0..STACKS.len(), program in "\\PC{0,30}") {
-            let plan = Plan { nodes, stack: STACKS[stack], program: program.into() };
+        fn plans_are_read_as_they_were_written(nodes in 1..=MAX_NODES, remotes in 0..=MAX_REMOTES, stack in 0..STACKS.len(), program in "\\PC{0,30}") {
+            let plan = Plan { nodes, remotes, stack: STACKS[stack], program: program.into(), remoted: None };
             prop_assert_eq!(Plan::decode(&plan.encode()), Some(plan));
         }
 

@@ -30,6 +30,17 @@ pub(crate) fn ensure(stack: Stack) -> Result<()> {
     )))
 }
 
+/// Debian's package `pacemaker-remote` conflicts with `pacemaker`, so its daemon is rarely installed beside the stack.
+pub(crate) fn ensure_remoted(stack: Stack) -> Result<()> {
+    if stack != Stack::Reference || Path::new("/usr/sbin/pacemaker-remoted").exists() {
+        return Ok(());
+    }
+    Err(Error::Failed(
+        "upstream's pacemaker-remoted is not installed; run `apt-get download pacemaker-remote`, unpack it with \
+         `dpkg -x`, and name the program with --remoted".into(),
+    ))
+}
+
 fn missing(wanted: impl Fn(bool) -> bool) -> Vec<&'static str> {
     let mut packages: Vec<&str> = NEEDED
         .iter()

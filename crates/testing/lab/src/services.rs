@@ -1,6 +1,6 @@
 //! A node's services: how to start, stop and query them.
 
-use crate::layout::{Plan, Stack};
+use crate::layout::{Plan, Role, Stack};
 use std::net::{SocketAddr, TcpStream};
 use std::process::Command;
 use std::time::Duration;
@@ -65,7 +65,7 @@ const fn program(words: &'static [&'static str]) -> Program {
 }
 
 /// Services of a node.
-pub(crate) fn services(stack: Stack) -> Vec<Service> {
+pub(crate) fn services(stack: Stack, role: Role) -> Vec<Service> {
     let reference = stack == Stack::Reference;
     let reference_engine = reference || stack == Stack::ReferenceEngine;
     let pcsd_environment: &[(&str, &str)] = &[
@@ -128,6 +128,17 @@ pub(crate) fn services(stack: Stack) -> Vec<Service> {
             stop_timeout: Duration::from_secs(10),
         },
     ];
+    if role == Role::Remote {
+        all.push(Service {
+            name: "pacemaker_remote",
+            description: "Pacemaker Remote executor daemon",
+            programs: vec![program(&["pacemaker-remoted"])],
+            requires: &[],
+            ready: Ready::Started,
+            restart_after: Some(Duration::from_millis(100)),
+            stop_timeout: Duration::from_secs(30 * 60),
+        });
+    }
     all.extend(add_ons());
     all
 }

@@ -240,10 +240,10 @@ fn status(supervisor: &Supervisor, unit: &str) -> Answer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::layout::Stack;
+    use crate::layout::{Role, Stack};
 
     fn run(words: &[&str]) -> Answer {
-        let supervisor = Supervisor::new(crate::services::services(Stack::Relevo));
+        let supervisor = Supervisor::new(crate::services::services(Stack::Relevo, Role::Node));
         answer(&supervisor, &words.iter().map(|w| (*w).to_owned()).collect::<Vec<_>>())
     }
 

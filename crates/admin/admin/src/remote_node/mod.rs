@@ -38,8 +38,6 @@ reports! {
             plural(node_list.len()), quoted_list(node_list)
         ),
         AlreadyGuest { resource_id: String } = ResourceIsGuestNodeAlready("the resource '{resource_id}' is already a guest node"),
-        GuestsUnsupported { resource_id: String } =
-            Other("Relevo does not connect guest nodes yet: '{resource_id}' itself would stop and not start again"),
         NotFound { searched_type: &'static str, node: String } =
             NodeNotFound("{searched_type} node '{node}' does not appear to exist in configuration"),
         Ambiguous { search_description: String, result_identifier_list: Vec<String> } =
@@ -130,12 +128,6 @@ pub fn add_guest(
             None => issues.push(resource::missing(doc, resource, "resource")),
             Some(node) if nvset::value(doc.element(node), SetKind::Meta, "remote-node").is_some() => {
                 issues.push(Report::new(RemoteNodeReport::AlreadyGuest { resource_id: resource.into() }));
-            }
-            // A guest node without its connection counts as failed, and so does the resource that contains it.
-            Some(_) if env.store.is_live() => {
-                issues.push(Report::forceable(RemoteNodeReport::GuestsUnsupported {
-                    resource_id: resource.into(),
-                }))
             }
             Some(_) => {}
         }

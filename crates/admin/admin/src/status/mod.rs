@@ -109,7 +109,6 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     let mut warnings = warnings::of_configuration(&overview.cib, has_sbd);
     let (mut notices, silenced) = (Vec::new(), Silenced::of(&overview.cib));
     if overview.manager.is_some() {
-        warnings.extend(status::unsupported(&overview.cib).iter().map(ToString::to_string));
         notices = status::notices(&cluster, || fencing.clone());
         let is_accepted = !cluster.config.fencing_enabled && silenced.covers(&Topic::Protection.of(""));
         let shown =

@@ -12,7 +12,7 @@ use xml::Document;
 
 use super::{ConfigureError, checks, fence_lint};
 use crate::Error;
-use crate::output::{ask, error, info, say, warn};
+use crate::output::{ask, error, info, say};
 use crate::settings::Key;
 use crate::shell::{Shell, scheduler_options};
 
@@ -137,8 +137,6 @@ impl Shell {
             self.protect_running(before, after)?;
             self.write(before, after, concurrent)?;
             if self.place.is_live() {
-                let old = status::unsupported(before);
-                status::unsupported(after).iter().filter(|found| !old.contains(found)).for_each(warn);
                 fence_lint::check(before, after);
             }
         }

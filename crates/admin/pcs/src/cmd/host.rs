@@ -1,7 +1,5 @@
 //! `pcs host`: authentication to the pcsd of other hosts.
 
-use std::io::{BufRead, Write};
-
 use admin::host::{self, Credentials};
 use admin::remote::{Host, PORT};
 
@@ -108,26 +106,8 @@ pub(crate) fn credentials(context: &Context<'_>) -> Result<Credentials, Failure>
 
 /// Prompts on the terminal. A password is not echoed.
 fn ask(question: &str, shown: bool) -> Result<String, Failure> {
-    use rustix::termios::{LocalModes, OptionalActions, isatty, tcgetattr, tcsetattr};
-    let stdin = std::io::stdin();
-    let saved = if !shown && isatty(&stdin) { tcgetattr(&stdin).ok() } else { None };
-    if let Some(saved) = &saved {
-        let mut quiet = saved.clone();
-        quiet.local_modes.remove(LocalModes::ECHO);
-        // Turn echo off before the prompt, without discarding input that was typed ahead.
-        let _ = tcsetattr(&stdin, OptionalActions::Drain, &quiet);
-    }
-    let _ = write!(std::io::stdout(), "{question}").and_then(|()| std::io::stdout().flush());
-    let mut line = String::new();
-    let read = stdin.lock().read_line(&mut line);
-    if let Some(saved) = saved {
-        let _ = tcsetattr(&stdin, OptionalActions::Drain, &saved);
-        let _ = writeln!(std::io::stdout());
-    }
-    match read {
-        Ok(1..) => Ok(line.trim_end_matches(['\n', '\r']).to_string()),
-        _ => Err(Failure::error("no input: specify the user name with -u and the password with -p")),
-    }
+    sys::console::ask(&mut std::io::stdout(), question, shown)
+        .ok_or_else(|| Failure::error("no input: specify the user name with -u and the password with -p"))
 }
 
 #[cfg(test)]

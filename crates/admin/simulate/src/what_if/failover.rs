@@ -136,7 +136,12 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
     let cib = Arc::new(at_rest(cib, now_s, zone).map_err(wrong)?);
     let cluster = Cluster::unpack_shared(cib.clone(), &Options { now_s, zone, ..Options::default() });
     let nodes: Result<Vec<String>, Error> = match args.nodes.as_slice() {
-        [] => Ok(cluster.nodes.iter().filter(|node| node.online).map(|node| node.name.to_string()).collect()),
+        [] => Ok(cluster
+            .nodes
+            .iter()
+            .filter(|node| node.online && !node.is_remote)
+            .map(|node| node.name.to_string())
+            .collect()),
         named => named.iter().map(|name| node_named(&cluster, name).map(str::to_string)).collect(),
     };
     let is_live = args.file.is_none();
@@ -147,6 +152,9 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
     let all = services(&cluster, &before);
     let mut cases = Vec::new();
     for node in nodes.map_err(wrong)? {
+        if super::remote::is_remote(&cluster, &node) {
+            return Err(wrong(Error::IsRemote { name: node }));
+        }
         if all.iter().all(|service| service.node != node) {
             continue;
         }

@@ -9,6 +9,7 @@ mod error;
 pub mod failover;
 mod pcs_command;
 mod quorum;
+mod remote;
 mod text;
 mod trial;
 
@@ -97,7 +98,7 @@ pub fn at_rest(cib: Document, now_s: i64, zone: Zone) -> Result<Document, Error>
 /// If the input is not a CIB, or a node or resource does not exist.
 pub fn predict(
     before: &Document,
-    cib: Document,
+    mut cib: Document,
     scenario: &Scenario,
     now_s: i64,
     zone: Zone,
@@ -117,6 +118,7 @@ pub fn predict(
     let away: Vec<String> = scenario.lost.iter().filter_map(is_away).collect();
     places_before.values_mut().for_each(|on| on.retain(|node, _| !away.contains(node)));
     scheduler::check_input(&cib)?;
+    remote::keep_down(&mut cib, &cluster, &scenario.lost);
     let cib = Arc::new(cib);
     let injections = injections(&Cluster::unpack_shared(cib.clone(), &options), scenario)?;
     let played = play(cib, injections, now_s, zone)?;
@@ -124,7 +126,9 @@ pub fn predict(
     let mut places_after = places(&decision.cluster);
     // Resources on a lost node are down, even if that node cannot be fenced.
     let is_lost = |name: &str| {
-        scenario.lost.iter().any(|lost| node_named(&cluster, lost).is_ok_and(|node| node == name))
+        // The cluster restarts a guest.
+        !cluster.find_node(name).is_some_and(|node| cluster.is_guest(node))
+            && scenario.lost.iter().any(|lost| node_named(&cluster, lost).is_ok_and(|node| node == name))
     };
     places_after.values_mut().for_each(|on| on.retain(|node, _| !is_lost(node)));
     stop_without_quorum(&decision.cluster, &mut places_after);
@@ -202,10 +206,15 @@ fn play(cib: Arc<Document>, injections: Injections, now_s: i64, zone: Zone) -> R
 fn injections(cluster: &Cluster, scenario: &Scenario) -> Result<Injections, Error> {
     let lost: Result<Vec<String>, Error> =
         scenario.lost.iter().map(|name| node_named(cluster, name).map(str::to_string)).collect();
-    let quorum = (!scenario.lost.is_empty()).then(|| u8::from(scenario.keeps_quorum).to_string());
+    let (remotes, node_fail): (Vec<String>, Vec<String>) =
+        lost?.into_iter().partition(|name| remote::is_remote(cluster, name));
+    let quorum = (!node_fail.is_empty()).then(|| u8::from(scenario.keeps_quorum).to_string());
+    // The cluster notices the loss of a remote node as a failure of its connection, which has the name of the node.
+    let connected =
+        remotes.iter().filter(|name| cluster.find_node(name).is_some_and(|node| cluster.nodes[node].online));
     let failures: Result<Vec<String>, Error> =
-        scenario.failed.iter().map(|resource| failure(cluster, resource)).collect();
-    Ok(Injections { quorum, node_fail: lost?, op_inject: failures?, ..Injections::default() })
+        scenario.failed.iter().chain(connected).map(|resource| failure(cluster, resource)).collect();
+    Ok(Injections { quorum, node_fail, op_inject: failures?, ..Injections::default() })
 }
 
 /// The cluster's name for a node. Case is ignored, and the domain may be omitted.

@@ -2,6 +2,7 @@
 
 use base::{ExitCode, Score};
 use cib_model::nvset::{self, NvPair, NvSet, SetKind};
+use cib_model::{nodes, remote};
 use pacemaker_client::{Cib, Error, Place, Update};
 use regex_lite::Regex;
 use xml::{Document, NodeId};
@@ -43,6 +44,14 @@ pub(super) struct Target<'a> {
     pub id: Option<&'a str>,
 }
 
+/// A node, with its elements in the configuration and in the status section.
+struct Node {
+    id: String,
+    name: String,
+    entry: Option<NodeId>,
+    state: Option<NodeId>,
+}
+
 impl Target<'_> {
     fn fail(&self, error: &Error) -> ExitCode {
         err(&format!("{}: Error performing operation: {error}", self.tool));
@@ -54,17 +63,23 @@ impl Target<'_> {
         ExitCode::NOSUCH
     }
 
-    /// The node's elements in the configuration and in the status section.
-    fn node(&self, doc: &Document, name: &str) -> Result<(NodeId, Option<NodeId>), ExitCode> {
+    /// Looks a node up. A remote node has no `<node>` until it gets a permanent attribute.
+    fn node(&self, doc: &Document, name: &str) -> Result<Node, ExitCode> {
         let root = doc.root_element();
-        let named = |section: Option<xml::Element<'_>>| {
-            section.and_then(|s| s.children().find(|n| is_named(*n, name))).map(|n| n.id())
-        };
-        let Some(node) = named(root.path(&["configuration", "nodes"])) else {
+        let [entry, state] = [root.path(&["configuration", "nodes"]), root.child("status")]
+            .map(|section| section.and_then(|s| s.children().find(|n| is_named(*n, name))));
+        let described = entry.or(state.filter(|state| remote::is_remote(*state)));
+        let found =
+            described.map(|node| ["id", "uname"].map(|name| node.attr(name).unwrap_or_default().to_string()));
+        let configured =
+            || nodes::remotes(doc).into_iter().find(|remote| remote.name.eq_ignore_ascii_case(name));
+        let Some([id, name]) =
+            found.or_else(|| configured().map(|remote| [remote.name.clone(), remote.name]))
+        else {
             err(&format!("{}: Could not map name={name} to a UUID", self.tool));
             return Err(ExitCode::NOSUCH);
         };
-        Ok((node, named(root.child("status"))))
+        Ok(Node { id, name, entry: entry.map(xml::Element::id), state: state.map(xml::Element::id) })
     }
 
     /// The element that owns the sets.
@@ -72,8 +87,8 @@ impl Target<'_> {
         let Some(name) = &self.node else {
             return Ok(doc.root_element().path(&["configuration", self.section]).map(|s| s.id()));
         };
-        let (node, state) = self.node(doc, name)?;
-        Ok(if self.transient { state.and_then(|s| doc.child(s, "transient_attributes")) } else { Some(node) })
+        let Node { entry, state, .. } = self.node(doc, name)?;
+        Ok(if self.transient { state.and_then(|s| doc.child(s, "transient_attributes")) } else { entry })
     }
 
     fn kind(&self) -> SetKind {
@@ -230,16 +245,22 @@ impl Target<'_> {
             let configuration = after.child(root, "configuration").ok_or_else(|| self.missing())?;
             return Ok(after.append(configuration, self.section));
         };
-        let (node, state) = self.node(before, name)?;
-        let [id, name] = ["id", "uname"].map(|name| before.attr(node, name).unwrap_or_default());
+        let Node { id, name, entry, state } = self.node(before, name)?;
+        if !self.transient {
+            return Ok(nodes::by_name_or_new(after, &name));
+        }
         let state = match state {
             Some(state) => state,
             None => {
                 let status = after.child(root, "status").unwrap_or_else(|| after.append(root, "status"));
-                after.append_with(status, "node_state", &[("id", id), ("uname", name)])
+                let state = after.append_with(status, "node_state", &[("id", &id), ("uname", &name)]);
+                if entry.is_none_or(|entry| before.attr(entry, "type") == Some("remote")) {
+                    after.set_attr(state, "remote_node", "true");
+                }
+                state
             }
         };
-        Ok(after.append_with(state, "transient_attributes", &[("id", id)]))
+        Ok(after.append_with(state, "transient_attributes", &[("id", &id)]))
     }
 
     pub(super) fn delete(&self) -> Result<(), ExitCode> {

@@ -183,9 +183,9 @@ fn unreachable_cluster(shape: &Shape, command: &str, error: &Error) -> ExitCode 
     error.exit()
 }
 
-/// Unsupported configuration and, with -V, the scheduler's messages.
+/// Warnings and, with -V, the scheduler's messages.
 fn complaints(shape: &Shape, overview: &Overview) {
-    unsupported(shape, overview).iter().for_each(|line| err(line));
+    warnings(shape, overview).iter().for_each(|line| err(line));
     if shape.verbose == 0 {
         return;
     }
@@ -200,8 +200,8 @@ fn complaints(shape: &Shape, overview: &Overview) {
     }
 }
 
-/// Warnings for the user about unsupported or unsafe configuration of the running cluster.
-fn unsupported(shape: &Shape, overview: &Overview) -> Vec<String> {
+/// Warnings for the user about unsafe configuration of the running cluster.
+fn warnings(shape: &Shape, overview: &Overview) -> Vec<String> {
     if overview.manager.is_none() || shape.simple || shape.format != Format::Text {
         return Vec::new();
     }
@@ -213,10 +213,7 @@ fn unsupported(shape: &Shape, overview: &Overview) -> Vec<String> {
     } else {
         Vec::new()
     };
-    let all = session::unsupported(&overview.cib)
-        .into_iter()
-        .chain(notices.iter().map(ToString::to_string))
-        .chain(reasons(overview));
+    let all = notices.iter().map(ToString::to_string).chain(reasons(overview));
     all.map(|found| format!("Warning: {found}")).collect()
 }
 

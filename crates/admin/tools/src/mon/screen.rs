@@ -12,7 +12,7 @@ use xml::Document;
 use super::external_agent::Listener;
 use super::pager::Pager;
 use super::settings::Shape;
-use super::{deliver, render, say, unsupported};
+use super::{deliver, render, say, warnings};
 
 /// The delay before reconnecting to Pacemaker.
 const RECONNECT: Duration = Duration::from_secs(1);
@@ -67,7 +67,7 @@ fn full(shape: &mut Shape, command: &str, mut listener: Option<Listener>) -> Exi
         let text = match refresh(&mut overview, &mut listener) {
             Ok(overview) => {
                 let warnings: String =
-                    unsupported(shape, overview).into_iter().map(|line| format!("{line}\n")).collect();
+                    warnings(shape, overview).into_iter().map(|line| format!("{line}\n")).collect();
                 format!("{warnings}{}", render(shape, overview, command))
             }
             Err(error) => {

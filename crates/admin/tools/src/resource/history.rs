@@ -5,7 +5,7 @@ use admin::resource::{self, Cleaned, Cleanup, HistoryReport, OperationFilter, Se
 use admin::{Env, Force, ForceFlag};
 use base::ExitCode;
 use cib_model::resource::Resource;
-use pacemaker_client::{Place, histories, online_nodes};
+use pacemaker_client::{Place, connected_remote_nodes, histories, online_nodes};
 use xml::Document;
 
 use super::{
@@ -102,7 +102,9 @@ fn not_cleaned(failure: ClientFailure) -> ExitCode {
 }
 
 fn print_no_history(doc: &Document, id: &str, node: Option<&str>) {
-    match node.filter(|node| !online_nodes(doc).iter().any(|online| online == node)) {
+    match node.filter(|node| {
+        !online_nodes(doc).iter().any(|online| online == node) && !connected_remote_nodes(doc).contains(node)
+    }) {
         Some(node) => info(&format!(
             "{node} is offline: the fail counts of {id} were reset, and it will be probed when the node rejoins"
         )),

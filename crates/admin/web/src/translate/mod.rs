@@ -12,8 +12,8 @@ use std::fmt::Display;
 use event_log::history::GapReason;
 use simulate::why::{Displaced, Displacement};
 use snapshot::{LeftOver, MissingAgent, Obstacle, Warning, WarningKind};
+use status::Remedy;
 use status::silenced::Topic;
-use status::{Remedy, Unsupported};
 
 pub(crate) use properties::property;
 
@@ -60,21 +60,6 @@ impl Translate for Displaced {
             Displacement::NotPromoted { best } => {
                 format!("{resource} no está promovido en ningún nodo, ni siquiera en {best}: {reason}")
             }
-        }
-    }
-}
-
-impl Translate for Unsupported {
-    fn spanish(&self) -> String {
-        match self {
-            Self::RemoteNodes { ids } => format!(
-                "Los nodos remotos e invitados aún no están soportados ({}): no ejecutan recursos",
-                ids.join(", ")
-            ),
-            Self::Bundles { ids } => format!(
-                "Los bundles aún no están soportados ({}): sus contenedores no se inician",
-                ids.join(", ")
-            ),
         }
     }
 }
@@ -149,7 +134,6 @@ impl Translate for Warning {
                     "La operación {operation} de {resource} tardó {took} y su timeout es de {timeout}: si lo supera, contará como fallo"
                 )
             }
-            WarningKind::Unsupported(unsupported) => unsupported.spanish(),
         }
     }
 }

@@ -13,6 +13,7 @@ fn op(name: &str, interval_ms: u64) -> Operation {
         transition_key: "1:1:0:u".into(),
         target_rc: 0,
         is_instant: false,
+        remote_node: None,
     }
 }
 

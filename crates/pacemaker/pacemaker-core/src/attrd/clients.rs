@@ -85,7 +85,7 @@ impl Pacemaker {
                 Ok(Some(message))
             }
             task if message::read_task(task).is_some() => {
-                let updates = self.client_updates(root)?;
+                let updates = self.client_updates(request, root)?;
                 permit(&|| updates.iter().flat_map(|update| self.affected_by(update)).collect())?;
                 Ok((!updates.is_empty()).then(|| message::updates(&updates)))
             }
@@ -94,7 +94,7 @@ impl Pacemaker {
     }
 
     /// Expands patterns, the local node and increments, so that all nodes apply the same updates.
-    fn client_updates(&self, message: Element<'_>) -> Result<Vec<Update>, Refusal> {
+    fn client_updates(&self, request: &Request, message: Element<'_>) -> Result<Vec<Update>, Refusal> {
         let mut updates = Vec::new();
         for entry in Entry::all(message) {
             let names = match (entry.name(), entry.pattern()) {
@@ -105,7 +105,7 @@ impl Pacemaker {
                 }
                 (None, None) => return Err(Refusal::NoName),
             };
-            let node = self.resolve_localhost(entry.node().unwrap_or(&self.identity.name));
+            let node = self.resolve_localhost(request, entry.node().unwrap_or("localhost"));
             for name in names {
                 let mut update = self.identify(entry.update(name, node));
                 if update.task == Task::Delay && self.attributes.definition(name).is_none() {
@@ -121,8 +121,9 @@ impl Pacemaker {
         Ok(updates)
     }
 
-    fn resolve_localhost<'a>(&'a self, node: &'a str) -> &'a str {
-        if node.eq_ignore_ascii_case("localhost") { &self.identity.name } else { node }
+    fn resolve_localhost<'a>(&'a self, request: &Request, node: &'a str) -> &'a str {
+        let own = || self.clients.remote_node_of(request).unwrap_or(&self.identity.name);
+        if node.eq_ignore_ascii_case("localhost") { own() } else { node }
     }
 
     /// The values that an update touches: a different delay applies to those of all nodes.
@@ -144,7 +145,9 @@ impl Pacemaker {
         }
         let name = query.attr("attr_name").unwrap_or("");
         let Some(definition) = self.attributes.definition(name).cloned() else { return answer };
-        let mut entries: Vec<Update> = match query.attr("attr_host").map(|node| self.resolve_localhost(node))
+        let mut entries: Vec<Update> = match query
+            .attr("attr_host")
+            .map(|node| self.resolve_localhost(request, node))
         {
             Some(node) => {
                 let value = self.attributes.value(name, node).map(str::to_string);

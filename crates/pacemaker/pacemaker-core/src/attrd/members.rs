@@ -153,7 +153,10 @@ impl Pacemaker {
     /// Sends our own values and those that we kept for the nodes that have `joined`; the DC sends all.
     fn send_table(&mut self, joined: &[String]) {
         let is_sent = |node: &str| {
-            self.controller.is_dc() || self.is_own_node(node) || joined.iter().any(|name| name == node)
+            self.controller.is_dc()
+                || self.is_own_node(node)
+                || self.remotes.is_connected(node)
+                || joined.iter().any(|name| name == node)
         };
         let mut table = message::sync(self.attributes.entries(is_sent));
         let kind = if self.attribute_members.is_restored { SAVED } else { COMPLETE };

@@ -54,12 +54,22 @@ impl Pacemaker {
             ("src", Some(CONTROLLER)),
             ("attr_resource", resource),
             ("attr_host", node),
+            (message::IS_REMOTE, node.filter(|node| self.is_remote_node(node)).map(|_| "1")),
             ("attr_clear_operation", operation.map(|(name, _)| name.as_str())),
             ("attr_clear_interval", interval.as_deref()),
         ] {
             if let Some(text) = text {
                 message.set_attr(root, key, text);
             }
+        }
+        self.send_to_attrd(&message);
+    }
+
+    /// Makes all nodes forget the attributes of a remote node.
+    pub(crate) fn purge_attributes(&mut self, node: &str) {
+        let mut message = message::new("create_attrd_op", "peer-remove");
+        for (key, text) in [("src", CONTROLLER), ("attr_host", node), (message::IS_REMOTE, "1")] {
+            message.set_attr(message.root(), key, text);
         }
         self.send_to_attrd(&message);
     }
@@ -133,6 +143,8 @@ impl Pacemaker {
         {
             update.node.clone_from(&peer.name);
             update.node_id = peer.id.to_string();
+        } else if update.node_id.is_empty() && self.is_remote_node(&update.node) {
+            update.node_id.clone_from(&update.node);
         }
         update
     }
@@ -180,16 +192,21 @@ impl Pacemaker {
         message.attr("attr_host").or_else(by_id).map(str::to_string)
     }
 
-    /// Handles the scheduler's request to clear a failure on this node. The history entry must be deleted too, or the
+    /// Handles the scheduler's request to clear a failure on this node or a remote one. The history entry must be deleted too, or the
     /// request is repeated.
     fn forget_last_failure(&mut self, message: Element<'_>) {
-        let is_ours =
-            message.attr("src") == Some(CONTROLLER) && message.attr("attr_host") == Some(&self.identity.name);
-        if let Some(resource) = message.attr("attr_resource").filter(|_| is_ours) {
-            let key = format!("{resource}_last_failure_0");
-            if self.history.entry(resource, &key).is_some() {
-                self.remove_entry(resource, &key);
+        let target = message.attr("attr_host").zip(message.attr("attr_resource"));
+        let Some((node, resource)) = target.filter(|_| message.attr("src") == Some(CONTROLLER)) else {
+            return;
+        };
+        let key = format!("{resource}_last_failure_0");
+        if node == self.identity.name {
+            if self.local.history.entry(resource, &key).is_some() {
+                self.remove_entry(None, resource, &key);
             }
+        } else if self.remotes.is_connected(node) || self.controller.is_dc() && self.is_remote_node(node) {
+            // The DC acts for a remote node that is connected nowhere.
+            self.remove_entry(Some(node), resource, &key);
         }
     }
 

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use cib_model::nvset::{NvPair, SetKind, own_pairs};
 use fencer::{Configuration, Parameters, Registration, Settings, WATCHDOG};
+use remote::Sbd;
 use xml::{Document, Element};
 
 use crate::core::Pacemaker;
-use crate::fence::watchdog::{Sbd, Wait};
+use crate::fence::watchdog::Wait;
 use crate::output::Output;
 
 const WATCHDOG_AGENT: &str = "fence_watchdog";
@@ -35,6 +36,7 @@ impl Pacemaker {
             return;
         }
         self.fences.configured = Some(text);
+        self.remotes.connected().iter().for_each(|node| self.publish_remote_watchdog(node));
         if Wait::of(&relevant, self.moment()).is_some() {
             self.fences.awaits_watchdog = Some(relevant);
             self.outputs.push_back(Output::CheckWatchdog);

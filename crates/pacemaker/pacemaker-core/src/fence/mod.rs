@@ -17,7 +17,7 @@ use controller::Env;
 use controller::alerts::Event;
 use fencer::{Conclusion, Ended, Trust, is_fencing};
 pub use service::{FenceService, Todo};
-pub(crate) use watchdog::Sbd;
+pub use watchdog::watchdog_objection;
 use xml::Document;
 
 use crate::clients::Request;
@@ -184,7 +184,9 @@ impl Pacemaker {
             return self.handle_own_fencing(by);
         }
         let known = self.controller.peers().find(|peer| peer.name.eq_ignore_ascii_case(target));
-        let Some(target) = known.map(|peer| peer.name.clone()) else { return };
+        let remote = || self.is_remote_node(target).then(|| target.clone());
+        let Some(target) = known.map(|peer| peer.name.clone()).or_else(remote) else { return };
+        self.remote_node_fenced(&target);
         self.controller.note_fenced(&env!(self), &target);
         let may_have_led = self.controller.dc_name().is_none_or(|dc| dc == target);
         // The reply to our own request arrived just before this, with the same result.

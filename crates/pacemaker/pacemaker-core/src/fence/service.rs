@@ -112,7 +112,10 @@ impl FenceService {
             let name = message.root_element().attr("st_clientname").unwrap_or("unknown");
             client.name = format!("{name}.{}", client.name);
         }
-        let trust = if client.uid == 0 || client.user == DAEMON_USER {
+        let trust = if client.uid == 0
+            || client.user == DAEMON_USER
+            || client.proxied.is_some() && readable.is_none()
+        {
             Trust::Full
         } else {
             readable.map_or(Trust::Fences, Trust::Asks)

@@ -6,18 +6,11 @@
 use base::iso8601::Moment;
 use cib_model::ClusterOptions;
 use fencer::{NO_WATCHDOG, Settings, WATCHDOG};
+use remote::Sbd;
 use xml::{Document, Element};
 
 use crate::core::{Now, Pacemaker};
 use crate::fence::{DAEMON, fencing_option};
-
-/// SBD on this node.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Sbd {
-    pub runs: bool,
-    /// `SBD_WATCHDOG_TIMEOUT`, if it is set.
-    pub timeout_ms: Option<u64>,
-}
 
 /// The configured watchdog timeout.
 #[derive(Debug, Clone, Copy)]
@@ -30,8 +23,10 @@ pub(super) enum Wait {
 impl Wait {
     /// `None` if the cluster does not rely on watchdogs.
     pub(super) fn of(cib: &Document, now: Moment) -> Option<Wait> {
-        let options = ClusterOptions::of(cib, now);
-        let text = fencing_option(&options, ["fencing-watchdog-timeout", "stonith-watchdog-timeout"])?;
+        Wait::parse(configured(&ClusterOptions::of(cib, now))?)
+    }
+
+    fn parse(text: &str) -> Option<Wait> {
         let negated = text.trim().strip_prefix('-');
         let ms = base::configured_interval_ms(negated.unwrap_or(text)).filter(|ms| *ms > 0)?;
         Some(if negated.is_some() { Wait::Automatic } else { Wait::Ms(ms) })
@@ -58,6 +53,15 @@ impl Wait {
     }
 }
 
+fn configured(options: &ClusterOptions) -> Option<&str> {
+    fencing_option(options, ["fencing-watchdog-timeout", "stonith-watchdog-timeout"])
+}
+
+/// Why a node with this SBD may still be running after this `stonith-watchdog-timeout`.
+pub fn watchdog_objection(timeout: &str, sbd: Sbd) -> Option<&'static str> {
+    Wait::parse(timeout)?.objection(sbd)
+}
+
 /// The nodes to which the device `watchdog` limits this kind of fencing, wherever that device may run.
 fn listed_nodes(cib: &Document) -> Vec<String> {
     let device =
@@ -80,7 +84,10 @@ impl Pacemaker {
     pub(super) fn watchdog_settings(&mut self, cib: &Document, sbd: Sbd) -> Settings {
         let wait = Wait::of(cib, self.moment());
         let watchdog_ms = wait.map_or(0, |wait| wait.ms(sbd));
-        let mut settings = Settings { watchdog_ms, watchdog_nodes: listed_nodes(cib), ..Settings::default() };
+        let remote_nodes =
+            cib_model::nodes::remotes(cib).iter().map(|remote| remote.name.to_string()).collect();
+        let mut settings =
+            Settings { watchdog_ms, watchdog_nodes: listed_nodes(cib), remote_nodes, ..Settings::default() };
         let objection =
             wait.filter(|_| settings.lists(&self.identity.name)).and_then(|wait| wait.objection(sbd));
         if let Some(objection) = objection {
@@ -96,12 +103,29 @@ impl Pacemaker {
         settings
     }
 
+    /// `stonith-watchdog-timeout`, if the cluster relies on this node's watchdog.
+    pub(crate) fn watchdog_timeout_of(&self, node: &str) -> Option<String> {
+        let timeout = configured(&self.options()).filter(|text| Wait::parse(text).is_some())?.to_string();
+        Settings { watchdog_nodes: listed_nodes(&self.cib), ..Settings::default() }
+            .lists(node)
+            .then_some(timeout)
+    }
+
+    /// Sets or removes the attribute of a connected remote node, if its daemon reports on its SBD.
+    pub(crate) fn publish_remote_watchdog(&mut self, node: &str) {
+        if let Some(sbd) = self.remote_sbd(node) {
+            let objection =
+                self.watchdog_timeout_of(node).and_then(|timeout| watchdog_objection(&timeout, sbd));
+            self.set_node_attribute(Some(node), NO_WATCHDOG, objection);
+        }
+    }
+
     /// Sets or removes this node's attribute. Before it has joined a cluster with quorum, its copy of the CIB may be an old one.
     pub(super) fn publish_watchdog_state(&mut self) {
         let may_write = self.controller.expects_copy() && self.controller.is_quorate();
         if may_write && self.fences.awaits_watchdog.is_none() && !self.fences.is_objection_published {
             self.fences.is_objection_published = true;
-            self.set_own_attribute(NO_WATCHDOG, self.fences.objection);
+            self.set_node_attribute(None, NO_WATCHDOG, self.fences.objection);
         }
     }
 }

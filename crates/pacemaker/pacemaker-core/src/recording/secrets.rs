@@ -10,6 +10,7 @@ use cib_model::nvset::NvPair;
 use xml::{Document, NodeId};
 
 use crate::input::Input;
+use crate::remote_nodes::LinkEvent;
 use crate::start_params::Start;
 
 /// Marks a value that is stored in a separate file; the marker itself is not secret.
@@ -137,6 +138,16 @@ impl Secrets {
             // Malformed text may contain anything. The core only salvages an action from it, without parameters.
             Input::Unreadable { text, .. } => {
                 *text = crate::malformed::salvage(text).map(|order| order.to_text()).unwrap_or_default();
+            }
+            Input::Link { event: LinkEvent::Message(message), .. } => {
+                self.hide(message);
+                let root = message.root();
+                // An agent's output may contain anything, and the core does not read it.
+                message.remove_attr(root, "lrmd_rsc_output");
+                if let Some(mut reason) = message.attr(root, "lrmd_rsc_exit_reason").map(str::to_string) {
+                    self.hide_words(&mut reason);
+                    message.set_attr(root, "lrmd_rsc_exit_reason", &reason);
+                }
             }
             Input::OperationEnd { finish, .. } => self.hide_words(&mut finish.exit_reason),
             Input::FenceAgentEnd { ended, .. } => self.hide_words(&mut ended.errors),

@@ -7,6 +7,7 @@ use crate::clients::{Answer, Service};
 use crate::input::Input;
 use crate::output::{Group, Output};
 use crate::recording::secrets::Secrets;
+use crate::remote_nodes::LinkEvent;
 
 /// Attributes that summarize a message, in the order shown.
 const SUMMARY_ATTRIBUTES: [&str; 20] = [
@@ -51,6 +52,12 @@ fn gist(message: Element<'_>) -> String {
         message.descendants().take(SUMMARY_ELEMENTS_MAX).filter(|element| element.name() == "primitive");
     told.extend(resources.filter_map(|primitive| Some(format!("resource={}", primitive.attr("id")?))));
     told.join(" ")
+}
+
+fn remote_gist(message: Element<'_>) -> String {
+    let names = ["lrmd_op", "lrmd_ipc_op", "lrmd_rsc_id", "lrmd_rsc_action", "lrmd_exec_rc", "lrmd_rc"];
+    let own = names.into_iter().filter_map(|name| Some(format!(" {name}={}", message.attr(name)?)));
+    gist(message) + &own.collect::<String>()
 }
 
 /// The summary, plus a digest of the comparable content. Embedded digests are excluded, since they may cover redacted
@@ -175,6 +182,13 @@ pub(crate) fn of_input(input: &Input) -> Option<String> {
         Input::Load(load) => format!("the load average is {}.{:02}", load / 100, load % 100),
         Input::NetworkForgets(None) => "systemd-networkd keeps addresses".into(),
         Input::Saved { number, .. } => format!("CIB state {number} is on disk"),
+        Input::Link { link, event } => match event {
+            LinkEvent::Opened => format!("link {link} is open"),
+            LinkEvent::Message(message) => {
+                format!("link {link} says: {}", remote_gist(message.root_element()))
+            }
+            LinkEvent::Closed(failure) => format!("link {link} is closed: {failure}"),
+        },
         Input::ShutdownRequest => "shutdown is requested".into(),
         Input::CorosyncGone => "the Corosync connection is lost".into(),
         Input::CorosyncLost => "Corosync did not return".into(),
@@ -232,6 +246,12 @@ pub(crate) fn of_output(output: &Output, secrets: &mut Secrets) -> String {
             format!("run fence agent {} as {}: {}{}", order.agent, order.run, order.action, pairs(&input))
         }
         Output::KillFenceAgent(run) => format!("end fence agent {run}"),
+        Output::Dial { link, server, port } => format!("open link {link} to {server} port {port}"),
+        Output::SendRemote { link, text } if text.len() > ANSWER_BYTES_MAX => {
+            format!("send a long message on link {link}")
+        }
+        Output::SendRemote { link, text } => format!("send on link {link}: {}", gist_of_text(text, secrets)),
+        Output::CloseLink(link) => format!("close link {link}"),
         Output::CheckWatchdog => "look for the watchdog's daemon".into(),
         Output::Alert { alert, number, .. } => format!("call alert {} ({number})", alert.id),
         Output::Schedule { id, cib, .. } => {

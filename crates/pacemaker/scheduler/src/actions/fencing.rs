@@ -10,9 +10,6 @@ use crate::model::*;
 impl Cluster {
     /// Requests fencing of a node. A guest node is fenced by restarting its launcher, any other node by a fence device.
     pub(crate) fn fence_node(&mut self, node: NodeIx, reason: &str, priority_delay: bool) {
-        if self.nodes[node].is(NodeFlags::NEVER_CONNECTED) {
-            return;
-        }
         let name = self.nodes[node].name.clone();
         if let Some(launcher) = self.guest_launcher(node) {
             if !self.rscs[launcher].is(ResourceFlags::FAILED)

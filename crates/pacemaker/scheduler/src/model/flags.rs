@@ -15,8 +15,7 @@ bitflags! {
         const REMOTE_FENCED = 1 << 6;
         const REMOTE_MAINT = 1 << 7;
         const UNPACKED = 1 << 8;
-        /// A remote node that no member can connect to, and on which the cluster has never run anything.
-        const NEVER_CONNECTED = 1 << 9;
+
     }
 }
 

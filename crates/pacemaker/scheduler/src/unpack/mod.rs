@@ -12,7 +12,6 @@ mod resources;
 mod result;
 mod running;
 mod status;
-mod unsupported;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -74,7 +73,7 @@ impl Cluster {
         cluster.unpack_remote_nodes(resources);
         cluster.unpack_resources(resources);
         cluster.unpack_tags(first("tags"));
-        cluster.restrict_remote_nodes(first("status"));
+
         cluster.unpack_status(first("status"));
         cluster
     }

@@ -77,6 +77,10 @@ impl Cluster {
     pub(super) fn blame(&mut self, id: NodeId) {
         let until_ms = self.now_ms() + REASON_MS;
         self.checks.reasons.insert(id, until_ms);
+        if self.hosts.contains_key(&id) {
+            // The scheduler does not recover a connection that is moving, or whose node is shutting down.
+            self.checks.reasons.extend(self.remotes.in_transit().map(|id| (id, until_ms)));
+        }
         self.excuse_notifications();
     }
 
@@ -86,7 +90,13 @@ impl Cluster {
             && !self.hosts.values().any(|host| host.is_hung)
     }
 
+    pub(super) fn blame_remotes(&mut self) {
+        self.remotes.nodes.keys().copied().collect::<Vec<_>>().into_iter().for_each(|id| self.blame(id));
+    }
+
     pub(super) fn blame_all(&mut self) {
+        // As upstream, a partition with quorum connects to remote nodes before fencing, so the other one may see them fail.
+        self.blame_remotes();
         node_ids(self.nodes).for_each(|id| self.blame(id));
         self.lose_sight();
     }
@@ -103,6 +113,8 @@ impl Cluster {
     pub(super) fn lie(&mut self, target: NodeId) {
         self.tell(format!("FAULT the device lies: nobody has switched {} off", name(target)));
         self.blame(target);
+        // Both nodes may now connect to the same remote node.
+        self.blame_remotes();
         self.checks.lies += 1;
         self.checks.unseen.insert(target);
         self.checks.together_since_ms = None;
@@ -138,6 +150,7 @@ impl Cluster {
             && ring.cut.is_empty()
             && ring.paused.is_empty()
             && ring.is_together()
+            && self.missing_remote().is_none()
     }
 
     /// A Pacemaker that is isolated, or has learned of its own fencing, has had time to stop all resources.
@@ -154,7 +167,7 @@ impl Cluster {
             self.fail(format!("{} shoots {} without fencing", name(by), name(target)));
         }
         // A node without Pacemaker may run anything, even after a clean shutdown if no remaining node knows of it.
-        let is_managed = self.hosts.get(&target).is_some_and(|host| host.manager.is_some() && !host.is_hung);
+        let is_managed = self.has_daemon(target) && !self.is_hung(target);
         if is_managed && self.checks.reasons.get(&target).is_none_or(|until_ms| *until_ms < self.now_ms()) {
             self.fail(format!("{} shoots {} without a reason", name(by), name(target)));
         }
@@ -176,7 +189,8 @@ impl Cluster {
         }
         let is_seen = |host: &super::Host| !self.checks.unseen.contains(&host.id);
         let runs = |host: &&super::Host| host.id != id && host.active.contains(resource) && is_seen(host);
-        if let Some(other) = self.hosts.values().find(runs).map(|host| host.id) {
+        let other = self.all_hosts().find(runs).map(|host| host.id);
+        if let Some(other) = other {
             self.fail(format!("{resource} is started on {} and runs on {}", name(id), name(other)));
         }
         let is_lost = |(lost, what): &(&NodeId, &BTreeSet<String>)| **lost != id && what.contains(resource);
@@ -209,9 +223,12 @@ impl Cluster {
         if leaders != 1 {
             return Some(format!("{leaders} nodes lead"));
         }
+        if let Some(missing) = self.missing_remote() {
+            return Some(missing);
+        }
         for resource in &self.resources {
             let holds = |host: &&super::Host| host.active.contains(resource);
-            let places: Vec<String> = self.hosts.values().filter(holds).map(|host| name(host.id)).collect();
+            let places: Vec<String> = self.all_hosts().filter(holds).map(|host| name(host.id)).collect();
             let lacks_ticket = managers.iter().any(|manager| self.lacks_ticket(manager.copy(), resource));
             if places.len() != usize::from(!lacks_ticket) {
                 return Some(format!("{resource} runs on {places:?}"));

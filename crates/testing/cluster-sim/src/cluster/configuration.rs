@@ -27,6 +27,16 @@ pub(crate) fn number(name: &str) -> Option<NodeId> {
     name.strip_prefix('n')?.parse().ok()
 }
 
+/// The id of a remote or guest node, counted from 1. It is only used to name the node.
+pub(crate) fn remote_id(number: u32) -> NodeId {
+    NodeId(100 + number)
+}
+
+/// The resource that a guest node runs in.
+pub(crate) fn container(guest: NodeId) -> String {
+    format!("vm{guest}")
+}
+
 /// A resource that may be active on only one node.
 #[derive(Debug, Clone)]
 pub(crate) struct Resource {
@@ -41,6 +51,10 @@ pub(crate) struct Resource {
     pub ticket: Option<String>,
     /// The resource runs only on nodes that have this attribute.
     pub needs: Option<String>,
+    /// The resource is probed and run only on its preferred nodes.
+    pub is_exclusive: bool,
+    /// The guest node that runs in this resource.
+    pub guest: Option<NodeId>,
 }
 
 impl Resource {
@@ -52,6 +66,8 @@ impl Resource {
             priority: None,
             ticket: None,
             needs: None,
+            is_exclusive: false,
+            guest: None,
         }
     }
 
@@ -76,12 +92,16 @@ impl Resource {
 
     fn to_xml_with(&self, operations: &str) -> String {
         let Resource { name: id, agent, .. } = self;
-        let meta = self.priority.map(|priority| {
-            format!(
-                "<meta_attributes id='{id}-m'><nvpair id='{id}-priority' name='priority' value='{priority}'/></meta_attributes>"
-            )
-        });
-        let meta = meta.unwrap_or_default();
+        let priority = self.priority.map(|priority| ("priority", priority.to_string()));
+        let pairs: String =
+            (priority.into_iter().chain(self.guest.map(|guest| ("remote-node", name(guest)))))
+                .map(|(name, value)| format!("<nvpair id='{id}-{name}' name='{name}' value='{value}'/>"))
+                .collect();
+        let meta = if pairs.is_empty() {
+            pairs
+        } else {
+            format!("<meta_attributes id='{id}-m'>{pairs}</meta_attributes>")
+        };
         format!(
             "<primitive id='{id}' class='ocf' provider='sim' type='{agent}'>{meta}<operations>\
              <op id='{id}-start' name='start' interval='0s' timeout='4s'/>\
@@ -101,6 +121,9 @@ pub(crate) struct Layout {
     /// Resources that run on every node.
     pub clones: Vec<Resource>,
     pub promotables: Vec<Resource>,
+    pub remotes: Vec<NodeId>,
+    /// Each runs in the resource that [`container`] names.
+    pub guests: Vec<NodeId>,
     /// The number of fence devices. Each can fence every node; the second is tried if the first fails.
     pub devices: usize,
     /// Options for all fence devices.
@@ -125,6 +148,8 @@ impl Layout {
             groups: Vec::new(),
             clones: Vec::new(),
             promotables: Vec::new(),
+            remotes: Vec::new(),
+            guests: Vec::new(),
             devices: usize::from(has_fencing),
             device_options: Vec::new(),
             options: vec![option("stonith-timeout", "10s"), option("start-failure-is-fatal", "false")],
@@ -138,6 +163,18 @@ impl Layout {
     pub fn add_stateful(&mut self) {
         self.promotables.push(Resource::new("store", "Sim"));
         self.resources.push(Resource { ticket: Some("site".into()), ..Resource::new("shop", "Sim") });
+    }
+
+    /// Adds two remote nodes and a guest node, each with a resource that prefers it.
+    pub fn add_remotes(&mut self) {
+        let guest = remote_id(3);
+        (self.remotes, self.guests) = (vec![remote_id(1), remote_id(2)], vec![guest]);
+        self.resources.push(Resource { guest: Some(guest), ..Resource::new(&container(guest), "Sim") });
+        for id in self.remotes.iter().chain(&self.guests) {
+            self.resources.push(Resource { prefers: vec![*id], ..Resource::new(&format!("app{id}"), "Sim") });
+        }
+        // A connection is tried again only after its failures have expired.
+        self.failure_timeout_s = Some(20);
     }
 
     fn resources_xml(&self) -> String {
@@ -155,7 +192,15 @@ impl Layout {
             let _ = write!(xml, "<clone id='{}-clone'>{}</clone>", clone.name, clone.to_xml());
         }
         xml.extend(self.promotables.iter().map(Resource::to_promotable_xml));
-        let all: Vec<String> = node_ids(self.nodes).map(name).collect();
+        for id in self.remotes.iter().copied().map(name) {
+            let _ = write!(
+                xml,
+                "<primitive id='{id}' class='ocf' provider='pacemaker' type='remote'><operations>\
+                 <op id='{id}-start' name='start' interval='0s' timeout='20s'/>\
+                 <op id='{id}-monitor' name='monitor' interval='10s' timeout='15s'/></operations></primitive>"
+            );
+        }
+        let all: Vec<String> = node_ids(self.nodes).chain(self.remotes.iter().copied()).map(name).collect();
         for agent in FENCE_AGENTS.iter().take(self.devices) {
             let more = self.device_options.iter();
             let more: String = more
@@ -201,7 +246,7 @@ pub(crate) fn initial(layout: &Layout) -> Result<cib::State, String> {
         })
         .collect();
     let mut preferences = String::new();
-    for Resource { name: id, prefers, ticket, needs, .. } in &layout.resources {
+    for Resource { name: id, prefers, ticket, needs, is_exclusive, .. } in &layout.resources {
         if let Some(ticket) = ticket {
             let _ = write!(
                 preferences,
@@ -217,11 +262,22 @@ pub(crate) fn initial(layout: &Layout) -> Result<cib::State, String> {
         }
         for (node, rank) in prefers.iter().rev().zip(1..) {
             let (node, score) = (name(*node), 100 * rank);
+            let discovery = if *is_exclusive { " resource-discovery='exclusive'" } else { "" };
             let _ = write!(
                 preferences,
-                "<rsc_location id='{id}-on-{node}' rsc='{id}' node='{node}' score='{score}'/>"
+                "<rsc_location id='{id}-on-{node}' rsc='{id}' node='{node}' score='{score}'{discovery}/>"
             );
         }
+    }
+    // Upstream's graph, and so ours, has a cycle if a failed guest's container must be probed on a node that is connecting.
+    for (guest, node) in
+        layout.guests.iter().flat_map(|guest| layout.remotes.iter().map(move |node| (guest, node)))
+    {
+        let (id, node) = (container(*guest), name(*node));
+        let _ = write!(
+            preferences,
+            "<rsc_location id='{id}-off-{node}' rsc='{id}' node='{node}' score='-INFINITY' resource-discovery='never'/>"
+        );
     }
     let mut defaults = String::new();
     let timeout = layout.failure_timeout_s.map(|seconds| format!("{seconds}s"));
@@ -278,6 +334,15 @@ pub(crate) fn set_standby(call: u32, node: NodeId, is_on: bool) -> Option<Docume
          <nvpair id='nodes-{node}-standby' name='standby' value='{value}'/></instance_attributes></node></nodes>"
     );
     modify(call, "nodes", &text)
+}
+
+/// Makes a resource prefer a node, instead of the one that an earlier call has named.
+pub(crate) fn prefer(call: u32, resource: &str, node: NodeId) -> Option<Document> {
+    let node = name(node);
+    let text = format!(
+        "<constraints><rsc_location id='prefer-{resource}' rsc='{resource}' node='{node}' score='500'/></constraints>"
+    );
+    modify(call, "constraints", &text)
 }
 
 /// `crm_ticket --grant` and `crm_ticket --revoke`.

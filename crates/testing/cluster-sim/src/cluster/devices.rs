@@ -45,9 +45,9 @@ impl Cluster {
             self.instance_called(id, &operation);
         }
         let is_to_fail = self.script.as_mut().is_some_and(|script| script.note_operation(id, &operation));
-        let Some(host) = self.hosts.get_mut(&id) else { return };
-        let (life, resource) = (host.life, operation.resource.clone());
         let mut after = self.random.micros(200, 40_000);
+        let Some(host) = self.host_mut(id) else { return };
+        let (life, resource) = (host.life, operation.resource.clone());
         let mut end = AgentEnd::Exits(0);
         // A resource counts as active from the beginning of its start to the end of its stop.
         if name == Task::Start {
@@ -75,6 +75,10 @@ impl Cluster {
             AgentEnd::StartsNothing => Some("will lie"),
         };
         if let Some(how) = how {
+            if name == Task::Stop && self.hosts.contains_key(&id) {
+                // As upstream, its connections start elsewhere before the node is fenced, and it sees them fail.
+                self.blame_remotes();
+            }
             self.tell(format!("{}: {name} of {resource} {how}", super::name(id)));
             self.blame(id);
         }
@@ -82,7 +86,7 @@ impl Cluster {
     }
 
     pub(super) fn operation_ended(&mut self, id: NodeId, call: i32, end: AgentEnd) {
-        let Some(host) = self.hosts.get_mut(&id) else { return };
+        let Some(host) = self.host_mut(id) else { return };
         let Some(operation) = host.agents.remove(&call) else { return };
         let resource = &operation.resource;
         let rc = match end {
@@ -93,6 +97,7 @@ impl Cluster {
             }
         };
         let is_active = host.active.contains(resource);
+
         let rc = match operation.task {
             Task::Start if rc != 0 => {
                 host.active.remove(resource);
@@ -105,23 +110,33 @@ impl Cluster {
             Task::Monitor if !is_active => RUNNING_NOT,
             _ => rc,
         };
+        let is_still_active = host.active.contains(resource);
+        if operation.task == Task::Start && is_still_active || is_active && !is_still_active {
+            self.container_changed(resource, is_still_active);
+        }
         let rc =
             if self.promotables.contains(resource) { self.instance_ended(id, &operation, rc) } else { rc };
         let mut finish = Finish::new(FinishStatus::Done, rc, "");
         if operation.task == Task::MetaData {
             finish.output = METADATA.into();
         }
+        self.agent_finished(id, call, finish);
+    }
+
+    fn agent_finished(&mut self, id: NodeId, call: i32, finish: Finish) {
+        if self.remotes.nodes.contains_key(&id) {
+            return self.remote_agent_finished(id, call, finish);
+        }
         self.with(id, Input::OperationEnd { call_id: call, finish });
         self.wake(id);
     }
 
     pub(super) fn operation_killed(&mut self, id: NodeId, call: i32) {
-        if self.hosts.get_mut(&id).and_then(|host| host.agents.remove(&call)).is_none() {
+        if self.host_mut(id).and_then(|host| host.agents.remove(&call)).is_none() {
             return;
         }
         let finish = Finish::new(FinishStatus::Error, 1, "ended by signal 9");
-        self.with(id, Input::OperationEnd { call_id: call, finish });
-        self.wake(id);
+        self.agent_finished(id, call, finish);
     }
 
     pub(super) fn run_fence_agent(&mut self, id: NodeId, order: fencer::Run) {

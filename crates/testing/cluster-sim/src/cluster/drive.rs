@@ -35,7 +35,7 @@ const ATTRIBUTE_CLIENT: (Service, u64) = (Service::Attributes, 1);
 const FENCING_CLIENT: (Service, u64) = (Service::Fencer, 1);
 
 impl Cluster {
-    fn now_of(&mut self, id: NodeId) -> Now {
+    pub(super) fn now_of(&mut self, id: NodeId) -> Now {
         let (ms, ns) = (self.now_ms(), self.ring.now.0);
         let (used_ns, clock_s) = self.hosts.get_mut(&id).map_or((0, 0), |host| {
             host.used_ns += 1_000;
@@ -229,6 +229,9 @@ impl Cluster {
             Output::CheckWatchdog => {
                 self.with_undrained(id, Input::Watchdog { runs: false, timeout_ms: None })
             }
+            Output::Dial { link, server, .. } => self.dial(id, life, link, &server),
+            Output::SendRemote { link, text } => self.send_to_remote(life, link, Some(text)),
+            Output::CloseLink(link) => self.send_to_remote(life, link, None),
             Output::Alert { .. } | Output::Keep(_) | Output::Note(_) => {}
             Output::Schedule { id: number, cib, now_s } => {
                 let after = self.random.micros(500, 30_000);
@@ -333,6 +336,7 @@ impl Cluster {
         let has_corosync = host.manager.as_ref().is_some_and(Pacemaker::has_corosync);
         let left = self.checks.not_warned_of(host);
         host.lose_pacemaker();
+        self.close_links_of(id);
         if has_corosync {
             self.disconnect(id);
         }

@@ -50,7 +50,13 @@ impl Cluster {
             }
             10 => self.begin_shutdown(id),
             // All nodes shut down at nearly the same time.
-            11 => node_ids(self.nodes).for_each(|id| self.begin_shutdown(id)),
+            11 => {
+                // If they have only just started, `startup-fencing` applies to the remote nodes that are not connected yet.
+                if self.missing_remote().is_some() {
+                    self.blame_remotes();
+                }
+                node_ids(self.nodes).for_each(|id| self.begin_shutdown(id));
+            }
             9 => {
                 self.tell("FAULT power of all".into());
                 for id in node_ids(self.nodes) {
@@ -151,6 +157,7 @@ impl Cluster {
     pub(super) fn kill_manager(&mut self, id: NodeId) -> bool {
         let Some(host) = self.hosts.get_mut(&id).filter(|host| host.manager.is_some()) else { return false };
         host.lose_pacemaker();
+        self.close_links_of(id);
         self.tell(format!("FAULT the manager of {} crashes", name(id)));
         self.blame(id);
         self.disconnect(id);
@@ -209,12 +216,19 @@ impl Cluster {
         let Some(host) = self.hosts.get_mut(&id) else { return };
         if host.manager.as_ref().is_some_and(|manager| !manager.has_corosync() && !manager.gives_up()) {
             host.lose_pacemaker();
+            self.close_links_of(id);
         }
         self.plan(Duration::from_millis(20), Future::ManagerStart(id));
     }
 
     pub(super) fn lose_power(&mut self, id: NodeId) {
         self.blame(id);
+        if self.remotes.nodes.contains_key(&id) {
+            return self.remote_loses_power(id);
+        }
+        for resource in self.host(id).map(|host| host.active.clone()).unwrap_or_default() {
+            self.container_changed(&resource, false);
+        }
         self.checks.left_behind.remove(&id);
         self.ring.nodes.remove(&id);
         self.ring.paused.remove(&id);
@@ -235,6 +249,10 @@ impl Cluster {
         self.tell(format!("{} is switched off", name(target)));
         self.lose_power(target);
         self.checks.shots += 1;
+        if self.remotes.nodes.contains_key(&target) {
+            let after = self.random.micros(3_000_000, 12_000_000);
+            return self.plan(after, Future::Remote(super::remotes::Event::Start(target)));
+        }
         self.checks.off.insert(target);
         if cut.is_late || cut.is_own {
             self.checks.off_out_of_turn.insert(target);
@@ -260,6 +278,7 @@ impl Cluster {
         self.tell("no more faults".into());
         self.is_calm = true;
         self.join_cables();
+        self.start_remotes();
         self.futures.retain(|_, future| !matches!(future, Future::Cut(Cut { is_late: true, .. })));
         for id in node_ids(self.nodes) {
             if let Some(host) = self.hosts.get_mut(&id) {

@@ -1,11 +1,11 @@
-//! Scaling with the number of resources: three nodes start them all, then one node goes into standby.
+//! Scaling with the number of resources or remote nodes: three cluster nodes start them all, then one node goes into standby.
 
 use std::time::Duration;
 
 use base::NodeId;
 
 use super::Cluster;
-use super::configuration::{Layout, Resource, set_standby};
+use super::configuration::{Layout, Resource, remote_id, set_standby};
 use super::scenario::Script;
 use crate::random::Random;
 
@@ -21,8 +21,26 @@ impl Load {
     pub fn new(resources: u32) -> Result<Load, String> {
         let resource = |number| Resource::new(&format!("d{number}"), "Dummy");
         let resources = (0..resources).map(resource).collect();
-        let layout = Layout { resources, ..Layout::usual(3, false) };
-        let mut cluster = Cluster::new(Random::new(1), &layout, 0)?;
+        Load::of(&Layout { resources, ..Layout::usual(3, false) })
+    }
+
+    /// Each remote node has one resource, which is probed nowhere else.
+    ///
+    /// # Errors
+    /// The cluster could not be created.
+    pub fn with_remotes(count: u32) -> Result<Load, String> {
+        let remotes: Vec<NodeId> = (1..=count).map(remote_id).collect();
+        let resource = |id: &NodeId| Resource {
+            prefers: vec![*id],
+            is_exclusive: true,
+            ..Resource::new(&format!("d{id}"), "Dummy")
+        };
+        let resources = remotes.iter().map(resource).collect();
+        Load::of(&Layout { resources, remotes, ..Layout::usual(3, false) })
+    }
+
+    fn of(layout: &Layout) -> Result<Load, String> {
+        let mut cluster = Cluster::new(Random::new(1), layout, 0)?;
         cluster.script = Some(Script::default());
         Ok(Load(cluster))
     }

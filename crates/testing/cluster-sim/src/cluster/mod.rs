@@ -3,7 +3,7 @@
 //!
 //! [`run_cluster`] runs one: it forms, suffers some faults, and must then settle. `check` has the invariants for each step
 //! and for the end; `drive` does for Pacemaker what the daemon does; `devices` has the agents; `faults` injects faults.
-//! `promotable`, `tickets` and `hangs` each have one feature with its invariants.
+//! `promotable`, `tickets`, `hangs` and `remotes` each have one feature with its invariants.
 
 mod check;
 mod configuration;
@@ -19,6 +19,7 @@ mod load;
 mod mutants;
 mod promotable;
 mod recording;
+mod remotes;
 mod scenario;
 mod tickets;
 mod wire;
@@ -37,6 +38,7 @@ pub use mutants::Broken;
 use pacemaker_core::Input;
 use recording::Tape;
 pub use recording::record_cluster;
+use remotes::Remotes;
 use scenario::Script;
 pub use scenario::{Played, play_scenario};
 use totem::Instant;
@@ -58,6 +60,8 @@ const REST: Duration = Duration::from_secs(7);
 /// Clusters of seeds from this one on also have a promotable clone with notifications, a ticket, and Pacemaker daemons that
 /// hang.
 pub const STATEFUL_SEEDS: u64 = 1_000_000_000;
+/// Clusters of seeds from this one on have remote nodes and a guest node instead.
+pub const REMOTE_SEEDS: u64 = 2_000_000_000;
 
 /// Statistics of a successful run.
 #[derive(Clone, Copy, Debug, Default)]
@@ -126,6 +130,7 @@ enum Future {
     ManagerStart(NodeId),
     Change(NodeId),
     Leave(NodeId),
+    Remote(remotes::Event),
 }
 
 /// A group message, addressed to one node or to all.
@@ -154,6 +159,7 @@ struct Cluster {
     /// In a scenario, only the faults and restarts that it names occur.
     script: Option<Script>,
     hosts: BTreeMap<NodeId, Host>,
+    remotes: Remotes,
     futures: BTreeMap<(Instant, u64), Future>,
     count: u64,
     lives: u64,
@@ -193,11 +199,14 @@ fn cluster_of(seed: u64, broken: Option<Broken>) -> Result<Cluster, String> {
         Some(Broken::ForgetsChanges) => 3,
         _ => 2 + u32::try_from(random.below(3)).unwrap_or(0),
     };
-    let has_fencing = broken.is_some() || random.chance(750);
+    // Without fencing, a remote node that is lost cannot be recovered safely.
+    let has_fencing = broken.is_some() || random.chance(750) || seed >= REMOTE_SEEDS;
     let loss = if random.chance(300) { random.below(30) } else { 0 };
     let mut layout = Layout::usual(nodes, has_fencing);
     layout.failure_timeout_s = matches!(seed % 8, 1 | 3).then_some(20);
-    if seed >= STATEFUL_SEEDS {
+    if seed >= REMOTE_SEEDS {
+        layout.add_remotes();
+    } else if seed >= STATEFUL_SEEDS {
         layout.add_stateful();
     }
     let mut cluster = Cluster::new(random, &layout, loss)?;
@@ -233,6 +242,7 @@ impl Cluster {
             broken: None,
             script: None,
             hosts: node_ids(nodes).map(|id| (id, Host::new(id, disk.clone()))).collect(),
+            remotes: Remotes::new(&layout.remotes, &layout.guests),
             futures: BTreeMap::new(),
             count: 0,
             lives: 0,
@@ -250,6 +260,7 @@ impl Cluster {
             let after = cluster.random.micros(0, 900_000);
             cluster.plan(after, Future::ManagerStart(id));
         }
+        cluster.start_remotes();
         Ok(cluster)
     }
 
@@ -258,8 +269,17 @@ impl Cluster {
         self.check_notified()?;
         self.is_calm = false;
         for _ in 0..=self.random.below(4) {
-            self.fault();
-            self.set_clocks();
+            let has_remotes = !self.remotes.nodes.is_empty();
+            if !has_remotes || self.random.chance(500) {
+                self.fault();
+            }
+            if has_remotes && self.random.chance(750) {
+                self.remote_fault();
+            }
+            // The scheduler, like upstream's, orders the steps of a migration by the clocks of two nodes.
+            if !has_remotes {
+                self.set_clocks();
+            }
             self.stateful_fault();
             let pause = self.random.micros(10_000, 15_000_000);
             self.run(self.ring.now.after(pause))?;
@@ -393,9 +413,28 @@ impl Cluster {
         due.into_iter().for_each(|id| self.wake(id));
     }
 
-    /// True if this run of Pacemaker is still alive.
+    /// The host of a cluster node or a remote node.
+    fn host(&self, id: NodeId) -> Option<&Host> {
+        self.hosts.get(&id).or_else(|| self.remotes.nodes.get(&id).map(|remote| &remote.host))
+    }
+
+    fn host_mut(&mut self, id: NodeId) -> Option<&mut Host> {
+        self.hosts.get_mut(&id).or_else(|| self.remotes.nodes.get_mut(&id).map(|remote| &mut remote.host))
+    }
+
+    fn all_hosts(&self) -> impl Iterator<Item = &Host> {
+        self.hosts.values().chain(self.remotes.hosts())
+    }
+
+    /// True if Pacemaker or `pacemaker-remoted` runs on a host.
+    fn has_daemon(&self, id: NodeId) -> bool {
+        self.hosts.get(&id).is_some_and(|host| host.manager.is_some())
+            || self.remotes.nodes.get(&id).is_some_and(|remote| remote.daemon.is_some())
+    }
+
+    /// True if this run of the daemon is still alive.
     fn lives(&self, id: NodeId, life: u64) -> bool {
-        self.hosts.get(&id).is_some_and(|host| host.life == life && host.manager.is_some())
+        self.has_daemon(id) && self.host(id).is_some_and(|host| host.life == life)
     }
 
     fn happen(&mut self, future: Future) {
@@ -416,6 +455,7 @@ impl Cluster {
             | Future::Lie(_)
             | Future::PowerOn(_)
             | Future::Resume(_)
+            | Future::Remote(_)
             | Future::MustBeFenced { .. } => None,
         };
         if host.is_some_and(|host| self.ring.paused.contains_key(&host) || self.is_hung(host)) {
@@ -443,6 +483,7 @@ impl Cluster {
             Future::MustHaveStopped { host, life } if self.lives(host, life) => self.check_stopped(host),
             Future::MustBeFenced { host, life } if self.lives(host, life) => self.check_hung_is_fenced(host),
             Future::Resume(id) => self.resume(id),
+            Future::Remote(event) => self.remote_event(event),
             Future::Lie(target) => self.lie(target),
             Future::Cut(cut) => self.cut_power(cut),
             Future::PowerOn(id) => self.power_on(id),

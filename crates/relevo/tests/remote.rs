@@ -1,0 +1,107 @@
+//! Remote nodes in a lab, as an administrator sees them. `remote_suite` has the whole acceptance suite.
+
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+
+mod common;
+
+use common::{Cluster, PASSWORD, cluster_with_remotes, remote_suite};
+
+/// A cluster in which the resource `app` runs on the remote node `remote1`.
+fn with_remote_node(name: &str, remotes: u8) -> Option<Cluster> {
+    let c = cluster_with_remotes(name, remotes)?;
+    c.ok("remote1", &format!("echo hacluster:{PASSWORD} | chpasswd"));
+    c.until("its pcsd answers", |c| {
+        c.run("nodo1", &format!("pcs host auth remote1 -u hacluster -p {PASSWORD}")).0 == 0
+    });
+    let said = c.ok("nodo1", "pcs cluster node add-remote remote1 op monitor interval=2s --wait=30");
+    assert!(!said.contains("Warning"), "{said}");
+    c.ok("nodo1", "pcs constraint location CLUSTER_IP avoids remote1");
+    c.ok("nodo1", "pcs resource create app ocf:pacemaker:Dummy --disabled");
+    c.ok("nodo1", "pcs constraint location app prefers remote1 && pcs resource enable app --wait=30");
+    assert!(shows(&c, "crm_resource --locate -r app", "remote1"));
+    Some(c)
+}
+
+fn shows(c: &Cluster, line: &str, text: &str) -> bool {
+    c.run("nodo1", line).1.contains(text)
+}
+
+#[test]
+fn a_remote_node_runs_resources_and_is_fenced_when_it_is_lost() {
+    let Some(c) = with_remote_node("remote-node", 1) else { return };
+    assert_eq!(c.ok("remote1", "crm_node -n"), "remote1\n");
+    for line in ["pcs status", "crm status", "crm_mon -1"] {
+        let text = c.ok("remote1", line);
+        assert!(text.contains("RemoteOnline: [ remote1 ]"), "{line}: {text}");
+    }
+    c.ok("remote1", "crm_attribute --type nodes --name rack --update 7 && attrd_updater -n load -U 3");
+    c.until("the attributes have arrived", |c| {
+        shows(c, "pcs node attribute", "remote1: rack=7")
+            && shows(c, "attrd_updater -n load -N remote1 -Q", "value=\"3\"")
+    });
+    let why = c.ok("nodo2", "relevo why app");
+    assert!(why.contains("remote1"), "{why}");
+
+    let map = "remote1:remote1;nodo1.example.com:nodo1;nodo2.example.com:nodo2";
+    let said = c.ok("nodo1", &format!("pcs stonith create plugs fence_lab pcmk_host_map='{map}' --wait=30"));
+    assert!(!said.contains("not a cluster node"), "{said}");
+    c.ok(
+        "nodo1",
+        "pcs property set stonith-enabled=true && pcs constraint location app prefers nodo2.example.com=10",
+    );
+    let forecast = c.ok("nodo1", "relevo what-if --node-down remote1");
+    assert!(forecast.contains("nodo2.example.com") && forecast.contains("enc"), "{forecast}");
+    c.ok("remote1", "pkill -KILL -f '^pacemaker-remoted'");
+    c.until("the node has rebooted and is back", |c| {
+        shows(c, "pcs stonith history", "reboot of remote1 successful")
+            && shows(c, "crm_resource --locate -r app", "remote1")
+    });
+    let events = c.ok("nodo2", "relevo events");
+    for text in ["remote1 joined", "remote1 was lost", "app started on remote1"] {
+        assert!(events.contains(text), "{text}: {events}");
+    }
+
+    c.ok("remote1", "systemctl stop pacemaker_remote");
+    c.until("the resource has moved", |c| shows(c, "crm_resource --locate -r app", "nodo2"));
+    assert_eq!(c.ok("nodo1", "pcs stonith history").matches("reboot of").count(), 1);
+    c.ok("nodo1", "pcs cluster node remove-remote remote1");
+    assert!(!shows(&c, "crm_mon -1 --inactive --exclude=fencing", "remote1"), "{}", c.state());
+}
+
+#[test]
+fn strangers_and_broken_hosts_do_not_disturb_a_remote_node() {
+    let Some(c) = with_remote_node("remote-strangers", 2) else { return };
+    // Idle connections, and some that send junk.
+    let flood = "import socket\nopened = [socket.create_connection(('remote1', 3121)) for _ in range(300)]\n\
+        for one in opened[-20:]:\n    one.send(b'GET / HTTP/1.0' * 50)";
+    c.ok("host", &format!("python3 -c \"{flood}\""));
+
+    c.ok("remote2", "head -c 256 /dev/urandom > /etc/pacemaker/authkey && systemctl start pacemaker_remote");
+    for (name, server, reason) in [
+        ("keyless", "remote2", "same authkey"),
+        ("twin", "remote1", "already connected as node remote1"),
+        ("nowhere", "172.31.0.99", "Cannot connect to 172.31.0.99 port 3121"),
+    ] {
+        c.ok(
+            "nodo1",
+            &format!(
+                "pcs resource create {name} ocf:pacemaker:remote server={server} op start timeout=5s --force"
+            ),
+        );
+        c.until(reason, |c| shows(c, "crm_mon -1", reason));
+    }
+    let status = c.ok("remote1", "crm_mon -1");
+    assert!(status.contains("RemoteOnline: [ remote1 ]") && !status.contains("remote1 2s"), "{status}");
+    c.ok("nodo2", "relevo doctor --resources && rm /etc/pacemaker/authkey /etc/corosync/authkey");
+    let (_, findings) = c.run("nodo2", "relevo doctor --resources");
+    assert!(findings.contains("cannot connect to remote nodes"), "{findings}");
+    let log = c.ok("remote1", "cat /var/log/pacemaker/pacemaker.log");
+    assert_eq!(log.matches("Result of start operation for app").count(), 1, "{log}");
+    assert!(log.contains("172.31.0.1:") && log.lines().count() < 100, "{log}");
+}
+
+#[test]
+fn connections_move_guests_recover_and_the_cib_is_served() {
+    let scenarios = ["connection_moves", "promotable_on_remote", "guest_fails", "cib_clear_port"];
+    remote_suite("remote-part", &["--only", &scenarios.join(",")], scenarios.len());
+}
