@@ -21,7 +21,8 @@ Requires(pre): shadow-utils
 
 %description
 Keeps services available on two or more servers: when a node fails, its resources fail over to another node. This package
-contains the executable; corosync, pacemaker, pacemaker-cli, pcs and crmsh provide the usual command names and services.
+contains the executable; corosync, pacemaker, pacemaker-remote, pacemaker-cli, pcs and crmsh provide the usual command names
+and services.
 
 %package -n corosync
 Version: %{corosync_version}
@@ -35,11 +36,21 @@ Provides cluster membership, quorum and totally ordered messaging between the no
 Version: %{pacemaker_version}
 Summary: Cluster resource manager (Relevo)
 Requires: relevo = 1:%{own_version}
-Requires: corosync, dbus, pacemaker-cli, resource-agents
+Requires: corosync, dbus, gnutls, pacemaker-cli, resource-agents
 Conflicts: pacemaker-remote
 
 %description -n pacemaker
 Places, starts, monitors and recovers the resources of a cluster, and fences failed nodes.
+
+%package -n pacemaker-remote
+Version: %{pacemaker_version}
+Summary: Cluster resource manager for hosts without Corosync (Relevo)
+Requires: relevo = 1:%{own_version}
+Requires: gnutls, pacemaker-cli, resource-agents
+Conflicts: pacemaker
+
+%description -n pacemaker-remote
+Lets a cluster run resources on this host, virtual machine or container, which is not a member of the cluster itself.
 
 %package -n pacemaker-cli
 Version: %{pacemaker_version}
@@ -73,7 +84,7 @@ place() {
     sed 's|^\./|/|; s|^/lib/systemd|/usr/lib/systemd|; s|^/etc/default|/etc/sysconfig|
         s|^/usr/lib/pacemaker|/usr/libexec/pacemaker|; s|^/usr/share/zsh/vendor-completions|/usr/share/zsh/site-functions|'
 }
-for package in relevo corosync pacemaker pacemaker-cli-utils pcs crmsh; do
+for package in relevo corosync pacemaker pacemaker-remote pacemaker-cli-utils pcs crmsh; do
     cd %{staged}/$package
     find . \( -path ./DEBIAN -o -path ./usr/share/doc -o -path ./usr/share/lintian \) -prune -o \
         \( ! -type d -o -empty \) -print | while read -r path; do
@@ -117,6 +128,12 @@ found=$(/usr/sbin/relevo doctor --resources) || { echo 'WARNING: with these pack
 %preun -n pacemaker
 [ "$1" != 0 ] || systemctl --no-reload disable --now pacemaker.service >/dev/null 2>&1 || :
 
+%post -n pacemaker-remote
+systemctl daemon-reload >/dev/null 2>&1 || :
+
+%preun -n pacemaker-remote
+[ "$1" != 0 ] || systemctl --no-reload disable --now pacemaker_remote.service >/dev/null 2>&1 || :
+
 %post -n pcs
 systemctl daemon-reload >/dev/null 2>&1 || :
 [ "$1" != 1 ] || systemctl --no-reload preset pcsd.service >/dev/null 2>&1 || :
@@ -133,6 +150,13 @@ systemctl daemon-reload >/dev/null 2>&1 || :
 %files -n corosync -f corosync.files
 
 %files -n pacemaker -f pacemaker.files
+%config(noreplace) %attr(644, root, root) /etc/logrotate.d/pacemaker
+%config(noreplace) %attr(644, root, root) /etc/sysconfig/pacemaker
+%attr(750, hacluster, haclient) /var/lib/pacemaker
+%attr(770, hacluster, haclient) %dir /var/log/pacemaker
+%attr(750, root, haclient) %dir /etc/pacemaker
+
+%files -n pacemaker-remote -f pacemaker-remote.files
 %config(noreplace) %attr(644, root, root) /etc/logrotate.d/pacemaker
 %config(noreplace) %attr(644, root, root) /etc/sysconfig/pacemaker
 %attr(750, hacluster, haclient) /var/lib/pacemaker
