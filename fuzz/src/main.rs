@@ -7,6 +7,7 @@ mod input;
 mod links;
 mod messages;
 mod net;
+mod remotes;
 mod ring;
 mod services;
 mod texts;
@@ -24,6 +25,8 @@ const TARGETS: &[(&str, Target)] = &[
     ("services", services::fuzz),
     ("conf", messages::conf),
     ("frames", messages::frames),
+    ("stream", remotes::stream),
+    ("remoted", remotes::remoted),
     ("xml", documents::xml),
     ("xpath", documents::xpath),
     ("patch", documents::patch),

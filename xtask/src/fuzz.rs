@@ -21,6 +21,8 @@ const TARGETS: &[&str] = &[
     "services",
     "conf",
     "frames",
+    "stream",
+    "remoted",
     "xml",
     "xpath",
     "patch",

@@ -21,16 +21,17 @@ impl Drop for Cluster {
 }
 
 impl Cluster {
-    /// Two nodes, set up and running, with the virtual IP on nodo1.
-    pub fn up(program: &Path, stack: Stack) -> Result<Cluster, String> {
-        let mut options = LabOptions::new(program);
-        options.stack = stack;
-        options.dir = Some(std::env::temp_dir().join(format!("relevo-bench-{}", std::process::id())));
-        let cluster = Cluster { lab: Lab::up(&options).map_err(|error| error.to_string())? };
-        for node in ["nodo1", "nodo2"] {
-            cluster.must(node, "echo hacluster:hapass | chpasswd")?;
+    /// A lab whose nodes form a cluster without resources.
+    pub fn formed(options: LabOptions) -> Result<Cluster, String> {
+        let dir = Some(std::env::temp_dir().join(format!("relevo-bench-{}", std::process::id())));
+        let names: Vec<String> = (1..=options.nodes).map(|n| format!("nodo{n}.example.com")).collect();
+        let cluster =
+            Cluster { lab: Lab::up(&LabOptions { dir, ..options }).map_err(|error| error.to_string())? };
+        let mut nodes = String::new();
+        for (name, last) in names.iter().zip(11..) {
+            cluster.must(name, "echo hacluster:hapass | chpasswd")?;
+            nodes.push_str(&format!("{name} addr=172.31.0.{last} "));
         }
-        let nodes = "nodo1.example.com addr=172.31.0.11 nodo2.example.com addr=172.31.0.12";
         let start = Instant::now();
         // pcsd may need a moment after the host's start.
         while let Err(reason) =
@@ -43,9 +44,15 @@ impl Cluster {
         }
         cluster.must("nodo1", &format!("pcs cluster setup cluster1 {nodes} transport udp --force"))?;
         cluster.must("nodo1", "pcs cluster start --all")?;
-        cluster.until("both nodes are online", |c| {
-            c.says("crm_mon -1", "Online: [ nodo1.example.com nodo2.example.com ]")
+        cluster.until("all nodes are online", |c| {
+            c.says("crm_mon -1", &format!("Online: [ {} ]", names.join(" ")))
         })?;
+        Ok(cluster)
+    }
+
+    /// Two nodes, set up and running, with the virtual IP on nodo1.
+    pub fn up(program: &Path, stack: Stack) -> Result<Cluster, String> {
+        let cluster = Cluster::formed(LabOptions { stack, ..LabOptions::new(program) })?;
         for line in [
             "pcs property set stonith-enabled=false",
             "pcs property set no-quorum-policy=ignore",

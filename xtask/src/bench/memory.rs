@@ -36,7 +36,7 @@ fn measure(program: &Path, stack: Stack) -> Result<Vec<f64>, String> {
     Ok(GROUPS.iter().map(|(_, names)| total_mb(&text, names)).collect())
 }
 
-fn total_mb(text: &str, names: &[&str]) -> f64 {
+pub fn total_mb(text: &str, names: &[&str]) -> f64 {
     let of_group = |line: &&str| {
         let program = line.split_whitespace().skip(1).take(2).collect::<Vec<_>>().join(" ");
         names.iter().any(|name| program.contains(name))
