@@ -1,0 +1,1 @@
+"""Tests of Relevo on real kernels; see README.md."""

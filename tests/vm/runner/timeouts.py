@@ -1,0 +1,27 @@
+"""All times that depend on the speed of the guests, in seconds."""
+
+import os
+
+# Raise this on a machine that is too slow or too busy for the times below.
+SCALE = int(os.environ.get("RELEVO_VM_SCALE", "1"))
+
+# Settings of the cluster. Emulation makes a guest 10 to 20 times slower, so they are above the usual ones.
+TOKEN_S = 5 * SCALE
+WATCHDOG_S = 15 * SCALE
+# stonith-watchdog-timeout without a disk, and msgwait with one.
+FENCING_WAIT_S = 2 * WATCHDOG_S
+# Of the quorum device. sbd requires a sync_timeout below its watchdog timeout.
+DEVICE_TIMEOUT_S = 5 * SCALE
+DEVICE_SYNC_TIMEOUT_S = 12 * SCALE
+
+# A node that is still up after this time is feeding its watchdog: sbd itself takes some seconds to miss a daemon.
+QUIET_S = WATCHDOG_S + 10 * SCALE
+
+# Limits of the runner. Only a failing scenario waits this long.
+BOOT_S = 300 * SCALE
+COMMAND_S = 180 * SCALE
+SETTLE_S = 180 * SCALE
+SCENARIO_S = 3600 * SCALE
+
+# Each command costs a guest a noticeable part of a second.
+POLL_S = 2 * SCALE
