@@ -3,6 +3,7 @@
 action=reboot
 port=
 node=
+[ "${1-}" != -o ] || exec <<<"action=$2"
 while IFS='=' read -r key value; do
     case $key in
     action) action=$value ;;
