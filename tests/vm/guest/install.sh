@@ -33,7 +33,7 @@ END
 
 # Every service costs seconds under emulation, so only pcsd starts at boot. Debian enables sbd on installation.
 cd /etc/systemd/system
-rm -rf /etc/rc?.d/S* multi-user.target.wants/* sockets.target.wants/* timers.target.wants getty.target.wants ./*.requires
+rm -rf multi-user.target.wants/* sockets.target.wants/* timers.target.wants getty.target.wants ./*.requires
 rm -f /lib/systemd/system-generators/*
 ln -s ../vm-agent.service ../vm-setup.service /lib/systemd/system/pcsd.service multi-user.target.wants
 for unit in getty.target timers.target dev-hugepages.mount dev-mqueue.mount sys-kernel-debug.mount \
