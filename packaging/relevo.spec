@@ -36,7 +36,7 @@ Provides cluster membership, quorum and totally ordered messaging between the no
 Version: %{pacemaker_version}
 Summary: Cluster resource manager (Relevo)
 Requires: relevo = 1:%{own_version}
-Requires: corosync, dbus, gnutls, pacemaker-cli, resource-agents
+Requires: corosync, dbus, gnutls, pacemaker-cli, psmisc, resource-agents
 Conflicts: pacemaker-remote
 
 %description -n pacemaker
