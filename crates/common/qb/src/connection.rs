@@ -168,6 +168,10 @@ impl Connection {
         self.event.is_half_read()
     }
 
+    pub(crate) fn has_unread_events(&self) -> bool {
+        self.event.waiting() > 0 || !self.event_queue.is_empty()
+    }
+
     pub(crate) fn stats(&self) -> ConnectionStats {
         let queued = self.response_queue.len() + self.event_queue.len();
         let queued = u32::try_from(queued).unwrap_or(u32::MAX);

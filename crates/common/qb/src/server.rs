@@ -197,6 +197,16 @@ impl Server {
         self.connections.get(&conn.0).map(Connection::max_message_size)
     }
 
+    /// The client's process id; `None` if the connection has ended.
+    pub fn pid(&self, conn: ConnId) -> Option<i32> {
+        self.connections.get(&conn.0).map(|connection| connection.pid)
+    }
+
+    /// True if the client has not yet read all events that were sent to it.
+    pub fn has_unread_events(&self, conn: ConnId) -> bool {
+        self.connections.get(&conn.0).is_some_and(Connection::has_unread_events)
+    }
+
     /// Connections that are established now.
     pub fn connections(&self) -> impl Iterator<Item = ConnId> {
         self.connections.keys().map(|id| ConnId(*id))

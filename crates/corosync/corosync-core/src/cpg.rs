@@ -18,6 +18,8 @@ const DOWNLIST_SIZE: usize = 1568;
 const JOINLIST_ENTRY: usize = 144;
 /// Maximum number of addresses in a membership reply.
 const MEMBERS_MAX: usize = 128;
+/// `dlm_controld` has a group for each lockspace, whose name starts with this.
+const LOCKSPACE_PREFIX: &[u8] = b"dlm:ls:";
 
 /// Follows the list of departed nodes in a downlist, and precedes the count and ids of those whose hosts are still up.
 /// Upstream Corosync reads only the first list.
@@ -129,6 +131,12 @@ impl Cpg {
 
     pub(crate) fn agreement(&self) -> Agreement {
         self.agreement
+    }
+
+    pub(crate) fn lockspace_clients(&self) -> impl Iterator<Item = Client> {
+        let all = self.clients.iter();
+        all.filter(|(_, connection)| connection.group.starts_with(LOCKSPACE_PREFIX))
+            .map(|(client, _)| *client)
     }
 
     fn update_agreement(&mut self) {

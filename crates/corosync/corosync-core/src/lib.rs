@@ -200,6 +200,11 @@ impl Services {
         self.cpg.agreement()
     }
 
+    /// The local CPG clients in the groups of DLM lockspaces.
+    pub fn lockspace_clients(&self) -> impl Iterator<Item = Client> {
+        self.cpg.lockspace_clients()
+    }
+
     /// The next output for the driver.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()

@@ -2,6 +2,7 @@
 
 mod background;
 mod buffers;
+mod dlm_order;
 mod run;
 mod start;
 mod statistics;
@@ -83,6 +84,7 @@ pub struct Daemon {
     /// Names of the clients' processes.
     clients: BTreeMap<Client, String>,
     buffers: buffers::Buffers,
+    held_events: dlm_order::HeldEvents,
     leaving_since: Option<Instant>,
     exit: Option<Exit>,
     config_file: PathBuf,

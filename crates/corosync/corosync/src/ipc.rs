@@ -114,6 +114,20 @@ impl Servers {
         self.servers.iter_mut().find(|(other, _)| *other == service).map(|(_, server)| server)
     }
 
+    fn server_of(&self, client: Client) -> Option<&Server> {
+        self.servers.iter().find(|(service, _)| *service == client.service).map(|(_, server)| server)
+    }
+
+    /// The process id of a client that is still connected.
+    pub fn pid(&self, client: Client) -> Option<i32> {
+        self.server_of(client)?.pid(ConnId(client.conn))
+    }
+
+    /// True if the client has not yet read all events that were sent to it.
+    pub fn has_unread_events(&self, client: Client) -> bool {
+        self.server_of(client).is_some_and(|server| server.has_unread_events(ConnId(client.conn)))
+    }
+
     /// Answers a request. A disconnected client is reported by its server.
     pub fn respond(&mut self, client: Client, bytes: &[u8]) {
         if let Some(server) = self.server(client.service) {

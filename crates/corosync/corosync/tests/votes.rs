@@ -1,6 +1,6 @@
-//! Votes that change in a running ring: tracked expected votes, a quorum device without configured votes, and reloads. In
-//! the names of rings, `o` is Relevo's daemon and `d` is Debian's. Every ring must give the same results, so the
-//! expectations are those of Debian's daemon.
+//! Votes that change in a running ring: tracked expected votes, a quorum device without configured votes, and reloads; and
+//! the order of quorum and CPG events. In the names of rings, `o` is Relevo's daemon and `d` is Debian's. Every ring must give
+//! the same results, so the expectations are those of Debian's daemon.
 
 #![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
 
@@ -183,4 +183,22 @@ fn a_reload_tells_new_expected_votes() {
             assert_eq!(runtime(&ring, node, "ev_barrier"), "4", "{kinds}: node {node}");
         }
     }
+}
+
+/// The kernel requires that a lockspace is stopped before the connection to one of its members is closed. Upstream ensures
+/// this only for a `dlm_controld` that is faster than a token rotation, so Debian's daemon is not compared.
+#[test]
+fn dlm_hears_of_a_lost_node_from_its_lockspace_first() {
+    const PROGRAM: &str = env!("CARGO_BIN_EXE_lockspace");
+    const OUTPUT: &str = "/var/log/corosync/lockspace";
+    let Some(mut ring) = Ring::new("oo", 1, " transport: udpu\n token: 1000") else { return };
+    ring.up();
+    for node in ring.nodes() {
+        ring.shell(node, &format!("{PROGRAM} >{OUTPUT} 2>&1 & true"));
+    }
+    let output = |ring: &Ring| ring.shell(1, &format!("cat {OUTPUT}"));
+    ring.until("both nodes have joined the lockspace", |ring| output(ring) == "ready\n");
+    ring.kill(2);
+    ring.until("both events have arrived", |ring| output(ring).lines().count() == 3);
+    assert_eq!(output(&ring), "ready\nstop lockspace\nclose connection\n");
 }

@@ -45,10 +45,16 @@ impl Daemon {
     }
 
     fn next_timeout(&self) -> Duration {
-        let deadlines = [self.node.poll_timeout(), self.transport.next_deadline(), self.leave_deadline()];
+        let now = now();
+        let deadlines = [
+            self.node.poll_timeout(),
+            self.transport.next_deadline(),
+            self.leave_deadline(),
+            self.held_events.next_check(now),
+        ];
         let next = deadlines.into_iter().flatten().min();
         let most = if self.cpg_waits_for_token { TOKEN_WAIT } else { WAIT_MAX };
-        next.map_or(most, |at| at.since(now()).min(most))
+        next.map_or(most, |at| at.since(now).min(most))
     }
 
     fn leave_deadline(&self) -> Option<Instant> {
@@ -75,6 +81,7 @@ impl Daemon {
         self.node.set_lagging(self.servers.is_lagging());
         self.watch_stats(now);
         self.settle(now);
+        self.release_events(now);
         self.servers.wake_clients();
         self.watch_cpg(now, ready.is_empty());
         self.finish_leaving(now);
@@ -188,7 +195,7 @@ impl Daemon {
     fn take_output(&mut self, now: Instant, output: Output) {
         match output {
             Output::Respond { client, bytes } => self.servers.respond(client, &bytes),
-            Output::Event { client, message } => self.servers.event(client, &message),
+            Output::Event { client, message } => self.send_event(now, client, message),
             Output::Log { level, subsystem, text } => self.logger.line(level, subsystem, text),
             Output::Shutdown => self.begin_leaving(now),
             Output::Kill => self.exit = Some(Exit::Fatal),

@@ -301,6 +301,7 @@ impl Parts {
             cpg_waits_for_token: false,
             stats_at: now(),
             buffers: super::buffers::Buffers::default(),
+            held_events: super::dlm_order::HeldEvents::default(),
             counters: Counters::default(),
             misses: ScheduleMisses::default(),
             clients: BTreeMap::new(),

@@ -36,8 +36,7 @@ impl Daemon {
 
     /// Records the client's process name while the process is sure to exist.
     pub(super) fn remember_client(&mut self, client: Client) {
-        let found = self.servers.stats().find(|(other, ..)| *other == client);
-        let Some((_, pid, _)) = found else { return };
+        let Some(pid) = self.servers.pid(client) else { return };
         let name = std::fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
         self.clients.insert(client, name.trim_end().to_owned());
     }
