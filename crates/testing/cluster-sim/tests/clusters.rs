@@ -22,6 +22,19 @@ fn clusters_with_remote_and_guest_nodes_survive_their_faults() {
     survive(cluster_sim::REMOTE_SEEDS, SEEDS / 2);
 }
 
+#[test]
+fn clusters_with_diskless_sbd_survive_their_faults() {
+    survive(cluster_sim::WATCHDOG_SEEDS, SEEDS / 2);
+}
+
+#[test]
+fn recovery_before_the_watchdog_timeout_is_detected() {
+    let broken = Some(cluster_sim::Broken::TrustsWatchdogsEarly);
+    let failure =
+        (0..SEEDS).find_map(|seed| cluster_sim::run_cluster(seed, broken).err()).expect("a violation");
+    assert!(failure.lines().next().is_some_and(|line| line.contains(" is started on ")), "{failure}");
+}
+
 fn survive(first: u64, count: u64) {
     let seeds =
         first + std::env::var("RELEVO_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(count);
@@ -57,7 +70,8 @@ fn survive(first: u64, count: u64) {
     let failures = failures.into_inner().expect("no panics");
     let heads: Vec<&str> = failures.iter().filter_map(|text| text.lines().next()).collect();
     assert!(failures.is_empty(), "{} failed:\n{}\n{}", failures.len(), heads.join("\n"), failures[0]);
-    assert!(shots > 0 && lies > 0 && acknowledged > 0, "hardly anything happened");
+    let has_devices = first < cluster_sim::WATCHDOG_SEEDS;
+    assert!(shots > 0 && (lies > 0 || !has_devices) && acknowledged > 0, "hardly anything happened");
 }
 
 /// Timings that no scenario can express.

@@ -193,7 +193,9 @@ impl Cluster {
         if let Some(other) = other {
             self.fail(format!("{resource} is started on {} and runs on {}", name(id), name(other)));
         }
-        let is_lost = |(lost, what): &(&NodeId, &BTreeSet<String>)| **lost != id && what.contains(resource);
+        let is_lost = |(lost, what): &(&NodeId, &BTreeSet<String>)| {
+            **lost != id && what.contains(resource) && !self.has_watchdog_expired(**lost)
+        };
         if self.has_fencing
             && let Some((lost, _)) = self.checks.lost.iter().find(is_lost)
         {

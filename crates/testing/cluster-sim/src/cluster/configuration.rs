@@ -135,6 +135,8 @@ pub(crate) struct Layout {
     pub stickiness: Option<u32>,
     /// `failure-timeout`, if failures expire.
     pub failure_timeout_s: Option<u64>,
+    /// `stonith-watchdog-timeout`, which also enables fencing.
+    pub watchdog_wait_ms: Option<u64>,
 }
 
 impl Layout {
@@ -156,6 +158,7 @@ impl Layout {
             overruled_options: Vec::new(),
             stickiness: None,
             failure_timeout_s: None,
+            watchdog_wait_ms: None,
         }
     }
 
@@ -234,7 +237,11 @@ impl Layout {
 /// The initial CIB on every node's disk.
 pub(crate) fn initial(layout: &Layout) -> Result<cib::State, String> {
     let mut options = layout.options.clone();
-    options.push(("stonith-enabled".into(), (layout.devices > 0).to_string()));
+    options.push((
+        "stonith-enabled".into(),
+        (layout.devices > 0 || layout.watchdog_wait_ms.is_some()).to_string(),
+    ));
+    options.extend(layout.watchdog_wait_ms.map(|ms| ("stonith-watchdog-timeout".into(), format!("{ms}ms"))));
     let options: String = options.iter().map(|(name, value)| option_xml(name, value)).collect();
     let overruled = layout.overruled_options.iter();
     let overruled: String = overruled

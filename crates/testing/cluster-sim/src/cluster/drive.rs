@@ -102,6 +102,9 @@ impl Cluster {
         if let Some(saved) = self.hosts.get(&id).and_then(|host| host.attributes.clone()) {
             self.with(id, Input::SavedAttributes(saved));
         }
+        if self.watchdogs.is_some() {
+            self.with(id, self.sbd_state());
+        }
         self.with(id, Input::Start);
         if let Some(turns) = turns {
             self.with(id, Input::FenceRace(turns));
@@ -226,9 +229,7 @@ impl Cluster {
             }
             Output::RunFenceAgent(order) => self.run_fence_agent(id, order),
             Output::KillFenceAgent(run) => self.kill_fence_agent(id, run),
-            Output::CheckWatchdog => {
-                self.with_undrained(id, Input::Watchdog { runs: false, timeout_ms: None })
-            }
+            Output::CheckWatchdog => self.with_undrained(id, self.sbd_state()),
             Output::Dial { link, server, .. } => self.dial(id, life, link, &server),
             Output::SendRemote { link, text } => self.send_to_remote(life, link, Some(text)),
             Output::CloseLink(link) => self.send_to_remote(life, link, None),
@@ -239,6 +240,7 @@ impl Cluster {
                 self.plan(after, Future::Decision { host: id, life, id: number, cib, now_s });
             }
             Output::Save { number, state } => self.save(id, number, state),
+            Output::EndHost if self.watchdogs.is_some() => self.reset(id, "it fences itself"),
             Output::EndHost if self.script.is_some() => {
                 self.tell(format!("{} ends its host", name(id)));
                 self.lose_power(id);
@@ -334,8 +336,12 @@ impl Cluster {
         self.tell(format!("{}: its manager has left", name(id)));
         let Some(host) = self.hosts.get_mut(&id) else { return };
         let has_corosync = host.manager.as_ref().is_some_and(Pacemaker::has_corosync);
+        let is_clean = host.manager.as_ref().is_some_and(Pacemaker::has_shut_down_cleanly);
         let left = self.checks.not_warned_of(host);
         host.lose_pacemaker();
+        if is_clean {
+            self.disarm(id);
+        }
         self.close_links_of(id);
         if has_corosync {
             self.disconnect(id);

@@ -230,6 +230,7 @@ impl Cluster {
             self.container_changed(&resource, false);
         }
         self.checks.left_behind.remove(&id);
+        self.disarm(id);
         self.ring.nodes.remove(&id);
         self.ring.paused.remove(&id);
         self.ring.dark.insert(id);

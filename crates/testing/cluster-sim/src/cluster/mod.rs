@@ -3,7 +3,7 @@
 //!
 //! [`run_cluster`] runs one: it forms, suffers some faults, and must then settle. `check` has the invariants for each step
 //! and for the end; `drive` does for Pacemaker what the daemon does; `devices` has the agents; `faults` injects faults.
-//! `promotable`, `tickets`, `hangs` and `remotes` each have one feature with its invariants.
+//! `promotable`, `tickets`, `hangs`, `remotes` and `watchdogs` each have one feature with its invariants.
 
 mod check;
 mod configuration;
@@ -22,6 +22,7 @@ mod recording;
 mod remotes;
 mod scenario;
 mod tickets;
+mod watchdogs;
 mod wire;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -62,6 +63,8 @@ const REST: Duration = Duration::from_secs(7);
 pub const STATEFUL_SEEDS: u64 = 1_000_000_000;
 /// Clusters of seeds from this one on have remote nodes and a guest node instead.
 pub const REMOTE_SEEDS: u64 = 2_000_000_000;
+/// Clusters of seeds from this one on have three to five nodes, and diskless SBD instead of a fence device.
+pub const WATCHDOG_SEEDS: u64 = 3_000_000_000;
 
 /// Statistics of a successful run.
 #[derive(Clone, Copy, Debug, Default)]
@@ -131,6 +134,7 @@ enum Future {
     Change(NodeId),
     Leave(NodeId),
     Remote(remotes::Event),
+    Sbd,
 }
 
 /// A group message, addressed to one node or to all.
@@ -160,6 +164,7 @@ struct Cluster {
     script: Option<Script>,
     hosts: BTreeMap<NodeId, Host>,
     remotes: Remotes,
+    watchdogs: watchdogs::Watchdogs,
     futures: BTreeMap<(Instant, u64), Future>,
     count: u64,
     lives: u64,
@@ -194,6 +199,14 @@ pub fn run_cluster(seed: u64, broken: Option<Broken>) -> Result<ClusterReport, S
 
 fn cluster_of(seed: u64, broken: Option<Broken>) -> Result<Cluster, String> {
     let mut random = Random::new(seed);
+    if seed >= WATCHDOG_SEEDS || broken == Some(Broken::TrustsWatchdogsEarly) {
+        let mut layout = Layout::usual(3 + u32::try_from(random.below(3)).unwrap_or(0), false);
+        layout.watchdog_wait_ms = Some(if broken.is_some() { 1_000 } else { 2 * watchdogs::TIMEOUT_MS });
+        let mut cluster =
+            Cluster { broken, more_random: Random::new(!seed), ..Cluster::new(random, &layout, 0)? };
+        cluster.start_watchdogs();
+        return Ok(cluster);
+    }
     let nodes = match broken {
         Some(Broken::ConfirmsEarly | Broken::ShootsAtOnce) => 2,
         Some(Broken::ForgetsChanges) => 3,
@@ -243,6 +256,7 @@ impl Cluster {
             script: None,
             hosts: node_ids(nodes).map(|id| (id, Host::new(id, disk.clone()))).collect(),
             remotes: Remotes::new(&layout.remotes, &layout.guests),
+            watchdogs: None,
             futures: BTreeMap::new(),
             count: 0,
             lives: 0,
@@ -456,6 +470,7 @@ impl Cluster {
             | Future::PowerOn(_)
             | Future::Resume(_)
             | Future::Remote(_)
+            | Future::Sbd
             | Future::MustBeFenced { .. } => None,
         };
         if host.is_some_and(|host| self.ring.paused.contains_key(&host) || self.is_hung(host)) {
@@ -484,6 +499,7 @@ impl Cluster {
             Future::MustBeFenced { host, life } if self.lives(host, life) => self.check_hung_is_fenced(host),
             Future::Resume(id) => self.resume(id),
             Future::Remote(event) => self.remote_event(event),
+            Future::Sbd => self.run_sbd(),
             Future::Lie(target) => self.lie(target),
             Future::Cut(cut) => self.cut_power(cut),
             Future::PowerOn(id) => self.power_on(id),

@@ -18,6 +18,8 @@ pub enum Broken {
     ForgetsChanges,
     /// Pacemaker does not delay fencing in a two-node split.
     ShootsAtOnce,
+    /// Pacemaker waits for less than the watchdog timeout before it recovers the resources of a lost node.
+    TrustsWatchdogsEarly,
     /// The scheduler orders starts after neither stops nor fencing.
     StartsAtOnce,
     /// The scheduler fences healthy nodes.
