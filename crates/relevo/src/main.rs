@@ -50,6 +50,7 @@ const WORDS: &[(&str, Entry)] = &[
     ("complete", complete::main),
     ("capabilities", pcs::capabilities::main),
     ("doctor", doctor::main),
+    ("protect", pcs::protect::main),
 ];
 
 /// The user-facing subcommands, with their descriptions.
@@ -60,6 +61,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("what-if", "Simulate a failure or a change"),
     ("failover-time", "Show the worst-case downtime when a node fails"),
     ("doctor", "Check the nodes for problems"),
+    ("protect", "Find out how the nodes can be fenced, set that up, and test it"),
     ("warnings", "List warnings, and silence those that you accept"),
     ("lab", "Run a test cluster on this machine"),
     ("replay", "Replay a Pacemaker recording"),

@@ -140,18 +140,17 @@ fn what_a_configuration_needs_in_vain_is_named() {
     let ocf = |kind: &str| one(&format!("class='ocf' provider='pacemaker' type='{kind}'"));
     let sbd = |value: &str| with("crm_config", &format!("<nvpair name='have-watchdog' value='{value}'/>"));
     for (cib, words) in [
-        (ocf("controld"), "it needs ocf:pacemaker:controld"),
+        (ocf("o2cb"), "it needs ocf:pacemaker:o2cb"),
         (ocf("absent"), "it needs ocf:pacemaker:absent"),
-        (one("class='stonith' type='fence_watchdog'"), "it needs fence_watchdog"),
-        (one("class='stonith' type='external/ipmi'"), "it needs fence_legacy"),
         (with("resources", "<template id='it' class='nagios' type='check_tcp'/>"), "it is of class nagios"),
-        (sbd("true"), "relies on sbd"),
         ("<cib".into(), "cannot be read"),
     ] {
         let (status, text) = of_configuration(&cib);
         assert!(status == Some(1) && text.contains(words) && text.matches('✗').count() == 1, "{cib}: {text}");
     }
-    for cib in [ocf("Dummy"), one("class='stonith' type='fence_ipmilan'"), sbd("false")] {
+    let device = |kind: &str| one(&format!("class='stonith' type='{kind}'"));
+    for cib in [ocf("Dummy"), ocf("controld"), device("fence_watchdog"), device("external/ipmi"), sbd("true")]
+    {
         assert_eq!(of_configuration(&cib).0, Some(0), "{cib}");
     }
 }

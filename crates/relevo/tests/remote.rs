@@ -90,11 +90,17 @@ fn strangers_and_broken_hosts_do_not_disturb_a_remote_node() {
         );
         c.until(reason, |c| shows(c, "crm_mon -1", reason));
     }
+    let (_, findings) = c.run("remote1", "relevo doctor");
+    assert!(
+        findings.contains("✓ a cluster is connected") && !findings.contains("cluster setup"),
+        "{findings}"
+    );
+    assert!(!c.run("nodo1", "relevo doctor --local").1.contains("missing programs"));
     let status = c.ok("remote1", "crm_mon -1");
     assert!(status.contains("RemoteOnline: [ remote1 ]") && !status.contains("remote1 2s"), "{status}");
     c.ok("nodo2", "relevo doctor --resources && rm /etc/pacemaker/authkey /etc/corosync/authkey");
     let (_, findings) = c.run("nodo2", "relevo doctor --resources");
-    assert!(findings.contains("cannot connect to remote nodes"), "{findings}");
+    assert!(findings.contains("cannot use Pacemaker Remote"), "{findings}");
     let log = c.ok("remote1", "cat /var/log/pacemaker/pacemaker.log");
     assert_eq!(log.matches("Result of start operation for app").count(), 1, "{log}");
     assert!(log.contains("172.31.0.1:") && log.lines().count() < 100, "{log}");

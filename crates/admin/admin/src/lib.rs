@@ -36,9 +36,11 @@ pub mod live;
 pub mod node;
 mod paths;
 pub mod pcsd;
+pub mod platform;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod program;
 pub mod property;
+pub mod protect;
 pub mod qdevice;
 pub mod quorum;
 pub mod remote;

@@ -88,6 +88,10 @@ fn unreadable(error: Error) -> StoreError {
 }
 
 impl Store for LiveStore {
+    fn disconnect(&mut self) {
+        self.cib = None;
+    }
+
     fn load(&mut self) -> Result<Document, StoreError> {
         self.cib().and_then(|cib| cib.query(None, 0)).map_err(unreadable)
     }

@@ -57,6 +57,9 @@ impl Kind for StoreError {
 
 /// A place that holds a CIB.
 pub trait Store {
+    /// Closes the connection to Pacemaker, which is about to restart. The next use opens a new one.
+    fn disconnect(&mut self) {}
+
     /// The whole CIB.
     ///
     /// # Errors

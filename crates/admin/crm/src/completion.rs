@@ -128,7 +128,7 @@ pub(crate) fn agents(request: &Request<'_>) -> Vec<String> {
     match request.word.split(':').collect::<Vec<_>>().as_slice() {
         ["ocf", _] => library.providers().iter().map(|provider| format!("ocf:{provider}:")).collect(),
         ["ocf", ..] => library.ocf_agents().iter().map(ToString::to_string).collect(),
-        ["stonith", _] => prefixed("stonith", library.fence_agents()),
+        ["stonith", _] => prefixed("stonith", library.fence_agents_and_plugins()),
         [class, _] => prefixed(class, library.services(class)),
         _ => {
             let classes = admin::agent::STANDARDS.iter().map(|class| format!("{class}:"));

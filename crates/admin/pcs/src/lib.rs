@@ -14,6 +14,7 @@ mod dry_run;
 mod format;
 mod local;
 pub mod options;
+pub mod protect;
 pub mod report;
 pub mod router;
 #[cfg(test)]

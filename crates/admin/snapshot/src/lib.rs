@@ -6,12 +6,14 @@
 mod causes;
 mod constraints;
 mod events;
+pub mod hazards;
 pub mod history;
 pub mod live;
 pub mod log_files;
 mod missing_agents;
 mod nodes;
 mod resources;
+mod ring_settings;
 mod risks;
 mod warnings;
 
@@ -25,6 +27,7 @@ pub use events::{Change, Event, EventKind};
 pub use missing_agents::MissingAgent;
 pub use nodes::{Link, Node, NodeKind, NodeState};
 pub use resources::{Collection, Failure, Operation, Place, Resource, State};
+pub use ring_settings::{DeviceTimeouts, RingSettings};
 use scheduler::{Cluster, Options, schedule_shared};
 use serde::{Serialize, Serializer};
 use status::Protection;
@@ -165,6 +168,7 @@ pub struct Outside {
     pub cluster_name: String,
     pub hosts: Vec<Host>,
     pub votes: Option<Votes>,
+    pub ring: Option<RingSettings>,
     pub fencing: status::fencing::Known,
     /// The name of this node, if the cluster does not start at boot on it.
     pub stays_off: Option<String>,
@@ -243,6 +247,7 @@ impl Snapshot {
             displaced = warnings::displaced(&decision);
         }
         snapshot.warnings = warnings::all(&snapshot, &cluster, &outside.fencing);
+        snapshot.warnings.extend(warnings::hazards(&cluster, outside.ring.as_ref()));
         snapshot.warnings.extend(displaced);
         // Guides for replicated databases disable the start at boot: a failed primary must be rebuilt before it rejoins.
         if snapshot.resources.iter().all(|resource| resource.collection != Collection::Promotable) {

@@ -10,7 +10,7 @@ use corosync_client::info_flags::{
 use corosync_conf::{Section, Syntax};
 use pacemaker_client::{Error, Overview, Place};
 
-use crate::{Host, Link, Outside, Votes};
+use crate::{Host, Link, Outside, RingSettings, Votes};
 
 /// The client name that the fencer sees.
 const CLIENT: &str = "relevo";
@@ -25,6 +25,7 @@ pub struct Facts {
     /// Name of this node.
     pub here: String,
     pub votes: Option<Votes>,
+    pub ring: Option<RingSettings>,
     /// Whether the cluster starts at boot. The caller fills this in.
     pub starts_at_boot: Option<bool>,
     pub fencing: status::fencing::Known,
@@ -40,6 +41,7 @@ impl Facts {
             cluster_name: self.cluster_name.clone(),
             hosts: self.hosts.clone(),
             votes: self.votes,
+            ring: self.ring,
             stays_off: (self.starts_at_boot == Some(false)).then(|| self.here.clone()),
             fencing: self.fencing.clone(),
             log_entries: self.log_entries.clone(),
@@ -83,10 +85,27 @@ pub fn votes() -> Option<Votes> {
     own_votes().map(|own| votes_of(&own))
 }
 
+fn conf() -> Option<Section> {
+    Section::parse_as(&std::fs::read_to_string(corosync_conf::PATH).ok()?, Syntax::Corosync).ok()
+}
+
+/// Whether this host is set up as a remote node: it has Pacemaker Remote with a key or a connection, but no Corosync
+/// configuration.
+pub fn is_remote_host() -> bool {
+    let has = |path: &str| std::path::Path::new(path).exists();
+    !has(corosync_conf::PATH)
+        && (has("/etc/pacemaker/authkey") || pacemaker_client::overview(CLIENT, &Place::Live).is_ok())
+        && sys::service::has_unit("pacemaker_remote")
+}
+
+/// The settings in this node's `corosync.conf`, if it has one.
+pub fn ring() -> Option<RingSettings> {
+    conf().as_ref().map(RingSettings::of)
+}
+
 /// The facts from `corosync.conf` and Corosync; `None` if this node has no cluster.
 pub fn facts(overview: Option<&Overview>) -> Option<Facts> {
-    let text = std::fs::read_to_string(corosync_conf::PATH).ok()?;
-    let conf = Section::parse_as(&text, Syntax::Corosync).ok()?;
+    let conf = conf()?;
     let mut engine = overview.and_then(|_| corosync_client::Cfg::open().ok());
     if let Some(engine) = &mut engine {
         engine.set_retry(Duration::ZERO);
@@ -115,7 +134,8 @@ pub fn facts(overview: Option<&Overview>) -> Option<Facts> {
     let fencing = status::fencing::known(overview.and_then(|overview| overview.fence_history(CLIENT)));
     let log_entries = if overview.is_some() { crate::log_files::latest() } else { Vec::new() };
     let cluster_name = conf.cluster_name().unwrap_or_default().to_string();
-    Some(Facts { cluster_name, nodes, hosts, here, votes, starts_at_boot: None, fencing, log_entries })
+    let ring = Some(RingSettings::of(&conf));
+    Some(Facts { cluster_name, nodes, hosts, here, votes, ring, starts_at_boot: None, fencing, log_entries })
 }
 
 /// The CIB as this user may see it, or all of it if `user` is empty. The connection stays open.

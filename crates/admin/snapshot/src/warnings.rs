@@ -10,7 +10,8 @@ use status::protection::{PendingFencing, Verdict};
 use status::silenced::{Key, Silenced, Topic};
 use status::{Notice, Remedy};
 
-use crate::{Kind, MissingAgent, Snapshot, State};
+use crate::hazards::{self, Hazard};
+use crate::{Kind, MissingAgent, RingSettings, Snapshot, State};
 
 /// The most warnings about displaced resources. One offline node may displace hundreds.
 const DISPLACED_MAX: usize = 20;
@@ -70,6 +71,7 @@ pub enum WarningKind {
         obstacle: Obstacle,
     },
     MissingAgent(MissingAgent),
+    Hazard(Hazard),
     ShortTimeout {
         resource: String,
         operation: String,
@@ -129,6 +131,7 @@ impl Warning {
             WarningKind::NoFailover { .. } => "no-survivor",
             WarningKind::MissingAgent(_) => "agent-missing",
             WarningKind::ShortTimeout { .. } => "short-timeout",
+            WarningKind::Hazard(_) => "fencing-setup",
         }
     }
 
@@ -247,6 +250,7 @@ impl fmt::Display for Warning {
                 write!(f, "If {node} fails, {} cannot fail over: {obstacle}", resources.join(", "))
             }
             WarningKind::MissingAgent(missing) => missing.fmt(f),
+            WarningKind::Hazard(hazard) => hazard.fmt(f),
             WarningKind::ShortTimeout { resource, operation, took_ms, timeout_ms } => {
                 let [took, timeout] = [*took_ms, *timeout_ms].map(event_log::seconds);
                 write!(f, "{operation} of {resource} took {took}, close to its timeout of {timeout}")
@@ -309,6 +313,11 @@ pub(crate) fn all(snapshot: &Snapshot, cluster: &Cluster, fencing: &Known) -> Ve
         }
     }
     found
+}
+
+pub(crate) fn hazards(cluster: &Cluster, ring: Option<&RingSettings>) -> Vec<Warning> {
+    let found = hazards::find(cluster, ring, &hazards::published(cluster)).into_iter();
+    found.map(|(hazard, remedy)| Warning::serious(WarningKind::Hazard(hazard), remedy)).collect()
 }
 
 /// Whether the scheduler has to be run. It does not if every resource runs on the node that its constraint prefers.

@@ -178,14 +178,15 @@ fn failure(cluster: &Cluster, id: &str) -> Option<LastFailure> {
     Some(LastFailure { exit_reason: reason.map(str::to_string), timed_out })
 }
 
-fn full_nodes(cluster: &Cluster) -> Vec<(NodeIx, String)> {
-    let all = cluster.node_order.iter().copied().filter(|node| !cluster.nodes[*node].is_remote);
+/// The nodes that need a fence device. A guest node is recovered by restarting its container instead.
+fn targets(cluster: &Cluster) -> Vec<(NodeIx, String)> {
+    let all = cluster.node_order.iter().copied().filter(|node| !cluster.is_guest(*node));
     all.map(|node| (node, cluster.node_name(node).to_string())).collect()
 }
 
 /// Checks the cluster's fencing. Returns `None` for a single node, which cannot run a resource twice.
 pub fn protection(cluster: &Cluster) -> Option<Protection> {
-    let nodes: Vec<String> = full_nodes(cluster).into_iter().map(|(_, name)| name).collect();
+    let nodes: Vec<String> = targets(cluster).into_iter().map(|(_, name)| name).collect();
     if nodes.len() < 2 {
         return None;
     }
@@ -283,9 +284,11 @@ fn gap(cluster: &Cluster, node: &str, nodes: &[String], all: &[Device]) -> Optio
         ));
     }
     let is_useless = |device: &Device| device.is_disabled || device.failure.is_some();
-    // A node does not fence itself, so only the agents on the other nodes count.
-    let others: Vec<&String> = nodes.iter().filter(|other| *other != node).collect();
-    let is_out_of_reach = |device: &Device| others.iter().all(|other| device.missing_on.contains(other));
+    // A node does not fence itself, so only the agents on the other cluster nodes count.
+    let is_member = |name: &&String| cluster.find_node(name).is_some_and(|it| !cluster.nodes[it].is_remote);
+    let others: Vec<&String> = nodes.iter().filter(|other| *other != node).filter(is_member).collect();
+    let is_out_of_reach =
+        |device: &Device| !others.is_empty() && others.iter().all(|other| device.missing_on.contains(other));
     let working: Vec<&&Device> = own.iter().filter(|device| !is_useless(device)).collect();
     if let Some(device) = working.first().filter(|_| working.iter().all(|device| is_out_of_reach(device))) {
         let gap =
@@ -458,7 +461,7 @@ fn useless_levels(node: &str, levels: &[Level], all: &[Device]) -> Option<(Gap, 
 pub fn notices(cluster: &Cluster, ask_fencer: impl FnOnce() -> Known) -> Vec<Notice> {
     let lacking = protection(cluster).filter(|found| found.remedy.is_some());
     let is_lost = |node: NodeIx| cluster.nodes[node].unclean && !cluster.nodes[node].online;
-    let mut lost = full_nodes(cluster);
+    let mut lost = targets(cluster);
     // Before a DC is elected, nodes are unclean merely because they have not been seen yet.
     lost.retain(|(node, _)| is_lost(*node) && cluster.config.fencing_enabled && cluster.dc.is_some());
     let fencing = if lost.is_empty() { None } else { ask_fencer() };

@@ -68,6 +68,22 @@ pub enum Remedy {
     },
     FixFencing(Fix),
     ShowSbd,
+    ListWatchdogs,
+    ShowDisk(String),
+    /// Sets a cluster property that is a time, in seconds.
+    SetTimeout {
+        name: &'static str,
+        seconds: u64,
+    },
+    /// Writes a new header with these timeouts, in seconds, to the SBD disks.
+    SetUpSbdDisks {
+        watchdog_s: u64,
+        msgwait_s: u64,
+    },
+    SetSbdTimeout(u64),
+    RemoveTwoNode,
+    Protect,
+    ProtectWithWitness,
 }
 
 impl Remedy {
@@ -120,6 +136,18 @@ impl Remedy {
             }
             Self::FixFencing(fix) => fix.command(Shell::Pcs),
             Self::ShowSbd => "pcs stonith sbd status; pcs stonith sbd config".into(),
+            Self::ListWatchdogs => "pcs stonith sbd watchdog list".into(),
+            Self::ShowDisk(path) => format!("ls -lL {}", path.replace(|c| !is_plain(c), "?")),
+            Self::SetTimeout { name, seconds } => format!("pcs property set {name}={seconds}"),
+            Self::SetUpSbdDisks { watchdog_s, msgwait_s } => format!(
+                "pcs stonith sbd device setup device=DISK watchdog-timeout={watchdog_s} msgwait-timeout={msgwait_s}"
+            ),
+            Self::SetSbdTimeout(seconds) => format!("pcs stonith sbd enable SBD_WATCHDOG_TIMEOUT={seconds}"),
+            Self::RemoveTwoNode => {
+                "sed -i '/^[[:space:]]*two_node:/d' /etc/corosync/corosync.conf; pcs cluster sync".into()
+            }
+            Self::Protect => "relevo protect".into(),
+            Self::ProtectWithWitness => "relevo protect --witness HOST".into(),
         }
     }
 
@@ -132,6 +160,10 @@ impl Remedy {
                 ));
             }
             Self::EnableAtBoot => "or, if this is intended: relevo warnings silence boot",
+            Self::ListWatchdogs => "on that node; load the watchdog's driver if none is listed",
+            Self::ShowDisk(_) => "on that node; then reconnect the disk",
+            Self::SetUpSbdDisks { .. } => "while the cluster is stopped",
+            Self::SetSbdTimeout(_) => "then restart the cluster and set stonith-watchdog-timeout again",
             Self::ShowConstraints => "shows the constraints",
             Self::ShowAttributes => "shows the node attributes",
             Self::ShowPromotionScores => "shows the promotion scores and other node attributes",
@@ -164,6 +196,11 @@ impl Remedy {
             _ => None,
         }
     }
+}
+
+/// Whether a shell takes this character of a path literally.
+fn is_plain(c: char) -> bool {
+    c.is_alphanumeric() || "/-_.:".contains(c)
 }
 
 impl fmt::Display for Remedy {

@@ -14,13 +14,14 @@ const DIRECTORY: &str = "/usr/sbin";
 /// The target used for validation. Whether options are valid does not depend on the node.
 const ANY_TARGET: &str = "node1";
 
-/// Installed agents, by name.
+/// Installed agents and plugins of cluster-glue, by name.
 pub(crate) fn installed() -> Vec<String> {
     let entries = std::fs::read_dir(DIRECTORY).into_iter().flatten().flatten();
     let mut names: Vec<String> = entries
         .filter(|entry| entry.path().is_file())
         .filter_map(|entry| entry.file_name().into_string().ok())
         .filter(|name| name.starts_with("fence_"))
+        .chain(agents::glue::all())
         .collect();
     names.sort();
     names
@@ -58,6 +59,11 @@ fn run(agent: &str, options: &[(String, String)], timeout: Duration) -> Result<A
 /// An agent's metadata as the cluster presents it: with start and stop actions, and with the options that the cluster
 /// supplies marked optional.
 pub(crate) fn metadata(agent: &str, timeout: Duration) -> Result<Document, FenceFailure> {
+    if agents::glue::is_plugin(agent) {
+        let text =
+            admin::agent::raw::metadata(&format!("stonith:{agent}")).map_err(|_| FenceFailure::Failed)?;
+        return Document::parse(&text).map_err(|_| FenceFailure::Invalid);
+    }
     let result = run(agent, &[("action".to_string(), "metadata".to_string())], timeout)?;
     if !result.succeeded {
         return Err(FenceFailure::Failed);

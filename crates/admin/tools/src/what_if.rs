@@ -42,6 +42,7 @@ pub fn failover_time(arguments: Vec<OsString>) -> i32 {
         keeps_quorum: &live_quorum,
         detection: &|| corosync_client::Detection::read().ok().flatten(),
         outages: &outages,
+        device_vote_ms: &|| Some(snapshot::live::ring()?.device?.vote_ms()),
     };
     failover::main(arguments, &facts)
 }

@@ -173,6 +173,14 @@ const FIELDS: &[Field] = &[
         ("Watchdog device (default: /dev/watchdog)", "Dispositivo watchdog (predeterminado: /dev/watchdog)"),
         Input::Text,
     ),
+    field_of(
+        "witness",
+        (
+            "Witness host for a quorum device (optional)",
+            "Host testigo para el dispositivo de quórum (opcional)",
+        ),
+        Input::Text,
+    ),
     field_of("disk", ("Shared disk (optional)", "Disco compartido (opcional)"), Input::Text),
     field_of(
         "seconds",

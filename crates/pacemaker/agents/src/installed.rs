@@ -80,7 +80,7 @@ fn has_own(directories: &[PathBuf]) -> bool {
     directories.iter().any(|directory| directory == Path::new(DIRECTORY))
 }
 
-fn names_in(directory: &Path) -> Vec<String> {
+pub(crate) fn names_in(directory: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
     names.filter(|name| !name.starts_with('.')).collect()

@@ -6,6 +6,7 @@
 
 mod dummy;
 mod environment;
+pub mod glue;
 pub mod installed;
 pub mod ipaddr2;
 mod remote;

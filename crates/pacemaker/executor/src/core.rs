@@ -14,6 +14,7 @@ const MAX_QUEUED: usize = 256;
 
 /// An action for the driver.
 #[derive(Debug)]
+#[allow(clippy::large_enum_variant, reason = "outputs are consumed at once, and most of them are `Run`")]
 pub enum Output {
     /// Run the agent; answer with [`Executor::finished`].
     Run { call_id: i32, operation: Operation },

@@ -26,6 +26,7 @@ mod parameters;
 mod progress;
 mod request;
 mod rng;
+pub mod sbd;
 mod search;
 mod timer;
 mod topology;

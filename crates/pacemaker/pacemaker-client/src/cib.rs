@@ -145,6 +145,7 @@ const APPLY_ATTEMPTS: usize = 20;
 
 /// How a [`LiveCib`] is reached.
 #[derive(Debug)]
+#[allow(clippy::large_enum_variant, reason = "a client has one channel, which is almost always local")]
 enum Channel {
     Local(Connection),
     /// Notifications have a connection of their own, as upstream's server expects.

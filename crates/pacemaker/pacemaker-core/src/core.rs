@@ -411,11 +411,11 @@ impl Pacemaker {
         self.floating.addresses()
     }
 
-    /// Publishes the warning to all nodes, because the cluster status may be viewed from any of them.
-    pub(crate) fn handle_network_forgets(&mut self, now: Now, file: Option<&str>) {
+    /// Publishes a fact about this host to all nodes, because the cluster status may be viewed from any of them.
+    pub(crate) fn publish(&mut self, now: Now, attribute: &str, value: Option<&str>) {
         self.begin(now);
         let name = self.identity.name.clone();
-        self.send_attribute(&name, base::NETWORK_ATTRIBUTE, file);
+        self.send_attribute(&name, attribute, value);
     }
 
     pub(crate) fn begin(&mut self, now: Now) {

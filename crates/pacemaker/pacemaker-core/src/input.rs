@@ -112,6 +112,8 @@ pub enum Input {
     AddressesGone(Option<BTreeSet<IpAddr>>),
     /// This host's network manager will remove a virtual IP because of this configuration file; `None` if it no longer will.
     NetworkForgets(Option<String>),
+    /// The value of [`fencer::sbd::SBD_ATTRIBUTE`]; `None` once sbd has stopped.
+    SbdState(Option<String>),
     /// The host's one-minute load average, in hundredths.
     Load(u32),
     /// State `number` is on disk, or is no longer waited for; `kept` describes it.
@@ -173,7 +175,8 @@ impl Pacemaker {
                 self.handle_watchdog(now, remote::Sbd { runs, timeout_ms })
             }
             Input::AddressesGone(gone) => self.handle_addresses_gone(now, gone.as_ref()),
-            Input::NetworkForgets(file) => self.handle_network_forgets(now, file.as_deref()),
+            Input::NetworkForgets(file) => self.publish(now, base::NETWORK_ATTRIBUTE, file.as_deref()),
+            Input::SbdState(state) => self.publish(now, fencer::sbd::SBD_ATTRIBUTE, state.as_deref()),
             Input::Load(load) => self.handle_load(now, load),
             Input::Saved { number, kept } => self.handle_saved(now, number, kept),
             Input::Link { link, event } => self.handle_link(now, link, &event),

@@ -100,6 +100,7 @@ pub struct Daemon {
     pub(crate) watcher: Option<Watcher>,
     pub(crate) vanished: Vanished,
     pub(crate) network: Network,
+    sbd: crate::sbd::Watch,
     short_timeouts: ShortTimeouts,
     pub(crate) leave_at_ms: Option<u64>,
     /// When the node list is to be read again.
@@ -195,6 +196,7 @@ impl Daemon {
             watcher,
             vanished: Vanished::default(),
             network: Network::default(),
+            sbd: crate::sbd::Watch::default(),
             short_timeouts: ShortTimeouts::default(),
             leave_at_ms: None,
             learn_at_ms: None,
@@ -319,6 +321,9 @@ impl Daemon {
             self.exit = Some(self.exit_status());
         }
         self.check_network(now_ms);
+        if let Some(state) = self.sbd.news(now_ms) {
+            self.handle_input(state);
+        }
         self.cib_server.follow(self.manager.copy().root_element(), now_ms);
         self.short_timeouts.discard_events();
         self.handle_input(Input::Timeout);

@@ -46,9 +46,16 @@ impl EventStore {
 }
 
 fn write(directory: &Path, waiting: &Receiver<Entry>) {
-    let mut file = None;
+    let (mut file, mut last_failed) = (None, None);
     while let Ok(first) = waiting.recv() {
-        let lines = std::iter::once(first).chain(waiting.try_iter().take(WAITING_MAX)).map(with_interruption);
+        let entries = std::iter::once(first).chain(waiting.try_iter().take(WAITING_MAX));
+        let lines = entries.map(|entry| {
+            let failed = match &entry.event {
+                Event::Operation { resource, failure: Some(_), .. } => Some(resource.clone()),
+                _ => None,
+            };
+            with_interruption(entry, std::mem::replace(&mut last_failed, failed))
+        });
         let text: String = lines.map(|entry| entry.to_line() + "\n").collect();
         let written = add(directory, &mut file, &text);
         if written.is_err() {
@@ -59,10 +66,13 @@ fn write(directory: &Path, waiting: &Receiver<Entry>) {
 }
 
 /// Adds the time that it took to detect a node's loss. It is queried here to keep the main thread free during recovery.
-fn with_interruption(mut entry: Entry) -> Entry {
+/// `failed` is the resource whose failure the previous entry reported.
+fn with_interruption(mut entry: Entry, failed: Option<String>) -> Entry {
     // An entry received later from a peer already has the time measured there.
     if !entry.is_late
-        && let Event::Lost { noticed_after_ms, .. } = &mut entry.event
+        && let Event::Lost { node, noticed_after_ms, .. } = &mut entry.event
+        // A remote node is lost when its connection fails, which Corosync knows nothing about.
+        && failed.as_ref() != Some(node)
     {
         let told =
             Cmap::open_map(Map::Statistics).and_then(|mut map| map.find("stats.relevo.interruption_ms"));
@@ -116,7 +126,7 @@ mod tests {
         let event =
             Event::Lost { node: "n1".into(), noticed_after_ms: Some(752), resources: Default::default() };
         let entry = Entry { at_ms: 1, event, is_late: true };
-        assert_eq!(with_interruption(entry.clone()), entry);
+        assert_eq!(with_interruption(entry.clone(), None), entry);
     }
 
     #[test]

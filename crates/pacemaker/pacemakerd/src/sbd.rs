@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use base::is_true;
+use fencer::sbd::SbdState;
 use pacemaker_core::{HandshakeEnd, Input, Pacemaker, SbdHandshake, Service};
 use sys::env_file::assignments;
 use sys::poll::{Interest, Poller};
@@ -25,6 +26,8 @@ const SYNC: &str = "SBD_SYNC_RESOURCE_STARTUP";
 const WATCHER_FILE: &str = "/run/relevo/sbd-watcher";
 /// How often a handshake checks that sbd still runs.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The minimum time between two checks of sbd's devices, in ms.
+const WATCH_INTERVAL_MS: u64 = 5_000;
 
 fn pid() -> Option<u32> {
     let pid = read_to_string(PID_FILE).ok()?.trim().parse::<u32>().ok()?;
@@ -54,6 +57,26 @@ pub(crate) fn state() -> remote::Sbd {
 pub(crate) fn look() -> Input {
     let remote::Sbd { runs, timeout_ms } = state();
     Input::Watchdog { runs, timeout_ms }
+}
+
+/// Follows the settings and devices of a running sbd, so that the status can compare them between the nodes.
+#[derive(Debug, Default)]
+pub(crate) struct Watch {
+    next_ms: u64,
+    published: Option<SbdState>,
+}
+
+impl Watch {
+    /// The state, if it has changed.
+    pub(crate) fn news(&mut self, now_ms: u64) -> Option<Input> {
+        if now_ms < self.next_ms {
+            return None;
+        }
+        self.next_ms = now_ms + WATCH_INTERVAL_MS;
+        let state = runs().then(|| SbdState::new(setting, |path| Path::new(path).exists()));
+        let text = state.as_ref().map(SbdState::to_string);
+        (std::mem::replace(&mut self.published, state) != self.published).then_some(Input::SbdState(text))
+    }
 }
 
 /// `None` if the setting is missing or invalid; sbd then uses a default that depends on how it was built.

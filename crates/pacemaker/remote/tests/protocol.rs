@@ -121,7 +121,7 @@ impl Net {
         ended
             .filter_map(|event| {
                 if let Event::Finished { finish, .. } = event {
-                    Some((finish.rc, finish.reason))
+                    Some((finish.rc, finish.exit_reason))
                 } else {
                     None
                 }

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use base::iso8601::Zone;
 use cib_model::resource::Resource;
 use pacemaker_client::{Cib, Place};
+use scheduler::{Cluster, Options};
+use snapshot::hazards::{self, NodeSbd};
 use snapshot::{Cause, Outside, Snapshot};
 use xml::{Document, Element};
 
@@ -23,6 +25,20 @@ pub(super) fn cib() -> (Option<Document>, bool) {
 pub(super) fn has_promotable_clone(cib: &Document) -> bool {
     let resources = cib.root_element().path(&["configuration", "resources"]);
     resources.into_iter().flat_map(Element::children).filter_map(Resource::of).any(Resource::is_promotable)
+}
+
+/// Settings of SBD, the quorum device and DLM that would fail with a node. `known` takes precedence over what the nodes have
+/// published in the CIB.
+pub(super) fn hazards(cib: Option<&Document>, mut known: Vec<NodeSbd>) -> Vec<Finding> {
+    let cluster = Cluster::unpack(cib.unwrap_or(&Document::new("cib")), &Options::default());
+    let mut published = hazards::published(&cluster);
+    published.retain(|(node, _)| known.iter().all(|(name, _)| name != node));
+    known.extend(published);
+    let found = hazards::find(&cluster, snapshot::live::ring().as_ref(), &known);
+    if found.is_empty() && known.iter().any(|(_, state)| state.is_some()) {
+        return vec![Ok("the SBD settings, devices and timeouts fit together".into())];
+    }
+    found.into_iter().map(|(hazard, remedy)| Err((hazard.to_string(), remedy.to_string()))).collect()
 }
 
 /// One finding for each reason why enabled resources cannot run.

@@ -10,6 +10,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use corosync_client::Detection;
+use fencer::sbd::SbdState;
 use serde::{Deserialize, Serialize};
 use simulate::what_if::detection;
 use status::silenced::{Key, Silenced, Topic};
@@ -48,6 +49,12 @@ struct Report {
     /// The failure-detection timeouts, while Corosync runs.
     #[serde(default)]
     detection: Option<serde_json::Value>,
+    /// This host's SBD settings, or an empty text if it does not use SBD. Earlier releases do not send them.
+    #[serde(default)]
+    sbd: Option<String>,
+    /// Problems of the fencing setup. They concern the whole cluster, so a peer determines them itself.
+    #[serde(default)]
+    hazards: Vec<Found>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -110,16 +117,27 @@ pub fn main(args: Vec<OsString>) -> i32 {
     let silenced = cib.as_ref().map(Silenced::of).unwrap_or_default();
     let mut findings: Vec<Found> = match has("--resources") {
         true => resources::look().into_iter().map(Found::from).collect(),
+        false if snapshot::live::is_remote_host() => {
+            remote_host(is_live).into_iter().map(Found::from).collect()
+        }
         false => machine(cib.as_ref(), &silenced, !has("--no-pcs")),
     };
     let timeouts = Detection::read().ok().flatten().filter(|_| !has("--resources"));
+    let own_sbd = (!has("--resources")).then(|| admin::sbd::local::state(&admin::Paths::default()));
+    let mut sbd = Vec::from_iter(own_sbd.clone().map(|state| (here(), state)));
+    let hazards = |sbd| -> Vec<Found> {
+        let found = if has("--resources") { Vec::new() } else { cluster::hazards(cib.as_ref(), sbd) };
+        found.into_iter().map(Found::from).collect()
+    };
     if has("--json") {
-        return print_json(findings, timeouts.as_ref());
+        return print_json(findings, hazards(sbd), own_sbd.flatten(), timeouts.as_ref());
     }
-    if !has("--local") && !has("--resources") {
-        if !has("--no-pcs") {
-            findings.extend(others::look(&others::nodes(&snapshot::live::host_name()), &silenced));
-        }
+    let is_for_cluster = !has("--local") && !has("--resources");
+    if is_for_cluster && !has("--no-pcs") {
+        findings.extend(others::look(&others::nodes(&snapshot::live::host_name()), &silenced, &mut sbd));
+    }
+    findings.extend(hazards(sbd));
+    if is_for_cluster {
         findings.extend(
             cib.filter(|_| is_live).into_iter().flat_map(cluster::stopped_resources).map(Found::from),
         );
@@ -142,8 +160,13 @@ fn print_timeouts(timeouts: &Detection) {
     }
 }
 
+/// The node name of this host.
+fn here() -> String {
+    snapshot::live::facts(None).map_or_else(snapshot::live::host_name, |facts| facts.here)
+}
+
 fn machine(cib: Option<&Document>, silenced: &Silenced, uses_pcs: bool) -> Vec<Found> {
-    let here = snapshot::live::facts(None).map_or_else(snapshot::live::host_name, |facts| facts.here);
+    let here = here();
     let silenceable = |topic: Topic, finding| Found::silenceable(finding, &topic.of(&here), silenced);
     let mut findings = vec![programs(uses_pcs).into(), user().into()];
     findings.extend(uses_pcs.then(|| silenceable(Topic::Password, password())));
@@ -159,11 +182,40 @@ fn machine(cib: Option<&Document>, silenced: &Silenced, uses_pcs: bool) -> Vec<F
     findings
 }
 
-fn print_json(findings: Vec<Found>, timeouts: Option<&Detection>) -> i32 {
+/// A remote node needs neither Corosync nor a CIB of its own.
+fn remote_host(is_connected: bool) -> Vec<Finding> {
+    let asked = |question: &str| succeeds("systemctl", &["--quiet", question, "pacemaker_remote"]);
+    vec![
+        user(),
+        agents(),
+        resources::remote_key(),
+        check(
+            asked("is-active") && asked("is-enabled"),
+            "pacemaker_remote is running and enabled at boot",
+            "pacemaker_remote is not running, or not enabled at boot",
+            "systemctl enable --now pacemaker_remote",
+        ),
+        check(
+            is_connected,
+            "a cluster is connected to this remote node",
+            "no cluster is connected to this remote node",
+            "relevo why   (run on a cluster node)",
+        ),
+    ]
+}
+
+fn print_json(
+    findings: Vec<Found>,
+    hazards: Vec<Found>,
+    sbd: Option<SbdState>,
+    timeouts: Option<&Detection>,
+) -> i32 {
     let now_ms = i64::try_from(sys::clock::realtime_ns() / 1_000_000).unwrap_or(i64::MAX);
-    let is_healthy = findings.iter().all(|found| found.remedy.is_none());
+    let is_healthy = findings.iter().chain(&hazards).all(|found| found.remedy.is_none());
+    let sbd = Some(sbd.as_ref().map(SbdState::to_string).unwrap_or_default());
     let detection = timeouts.map(detection::json);
-    let report = Report { version: env!("CARGO_PKG_VERSION").into(), now_ms, findings, detection };
+    let report =
+        Report { version: env!("CARGO_PKG_VERSION").into(), now_ms, findings, detection, sbd, hazards };
     // Serialization fails only for maps with non-string keys, and there are none.
     sys::outln!("{}", serde_json::to_string(&report).unwrap_or_default());
     i32::from(!is_healthy)
@@ -199,8 +251,9 @@ fn programs(uses_pcs: bool) -> Finding {
     let directories =
         ["/usr/sbin", "/usr/bin", "/usr/local/sbin", "/usr/lib/pacemaker", "/usr/libexec/pacemaker"];
     let is_there = |name: &&str| directories.iter().any(|directory| Path::new(directory).join(name).exists());
-    // The crm shell is a separate, optional package.
-    let is_needed = |name: &&str| *name != "crm" && (uses_pcs || !matches!(*name, "pcs" | "pcsd"));
+    // The crm shell and Pacemaker Remote are separate, optional packages.
+    let is_optional = |name: &str| name == "crm" || crate::remoted::NAMES.contains(&name);
+    let is_needed = |name: &&str| !is_optional(name) && (uses_pcs || !matches!(*name, "pcs" | "pcsd"));
     let missing: Vec<&str> = crate::names().filter(|name| is_needed(name) && !is_there(name)).collect();
     let wrong = format!("missing programs: {}", missing.join(" "));
     check(

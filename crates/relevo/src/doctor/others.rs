@@ -7,6 +7,8 @@ use std::time::Duration;
 use admin::remote::{Body, Call, Client, Host, KnownHosts, ReplyError};
 use base::NodeId;
 use corosync_client::{Cfg, Cmap, Map};
+use fencer::sbd::SbdState;
+use snapshot::hazards::NodeSbd;
 use status::silenced::{Silenced, Topic};
 
 use super::{CONFIGURATION, Finding, Found, Report};
@@ -35,8 +37,8 @@ pub(super) fn nodes(here: &str) -> Vec<Node> {
     nodes.filter(|node| short(&node.name) != short(here)).collect()
 }
 
-/// The findings for each of these nodes.
-pub(super) fn look(nodes: &[Node], silenced: &Silenced) -> Vec<Found> {
+/// The findings for each of these nodes. Their SBD settings are added to `sbd`.
+pub(super) fn look(nodes: &[Node], silenced: &Silenced, sbd: &mut Vec<NodeSbd>) -> Vec<Found> {
     let known = KnownHosts::load(Path::new(KNOWN_HOSTS)).unwrap_or_default().hosts;
     let (mut told, ours) =
         (BTreeMap::<String, Vec<Found>>::new(), std::fs::read_to_string(CONFIGURATION).unwrap_or_default());
@@ -74,6 +76,8 @@ pub(super) fn look(nodes: &[Node], silenced: &Silenced) -> Vec<Found> {
         if matches!(reply, Err(ReplyError::Unreachable { .. })) {
             hosts.retain(|other| other.name != host.name);
         }
+        let settings = reply.as_deref().ok().and_then(|text| serde_json::from_str::<Report>(text).ok()?.sbd);
+        sbd.extend(settings.map(|text| (host.name.clone(), SbdState::parse(&text))));
         told.entry(host.name.clone()).or_default().extend(match reply {
             Ok(text) => of_report(&host.name, &text, [begun_ms, now_ms()], silenced),
             Err(error) => {

@@ -43,14 +43,8 @@ fn of_configuration(cib: &Document) -> Vec<Finding> {
     let within = |section| root.path(&["configuration", section]).into_iter().flat_map(|it| it.descendants());
 
     let resources = within("resources").filter(|element| matches!(element.name(), "primitive" | "template"));
-    let mut faults: Vec<String> = resources.filter_map(|resource| lack(&resource)).collect();
-    // Pacemaker sets this option itself when it finds sbd.
-    let has_sbd =
-        |pair: Element<'_>| pair.attr("name") == Some("have-watchdog") && pair.attr("value") == Some("true");
-    if within("crm_config").any(has_sbd) {
-        faults.push("the cluster relies on sbd, which has not been validated with Relevo".into());
-    }
-    let mut findings: Vec<Finding> = faults.into_iter().map(|text| Err((text, WAY_BACK.into()))).collect();
+    let faults = resources.filter_map(|resource| lack(&resource));
+    let mut findings: Vec<Finding> = faults.map(|text| Err((text, WAY_BACK.into()))).collect();
     if findings.is_empty() {
         findings.push(Ok("Relevo supports everything in the configuration".into()));
     }
@@ -62,11 +56,11 @@ fn of_configuration(cib: &Document) -> Vec<Finding> {
 }
 
 /// A connection that cannot start gets its remote node fenced.
-fn remote_key() -> Finding {
+pub(super) fn remote_key() -> Finding {
     match pacemakerd::check_remote_key() {
-        Ok(()) => Ok("this node has credentials for remote nodes".into()),
+        Ok(()) => Ok("this node has credentials for Pacemaker Remote".into()),
         Err(cause) => Err((
-            format!("this node cannot connect to remote nodes: {cause}"),
+            format!("this node cannot use Pacemaker Remote: {cause}"),
             "ls -l /etc/pacemaker/authkey".into(),
         )),
     }
@@ -80,8 +74,6 @@ fn lack(resource: &Element<'_>) -> Option<String> {
         ("nagios" | "upstart", _) => {
             return Some(format!("{id} is of class {class}, which Relevo does not support"));
         }
-        ("stonith", _) if matches!(kind, "fence_watchdog" | "fence_legacy") => kind.to_string(),
-        ("stonith", _) if !kind.starts_with("fence_") => format!("fence_legacy for {kind}"),
         ("ocf", Some("pacemaker")) if is_gone(kind) => format!("ocf:pacemaker:{kind}"),
         _ => return None,
     };
@@ -92,8 +84,8 @@ fn lack(resource: &Element<'_>) -> Option<String> {
 /// packages that Relevo replaces.
 fn is_gone(kind: &str) -> bool {
     match kind {
-        "controld" | "o2cb" => true,
-
+        "o2cb" => true,
+        "controld" => false,
         _ => {
             let file = Path::new(agents::installed::DIRECTORY).join("pacemaker").join(kind);
             agents::find("pacemaker", kind).is_none() && !file.exists()

@@ -165,9 +165,11 @@ impl Library {
     }
 
     fn fence_metadata(&self, name: &AgentName) -> Result<Metadata, AgentError> {
+        if let Some(mut command) = agents::glue::metadata_command(&name.kind) {
+            return Metadata::parse(name, &process::run(&mut command, String::new(), Capture::Stdout)?.text);
+        }
         let path = self.fence_agent(&name.kind).ok_or(AgentError::NotInstalled)?;
-        let run =
-            |capture| process::run(Command::new(&path).args(["-o", "metadata"]), String::new(), capture);
+        let run = |capture| process::fence_metadata(&path, capture);
         Metadata::parse(name, &run(Capture::Stdout)?.text).map_err(|cause| {
             let messages = run(Capture::Both).map(|output| output.text).unwrap_or_default();
             let last = messages.lines().map(str::trim).rfind(|line| !line.is_empty());
@@ -268,6 +270,13 @@ impl Library {
             .collect();
         all.sort();
         all.dedup();
+        all
+    }
+
+    /// The fence agents, and the fence plugins of cluster-glue, sorted.
+    pub fn fence_agents_and_plugins(&self) -> Vec<String> {
+        let mut all = [self.fence_agents(), agents::glue::all()].concat();
+        all.sort();
         all
     }
 

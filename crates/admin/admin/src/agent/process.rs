@@ -33,6 +33,11 @@ pub(super) enum Capture {
     Both,
 }
 
+/// Asks a fence agent for its metadata on standard input, which is all that the fence agent API requires of it.
+pub(super) fn fence_metadata(path: &Path, capture: Capture) -> Result<Output, AgentError> {
+    run(&mut Command::new(path), "action=metadata\n".into(), capture)
+}
+
 /// Runs a program, with limits on its time and the size of its output.
 pub(super) fn run(command: &mut Command, input: String, capture: Capture) -> Result<Output, AgentError> {
     let (reader, writer) = std::io::pipe()?;

@@ -6,6 +6,7 @@ use std::process::Command;
 use agents::installed::{DIRECTORY, Installed};
 
 use super::lsb;
+use super::process::{self, Capture};
 
 pub const OCF_ROOT: &str = "/usr/lib/ocf";
 pub const LSB_ROOT: &str = "/etc/init.d";
@@ -48,7 +49,12 @@ pub fn metadata(spec: &str) -> Result<String, MetadataError> {
             Some(Command::new(sys::child::own_program()).args(words).output())
         }
         ["stonith", kind] if kind.starts_with("fence_") && !kind.contains('/') => {
-            Some(Command::new(Path::new("/usr/sbin").join(kind)).args(["-o", "metadata"]).output())
+            let output = process::fence_metadata(&Path::new("/usr/sbin").join(kind), Capture::Stdout).ok();
+            let text = output.filter(|output| output.success).map(|output| output.text);
+            return text.ok_or_else(|| MetadataError::Unavailable(spec.into()));
+        }
+        ["stonith", kind] if agents::glue::is_plugin(kind) => {
+            agents::glue::metadata_command(kind).map(|mut command| command.output())
         }
         ["lsb", _] => None,
         _ => return Err(MetadataError::InvalidName(spec.into())),

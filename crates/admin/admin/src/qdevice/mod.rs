@@ -61,6 +61,20 @@ pub fn setup(env: &mut Env<'_>, enable: bool, start: bool) -> Result<(), Error> 
         .try_for_each(|action| run(env, action))
 }
 
+/// The pcsd call that runs [`ensure`].
+pub const ENSURE_CALL: &str = "relevo_qnetd_ensure";
+
+/// Enables and starts the server. Certificates that it has are kept, because other clusters may rely on them.
+///
+/// # Errors
+/// When a step fails.
+pub fn ensure(env: &mut Env<'_>) -> Result<(), Error> {
+    if !certificates::exist(&env.paths.qnetd_certificates) {
+        return setup(env, true, true);
+    }
+    [Action::Enable, Action::Start].into_iter().try_for_each(|action| run(env, action))
+}
+
 /// Starts, stops, enables or disables the server.
 ///
 /// # Errors

@@ -159,6 +159,13 @@ fn check_net(model: &Pairs, node_ids: &[String], removable: bool, issues: &mut R
     check.choice("keep_active_partition_tie_breaker", &["on", "off"], Force::Yes);
 }
 
+/// Whether adding a device removes options that a running Corosync does not give up.
+pub(crate) fn needs_stopped_cluster(conf: &Section) -> bool {
+    INCOMPATIBLE_WITH_DEVICE
+        .iter()
+        .any(|name| !matches!(conf.value_in("quorum", name), None | Some("" | "0")))
+}
+
 /// Puts the device into the configuration, and removes the options that it replaces.
 fn insert(
     env: &mut Env<'_>,
@@ -182,10 +189,8 @@ fn insert(
     options.check(model, conf, false, &mut issues);
     env.settle(issues)?;
     conf.nodes_mut().for_each(|node| node.set("quorum_votes", ""));
+    let apply = if needs_stopped_cluster(conf) { Apply::WhileStopped } else { Apply::Live };
     let quorum = conf.ensure("quorum");
-    // A running Corosync does not give up these options.
-    let is_set = |name: &&str| !matches!(quorum.value(name), None | Some("" | "0"));
-    let apply = if INCOMPATIBLE_WITH_DEVICE.iter().any(is_set) { Apply::WhileStopped } else { Apply::Live };
     quorum.sections.retain(|section| section.name != "device");
     ["allow_downscale", "two_node"]
         .iter()

@@ -237,7 +237,7 @@ mod tests {
         );
         assert_eq!(
             finish(&[], &["n2", "n3"], Remedy::StartAll).unwrap_err(),
-            "The new files were stored on no node, but not on n2, n3: fix the problem, then run 'pcs cluster start --all'"
+            "The new files were stored on no node; it failed on n2, n3: fix the problem, then run 'pcs cluster start --all'"
         );
     }
 }

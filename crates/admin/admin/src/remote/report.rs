@@ -87,8 +87,8 @@ reports! {
         Waiting { pending: Vec<String>, total: usize, elapsed_s: u64 } =
             Other("{elapsed_s} s: {} of {total} have not responded yet: {}", pending.len(), pending.join(", ")),
         Incomplete { step: Step, succeeded: Vec<String>, failed: Vec<String>, remedy: Remedy } = Other(
-            "{step} {}, but not on {}: {remedy}",
-            if succeeded.is_empty() { "no node".into() } else { succeeded.join(", ") }, failed.join(", ")
+            "{step} {} {}: {remedy}",
+            if succeeded.is_empty() { "no node; it failed on".into() } else { succeeded.join(", ") + ", but not on" }, failed.join(", ")
         ),
     }
 }

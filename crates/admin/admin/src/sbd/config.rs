@@ -8,7 +8,7 @@ use cib_model::Pairs;
 const DIRECTORIES: [&str; 2] = ["/etc/default", "/etc/sysconfig"];
 /// The default number of seconds after which the watchdog resets a node.
 pub const WATCHDOG_TIMEOUT_S: &str = "5";
-pub const WATCHDOG: &str = "/dev/watchdog";
+pub const WATCHDOG: &str = fencer::sbd::DEFAULT_WATCHDOG;
 
 /// Debian's file if it exists; otherwise the other distributions' if their directory exists.
 pub fn default_path() -> PathBuf {

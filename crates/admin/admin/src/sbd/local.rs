@@ -1,10 +1,14 @@
 //! SBD on this host: its settings, and its disks and watchdogs through the program `sbd`.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use cib_model::Pairs;
+use fencer::sbd::SbdState;
+use rustix::fs::{Mode, OFlags};
 
 use super::config;
+use super::timeouts::Timeouts;
 use crate::check::{Check, Force};
 use crate::report::common::{invalid_value, required_options};
 use crate::report::{plural, quoted_list};
@@ -57,12 +61,36 @@ reports! {
 }
 
 /// This node's settings; none if there is no file.
-pub(super) fn settings(paths: &Paths) -> Pairs {
+pub(crate) fn settings(paths: &Paths) -> Pairs {
     config_text(paths).map(|text| config::parse(&text)).unwrap_or_default()
 }
 
 pub(super) fn is_enabled() -> bool {
     service::any(State::Enabled, &[PROGRAM])
+}
+
+/// This node's settings and devices, with the timeouts on its first readable disk; `None` unless SBD is enabled.
+pub fn state(paths: &Paths) -> Option<SbdState> {
+    let settings = is_enabled().then(|| settings(paths))?;
+    let mut state =
+        SbdState::new(|name| settings.value(name).map(str::to_string), |path| Path::new(path).exists());
+    let mut present = state.disks.iter().filter(|disk| !state.missing.contains(disk));
+    if let Some(timeouts) = present.find_map(|disk| Timeouts::of_header(&header(disk)?)) {
+        (state.timeout_s, state.msgwait_s) = (timeouts.watchdog_s, timeouts.msgwait_s);
+    }
+    Some(state)
+}
+
+/// The header of a disk, as `sbd dump` prints it; `None` if it has none.
+pub(crate) fn header(device: &str) -> Option<String> {
+    let finished = program::run(PROGRAM, &["-d", device, "dump"]).ok()?;
+    (finished.code == 0).then_some(finished.stdout)
+}
+
+/// Whether a disk is mounted, or used by LVM or RAID, in which case the kernel refuses an exclusive open.
+pub fn is_in_use(device: &str) -> bool {
+    let flags = OFlags::RDONLY | OFlags::EXCL | OFlags::CLOEXEC;
+    rustix::fs::open(device, flags, Mode::empty()).is_err_and(|error| error == rustix::io::Errno::BUSY)
 }
 
 /// Checks a value of the property `stonith-watchdog-timeout` against this node's SBD. The caller checks its syntax.

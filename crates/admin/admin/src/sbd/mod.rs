@@ -2,6 +2,7 @@
 
 pub mod config;
 pub mod local;
+pub mod timeouts;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,10 +47,6 @@ reports! {
         TieBreakerAdded = CorosyncQuorumAtbWillBeEnabledDueToSbd(
             "auto_tie_breaker quorum option will be enabled to make SBD fencing effective. Cluster has to be offline to be able to \
              make this change."
-        ),
-        Untested = Other(
-            "The sbd daemon has not been validated with Relevo yet, and it resets any node that it \
-             considers unhealthy. Test the cluster where a reset does no harm"
         ),
         WatchdogNotValidated = SbdWatchdogValidationInactive("Not validating the watchdog"),
         Checking = SbdCheckStarted("Running SBD pre-enabling checks..."),
@@ -158,7 +155,7 @@ fn check_devices(node: &str, devices: &[String], sbd_enabled_in_cluster: bool, i
 }
 
 /// Whether an even split would leave no partition with quorum, so that SBD would reset all nodes.
-fn lacks_tie_breaker(conf: &Section) -> bool {
+pub(crate) fn lacks_tie_breaker(conf: &Section) -> bool {
     !conf.has_auto_tie_breaker() && conf.quorum_device().is_none() && conf.nodes().count().is_multiple_of(2)
 }
 
@@ -301,7 +298,6 @@ pub fn enable(env: &mut Env<'_>, request: &Enable) -> Result<(), Error> {
     request.check(&remote::names(&hosts), &mut issues);
     env.settle(issues)?;
     let hosts = remote::online(env, &hosts, Skip::Absent)?;
-    env.warn(SbdReport::Untested);
     let mut issues = Reports::default();
     check_hosts(env, &hosts, request, &mut issues)?;
     env.settle(issues)?;

@@ -121,23 +121,21 @@ pub(super) fn of_running_cluster(
     is_started: bool,
     notices: &[Notice],
 ) -> Vec<String> {
-    let stays_off = if is_started { None } else { env.local_node().ok() };
-    let mut found = advice(cib, snapshot::live::votes(), stays_off, notices);
+    let (votes, ring) = (snapshot::live::votes(), snapshot::live::ring());
+    // A remote node has no Corosync to enable.
+    let stays_off = if is_started || ring.is_none() { None } else { env.local_node().ok() };
+    let outside = snapshot::Outside { votes, ring, stays_off, ..snapshot::Outside::default() };
+    let mut found = advice(cib, outside, notices);
     found.extend(silent_device(env));
     found.extend(pacemaker_client::lost_changes().iter().map(lost_changes));
     found
 }
 
 /// Why resources are stopped, grouped by cause, each with a remedy; then the risks of the next node failure.
-fn advice(
-    cib: &Document,
-    votes: Option<snapshot::Votes>,
-    stays_off: Option<String>,
-    notices: &[Notice],
-) -> Vec<String> {
+fn advice(cib: &Document, outside: snapshot::Outside, notices: &[Notice]) -> Vec<String> {
     let zone = Zone::Local(sys::clock::utc_offset_s);
     let now_s = sys::clock::now_s();
-    let outside = snapshot::Outside { now_s, zone, votes, stays_off, ..snapshot::Outside::default() };
+    let outside = snapshot::Outside { now_s, zone, ..outside };
     let Ok(snapshot) = snapshot::Snapshot::new(&std::sync::Arc::new(cib.clone()), &outside) else {
         return Vec::new();
     };
@@ -267,7 +265,7 @@ mod tests {
             state("1"),
             state("2")
         );
-        let lines = advice(&Document::parse(&text).unwrap(), None, None, &[]);
+        let lines = advice(&Document::parse(&text).unwrap(), Default::default(), &[]);
         assert_eq!(lines.len(), 1, "{lines:?}");
         assert!(
             lines[0].starts_with("a cannot run: ") && lines[0].ends_with("Next: pcs resource clear a"),

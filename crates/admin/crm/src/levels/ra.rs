@@ -114,7 +114,7 @@ fn list(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
                 .map(|agent| agent.kind)
                 .collect()
         }
-        "stonith" => library.fence_agents(),
+        "stonith" => library.fence_agents_and_plugins(),
         _ if STANDARDS.contains(&class) => library.services(class),
         _ => return Err(AgentError::NoClass(class.into()).into()),
     };

@@ -94,6 +94,7 @@ impl Machine {
             qnetd_certificates: host.join("qnetd"),
             qdevice_certificates: host.join("qdevice"),
             sbd_settings: host.join("sbd"),
+            ssh: None,
         }
     }
 

@@ -51,7 +51,7 @@ pub async fn run_pcs(user: &User, arguments: &[&str], input: &[u8], limit: Durat
 /// A command for one of our programs. Dropping the child kills it.
 fn own(program: &str) -> Command {
     let mut command = Command::new(sys::child::own_program());
-    command.arg(program).stdout(Stdio::piped()).kill_on_drop(true);
+    command.arg(program).env_remove("NOTIFY_SOCKET").stdout(Stdio::piped()).kill_on_drop(true);
     command
 }
 

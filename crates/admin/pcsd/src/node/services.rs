@@ -16,9 +16,25 @@ pub(crate) async fn systemctl(verb: &str, service: &str) -> bool {
     run(&[verb, "--quiet", service]).await.is_some_and(|ended| ended.status.success())
 }
 
+/// Starts, stops, enables or disables a service.
+///
+/// # Errors
+/// What `systemctl` says, or else where to look.
+pub(crate) async fn control(verb: &str, service: &str) -> Result<(), String> {
+    let ended = run(&[verb, service]).await;
+    let said = ended.as_ref().map(|ended| String::from_utf8_lossy(&ended.stderr).trim().to_string());
+    match ended {
+        Some(ended) if ended.status.success() => Ok(()),
+        _ => Err(said
+            .filter(|text| !text.is_empty())
+            .unwrap_or_else(|| format!("see: systemctl status {service}"))),
+    }
+}
+
 async fn run(words: &[&str]) -> Option<std::process::Output> {
     let mut command = tokio::process::Command::new("systemctl");
-    let ended = command.args(words).stdin(Stdio::null()).kill_on_drop(true).output();
+    let ended =
+        command.args(words).env_remove("NOTIFY_SOCKET").stdin(Stdio::null()).kill_on_drop(true).output();
     tokio::time::timeout(LIMIT, ended).await.ok()?.ok()
 }
 

@@ -56,6 +56,11 @@ pub async fn call(name: &str, form: &HashMap<String, String>, user: &User) -> Op
                 local(user, LocalOperation::SetSbdConfig(config.clone()), "SBD configuration saved.\n").await
             }
         },
+        admin::protect::survey::CALL => {
+            let disk = form.get("disk").filter(|path| !path.is_empty()).cloned();
+            local(user, LocalOperation::Survey(disk), "").await
+        }
+        admin::qdevice::ENSURE_CALL => local(user, LocalOperation::EnsureQnetd, "").await,
         "check_sbd" => check_sbd(form, user).await,
         "remove_stonith_watchdog_timeout" => watchdog_timeout(user, "").await,
         "set_stonith_watchdog_timeout_to_zero" => watchdog_timeout(user, "0").await,
@@ -103,15 +108,16 @@ async fn service(verb: &str, name: &str, shown: &str) -> Answer {
     };
     let is_there = has_unit(name);
     // A service that is not installed is already stopped and disabled.
-    if (!is_there && matches!(verb, "stop" | "disable")) || systemctl(verb, name).await {
-        return Answer::ok(format!("{shown} {done}"));
-    }
-    let reason = if is_there {
-        format!("see: systemctl status {name}")
+    let result = if !is_there && matches!(verb, "stop" | "disable") {
+        Ok(())
     } else {
-        format!("the package {name} is not installed")
+        services::control(verb, name).await
     };
-    Answer::bad(format!("{doing} {shown} failed: {reason}"))
+    match result {
+        Ok(()) => Answer::ok(format!("{shown} {done}")),
+        Err(reason) if is_there => Answer::bad(format!("{doing} {shown} failed: {reason}")),
+        Err(_) => Answer::bad(format!("{doing} {shown} failed: the package {name} is not installed")),
+    }
 }
 
 /// Sets the watchdog fencing timeout. If Pacemaker is not running, the CIB file is changed.

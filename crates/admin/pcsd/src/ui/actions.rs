@@ -27,13 +27,15 @@ use crate::ui::live_state::Observed;
 use crate::ui::requests;
 use crate::worker::client;
 use crate::worker::client::{Call, Outcome};
-use crate::worker::operation::Operation;
+use crate::worker::operation::{ClusterOperation, NodeOperation, Operation};
 use crate::worker::protocol::Request as WorkerRequest;
 
 /// The timeout of a preview.
 const PREVIEW_TIMEOUT: Duration = Duration::from_secs(20);
-/// The timeout of an operation. Setting up a cluster takes the longest.
+/// The timeout of an operation.
 const LIMIT: Duration = Duration::from_secs(300);
+/// The same for setting up and testing fencing, which limit each of their steps themselves and must be able to undo them.
+const FENCING_LIMIT: Duration = Duration::from_secs(4 * 60 * 60);
 /// The maximum number of characters shown of an operation's output.
 const OUTPUT_MAX: usize = 2_000;
 
@@ -158,11 +160,16 @@ pub async fn prepare(
         Err(_) => return panel,
     };
     let command = if command.words.is_empty() { String::new() } else { command.text() };
-    let Some(preview) = requests::preview(&panel) else {
-        panel.stage = Stage::Ready { command, effects: None };
-        return panel;
+    let request = match (requests::operation(&panel), requests::preview(&panel)) {
+        (Some(Operation::Cluster(ClusterOperation::Protect(request))), _) => {
+            WorkerRequest::PlanProtection(request)
+        }
+        (_, Some(preview)) => WorkerRequest::Preview(preview, requests::force(&panel.form), language),
+        (_, None) => {
+            panel.stage = Stage::Ready { command, effects: None };
+            return panel;
+        }
     };
-    let request = WorkerRequest::Preview(preview, requests::force(&panel.form), language);
     let outcome = client::follow(user, &request, PREVIEW_TIMEOUT, |_| ()).await;
     // An operation that fails on a copy of the CIB would fail on the cluster too.
     panel.stage = match outcome.is_success() {
@@ -299,11 +306,16 @@ impl ActionContext<'_> {
         let (shared, user, panel) = (self.shared.clone(), self.user.clone(), panel.clone());
         let (number, address) = (id.clone(), peer.address);
         tokio::spawn(async move {
+            let limit = match operation {
+                Operation::Cluster(ClusterOperation::Protect(_))
+                | Operation::Node(_, NodeOperation::TestFencing) => FENCING_LIMIT,
+                _ => LIMIT,
+            };
             let request = WorkerRequest::Run(operation, requests::force(&panel.form));
             let outcome = match log_in(&shared, &user, &panel).await.filter(|login| !login.is_success()) {
                 Some(failed_login) => failed_login,
                 None => {
-                    client::follow(&user, &request, LIMIT, |report| shared.jobs.report(&number, report)).await
+                    client::follow(&user, &request, limit, |report| shared.jobs.report(&number, report)).await
                 }
             };
             shared.watchdogs.forget();

@@ -21,7 +21,9 @@ pub fn force(form: &Form) -> Force {
 pub fn preview(panel: &Panel) -> Option<Preview> {
     match operation(panel) {
         // The only action without an operation is "Simulate failure".
-        None | Some(Operation::Node(_, N::Fence)) => Some(Preview::NodeLoss(panel.form.text("node").into())),
+        None | Some(Operation::Node(_, N::Fence | N::TestFencing)) => {
+            Some(Preview::NodeLoss(panel.form.text("node").into()))
+        }
         Some(Operation::Node(name, N::Stop | N::Remove)) => {
             Some(Preview::Operation(Operation::Node(name, N::Standby(true))))
         }
@@ -90,6 +92,7 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
         "attribute" => node(N::SetAttributes(pair())),
         "utilization" => node(N::SetUtilization(pair())),
         "fence" => node(N::Fence),
+        "fence-test" => node(N::TestFencing),
         "confirm" => node(N::ConfirmFenced),
         "node-add" => Operation::Node(text("name"), N::Add { address: form.optional("address") }),
         "node-remove" => node(N::Remove),
@@ -109,6 +112,11 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
             timeout: form.optional("seconds"),
         }),
         "sbd-disable" => Operation::Cluster(C::DisableSbd),
+        "protect" => Operation::Cluster(C::Protect(admin::protect::Request {
+            witness: form.optional("witness"),
+            disk: form.optional("disk"),
+            watchdog: false,
+        })),
         "property" => Operation::SetProperties(pair()),
         "silence" => Operation::SilenceWarning(text("warning")),
         "unsilence" => Operation::UnsilenceWarning(text("warning")),
@@ -190,7 +198,7 @@ mod tests {
     #[test]
     fn each_operation_has_the_values_of_its_command() {
         let fields = "resource resources other node name value group id agent address nodes score ticket rule constraint level \
-            devices watchdog disk seconds description permission xpath role permission-id user checkpoint warning o_option";
+            devices watchdog witness disk seconds description permission xpath role permission-id user checkpoint warning o_option";
         let mut form = Form::default();
         fields.split(' ').for_each(|field| form.set(field, &format!("@{field}@")));
         for action in ACTIONS {

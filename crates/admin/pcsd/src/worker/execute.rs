@@ -6,10 +6,12 @@ use admin::cluster::{self, Component, NewNode, Startup, Target};
 use admin::constraint::{self, colocation, location, order, set, ticket};
 use admin::fencing::{self, level};
 use admin::host::{self, PcsdStatus};
+use admin::protect::survey::Survey;
+use admin::protect::{self, Plan};
 use admin::qdevice::certificates;
 use admin::report::common;
 use admin::store::FileStore;
-use admin::{Env, Error, ForceFlag, Wait, defaults, node, property, reports, resource, sbd};
+use admin::{Env, Error, ForceFlag, Report, Wait, defaults, node, property, reports, resource, sbd};
 use cib_model::Pairs;
 use cib_model::resource::Resource;
 use pacemaker_client::Place;
@@ -167,6 +169,12 @@ fn on_node(env: &mut Env<'_>, name: String, operation: NodeOperation) -> Result<
             node::set_utilization(env, &name, &Pairs(pairs))
         }
         N::Fence => fencing::fence(env, &name, fencing::Action::Reboot),
+        N::TestFencing => {
+            env.force.flags.push(ForceFlag::Confirm);
+            let Some(drill) = protect::drill(env, &name)? else { return Ok(()) };
+            drill.lines().into_iter().for_each(|text| env.info(WorkerReport::Output { text }));
+            drill.lost.is_empty().then_some(()).ok_or(Error::Reported)
+        }
         N::ConfirmFenced => {
             env.force.flags.push(ForceFlag::Confirm);
             if fencing::confirm(env, &name)? {
@@ -323,7 +331,28 @@ fn on_cluster(env: &mut Env<'_>, operation: ClusterOperation) -> Result<(), Erro
             )
         }
         C::DisableSbd => sbd::disable(env),
+        C::Protect(request) => {
+            let (plan, _) = plan_protection(env, &request)?;
+            env.force.flags.push(ForceFlag::Confirm);
+            protect::apply(env, &plan).map(drop)
+        }
     }
+}
+
+/// A plan that has steps, with the lines that explain it. Otherwise the reason is reported, followed by those lines.
+pub(super) fn plan_protection(
+    env: &mut Env<'_>,
+    request: &protect::Request,
+) -> Result<(Plan, Vec<String>), Error> {
+    let proposal = protect::propose(env, request)?;
+    let lines = proposal.explanation();
+    let text = match proposal.plan {
+        Ok(plan) if !plan.steps.is_empty() => return Ok((plan, lines)),
+        Ok(_) => "Fencing is set up already".into(),
+        Err(refusal) => refusal.to_string(),
+    };
+    let details = lines.into_iter().map(|text| Report::info(WorkerReport::Output { text }));
+    Err(env.fail(std::iter::once(Report::new(WorkerReport::Output { text })).chain(details)))
 }
 
 fn on_local_files(env: &mut Env<'_>, operation: LocalOperation) -> Result<Value, Error> {
@@ -332,6 +361,8 @@ fn on_local_files(env: &mut Env<'_>, operation: LocalOperation) -> Result<Value,
     let paths = env.paths;
     match operation {
         L::GetSbdConfig => return Ok(sbd::local::config_text(paths)?.into()),
+        L::Survey(disk) => return Ok(json!(Survey::of_this_host(paths, disk.as_deref())).to_string().into()),
+        L::EnsureQnetd => admin::qdevice::ensure(env),
         L::ListWatchdogs => return Ok(sbd::local::watchdogs()?.into_keys().collect()),
         L::SignQdeviceRequest { cluster, request } => {
             let signed =

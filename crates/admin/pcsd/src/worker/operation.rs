@@ -105,6 +105,8 @@ pub enum NodeOperation {
     SetAttributes(Pairs),
     SetUtilization(Pairs),
     Fence,
+    /// Fences the node and reports the phases of the recovery. The caller has obtained the user's confirmation.
+    TestFencing,
     /// Declares the node fenced. The caller has obtained the user's confirmation.
     ConfirmFenced,
     AddFencingLevel {
@@ -237,6 +239,8 @@ pub enum ClusterOperation {
         timeout: Option<String>,
     },
     DisableSbd,
+    /// Sets up fencing. The caller has obtained the user's confirmation.
+    Protect(admin::protect::Request),
 }
 
 impl ClusterOperation {
@@ -269,6 +273,9 @@ pub enum LocalOperation {
     SetSbdConfig(String),
     /// Returns the paths of the watchdog devices.
     ListWatchdogs,
+    /// Returns what this host offers for fencing, including the disk at this path.
+    Survey(Option<String>),
+    EnsureQnetd,
     /// Returns the signed certificate.
     SignQdeviceRequest {
         cluster: String,

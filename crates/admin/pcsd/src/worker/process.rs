@@ -80,6 +80,11 @@ fn serve(request: Request) -> Result<Value, Error> {
             let outlook = preview::simulate(&mut Env { force, ..env }, subject)?;
             Ok(json!(web::effects(language, &outlook)))
         }
+        Request::PlanProtection(request) => {
+            let (plan, lines) = execute::plan_protection(&mut { env }, &request)?;
+            let findings = lines.into_iter().map(|text| web::Effect { text, is_loss: false });
+            Ok(json!(findings.chain([web::Effect { text: plan.risk(), is_loss: true }]).collect::<Vec<_>>()))
+        }
         Request::ClusterState => Ok(status::cluster(&place)),
         Request::NodeStatus { with_operations } => Ok(json!(status::node(&paths, &place, with_operations))),
         Request::PacemakerNodeStatus => Ok(status::local_node(&place)),

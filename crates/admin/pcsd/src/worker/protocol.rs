@@ -17,6 +17,8 @@ pub enum Request {
     Run(Operation, Force),
     /// Returns a list of [`web::Effect`].
     Preview(Preview, Force, Language),
+    /// Returns the findings and commands of `relevo protect` as a list of [`web::Effect`].
+    PlanProtection(admin::protect::Request),
     /// Returns the body of `/manage/state.json`.
     ClusterState,
     /// Returns a [`NodeStatus`].

@@ -64,6 +64,8 @@ pub struct Facts<'a> {
     /// The timeouts in force; `None` if Corosync does not answer.
     pub detection: &'a dyn Fn() -> Option<Detection>,
     pub outages: &'a dyn Fn() -> Vec<Outage>,
+    /// How long after a node has fallen silent the quorum device may still withhold its vote; `None` without a device.
+    pub device_vote_ms: &'a dyn Fn() -> Option<u64>,
 }
 
 /// What can happen when one node is lost.
@@ -148,6 +150,7 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
     let timeouts = is_live.then(|| (facts.detection)()).flatten();
     let detection_ms =
         timeouts.as_ref().map_or(DETECTION_MS, |now| now.token_ms + now.consensus_ms + FORMING_MS);
+    let vote_ms = is_live.then(|| (facts.device_vote_ms)()).flatten().unwrap_or(0);
     let before = places(&cluster);
     let all = services(&cluster, &before);
     let mut cases = Vec::new();
@@ -162,13 +165,20 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
             keeps_quorum(&cluster, std::slice::from_ref(&node), is_live.then_some(facts.keeps_quorum));
         let mut case = Case { node: node.clone(), has_quorum, ..Case::default() };
         case.parts.push(Part { text: "failure detection".into(), limit_ms: detection_ms });
+        if vote_ms > detection_ms {
+            case.parts
+                .push(Part { text: "vote of the quorum device".into(), limit_ms: vote_ms - detection_ms });
+        }
         let scenario = Scenario { lost: vec![node], keeps_quorum: has_quorum, failed: Vec::new() };
         let injections = injections(&cluster, &scenario).map_err(wrong)?;
         let request =
             Request { injections, zone, process: true, simulate: false, ..Request::full(now_s, None) };
         let run = run_shared(cib.clone(), &request).map_err(|error| wrong(error.into()))?;
         if let Some((decided, graph)) = run.decided {
-            let wait_ms = wait_ms(&cib, cluster.nodes.iter().filter(|node| !node.is_remote).count());
+            // A quorum device lets only one side fence, as a third node does.
+            let voters =
+                cluster.nodes.iter().filter(|node| !node.is_remote).count() + usize::from(vote_ms > 0);
+            let wait_ms = wait_ms(&cib, voters);
             follow(&decided.graph_xml(&graph), &all, wait_ms, &mut case);
         }
         cases.push(case);

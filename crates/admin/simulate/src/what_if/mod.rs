@@ -148,7 +148,13 @@ pub fn predict(
         if !places_before.contains_key(resource) && is.is_empty() {
             changes.push(change(resource, Kind::Nowhere, Vec::new(), Vec::new()));
         }
-        if is.is_empty() {
+        // The connection to a lost remote node is kept down by constraints that exist only in the simulation.
+        if is.is_empty()
+            && !scenario
+                .lost
+                .iter()
+                .any(|name| node_named(&cluster, name).is_ok_and(|node| node == *resource))
+        {
             changes.iter_mut().for_each(|change| change.obstacle = obstacle(&decision, resource));
         }
         found.changes.extend(changes);

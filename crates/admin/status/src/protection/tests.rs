@@ -31,6 +31,19 @@ fn notice_lines(cluster: &Cluster, ask_fencer: impl FnOnce() -> Known) -> Vec<St
     notices(cluster, ask_fencer).iter().map(ToString::to_string).collect()
 }
 
+#[test]
+fn a_remote_node_needs_a_device_and_a_guest_node_does_not() {
+    let remote = "<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>";
+    let guest = "<primitive id='vm' class='ocf' provider='heartbeat' type='Dummy'><meta_attributes id='m'>\
+        <nvpair id='g' name='remote-node' value='guest'/></meta_attributes></primitive>";
+    let verdict = |hosts: &str| {
+        let resources = device("a", &[("pcmk_host_list", hosts)], "") + remote + guest;
+        protection(&cluster("", &resources, "", "")).unwrap().verdict.to_string()
+    };
+    assert_eq!(verdict("n1 n2"), "far cannot be fenced: no fence device targets it");
+    assert!(verdict("n1 n2 far").starts_with("Fencing is configured"));
+}
+
 const OFF: &str = "<nvpair id='s' name='stonith-enabled' value='false'/>";
 
 #[test]

@@ -58,9 +58,7 @@ fn list(spec: &str) -> Result<(), ExitCode> {
             .filter(|(found, _)| provider.is_none_or(|wanted| wanted == found))
             .map(|(_, name)| name)
             .collect(),
-        "stonith" => {
-            names_in(Path::new("/usr/sbin")).into_iter().filter(|n| n.starts_with("fence_")).collect()
-        }
+        "stonith" => crate::fence_agent::installed(),
         "lsb" => names_in(Path::new("/etc/init.d")),
         "systemd" | "service" => ["/usr/lib/systemd/system", "/etc/systemd/system"]
             .iter()

@@ -156,6 +156,16 @@ pub const ACTIONS: &[Action] = &[
         "El dispositivo de fencing reinicia o aísla el nodo, sin un apagado ordenado.",
     ),
     noted(
+        action(
+            "fence-test",
+            ("Test fencing", "Probar fencing"),
+            "node",
+            "relevo protect --test={node} --yes",
+        ),
+        "Fences the node without a clean shutdown, and reports how long each phase of the recovery takes.",
+        "Hace fencing del nodo sin un apagado ordenado e informa de la duración de cada fase de la recuperación.",
+    ),
+    noted(
         action("confirm", ("Confirm fencing", "Confirmar fencing"), "node", "stonith confirm {node} --force"),
         "Confirm only after you have verified that the node is powered off. If it is still running, its resources will run on two nodes, which can destroy data.",
         "Confirme solo después de comprobar que el nodo está apagado. Si sigue encendido, sus recursos se ejecutarán en dos nodos, lo que puede destruir datos.",
@@ -355,6 +365,19 @@ pub const ACTIONS: &[Action] = &[
         action("sbd-disable", ("Disable SBD", "Deshabilitar SBD"), "", "stonith sbd disable"),
         "Takes effect when the cluster is next started.",
         "Surte efecto la próxima vez que se inicie el clúster.",
+    ),
+    needs(
+        Right::Full,
+        noted(
+            action(
+                "protect",
+                ("Set up fencing", "Configurar fencing"),
+                "",
+                "relevo protect --witness={witness?} --disk={disk?} --yes",
+            ),
+            "Inspects all nodes and recommends a kind of fencing. Two nodes need a shared disk, or a witness host that pcs is authenticated to. A blank disk is formatted.",
+            "Inspecciona todos los nodos y recomienda un tipo de fencing. Dos nodos necesitan un disco compartido o un host testigo en el que pcs esté autenticado. Un disco vacío se formatea.",
+        ),
     ),
     // ACLs.
     needs(

@@ -218,3 +218,51 @@ impl Translate for LevelProblem {
         }
     }
 }
+
+impl Translate for snapshot::hazards::Hazard {
+    fn spanish(&self) -> String {
+        match self {
+            Self::NoWatchdog { node, path } => {
+                format!("{node} no tiene el watchdog {path}, por lo que SBD no puede garantizar su reinicio")
+            }
+            Self::NoDisk { node, path } => format!("{node} no ve el disco de SBD {path}"),
+            Self::Differs { setting, values } => {
+                format!("La configuración de SBD difiere entre los nodos ({setting}): {values}")
+            }
+            Self::ShortWait { wait_s, watchdog_s } => format!(
+                "stonith-watchdog-timeout ({wait_s} s) no supera el timeout del watchdog ({watchdog_s} s): \
+                 un recurso podría ejecutarse dos veces"
+            ),
+            Self::WaitWithDisks => {
+                "stonith-watchdog-timeout está definido, pero un nodo que ve su disco de SBD \
+                no se reinicia a sí mismo: un recurso podría ejecutarse dos veces"
+                    .into()
+            }
+            Self::ShortMsgwait { msgwait_s, watchdog_s } => format!(
+                "msgwait ({msgwait_s} s) de los discos de SBD es menor que el doble del timeout del watchdog \
+                 ({watchdog_s} s): un recurso podría ejecutarse dos veces"
+            ),
+            Self::ShortFencingTimeout { timeout_s, msgwait_s } => format!(
+                "stonith-timeout ({timeout_s} s) no supera msgwait ({msgwait_s} s): el fencing con SBD fallará"
+            ),
+            Self::ShortAgentTimeout { device, timeout_s, msgwait_s } => format!(
+                "power_timeout ({timeout_s} s) de {device} no supera msgwait ({msgwait_s} s): el fencing con \
+                 SBD fallará"
+            ),
+            Self::LongDeviceSync { sync_s, watchdog_s } => format!(
+                "sync_timeout ({sync_s} s) del dispositivo de quórum no es menor que el timeout del watchdog \
+                 ({watchdog_s} s): SBD podría reiniciar nodos sanos"
+            ),
+            Self::DisklessPair => {
+                "Con dos nodos y sin disco ni dispositivo de quórum, SBD reinicia ambos si uno falla".into()
+            }
+            Self::DlmWithoutFencing { resource } => {
+                format!("{resource} ejecuta DLM, que no se inicia ni se recupera sin fencing")
+            }
+            Self::TwoNodeWithDevice => {
+                "corosync.conf tiene two_node y un dispositivo de quórum: Corosync no volverá a iniciarse"
+                    .into()
+            }
+        }
+    }
+}

@@ -128,6 +128,7 @@ impl Translate for Warning {
                 )
             }
             WarningKind::MissingAgent(missing) => missing.spanish(),
+            WarningKind::Hazard(hazard) => hazard.spanish(),
             WarningKind::ShortTimeout { resource, operation, took_ms, timeout_ms } => {
                 let [took, timeout] = [*took_ms, *timeout_ms].map(event_log::seconds);
                 format!(
@@ -190,6 +191,10 @@ pub(crate) fn note(language: Language, remedy: &Remedy) -> Option<String> {
         R::ConfirmUnclean(_) | R::ConfirmPending(_) => "solo si ha comprobado que el nodo está apagado",
         R::UnblockQuorum => "solo si ha comprobado que los nodos que faltan están apagados",
         R::EnableAtBoot => "o, si es intencionado: relevo warnings silence boot",
+        R::ListWatchdogs => "en ese nodo; si no aparece ninguno, cargue el controlador del watchdog",
+        R::ShowDisk(_) => "en ese nodo; después vuelva a conectar el disco",
+        R::SetUpSbdDisks { .. } => "con el clúster detenido",
+        R::SetSbdTimeout(_) => "después reinicie el clúster y vuelva a definir stonith-watchdog-timeout",
         R::ShowConstraints => "muestra las restricciones",
         R::ShowAttributes => "muestra los atributos de los nodos",
         R::ShowPromotionScores => "muestra las puntuaciones de promoción y los demás atributos del agente",
@@ -220,6 +225,10 @@ pub(crate) fn note(language: Language, remedy: &Remedy) -> Option<String> {
         | R::RaiseFenceTimeout { .. }
         | R::InstallFenceAgents { .. }
         | R::FixFencing(_)
+        | R::SetTimeout { .. }
+        | R::RemoveTwoNode
+        | R::Protect
+        | R::ProtectWithWitness
         | R::ShowSbd => return remedy.note(),
     };
     Some(spanish.into())

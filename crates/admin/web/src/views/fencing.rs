@@ -16,7 +16,7 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     let is_off = snapshot.is_fencing_off;
     let (switch, value) = ("stonith-enabled", if is_off { "true" } else { "false" });
     html! {
-        div.title { h1 { "Fencing" } (act(viewer, view, "device-create", &[])) }
+        div.title { h1 { "Fencing" } div.acts { (act(viewer, view, "protect", &[])) (act(viewer, view, "device-create", &[])) } }
         (tabs(viewer, view))
         p.soft {
             (l.say(

@@ -85,7 +85,7 @@ fn actions(node: &Node, view: &View, viewer: &Viewer) -> Markup {
     // Other nodes do not run Corosync; their connection resource starts and stops them.
     let is_member = node.kind == NodeKind::Member;
     let more = html! {
-        (act("attribute")) (act("utilization")) (act("fence"))
+        (act("attribute")) (act("utilization")) (act("fence")) (act("fence-test"))
         @if node.state == NodeState::Lost { (act("confirm")) }
         @if is_member { (act("node-remove")) }
     };
@@ -121,7 +121,7 @@ pub(super) fn one(snapshot: &Snapshot, name: &str, view: &View, viewer: &Viewer)
                 @if resources.is_empty() { p.soft { (l.say("No resources run on this node.", "No se ejecuta ningún recurso en este nodo.")) } }
             }
             section.panel {
-                h2 { (l.say("Corosync links", "Enlaces de Corosync")) }
+                h2 { @if node.kind == NodeKind::Member { (l.say("Corosync links", "Enlaces de Corosync")) } @else { (l.say("Connection", "Conexión")) } }
                 ul.rows {
                     @for one in &node.links {
                         @let (tone, text) = if one.is_up { (Tone::Good, l.say("Connected", "Conectado")) } else { (Tone::Bad, l.say("Disconnected", "Desconectado")) };
@@ -129,7 +129,7 @@ pub(super) fn one(snapshot: &Snapshot, name: &str, view: &View, viewer: &Viewer)
                     }
                 }
                 @if node.name == viewer.here { p.soft { (l.say("This node serves the web UI. Its links are listed with the other nodes.", "Este nodo sirve la interfaz web. Sus enlaces aparecen en los demás nodos.")) } }
-                @else if node.kind != NodeKind::Member { p.soft { (l.say("This node is connected through Pacemaker Remote.", "Este nodo se conecta mediante Pacemaker Remote.")) } }
+                @else if node.kind != NodeKind::Member { p.soft { (l.say("This node uses Pacemaker Remote instead of Corosync.", "Este nodo usa Pacemaker Remote en lugar de Corosync.")) } }
                 @else if node.links.is_empty() { p.soft { (l.say("No link status is available.", "No hay información de los enlaces.")) } }
                 (pairs(l.say("Node attributes", "Atributos del nodo"), &node.attributes))
                 (pairs(l.say("Utilization", "Utilización"), &node.utilization))

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::Path;
 
+use agents::glue;
 use fencer::{End, Ended, Run};
 use runner::secrets;
 use sys::child::{Child, ChildExit, Spawn};
@@ -71,16 +72,21 @@ impl Agents {
     }
 
     fn command(&self, order: &Run) -> Result<Spawn, End> {
-        if order.agent.contains('/') || !order.agent.starts_with("fence_") {
-            return Err(End::NotInstalled(format!("'{}' is not a valid fence agent name", order.agent)));
+        let (mut program, mut input) = (order.agent.as_str(), order.input.clone());
+        if glue::is_plugin(program) {
+            input.push((glue::OPTION.into(), program.into()));
+            program = glue::AGENT;
+        } else if program.contains('/') || !program.starts_with("fence_") {
+            let reason =
+                format!("'{program}' is neither a fence agent nor an installed plugin of cluster-glue");
+            return Err(End::NotInstalled(reason));
         }
-        let mut input = order.input.clone();
         if let Some(device) = &order.device {
             secrets::resolve_for(device, &mut input, Path::new(secrets::DIRECTORY))
                 .map_err(|error| End::NoSecrets(error.to_string()))?;
         }
         let lines: String = input.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
-        let mut spawn = Spawn::new(Path::new(DIRECTORY).join(&order.agent)).without_env("NOTIFY_SOCKET");
+        let mut spawn = Spawn::new(Path::new(DIRECTORY).join(program)).without_env("NOTIFY_SOCKET");
         for (name, value) in &self.surroundings {
             spawn = spawn.env(*name, value);
         }

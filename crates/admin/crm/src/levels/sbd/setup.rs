@@ -3,11 +3,14 @@
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 
 use admin::cluster::conf;
+use admin::platform::Platform;
+use admin::sbd::timeouts::{MAX_START_DELAY_S, Timeouts, header_timeout};
 use admin::sbd::{self, Enable, config, local};
 use admin::service::{self, State};
 use admin::{AgentDirs, Code, Paths};
 use cib_model::Pairs;
 use cib_model::resource::Resource;
+use snapshot::{DeviceTimeouts, RingSettings};
 use xml::Document;
 
 use super::SbdError;
@@ -18,16 +21,10 @@ use crate::output::{info, warn};
 use crate::peers::Peers;
 use crate::shell::Shell;
 
-const AGENT: &str = "fence_sbd";
+const AGENT: &str = snapshot::hazards::DISK_AGENT;
 const MAX_DEVICES: usize = 3;
-/// Diskless SBD must outlast the 30 seconds for which Corosync waits for a quorum device.
-const TIMEOUT_WITH_QDEVICE_S: u64 = 35;
-/// Pacemaker's default `stonith-timeout`.
-const FENCING_TIMEOUT_S: u64 = 60;
 /// The random delay that keeps two nodes from fencing each other at the same time.
 const FENCING_DELAY_S: u64 = 30;
-/// systemd gives up on a service that takes 90 seconds to start.
-const MAX_START_DELAY_S: u64 = 75;
 
 /// The configuration of SBD.
 #[derive(Debug, Clone)]
@@ -59,11 +56,7 @@ pub(crate) fn check_devices(devices: &[String]) -> Result<(), Error> {
             return Err(SbdError::RepeatedDevice(device.clone()).into());
         }
         numbers.push(number);
-        // The kernel refuses an exclusive open of a disk that is mounted, or that LVM or RAID uses.
-        let flags = rustix::fs::OFlags::RDONLY | rustix::fs::OFlags::EXCL | rustix::fs::OFlags::CLOEXEC;
-        if rustix::fs::open(device.as_str(), flags, rustix::fs::Mode::empty())
-            .is_err_and(|error| error == rustix::io::Errno::BUSY)
-        {
+        if local::is_in_use(device) {
             return Err(SbdError::DeviceInUse(device.clone()).into());
         }
     }
@@ -82,35 +75,13 @@ pub(super) fn find_watchdog(wanted: Option<&str>) -> Result<String, Error> {
         .ok_or_else(|| SbdError::NoWatchdog(wanted.map(str::to_string)).into())
 }
 
-/// A timeout in the output of `sbd dump`, such as `Timeout (msgwait)  : 30`.
-pub(super) fn header_timeout(header: &str, name: &str) -> Option<u64> {
-    let prefix = format!("Timeout ({name})");
-    header.lines().find_map(|line| line.strip_prefix(&prefix)?.split_once(':')?.1.trim().parse().ok())
-}
-
-fn has_qdevice() -> bool {
-    conf::read_lossy(&Paths::default()).is_some_and(|conf| conf.quorum_device().is_some())
+fn ring() -> RingSettings {
+    RingSettings::of(&conf::read_lossy(&Paths::default()).unwrap_or_default())
 }
 
 /// Whether each of two nodes keeps quorum when they lose contact, so that both would fence.
 fn is_pair() -> bool {
-    conf::read_lossy(&Paths::default())
-        .is_some_and(|conf| conf.nodes().count() == 2 && conf.quorum_device().is_none())
-}
-
-/// The time that Corosync needs to form a new membership after a node has failed: `token` plus `consensus`.
-fn membership_timeout_s() -> u64 {
-    let conf = conf::read_lossy(&Paths::default()).unwrap_or_default();
-    let option = |name| conf.value_in("totem", name).and_then(|value| value.parse::<u64>().ok());
-    let extra_nodes = conf.nodes().count().saturating_sub(2) as u64;
-    let token_ms = option("token").unwrap_or(3000) + extra_nodes * option("token_coefficient").unwrap_or(650);
-    (token_ms + option("consensus").unwrap_or(token_ms * 6 / 5)).div_ceil(1000)
-}
-
-/// A virtual machine can restart before the other nodes have noticed that it was fenced.
-fn is_virtual_machine() -> bool {
-    std::fs::read_to_string("/proc/cpuinfo")
-        .is_ok_and(|text| text.split_whitespace().any(|flag| flag == "hypervisor"))
+    matches!(ring(), RingSettings { nodes: 2, device: None, .. })
 }
 
 pub(super) fn fence_devices(cib: &Document) -> impl Iterator<Item = Resource<'_>> {
@@ -129,8 +100,8 @@ impl Sbd {
         if !devices.is_empty() && !agents.iter().any(|agent| agent == AGENT) {
             return Err(SbdError::NoAgent(AGENT).into());
         }
-        let least =
-            if devices.is_empty() && (gets_qdevice || has_qdevice()) { TIMEOUT_WITH_QDEVICE_S } else { 0 };
+        let device = ring().device.or(gets_qdevice.then(DeviceTimeouts::default));
+        let least = device.filter(|_| devices.is_empty()).map_or(0, DeviceTimeouts::min_watchdog_s);
         let watchdog_timeout_s = Profile::detect().watchdog_timeout_s.max(least);
         Ok(Sbd {
             new_devices: devices.clone(),
@@ -171,24 +142,28 @@ impl Sbd {
         Ok(())
     }
 
-    /// The time after which a node that is being fenced is certainly down.
-    fn fencing_time_s(&self) -> u64 {
-        if self.devices.is_empty() { 2 * self.watchdog_timeout_s } else { self.msgwait_s }
+    fn timeouts(&self) -> Timeouts {
+        let msgwait_s = (!self.devices.is_empty()).then_some(self.msgwait_s);
+        Timeouts { watchdog_s: self.watchdog_timeout_s, msgwait_s }
     }
 
     /// The cluster properties that these timeouts require, with their minimum values in seconds.
     pub fn properties(&self) -> Vec<(&'static str, u64)> {
-        let fencing_timeout = (self.fencing_time_s() * 6 / 5).max(FENCING_TIMEOUT_S) + membership_timeout_s();
-        let watchdog_timeout =
-            self.devices.is_empty().then(|| ("stonith-watchdog-timeout", self.fencing_time_s()));
-        [("stonith-timeout", fencing_timeout)].into_iter().chain(watchdog_timeout).collect()
+        self.timeouts().properties(&ring())
+    }
+
+    /// Refuses diskless SBD that would reset the nodes while Corosync waits for this quorum device.
+    fn check_device(&self, device: DeviceTimeouts) -> Result<(), SbdError> {
+        let least = device.min_watchdog_s();
+        match self.devices.is_empty() && self.watchdog_timeout_s < least {
+            true => Err(SbdError::TimeoutBelowQdevice(least)),
+            false => Ok(()),
+        }
     }
 
     /// Refuses timeouts with which a node could be taken for fenced while it still runs, or be reset needlessly.
     pub fn check_timeouts(&self) -> Result<(), SbdError> {
-        if self.devices.is_empty() && has_qdevice() && self.watchdog_timeout_s < TIMEOUT_WITH_QDEVICE_S {
-            return Err(SbdError::TimeoutBelowQdevice(TIMEOUT_WITH_QDEVICE_S));
-        }
+        ring().device.map_or(Ok(()), |device| self.check_device(device))?;
         if !self.devices.is_empty() && self.msgwait_s < 2 * self.watchdog_timeout_s {
             return Err(SbdError::ShortMsgwait(2 * self.watchdog_timeout_s));
         }
@@ -207,9 +182,9 @@ impl Sbd {
         }
         options.0.retain(|(name, _)| !sbd::DERIVED_OPTIONS.contains(&name.as_str()));
         options.set("SBD_WATCHDOG_TIMEOUT", &self.watchdog_timeout_s.to_string());
-        if is_virtual_machine() {
-            let delay_s = membership_timeout_s()
-                + self.fencing_time_s()
+        // A virtual machine can restart before the other nodes have noticed that it was fenced.
+        if Platform::detect() != Platform::Physical {
+            let delay_s = self.timeouts().start_delay_s(&ring())
                 + if self.devices.is_empty() { 0 } else { FENCING_DELAY_S };
             let current_s =
                 options.value("SBD_DELAY_START").and_then(|value| value.parse().ok()).unwrap_or(0);
@@ -281,7 +256,7 @@ impl Sbd {
             lines.extend((!is_enough).then(|| format!(" {name}={seconds}")));
         }
         shell.configure_lines(&(lines + "\n"))?;
-        if self.devices.is_empty() && peers.members.len() < 3 && !has_qdevice() {
+        if self.devices.is_empty() && peers.members.len() < 3 && ring().device.is_none() {
             warn("diskless SBD needs three nodes or a quorum device to tolerate the failure of any node");
         }
         adjust_fencing_delay(shell)
@@ -312,12 +287,7 @@ pub(crate) fn replace(shell: &mut Shell, request: &Sbd) -> Result<(), Error> {
 
 /// Refuses a quorum device if diskless SBD would reset the nodes while Corosync waits for it.
 pub(crate) fn require_timeout_for_qdevice() -> Result<(), Error> {
-    match Sbd::current(&Paths::default()) {
-        Some(sbd) if sbd.devices.is_empty() && sbd.watchdog_timeout_s < TIMEOUT_WITH_QDEVICE_S => {
-            Err(SbdError::TimeoutBelowQdevice(TIMEOUT_WITH_QDEVICE_S).into())
-        }
-        _ => Ok(()),
-    }
+    Ok(Sbd::current(&Paths::default()).map_or(Ok(()), |sbd| sbd.check_device(DeviceTimeouts::default()))?)
 }
 
 /// In a pair of nodes, gives each fence device without a delay a random one. In other clusters, removes that delay again.

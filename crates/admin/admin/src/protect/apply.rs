@@ -1,0 +1,217 @@
+//! Runs a plan. Fencing is enabled last, after everything that it relies on has been seen to work. If a step fails, the earlier
+//! ones are undone.
+
+use std::time::{Duration, Instant};
+
+use corosync_client::info_flags::DEVICE_CAST_VOTE;
+use snapshot::hazards::DISK_AGENT;
+
+use super::choices::gap_once_enabled;
+use super::step::{device_parameters, header_options};
+use super::survey::{self, DiskContent};
+use super::{Method, Plan, Step};
+use crate::cluster::conf::{self, Nameless};
+use crate::cluster::{self, Component, Target};
+use crate::quorum::device::{self, DeviceOptions};
+use crate::remote::{self, Body};
+use crate::sbd::timeouts::MAX_START_DELAY_S;
+use crate::{Env, Error, Force, ForceFlag, Report, Wait, host, property, qdevice, reports, resource, sbd};
+
+/// How long a node may take to join, and the cluster to settle afterwards.
+const SETTLE: Wait = Wait::Seconds(300);
+/// How long the quorum device may take to vote.
+const VOTE_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+reports! {
+    enum ApplyReport {
+        Risk { risk: String } = Other("{risk}"),
+        Running { command: String } = Other("+ {command}"),
+        NoVote = Other("The quorum device does not vote for this node"),
+        DiskDiffers { path: String, node: String } = Other("{node} does not see the disk that was formatted at {path}"),
+        SbdStopped { node: String } = Other("sbd is not running on {node}"),
+        Unprotected { reason: String } = Other("{reason}"),
+        Undoing = Other("Undoing the changes, because a step has failed"),
+        Undone = Other("Fencing was not set up. The cluster is running with its previous fencing settings"),
+        NotUndone = Other("Fencing was not set up, and not all changes could be undone"),
+        Done = Other("Fencing is set up. To test it: relevo protect --test NODE"),
+    }
+}
+
+/// Runs a plan after confirmation. Returns false if the user declines.
+///
+/// # Errors
+/// If there is no confirmation, or a step fails.
+pub fn apply(env: &mut Env<'_>, plan: &Plan) -> Result<bool, Error> {
+    if !env.confirm(ApplyReport::Risk { risk: plan.risk() })? {
+        return Ok(false);
+    }
+    // The confirmation covers the steps, but overrides none of their checks.
+    env.force = Force::flags([ForceFlag::Confirm]);
+    env.request_timeout_s += MAX_START_DELAY_S;
+    let mut begun = Vec::new();
+    for step in &plan.steps {
+        env.info(ApplyReport::Running { command: step.to_string() });
+        begun.push(step);
+        if let Err(error) = run(env, plan, step) {
+            error.into_reports().into_iter().for_each(|report| env.report(report));
+            env.info(ApplyReport::Undoing);
+            let is_undone = undo(env, &begun);
+            let report = Report::new(if is_undone { ApplyReport::Undone } else { ApplyReport::NotUndone });
+            return Err(Error::Failed(report.try_next("relevo doctor")));
+        }
+    }
+    env.info(ApplyReport::Done);
+    Ok(true)
+}
+
+fn run(env: &mut Env<'_>, plan: &Plan, step: &Step) -> Result<(), Error> {
+    match step {
+        Step::StartWitness(name) => {
+            let hosts = host::find_all(env.paths, std::slice::from_ref(name))?;
+            let replies =
+                remote::query(env, &hosts, &format!("remote/{}", qdevice::ENSURE_CALL), &Body::None)?;
+            replies.into_values().try_for_each(|reply| reply.map(drop).map_err(|error| error.report().into()))
+        }
+        Step::FormatDisk { path, timeouts } => {
+            sbd::local::initialize_devices(env, std::slice::from_ref(path), &header_options(*timeouts))?;
+            require_same_disk(env, path)
+        }
+        Step::AddQuorumDevice(options) => {
+            device::add(env, qdevice::MODEL, options)?;
+            if plan.steps.contains(&Step::StopAll) { Ok(()) } else { await_vote() }
+        }
+        Step::UpdateQuorumDevice(options) => device::update(env, options).and_then(|()| await_vote()),
+        Step::EnableSbd(request) => sbd::enable(env, request),
+        Step::Restart(node) => {
+            let target = Target::Nodes(vec![node.clone()]);
+            cluster::stop(env, &target, Component::Both)?;
+            start(env, &target)
+        }
+        Step::StopAll => cluster::stop(env, &Target::All, Component::Both),
+        Step::StartAll => start(env, &Target::All),
+        Step::CreateDiskDevice { id, disks, msgwait_s } => {
+            let parameters = device_parameters(disks, *msgwait_s);
+            let device = resource::NewPrimitive {
+                id: id.clone(),
+                agent: DISK_AGENT.into(),
+                parameters,
+                ..Default::default()
+            };
+            resource::create_fence_device(env, &device, SETTLE)
+        }
+        Step::SetProperties(pairs) => {
+            require_working(env, plan.method)?;
+            property::set(env, pairs)
+        }
+    }
+}
+
+fn start(env: &mut Env<'_>, target: &Target) -> Result<(), Error> {
+    env.store.disconnect();
+    cluster::start(env, target, SETTLE)?;
+    env.wait(SETTLE)
+}
+
+/// Only the identity in the new header proves that the path leads to the same disk on every node.
+fn require_same_disk(env: &mut Env<'_>, path: &str) -> Result<(), Error> {
+    let hosts = conf::hosts(env, &conf::read(env.paths)?, Nameless::Refused)?;
+    let own = sbd::local::header(path).map(DiskContent::Sbd);
+    let uuid = own.as_ref().and_then(DiskContent::uuid);
+    let is_same = |content: &Option<DiskContent>| {
+        uuid.is_some() && content.as_ref().and_then(DiskContent::uuid) == uuid
+    };
+    match survey::of_hosts(env, &hosts, Some(path))?
+        .into_iter()
+        .find(|(_, survey)| !is_same(&survey.named_disk))
+    {
+        Some((node, _)) => Err(Error::failed(ApplyReport::DiskDiffers { path: path.into(), node })),
+        None => Ok(()),
+    }
+}
+
+/// Without the device's vote, the first failure would cost quorum, and SBD would reset the remaining node too.
+fn await_vote() -> Result<(), Error> {
+    let votes = || corosync_client::VoteQuorum::open().and_then(|mut votes| votes.info(base::NodeId::NONE));
+    let deadline = Instant::now() + VOTE_TIMEOUT;
+    while !votes().is_ok_and(|info| info.flags & DEVICE_CAST_VOTE != 0) {
+        if Instant::now() > deadline {
+            let next = "check that the nodes reach TCP port 5403 on the witness";
+            return Err(Error::Failed(Report::new(ApplyReport::NoVote).try_next(next)));
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+    Ok(())
+}
+
+/// Checks what the method relies on.
+fn require_working(env: &mut Env<'_>, method: Method) -> Result<(), Error> {
+    if method != Method::Devices {
+        if let Some(state) = sbd::status(env)?.into_iter().find(|state| state.running != Some(true)) {
+            let next = format!("systemctl status sbd   (on {})", state.node);
+            return Err(Error::Failed(
+                Report::new(ApplyReport::SbdStopped { node: state.node }).try_next(next),
+            ));
+        }
+        if conf::read(env.paths)?.quorum_device().is_some() {
+            await_vote()?;
+        }
+    }
+    // Watchdog fencing has no device, and begins with the property that is about to be set.
+    match gap_once_enabled(&env.load()?).filter(|_| method != Method::Watchdog) {
+        Some(verdict) => Err(Error::failed(ApplyReport::Unprotected { reason: verdict.to_string() })),
+        None => Ok(()),
+    }
+}
+
+/// Reports a failure as a warning, since undoing goes on. Returns whether there was none.
+fn attempt(env: &mut Env<'_>, action: impl FnOnce(&mut Env<'_>) -> Result<(), Error>) -> bool {
+    let Err(error) = action(env) else { return true };
+    for report in error.into_reports() {
+        env.report(Report { severity: crate::Severity::Warning, ..report });
+    }
+    false
+}
+
+/// Undoes the steps that were begun. A formatted disk and the service on the witness stay, since they affect nothing.
+fn undo(env: &mut Env<'_>, begun: &[&Step]) -> bool {
+    env.force = Force::flags([ForceFlag::Force, ForceFlag::SkipOffline]);
+    let has = |test: fn(&Step) -> bool| begun.iter().any(|step| test(step));
+    let mut is_undone = true;
+    for step in begun {
+        if let Step::CreateDiskDevice { id, .. } = step {
+            let request = resource::Delete { ids: vec![id.clone()], ..Default::default() };
+            let exists = env.load().is_ok_and(|cib| cib_model::id::exists(&cib, id));
+            is_undone &= !exists || attempt(env, |env| resource::delete(env, &request));
+        }
+    }
+    let has_enabled = has(|step| matches!(step, Step::EnableSbd(_)));
+    if has_enabled {
+        is_undone &= attempt(env, sbd::disable);
+    }
+    // sbd runs until Corosync stops. The last node comes first, because it may be down.
+    let restarted = begun.iter().rev().filter_map(|step| match step {
+        Step::Restart(node) => Some(Target::Nodes(vec![node.clone()])),
+        Step::StopAll => Some(Target::All),
+        _ => None,
+    });
+    for target in restarted {
+        let is_stopped = !has_enabled || attempt(env, |env| cluster::stop(env, &target, Component::Both));
+        // While a node is down, stopping another one would stop the resources too.
+        if !attempt(env, |env| start(env, &target)) {
+            return false;
+        }
+        is_undone &= is_stopped;
+    }
+    // A node on which sbd still runs depends on the device's vote.
+    if is_undone && has(|step| matches!(step, Step::AddQuorumDevice(_))) {
+        let exists = conf::read(env.paths).is_ok_and(|conf| conf.quorum_device().is_some());
+        is_undone = !exists || attempt(env, device::remove);
+    }
+    if is_undone && has(|step| matches!(step, Step::UpdateQuorumDevice(_))) {
+        let mut defaults = DeviceOptions::default();
+        defaults.generic.0.extend(["timeout", "sync_timeout"].map(|name| (name.into(), String::new())));
+        is_undone = attempt(env, |env| device::update(env, &defaults));
+    }
+    is_undone
+}

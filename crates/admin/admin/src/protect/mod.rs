@@ -1,0 +1,64 @@
+//! `relevo protect`: finds out how the nodes can be fenced, sets that up, and tests it.
+//!
+//! [`survey`] collects the facts from every host. [`choices`] and [`plan`] are pure functions of them. [`apply`] runs a plan
+//! and undoes it if a step fails. [`drill`] fences a node and measures the recovery.
+
+mod apply;
+mod choices;
+mod drill;
+mod plan;
+mod step;
+pub mod survey;
+#[cfg(test)]
+mod tests;
+
+pub use apply::apply;
+pub use choices::{Choice, Method, Obstacle};
+pub use drill::{Drill, drill};
+pub use plan::{Plan, Proposal, Refusal};
+pub use step::Step;
+
+use crate::cluster::conf::{self, Nameless};
+use crate::{Env, Error, host, remote};
+
+/// What the user has chosen. Without any of it, the best method that needs no further input is proposed.
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Request {
+    /// A host outside the cluster that is to run the quorum device.
+    pub witness: Option<String>,
+    /// A shared disk that may be formatted for SBD.
+    pub disk: Option<String>,
+    /// Use the watchdogs even if the nodes could be powered off.
+    pub watchdog: bool,
+}
+
+/// Everything that a proposal depends on.
+#[derive(Debug, Clone)]
+struct Facts {
+    cib: xml::Document,
+    conf: corosync_conf::Section,
+    nodes: Vec<(String, survey::Survey)>,
+    /// The survey of the host that [`Request::witness`] names.
+    witness: Option<survey::Survey>,
+}
+
+/// Inspects all nodes and works out what to do. Nothing is changed.
+///
+/// # Errors
+/// If the cluster is not running on this node, or a host does not answer.
+pub fn propose(env: &mut Env<'_>, request: &Request) -> Result<Proposal, Error> {
+    env.need_live()?;
+    remote::require_cluster_scope(env)?;
+    let conf = conf::read(env.paths)?;
+    let cib = env.load()?;
+    let hosts = conf::hosts(env, &conf, Nameless::Refused)?;
+    let nodes = survey::of_hosts(env, &hosts, request.disk.as_deref())?;
+    let witness = match &request.witness {
+        Some(name) => {
+            let hosts = host::find_all(env.paths, std::slice::from_ref(name))?;
+            survey::of_hosts(env, &hosts, None)?.pop().map(|(_, survey)| survey)
+        }
+        None => None,
+    };
+    Ok(Proposal::new(&Facts { cib, conf, nodes, witness }, request))
+}

@@ -1,0 +1,386 @@
+//! Chooses a kind of fencing, and works out the steps and timeouts that set it up.
+
+use cib_model::Pairs;
+use cib_model::resource::Resource;
+use scheduler::{Cluster, Options};
+use snapshot::hazards::{self, DISK_AGENT, Hazard, NodeSbd};
+use snapshot::{DeviceTimeouts, RingSettings};
+use status::Remedy;
+use status::protection::{Protection, protection};
+
+use super::choices::{Choice, Method, Obstacle, property_name};
+use super::survey::{DiskContent, Survey};
+use super::{Facts, Request, Step};
+use crate::platform::Platform;
+use crate::quorum::device::DeviceOptions;
+use crate::sbd::timeouts::{MAX_START_DELAY_S, Timeouts};
+use crate::sbd::{self, Enable};
+
+/// The shortest watchdog timeout that is proposed, in seconds. A node that has lost quorum may feed its watchdog for four more
+/// seconds, which must fit into the second half of `stonith-watchdog-timeout` with room to spare.
+const MIN_WATCHDOG_S: u64 = 10;
+/// How much longer than the token timeout a watchdog timeout is, so that a stall that the ring tolerates resets no node.
+const STALL_MARGIN_S: u64 = 5;
+/// sbd does not accept a longer timeout for a disk.
+const MAX_MSGWAIT_S: u64 = 255;
+const DEVICE_ID: &str = "sbd";
+
+/// What was found, and what can be done.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Proposal {
+    pub nodes: Vec<(String, Survey)>,
+    /// The present state of fencing; `None` for a single node.
+    pub protection: Option<Protection>,
+    pub choices: Vec<Choice>,
+    pub plan: Result<Plan, Refusal>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Plan {
+    pub method: Method,
+    /// Empty if the cluster is set up already.
+    pub steps: Vec<Step>,
+    /// `None` unless the method is SBD.
+    pub timeouts: Option<Timeouts>,
+}
+
+/// Why nothing can be run.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Refusal {
+    #[error("A cluster of one node needs no fencing")]
+    SingleNode,
+    #[error("No kind of fencing is possible with what the nodes have")]
+    NothingPossible,
+    /// `commands` show how the user can go on.
+    #[error("Cannot set up {}: {obstacle}", .method.name())]
+    Obstructed { method: Method, obstacle: Obstacle, commands: Vec<String> },
+    #[error("{0} is not online, and all nodes must be. Next: pcs cluster start --all")]
+    Offline(String),
+    #[error("Resources are unmanaged or in maintenance mode, so the nodes cannot be restarted safely")]
+    Unmanaged,
+    #[error("The present settings must be corrected first: {0}. Next: {1}")]
+    Hazard(Hazard, Remedy),
+}
+
+impl Proposal {
+    pub(super) fn new(facts: &Facts, request: &Request) -> Proposal {
+        let cluster = Cluster::unpack(&facts.cib, &Options::default());
+        let choices = facts.choices(request);
+        let plan = match recommend(facts, request, &choices) {
+            _ if facts.nodes.len() < 2 => Err(Refusal::SingleNode),
+            None => Err(Refusal::NothingPossible),
+            Some(Choice { method, obstacle: Some(obstacle) }) => {
+                let commands = if *obstacle == Obstacle::NeedsCredentials {
+                    facts.templates(*method)
+                } else {
+                    Vec::new()
+                };
+                Err(Refusal::Obstructed { method: *method, obstacle: obstacle.clone(), commands })
+            }
+            Some(Choice { method, obstacle: None }) => {
+                Planner { facts, request, cluster: &cluster }.plan(*method)
+            }
+        };
+        Proposal { nodes: facts.nodes.clone(), protection: protection(&cluster), choices, plan }
+    }
+
+    /// The findings and the recommendation as lines of text.
+    pub fn explanation(&self) -> Vec<String> {
+        let mut lines = vec!["Nodes:".to_string()];
+        lines.extend(self.nodes.iter().map(|(name, survey)| format!("  {name}: {}", describe(survey))));
+        lines.push("Kinds of fencing:".into());
+        for choice in &self.choices {
+            let state = match &choice.obstacle {
+                None => "possible".into(),
+                Some(obstacle) if choice.is_possible() => format!("possible, but {obstacle}"),
+                Some(obstacle) => format!("not possible: {obstacle}"),
+            };
+            lines.push(format!("  {}: {state}", choice.method.name()));
+        }
+        lines.extend(self.protection.iter().map(|protection| format!("Now: {}.", protection.verdict)));
+        match &self.plan {
+            Ok(plan) if plan.steps.is_empty() => {}
+            Ok(plan) => {
+                lines.push(format!("Recommended: {}", plan.method.name()));
+                lines.extend(plan.steps.iter().map(|step| format!("  {step}")));
+                lines.extend(self.notes(plan));
+            }
+            Err(Refusal::Obstructed { method, commands, .. }) => {
+                lines.push(format!("Recommended: {}", method.name()));
+                lines.extend(commands.iter().map(|command| format!("  {command}")));
+            }
+            Err(_) => {}
+        }
+        lines
+    }
+
+    fn notes(&self, plan: &Plan) -> Vec<String> {
+        let mut notes = Vec::from_iter(plan.timeouts.map(|timeouts| {
+            format!(
+                "A node that hangs or is cut off resets itself after {} s. Its resources are recovered {} s after it \
+                 has left the cluster.",
+                timeouts.watchdog_s,
+                timeouts.fencing_s()
+            )
+        }));
+        if plan.timeouts.is_some() && self.nodes.iter().any(|(_, survey)| survey.is_softdog) {
+            notes
+                .push("softdog does not reset a node whose kernel hangs; prefer a hardware watchdog.".into());
+        }
+        notes
+    }
+}
+
+impl Plan {
+    /// What running it does to resources and data.
+    pub fn risk(&self) -> String {
+        let mut parts = Vec::new();
+        for step in &self.steps {
+            parts.extend(match step {
+                Step::FormatDisk { path, .. } => Some(format!("{path} will be formatted.")),
+                Step::Restart(_) => {
+                    Some("The nodes will leave the cluster one at a time, so resources will move.".into())
+                }
+                Step::StopAll => {
+                    Some("The whole cluster will be restarted, so all resources will stop.".into())
+                }
+                _ => None,
+            });
+        }
+        parts.dedup();
+        parts.push("From then on, a node that fails will be fenced.".into());
+        parts.join(" ")
+    }
+}
+
+fn describe(survey: &Survey) -> String {
+    let kind = if survey.is_softdog { "software watchdog" } else { "watchdog" };
+    let watchdog = survey.watchdog.as_ref().map_or("no watchdog".into(), |path| format!("{kind} {path}"));
+    format!("{}, {watchdog}, {}", survey.platform.name(), if survey.has_bmc { "BMC" } else { "no BMC" })
+}
+
+/// What the user asks for, or else what the cluster has begun to use, or else the most reliable method. A power switch comes
+/// first because it also stops a node whose watchdog fails. A hypervisor comes late because it may fail with its guest.
+fn recommend<'a>(facts: &Facts, request: &Request, choices: &'a [Choice]) -> Option<&'a Choice> {
+    let of = |method| choices.iter().find(|choice| choice.method == method);
+    let sbd = facts.nodes.iter().find_map(|(_, survey)| survey.sbd());
+    let has_disks = sbd.as_ref().is_some_and(|state| !state.disks.is_empty());
+    if request.disk.is_some() || (has_disks && !request.watchdog) {
+        return of(Method::Disk);
+    }
+    if request.witness.is_some() || request.watchdog || sbd.is_some() {
+        return of(Method::Watchdog);
+    }
+    let has_devices = |choice: &&Choice| choice.obstacle != Some(Obstacle::NoDevices);
+    let cloud = facts.platform().filter(|platform| platform.is_cloud()).map(|_| Method::Platform);
+    let order =
+        [Method::Bmc].into_iter().chain(cloud).chain([Method::Watchdog, Method::Disk, Method::Platform]);
+    of(Method::Devices)
+        .filter(has_devices)
+        .or_else(|| order.filter_map(of).find(|choice| choice.is_possible()))
+}
+
+struct Planner<'a> {
+    facts: &'a Facts,
+    request: &'a Request,
+    cluster: &'a Cluster,
+}
+
+impl Planner<'_> {
+    fn plan(&self, method: Method) -> Result<Plan, Refusal> {
+        let mut plan = Plan { method, steps: Vec::new(), timeouts: None };
+        let mut properties = Pairs::default();
+        if method != Method::Devices {
+            let mut ring = RingSettings::of(&self.facts.conf);
+            let timeouts = self.set_up_sbd(method == Method::Disk, &mut ring, &mut plan.steps)?;
+            properties = self.properties(timeouts, &ring);
+            plan.timeouts = Some(timeouts);
+        }
+        if !self.cluster.config.fencing_enabled {
+            properties.set(&property_name(&self.facts.cib, "stonith-enabled"), "true");
+        }
+        plan.steps.extend((!properties.is_empty()).then_some(Step::SetProperties(properties)));
+        // Once fencing is enabled, a node that is missing would be fenced at once.
+        let is_missing = |name: &&String| !cib_model::state::is_member(&self.facts.cib, name);
+        if let Some(name) = self.names().find(is_missing).filter(|_| !plan.steps.is_empty()) {
+            return Err(Refusal::Offline(name.clone()));
+        }
+        let restarts = plan.steps.iter().any(|step| matches!(step, Step::Restart(_) | Step::StopAll));
+        if restarts && self.has_unmanaged_resources() { Err(Refusal::Unmanaged) } else { Ok(plan) }
+    }
+
+    fn names(&self) -> impl Iterator<Item = &String> {
+        self.facts.nodes.iter().map(|(name, _)| name)
+    }
+
+    /// Such resources would keep running on a node that leaves, where DLM gets the node fenced.
+    fn has_unmanaged_resources(&self) -> bool {
+        let is_unmanaged = |rsc: &scheduler::Resource| {
+            !rsc.is(scheduler::ResourceFlags::MANAGED) && rsc.role > scheduler::Role::Stopped
+        };
+        self.cluster.rscs.iter().any(is_unmanaged)
+    }
+
+    /// Adds the steps up to a cluster in which sbd runs on all nodes. `ring` gets the quorum device that they add.
+    fn set_up_sbd(
+        &self,
+        has_disk: bool,
+        ring: &mut RingSettings,
+        steps: &mut Vec<Step>,
+    ) -> Result<Timeouts, Refusal> {
+        let Facts { conf, nodes, .. } = self.facts;
+        let device_step = self.quorum_device(ring, steps);
+        let enabled = nodes.iter().find_map(|(_, survey)| survey.sbd());
+        let formatted = nodes.iter().find_map(|(_, survey)| match &survey.named_disk {
+            Some(DiskContent::Sbd(header)) => Timeouts::of_header(header),
+            _ => None,
+        });
+        let timeouts = match &enabled {
+            Some(state) => {
+                self.check_existing(ring)?;
+                let msgwait_s = has_disk.then_some(state.msgwait_s.unwrap_or(2 * state.timeout_s));
+                Timeouts { watchdog_s: state.timeout_s, msgwait_s }
+            }
+            None => formatted.unwrap_or_else(|| new_timeouts(ring, has_disk)),
+        };
+        if let Some(path) = self.request.disk.clone().filter(|_| formatted.is_none()) {
+            steps.push(Step::FormatDisk { path, timeouts });
+        }
+        // A running Corosync neither adopts nor gives up a tie breaker.
+        let changes_quorum = match device_step {
+            Some(Step::AddQuorumDevice(_)) => crate::quorum::device::needs_stopped_cluster(conf),
+            _ => !has_disk && enabled.is_none() && sbd::lacks_tie_breaker(conf),
+        };
+        steps.extend(changes_quorum.then_some(Step::StopAll));
+        steps.extend(device_step);
+        steps.extend(enabled.is_none().then(|| Step::EnableSbd(self.enable(timeouts, ring))));
+        if changes_quorum {
+            steps.push(Step::StartAll);
+        } else {
+            let waiting = nodes.iter().filter(|(_, survey)| enabled.is_none() || !survey.is_sbd_running);
+            steps.extend(waiting.map(|(name, _)| Step::Restart(name.clone())));
+        }
+        let disks = enabled.map_or_else(|| Vec::from_iter(self.request.disk.clone()), |state| state.disks);
+        steps.extend(timeouts.msgwait_s.and_then(|msgwait_s| self.disk_device(disks, msgwait_s)));
+        Ok(timeouts)
+    }
+
+    /// The step that adds the witness, or that shortens the default timeouts of the device that a new SBD has to outlast.
+    fn quorum_device(&self, ring: &mut RingSettings, steps: &mut Vec<Step>) -> Option<Step> {
+        let timeouts = DeviceTimeouts::for_token(ring.token_ms);
+        let mut options = DeviceOptions::default();
+        options.generic.set("timeout", &timeouts.timeout_ms.to_string());
+        options.generic.set("sync_timeout", &timeouts.sync_timeout_ms.to_string());
+        let step = match (self.facts.conf.quorum_device(), &self.request.witness) {
+            (None, None) => return None,
+            (None, Some(host)) => {
+                let is_ready = self.facts.witness.as_ref().is_some_and(|survey| survey.is_qnetd_ready);
+                steps.extend((!is_ready).then(|| Step::StartWitness(host.clone())));
+                options.model.set("host", host);
+                options.model.set("algorithm", "ffsplit");
+                Step::AddQuorumDevice(options)
+            }
+            (Some(device), _) => {
+                let is_tuned = ["timeout", "sync_timeout"].iter().any(|name| device.value(name).is_some())
+                    || device.all("heuristics").any(|section| section.attributes().next().is_some());
+                if is_tuned || self.facts.nodes.iter().any(|(_, survey)| survey.sbd.is_some()) {
+                    return None;
+                }
+                Step::UpdateQuorumDevice(options)
+            }
+        };
+        (ring.device, ring.is_two_node) = (Some(timeouts), false);
+        Some(step)
+    }
+
+    /// Refuses to build on SBD settings that are unsafe. Those in the CIB are corrected by the plan itself.
+    fn check_existing(&self, ring: &RingSettings) -> Result<(), Refusal> {
+        let nodes: Vec<NodeSbd> =
+            self.facts.nodes.iter().map(|(name, survey)| (name.clone(), survey.sbd())).collect();
+        let is_corrected = |hazard: &Hazard| {
+            matches!(
+                hazard,
+                Hazard::ShortWait { .. }
+                    | Hazard::ShortFencingTimeout { .. }
+                    | Hazard::DlmWithoutFencing { .. }
+            )
+        };
+        let mut found = hazards::find(self.cluster, Some(ring), &nodes).into_iter();
+        found
+            .find(|(hazard, _)| !is_corrected(hazard))
+            .map_or(Ok(()), |(hazard, remedy)| Err(Refusal::Hazard(hazard, remedy)))
+    }
+
+    fn enable(&self, timeouts: Timeouts, ring: &RingSettings) -> Enable {
+        let nodes = &self.facts.nodes;
+        let mut options = Pairs::default();
+        options.set("SBD_WATCHDOG_TIMEOUT", &timeouts.watchdog_s.to_string());
+        // A virtual machine restarts before the other nodes have finished fencing it.
+        if nodes.iter().any(|(_, survey)| survey.platform != Platform::Physical) {
+            options.set("SBD_DELAY_START", &timeouts.start_delay_s(ring).min(MAX_START_DELAY_S).to_string());
+        }
+        let own = |(name, survey): &(String, Survey)| {
+            Some((name.clone(), survey.watchdog.clone().filter(|path| path != sbd::config::WATCHDOG)?))
+        };
+        Enable {
+            watchdogs: nodes.iter().filter_map(own).collect(),
+            default_devices: Vec::from_iter(self.request.disk.clone()),
+            options,
+            ..Enable::default()
+        }
+    }
+
+    fn disk_device(&self, disks: Vec<String>, msgwait_s: u64) -> Option<Step> {
+        let cib = &self.facts.cib;
+        if Resource::all(cib)
+            .any(|resource| matches!(resource.agent().kind.as_str(), DISK_AGENT | "external/sbd"))
+        {
+            return None;
+        }
+        let numbered = (2..).map(|number| format!("{DEVICE_ID}-{number}"));
+        let id = std::iter::once(DEVICE_ID.to_string())
+            .chain(numbered)
+            .find(|id| !cib_model::id::exists(cib, id))?;
+        Some(Step::CreateDiskDevice { id, disks, msgwait_s })
+    }
+
+    /// The properties that are too low for these timeouts.
+    fn properties(&self, timeouts: Timeouts, ring: &RingSettings) -> Pairs {
+        let cib = &self.facts.cib;
+        // Enabling SBD removes `stonith-watchdog-timeout`.
+        let is_new = self.facts.nodes.iter().all(|(_, survey)| survey.sbd.is_none());
+        let mut found = Pairs::default();
+        for (old_name, least_s) in timeouts.properties(ring) {
+            let name = property_name(cib, old_name);
+            let value = cib_model::properties::configured(cib, &name).unwrap_or_default().trim();
+            let is_enough = match old_name {
+                "stonith-timeout" => hazards::fencing_timeout_s(self.cluster) > timeouts.fencing_s() * 6 / 5,
+                // A negative value means twice the watchdog timeout.
+                _ => {
+                    !is_new
+                        && (value.starts_with('-')
+                            || crate::values::seconds(value) > Some(timeouts.watchdog_s))
+                }
+            };
+            if !is_enough {
+                found.set(
+                    if is_new && old_name != "stonith-timeout" { old_name } else { &name },
+                    &least_s.to_string(),
+                );
+            }
+        }
+        found
+    }
+}
+
+fn new_timeouts(ring: &RingSettings, has_disk: bool) -> Timeouts {
+    let for_device = ring.device.map_or(0, DeviceTimeouts::min_watchdog_s);
+    let watchdog_s = (ring.token_ms.div_ceil(1_000) + STALL_MARGIN_S).max(MIN_WATCHDOG_S).max(for_device);
+    match has_disk {
+        true => {
+            let watchdog_s = watchdog_s.min(MAX_MSGWAIT_S / 2);
+            Timeouts { watchdog_s, msgwait_s: Some(2 * watchdog_s) }
+        }
+        false => Timeouts { watchdog_s, msgwait_s: None },
+    }
+}

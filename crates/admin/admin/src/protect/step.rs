@@ -1,0 +1,109 @@
+//! The steps of a plan, and the pcs commands that do the same.
+
+use std::fmt;
+
+use cib_model::Pairs;
+use snapshot::hazards::{DISK_AGENT, time_for_msgwait_s};
+
+use crate::quorum::device::DeviceOptions;
+use crate::remote::ssh::quote;
+use crate::sbd::Enable;
+use crate::sbd::timeouts::Timeouts;
+
+/// `Display` gives the command.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Step {
+    StartWitness(String),
+    FormatDisk {
+        path: String,
+        timeouts: Timeouts,
+    },
+    AddQuorumDevice(DeviceOptions),
+    UpdateQuorumDevice(DeviceOptions),
+    EnableSbd(Enable),
+    /// Restarts the cluster services of one node while the others keep the resources running.
+    Restart(String),
+    StopAll,
+    StartAll,
+    CreateDiskDevice {
+        id: String,
+        disks: Vec<String>,
+        msgwait_s: u64,
+    },
+    /// Always the last step, since it enables fencing.
+    SetProperties(Pairs),
+}
+
+/// The options of `pcs stonith sbd device setup`.
+pub(super) fn header_options(timeouts: Timeouts) -> Pairs {
+    let all = [("watchdog-timeout", timeouts.watchdog_s), ("msgwait-timeout", timeouts.fencing_s())];
+    Pairs(all.map(|(name, seconds)| (name.to_string(), seconds.to_string())).into())
+}
+
+/// The parameters of the fence device for SBD disks.
+pub(super) fn device_parameters(disks: &[String], msgwait_s: u64) -> Pairs {
+    let timeout = time_for_msgwait_s(msgwait_s).to_string();
+    Pairs(vec![("devices".into(), disks.join(",")), ("power_timeout".into(), timeout)])
+}
+
+fn words(pairs: &Pairs) -> String {
+    pairs.iter().map(|(name, value)| format!(" {name}={}", quote(value))).collect()
+}
+
+impl fmt::Display for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Step::StartWitness(host) => {
+                write!(f, "pcs qdevice setup model net --enable --start   # on {host}")
+            }
+            Step::FormatDisk { path, timeouts } => {
+                write!(
+                    f,
+                    "pcs stonith sbd device setup device={path}{} --yes",
+                    words(&header_options(*timeouts))
+                )
+            }
+            Step::AddQuorumDevice(options) => {
+                write!(
+                    f,
+                    "pcs quorum device add{} model net{}",
+                    words(&options.generic),
+                    words(&options.model)
+                )
+            }
+            Step::UpdateQuorumDevice(options) => {
+                write!(f, "pcs quorum device update{}", words(&options.generic))
+            }
+            Step::EnableSbd(request) => {
+                let watchdogs = request
+                    .watchdogs
+                    .iter()
+                    .map(|(node, path)| ("watchdog".into(), format!("{path}@{node}")));
+                let disks = request.default_devices.iter().map(|path| ("device".into(), path.clone()));
+                write!(
+                    f,
+                    "pcs stonith sbd enable{}{}",
+                    words(&Pairs(watchdogs.chain(disks).collect())),
+                    words(&request.options)
+                )
+            }
+            Step::Restart(node) => {
+                write!(
+                    f,
+                    "pcs cluster stop {0} && pcs cluster start {0} --wait && pcs status wait",
+                    quote(node)
+                )
+            }
+            Step::StopAll => f.write_str("pcs cluster stop --all"),
+            Step::StartAll => f.write_str("pcs cluster start --all --wait"),
+            Step::CreateDiskDevice { id, disks, msgwait_s } => {
+                write!(
+                    f,
+                    "pcs stonith create {id} {DISK_AGENT}{} --wait",
+                    words(&device_parameters(disks, *msgwait_s))
+                )
+            }
+            Step::SetProperties(pairs) => write!(f, "pcs property set{}", words(pairs)),
+        }
+    }
+}

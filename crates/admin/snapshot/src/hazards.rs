@@ -1,0 +1,289 @@
+//! Settings of SBD, the quorum device and DLM that look harmless until a node fails.
+
+use cib_model::resource::Resource;
+use fencer::lint::Fix;
+use fencer::sbd::{SBD_ATTRIBUTE, SbdState};
+use scheduler::Cluster;
+use status::Remedy;
+
+use crate::RingSettings;
+
+/// The fence agent that writes to SBD disks.
+pub const DISK_AGENT: &str = "fence_sbd";
+const WAIT: &str = "stonith-watchdog-timeout";
+
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Hazard {
+    #[error("{node} has no watchdog {path}, so SBD cannot guarantee its reset")]
+    NoWatchdog { node: String, path: String },
+    #[error("{node} cannot see the SBD disk {path}")]
+    NoDisk { node: String, path: String },
+    #[error("SBD settings differ between the nodes ({setting}): {values}")]
+    Differs { setting: &'static str, values: String },
+    #[error(
+        "{WAIT} ({wait_s} s) does not exceed the watchdog timeout ({watchdog_s} s), so a resource could run twice"
+    )]
+    ShortWait { wait_s: u64, watchdog_s: u64 },
+    #[error(
+        "{WAIT} is set, but a node that sees its SBD disk does not reset itself, so a resource could run twice"
+    )]
+    WaitWithDisks,
+    #[error(
+        "msgwait ({msgwait_s} s) on the SBD disks is less than twice the watchdog timeout ({watchdog_s} s), so a \
+         resource could run twice"
+    )]
+    ShortMsgwait { msgwait_s: u64, watchdog_s: u64 },
+    #[error(
+        "stonith-timeout ({timeout_s} s) does not exceed msgwait ({msgwait_s} s), so fencing with SBD will fail"
+    )]
+    ShortFencingTimeout { timeout_s: u64, msgwait_s: u64 },
+    #[error(
+        "power_timeout ({timeout_s} s) of {device} does not exceed msgwait ({msgwait_s} s), so fencing with SBD \
+         will fail"
+    )]
+    ShortAgentTimeout { device: String, timeout_s: u64, msgwait_s: u64 },
+    #[error(
+        "sync_timeout ({sync_s} s) of the quorum device is not shorter than the watchdog timeout ({watchdog_s} s), \
+         so SBD could reset healthy nodes"
+    )]
+    LongDeviceSync { sync_s: u64, watchdog_s: u64 },
+    #[error("With two nodes and neither a disk nor a quorum device, SBD resets both nodes when one fails")]
+    DisklessPair,
+    #[error("{resource} runs DLM, which neither starts nor recovers without fencing")]
+    DlmWithoutFencing { resource: String },
+    #[error("corosync.conf has both two_node and a quorum device, so Corosync will not start again")]
+    TwoNodeWithDevice,
+}
+
+/// A node, and its SBD settings; `None` if it is known not to use SBD.
+pub type NodeSbd = (String, Option<SbdState>);
+
+/// The settings that the online nodes have published. Upstream nodes publish none, so their absence means nothing.
+pub fn published(cluster: &Cluster) -> Vec<NodeSbd> {
+    let online = cluster.nodes.iter().filter(|node| node.online);
+    online
+        .filter_map(|node| Some((node.name.to_string(), Some(SbdState::parse(node.attr(SBD_ATTRIBUTE)?)?))))
+        .collect()
+}
+
+/// All hazards, each with its fix.
+pub fn find(cluster: &Cluster, ring: Option<&RingSettings>, nodes: &[NodeSbd]) -> Vec<(Hazard, Remedy)> {
+    let states = || nodes.iter().filter_map(|(node, state)| Some((node, state.as_ref()?)));
+    let mut found: Vec<_> = states().flat_map(|(node, state)| missing_devices(node, state)).collect();
+    found.extend(differences(nodes));
+    if let Some((_, slowest)) = states().max_by_key(|(_, state)| (state.msgwait_s.is_some(), state.timeout_s))
+    {
+        found.extend(match slowest.disks.is_empty() {
+            true => without_disks(cluster, ring, slowest.timeout_s),
+            false => with_disks(cluster, slowest),
+        });
+    }
+    found.extend(dlm(cluster));
+    if ring.is_some_and(|ring| ring.is_two_node && ring.device.is_some()) {
+        found.push((Hazard::TwoNodeWithDevice, Remedy::RemoveTwoNode));
+    }
+    found
+}
+
+fn missing_devices(node: &str, state: &SbdState) -> Vec<(Hazard, Remedy)> {
+    let one = |path: &String| match *path == state.watchdog {
+        true => (Hazard::NoWatchdog { node: node.into(), path: path.clone() }, Remedy::ListWatchdogs),
+        false => (Hazard::NoDisk { node: node.into(), path: path.clone() }, Remedy::ShowDisk(path.clone())),
+    };
+    state.missing.iter().map(one).collect()
+}
+
+/// The first setting that differs. The path of a disk may differ, and its header overrides the timeout in the settings.
+fn differences(nodes: &[NodeSbd]) -> Option<(Hazard, Remedy)> {
+    type Value = fn(Option<&SbdState>) -> Option<String>;
+    let settings: [(&str, Value); 3] = [
+        ("sbd.service", |state| Some(if state.is_some() { "enabled" } else { "disabled" }.into())),
+        ("SBD_DEVICE", |state| {
+            let count = state?.disks.len();
+            Some(format!("{count} disk{}", if count == 1 { "" } else { "s" }))
+        }),
+        ("SBD_WATCHDOG_TIMEOUT", |state| {
+            state.filter(|state| state.disks.is_empty()).map(|state| state.timeout_s.to_string())
+        }),
+    ];
+    settings.into_iter().find_map(|(setting, value)| {
+        let all: Vec<_> =
+            nodes.iter().filter_map(|(node, state)| Some((node, value(state.as_ref())?))).collect();
+        let differs = all.iter().zip(all.iter().skip(1)).any(|(one, next)| one.1 != next.1);
+        let values: Vec<String> = all.iter().map(|(node, value)| format!("{value} on {node}")).collect();
+        differs.then(|| (Hazard::Differs { setting, values: values.join(", ") }, Remedy::ShowSbd))
+    })
+}
+
+/// A cluster property that is a time, in seconds, under its new or its old name. `None` if it is zero or negative.
+fn time_s(cluster: &Cluster, names: [&str; 2]) -> Option<u64> {
+    let text = names.into_iter().find_map(|name| cib_model::properties::configured(&cluster.doc, name))?;
+    let ms = base::configured_interval_ms(text).filter(|ms| *ms > 0 && !text.trim().starts_with('-'))?;
+    Some(ms / 1_000)
+}
+
+/// A positive `stonith-watchdog-timeout`, in seconds.
+fn wait_s(cluster: &Cluster) -> Option<u64> {
+    time_s(cluster, ["fencing-watchdog-timeout", WAIT])
+}
+
+/// `stonith-timeout` in seconds.
+pub fn fencing_timeout_s(cluster: &Cluster) -> u64 {
+    const DEFAULT_S: u64 = 60;
+    time_s(cluster, ["fencing-timeout", "stonith-timeout"]).unwrap_or(DEFAULT_S)
+}
+
+fn without_disks(cluster: &Cluster, ring: Option<&RingSettings>, watchdog_s: u64) -> Vec<(Hazard, Remedy)> {
+    let mut found = Vec::new();
+    if let Some(wait_s) = wait_s(cluster).filter(|wait_s| *wait_s <= watchdog_s) {
+        let remedy = Remedy::SetTimeout { name: WAIT, seconds: watchdog_s.saturating_mul(2) };
+        found.push((Hazard::ShortWait { wait_s, watchdog_s }, remedy));
+    }
+    match ring.map(|ring| (ring.device, ring.is_two_node)) {
+        Some((Some(device), _)) if device.sync_timeout_ms >= watchdog_s.saturating_mul(1_000) => {
+            let hazard = Hazard::LongDeviceSync { sync_s: device.sync_timeout_ms / 1_000, watchdog_s };
+            found.push((hazard, Remedy::SetSbdTimeout(device.min_watchdog_s())));
+        }
+        Some((None, true)) => found.push((Hazard::DisklessPair, Remedy::ProtectWithWitness)),
+        _ => {}
+    }
+    found
+}
+
+fn with_disks(cluster: &Cluster, state: &SbdState) -> Vec<(Hazard, Remedy)> {
+    let mut found = Vec::new();
+    if wait_s(cluster).is_some() {
+        found.push((Hazard::WaitWithDisks, Remedy::SetTimeout { name: WAIT, seconds: 0 }));
+    }
+    let (Some(msgwait_s), watchdog_s) = (state.msgwait_s, state.timeout_s) else { return found };
+    let twice_s = watchdog_s.saturating_mul(2);
+    if msgwait_s < twice_s {
+        let remedy = Remedy::SetUpSbdDisks { watchdog_s, msgwait_s: twice_s };
+        found.push((Hazard::ShortMsgwait { msgwait_s, watchdog_s }, remedy));
+    }
+    let (enough_s, timeout_s) = (time_for_msgwait_s(msgwait_s), fencing_timeout_s(cluster));
+    let devices = || Resource::all(&cluster.doc).filter(|resource| resource.agent().kind == DISK_AGENT);
+    if timeout_s <= msgwait_s && devices().all(|device| device.parameter("pcmk_reboot_timeout").is_none()) {
+        let remedy = Remedy::SetTimeout { name: "stonith-timeout", seconds: enough_s };
+        found.push((Hazard::ShortFencingTimeout { timeout_s, msgwait_s }, remedy));
+    }
+    for device in devices() {
+        let own = device.parameter("power_timeout").and_then(|text| text.parse().ok());
+        // Under Pacemaker the agent has no timeout of its own unless one is set.
+        if let Some(timeout_s) = own.filter(|own_s| (1..=msgwait_s).contains(own_s)) {
+            let fix = Fix::set(device.id(), "power_timeout", &enough_s.to_string());
+            let hazard = Hazard::ShortAgentTimeout { device: device.id().into(), timeout_s, msgwait_s };
+            found.push((hazard, Remedy::FixFencing(fix)));
+        }
+    }
+    found
+}
+
+/// A timeout that is long enough for fencing through a disk with this msgwait.
+pub fn time_for_msgwait_s(msgwait_s: u64) -> u64 {
+    msgwait_s.saturating_add(msgwait_s / 5).saturating_add(5)
+}
+
+fn dlm(cluster: &Cluster) -> Option<(Hazard, Remedy)> {
+    let is_dlm = |resource: &Resource<'_>| {
+        resource.agent().to_string() == "ocf:pacemaker:controld"
+            && !resource.parameter("allow_stonith_disabled").is_some_and(base::is_true)
+    };
+    let resource = Resource::all(&cluster.doc).filter(|_| !cluster.config.fencing_enabled).find(is_dlm)?;
+    Some((Hazard::DlmWithoutFencing { resource: resource.id().into() }, Remedy::Protect))
+}
+
+#[cfg(test)]
+mod tests {
+    use corosync_conf::Section;
+    use xml::Document;
+
+    use super::*;
+
+    fn hazards(options: &str, resources: &str, quorum: &str, nodes: &[&str]) -> Vec<Hazard> {
+        let pair = |(name, value)| format!("<nvpair id='{name}' name='{name}' value='{value}'/>");
+        let options: String = options.split(' ').filter_map(|text| text.split_once('=')).map(pair).collect();
+        let cib = format!(
+            "<cib><configuration><crm_config><cluster_property_set id='o'>{options}</cluster_property_set>\
+             </crm_config><nodes/><resources>{resources}</resources></configuration><status/></cib>"
+        );
+        let cluster = Cluster::unpack(&Document::parse(&cib).unwrap(), &Default::default());
+        let ring = RingSettings::of(&Section::parse(&format!("quorum {{\n{quorum}\n}}\n")).unwrap());
+        let nodes: Vec<NodeSbd> = nodes
+            .iter()
+            .zip(1..)
+            .map(|(text, number)| (format!("n{number}"), SbdState::parse(text)))
+            .collect();
+        find(&cluster, Some(&ring), &nodes).into_iter().map(|(hazard, _)| hazard).collect()
+    }
+
+    const DISKLESS: &str = "watchdog=/dev/watchdog;timeout=10";
+    const DISK: &str = "watchdog=/dev/watchdog;timeout=20;msgwait=40;disk=/dev/a";
+
+    #[test]
+    fn sound_configurations_have_no_hazard() {
+        assert_eq!(hazards("", "", "two_node: 1", &["", ""]), []);
+        let device = "device {\nsync_timeout: 5000\n}";
+        for wait in ["20", "-1", "0"] {
+            assert_eq!(hazards(&format!("{WAIT}={wait}"), "", device, &[DISKLESS, DISKLESS]), []);
+        }
+        assert_eq!(hazards("", "", "two_node: 1", &[DISK, "watchdog=/dev/w;timeout=5;disk=/dev/b"]), []);
+    }
+
+    #[test]
+    fn missing_devices_and_differences_name_the_node() {
+        let blind = format!("{DISK};missing=/dev/watchdog;missing=/dev/a");
+        let (node, path) = ("n2".to_string(), "/dev/a".to_string());
+        assert_eq!(
+            hazards("", "", "", &[DISK, &blind]),
+            [
+                Hazard::NoWatchdog { node: node.clone(), path: "/dev/watchdog".into() },
+                Hazard::NoDisk { node, path }
+            ]
+        );
+        for (other, expected) in [
+            ("", "(sbd.service): enabled on n1, disabled on n2"),
+            (DISK, "(SBD_DEVICE): 0 disks on n1, 1 disk on n2"),
+            ("watchdog=/dev/w;timeout=7", "(SBD_WATCHDOG_TIMEOUT): 10 on n1, 7 on n2"),
+        ] {
+            let found = hazards("", "", "", &[DISKLESS, other]);
+            assert!(matches!(found.as_slice(), [one] if one.to_string().ends_with(expected)), "{found:?}");
+        }
+    }
+
+    /// The order of the timeouts is that of sbd(8).
+    #[test]
+    fn timeouts_in_the_wrong_order() {
+        assert_eq!(
+            hazards("fencing-watchdog-timeout=10s", "", "device {\n}", &[DISKLESS]),
+            [
+                Hazard::ShortWait { wait_s: 10, watchdog_s: 10 },
+                Hazard::LongDeviceSync { sync_s: 30, watchdog_s: 10 }
+            ]
+        );
+        let device = "<primitive id='disk' class='stonith' type='fence_sbd'><instance_attributes id='i'>\
+            <nvpair id='t' name='power_timeout' value='30'/></instance_attributes></primitive>";
+        assert_eq!(
+            hazards(&format!("{WAIT}=40 stonith-timeout=30"), device, "", &[&DISK.replace("=40", "=30")]),
+            [
+                Hazard::WaitWithDisks,
+                Hazard::ShortMsgwait { msgwait_s: 30, watchdog_s: 20 },
+                Hazard::ShortFencingTimeout { timeout_s: 30, msgwait_s: 30 },
+                Hazard::ShortAgentTimeout { device: "disk".into(), timeout_s: 30, msgwait_s: 30 },
+            ]
+        );
+    }
+
+    #[test]
+    fn quorum_and_dlm() {
+        assert_eq!(hazards("", "", "two_node: 1", &[DISKLESS, DISKLESS]), [Hazard::DisklessPair]);
+        assert_eq!(hazards("", "", "two_node: 1\ndevice {\n}", &[]), [Hazard::TwoNodeWithDevice]);
+        let dlm =
+            "<clone id='c'><primitive id='dlm' class='ocf' provider='pacemaker' type='controld'/></clone>";
+        assert_eq!(hazards("", dlm, "", &[]), []);
+        assert_eq!(
+            hazards("stonith-enabled=false", dlm, "", &[]),
+            [Hazard::DlmWithoutFencing { resource: "dlm".into() }]
+        );
+    }
+}

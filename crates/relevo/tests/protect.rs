@@ -1,0 +1,137 @@
+//! `relevo protect` with Debian's quorum device. SBD is mocked; `tests/vm` has the same scenarios with real watchdogs.
+
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+
+mod common;
+
+use std::path::Path;
+
+use common::{Cluster, PASSWORD, cluster, machines};
+
+const SBD: &str = include_str!("mocks/sbd.sh");
+const NODES: [&str; 2] = ["nodo1", "nodo2"];
+const PROTECT: &str = "relevo protect --witness nodo3";
+
+fn says(c: &Cluster, line: &str, status: i32, parts: &[&str]) {
+    let (found, text) = c.run("nodo1", line);
+    assert!(
+        found == status && parts.iter().all(|part| text.contains(part)),
+        "{line}: {found}, {parts:?}\n{text}"
+    );
+}
+
+/// Two nodes without fencing that run a resource, and a third host.
+fn pair_and_witness() -> Option<Cluster> {
+    if !Path::new("/usr/bin/corosync-qnetd").exists() {
+        test_support::skip!("corosync-qnetd is not installed");
+        return None;
+    }
+    let c = machines("protect", 3)?;
+    for node in ["nodo1", "nodo2", "nodo3"] {
+        c.ok(node, &format!("echo hacluster:{PASSWORD} | chpasswd"));
+    }
+    let auth =
+        "pcs host auth nodo1 addr=172.31.0.11 nodo2 addr=172.31.0.12 nodo3 addr=172.31.0.13 -u hacluster";
+    c.until("pcsd answers", |c| c.run("nodo1", &format!("{auth} -p {PASSWORD}")).0 == 0);
+    c.ok("nodo1", "pcs cluster setup pair nodo1 nodo2 --start --enable --wait");
+    c.ok("nodo1", "pcs property set stonith-enabled=false");
+    c.ok("nodo1", "pcs resource create app ocf:pacemaker:Dummy --wait=60");
+    Some(c)
+}
+
+#[test]
+fn a_pair_gets_watchdog_fencing_or_stays_as_it_was() {
+    let Some(c) = pair_and_witness() else { return };
+    for node in NODES {
+        c.ok(node, "touch /run/watchdog; echo SBD_WATCHDOG_DEV=/run/watchdog >/etc/default/sbd");
+    }
+    says(&c, PROTECT, 1, &["sbd is not installed on nodo1, nodo2"]);
+    NODES.iter().for_each(|node| drop(c.ok(node, &SBD.replace("/dev/mock", "/run/watchdog"))));
+    says(&c, "relevo protect --witness nodo9", 1, &["nodo9"]);
+    says(
+        &c,
+        "relevo protect --disk /dev/null",
+        1,
+        &["/dev/null is not a readable block device on nodo1, nodo2"],
+    );
+    says(
+        &c,
+        &format!("{PROTECT} --dry-run"),
+        0,
+        &["pcs quorum device add timeout=2500", "resources will move"],
+    );
+    says(&c, PROTECT, 1, &["use --yes to override"]);
+
+    // The lab does not start sbd together with Corosync, so the last check fails.
+    says(&c, &format!("{PROTECT} --yes"), 1, &["sbd is not running on", "previous fencing settings"]);
+    for node in NODES {
+        let conf = c.ok(node, "cat /etc/corosync/corosync.conf");
+        assert!(conf.contains("two_node: 1") && !conf.contains("device {"), "{conf}");
+        assert_eq!(c.run(node, "systemctl is-enabled sbd").1, "disabled\n");
+    }
+    says(
+        &c,
+        "pcs property config; pcs status",
+        0,
+        &["stonith-enabled=false", "Online: [ nodo1 nodo2 ]", "Started nodo"],
+    );
+
+    for node in NODES {
+        c.ok(node, "systemctl start sbd; ln -s /bin/sleep /run/sbd; /run/sbd 900 >/dev/null 2>&1 & echo $! >/run/sbd.pid");
+    }
+    says(&c, &format!("{PROTECT} --yes"), 0, &["Fencing is set up"]);
+    says(&c, "relevo protect", 0, &["each node can be fenced by its watchdog", "nothing to change"]);
+    says(&c, "relevo doctor | grep SBD", 0, &["✓ the SBD settings, devices and timeouts fit together"]);
+    assert!(!c.ok("nodo1", "relevo failover-time").contains("quorum device"));
+    c.ok("nodo1", "pcs quorum device update timeout=10000 sync_timeout=30000");
+    says(&c, "relevo failover-time", 0, &["vote of the quorum device"]);
+    says(
+        &c,
+        "pcs status",
+        0,
+        &["sync_timeout (30 s) of the quorum device is not shorter than the watchdog timeout (10 s)"],
+    );
+
+    c.ok("nodo2", "rm /run/watchdog");
+    let missing = "nodo2 has no watchdog /run/watchdog";
+    says(&c, "relevo doctor", 1, &[missing, "pcs stonith sbd watchdog list"]);
+    c.until("the status names the watchdog", |c| {
+        c.ok("nodo2", "cibadmin -Q >/dev/null");
+        c.ok("nodo1", "pcs status").contains(missing)
+    });
+}
+
+#[test]
+fn existing_devices_are_enabled_and_tested() {
+    let Some(c) = cluster("protect-test", 2) else { return };
+    let test = |node: &str| format!("relevo protect --test {node}.example.com");
+    says(&c, &format!("{} --yes", test("nodo2")), 1, &["Fencing is disabled"]);
+    let map = "nodo1.example.com:nodo1;nodo2.example.com:nodo2";
+    c.ok("nodo1", &format!("pcs stonith create plugs fence_lab pcmk_host_map='{map}' --wait=30"));
+    says(&c, "relevo protect --yes", 0, &["+ pcs property set stonith-enabled=true"]);
+    c.ok("nodo1", "pcs constraint location CLUSTER_IP prefers nodo2.example.com");
+    c.until("nodo2 has the address", |c| c.holders() == ["nodo2"]);
+    says(&c, &format!("{} --yes", test("nodo1")), 1, &["run this command on another node"]);
+    says(&c, &test("nodo2"), 1, &["use --yes to override"]);
+    assert_eq!(c.holders(), ["nodo2"]);
+    let phases = ["nodo2.example.com left the cluster", "fencing was confirmed", "recovered: CLUSTER_IP"];
+    says(&c, &format!("{} --yes", test("nodo2")), 0, &phases);
+}
+
+/// `null` is the plugin of cluster-glue that reports success without doing anything.
+#[test]
+fn a_plugin_of_cluster_glue_is_run_through_fence_legacy() {
+    if !Path::new("/usr/sbin/stonith").exists() {
+        test_support::skip!("cluster-glue is not installed");
+        return;
+    }
+    let Some(c) = cluster("protect-glue", 2) else { return };
+    says(&c, "pcs stonith create old null", 1, &["hostlist"]);
+    c.ok("nodo1", "pcs stonith create old null hostlist=nodo2.example.com --wait=60");
+    c.ok("nodo1", "pcs property set stonith-enabled=true");
+    says(&c, "stonith_admin --list nodo2.example.com", 0, &["old"]);
+    c.lab.kill("nodo2").unwrap();
+    c.until("the node is fenced", |c| {
+        c.ok("nodo1", "pcs stonith history").contains("nodo2.example.com successful")
+    });
+}
