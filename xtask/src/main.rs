@@ -10,6 +10,7 @@ mod prerequisites;
 mod programs;
 mod report;
 mod run;
+mod scripts;
 mod soak;
 mod split;
 mod starve;
@@ -25,6 +26,7 @@ cargo xtask COMMAND
   labs [NAME…]                only lab tests, several at once: corosync/votes relevo/ring packages …
   twin check [--on MODE] [NAME…] | record NAME… | lint
                               play live scenarios and compare with Pacemaker's transcripts (needs root; tests/twin)
+  vm [NAME…]                  SBD, DRBD and GFS2 on real kernels in virtual machines (needs root; tests/vm)
   edges                       check that dependencies point one way only
   dependencies                check for unused dependencies and unsuitable licences
   scheduler-suite [ARGS…]     run Pacemaker's scheduler cases: [DIR] [NAME…] [--diff]
@@ -48,6 +50,7 @@ fn main() -> ExitCode {
     let result = match arguments.first().map(String::as_str) {
         Some("test") => test::test(rest),
         Some("labs") => test::labs(rest),
+        Some("vm") => test::virtual_machines(rest),
         Some("twin") => twin::twin(rest),
         Some("dependencies") => dependencies::check(),
         Some("edges") => edges::check(),

@@ -30,6 +30,7 @@ pub const FOR_TESTS: &[&str] = &[
     "libcfg-dev",
     // Fence agents, and what they and their simulated devices need.
     "fence-agents",
+    "cluster-glue",
     "dlm-controld",
     "snmp",
     "openssl",
@@ -64,13 +65,16 @@ pub const FOR_FULL: &[&str] = &[
     "binutils",
     "crun",
     "debhelper",
+    "e2fsprogs",
     "g++",
     "iptables",
     "lintian",
     "mmdebstrap",
     "podman",
+    "qemu-system-x86",
     "rpm",
     "systemd-container",
+    "tgt",
 ];
 
 /// Lists the missing packages and installs them; on a terminal only after asking. Tests that still lack one are skipped.

@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use crate::programs::{self, Program, Programs};
 use crate::report::{Report, counted, skipped};
 use crate::run::{can_run_labs, command, processors, side_by_side, target};
-use crate::{package, prerequisites, twin};
+use crate::{package, prerequisites, scripts, twin};
 
 /// Simulated rings, one per seed; with `--full`, the second number.
 const SIMULATIONS: [&str; 2] = ["1000", "5000"];
@@ -57,6 +57,7 @@ pub fn test(arguments: &[String]) -> Result<(), String> {
     let mut report = Report::default();
     if run(&mut report, tier) && tier == Tier::Full {
         packages(&mut report);
+        report.tests("virtual machines", || scripts::virtual_machines(&[]));
         report.step("soak", soak);
         report.step("fuzzing", fuzz);
         report.step("starved machine", starve);
@@ -71,7 +72,7 @@ fn run(report: &mut Report, tier: Tier) -> bool {
     is_sound &= report.step("formatter", || command("cargo", &["fmt", "--all", "--check"]));
     is_sound &= report.step("clippy", clippy);
     if tier != Tier::Quick {
-        is_sound &= report.step("script linters", twin::lint);
+        is_sound &= report.step("script linters", scripts::lint);
     }
     let mut built = None;
     report.step("build", || programs::build().map(|programs| built = Some(programs)));
@@ -84,6 +85,7 @@ fn run(report: &mut Report, tier: Tier) -> bool {
     let is_full = tier == Tier::Full;
     let sim = target().join("debug/cluster-sim").to_string_lossy().into_owned();
     is_sound &= report.step("simulator", || command(&sim, &["--seeds", SIMULATIONS[usize::from(is_full)]]));
+    is_sound &= report.tests("packaged agents", scripts::agents);
     labs.retain(|program| is_full || !program.is_long());
     is_sound &= report.tests("labs", || programs::run(labs, labs_at_a_time()));
     is_sound & report.tests("twin", || counted(|| twin::check(is_full)))
@@ -118,6 +120,17 @@ pub fn labs(names: &[String]) -> Result<(), String> {
     if names.iter().any(|name| name == PACKAGES_STEP) {
         packages(&mut report);
     }
+    report.finish(false)
+}
+
+/// Runs the named scenarios in virtual machines, or all of them.
+///
+/// # Errors
+/// A package cannot be installed, or a scenario fails.
+pub fn virtual_machines(names: &[String]) -> Result<(), String> {
+    prerequisites::install(prerequisites::FOR_FULL)?;
+    let mut report = Report::default();
+    report.tests("virtual machines", || scripts::virtual_machines(names));
     report.finish(false)
 }
 

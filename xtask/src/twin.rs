@@ -1,6 +1,6 @@
-//! The live comparison with Pacemaker in `tests/twin`: runs its Python runner, and lints it.
+//! The live comparison with Pacemaker in `tests/twin`: runs its Python runner.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
 use crate::programs;
@@ -23,7 +23,7 @@ const SMOKE: &[&str] = &[
 /// A scenario differs from upstream, or cannot be run.
 pub fn twin(arguments: &[String]) -> Result<(), String> {
     match arguments.split_first() {
-        Some((verb, [])) if verb == "lint" => lint(),
+        Some((verb, [])) if verb == "lint" => crate::scripts::lint(),
         Some((verb, rest)) if verb == "check" || verb == "record" => {
             command("cargo", &["build", "--package", "relevo"])?;
             let status = runner(verb).args(rest).status().map_err(|error| format!("python3: {error}"))?;
@@ -63,25 +63,4 @@ pub fn check(is_full: bool) -> Result<(), String> {
     } else {
         Err("a scenario differs from Pacemaker; see target/tests/twin".into())
     }
-}
-
-/// Checks the runner with the pinned ruff and mypy, and its agents with shellcheck.
-///
-/// # Errors
-/// A tool cannot be installed, or reports a problem.
-pub fn lint() -> Result<(), String> {
-    let text = |path: &Path| path.to_string_lossy().into_owned();
-    let (venv, suite) = (target().join("twin-venv"), text(&suite()));
-    let tool = |name: &str| text(&venv.join("bin").join(name));
-    if !venv.join("bin/pip").exists() {
-        command("python3", &["-m", "venv", &text(&venv)])?;
-    }
-    command(&tool("pip"), &["install", "--quiet", "--requirement", &format!("{suite}/requirements.txt")])?;
-    command(&tool("ruff"), &["check", "--no-cache", &suite])?;
-    command(&tool("ruff"), &["format", "--check", "--no-cache", &format!("{suite}/runner")])?;
-    command(
-        &tool("mypy"),
-        &["--strict", "--cache-dir", &text(&venv.join("cache")), &format!("{suite}/runner")],
-    )?;
-    command("shellcheck", &[&format!("{suite}/agents/recorder.sh"), &format!("{suite}/agents/alert.sh")])
 }
