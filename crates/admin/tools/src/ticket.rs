@@ -111,10 +111,10 @@ fn run(parsed: &Parsed) -> Result<(), ExitCode> {
         err("crm_ticket: Must supply ticket ID with -t");
         return Err(ExitCode::USAGE);
     };
-    let dangerous = matches!(command, "grant" | "revoke")
+    let edits = Edits::of(parsed)?;
+    let dangerous = edits.touches("granted")
         || (command == "cleanup"
-            && find(&doc, ticket).is_some_and(|state| is_true(doc.attr(state, "granted"))))
-        || matches!(parsed.value("set-attr").or(parsed.value("delete-attr")), Some("granted"));
+            && find(&doc, ticket).is_some_and(|state| is_true(doc.attr(state, "granted"))));
     if dangerous && !parsed.has("force") {
         err(&format!(
             "crm_ticket: Ticket '{ticket}' is normally granted and revoked by a ticket manager such as \
@@ -127,19 +127,49 @@ fn run(parsed: &Parsed) -> Result<(), ExitCode> {
         "query-xml" => query(&doc, ticket),
         "constraints" => constraints(&doc, ticket),
         "get-attr" => get(parsed, &doc, ticket),
-        "set-attr" => {
-            let Some(value) = parsed.value("attr-value") else {
-                err("crm_ticket: Must supply attribute value with -v for -S");
-                return Err(ExitCode::USAGE);
-            };
-            set(&doc, ticket, parsed.value("set-attr").unwrap_or_default(), value)
+        "cleanup" => forget(&doc, ticket, parsed.has("force")),
+        _ => edit(&doc, ticket, &edits),
+    }
+}
+
+/// The changes of one call. Booth grants or revokes a ticket and sets its own attributes in a single call.
+#[derive(Default)]
+struct Edits<'a> {
+    deleted: Vec<&'a str>,
+    /// A later value replaces an earlier one.
+    set: Vec<(&'a str, &'a str)>,
+}
+
+impl<'a> Edits<'a> {
+    fn of(parsed: &'a Parsed) -> Result<Edits<'a>, ExitCode> {
+        let mut edits = Edits::default();
+        // A name and its value may come in either order.
+        let (mut name, mut value) = (None, None);
+        for (option, argument) in &parsed.given {
+            match *option {
+                "grant" => edits.set.push(("granted", "true")),
+                "revoke" => edits.set.push(("granted", "false")),
+                "standby" => edits.set.push(("standby", "true")),
+                "activate" => edits.set.push(("standby", "false")),
+                "delete-attr" => edits.deleted.extend(argument.as_deref()),
+                "set-attr" => name = argument.as_deref(),
+                "attr-value" => value = argument.as_deref(),
+                _ => {}
+            }
+            if let Some(pair) = name.zip(value) {
+                edits.set.push(pair);
+                (name, value) = (None, None);
+            }
         }
-        "delete-attr" => unset(&doc, ticket, parsed.value("delete-attr").unwrap_or_default()),
-        "grant" => set(&doc, ticket, "granted", "true"),
-        "revoke" => set(&doc, ticket, "granted", "false"),
-        "standby" => set(&doc, ticket, "standby", "true"),
-        "activate" => set(&doc, ticket, "standby", "false"),
-        _ => forget(&doc, ticket, parsed.has("force")),
+        if name.is_some() {
+            err("crm_ticket: Must supply attribute value with -v for -S");
+            return Err(ExitCode::USAGE);
+        }
+        Ok(edits)
+    }
+
+    fn touches(&self, attribute: &str) -> bool {
+        self.deleted.contains(&attribute) || self.set.iter().any(|(name, _)| *name == attribute)
     }
 }
 
@@ -265,27 +295,33 @@ fn get(parsed: &Parsed, doc: &Document, ticket: &str) -> Result<(), ExitCode> {
     Ok(())
 }
 
-/// Sets an attribute, and creates the ticket's state if necessary.
-fn set(doc: &Document, ticket: &str, name: &str, value: &str) -> Result<(), ExitCode> {
+/// Makes all changes in one update, and creates the ticket's state if necessary.
+fn edit(doc: &Document, ticket: &str, edits: &Edits<'_>) -> Result<(), ExitCode> {
+    let old = if edits.set.is_empty() { Some(existing(doc, ticket)?) } else { find(doc, ticket) };
+    let was_granted = old.is_some_and(|old| is_true(doc.attr(old, "granted")));
+    let set = |input: &mut Document, state: NodeId| {
+        for (name, value) in &edits.set {
+            input.set_attr(state, name, value);
+        }
+        if is_true(input.attr(state, "granted")) && !was_granted {
+            input.set_attr(state, "last-granted", &sys::clock::now_s().to_string());
+        }
+    };
+    // Only a replacement can delete an attribute.
+    if let Some(old) = old.filter(|old| edits.deleted.iter().any(|name| doc.attr(*old, name).is_some())) {
+        let mut input = doc.extract(old);
+        let state = input.root();
+        for name in &edits.deleted {
+            input.remove_attr(state, name);
+        }
+        set(&mut input, state);
+        let path = format!("/cib/status/tickets/ticket_state[@id='{ticket}']");
+        return send(ticket, Operation::Replace, &path, &input, flags::XPATH);
+    }
     let mut input = Document::new("tickets");
-    let root = input.root();
-    let state = input.append_with(root, "ticket_state", &[("id", ticket), (name, value)]);
-    let granted = |value| name == "granted" && is_true(value);
-    let was_granted = find(doc, ticket).is_some_and(|old| is_true(doc.attr(old, "granted")));
-    if granted(Some(value)) && !was_granted {
-        input.set_attr(state, "last-granted", &sys::clock::now_s().to_string());
-    }
+    let state = input.append_with(input.root(), "ticket_state", &[("id", ticket)]);
+    set(&mut input, state);
     send(ticket, Operation::Modify, "status", &input, flags::CAN_CREATE)
-}
-
-fn unset(doc: &Document, ticket: &str, name: &str) -> Result<(), ExitCode> {
-    let mut state = doc.extract(existing(doc, ticket)?);
-    let root = state.root();
-    if !state.remove_attr(root, name) {
-        return Ok(());
-    }
-    let path = format!("/cib/status/tickets/ticket_state[@id='{ticket}']");
-    send(ticket, Operation::Replace, &path, &state, flags::XPATH)
 }
 
 fn send(
