@@ -91,7 +91,7 @@ impl Link {
                     unless_blocked(sys::socket::send(socket, rest).map_err(io::Error::from))?
                 }
                 Stream::Tls(session) => {
-                    session.send(rest).map_err(|error| failure(error, self.has_received))?
+                    session.send(rest).map_err(|error| send_failure(session, error, self.has_received))?
                 }
             };
             let Some(sent) = sent else { break };
@@ -140,6 +140,13 @@ fn failure(error: tls::Error, has_received: bool) -> Failure {
         other if has_received => Failure::Tls(other.to_string()),
         other => Failure::Rejected(other.to_string()),
     }
+}
+
+/// A server that rejects a certificate sends an alert and closes, so a send can fail while the reason waits to be read.
+fn send_failure(session: &mut Session, error: tls::Error, has_received: bool) -> Failure {
+    let alert =
+        (error == tls::Error::Closed && !has_received).then(|| session.receive(&mut [0; RECORD_BYTES]));
+    failure(alert.and_then(Result::err).unwrap_or(error), has_received)
 }
 
 fn unless_blocked(result: io::Result<usize>) -> Result<Option<usize>, Failure> {

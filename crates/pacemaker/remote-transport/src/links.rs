@@ -308,7 +308,10 @@ impl Links {
             if ready.is_empty() {
                 break;
             }
+            let first_accepted = self.last_accepted + 1;
             ready.iter().for_each(|event| self.serve(event.token));
+            // Accepting a link was its turn, and may have opened it.
+            served.extend(first_accepted..=self.last_accepted);
         }
         for (link, addresses) in self.resolver.take() {
             let begun = self.resolved(link, addresses);

@@ -7,7 +7,10 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use pacemaker_wire::stream::{self, StreamError};
-use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
+use rcgen::{
+    BasicConstraints, CertificateParams, CertificateRevocationListParams, DnType, IsCa, Issuer, KeyIdMethod,
+    KeyPair, RevokedCertParams, date_time_ymd,
+};
 use remote_transport::{Credentials, Event, Failure, Links, Security};
 use sys::tls::Certificates;
 
@@ -27,24 +30,48 @@ fn key(name: &str, content: &[u8]) -> Security {
     with(Credentials::Key(vec![file(name, content)]))
 }
 
-/// A CA of this name, and a function that issues certificates from it. Each of them trusts `trusted`, or else that CA.
+/// The serial number that every CA has revoked.
+const REVOKED: u64 = 13;
+
+/// A CA of this name, and a function that issues certificates from it. Each of them trusts `trusted`, or else that CA. The
+/// holders `revoked` and `expired` get such a certificate.
 fn authority(name: &'static str) -> impl Fn(&str, Option<&Security>) -> Security {
     let (mut parameters, key) = (CertificateParams::default(), KeyPair::generate().unwrap());
     parameters.distinguished_name.push(DnType::CommonName, name);
     parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let own = file(name, parameters.self_signed(&key).unwrap().pem());
     let issuer = Issuer::new(parameters, key);
+    let past = date_time_ymd(2020, 1, 1);
+    let list = CertificateRevocationListParams {
+        this_update: past,
+        next_update: date_time_ymd(2200, 1, 1),
+        crl_number: 1.into(),
+        issuing_distribution_point: None,
+        revoked_certs: vec![RevokedCertParams {
+            serial_number: REVOKED.into(),
+            revocation_time: past,
+            reason_code: None,
+            invalidity_date: None,
+        }],
+        key_identifier_method: KeyIdMethod::Sha256,
+    };
+    let revocations = file(&format!("{name}.crl"), list.signed_by(&issuer).unwrap().pem().unwrap());
     move |holder, trusted| {
         let key = KeyPair::generate().unwrap();
-        let certificate =
-            CertificateParams::new([holder.to_string()]).unwrap().signed_by(&key, &issuer).unwrap();
+        let mut parameters = CertificateParams::new([holder.to_string()]).unwrap();
+        match holder {
+            "revoked" => parameters.serial_number = Some(REVOKED.into()),
+            "expired" => parameters.not_after = past,
+            _ => {}
+        }
+        let certificate = parameters.signed_by(&key, &issuer).unwrap();
         let authority = match trusted.map(|other| &other.credentials) {
             Some(Credentials::Certificates(files)) => files.authority.clone(),
             _ => own.clone(),
         };
         with(Credentials::Certificates(Certificates {
             authority,
-            revocations: None,
+            revocations: trusted.is_none().then(|| revocations.clone()),
             certificate: file(&format!("{holder}.crt"), certificate.pem()),
             key: file(&format!("{holder}.key"), key.serialize_pem()),
         }))
@@ -140,6 +167,25 @@ fn a_wrong_key_or_a_foreign_certificate_is_rejected() {
         let failure = echo.ask(client.clone(), "<a/>").unwrap_err();
         assert!(matches!(failure, Failure::Rejected(_)), "{client:?}: {failure:?}");
         echo.until(|echo| echo.refusals.pop());
+    }
+}
+
+#[test]
+fn the_side_that_refuses_a_certificate_names_its_defect() {
+    let (ours, theirs) = (authority("checking-ca"), authority("foreign-ca"));
+    let good = ours("good", None);
+    for (bad, defect) in [
+        (ours("revoked", None), "has been revoked"),
+        (ours("expired", None), "has expired"),
+        (theirs("foreign", Some(&good)), "is not from a trusted CA"),
+    ] {
+        let failure = Echo::new(bad.clone()).ask(good.clone(), "<a/>").unwrap_err().to_string();
+        assert!(failure.ends_with(defect), "{defect}: {failure}");
+        let mut echo = Echo::new(good.clone());
+        echo.ask(bad, "<a/>").unwrap_err();
+        let refusal = echo.until(|echo| echo.refusals.pop());
+        // A client presents no certificate that is not from a CA that the server has named.
+        assert!(refusal.ends_with(defect) || defect.ends_with("CA"), "{defect}: {refusal}");
     }
 }
 

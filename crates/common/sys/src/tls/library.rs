@@ -52,6 +52,7 @@ type Malloc = unsafe extern "C" fn(usize) -> *mut c_void;
 functions! {
     init(*mut Handle, c_uint) -> c_int;
     deinit(Handle);
+    set_default_priority(Handle) -> c_int;
     set_default_priority_append(Handle, *const c_char, *mut *const c_char, c_uint) -> c_int;
     priority_set_direct(Handle, *const c_char, *mut *const c_char) -> c_int;
     credentials_set(Handle, c_int, Handle) -> c_int;
@@ -59,6 +60,7 @@ functions! {
     session_set_ptr(Handle, *mut c_void);
     session_get_ptr(Handle) -> *mut c_void;
     session_set_verify_cert(Handle, *const c_char, c_uint);
+    session_get_verify_cert_status(Handle) -> c_uint;
     handshake_set_timeout(Handle, c_uint);
     handshake(Handle) -> c_int;
     record_send(Handle, *const u8, usize) -> isize;

@@ -37,6 +37,19 @@ const E_INTERRUPTED: c_int = -52;
 const E_PUSH_ERROR: c_int = -53;
 const E_PULL_ERROR: c_int = -54;
 const E_PREMATURE_TERMINATION: c_int = -110;
+const E_CERTIFICATE_VERIFICATION_ERROR: c_int = -348;
+/// Bits of `gnutls_certificate_status_t`, and what each says about a certificate.
+const CERTIFICATE_DEFECTS: [(c_uint, &str); 9] = [
+    (1 << 5, "has been revoked"),
+    (1 << 6, "is not from a trusted CA"),
+    (1 << 7, "is signed by a certificate that is not a CA"),
+    (1 << 8, "uses an algorithm that the crypto policy forbids"),
+    (1 << 9, "is not valid yet"),
+    (1 << 10, "has expired"),
+    (1 << 11, "has an invalid signature"),
+    (1 << 12, "cannot be checked because the revocation list has expired"),
+    (1 << 15, "cannot be checked because the revocation list is not valid yet"),
+];
 
 /// Which end of the handshake this is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -159,15 +172,16 @@ impl Session {
         let text = [base, added].into_iter().flatten().collect::<Vec<_>>().join(":");
         let what = format!("the priority string '{text}'");
         let terminated = terminated(text.as_bytes(), &what)?;
-        let pointer = if text.is_empty() { std::ptr::null() } else { terminated.as_ptr() };
-        // SAFETY: the string outlives the call; null adds nothing to the default.
+        let (library, string) = (self.library, terminated.as_ptr());
+        // SAFETY: the string outlives the call.
         let code = unsafe {
-            match base {
-                Some(_) => (self.library.priority_set_direct)(self.handle, terminated.as_ptr(), null_mut()),
-                None => (self.library.set_default_priority_append)(self.handle, pointer, null_mut(), 0),
+            match (base, added) {
+                (Some(_), _) => (library.priority_set_direct)(self.handle, string, null_mut()),
+                (None, Some(_)) => (library.set_default_priority_append)(self.handle, string, null_mut(), 0),
+                (None, None) => (library.set_default_priority)(self.handle),
             }
         };
-        check(self.library, code, &what)
+        check(library, code, &what)
     }
 
     fn allocate(
@@ -333,10 +347,21 @@ impl Session {
                 _ if (library.error_is_fatal)(code) == 0 => Ok(None),
                 _ => {
                     (library.alert_send_appropriate)(self.handle, code);
-                    Err(Error::Refused(library::text((library.strerror)(code))))
+                    let defect =
+                        (code == E_CERTIFICATE_VERIFICATION_ERROR).then(|| self.certificate_defect());
+                    let reason = defect.flatten().unwrap_or_else(|| library::text((library.strerror)(code)));
+                    Err(Error::Refused(reason))
                 }
             }
         }
+    }
+
+    /// Why the peer's certificate was refused. GnuTLS has one error code for all causes.
+    fn certificate_defect(&self) -> Option<String> {
+        // SAFETY: the session is initialised.
+        let status = unsafe { (self.library.session_get_verify_cert_status)(self.handle) };
+        let (_, defect) = CERTIFICATE_DEFECTS.iter().find(|(bit, _)| status & bit != 0)?;
+        Some(format!("the peer's certificate {defect}"))
     }
 }
 
