@@ -20,6 +20,8 @@ pub struct Update<'a> {
     pub value: Option<&'a str>,
     /// `None`: the local node.
     pub node: Option<&'a str>,
+    /// The node is a remote or guest node. Without this, upstream waits for its Corosync id and never writes the value.
+    pub is_remote: bool,
     /// Time to wait for more changes before writing, with unit ("5s").
     pub dampening: Option<&'a str>,
     pub set: Option<&'a str>,
@@ -71,7 +73,7 @@ impl Attributes {
             ("attr_host", update.node),
             ("attr_set", update.set),
             ("attr_set_type", update.utilization.then_some("utilization")),
-            ("attr_is_remote", flag(false)),
+            ("attr_is_remote", flag(update.is_remote)),
             ("attr_is_private", flag(update.private)),
         ])
         .map(|_| ())

@@ -307,9 +307,13 @@ impl Target<'_> {
         };
         // The attribute manager accepts any node name, but could never write the value of an unknown node.
         let (node, (_, doc)) = (self.node.as_deref(), session::load_cib(self.tool)?);
-        node.map(|name| self.node(&doc, name)).transpose()?;
+        let found = node.map(|name| self.node(&doc, name)).transpose()?;
+        let is_remote = found.is_some_and(|node| {
+            node.state.is_some_and(|state| remote::is_remote(doc.element(state)))
+                || nodes::remotes(&doc).iter().any(|remote| remote.name == node.name)
+        });
         let (set, utilization) = (self.set, self.utilization);
-        let update = Update { name, value, node, set, pattern, utilization, ..Update::default() };
+        let update = Update { name, value, node, is_remote, set, pattern, utilization, ..Update::default() };
         session::attributes(self.tool).and_then(|mut a| a.update(&update)).map_err(|e| self.fail(&e))
     }
 }

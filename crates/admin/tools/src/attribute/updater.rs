@@ -138,6 +138,7 @@ fn change(
         name,
         value: parsed.value(command),
         node: Some(node).filter(|node| *node != LOCAL),
+        is_remote: false,
         dampening: parsed.value("delay"),
         set: parsed.value("set"),
         private: parsed.has("private"),
