@@ -14,8 +14,13 @@ use std::process::Command;
 use common::{Cluster, PROGRAM, directory, machines};
 
 /// Prompts and their hosts; `None` is the machine that runs the lab.
-const PROMPTS: [(&str, Option<&str>); 4] =
-    [("nodo1# ", Some("nodo1")), ("nodo2# ", Some("nodo2")), ("client$ ", Some("host")), ("$ ", None)];
+const PROMPTS: [(&str, Option<&str>); 5] = [
+    ("remote1# ", Some("remote1")),
+    ("nodo1# ", Some("nodo1")),
+    ("nodo2# ", Some("nodo2")),
+    ("client$ ", Some("host")),
+    ("$ ", None),
+];
 /// Commands that change nothing. A reader types slower than this test, so they are repeated until the cluster has caught up.
 const QUERIES: [&str; 11] = [
     "crm status",
@@ -118,6 +123,13 @@ fn web_server() {
     let start = page("getting-started.md");
     play(&c, "web-server", &steps(start.split_once("\n## 5. ").unwrap().0));
     play(&c, "web-server", &steps(&page("how-to/web-server.md")));
+}
+
+#[test]
+fn remote_nodes() {
+    let Some(c) = common::cluster_with_remotes("remote-nodes", 1) else { return };
+    c.until("pcsd listens", |c| c.run("remote1", "curl -sk https://localhost:2224/healthz").0 == 0);
+    play(&c, "remote-nodes", &steps(&page("how-to/remote-nodes.md")));
 }
 
 #[test]

@@ -84,7 +84,9 @@ fn a_pair_gets_watchdog_fencing_or_stays_as_it_was() {
     says(&c, "relevo doctor | grep SBD", 0, &["✓ the SBD settings, devices and timeouts fit together"]);
     assert!(!c.ok("nodo1", "relevo failover-time").contains("quorum device"));
     c.ok("nodo1", "pcs quorum device update timeout=10000 sync_timeout=30000");
-    says(&c, "relevo failover-time", 0, &["vote of the quorum device"]);
+    c.until("the device votes again", |c| {
+        c.ok("nodo1", "relevo failover-time").contains("vote of the quorum device")
+    });
     says(
         &c,
         "pcs status",
@@ -108,7 +110,16 @@ fn existing_devices_are_enabled_and_tested() {
     says(&c, &format!("{} --yes", test("nodo2")), 1, &["Fencing is disabled"]);
     let map = "nodo1.example.com:nodo1;nodo2.example.com:nodo2";
     c.ok("nodo1", &format!("pcs stonith create plugs fence_lab pcmk_host_map='{map}' --wait=30"));
-    says(&c, "relevo protect --yes", 0, &["+ pcs property set stonith-enabled=true"]);
+    says(&c, "relevo protect --dry-run", 0, &["  pcs property set stonith-enabled=true"]);
+    let web = |form: &str, path: &str| {
+        let url = format!("https://nodo1.example.com:2224/{path}");
+        c.ok("host", &format!("curl -skL -c /run/jar -b /run/jar {form} '{url}'"))
+    };
+    web(&format!("-d username=hacluster -d password={PASSWORD}"), "login");
+    let preview = web("", "manage/fencing?do=protect");
+    assert!(preview.contains("Recommended: the configured fence devices"), "{preview}");
+    web("-d do=protect -d step=go -d 'looked=relevo protect --yes'", "manage/do");
+    c.until("fencing is enabled", |c| c.ok("nodo1", "pcs property config").contains("stonith-enabled=true"));
     c.ok("nodo1", "pcs constraint location CLUSTER_IP prefers nodo2.example.com");
     c.until("nodo2 has the address", |c| c.holders() == ["nodo2"]);
     says(&c, &format!("{} --yes", test("nodo1")), 1, &["run this command on another node"]);

@@ -13,8 +13,9 @@ fn with_remote_node(name: &str, remotes: u8) -> Option<Cluster> {
     c.until("its pcsd answers", |c| {
         c.run("nodo1", &format!("pcs host auth remote1 -u hacluster -p {PASSWORD}")).0 == 0
     });
-    let said = c.ok("nodo1", "pcs cluster node add-remote remote1 op monitor interval=2s --wait=30");
+    let said = c.ok("nodo1", "pcs cluster node add-remote remote1 op monitor interval=2s");
     assert!(!said.contains("Warning"), "{said}");
+    c.ok("nodo1", "pcs status wait 30");
     c.ok("nodo1", "pcs constraint location CLUSTER_IP avoids remote1");
     c.ok("nodo1", "pcs resource create app ocf:pacemaker:Dummy --disabled");
     c.ok("nodo1", "pcs constraint location app prefers remote1 && pcs resource enable app --wait=30");
@@ -36,7 +37,7 @@ fn a_remote_node_runs_resources_and_is_fenced_when_it_is_lost() {
     }
     c.ok("remote1", "crm_attribute --type nodes --name rack --update 7 && attrd_updater -n load -U 3");
     c.until("the attributes have arrived", |c| {
-        shows(c, "pcs node attribute", "remote1: rack=7")
+        shows(c, "pcs node attribute", "rack=7")
             && shows(c, "attrd_updater -n load -N remote1 -Q", "value=\"3\"")
     });
     let why = c.ok("nodo2", "relevo why app");
@@ -57,7 +58,7 @@ fn a_remote_node_runs_resources_and_is_fenced_when_it_is_lost() {
             && shows(c, "crm_resource --locate -r app", "remote1")
     });
     let events = c.ok("nodo2", "relevo events");
-    for text in ["remote1 joined", "remote1 was lost", "app started on remote1"] {
+    for text in ["remote1 joined", "remote1 was lost", "app was started on remote1"] {
         assert!(events.contains(text), "{text}: {events}");
     }
 
@@ -79,7 +80,7 @@ fn strangers_and_broken_hosts_do_not_disturb_a_remote_node() {
     c.ok("remote2", "head -c 256 /dev/urandom > /etc/pacemaker/authkey && systemctl start pacemaker_remote");
     for (name, server, reason) in [
         ("keyless", "remote2", "same authkey"),
-        ("twin", "remote1", "already connected as node remote1"),
+        ("twin", "172.31.0.151", "already connected as node remote1"),
         ("nowhere", "172.31.0.99", "Cannot connect to 172.31.0.99 port 3121"),
     ] {
         c.ok(

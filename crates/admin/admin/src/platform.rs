@@ -64,7 +64,7 @@ impl Platform {
             Self::Google => "Google Compute Engine instance",
             Self::OpenStack => "OpenStack instance",
             Self::Vmware => "VMware virtual machine",
-            Self::Kvm => "KVM virtual machine",
+            Self::Kvm => "QEMU/KVM virtual machine",
             Self::VirtualBox => "VirtualBox virtual machine",
             Self::Xen => "Xen virtual machine",
             Self::OtherHypervisor => "virtual machine",

@@ -223,7 +223,7 @@ mod tests {
     #[test]
     fn sound_configurations_have_no_hazard() {
         assert_eq!(hazards("", "", "two_node: 1", &["", ""]), []);
-        let device = "device {\nsync_timeout: 5000\n}";
+        let device = "device {\nmodel: net\nsync_timeout: 5000\n}";
         for wait in ["20", "-1", "0"] {
             assert_eq!(hazards(&format!("{WAIT}={wait}"), "", device, &[DISKLESS, DISKLESS]), []);
         }
@@ -255,7 +255,7 @@ mod tests {
     #[test]
     fn timeouts_in_the_wrong_order() {
         assert_eq!(
-            hazards("fencing-watchdog-timeout=10s", "", "device {\n}", &[DISKLESS]),
+            hazards("fencing-watchdog-timeout=10s", "", "device {\nmodel: net\n}", &[DISKLESS]),
             [
                 Hazard::ShortWait { wait_s: 10, watchdog_s: 10 },
                 Hazard::LongDeviceSync { sync_s: 30, watchdog_s: 10 }
@@ -277,7 +277,7 @@ mod tests {
     #[test]
     fn quorum_and_dlm() {
         assert_eq!(hazards("", "", "two_node: 1", &[DISKLESS, DISKLESS]), [Hazard::DisklessPair]);
-        assert_eq!(hazards("", "", "two_node: 1\ndevice {\n}", &[]), [Hazard::TwoNodeWithDevice]);
+        assert_eq!(hazards("", "", "two_node: 1\ndevice {\nmodel: net\n}", &[]), [Hazard::TwoNodeWithDevice]);
         let dlm =
             "<clone id='c'><primitive id='dlm' class='ocf' provider='pacemaker' type='controld'/></clone>";
         assert_eq!(hazards("", dlm, "", &[]), []);

@@ -494,7 +494,8 @@ fn remote_nodes_guest_nodes_and_bundles_are_identified() {
     }
     assert!(page(View::Resources(Filter { node: "n1".into(), ..Filter::default() })).contains("id=cache"));
     let overview = page(View::Overview);
-    assert!(overview.contains("2 of 4 started"), "a bundle without a primitive counts: {overview}");
+    // vm and cache run; httpd and the connections far and guest do not.
+    assert!(overview.contains("2 of 5 started"), "a bundle without a primitive counts: {overview}");
     assert!(
         overview.contains("<span>cache</span><em>Bundle</em>") && !overview.contains("node?id=site-0"),
         "{overview}"

@@ -160,7 +160,8 @@ mod tests {
         assert_eq!(place(&[(FILE, "/a")]).unwrap(), file);
         assert_eq!(place(&[(FILE, "/a"), (SHADOW, "t")]).unwrap(), Place::Shadow("t".into()));
         assert_eq!(Place::chosen(Some("/a".as_ref())).unwrap(), file);
-        assert!(matches!(place(&[(PORT, "1234")]), Err(Error::Place(_))));
+        assert_eq!(place(&[(PORT, "1234")]).unwrap(), Place::Remote(1234));
+        assert!(matches!(place(&[(PORT, "0")]), Err(Error::Place(_))));
         assert!(matches!(place(&[(SHADOW, "../x")]), Err(Error::Place(_))));
     }
 

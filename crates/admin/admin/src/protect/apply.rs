@@ -15,7 +15,10 @@ use crate::cluster::{self, Component, Target};
 use crate::quorum::device::{self, DeviceOptions};
 use crate::remote::{self, Body};
 use crate::sbd::timeouts::MAX_START_DELAY_S;
-use crate::{Env, Error, Force, ForceFlag, Report, Wait, host, property, qdevice, reports, resource, sbd};
+use crate::{
+    Code, Env, Error, Force, ForceFlag, Report, Severity, Wait, host, property, qdevice, reports, resource,
+    sbd,
+};
 
 /// How long a node may take to join, and the cluster to settle afterwards.
 const SETTLE: Wait = Wait::Seconds(300);
@@ -82,7 +85,11 @@ fn run(env: &mut Env<'_>, plan: &Plan, step: &Step) -> Result<(), Error> {
             if plan.steps.contains(&Step::StopAll) { Ok(()) } else { await_vote() }
         }
         Step::UpdateQuorumDevice(options) => device::update(env, options).and_then(|()| await_vote()),
-        Step::EnableSbd(request) => sbd::enable(env, request),
+        Step::EnableSbd(request) => without(
+            env,
+            |report| report.code() == Code::ClusterRestartRequiredToApplyChanges,
+            |env| sbd::enable(env, request),
+        ),
         Step::Restart(node) => {
             let target = Target::Nodes(vec![node.clone()]);
             cluster::stop(env, &target, Component::Both)?;
@@ -102,9 +109,22 @@ fn run(env: &mut Env<'_>, plan: &Plan, step: &Step) -> Result<(), Error> {
         }
         Step::SetProperties(pairs) => {
             require_working(env, plan.method)?;
-            property::set(env, pairs)
+            // The old names are the ones that every version of Pacemaker knows.
+            without(env, |report| report.severity == Severity::Deprecation, |env| property::set(env, pairs))
         }
     }
+}
+
+/// Runs an operation, and drops the reports that concern only someone who runs it by hand.
+fn without(
+    env: &mut Env<'_>,
+    is_dropped: fn(&Report) -> bool,
+    operation: impl FnOnce(&mut Env<'_>) -> Result<(), Error>,
+) -> Result<(), Error> {
+    let mut reports = Vec::new();
+    let result = operation(&mut env.reporting_to(&mut reports));
+    reports.into_iter().filter(|report| !is_dropped(report)).for_each(|report| env.report(report));
+    result
 }
 
 fn start(env: &mut Env<'_>, target: &Target) -> Result<(), Error> {
@@ -168,7 +188,7 @@ fn require_working(env: &mut Env<'_>, method: Method) -> Result<(), Error> {
 fn attempt(env: &mut Env<'_>, action: impl FnOnce(&mut Env<'_>) -> Result<(), Error>) -> bool {
     let Err(error) = action(env) else { return true };
     for report in error.into_reports() {
-        env.report(Report { severity: crate::Severity::Warning, ..report });
+        env.report(Report { severity: Severity::Warning, ..report });
     }
     false
 }

@@ -5,10 +5,10 @@ use scheduler::{Cluster, Options};
 use snapshot::hazards::DISK_AGENT;
 use status::protection::{Verdict, protection};
 
+use super::step::quote;
 use super::survey::{Disk, DiskContent, Survey};
 use super::{Facts, Request};
 use crate::platform::Platform;
-use crate::remote::ssh::quote;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Method {
@@ -129,7 +129,7 @@ impl Facts {
                 Method::Watchdog,
                 sbd(false).or_else(|| self.lacks_vote(request).then_some(Obstacle::NeedsWitness)),
             ),
-            (Method::Disk, self.disk_obstacle(request).or_else(|| sbd(true))),
+            (Method::Disk, sbd(true).or_else(|| self.disk_obstacle(request))),
         ]
         .map(|(method, obstacle)| Choice { method, obstacle })
         .into()

@@ -10,10 +10,10 @@ use xml::Document;
 
 use crate::fencing::FencingReport;
 use crate::report::common::node_not_found;
-use crate::{Env, Error, Report, Wait, daemon_calls, reports};
+use crate::{Env, Error, Report, daemon_calls, reports};
 
-/// How long the resources may take to start elsewhere.
-const RECOVERY: Wait = Wait::Seconds(600);
+/// How long the resources may take to start elsewhere, in seconds.
+const RECOVERY_S: u64 = 600;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 reports! {
@@ -134,7 +134,7 @@ pub fn drill(env: &mut Env<'_>, name: &str) -> Result<Option<Drill>, Error> {
     };
     let fenced = fencing.map_err(|error| Error::failed(failed(error)))?;
     watch(env);
-    env.wait(RECOVERY)?;
+    env.store.wait_idle(Some(RECOVERY_S))?;
     let settled = start.elapsed();
     watch(env);
     let left = left.ok_or_else(|| Error::failed(DrillReport::Survived { node: node.clone() }))?;

@@ -6,7 +6,6 @@ use cib_model::Pairs;
 use snapshot::hazards::{DISK_AGENT, time_for_msgwait_s};
 
 use crate::quorum::device::DeviceOptions;
-use crate::remote::ssh::quote;
 use crate::sbd::Enable;
 use crate::sbd::timeouts::Timeouts;
 
@@ -44,6 +43,13 @@ pub(super) fn header_options(timeouts: Timeouts) -> Pairs {
 pub(super) fn device_parameters(disks: &[String], msgwait_s: u64) -> Pairs {
     let timeout = time_for_msgwait_s(msgwait_s).to_string();
     Pairs(vec![("devices".into(), disks.join(",")), ("power_timeout".into(), timeout)])
+}
+
+/// A word for a shell, in quotes only if it needs them.
+pub(super) fn quote(word: &str) -> String {
+    let is_plain =
+        !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "-_=.,:/@+".contains(c));
+    if is_plain { word.into() } else { crate::remote::ssh::quote(word) }
 }
 
 fn words(pairs: &Pairs) -> String {

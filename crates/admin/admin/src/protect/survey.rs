@@ -37,7 +37,7 @@ pub struct Survey {
     /// The watchdog is the kernel's `softdog`, which does not help if the kernel hangs.
     pub is_softdog: bool,
     pub has_bmc: bool,
-    /// The disks that have an identifier, by which other nodes can recognize them.
+    /// The unused disks that have an identifier, by which other nodes can recognize them.
     pub disks: Vec<Disk>,
     /// The disk that the request names.
     pub named_disk: Option<DiskContent>,
@@ -153,13 +153,16 @@ fn disks() -> Vec<Disk> {
         .filter_map(|entry| {
             let (directory, device) = (entry.path(), Path::new("/dev").join(entry.file_name()));
             let id = ["wwid", "device/wwid", "serial"].iter().find_map(|name| line(directory.join(name)))?;
+            if local::is_in_use(&device.to_string_lossy()) {
+                return None;
+            }
             let link = links.iter().rfind(|link| link.canonicalize().is_ok_and(|target| target == device));
             let size_mib = line(directory.join("size"))?.parse::<u64>().ok()? / SECTORS_PER_MIB;
             Some(Disk { id, path: link.unwrap_or(&device).to_string_lossy().into_owned(), size_mib })
         })
         .collect();
     found.sort_by(|one, other| one.id.cmp(&other.id));
-    // A multipath disk appears once for each path.
+    // A disk appears once for each path to it.
     found.dedup_by(|one, other| one.id == other.id);
     found
 }

@@ -103,7 +103,7 @@ fn timeouts_follow_the_token_and_an_existing_device() {
     let with = |options| {
         commands(&facts(2, &machine(), &format!("device {{\n{options}\n}}"), "", ""), &Request::default())
     };
-    assert_eq!(with("sync_timeout: 20000")[0], "pcs stonith sbd enable SBD_WATCHDOG_TIMEOUT=25");
+    assert_eq!(with("model: net\nsync_timeout: 20000")[0], "pcs stonith sbd enable SBD_WATCHDOG_TIMEOUT=25");
     assert_eq!(with("model: net")[0], "pcs quorum device update timeout=2500 sync_timeout=5000");
 }
 

@@ -35,15 +35,21 @@ const ATTRIBUTE_CLIENT: (Service, u64) = (Service::Attributes, 1);
 const FENCING_CLIENT: (Service, u64) = (Service::Fencer, 1);
 
 impl Cluster {
+    /// A host's wall clock, in s.
+    pub(super) fn wall_s(&self, id: NodeId) -> i64 {
+        let clock_s = self.hosts.get(&id).map_or(0, |host| host.clock_s);
+        START_S + clock_s + i64::try_from(self.now_ms() / 1_000).unwrap_or(0)
+    }
+
     pub(super) fn now_of(&mut self, id: NodeId) -> Now {
         let (ms, ns) = (self.now_ms(), self.ring.now.0);
-        let (used_ns, clock_s) = self.hosts.get_mut(&id).map_or((0, 0), |host| {
+        let used_ns = self.hosts.get_mut(&id).map_or(0, |host| {
             host.used_ns += 1_000;
-            (host.used_ns, host.clock_s)
+            host.used_ns
         });
         Now {
             ms,
-            wall_s: START_S + clock_s + i64::try_from(ms / 1_000).unwrap_or(0),
+            wall_s: self.wall_s(id),
             wall_ns: u32::try_from(ns % 1_000_000_000).unwrap_or(0),
             age: Age { seconds: used_ns / 1_000_000_000, nanoseconds: used_ns % 1_000_000_000 },
         }

@@ -1,6 +1,6 @@
 //! Diskless SBD: a hardware watchdog that resets its host unless sbd sees a healthy Corosync and Pacemaker.
 //!
-//! The model follows sbd(8). The watchdog is armed once the node has been quorate under a DC, and disarmed by a clean
+//! The model follows sbd(8). The watchdog is armed once the node has been quorate and clean under a DC, and disarmed by a clean
 //! shutdown of Pacemaker. sbd feeds it for as long as its last sign of life is fresh.
 
 use std::collections::BTreeMap;
@@ -55,7 +55,16 @@ impl Cluster {
     fn is_healthy(&self, id: NodeId) -> bool {
         let manager = self.hosts.get(&id).filter(|host| !host.is_hung).and_then(|host| host.manager.as_ref());
         manager.filter(|manager| manager.has_corosync()).is_some_and(|manager| {
-            manager.controller().is_quorate() && manager.controller().dc_name().is_some()
+            // sbd unpacks the CIB itself, and so resets a node that is to be fenced after a failed stop.
+            let is_clean = || {
+                let now_s = self.wall_s(id);
+                let cluster = scheduler::Cluster::unpack(
+                    manager.copy(),
+                    &scheduler::Options { now_s, ..Default::default() },
+                );
+                cluster.find_node(&name(id)).is_some_and(|node| !cluster.nodes[node].unclean)
+            };
+            manager.controller().is_quorate() && manager.controller().dc_name().is_some() && is_clean()
         })
     }
 
