@@ -74,7 +74,7 @@ impl RemoteCib {
                 Some(Event::Closed { failure: Failure::Closed, .. }) => {
                     break format!(
                         "login refused; check the password, that {user} is in the group haclient there, and that \
-                         CIB_encrypted fits the port"
+                         CIB_encrypted and any certificate fit the port"
                     );
                 }
                 Some(Event::Closed { failure, .. }) => break failure.to_string(),

@@ -177,15 +177,14 @@ fn the_side_that_refuses_a_certificate_names_its_defect() {
     for (bad, defect) in [
         (ours("revoked", None), "has been revoked"),
         (ours("expired", None), "has expired"),
-        (theirs("foreign", Some(&good)), "is not from a trusted CA"),
+        (theirs("foreign", Some(&good)), "from a trusted CA"),
     ] {
         let failure = Echo::new(bad.clone()).ask(good.clone(), "<a/>").unwrap_err().to_string();
         assert!(failure.ends_with(defect), "{defect}: {failure}");
         let mut echo = Echo::new(good.clone());
         echo.ask(bad, "<a/>").unwrap_err();
         let refusal = echo.until(|echo| echo.refusals.pop());
-        // A client presents no certificate that is not from a CA that the server has named.
-        assert!(refusal.ends_with(defect) || defect.ends_with("CA"), "{defect}: {refusal}");
+        assert!(refusal.ends_with(defect), "{defect}: {refusal}");
     }
 }
 

@@ -33,10 +33,12 @@ const SEC_PARAM_MEDIUM: c_int = 35;
 const SHUT_WR: c_int = 1;
 const E_FATAL_ALERT_RECEIVED: c_int = -12;
 const E_AGAIN: c_int = -28;
+const E_NO_CERTIFICATE_FOUND: c_int = -49;
 const E_INTERRUPTED: c_int = -52;
 const E_PUSH_ERROR: c_int = -53;
 const E_PULL_ERROR: c_int = -54;
 const E_PREMATURE_TERMINATION: c_int = -110;
+const E_CERTIFICATE_REQUIRED: c_int = -112;
 const E_CERTIFICATE_VERIFICATION_ERROR: c_int = -348;
 /// Bits of `gnutls_certificate_status_t`, and what each says about a certificate.
 const CERTIFICATE_DEFECTS: [(c_uint, &str); 9] = [
@@ -347,21 +349,28 @@ impl Session {
                 _ if (library.error_is_fatal)(code) == 0 => Ok(None),
                 _ => {
                     (library.alert_send_appropriate)(self.handle, code);
-                    let defect =
-                        (code == E_CERTIFICATE_VERIFICATION_ERROR).then(|| self.certificate_defect());
-                    let reason = defect.flatten().unwrap_or_else(|| library::text((library.strerror)(code)));
-                    Err(Error::Refused(reason))
+                    let reason = self.certificate_defect(code);
+                    Err(Error::Refused(reason.unwrap_or_else(|| library::text((library.strerror)(code)))))
                 }
             }
         }
     }
 
-    /// Why the peer's certificate was refused. GnuTLS has one error code for all causes.
-    fn certificate_defect(&self) -> Option<String> {
-        // SAFETY: the session is initialised.
-        let status = unsafe { (self.library.session_get_verify_cert_status)(self.handle) };
-        let (_, defect) = CERTIFICATE_DEFECTS.iter().find(|(bit, _)| status & bit != 0)?;
-        Some(format!("the peer's certificate {defect}"))
+    /// Why the peer's certificate was refused, if the error is about that. GnuTLS's own texts do not say.
+    fn certificate_defect(&self, code: c_int) -> Option<String> {
+        match code {
+            // A client withholds a certificate whose CA the server has not named.
+            E_NO_CERTIFICATE_FOUND | E_CERTIFICATE_REQUIRED => {
+                Some("the peer has no certificate from a trusted CA".into())
+            }
+            E_CERTIFICATE_VERIFICATION_ERROR => {
+                // SAFETY: the session is initialised.
+                let status = unsafe { (self.library.session_get_verify_cert_status)(self.handle) };
+                let (_, defect) = CERTIFICATE_DEFECTS.iter().find(|(bit, _)| status & bit != 0)?;
+                Some(format!("the peer's certificate {defect}"))
+            }
+            _ => None,
+        }
     }
 }
 
