@@ -8,10 +8,11 @@ use crate::report::{Count, skipped};
 use crate::run::{command, is_root, root, target};
 
 /// The Python programs: each directory below `tests`, and what has type annotations there.
-const PYTHON: &[(&str, &[&str])] = &[("twin", &["runner"]), ("vm", &["runner", "guest/agent.py"])];
+const PYTHON: &[(&str, &[&str])] =
+    &[("booth", &["."]), ("twin", &["runner"]), ("vm", &["runner", "guest/agent.py"])];
 
 /// Patterns for the shell scripts.
-const SHELL: &str = "tests/twin/agents/*.sh tests/vm/guest/*.sh packaging/check-agents \
+const SHELL: &str = "tests/booth/*.sh tests/twin/agents/*.sh tests/vm/guest/*.sh packaging/check-agents \
     packaging/files/pacemaker/usr/sbin/* packaging/files/pacemaker/usr/lib/ocf/resource.d/pacemaker/*";
 
 type Outcome = (Count, Result<(), String>);
@@ -42,6 +43,14 @@ pub fn lint() -> Result<(), String> {
 /// Compares the agents in the packages with Debian's.
 pub fn agents() -> Outcome {
     programs::run_script("packaged agents", Command::new(root().join("packaging/check-agents")))
+}
+
+/// Moves a ticket between two clusters with booth from Debian 13.
+pub fn booth() -> Outcome {
+    let mut runner = Command::new("python3");
+    runner.args(["-B", "-u"]).arg(root().join("tests/booth/run.py"));
+    runner.args([target().join("debug/relevo"), target().join("booth")]);
+    programs::run_script("booth", runner)
 }
 
 /// Runs these scenarios of `tests/vm`, or all of them. The guests get a release build, because they may be emulated.

@@ -57,6 +57,7 @@ pub fn test(arguments: &[String]) -> Result<(), String> {
     let mut report = Report::default();
     if run(&mut report, tier) && tier == Tier::Full {
         packages(&mut report);
+        report.tests("booth", scripts::booth);
         report.tests("virtual machines", || scripts::virtual_machines(&[]));
         report.step("soak", soak);
         report.step("fuzzing", fuzz);

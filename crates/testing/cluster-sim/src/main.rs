@@ -5,7 +5,7 @@
 
 use std::process::ExitCode;
 
-use cluster_sim::{Load, REMOTE_SEEDS, STATEFUL_SEEDS};
+use cluster_sim::{Load, REMOTE_SEEDS, STATEFUL_SEEDS, WATCHDOG_SEEDS};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The number of rings that `--seeds` runs per whole cluster, which is much slower to simulate.
@@ -40,21 +40,14 @@ fn main() -> ExitCode {
     match numbers.as_slice() {
         [seed] if is_cluster => replay_cluster(*seed),
         [count] if counts => {
+            let some =
+                |what, first| many(what, first, first + count.div_ceil(2 * RINGS_PER_CLUSTER), cluster);
             let ends = [
                 many("rings", 0, *count, ring),
                 many("clusters", 0, count.div_ceil(RINGS_PER_CLUSTER), cluster),
-                many(
-                    "stateful clusters",
-                    STATEFUL_SEEDS,
-                    STATEFUL_SEEDS + count.div_ceil(2 * RINGS_PER_CLUSTER),
-                    cluster,
-                ),
-                many(
-                    "clusters with remote nodes",
-                    REMOTE_SEEDS,
-                    REMOTE_SEEDS + count.div_ceil(2 * RINGS_PER_CLUSTER),
-                    cluster,
-                ),
+                some("stateful clusters", STATEFUL_SEEDS),
+                some("clusters with remote nodes", REMOTE_SEEDS),
+                some("clusters with SBD", WATCHDOG_SEEDS),
             ];
             if ends.contains(&false) { ExitCode::FAILURE } else { ExitCode::SUCCESS }
         }

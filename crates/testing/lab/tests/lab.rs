@@ -339,7 +339,7 @@ fn power(lab: &Lab) {
     lab.kill("nodo5").unwrap();
     assert!(lab.status().unwrap().lines().last().unwrap().ends_with("off"));
     let refused = lab.shell("nodo5", "true").unwrap();
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("nodo5 is off"), "{refused:?}");
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("nodo5 is powered off"), "{refused:?}");
     std::thread::sleep(Duration::from_millis(100));
     lab.boot("nodo5").unwrap();
     std::thread::sleep(Duration::from_millis(300));

@@ -7,7 +7,7 @@ use corosync_client::info_flags::DEVICE_CAST_VOTE;
 use snapshot::hazards::DISK_AGENT;
 
 use super::choices::gap_once_enabled;
-use super::step::{device_parameters, header_options};
+use super::step::{device_operations, device_parameters, header_options};
 use super::survey::{self, DiskContent};
 use super::{Method, Plan, Step};
 use crate::cluster::conf::{self, Nameless};
@@ -103,6 +103,7 @@ fn run(env: &mut Env<'_>, plan: &Plan, step: &Step) -> Result<(), Error> {
                 id: id.clone(),
                 agent: DISK_AGENT.into(),
                 parameters,
+                operations: device_operations(),
                 ..Default::default()
             };
             resource::create_fence_device(env, &device, SETTLE)

@@ -52,6 +52,15 @@ pub(super) fn quote(word: &str) -> String {
     if is_plain { word.into() } else { crate::remote::ssh::quote(word) }
 }
 
+/// Its operations. The agent reads every slot of the disks, which can take long while a path to them fails over.
+pub(super) fn device_operations() -> Vec<Pairs> {
+    let operation = |name: &str, interval: &str| {
+        let all = [("name", name), ("interval", interval), ("timeout", "60s")];
+        Pairs(all.map(|(name, value)| (name.to_string(), value.to_string())).into())
+    };
+    vec![operation("start", "0s"), operation("monitor", "60s")]
+}
+
 fn words(pairs: &Pairs) -> String {
     pairs.iter().map(|(name, value)| format!(" {name}={}", quote(value))).collect()
 }
@@ -105,9 +114,14 @@ impl fmt::Display for Step {
             Step::CreateDiskDevice { id, disks, msgwait_s } => {
                 write!(
                     f,
-                    "pcs stonith create {id} {DISK_AGENT}{} --wait",
+                    "pcs stonith create {id} {DISK_AGENT}{}",
                     words(&device_parameters(disks, *msgwait_s))
-                )
+                )?;
+                for mut operation in device_operations() {
+                    let (_, name) = operation.0.remove(0);
+                    write!(f, " op {name}{}", words(&operation))?;
+                }
+                f.write_str(" --wait")
             }
             Step::SetProperties(pairs) => write!(f, "pcs property set{}", words(pairs)),
         }

@@ -132,7 +132,8 @@ fn a_disk_is_formatted_only_if_it_is_named_and_blank() {
             "pcs stonith sbd enable device=/dev/sdb SBD_WATCHDOG_TIMEOUT=10",
             &restart("n1"),
             &restart("n2"),
-            "pcs stonith create sbd fence_sbd devices=/dev/sdb power_timeout=29 --wait",
+            "pcs stonith create sbd fence_sbd devices=/dev/sdb power_timeout=29 op start interval=0s timeout=60s \
+             op monitor interval=60s timeout=60s --wait",
             "pcs property set stonith-enabled=true",
         ]
     );

@@ -206,6 +206,10 @@ impl Cluster {
 
     /// Why the cluster has not settled; `None` if all resources are running.
     pub(super) fn what_is_missing(&self) -> Option<String> {
+        // The wait for a watchdog outlasts the time for which a settled cluster is observed.
+        if self.watchdogs.is_some() && !self.ring.paused.is_empty() {
+            return Some("a node is stalled".into());
+        }
         let mut managers = Vec::new();
         for host in self.hosts.values() {
             let id = name(host.id);

@@ -73,8 +73,11 @@ impl Cluster {
         let now_ms = self.now_ms();
         for id in node_ids(self.nodes) {
             let (is_healthy, is_stalled) = (self.is_healthy(id), self.ring.paused.contains_key(&id));
+            // Simulated agents are so fast that a node can start resources and fail between two checks.
+            let has_started =
+                self.hosts.get(&id).is_some_and(|host| host.manager.is_some() && !host.active.is_empty());
             let Some(watchdog) = self.watchdogs.as_mut().and_then(|all| all.get_mut(&id)) else { continue };
-            if is_healthy && !is_stalled {
+            if (is_healthy && !is_stalled) || (has_started && watchdog.fed_ms.is_none()) {
                 *watchdog = Watchdog { healthy_ms: now_ms, fed_ms: Some(now_ms) };
             }
             match &mut watchdog.fed_ms {
