@@ -21,8 +21,9 @@ impl Default for LiveStore {
     }
 }
 
-/// The interval between checks of whether the cluster is idle.
+/// The shortest and the longest interval between checks of whether the cluster is idle.
 const IDLE_POLL: Duration = Duration::from_millis(10);
+const SLOW_POLL: Duration = Duration::from_millis(500);
 /// Consecutive idle checks that are required when messages may still be in flight to the DC.
 const IDLE_CHECKS: u32 = 30;
 /// The same when the ring is flushed between checks. An agent's attribute update takes one rotation to reach the DC, and
@@ -30,6 +31,12 @@ const IDLE_CHECKS: u32 = 30;
 const IDLE_CHECKS_WITH_FLUSH: u32 = 3;
 /// If a message takes longer than this, the ring is re-forming.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The pause between two checks in a wait that began at `start`. It grows with the wait, so that on a slow node the checks do
+/// not take the processor from the agents that they wait for.
+pub(crate) fn pause(start: Instant) -> Duration {
+    (start.elapsed() / 100).clamp(IDLE_POLL, SLOW_POLL)
+}
 
 /// A private process group. The ring orders the messages of all groups together, so when our own message is delivered, all
 /// earlier ones have been delivered too.
@@ -116,7 +123,8 @@ impl Store for LiveStore {
     }
 
     fn wait_idle(&mut self, limit_s: Option<u64>) -> Result<(), StoreError> {
-        let deadline = limit_s.map(|s| Instant::now() + Duration::from_secs(s));
+        let start = Instant::now();
+        let deadline = limit_s.map(|s| start + Duration::from_secs(s));
         let mut controller = Controller::open("pcs", &Place::Live).map_err(unreadable)?;
         let mut echo = self.is_dc_relevo().then(Echo::open).flatten();
         let mut quiet = 0;
@@ -132,7 +140,7 @@ impl Store for LiveStore {
             if idle {
                 echo = echo.and_then(Echo::flush);
             }
-            std::thread::sleep(IDLE_POLL);
+            std::thread::sleep(if idle { IDLE_POLL } else { pause(start) });
         }
     }
 }

@@ -113,12 +113,29 @@ impl Library {
                 // The fencer's own options are not passed to the agent in normal use either.
                 let own = options.iter().filter(|(option, _)| !option.starts_with("pcmk_"));
                 let given: String = own.map(|(option, value)| format!("{option}={value}\n")).collect();
-                (Command::new(path), format!("{given}action=validate-all\n"))
+                (
+                    Command::new(path),
+                    format!("{}{given}action=validate-all\n", self.any_target(name, options)),
+                )
             }
             // Services have no options.
             _ => return Verdict::PASSED,
         };
         run_validation(&mut command, input).unwrap_or_else(|error| Verdict::failed(error.to_string()))
+    }
+
+    /// The line that names a target, if the fencer supplies one. Agents that need a port refuse their options without it.
+    fn any_target(&self, name: &AgentName, options: &BTreeMap<String, String>) -> String {
+        const PORTS: [&str; 2] = ["plug", "port"];
+        let argument = match options.get("pcmk_host_argument").map(String::as_str) {
+            _ if PORTS.iter().any(|port| options.contains_key(*port)) => None,
+            Some("none") => None,
+            Some(argument) => Some(argument),
+            None => self.metadata(name).ok().and_then(|metadata| {
+                PORTS.into_iter().find(|port| metadata.parameters.iter().any(|known| known.name == *port))
+            }),
+        };
+        argument.map(|argument| format!("{argument}=node1\n")).unwrap_or_default()
     }
 
     /// Whether Pacemaker will run a built-in agent instead of the packaged one, and the built-in agent accepts the options

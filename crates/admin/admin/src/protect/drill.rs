@@ -14,7 +14,6 @@ use crate::{Env, Error, Report, daemon_calls, reports};
 
 /// How long the resources may take to start elsewhere, in seconds.
 const RECOVERY_S: u64 = 600;
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 reports! {
     enum DrillReport {
@@ -124,7 +123,7 @@ pub fn drill(env: &mut Env<'_>, name: &str) -> Result<Option<Drill>, Error> {
         let request = scope.spawn(|| daemon_calls::fence(name, "reboot").map(|()| start.elapsed()));
         while !request.is_finished() {
             watch(env);
-            std::thread::sleep(POLL_INTERVAL);
+            std::thread::sleep(crate::live::pause(start));
         }
         request.join().unwrap_or(Err(pacemaker_client::Error::NotConnected))
     });
