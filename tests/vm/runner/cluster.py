@@ -6,7 +6,7 @@ from xml.etree import ElementTree
 from .bed import run_on
 from .guest import Guest
 from .log import wait_for
-from .timeouts import POLL_S, SETTLE_S, TOKEN_S
+from .timeouts import HOLD_MS, POLL_S, SETTLE_S, TOKEN_S
 
 
 def names(guests: Sequence[Guest]) -> str:
@@ -20,7 +20,7 @@ def authenticate(node: Guest, hosts: Sequence[Guest]) -> None:
 def set_up(nodes: Sequence[Guest], options: str = "") -> None:
     """Creates a cluster that is stopped and does not start at boot. `options` are for `pcs cluster setup`."""
     authenticate(nodes[0], nodes)
-    nodes[0].run(f"pcs cluster setup test {names(nodes)} totem token={TOKEN_S * 1000} {options}")
+    nodes[0].run(f"pcs cluster setup test {names(nodes)} totem token={TOKEN_S * 1000} hold={HOLD_MS} {options}")
     run_on(nodes, "sync")
 
 

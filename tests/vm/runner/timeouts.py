@@ -7,6 +7,8 @@ SCALE = int(os.environ.get("RELEVO_VM_SCALE", "1"))
 
 # Settings of the cluster. Emulation makes a guest 10 to 20 times slower, so they are above the usual ones.
 TOKEN_S = 5 * SCALE
+# About upstream's default. Relevo's own passes the token so often that it would keep an emulated guest busy.
+HOLD_MS = TOKEN_S * 1000 // 6
 WATCHDOG_S = 15 * SCALE
 # stonith-watchdog-timeout without a disk, and msgwait with one.
 FENCING_WAIT_S = 2 * WATCHDOG_S
