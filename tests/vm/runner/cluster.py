@@ -49,7 +49,8 @@ def wait_online(nodes: Sequence[Guest]) -> None:
 
 def wait_idle(node: Guest) -> None:
     """Waits until the cluster has no action left to run."""
-    node.run(f"crm_resource --wait --timeout={SETTLE_S}s", SETTLE_S)
+    # crm_resource --wait polls so often that the agents in an emulated guest would get little processor time.
+    node.wait_until('crmadmin --quiet --status "$(crmadmin --quiet --dc_lookup)" 2>&1 | grep S_IDLE')
 
 
 def locations(node: Guest, resource: str, role: str = "Started") -> list[str]:
