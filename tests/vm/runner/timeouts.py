@@ -23,6 +23,7 @@ QUIET_S = WATCHDOG_S + 10 * SCALE
 BOOT_S = 300 * SCALE
 COMMAND_S = 180 * SCALE
 SETTLE_S = 180 * SCALE
+PROTECT_S = 600 * SCALE
 SCENARIO_S = 3600 * SCALE
 
 # Each command costs a guest a noticeable part of a second.
