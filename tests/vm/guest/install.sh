@@ -16,6 +16,8 @@ install -m 755 agent.py /usr/local/sbin/vm-agent
 install -m 755 setup.sh /usr/local/sbin/vm-setup
 install -m 755 fence_vm.sh /usr/sbin/fence_vm
 install -D -m 755 tracker.sh /usr/lib/ocf/resource.d/vm/Tracker
+install -D -m 755 records.sh /usr/lib/ocf/resource.d/vm/Records
+install -m 755 record_server.py /usr/local/sbin/record-server
 install -m 644 agent.service /etc/systemd/system/vm-agent.service
 install -m 644 setup.service /etc/systemd/system/vm-setup.service
 mkdir /share
