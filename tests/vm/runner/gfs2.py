@@ -7,37 +7,31 @@ from . import cluster, records
 from .bed import Bed, run_on
 from .guest import Guest
 from .log import check
-from .timeouts import AGENT_S
+from .storage import VERBOSE_CONSOLE, configure
 
 DISK_MIB = 512
 VOLUME = "/dev/shared/data"
-# The kernel reports the recovery of a journal at a level that does not otherwise reach the console.
-VERBOSE_CONSOLE = "dmesg --console-level info"
 RECORDS = "/srv/data/records"
-MONITOR = f"op monitor interval={AGENT_S}s timeout={AGENT_S}s on-fail=fence"
+MONITOR = "op monitor interval=60s timeout=60s on-fail=fence"
 
 LOCKING = f"""
-pcs cluster cib locking.xml
-pcs -f locking.xml property set no-quorum-policy=freeze
-pcs -f locking.xml resource create dlm ocf:pacemaker:controld {MONITOR}
-pcs -f locking.xml resource create lvmlockd ocf:heartbeat:lvmlockd {MONITOR}
-pcs -f locking.xml resource group add locking dlm lvmlockd
-pcs -f locking.xml resource clone locking meta interleave=true
-pcs cluster cib-push locking.xml --config
+pcs -f new.xml property set no-quorum-policy=freeze
+pcs -f new.xml resource create dlm ocf:pacemaker:controld {MONITOR}
+pcs -f new.xml resource create lvmlockd ocf:heartbeat:lvmlockd {MONITOR}
+pcs -f new.xml resource group add locking dlm lvmlockd
+pcs -f new.xml resource clone locking meta interleave=true
 """
 
 FILE_SYSTEM = f"""
-pcs cluster cib data.xml
-pcs -f data.xml resource create data-lv ocf:heartbeat:LVM-activate \
+pcs -f new.xml resource create data-lv ocf:heartbeat:LVM-activate \
     vgname=shared lvname=data vg_access_mode=lvmlockd activation_mode=shared {MONITOR}
-pcs -f data.xml resource create data-fs ocf:heartbeat:Filesystem \
+pcs -f new.xml resource create data-fs ocf:heartbeat:Filesystem \
     device={VOLUME} directory=/srv/data fstype=gfs2 options=noatime {MONITOR}
-pcs -f data.xml resource create {records.resource(RECORDS)}
-pcs -f data.xml resource group add data data-lv data-fs records
-pcs -f data.xml resource clone data meta interleave=true
-pcs -f data.xml constraint order start locking-clone then data-clone
-pcs -f data.xml constraint colocation add data-clone with locking-clone
-pcs cluster cib-push data.xml --config
+pcs -f new.xml resource create {records.resource(RECORDS)}
+pcs -f new.xml resource group add data data-lv data-fs records
+pcs -f new.xml resource clone data meta interleave=true
+pcs -f new.xml constraint order start locking-clone then data-clone
+pcs -f new.xml constraint colocation add data-clone with locking-clone
 """
 
 
@@ -57,13 +51,13 @@ class FileSystem:
         self._nodes = nodes
         first = nodes[0]
         run_on(nodes, VERBOSE_CONSOLE)
-        run_on(nodes, "echo 'global { use_lvmlockd = 1 }' >>/etc/lvm/lvmlocal.conf; mkdir /srv/data; sync")
-        first.run(LOCKING)
+        run_on(nodes, "echo 'global { use_lvmlockd = 1 }' >>/etc/lvm/lvmlocal.conf; mkdir -p /srv/data; sync")
+        configure(first, LOCKING)
         cluster.wait_idle(first)
         first.run(f"vgcreate --shared shared {device}")
         first.run("lvcreate --activate sy --extents 100%FREE --name data shared")
         first.run(f"mkfs.gfs2 -O -p lock_dlm -t test:data -j {len(nodes)} {VOLUME}")
-        first.run(FILE_SYSTEM)
+        configure(first, FILE_SYSTEM)
         self.clients = {node: records.Client(bed, node.address) for node in nodes}
         for node in nodes:
             self.wait_for_write(node, 0)

@@ -19,8 +19,8 @@ DEVICE_SYNC_TIMEOUT_S = 12 * SCALE
 # A node that is still up after this time is feeding its watchdog: sbd itself takes some seconds to miss a daemon.
 QUIET_S = WATCHDOG_S + 10 * SCALE
 
-# The timeout of monitors and probes, for agents that are long shell scripts.
-AGENT_S = 60 * SCALE
+# The timeout of every operation of an agent that is a long script.
+AGENT_S = 120 * SCALE
 # Decides a fence race: the other node must have finished fencing by then.
 FENCE_DELAY_S = 30 * SCALE
 

@@ -10,7 +10,8 @@ from ..bed import Bed, on_each, run_on
 from ..guest import Cause, Guest
 from ..log import check
 from ..network import PREFIX_LENGTH
-from ..timeouts import AGENT_S, FENCE_DELAY_S, TOKEN_S
+from ..storage import VERBOSE_CONSOLE, configure
+from ..timeouts import FENCE_DELAY_S, TOKEN_S
 
 DISK_MIB = 64
 VIRTUAL_IP = "10.77.0.100"
@@ -34,22 +35,20 @@ resource www {{
 """
 
 RESOURCES = f"""
-pcs cluster cib www.xml
-pcs -f www.xml resource defaults update resource-stickiness=100
-pcs -f www.xml resource create www-drbd ocf:linbit:drbd drbd_resource=www \
-    op monitor interval=29s timeout={AGENT_S}s role=Promoted op monitor interval=31s timeout={AGENT_S}s role=Unpromoted
-pcs -f www.xml resource promotable www-drbd meta promoted-max=1 clone-max=2 notify=true
-pcs -f www.xml resource create www-fs ocf:heartbeat:Filesystem device=/dev/drbd0 directory=/var/www/html fstype=ext4 \
-    op monitor interval=60s timeout={AGENT_S}s
-pcs -f www.xml resource create vip ocf:heartbeat:IPaddr2 ip={VIRTUAL_IP} cidr_netmask={PREFIX_LENGTH} \
+pcs -f new.xml resource defaults update resource-stickiness=100
+pcs -f new.xml resource create www-drbd ocf:linbit:drbd drbd_resource=www \
+    op monitor interval=29s timeout=60s role=Promoted op monitor interval=31s timeout=60s role=Unpromoted
+pcs -f new.xml resource promotable www-drbd meta promoted-max=1 clone-max=2 notify=true
+pcs -f new.xml resource create www-fs ocf:heartbeat:Filesystem device=/dev/drbd0 directory=/var/www/html fstype=ext4 \
+    op monitor interval=60s timeout=60s
+pcs -f new.xml resource create vip ocf:heartbeat:IPaddr2 ip={VIRTUAL_IP} cidr_netmask={PREFIX_LENGTH} \
     op monitor interval=30s
-pcs -f www.xml resource create web ocf:heartbeat:nginx configfile=/etc/nginx/nginx.conf \
-    op monitor interval=60s timeout={AGENT_S}s
-pcs -f www.xml resource create {records.resource("/var/www/html/records")}
-pcs -f www.xml resource group add site www-fs vip web records
-pcs -f www.xml constraint colocation add site with Promoted www-drbd-clone
-pcs -f www.xml constraint order promote www-drbd-clone then start site
-pcs cluster cib-push www.xml --config
+pcs -f new.xml resource create web ocf:heartbeat:nginx configfile=/etc/nginx/nginx.conf \
+    op monitor interval=60s timeout=60s
+pcs -f new.xml resource create {records.resource("/var/www/html/records")}
+pcs -f new.xml resource group add site www-fs vip web records
+pcs -f new.xml constraint colocation add site with Promoted www-drbd-clone
+pcs -f new.xml constraint order promote www-drbd-clone then start site
 """
 
 CUT_REPLICATION = f"""nft '
@@ -78,7 +77,7 @@ class Site:
     def __init__(self, bed: Bed, nodes: list[Guest]) -> None:
         self._bed = bed
         self._nodes = nodes
-        nodes[0].run(RESOURCES)
+        configure(nodes[0], RESOURCES)
         self.client = records.Client(bed, VIRTUAL_IP)
 
     def wait_redundant(self) -> tuple[Guest, Guest]:
@@ -112,7 +111,7 @@ def switch_over(bed: Bed, site: Site) -> None:
 def cut_replication(bed: Bed, site: Site) -> None:
     primary, secondary = site.wait_redundant()
     begin = bed.note("loss of the replication link")
-    primary.run("dmesg --console-level info")
+    primary.run(VERBOSE_CONSOLE)
     secondary.run(CUT_REPLICATION)
     # The handler keeps the outdated node from being promoted, and only then does DRBD resume writing.
     site.check_served_by(primary, begin, primary.wait_for_console("fence-peer helper returned 4", begin))

@@ -95,11 +95,11 @@ def run(bed: Bed) -> None:
     on_each(nodes, prepare)
     cluster.set_up(nodes)
     cluster.start(nodes)
-    n1.run(f"pcs property set stonith-timeout={2 * AGENT_S}s")
+    n1.run(f"pcs property set stonith-timeout={AGENT_S}s")
     n1.run(
         f"pcs stonith create scsi fence_scsi devices={iscsi.PATH} pcmk_host_list='n1 n2' pcmk_reboot_action=off "
         f"pcmk_delay_base=n1:{FENCE_DELAY_S}s sg_persist_path={SG_PERSIST} op start timeout={AGENT_S}s "
-        f"op monitor interval={2 * AGENT_S}s timeout={AGENT_S}s meta provides=unfencing"
+        f"op monitor interval=120s timeout={AGENT_S}s meta provides=unfencing"
     )
     cluster.wait_idle(n1)
     check_registered(nodes)
