@@ -19,7 +19,7 @@ meta-data)
 END
     ;;
 start)
-    daemon --start --oknodo --background --make-pidfile --startas /usr/local/sbin/record-server -- \
+    daemon --start --oknodo --background --umask 022 --make-pidfile --startas /usr/local/sbin/record-server -- \
         "${OCF_RESKEY_port:?}" "${OCF_RESKEY_file:?}"
     ;;
 stop) daemon --stop --oknodo --remove-pidfile --retry 50 ;;

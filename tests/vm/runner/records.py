@@ -75,7 +75,7 @@ def check_complete(clients: Iterable[Client], node: Guest, command: str) -> int:
     expected = {each.record for client in clients for each in list(client.acknowledged)}
     check(expected, "no record was acknowledged")
     # A crash can leave a hole of null bytes in place of a record that was not acknowledged.
-    stored = node.run(f"{command} | tr -d '\\0' | paste -sd,").strip().split(",")
+    stored = node.run(f"set -o pipefail; {command} | tr -d '\\0' | paste -sd,").strip().split(",")
     missing = sorted(expected.difference(stored))
     check(not missing, f"{len(missing)} of {len(expected)} acknowledged records are missing on {node.name}: {missing}")
     return len(expected)
