@@ -8,8 +8,11 @@ use crate::report::{Count, skipped};
 use crate::run::{command, is_root, root, target};
 
 /// The Python programs: each directory below `tests`, and what has type annotations there.
-const PYTHON: &[(&str, &[&str])] =
-    &[("booth", &["."]), ("twin", &["runner"]), ("vm", &["runner", "guest/agent.py"])];
+const PYTHON: &[(&str, &[&str])] = &[
+    ("booth", &["."]),
+    ("twin", &["runner"]),
+    ("vm", &["runner", "guest/agent.py", "guest/record_server.py"]),
+];
 
 /// Patterns for the shell scripts.
 const SHELL: &str = "tests/booth/*.sh tests/twin/agents/*.sh tests/vm/guest/*.sh packaging/check-agents \

@@ -52,7 +52,7 @@ fn a_remote_node_runs_resources_and_is_fenced_when_it_is_lost() {
     );
     let forecast = c.ok("nodo1", "relevo what-if --node-down remote1");
     assert!(forecast.contains("nodo2.example.com") && forecast.contains("enc"), "{forecast}");
-    c.ok("remote1", "pkill -KILL -f '^pacemaker-remoted'");
+    c.ok("remote1", "pkill -KILL -f '[p]acemaker-remoted'");
     c.until("the node has rebooted and is back", |c| {
         shows(c, "pcs stonith history", "reboot of remote1 successful")
             && shows(c, "crm_resource --locate -r app", "remote1")
@@ -97,8 +97,11 @@ fn strangers_and_broken_hosts_do_not_disturb_a_remote_node() {
         "{findings}"
     );
     assert!(!c.run("nodo1", "relevo doctor --local").1.contains("missing programs"));
-    let status = c.ok("remote1", "crm_mon -1");
-    assert!(status.contains("RemoteOnline: [ remote1 ]") && !status.contains("remote1 2s"), "{status}");
+    // As upstream, a node counts as online while its connection is starting.
+    c.until("only remote1 is online", |c| {
+        c.ok("remote1", "crm_mon -1").contains("RemoteOnline: [ remote1 ]")
+    });
+    assert!(!shows(&c, "crm_mon -1", "remote1 2s"), "{}", c.state());
     c.ok("nodo2", "relevo doctor --resources && rm /etc/pacemaker/authkey /etc/corosync/authkey");
     let (_, findings) = c.run("nodo2", "relevo doctor --resources");
     assert!(findings.contains("cannot use Pacemaker Remote"), "{findings}");
