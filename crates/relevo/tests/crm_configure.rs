@@ -112,6 +112,8 @@ fn resources_are_tested_outside_the_cluster(c: &Cluster) {
                  test $1 = monitor && exit 7\nexit 0";
     for node in ["nodo1", "nodo2"] {
         c.ok(node, "mkdir /run/ocf && mount --bind /run/ocf /usr/lib/ocf/resource.d/heartbeat");
+        // Debian's ocf:pacemaker:Dummy reads this file.
+        c.ok(node, "ln -s /usr/lib/ocf/lib/heartbeat/ocf-shellfuncs /run/ocf/.ocf-shellfuncs");
     }
     install(c, "/run/ocf/Logger", agent);
     let test = "printf 'primitive p ocf:heartbeat:Logger word=\"a ;b\"\\nprimitive q ocf:pacemaker:Dummy\\nrsctest p q\\nrefresh\\n' | crm configure";

@@ -129,6 +129,12 @@ fn web_server() {
 fn remote_nodes() {
     let Some(c) = common::cluster_with_remotes("remote-nodes", 1) else { return };
     c.until("pcsd listens", |c| c.run("remote1", "curl -sk https://localhost:2224/healthz").0 == 0);
+    // The virtual IP and the fence device of Getting started.
+    c.ok(
+        "nodo1",
+        "pcs resource delete CLUSTER_IP && pcs resource create vip IPaddr2 ip=172.31.0.100 cidr_netmask=16",
+    );
+    c.ok("nodo1", "pcs stonith create power fence_lab && pcs property set stonith-enabled=true");
     play(&c, "remote-nodes", &steps(&page("how-to/remote-nodes.md")));
 }
 

@@ -22,7 +22,7 @@ const NOTES: &[(&str, &str)] = &[
         "`pcs stonith update` does it, with a restart of what depends on the device",
     ),
     ("pcs.automatic-pcs-configs-sync", "sent to all nodes with each change instead"),
-    ("sbd", "with the package sbd, not validated with a real watchdog: [SBD](../how-to/fencing.md#sbd)"),
+    ("sbd", "with the package sbd: [SBD](../how-to/sbd.md)"),
 ];
 
 fn note(name: &str) -> &'static str {

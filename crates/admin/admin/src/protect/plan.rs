@@ -186,6 +186,7 @@ struct Planner<'a> {
     cluster: &'a Cluster,
 }
 
+#[allow(clippy::result_large_err, reason = "a command makes one plan")]
 impl Planner<'_> {
     fn plan(&self, method: Method) -> Result<Plan, Refusal> {
         let mut plan = Plan { method, steps: Vec::new(), timeouts: None };
