@@ -123,6 +123,17 @@ impl Proposal {
                 timeouts.fencing_s()
             )
         }));
+        if plan
+            .steps
+            .iter()
+            .any(|step| matches!(step, Step::AddQuorumDevice(_) | Step::UpdateQuorumDevice(_)))
+        {
+            notes.push(
+                "The short timeout of the quorum device speeds up failover. While one node is down, a stall of the other \
+                 node or the witness for 0.4 times that timeout can cost quorum and restart the resources."
+                    .into(),
+            );
+        }
         if plan.timeouts.is_some() && self.nodes.iter().any(|(_, survey)| survey.is_softdog) {
             notes
                 .push("softdog does not reset a node whose kernel hangs; prefer a hardware watchdog.".into());

@@ -108,6 +108,16 @@ fn timeouts_follow_the_token_and_an_existing_device() {
 }
 
 #[test]
+fn the_cost_of_a_short_device_timeout_is_explained() {
+    let warns = |facts: Facts, request| {
+        Proposal::new(&facts, &request).explanation().iter().any(|line| line.contains("can cost quorum"))
+    };
+    assert!(warns(pair(&machine()), witness("w")));
+    assert!(warns(facts(2, &machine(), "device {\nmodel: net\n}", "", ""), Request::default()));
+    assert!(!warns(facts(3, &machine(), "", "", ""), Request::default()));
+}
+
+#[test]
 fn an_even_number_of_nodes_is_stopped_for_the_tie_breaker() {
     let found = commands(&facts(4, &machine(), "", "", ""), &Request::default());
     assert_eq!(
