@@ -392,6 +392,32 @@ mod tests {
         std::fs::remove_dir_all(&dir).unwrap();
     }
 
+    /// The fence agent API requires only options on standard input, and the fencer supplies the port.
+    #[test]
+    fn a_fence_agent_is_asked_on_standard_input_and_validated_with_a_target() {
+        const AGENT: &str = r#"#!/bin/sh
+case $(cat) in
+*action=metadata*) echo '<resource-agent name="f"><parameters><parameter name="plug"/></parameters></resource-agent>' ;;
+*plug=*) ;;
+*) echo 'no plug' >&2; exit 1 ;;
+esac
+"#;
+        let dir = std::env::temp_dir().join(format!("fence-stdin-{}", std::process::id()));
+        std::fs::create_dir_all(&dir).unwrap();
+        // A child process writes the file. If this process did, a concurrent fork could keep it open, and so not executable.
+        let script = r#"printf %s "$1" >"$0" && chmod +x "$0""#;
+        let written =
+            Command::new("sh").args(["-c", script]).arg(dir.join("fence_stdin")).arg(AGENT).status();
+        assert!(written.unwrap().success());
+        let library = Library::new(&AgentDirs { fence: vec![dir.clone()], ..AgentDirs::default() });
+        let name = AgentName { class: "stonith".into(), provider: None, kind: "fence_stdin".into() };
+        assert!(library.metadata(&name).unwrap().parameters.iter().any(|known| known.name == "plug"));
+        assert!(library.validate(&name, "power", &Default::default()).passed);
+        let without_port = [("pcmk_host_argument".to_string(), "none".to_string())].into();
+        assert!(!library.validate(&name, "power", &without_port).passed);
+        std::fs::remove_dir_all(&dir).unwrap();
+    }
+
     #[test]
     fn a_hostile_name_leaves_the_directories_alone() {
         let library = Library::new(&AgentDirs::default());
