@@ -203,12 +203,12 @@ impl Failure {
     }
 }
 
-/// An argument, quoted for the shell.
+/// An argument in the `request` attribute. Upstream quotes only white space and unbalanced quotes there.
 fn quoted(word: &str) -> String {
     let plain = !word.is_empty()
         && !word.contains(char::is_whitespace)
         && ['\'', '"'].iter().all(|quote| word.matches(*quote).count() % 2 == 0);
-    if plain { word.to_string() } else { format!("'{}'", word.replace('\'', "'\\''")) }
+    if plain { word.to_string() } else { base::shell::quote(word) }
 }
 
 fn parse(args: Vec<OsString>) -> Result<Args, Failure> {

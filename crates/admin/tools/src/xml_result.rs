@@ -10,18 +10,8 @@ const API_VERSION: &str = "2.38";
 
 /// The command line for display, with arguments quoted if they contain spaces or special characters.
 pub(crate) fn command_line(name: &str, arguments: &[OsString]) -> String {
-    let mut line = name.to_string();
-    for argument in arguments {
-        let word = argument.to_string_lossy();
-        let plain = |c: char| c.is_ascii_alphanumeric() || "-_=/.:,+@%".contains(c);
-        line.push(' ');
-        if !word.is_empty() && word.chars().all(plain) {
-            line.push_str(&word);
-        } else {
-            line.push_str(&format!("'{}'", word.replace('\'', "'\\''")));
-        }
-    }
-    line
+    let words = arguments.iter().map(|argument| base::shell::word(&argument.to_string_lossy()));
+    std::iter::once(name.to_string()).chain(words).collect::<Vec<_>>().join(" ")
 }
 
 /// An empty result document and its root element.

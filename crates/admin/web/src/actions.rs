@@ -152,11 +152,7 @@ impl Command {
             {
                 return format!("{name}={}", base::HIDDEN_VALUE);
             }
-            let is_plain = |c: char| c.is_alphanumeric() || "-_=.,:/@%+#".contains(c);
-            match !word.is_empty() && word.chars().all(is_plain) {
-                true => word.clone(),
-                false => format!("'{}'", word.replace('\'', r"'\''")),
-            }
+            base::shell::word(word)
         };
         let all: Vec<String> = self.words.iter().chain(&self.options).map(quoted).collect();
         let program = if self.words.first().is_some_and(|first| first == "relevo") { "" } else { "pcs " };

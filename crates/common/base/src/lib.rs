@@ -14,6 +14,7 @@ mod ocf;
 mod op_status;
 mod score;
 mod secret;
+pub mod shell;
 mod task;
 
 pub use boolean::{is_true, parse_bool};

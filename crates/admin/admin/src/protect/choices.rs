@@ -5,7 +5,6 @@ use scheduler::{Cluster, Options};
 use snapshot::hazards::DISK_AGENT;
 use status::protection::{Verdict, protection};
 
-use super::step::quote;
 use super::survey::{Disk, DiskContent, Survey};
 use super::{Facts, Request};
 use crate::platform::Platform;
@@ -195,7 +194,7 @@ impl Facts {
         let with =
             |content: DiskContent| self.nodes_where(|survey| survey.named_disk.as_ref() == Some(&content));
         // The path becomes an item of SBD_DEVICE and of the agent's list of devices.
-        let is_valid = path.starts_with('/') && quote(&path) == path && !path.contains(',');
+        let is_valid = path.starts_with('/') && base::shell::is_plain(&path) && !path.contains(',');
         if let Some(nodes) = with(DiskContent::Missing).or_else(|| self.nodes_where(|_| !is_valid)) {
             return Some(Obstacle::DiskMissing { path, nodes });
         }
@@ -218,7 +217,7 @@ impl Facts {
                     format!(
                         "pcs stonith create power-{number} fence_ipmilan ip=BMC_ADDRESS username=USER \
                          password=PASSWORD lanplus=1 {}",
-                        quote(&format!("pcmk_host_list={node}"))
+                        base::shell::word(&format!("pcmk_host_list={node}"))
                     )
                 })
                 .collect(),
@@ -226,7 +225,7 @@ impl Facts {
                 let map: Vec<String> = names().map(|node| format!("{node}:VM_NAME")).collect();
                 vec![format!(
                     "pcs stonith create power {agent} {options} pcmk_host_map={}",
-                    quote(&map.join(";"))
+                    base::shell::word(&map.join(";"))
                 )]
             }
             _ => return Vec::new(),

@@ -45,13 +45,6 @@ pub(super) fn device_parameters(disks: &[String], msgwait_s: u64) -> Pairs {
     Pairs(vec![("devices".into(), disks.join(",")), ("power_timeout".into(), timeout)])
 }
 
-/// A word for a shell, in quotes only if it needs them.
-pub(super) fn quote(word: &str) -> String {
-    let is_plain =
-        !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "-_=.,:/@+".contains(c));
-    if is_plain { word.into() } else { crate::remote::ssh::quote(word) }
-}
-
 /// Its operations. The agent reads every slot of the disks, which can take long while a path to them fails over.
 pub(super) fn device_operations() -> Vec<Pairs> {
     let operation = |name: &str, interval: &str| {
@@ -62,7 +55,7 @@ pub(super) fn device_operations() -> Vec<Pairs> {
 }
 
 fn words(pairs: &Pairs) -> String {
-    pairs.iter().map(|(name, value)| format!(" {name}={}", quote(value))).collect()
+    pairs.iter().map(|(name, value)| format!(" {name}={}", base::shell::word(value))).collect()
 }
 
 impl fmt::Display for Step {
@@ -106,7 +99,7 @@ impl fmt::Display for Step {
                 write!(
                     f,
                     "pcs cluster stop {0} && pcs cluster start {0} --wait && pcs status wait",
-                    quote(node)
+                    base::shell::word(node)
                 )
             }
             Step::StopAll => f.write_str("pcs cluster stop --all"),

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::process::{Command, Stdio};
 
+use base::shell::quote;
 use corosync_conf::Section;
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncWriteExt;
@@ -65,11 +66,6 @@ pub(super) enum Failure {
     Exited(String),
     #[error("this request cannot be sent over ssh")]
     Unsupported,
-}
-
-/// Quotes a word for a POSIX shell.
-pub fn quote(word: &str) -> String {
-    format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 /// The name of this host.

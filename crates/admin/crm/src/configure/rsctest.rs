@@ -3,7 +3,8 @@
 use std::fmt::Write as _;
 
 use admin::agent::raw::{LSB_ROOT, OCF_ROOT, ocf_command};
-use admin::remote::ssh::{Prompts, quote};
+use admin::remote::ssh::Prompts;
+use base::shell::quote;
 use cib_model::resource::Resource;
 use crm_lang::{Kind, objects, select};
 use scheduler::Cluster;

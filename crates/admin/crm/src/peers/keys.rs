@@ -1,6 +1,7 @@
 //! SSH keys with which root on each node logs in to the other nodes without a password.
 
-use admin::remote::ssh::{Prompts, quote};
+use admin::remote::ssh::Prompts;
+use base::shell::quote;
 
 use super::{PeerError, Peers};
 use crate::Error;

@@ -252,11 +252,6 @@ fn archive(base: &Path, end: &str) -> PathBuf {
     name.into()
 }
 
-/// Quotes a value for the shell.
-fn quoted(text: &str) -> String {
-    format!("'{}'", text.replace('\'', "'\\''"))
-}
-
 /// The script to run on a node.
 fn script(parsed: &Parsed, node: &str, (from_s, to_s): (i64, i64)) -> String {
     let all = |name: &str| {
@@ -280,7 +275,7 @@ fn script(parsed: &Parsed, node: &str, (from_s, to_s): (i64, i64)) -> String {
         ("VERBOSE", yes(parsed.has("verbose"))),
         ("BETWEEN", BETWEEN.to_owned()),
     ];
-    let values = values.map(|(name, value)| format!("{name}={}\n", quoted(&value)));
+    let values = values.map(|(name, value)| format!("{name}={}\n", base::shell::quote(&value)));
     let trace = if parsed.has("trace") { "set -x\n" } else { "" };
     values.concat() + trace + COLLECTOR
 }

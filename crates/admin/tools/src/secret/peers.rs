@@ -61,7 +61,7 @@ impl Peers {
 }
 
 fn distribute_to(node: &str, delivery: &Delivery<'_>) -> Result<(), String> {
-    let quoted = |path: &Path| format!("'{}'", path.display());
+    let quoted = |path: &Path| base::shell::quote(&path.to_string_lossy());
     match delivery {
         Delivery::Delete(secret) => {
             let [value, sum] = secret.paths();

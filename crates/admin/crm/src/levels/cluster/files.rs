@@ -3,7 +3,8 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use admin::remote::ssh::{Prompts, quote};
+use admin::remote::ssh::Prompts;
+use base::shell::quote;
 use sha2::{Digest, Sha256};
 
 use super::ClusterError;

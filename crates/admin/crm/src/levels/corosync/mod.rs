@@ -90,7 +90,7 @@ fn status(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
             let peers = Peers::over_ssh(shell);
             let script = format!(
                 "corosync-qnetd-tool -lv -c {}",
-                remote::ssh::quote(conf.cluster_name().unwrap_or_default())
+                base::shell::quote(conf.cluster_name().unwrap_or_default())
             );
             say(&match kind {
                 "qdevice" => peers.run(|_| admin::quorum::device::status(true))?,

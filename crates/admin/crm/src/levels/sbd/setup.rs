@@ -238,7 +238,7 @@ impl Sbd {
             ([], false) => {
                 lines = format!(
                     "primitive stonith-sbd stonith:{AGENT} params devices={}\n",
-                    admin::remote::ssh::quote(&devices)
+                    base::shell::quote(&devices)
                 )
             }
             (ids, true) => shell.run("crm", &[&["--force", "configure", "delete"], ids].concat())?,
