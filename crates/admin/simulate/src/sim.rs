@@ -148,7 +148,7 @@ pub fn run(cib: &Document, request: &Request) -> Result<Run, scheduler::Error> {
 /// As [`run`].
 pub fn run_shared(cib: Arc<Document>, request: &Request) -> Result<Run, scheduler::Error> {
     scheduler::check_input(&cib)?;
-    Ok(scheduler::with_deep_stack(|| run_here(cib, request)))
+    Ok(scheduler::with_deep_stack(cib, |cib| run_here(cib, request)))
 }
 
 fn run_here(mut cib: Arc<Document>, request: &Request) -> Run {

@@ -47,7 +47,7 @@ pub fn schedule(cib: &Document, opts: &Options) -> Result<Decision, Error> {
 /// As [`schedule`].
 pub fn schedule_shared(cib: Arc<Document>, opts: &Options) -> Result<Decision, Error> {
     check_input(&cib)?;
-    Ok(crate::with_deep_stack(|| {
+    Ok(crate::with_deep_stack(cib, |cib| {
         let mut cluster = Cluster::unpack_shared(cib, opts);
         let graph = cluster.decide();
         Decision { cluster, graph }
