@@ -13,10 +13,6 @@ pub enum Error {
     UnknownResource { id: String, near: Option<String> },
     #[error("the local host name, {host}, is not a node name: specify the node in the command")]
     UnknownLocalNode { host: String },
-    #[error(
-        "{name} is a remote or guest node: its failure is detected by the monitor of its connection. Next: relevo what-if --node-down {name}"
-    )]
-    IsRemote { name: String },
     #[error("{id} is not running, so it cannot fail")]
     NotRunning { id: String },
     #[error("{id} is a group: specify which member fails ({})", .members.join(", "))]

@@ -21,6 +21,7 @@ use xml::{Document, Element};
 use super::text::list;
 use super::{
     Error, LiveQuorum, Places, Scenario, at_rest, detection, injections, keeps_quorum, node_named, places,
+    remote,
 };
 use crate::Live;
 use crate::query::{self, Failure};
@@ -33,6 +34,8 @@ Usage: relevo failover-time [options] [NODE…]
   -x, --xml-file=FILE   Use this CIB instead of the live one (- for standard input)
   --output-as=FORMAT    text (default) or json
   -?, --help            Show this help
+
+Without NODE, all cluster nodes are shown. Remote and guest nodes are shown only by name.
 
 The worst case assumes that every action runs until its timeout. To shorten a timeout:
 pcs resource update web op start timeout=20s
@@ -136,7 +139,7 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
     let (now_s, zone) = (sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s));
     let cib = query::load(args.file.as_deref(), facts.live)?;
     let cib = Arc::new(at_rest(cib, now_s, zone).map_err(wrong)?);
-    let cluster = Cluster::unpack_shared(cib.clone(), &Options { now_s, zone, ..Options::default() });
+    let mut cluster = Cluster::unpack_shared(cib.clone(), &Options { now_s, zone, ..Options::default() });
     let nodes: Result<Vec<String>, Error> = match args.nodes.as_slice() {
         [] => Ok(cluster
             .nodes
@@ -153,32 +156,39 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
     let vote_ms = is_live.then(|| (facts.device_vote_ms)()).flatten().unwrap_or(0);
     let before = places(&cluster);
     let all = services(&cluster, &before);
+    // A quorum device lets only one side fence, as a third node does.
+    let voters = cluster.nodes.iter().filter(|node| !node.is_remote).count() + usize::from(vote_ms > 0);
     let mut cases = Vec::new();
     for node in nodes.map_err(wrong)? {
-        if super::remote::is_remote(&cluster, &node) {
-            return Err(wrong(Error::IsRemote { name: node }));
-        }
-        if all.iter().all(|service| service.node != node) {
+        let is_remote = remote::is_remote(&cluster, &node);
+        if !is_remote && all.iter().all(|service| service.node != node) {
             continue;
         }
-        let has_quorum =
-            keeps_quorum(&cluster, std::slice::from_ref(&node), is_live.then_some(facts.keeps_quorum));
-        let mut case = Case { node: node.clone(), has_quorum, ..Case::default() };
-        case.parts.push(Part { text: "failure detection".into(), limit_ms: detection_ms });
-        if vote_ms > detection_ms {
-            case.parts
-                .push(Part { text: "vote of the quorum device".into(), limit_ms: vote_ms - detection_ms });
+        let lost = vec![node.clone()];
+        let has_quorum = match is_remote {
+            true => cluster.config.quorate,
+            false => keeps_quorum(&cluster, &lost, is_live.then_some(facts.keeps_quorum)),
+        };
+        let mut case = Case { node, has_quorum, ..Case::default() };
+        let mut input = cib.clone();
+        if is_remote {
+            remote::keep_down(Arc::make_mut(&mut input), &cluster, &lost);
+            let limit_ms = remote::detection_ms(&mut cluster, &case.node).map_err(wrong)?;
+            case.parts.push(Part { text: "monitor of the connection".into(), limit_ms });
+        } else {
+            case.parts.push(Part { text: "failure detection".into(), limit_ms: detection_ms });
+            if vote_ms > detection_ms {
+                let limit_ms = vote_ms - detection_ms;
+                case.parts.push(Part { text: "vote of the quorum device".into(), limit_ms });
+            }
         }
-        let scenario = Scenario { lost: vec![node], keeps_quorum: has_quorum, failed: Vec::new() };
+        let scenario = Scenario { lost, keeps_quorum: has_quorum, failed: Vec::new() };
         let injections = injections(&cluster, &scenario).map_err(wrong)?;
         let request =
             Request { injections, zone, process: true, simulate: false, ..Request::full(now_s, None) };
-        let run = run_shared(cib.clone(), &request).map_err(|error| wrong(error.into()))?;
+        let run = run_shared(input, &request).map_err(|error| wrong(error.into()))?;
         if let Some((decided, graph)) = run.decided {
-            // A quorum device lets only one side fence, as a third node does.
-            let voters =
-                cluster.nodes.iter().filter(|node| !node.is_remote).count() + usize::from(vote_ms > 0);
-            let wait_ms = wait_ms(&cib, voters);
+            let wait_ms = wait_ms(&cib, voters == 2 && !is_remote);
             follow(&decided.graph_xml(&graph), &all, wait_ms, &mut case);
         }
         cases.push(case);
@@ -188,7 +198,12 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
         return Ok(json_of(&cases, &outages, timeouts.as_ref()));
     }
     let timeouts = timeouts.as_ref().map(detection::text).unwrap_or_default();
-    Ok(answer(&cases, &outages, state(&cluster, &before)) + &timeouts)
+    let mut text = answer(&cases, &outages, state(&cluster, &before));
+    let unnamed = cluster.nodes.iter().find(|node| node.is_remote && node.online && args.nodes.is_empty());
+    text.extend(
+        unnamed.map(|node| format!("For a remote or guest node: relevo failover-time {}\n", node.name)),
+    );
+    Ok(text + &timeouts)
 }
 
 fn is_device(cluster: &Cluster, id: &str) -> bool {
@@ -225,7 +240,7 @@ struct Step<'a> {
 }
 
 /// The delay before fencing: as configured, or else the one that avoids a fence race between two nodes.
-fn wait_ms(cib: &Document, nodes: usize) -> u64 {
+fn wait_ms(cib: &Document, is_race: bool) -> u64 {
     let longest = |names: &[&str]| {
         let pairs = nvset::pairs_below(cib.root_element()).filter_map(NvPair::entry);
         let values = pairs.filter(|(name, _)| names.contains(name)).map(|(_, value)| value);
@@ -234,7 +249,7 @@ fn wait_ms(cib: &Document, nodes: usize) -> u64 {
         times.filter_map(|time| base::configured_interval_ms(time.rsplit(':').next()?)).max().unwrap_or(0)
     };
     match longest(&["pcmk_delay_base", "pcmk_delay_max"]) + longest(&["priority-fencing-delay"]) {
-        0 if nodes == 2 => RACE_DELAY_MS,
+        0 if is_race => RACE_DELAY_MS,
         configured_ms => configured_ms,
     }
 }
@@ -352,7 +367,9 @@ fn answer(cases: &[Case], outages: &[Outage], state: State) -> String {
     };
     for case in cases {
         let node = &case.node;
-        if case.back.is_empty() {
+        if case.back.is_empty() && case.away.is_empty() && case.has_quorum {
+            line(format!("If {node} fails, no resource has to be recovered."));
+        } else if case.back.is_empty() {
             line(format!("If {node} fails:"));
         } else {
             let verb = if case.back.len() == 1 { "is" } else { "are" };
@@ -455,6 +472,49 @@ mod tests {
         assert!(said.starts_with("If n1 fails, db, vip and web are recovered within 140 s:"), "{said}");
     }
 
+    /// The figures are the configured timeouts: 30 s + 15 s for the connection, 60 s for fencing and 20 s for each operation.
+    #[test]
+    fn a_remote_node_is_detected_by_the_monitor_of_its_connection() {
+        let answer = |resource: &str, nodes: &[&str]| {
+            let member = |id: u8| {
+                format!(
+                    "<node_state id='{id}' uname='n{id}' in_ccm='true' crmd='online' join='member' expected='member'/>"
+                )
+            };
+            let text = format!(
+                "<cib validate-with='pacemaker-3.9' have-quorum='1' dc-uuid='1'><configuration><crm_config/><nodes>\
+                 <node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>{resource}\
+                 <primitive id='power' class='stonith' type='fence_x'/>\
+                 <primitive id='web' class='ocf' provider='pacemaker' type='Dummy'/></resources><constraints>\
+                 <rsc_location id='l' rsc='web' node='far' score='100'/></constraints></configuration>\
+                 <status>{}{}</status></cib>",
+                member(1),
+                member(2)
+            );
+            let facts = Facts {
+                live: &|| Ok(Document::parse(&text).unwrap()),
+                keeps_quorum: &|_| None,
+                detection: &|| None,
+                outages: &Vec::new,
+                device_vote_ms: &|| None,
+            };
+            let args = Args { nodes: nodes.iter().map(ToString::to_string).collect(), ..Args::default() };
+            let said = run(&args, &facts).unwrap_or_else(|failure| failure.1);
+            said.split_whitespace().collect::<Vec<_>>().join(" ")
+        };
+        let remote = "<primitive id='far' class='ocf' provider='pacemaker' type='remote'><operations>\
+            <op id='m' name='monitor' interval='30s' timeout='15s'/></operations></primitive>";
+        let said = answer(remote, &["far"]);
+        assert!(said.starts_with("If far fails, web is recovered within 125 s:"), "{said}");
+        assert!(said.contains("monitor of the connection") && !said.contains("delay"), "{said}");
+        assert!(answer(remote, &[]).contains("relevo failover-time far"));
+        assert!(answer(&remote.replace("'monitor'", "'start'"), &["far"]).contains("no monitor operation"));
+        let guest = "<primitive id='vm' class='ocf' provider='pacemaker' type='Dummy'><meta_attributes id='g'>\
+            <nvpair id='n' name='remote-node' value='far'/></meta_attributes></primitive>";
+        let said = answer(guest, &["far"]);
+        assert!(said.contains("stop of vm") && said.contains("start of web on far"), "{said}");
+    }
+
     #[test]
     fn the_promoted_instance_is_a_service() {
         let on = |roles: [Role; 2]| ["n1", "n2"].map(str::to_string).into_iter().zip(roles).collect();
@@ -471,9 +531,9 @@ mod tests {
     #[test]
     fn two_nodes_wait_unless_a_delay_is_configured() {
         let cib = |pairs: &str| Document::parse(&format!("<cib>{pairs}</cib>")).unwrap();
-        assert_eq!((wait_ms(&cib(""), 2), wait_ms(&cib(""), 3)), (RACE_DELAY_MS, 0));
+        assert_eq!((wait_ms(&cib(""), true), wait_ms(&cib(""), false)), (RACE_DELAY_MS, 0));
         let base = "<nvpair name='pcmk_delay_base' value='n1:3s;n2:15s'/>";
         let priority = "<nvpair name='priority-fencing-delay' value='5s'/>";
-        assert_eq!(wait_ms(&cib(&format!("{base}{priority}")), 2), 20_000);
+        assert_eq!(wait_ms(&cib(&format!("{base}{priority}")), true), 20_000);
     }
 }

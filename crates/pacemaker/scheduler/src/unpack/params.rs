@@ -102,8 +102,22 @@ impl Cluster {
 
     /// Timeout of a non-recurring operation, in milliseconds.
     pub fn timeout_ms(&mut self, rsc: RscIx, task: &Task) -> u64 {
-        let config = self.op_config(rsc, task, 0, true).map(|op| op.xml);
-        let meta = self.action_meta(rsc, None, task, 0, config);
+        self.timeout_at_interval_ms(rsc, task, 0)
+    }
+
+    /// The longest time that the recurring monitors need to detect a resource that stops answering, in milliseconds.
+    pub fn detection_ms(&mut self, rsc: RscIx) -> Option<u64> {
+        let enabled = self.rscs[rsc].ops.iter().filter(|op| op.enabled != Some(false) && op.interval_ms > 0);
+        let monitors = enabled.filter(|op| op.name == Some(Task::Monitor));
+        let intervals: Vec<u32> = monitors.map(|op| op.interval_ms).collect();
+        let each =
+            |interval| u64::from(interval) + self.timeout_at_interval_ms(rsc, &Task::Monitor, interval);
+        intervals.into_iter().map(each).min()
+    }
+
+    fn timeout_at_interval_ms(&mut self, rsc: RscIx, task: &Task, interval: u32) -> u64 {
+        let config = self.op_config(rsc, task, interval, true).map(|op| op.xml);
+        let meta = self.action_meta(rsc, None, task, interval, config);
         // The meta-attribute is in milliseconds, without a unit.
         let ms = meta.get("timeout").and_then(|text| text.parse().ok());
         ms.unwrap_or(DEFAULT_TIMEOUT_MS.unsigned_abs())
