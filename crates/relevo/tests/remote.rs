@@ -43,13 +43,19 @@ fn a_remote_node_runs_resources_and_is_fenced_when_it_is_lost() {
     let why = c.ok("nodo2", "relevo why app");
     assert!(why.contains("remote1"), "{why}");
 
+    c.ok("nodo1", "pcs stonith create some fence_lab pcmk_host_map='nodo1.example.com:nodo1;nodo2.example.com:nodo2' --wait=30");
+    c.ok("nodo1", "pcs property set stonith-enabled=true");
+    assert!(
+        shows(&c, "relevo doctor", "✗ remote1 cannot be fenced"),
+        "{}",
+        c.run("nodo1", "relevo doctor").1
+    );
     let map = "remote1:remote1;nodo1.example.com:nodo1;nodo2.example.com:nodo2";
     let said = c.ok("nodo1", &format!("pcs stonith create plugs fence_lab pcmk_host_map='{map}' --wait=30"));
     assert!(!said.contains("not a cluster node"), "{said}");
-    c.ok(
-        "nodo1",
-        "pcs property set stonith-enabled=true && pcs constraint location app prefers nodo2.example.com=10",
-    );
+    c.ok("nodo1", "pcs stonith delete some && pcs constraint location app prefers nodo2.example.com=10");
+    assert!(!shows(&c, "relevo doctor", "cannot be fenced"));
+    assert!(shows(&c, "relevo failover-time remote1", "fencing of remote1"));
     let forecast = c.ok("nodo1", "relevo what-if --node-down remote1");
     assert!(forecast.contains("nodo2.example.com") && forecast.contains("enc"), "{forecast}");
     c.ok("remote1", "pkill -KILL -f '[p]acemaker-remoted'");

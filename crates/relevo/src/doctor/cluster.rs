@@ -1,4 +1,4 @@
-//! What the checks need from the CIB, and the resources that cannot run on any node.
+//! What the checks need from the CIB, the resources that cannot run, and the nodes that cannot be fenced.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -9,6 +9,7 @@ use pacemaker_client::{Cib, Place};
 use scheduler::{Cluster, Options};
 use snapshot::hazards::{self, NodeSbd};
 use snapshot::{Cause, Outside, Snapshot};
+use status::protection::{Protection, Verdict};
 use xml::{Document, Element};
 
 use super::Finding;
@@ -41,14 +42,26 @@ pub(super) fn hazards(cib: Option<&Document>, mut known: Vec<NodeSbd>) -> Vec<Fi
     found.into_iter().map(|(hazard, remedy)| Err((hazard.to_string(), remedy.to_string()))).collect()
 }
 
-/// One finding for each reason why enabled resources cannot run.
-pub(super) fn stopped_resources(cib: Document) -> Vec<Finding> {
+/// One finding for each reason why enabled resources cannot run, and one for a node that cannot be fenced.
+pub(super) fn running(cib: Document) -> Vec<Finding> {
     let zone = Zone::Local(sys::clock::utc_offset_s);
     let outside = Outside { now_s: sys::clock::now_s(), zone, ..Outside::default() };
     let snapshot = match Snapshot::new(&Arc::new(cib), &outside) {
         Ok(snapshot) => snapshot,
         Err(error) => return vec![Err((error.to_string(), "crm_verify -LV".into()))],
     };
+    let mut findings = stopped_resources(&snapshot);
+    findings.extend(snapshot.protection.as_ref().and_then(fencing));
+    findings
+}
+
+/// Disabled fencing is the administrator's decision, and the lack of any device is a cause of stopped resources.
+fn fencing(Protection { verdict, remedy }: &Protection) -> Option<Finding> {
+    let is_checked = !matches!(verdict, Verdict::FencingDisabled { .. } | Verdict::NoDevices);
+    Some(Err((verdict.to_string(), remedy.as_ref().filter(|_| is_checked)?.to_string())))
+}
+
+fn stopped_resources(snapshot: &Snapshot) -> Vec<Finding> {
     let causes = snapshot.causes();
     if causes.is_empty() {
         return vec![Ok("nothing prevents the enabled resources from running".into())];

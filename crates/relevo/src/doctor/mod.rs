@@ -138,9 +138,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
     }
     findings.extend(hazards(sbd));
     if is_for_cluster {
-        findings.extend(
-            cib.filter(|_| is_live).into_iter().flat_map(cluster::stopped_resources).map(Found::from),
-        );
+        findings.extend(cib.filter(|_| is_live).into_iter().flat_map(cluster::running).map(Found::from));
     }
     findings.iter().for_each(Found::print);
     let is_healthy = findings.iter().all(|found| found.remedy.is_none());
