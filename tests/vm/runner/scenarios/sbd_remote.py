@@ -23,10 +23,12 @@ def run(bed: Bed) -> None:
         bed.heal()
         remote.wait_for_boot()
         remote.run("systemctl start pacemaker_remote")
-        node.run("pcs resource cleanup n2")
+        node.run("pcs resource refresh n2")
         protected.settle()
 
     protected.settle()
+    # The cluster connects as soon as it can, which must not be before sbd has started.
+    check("cannot be fenced" not in node.run("pcs status"), "the cluster has not found sbd on the remote node")
     with protected.harmless("systemctl stop pacemaker_remote") as begin:
         remote.run("systemctl stop pacemaker_remote")
         protected.service.wait_running(begin)

@@ -129,6 +129,7 @@ impl Remoted {
         if let Err(error) = cluster_files::root_directory(Path::new(AGENT_DIRECTORY)) {
             log.warning(NAME, &format!("Cannot create {AGENT_DIRECTORY} for resource agents: {error}"));
         }
+        sbd::await_on_remote_node(log, NAME);
         let links = listen(settings, security, log)?;
         poller.add(links.fd(), TOKEN_LINKS, Interest::READ)?;
         let start_state = settings.text("node_start_state").map(str::to_string);
