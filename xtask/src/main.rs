@@ -40,7 +40,7 @@ cargo xtask COMMAND
   soak [--minutes N] [--nodes N] [--seed N] [--transport T] [--engine relevo|reference] [--load N]
                               whole clusters under random faults are whole again after each (needs root)
   split [--rounds N]          two nodes with fencing lose each other: one survives, each time (50 rounds; needs root)
-  bench failover|cli|memory|page|remotes|ring|scheduler|all
+  bench failover|cli|memory|page|quorum-device|remotes|ring|scheduler|all
                               compare with the reference, side by side (all but scheduler need root)
 ";
 

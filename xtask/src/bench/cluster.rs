@@ -21,10 +21,10 @@ impl Drop for Cluster {
 }
 
 impl Cluster {
-    /// A lab whose nodes form a cluster without resources.
-    pub fn formed(options: LabOptions) -> Result<Cluster, String> {
+    /// A lab whose first `members` nodes form a cluster without resources.
+    pub fn formed(options: LabOptions, members: u8) -> Result<Cluster, String> {
         let dir = Some(std::env::temp_dir().join(format!("relevo-bench-{}", std::process::id())));
-        let names: Vec<String> = (1..=options.nodes).map(|n| format!("nodo{n}.example.com")).collect();
+        let names: Vec<String> = (1..=members).map(|n| format!("nodo{n}.example.com")).collect();
         let cluster =
             Cluster { lab: Lab::up(&LabOptions { dir, ..options }).map_err(|error| error.to_string())? };
         let mut nodes = String::new();
@@ -52,7 +52,7 @@ impl Cluster {
 
     /// Two nodes, set up and running, with the virtual IP on nodo1.
     pub fn up(program: &Path, stack: Stack) -> Result<Cluster, String> {
-        let cluster = Cluster::formed(LabOptions { stack, ..LabOptions::new(program) })?;
+        let cluster = Cluster::formed(LabOptions { stack, ..LabOptions::new(program) }, 2)?;
         for line in [
             "pcs property set stonith-enabled=false",
             "pcs property set no-quorum-policy=ignore",

@@ -8,7 +8,7 @@ use lab::Stack;
 use super::cluster::Cluster;
 use super::table::{Row, Table};
 
-const ROUNDS: usize = 3;
+pub(super) const ROUNDS: usize = 3;
 /// Pause before each fault: a ring that has broken recently uses longer timeouts.
 const CALM: Duration = Duration::from_secs(10);
 
@@ -90,7 +90,7 @@ fn with_fencing(cluster: &Cluster, stack: Stack) -> Result<[Vec<f64>; 3], String
     Ok([fenced, short_token, rounds("with a dead device")?])
 }
 
-fn active(cluster: &Cluster) -> Result<(&'static str, &'static str), String> {
+pub(super) fn active(cluster: &Cluster) -> Result<(&'static str, &'static str), String> {
     match cluster.holder() {
         Some("nodo1") => Ok(("nodo1", "nodo2")),
         Some(_) => Ok(("nodo2", "nodo1")),
@@ -126,7 +126,7 @@ fn cut_ms(cluster: &Cluster) -> Result<f64, String> {
     gap
 }
 
-fn kill_ms(cluster: &Cluster) -> Result<f64, String> {
+pub(super) fn kill_ms(cluster: &Cluster) -> Result<f64, String> {
     cluster.settle()?;
     std::thread::sleep(CALM);
     let (from, to) = active(cluster)?;

@@ -5,6 +5,7 @@ pub mod cluster;
 mod failover;
 mod memory;
 mod page;
+mod quorum_device;
 mod remotes;
 pub mod ring;
 mod scheduler;
@@ -51,11 +52,18 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
             .map_err(|error| format!("{PAGE}: {error}"))?;
     }
     type Bench = fn(&Path) -> Result<Table, String>;
-    let all: [(&str, Bench); 4] =
-        [("failover", failover::run), ("cli", cli::run), ("memory", memory::run), ("remotes", remotes::run)];
+    let all: [(&str, Bench); 5] = [
+        ("failover", failover::run),
+        ("cli", cli::run),
+        ("memory", memory::run),
+        ("quorum-device", quorum_device::run),
+        ("remotes", remotes::run),
+    ];
     let chosen: Vec<_> = all.iter().filter(|(name, _)| wanted == "all" || wanted == *name).collect();
     if chosen.is_empty() && !matches!(wanted, "scheduler" | "ring" | "page") {
-        return Err("bench failover, cli, memory, page, remotes, ring, scheduler or all".into());
+        return Err(
+            "bench failover, cli, memory, page, quorum-device, remotes, ring, scheduler or all".into()
+        );
     }
     for (name, bench) in chosen {
         eprintln!("\n▸ bench {name}: first Relevo, then the reference (some minutes)");

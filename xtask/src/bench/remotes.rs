@@ -90,7 +90,7 @@ fn configuration(states: &Path) -> String {
 }
 
 fn measure(options: LabOptions) -> Result<[f64; 4], String> {
-    let cluster = Cluster::formed(LabOptions { nodes: 3, remotes: REMOTES, ..options })?;
+    let cluster = Cluster::formed(LabOptions { nodes: 3, remotes: REMOTES, ..options }, 3)?;
     let (states, file) = (cluster.lab.dir().join("states"), cluster.lab.dir().join("configuration.xml"));
     std::fs::create_dir(&states)
         .and_then(|()| std::fs::write(&file, configuration(&states)))
