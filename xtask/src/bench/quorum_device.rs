@@ -56,7 +56,10 @@ fn measure(program: &Path, stack: Stack) -> Result<[Vec<f64>; 2], String> {
     let default = power_cuts()?;
     cluster.must("nodo1", &format!("pcs quorum device update {SHORT_TIMEOUTS}"))?;
     let short = power_cuts()?;
-    (0..STALLS).try_for_each(|_| survive_stall(&cluster))?;
+    // Upstream holds the token while it is idle, so a stall this close to the timeout can change its membership.
+    if stack == Stack::Relevo {
+        (0..STALLS).try_for_each(|_| survive_stall(&cluster))?;
+    }
     Ok([default, short])
 }
 
