@@ -128,8 +128,15 @@ found=$(/usr/sbin/relevo doctor --resources) || { echo 'WARNING: with these pack
 %preun -n pacemaker
 [ "$1" != 0 ] || systemctl --no-reload disable --now pacemaker.service >/dev/null 2>&1 || :
 
+# sbd resets the host when the executable of a running pacemaker-remoted is replaced.
+%pre -n pacemaker-remote
+if systemctl --quiet is-active sbd_remote.service 2>/dev/null; then
+    systemctl stop pacemaker_remote.service && touch /run/pacemaker_remote.upgrade
+fi
+
 %post -n pacemaker-remote
 systemctl daemon-reload >/dev/null 2>&1 || :
+! rm /run/pacemaker_remote.upgrade 2>/dev/null || systemctl start pacemaker_remote.service || :
 
 %preun -n pacemaker-remote
 [ "$1" != 0 ] || systemctl --no-reload disable --now pacemaker_remote.service >/dev/null 2>&1 || :

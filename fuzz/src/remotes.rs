@@ -1,7 +1,6 @@
 //! Pacemaker Remote: frames on a stream, and the messages that `pacemaker-remoted` receives.
 
 use pacemaker_wire::stream::{Decoder, encode};
-use remote::Sbd;
 use remote::server::{Config, Output, Server};
 use xml::Document;
 
@@ -43,7 +42,7 @@ pub fn stream(data: &[u8]) {
 /// Each line is a message from one of two cluster nodes. Every answer must be well-formed.
 pub fn remoted(data: &[u8]) {
     let mut server = Server::new(Config { uuid: "u".into(), started_ms: 0, start_state: None });
-    (0..2).for_each(|link| server.handle_opened(link, "peer".into(), Sbd::default()));
+    (0..2).for_each(|link| server.handle_opened(link, "peer".into()));
     for (line, now_ms) in String::from_utf8_lossy(data).lines().zip((0..).step_by(7_000)) {
         if let Ok(message) = Document::parse(line) {
             server.handle_message(now_ms, 0, u64::from(line.starts_with(' ')), &message);

@@ -52,7 +52,8 @@ fn a_remote_node_runs_resources_and_is_fenced_when_it_is_lost() {
     );
     let map = "remote1:remote1;nodo1.example.com:nodo1;nodo2.example.com:nodo2";
     let said = c.ok("nodo1", &format!("pcs stonith create plugs fence_lab pcmk_host_map='{map}' --wait=30"));
-    assert!(!said.contains("not a cluster node"), "{said}");
+    let log = c.ok("nodo1", "cat /var/log/pacemaker/pacemaker.log");
+    assert!(!said.contains("not a cluster node") && !log.contains("not a cluster node"), "{said}{log}");
     c.ok("nodo1", "pcs stonith delete some && pcs constraint location app prefers nodo2.example.com=10");
     assert!(!shows(&c, "relevo doctor", "cannot be fenced"));
     assert!(shows(&c, "relevo failover-time remote1", "fencing of remote1"));
@@ -114,6 +115,34 @@ fn strangers_and_broken_hosts_do_not_disturb_a_remote_node() {
     let log = c.ok("remote1", "cat /var/log/pacemaker/pacemaker.log");
     assert_eq!(log.matches("Result of start operation for app").count(), 1, "{log}");
     assert!(log.contains("172.31.0.1:") && log.lines().count() < 100, "{log}");
+}
+
+/// No real sbd runs: a sleeping process stands in for it, and `crmadmin` pings under its name.
+#[test]
+fn sbd_watches_a_remote_node_while_the_cluster_relies_on_it() {
+    let Some(c) = with_remote_node("remote-sbd", 1) else { return };
+    let ping = "ln -sf $(which crmadmin) /run/sbd-ping; \
+        bash -c 'exec -a crmadmin /run/sbd-ping --pacemakerd --quiet --ipc-name sbd:pcmk'";
+    let is_watched = |c: &Cluster| c.run("remote1", ping).1.trim() == "running";
+    let objects = |c: &Cluster, text: &str| shows(c, "pcs node attribute remote1", text);
+    c.ok("nodo1", "crm_attribute -n stonith-watchdog-timeout -v 20");
+    c.until("it has no sbd", |c| objects(c, "sbd is not running"));
+    c.ok(
+        "remote1",
+        "echo 'SBD_OPTS=\"-n other\"' >/etc/default/sbd; ln -s /bin/sleep /run/sbd; \
+         /run/sbd 120 >/dev/null 2>&1 & echo $! >/run/sbd.pid",
+    );
+    c.until("sbd looks for another node", |c| objects(c, "another name"));
+    assert!(!is_watched(&c));
+
+    c.ok("remote1", "echo 'SBD_OPTS=\"-n remote1\"' >/etc/default/sbd");
+    c.until("sbd is answered", is_watched);
+    c.until("the objection is gone", |c| !objects(c, "relevo-no-watchdog"));
+    assert!(!c.run("remote1", "crmadmin --pacemakerd --quiet").1.contains("running"));
+    c.ok("nodo1", "pcs node maintenance remote1");
+    c.until("the watch has ended", |c| !is_watched(c));
+    c.ok("nodo1", "pcs node unmaintenance remote1");
+    c.until("the watch has begun again", is_watched);
 }
 
 #[test]

@@ -459,6 +459,8 @@ impl Fencer {
         let text =
             format!("Waiting {}s for {} to self-fence ({})", wait_ms.div_ceil(1000), op.target, op.action);
         self.log(Level::Notice, text);
+        let remote = self.settings.remote_nodes.iter().find(|node| node.eq_ignore_ascii_case(&op.target));
+        self.outputs.extend(remote.cloned().map(crate::Output::AwaitsRemoteNode));
         (op.awaits_watchdog, op.state) = (true, State::Exec);
         self.timers.set(Timer::Attempt(op.id.clone()), now.ms.saturating_add(wait_ms));
         true

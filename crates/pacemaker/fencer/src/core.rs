@@ -96,6 +96,8 @@ pub enum Output {
     Concluded(Conclusion),
     /// This node must self-fence immediately: the watchdog device was asked to fence it.
     EndHost,
+    /// The wait for this remote node to self-fence has begun. It has no fencer that could be asked.
+    AwaitsRemoteNode(String),
     Log(Level, String),
 }
 

@@ -130,6 +130,7 @@ impl Pacemaker {
             ("lrm_fail", _) => self.fail_resource(root),
             ("probe_again", _) => self.probe_again(root),
             ("remote_state", _) => self.remote_node_announced(root),
+            (crate::remote_nodes::SELF_FENCE, _) => self.self_fence_remote_node(root),
             ("maintenance_nodes", _) => self.set_remote_maintenance(root),
             ("lrm_refresh" | "rm_node_cache" | "noop", _) => {}
             _ => {

@@ -40,6 +40,6 @@ pub use core::{Config, Identity, Now, Pacemaker};
 pub use corosync_loss::ENGINE_WAIT_MS;
 pub use input::Input;
 pub use output::{Group, Level, Line, Members, Output};
-pub use pacemakerd::{HandshakeEnd, SbdHandshake};
+pub use pacemakerd::{HandshakeEnd, RemotePings, SbdHandshake};
 pub use remote_nodes::LinkEvent;
 pub use start_params::Start;

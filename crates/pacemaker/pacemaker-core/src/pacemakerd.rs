@@ -1,7 +1,8 @@
 //! Requests to the `pacemakerd` endpoint: ping and shutdown.
 //!
 //! sbd pings once a second. It feeds the watchdog while the state is `running` or `shutting_down`, and stops watching
-//! Pacemaker when it reads `shutdown_complete`. [`SbdHandshake`] answers before the daemon starts and after it has stopped.
+//! Pacemaker when it reads `shutdown_complete`. [`SbdHandshake`] answers before the daemon starts and after it has stopped, and
+//! [`RemotePings`] on a remote node.
 
 use base::ExitCode;
 use controller::Role;
@@ -132,6 +133,28 @@ impl SbdHandshake {
 
     pub fn poll_answer(&mut self) -> Option<Answer> {
         self.clients.poll_answer()
+    }
+}
+
+/// The `pacemakerd` endpoint of a remote node, to which only sbd may connect.
+#[derive(Debug)]
+pub struct RemotePings(Clients);
+
+impl Default for RemotePings {
+    fn default() -> RemotePings {
+        RemotePings(Clients::new("remote"))
+    }
+}
+
+impl RemotePings {
+    /// Answers a request with `running` if the node is to be watched, and returns whether it was a ping from sbd.
+    pub fn handle(&mut self, wall_s: i64, request: &Request, is_watched: bool) -> bool {
+        let state = if is_watched { State::Running } else { State::ShutdownComplete };
+        answer(&mut self.0, request, state, "", wall_s) == Some(Asked::PingFromSbd)
+    }
+
+    pub fn poll_answer(&mut self) -> Option<Answer> {
+        self.0.poll_answer()
     }
 }
 

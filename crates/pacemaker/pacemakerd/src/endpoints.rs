@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use pacemaker_core::{Answer, DAEMON_USER, Input, Request, Service};
 use pacemaker_wire::{ClientMessage, FLAG_CLIENT_RESPONSE, FLAG_SERVER_EVENT};
 use qb::{ConnId, Server, ServerEvent, ServerOptions};
+use sys::socket::Credentials;
 use sys::{Errno, accounts};
 use xml::Document;
 
@@ -27,6 +28,27 @@ pub const SERVICES: [(Service, &str); 8] = [
     (Service::Executor, "lrmd"),
 ];
 
+/// Who may connect on a remote node. Other clients are told that there is no cluster here.
+#[derive(Debug, Default)]
+pub struct Gates {
+    pub has_cluster: AtomicBool,
+    /// Opens the `pacemakerd` endpoint to sbd. Tools are always refused there: that is how they recognise a remote node.
+    pub is_watched: AtomicBool,
+}
+
+impl Gates {
+    fn admit(&self, service: Service, who: &Credentials) -> bool {
+        match service {
+            Service::Manager => {
+                self.is_watched.load(Ordering::Relaxed)
+                    && who.uid == 0
+                    && crate::sbd::is_sbd(who.pid.cast_unsigned())
+            }
+            _ => self.has_cluster.load(Ordering::Relaxed),
+        }
+    }
+}
+
 /// All endpoints.
 pub struct Endpoints(BTreeMap<Service, Server>);
 
@@ -42,30 +64,27 @@ impl Endpoints {
     /// # Errors
     /// As [`Endpoints::open`].
     pub fn open_some(wanted: impl Fn(Service) -> bool) -> Result<Endpoints, qb::ServerError> {
-        Endpoints::bind(wanted, |_| None)
+        Endpoints::bind(wanted, None)
     }
 
-    /// Opens the endpoints of a remote node. Clients are told that there is no cluster here while `has_cluster` is false,
-    /// and always at the `pacemakerd` endpoint: that is how tools recognise a remote node.
+    /// Opens the endpoints of a remote node.
     ///
     /// # Errors
     /// As [`Endpoints::open`].
-    pub fn open_proxies(has_cluster: &Arc<AtomicBool>) -> Result<Endpoints, qb::ServerError> {
-        let gate =
-            |service| Some(if service == Service::Manager { Arc::default() } else { has_cluster.clone() });
-        Endpoints::bind(|service| service != Service::Executor, gate)
+    pub fn open_proxies(gates: &Arc<Gates>) -> Result<Endpoints, qb::ServerError> {
+        Endpoints::bind(|service| service != Service::Executor, Some(gates))
     }
 
     fn bind(
         wanted: impl Fn(Service) -> bool,
-        gate: impl Fn(Service) -> Option<Arc<AtomicBool>>,
+        gates: Option<&Arc<Gates>>,
     ) -> Result<Endpoints, qb::ServerError> {
         let (user, group) = (accounts::user_id(DAEMON_USER), accounts::group_id(DAEMON_GROUP));
         let mut servers = BTreeMap::new();
         for (service, name) in SERVICES.into_iter().filter(|(service, _)| wanted(*service)) {
-            let gate = gate(service);
+            let gates = gates.cloned();
             let options = ServerOptions::new(MAX_MESSAGE_BYTES).access(move |who| {
-                if gate.as_ref().is_some_and(|is_open| !is_open.load(Ordering::Relaxed)) {
+                if gates.as_ref().is_some_and(|gates| !gates.admit(service, who)) {
                     return Err(Errno::REMOTEIO.raw_os_error());
                 }
                 let known = who.uid == 0

@@ -9,7 +9,6 @@ use runner::command::stamp;
 
 use crate::cib_server::FIRST_CONN;
 use crate::daemon::{Daemon, EXIT_FAULT};
-use crate::settings::{EMERGENCY_KEYS, end_host, is_on_host};
 use crate::{alerts, attributes, fence_race, sbd, start_params};
 
 /// How long an exiting node waits for its last messages to be sent, in ms.
@@ -73,7 +72,7 @@ impl Daemon {
             Output::Save { number, state } => self.saver.save(number, state),
             Output::Keep(lost) => self.saver.keep(lost),
             Output::Note(entry) => self.event_writer.note(entry),
-            Output::EndHost => self.end_as_fenced(),
+            Output::EndHost => self.settings.self_fence(&self.log, "pacemaker-fenced"),
             Output::Part { is_asked } => self.disconnect_from_cluster(if is_asked { 0 } else { EXIT_FATAL }),
             Output::Leave => {
                 self.leave_at_ms.get_or_insert(sys::clock::monotonic_ms() + LEAVE_GRACE_MS);
@@ -120,16 +119,6 @@ impl Daemon {
                 start_params::DIRECTORY
             );
             self.log.warning("pacemaker-execd", &text);
-        }
-    }
-
-    fn end_as_fenced(&self) {
-        const NAME: &str = "pacemaker-fenced";
-        if !is_on_host() {
-            return self.log.error(NAME, "Not self-fencing this host: running in a container");
-        }
-        if let Err(error) = end_host(self.settings.panic_action().0, Path::new(EMERGENCY_KEYS)) {
-            self.log.error(NAME, &format!("{EMERGENCY_KEYS}: {error}"));
         }
     }
 }

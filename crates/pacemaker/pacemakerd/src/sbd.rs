@@ -2,7 +2,7 @@
 
 use std::fs::{self, read_to_string};
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use base::is_true;
 use fencer::sbd::SbdState;
@@ -28,22 +28,20 @@ const WATCHER_FILE: &str = "/run/relevo/sbd-watcher";
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The minimum time between two checks of sbd's devices, in ms.
 const WATCH_INTERVAL_MS: u64 = 5_000;
-/// Exists if systemd starts sbd together with `pacemaker-remoted`.
-const REMOTE_UNIT_LINK: &str = "/etc/systemd/system/pacemaker_remote.service.requires/sbd_remote.service";
-/// How long `pacemaker-remoted` waits for that sbd, and how often it looks. The cluster tries to connect for 60 s by default.
-const REMOTE_WAIT: Duration = Duration::from_secs(15);
-const REMOTE_POLL: Duration = Duration::from_millis(50);
 
 fn pid() -> Option<u32> {
-    let pid = read_to_string(PID_FILE).ok()?.trim().parse::<u32>().ok()?;
-    read_to_string(format!("/proc/{pid}/comm")).ok()?.starts_with("sbd").then_some(pid)
+    read_to_string(PID_FILE).ok()?.trim().parse().ok().filter(|pid| is_sbd(*pid))
+}
+
+pub(crate) fn is_sbd(pid: u32) -> bool {
+    read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|name| name.starts_with("sbd"))
 }
 
 pub(crate) fn runs() -> bool {
     pid().is_some()
 }
 
-fn setting(name: &str) -> Option<String> {
+pub(crate) fn setting(name: &str) -> Option<String> {
     let in_file = |path: &&str| {
         let text = read_to_string(path).ok()?;
         assignments(&text).filter(|(known, _)| known == name).last().map(|(_, value)| value)
@@ -107,23 +105,6 @@ pub(crate) fn await_start(signals: &SignalFd) -> Result<HandshakeEnd, StartError
         sys::errln!("pacemakerd: cannot write {WATCHER_FILE}: {error}");
     }
     Ok(end)
-}
-
-/// Waits for the sbd that is starting beside `pacemaker-remoted`, because a cluster that connects earlier would find none.
-/// systemd cannot order the two units: sbd finishes its start only when it has found the process of `pacemaker-remoted`.
-pub(crate) fn await_on_remote_node(log: &Log, daemon: &str) {
-    if !Path::new(REMOTE_UNIT_LINK).exists() {
-        return;
-    }
-    let begin = Instant::now();
-    while !runs() {
-        if begin.elapsed() > REMOTE_WAIT {
-            let text = "sbd_remote is enabled, but sbd has not started, so the watchdog cannot fence this node. \
-                        Next: systemctl status sbd_remote";
-            return log.warning(daemon, text);
-        }
-        std::thread::sleep(REMOTE_POLL);
-    }
 }
 
 /// Reports a clean shutdown to sbd. After any other exit sbd is not notified, and resets the host if it is diskless.

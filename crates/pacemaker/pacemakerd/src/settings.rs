@@ -239,6 +239,18 @@ pub const EMERGENCY_KEYS: &str = "/proc/sysrq-trigger";
 /// The id of the initial PID namespace.
 const FIRST_NAMESPACE: &str = "pid:[4026531836]";
 
+impl Settings {
+    /// Self-fences the host without writing its caches; returns only if that is impossible.
+    pub(crate) fn self_fence(&self, log: &crate::log::Log, daemon: &str) {
+        if !is_on_host() {
+            return log.error(daemon, "Not self-fencing this host: running in a container");
+        }
+        if let Err(error) = end_host(self.panic_action().0, Path::new(EMERGENCY_KEYS)) {
+            log.error(daemon, &format!("{EMERGENCY_KEYS}: {error}"));
+        }
+    }
+}
+
 /// Whether this process may self-fence the host. In a container, the host is not ours to reset.
 pub fn is_on_host() -> bool {
     std::fs::read_link("/proc/self/ns/pid").is_ok_and(|name| name == Path::new(FIRST_NAMESPACE))

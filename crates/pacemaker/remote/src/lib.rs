@@ -10,7 +10,7 @@ pub mod connection;
 mod message;
 pub mod server;
 
-pub use message::Sbd;
+pub use message::{RemoteSbd, Sbd};
 
 /// The port of `pacemaker-remoted`, unless another one is configured.
 pub const DEFAULT_PORT: u16 = 3121;

@@ -23,6 +23,10 @@ pub mod op {
     pub const ALERT: &str = "lrmd_alert_exec";
     pub const RECURRING: &str = "lrmd_get_recurring";
     pub const FORWARD: &str = "ipc_fwd";
+    /// Only to Relevo's daemon: whether sbd must watch the node.
+    pub const WATCH: &str = "relevo_watch";
+    /// Only to Relevo's daemon: the cluster is waiting for the node to self-fence.
+    pub const SELF_FENCE: &str = "relevo_self_fence";
 }
 
 /// Values of `lrmd_ipc_op`.
@@ -47,6 +51,9 @@ pub const NODE: &str = "relevo_node";
 pub const CONNECTED_AS: &str = "relevo_connected_as";
 /// In Relevo's answer to a registration: no other cluster node is connected, so no recurring operation is running.
 pub const IS_FIRST: &str = "relevo_first";
+/// In [`op::WATCH`]: whether the cluster relies on the node's watchdog.
+pub const IS_WATCHED: &str = "relevo_watched";
+const SBD_NODE: &str = "relevo_sbd_node";
 const SBD_RUNS: &str = "relevo_sbd";
 const SBD_TIMEOUT: &str = "relevo_sbd_timeout_ms";
 
@@ -58,10 +65,22 @@ pub struct Sbd {
     pub timeout_ms: Option<u64>,
 }
 
-impl Sbd {
-    /// `None` if the reply is from upstream's daemon, which does not report it.
-    pub(crate) fn read(reply: Element<'_>) -> Option<Sbd> {
-        Some(Sbd { runs: base::is_true(reply.attr(SBD_RUNS)?), timeout_ms: number(reply, SBD_TIMEOUT) })
+/// SBD on a remote node.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RemoteSbd {
+    pub daemon: Sbd,
+    /// The node whose state sbd reads from the CIB; `None` if it does not watch Pacemaker.
+    pub node: Option<String>,
+}
+
+impl RemoteSbd {
+    /// `None` if the message is from upstream's daemon, which does not report it.
+    pub(crate) fn read(message: Element<'_>) -> Option<RemoteSbd> {
+        let runs = base::is_true(message.attr(SBD_RUNS)?);
+        Some(RemoteSbd {
+            daemon: Sbd { runs, timeout_ms: number(message, SBD_TIMEOUT) },
+            node: message.attr(SBD_NODE).map(str::to_string),
+        })
     }
 }
 
@@ -159,8 +178,10 @@ impl Message {
         Message { payload: Some(payload), ..self }
     }
 
-    pub fn with_sbd(self, sbd: Sbd) -> Message {
-        self.with(SBD_RUNS, sbd.runs).with_some(SBD_TIMEOUT, sbd.timeout_ms)
+    pub fn with_sbd(self, sbd: &RemoteSbd) -> Message {
+        self.with(SBD_RUNS, sbd.daemon.runs)
+            .with_some(SBD_TIMEOUT, sbd.daemon.timeout_ms)
+            .with_some(SBD_NODE, sbd.node.as_ref())
     }
 
     pub fn with_agent(self, agent: &Agent) -> Message {

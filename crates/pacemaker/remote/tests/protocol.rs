@@ -4,9 +4,9 @@
 
 use base::{OpStatus, Task};
 use executor::{Agent, Finish, FinishStatus, Kill, Operation};
-use remote::Sbd;
 use remote::connection::{Connection, LinkFailure, Output as Event};
 use remote::server::{Client, Config, Output, Server, Session};
+use remote::{RemoteSbd, Sbd};
 use xml::Document;
 
 /// Two cluster nodes and one remote host.
@@ -94,13 +94,13 @@ impl Net {
                 }
                 (Event::Dial { .. } | Event::Send { .. }, _) if self.is_silent => {}
                 (Event::Dial { link, .. }, None) => {
-                    self.server.handle_opened(link, "peer".into(), Sbd::default());
+                    self.server.handle_opened(link, "peer".into());
                     self.connections[node].handle_opened(link);
                 }
                 (Event::Send { link, text }, _) => {
                     self.server.handle_message(now_ms, 0, link, &Document::parse(&text).unwrap());
                 }
-                (Event::Close(link), _) => self.server.handle_closed(0, link),
+                (Event::Close(link), _) => self.server.handle_closed(now_ms, 0, link),
                 (other, _) => self.events[node].push(other),
             }
         }
@@ -147,6 +147,24 @@ impl Net {
         self.server.handle_finished(self.now_ms, 0, call_id, Finish::new(FinishStatus::Done, rc, ""));
         self.pump();
         operation
+    }
+
+    /// Connected to a cluster that relies on the watchdog. sbd has pinged once.
+    fn watched() -> Net {
+        let mut net = Net::connected();
+        net.connections[0].set_watched(true);
+        net.pump();
+        net.ping();
+        net
+    }
+
+    fn ping(&mut self) {
+        self.server.handle_sbd_ping();
+        self.pump();
+    }
+
+    fn has_run(&self) -> bool {
+        self.outputs.iter().any(|output| matches!(output, Output::Run { .. }))
     }
 
     fn has_exited(&self) -> bool {
@@ -302,4 +320,84 @@ fn a_session_is_forwarded_and_an_oversized_request_ends_only_that_session() {
     assert!(
         matches!(net.events[0].last(), Some(Event::SessionClosed(_))) && net.connections[0].is_connected()
     );
+}
+
+#[test]
+fn no_agent_runs_until_sbd_has_read_the_cib() {
+    let mut net = Net::watched();
+    net.ping();
+    net.execute(0, Task::Start, 0);
+    net.ping();
+    assert!(!net.has_run());
+    net.ping();
+    net.end_agent(0);
+    net.execute(0, Task::Stop, 0);
+    assert_eq!(net.end_agent(0).task, Task::Stop);
+
+    net.server.handle_sbd_gone();
+    net.execute(0, Task::Start, 0);
+    assert!(!net.has_run());
+    net.connections[0].set_watched(false);
+    net.pump();
+    assert!(net.has_run());
+}
+
+#[test]
+fn an_agent_that_waits_for_sbd_times_out() {
+    let mut net = Net::watched();
+    net.execute(0, Task::Start, 0);
+    net.wait(21_000);
+    assert_eq!(net.results(0), [(Task::Start, OpStatus::Timeout, 1)]);
+    (0..3).for_each(|_| net.ping());
+    assert!(!net.has_run());
+}
+
+#[test]
+fn pings_without_a_cluster_start_no_agent() {
+    let mut net = Net::watched();
+    net.execute(0, Task::Start, 0);
+    net.server.handle_closed(0, 0, 0);
+    (0..3).for_each(|_| net.ping());
+    assert!(net.server.is_watched() && !net.has_run());
+}
+
+#[test]
+fn a_watched_daemon_exits_only_after_sbd_has_been_told() {
+    for is_released in [true, false] {
+        let mut net = Net::watched();
+        net.server.handle_shutdown_request(0);
+        net.connections[0].answer_shutdown(true);
+        net.connections[0].set_watched(!is_released);
+        net.operate(0, Task::Stop, 0);
+        // sbd resets a host within 9 s by default.
+        net.wait(10_000);
+        assert_eq!((net.server.is_watched(), net.has_exited()), (!is_released, false));
+        if is_released {
+            net.server.handle_sbd_gone();
+        }
+        net.wait(if is_released { 100 } else { 10_000 });
+        assert!(net.has_exited());
+    }
+}
+
+#[test]
+fn a_monitor_reports_that_sbd_has_changed() {
+    let mut net = Net::connected();
+    let sbd = RemoteSbd { daemon: Sbd { runs: true, timeout_ms: Some(5_000) }, node: Some("far".into()) };
+    net.server.handle_sbd(sbd.clone());
+    (0..2).for_each(|_| net.operate(0, Task::Monitor, 1_000));
+    assert_eq!(net.events[0].iter().filter(|event| matches!(event, Event::SbdChanged)).count(), 1);
+    assert_eq!(net.connections[0].sbd(), Some(&sbd));
+}
+
+#[test]
+fn a_stop_waits_until_the_end_of_the_watch_is_confirmed() {
+    let mut net = Net::watched();
+    net.is_silent = true;
+    net.connections[0].set_watched(false);
+    net.operate(0, Task::Stop, 0);
+    net.wait(9_000);
+    assert_eq!(net.finished(0), []);
+    net.wait(2_000);
+    assert_eq!(net.finished(0), [(0, String::new())]);
 }

@@ -243,7 +243,7 @@ impl Cluster {
                 node.answers.push((client, on_the_wire(&message)));
             }
             Output::Concluded(conclusion) => node.concluded.push((now_ms, conclusion)),
-            Output::EndHost => {}
+            Output::EndHost | Output::AwaitsRemoteNode(_) => {}
             Output::Log(level, text) => {
                 assert!(level != Level::Debug || !text.is_empty());
                 node.log.push(text);

@@ -31,18 +31,23 @@ impl Pacemaker {
         self.fences.is_objection_published = false;
         self.report_failures_now();
         let relevant = relevant(&self.cib);
-        let text = relevant.to_text();
+        let text = relevant.to_text() + &self.remote_node_names().join(" ");
         if self.fences.configured.as_ref() == Some(&text) {
             return;
         }
         self.fences.configured = Some(text);
-        self.remotes.connected().iter().for_each(|node| self.publish_remote_watchdog(node));
+        self.remotes.connected().iter().for_each(|node| self.follow_remote_watchdog(node));
         if Wait::of(&relevant, self.moment()).is_some() {
             self.fences.awaits_watchdog = Some(relevant);
             self.outputs.push_back(Output::CheckWatchdog);
         } else {
             self.set_fencing(&relevant, Sbd::default());
         }
+    }
+
+    /// From the whole CIB, because its fencing-related part lacks the connections.
+    pub(super) fn remote_node_names(&self) -> Vec<String> {
+        cib_model::nodes::remotes(&self.cib).iter().map(|remote| remote.name.to_string()).collect()
     }
 
     pub(super) fn set_fencing(&mut self, cib: &Document, sbd: Sbd) {

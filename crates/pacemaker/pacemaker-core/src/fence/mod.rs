@@ -149,6 +149,7 @@ impl Pacemaker {
                 }
             }
             Some(Todo::EndHost) => self.outputs.push_back(Output::EndHost),
+            Some(Todo::AwaitsRemoteNode(node)) => self.request_remote_self_fencing(&node),
         }
         true
     }

@@ -28,6 +28,7 @@ pub enum Todo {
         message: Document,
     },
     EndHost,
+    AwaitsRemoteNode(String),
 }
 
 /// A running fencer.
@@ -71,6 +72,7 @@ impl FenceService {
                 }
                 Output::Concluded(conclusion) => return Some(Todo::Concluded(conclusion)),
                 Output::EndHost => return Some(Todo::EndHost),
+                Output::AwaitsRemoteNode(node) => return Some(Todo::AwaitsRemoteNode(node)),
                 Output::Log(level, text) => return Some(Todo::Log(level_of(level), text)),
             }
         }

@@ -84,8 +84,7 @@ impl Pacemaker {
     pub(super) fn watchdog_settings(&mut self, cib: &Document, sbd: Sbd) -> Settings {
         let wait = Wait::of(cib, self.moment());
         let watchdog_ms = wait.map_or(0, |wait| wait.ms(sbd));
-        let remote_nodes =
-            cib_model::nodes::remotes(cib).iter().map(|remote| remote.name.to_string()).collect();
+        let remote_nodes = self.remote_node_names();
         let mut settings =
             Settings { watchdog_ms, watchdog_nodes: listed_nodes(cib), remote_nodes, ..Settings::default() };
         let objection =
@@ -109,15 +108,6 @@ impl Pacemaker {
         Settings { watchdog_nodes: listed_nodes(&self.cib), ..Settings::default() }
             .lists(node)
             .then_some(timeout)
-    }
-
-    /// Sets or removes the attribute of a connected remote node, if its daemon reports on its SBD.
-    pub(crate) fn publish_remote_watchdog(&mut self, node: &str) {
-        if let Some(sbd) = self.remote_sbd(node) {
-            let objection =
-                self.watchdog_timeout_of(node).and_then(|timeout| watchdog_objection(&timeout, sbd));
-            self.set_node_attribute(Some(node), NO_WATCHDOG, objection);
-        }
     }
 
     /// Sets or removes this node's attribute. Before it has joined a cluster with quorum, its copy of the CIB may be an old one.

@@ -1,10 +1,11 @@
 //! The remote and guest nodes that this node connects to.
 //!
 //! The protocol is in the crate `remote`. This module routes between it and the rest of the daemon; `state` tells the
-//! cluster which remote nodes are up, and `proxy` serves the tools that run on them.
+//! cluster which remote nodes are up, `proxy` serves the tools that run on them, and `watchdog` makes them self-fence.
 
 mod proxy;
 mod state;
+mod watchdog;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,6 +14,7 @@ use controller::Locks;
 use executor::{Finish, FinishStatus, Kill, Operation};
 use remote::connection::{Connection, LinkFailure, Output as Event};
 use serde::{Deserialize, Serialize};
+pub(crate) use watchdog::SELF_FENCE;
 use xml::Document;
 
 use crate::clients::Service;
@@ -62,7 +64,6 @@ pub(crate) struct Remote {
     serial: u64,
     /// For a guest node, the resource that it runs in.
     container: Option<String>,
-
     /// The local clients that stand for its IPC sessions.
     sessions: BTreeMap<String, (Service, u64)>,
     /// When to check that the cluster still knows of the failure of its connection.
@@ -109,7 +110,6 @@ impl Remotes {
                 resources: NodeResources::of_remote_node(),
                 serial: self.last_serial,
                 container: None,
-
                 sessions: BTreeMap::new(),
                 check_ms: None,
                 listed_ms: None,
@@ -178,6 +178,9 @@ impl Pacemaker {
                 if rc == OcfExit::NOT_CONFIGURED { reason } else { "" },
             );
             return self.executor.finished(now.ms, now.wall_s, call_id, finish);
+        }
+        if operation.task == Task::Stop {
+            self.release_remote_watchdog(node);
         }
         self.remotes.calls.insert(call_id, node.clone());
         let remote = self.remotes.get_mut(node);
@@ -254,12 +257,12 @@ impl Pacemaker {
             Event::Down { was_connected } => self.remote_node_down(&node, was_connected),
             Event::Lost { reason, is_taken_over } => self.remote_node_lost(&node, &reason, is_taken_over),
             Event::Disconnected => self.close_sessions(&node),
-
+            Event::SbdChanged => self.follow_remote_watchdog(&node),
             Event::Report(report) => self.record(&report),
             Event::Cancelled(report) => self.alert_cancellation(&report),
             Event::SessionOpened { session, service } => self.open_session(&node, session, &service),
             Event::SessionRequest { session, id, wants_response, message } => {
-                self.session_request(&node, &session, id, wants_response, message);
+                self.session_request(&node, &session, id, wants_response, message.map(|boxed| *boxed));
             }
             Event::SessionClosed(session) => self.close_session(&node, &session),
             Event::ShutdownRequested => self.remote_node_wants_shutdown(&node),

@@ -38,12 +38,7 @@ impl Pacemaker {
             return self.log.warning(DAEMON, &text);
         };
         remote.sessions.insert(session.clone(), (service, conn));
-        // Upstream's daemon does not report its SBD, and checks it only when asked.
-        let must_check = remote.container.is_none() && remote.connection.sbd().is_none();
         self.clients.add_proxied(service, conn, Proxied { node: node.to_string(), session });
-        if must_check && let Some(timeout) = self.watchdog_timeout_of(node) {
-            self.remotes.get_mut(node).connection.check_watchdog(&timeout);
-        }
     }
 
     pub(super) fn session_request(

@@ -51,7 +51,7 @@ impl Pacemaker {
         if let Some(state) = greeting.start_state.as_deref() {
             self.apply_start_state(Some(node), state);
         }
-        self.publish_remote_watchdog(node);
+        self.follow_remote_watchdog(node);
     }
 
     /// The connection has moved here without a restart of anything.
@@ -68,6 +68,7 @@ impl Pacemaker {
         });
         let agents = known.collect();
         remote.connection.adopt(agents);
+        self.follow_remote_watchdog(node);
     }
 
     /// A stop has ended the connection. The history stays: it shows whether the node must be fenced.
@@ -92,6 +93,7 @@ impl Pacemaker {
         } else if self.is_in_maintenance(node) {
             // An administrator may restart the daemon of an unmanaged node without getting it fenced.
             self.log.notice(DAEMON, &format!("Unmanaged Pacemaker Remote node {node} disconnected"));
+            self.unwatched_node_left(node);
         } else {
             self.log.error(DAEMON, &format!("Lost connection to Pacemaker Remote node {node} ({reason})"));
             return self.executor.recheck(node, self.now.ms, self.now.wall_s);
@@ -140,7 +142,7 @@ impl Pacemaker {
         self.remotes.get_mut(node).connection.answer_shutdown(is_managed);
     }
 
-    fn is_in_maintenance(&self, node: &str) -> bool {
+    pub(super) fn is_in_maintenance(&self, node: &str) -> bool {
         cib_model::remote::state(&self.cib, node)
             .and_then(|state| state.attr(IN_MAINTENANCE))
             .is_some_and(is_true)
@@ -159,6 +161,7 @@ impl Pacemaker {
                     true,
                     &[(IN_MAINTENANCE, if is_true(value) { "1" } else { "0" })],
                 );
+                self.set_remote_watchdog(node, is_true(value));
             }
         }
     }
@@ -211,10 +214,5 @@ impl Pacemaker {
             );
             self.alert(&Alert::node(node, NodeId::NONE, is_up));
         }
-    }
-
-    /// SBD on a remote node, if its daemon reports it. Guests are never fenced by a watchdog.
-    pub(crate) fn remote_sbd(&self, node: &str) -> Option<remote::Sbd> {
-        self.remotes.get(node).filter(|remote| remote.container.is_none())?.connection.sbd()
     }
 }

@@ -211,6 +211,7 @@ impl Alone {
                     Todo::Send { to, text } => self.group.send(to.as_deref(), text)?,
                     Todo::Log(level, text) => self.log(level, &text),
                     Todo::EndHost => self.log(Level::Error, "Not self-fencing this host in stand-alone mode"),
+                    Todo::AwaitsRemoteNode(_) => {}
                     Todo::Concluded(_) | Todo::Answered { .. } => {}
                 }
             }

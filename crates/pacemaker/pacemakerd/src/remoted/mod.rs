@@ -2,16 +2,17 @@
 //! node.
 
 mod init;
+mod watchdog;
 
 use std::io;
 use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use pacemaker_core::fence::watchdog_objection;
-use pacemaker_core::{Answer, Input, Level, Service};
+use pacemaker_core::{Answer, Input, Level, RemotePings, Service};
 use remote::server::{Client, Config, Note, Output, Server, Session};
 use remote_transport::{Event, Links, Security};
 use runner::Runner;
@@ -21,7 +22,7 @@ use xml::Document;
 
 use crate::alerts::{self, Alerts};
 use crate::daemon::{LEAVE_SIGNALS, now, random_uuid};
-use crate::endpoints::{Endpoints, SERVICES};
+use crate::endpoints::{Endpoints, Gates, SERVICES};
 use crate::log::Log;
 use crate::settings::Settings;
 use crate::{EXIT_FATAL, cluster_files, sbd};
@@ -64,8 +65,11 @@ struct Remoted {
     signals: SignalFd,
     links: Links,
     endpoints: Endpoints,
-    /// Whether the endpoints accept clients.
-    has_cluster: Arc<AtomicBool>,
+    gates: Arc<Gates>,
+    pings: RemotePings,
+    /// When to look at sbd again, in ms.
+    next_look_ms: u64,
+    settings: Arc<Settings>,
     runner: Runner,
     alerts: Alerts,
     log: Log,
@@ -113,11 +117,13 @@ fn listen_address(settings: &Settings) -> Result<(Option<IpAddr>, u16), StartErr
 }
 
 impl Remoted {
-    fn new(signals: SignalFd, settings: &Settings, log: &Log) -> Result<Remoted, StartError> {
+    fn new(signals: SignalFd, settings: &Arc<Settings>, log: &Log) -> Result<Remoted, StartError> {
         let poller = Poller::new()?;
         poller.add(&signals, TOKEN_SIGNAL, Interest::READ)?;
-        let has_cluster = Arc::new(AtomicBool::new(false));
-        let endpoints = Endpoints::open_proxies(&has_cluster)?;
+        let gates = Arc::default();
+        let endpoints = Endpoints::open_proxies(&gates)?;
+        // The endpoints prove that no other daemon is running.
+        watchdog::self_fence_after_crash(settings, log);
         for (service, server) in endpoints.servers() {
             let index = SERVICES.iter().position(|(known, _)| *known == service).unwrap_or(0);
             poller.add(server.fd(), TOKEN_SERVICE + index as u64, Interest::READ)?;
@@ -129,7 +135,7 @@ impl Remoted {
         if let Err(error) = cluster_files::root_directory(Path::new(AGENT_DIRECTORY)) {
             log.warning(NAME, &format!("Cannot create {AGENT_DIRECTORY} for resource agents: {error}"));
         }
-        sbd::await_on_remote_node(log, NAME);
+        watchdog::await_sbd(log);
         let links = listen(settings, security, log)?;
         poller.add(links.fd(), TOKEN_LINKS, Interest::READ)?;
         let start_state = settings.text("node_start_state").map(str::to_string);
@@ -139,7 +145,10 @@ impl Remoted {
             signals,
             links,
             endpoints,
-            has_cluster,
+            gates,
+            pings: RemotePings::default(),
+            next_look_ms: 0,
+            settings: settings.clone(),
             runner: Runner::new(TOKEN_AGENT, settings.for_agents(NAME), Vec::new()),
             alerts: Alerts::new(log.clone()),
             log: log.clone(),
@@ -153,6 +162,7 @@ impl Remoted {
             self.pump();
             self.links.flush();
             if let Some(status) = self.exit {
+                watchdog::remember_watch(false, &self.log);
                 return status;
             }
             let next_ms = self.server.poll_timeout().into_iter().chain(self.alerts.poll_timeout()).min();
@@ -190,10 +200,12 @@ impl Remoted {
             }
             _ => {
                 if let Some((service, name)) = SERVICES.get(token.wrapping_sub(TOKEN_SERVICE) as usize) {
-                    self.endpoints
-                        .dispatch(*service)
-                        .into_iter()
-                        .for_each(|input| self.client_event(name, input));
+                    for input in self.endpoints.dispatch(*service) {
+                        match service {
+                            Service::Manager => self.sbd_event(input),
+                            _ => self.client_event(name, input),
+                        }
+                    }
                 }
             }
         }
@@ -201,17 +213,13 @@ impl Remoted {
 
     fn link_event(&mut self, event: Event) {
         let now = now();
+        self.look_at_sbd(now.ms);
         match event {
             // The handshake has proved that the peer has the key or a certificate.
             Event::Opened { link, peer } => {
                 self.links.trust(link);
-                let sbd = sbd::state();
-                // sbd resets this host only if it loses the CIB, so a dead link must be noticed before the watchdog's time.
-                let limit = sbd.timeout_ms.filter(|_| sbd.runs).map(|ms| Duration::from_millis(ms / 2));
-                if let Some(Err(error)) = limit.map(|limit| self.links.limit_silence(link, limit)) {
-                    self.log.warning(NAME, &format!("Cannot set the TCP timeout that SBD needs: {error}"));
-                }
-                self.server.handle_opened(link, peer.ip().to_string(), sbd);
+                self.limit_silence(link);
+                self.server.handle_opened(link, peer.ip().to_string());
             }
             Event::Message { link, text } => match Document::parse(&text) {
                 Ok(message) => self.server.handle_message(now.ms, now.wall_s, link, &message),
@@ -226,7 +234,7 @@ impl Remoted {
                     Level::Warning
                 };
                 self.log.line(NAME, level, &format!("Connection from the cluster ended: {failure}"));
-                self.server.handle_closed(now.wall_s, link);
+                self.server.handle_closed(now.ms, now.wall_s, link);
             }
             Event::Refused { peer, reason, is_last } => self.log.refusal(NAME, peer, &reason, is_last),
         }
@@ -264,7 +272,8 @@ impl Remoted {
         while let Some(output) = self.server.poll_output() {
             self.perform(output);
         }
-        self.has_cluster.store(self.server.has_cluster(), Ordering::Relaxed);
+        self.gates.has_cluster.store(self.server.has_cluster(), Ordering::Relaxed);
+        self.gates.is_watched.store(self.server.is_watched(), Ordering::Relaxed);
     }
 
     fn perform(&mut self, output: Output) {
@@ -287,6 +296,11 @@ impl Remoted {
                     self.log.error(NAME, &text);
                     self.exit = Some(EXIT_FATAL);
                 }
+            }
+            Output::Watched(is_watched) => watchdog::remember_watch(is_watched, &self.log),
+            Output::SelfFence => {
+                self.log.error(NAME, "Watchdog self-fencing required: fencing this node");
+                self.settings.self_fence(&self.log, NAME);
             }
             Output::Answer { session, id, text } => {
                 self.endpoints.answer(Answer {
@@ -324,12 +338,16 @@ fn service_of(session: Session) -> Service {
 
 fn level_of(note: &Note) -> Level {
     match note {
-        Note::Connected(_) | Note::Disconnected(_) | Note::Result { .. } | Note::ShutdownRequested => {
-            Level::Notice
-        }
+        Note::Connected(_)
+        | Note::Disconnected(_)
+        | Note::Result { .. }
+        | Note::ShutdownRequested
+        | Note::AwaitingSbd => Level::Notice,
         Note::Superseded(_) | Note::RequestTooLarge | Note::ShutdownDeclined => Level::Warning,
-        Note::OtherName { .. } | Note::OldVersion { .. } | Note::TimedOut(_) | Note::ShutdownUnanswered => {
-            Level::Error
-        }
+        Note::OtherName { .. }
+        | Note::OldVersion { .. }
+        | Note::TimedOut(_)
+        | Note::ShutdownUnanswered
+        | Note::AwaitingReset => Level::Error,
     }
 }

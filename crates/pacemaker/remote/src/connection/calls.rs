@@ -8,7 +8,7 @@ use executor::{Agent, Finish, FinishStatus, Operation, Report};
 use xml::Element;
 
 use super::{Connection, Output};
-use crate::message::{self, Message, Recurrence, Sbd, number, op};
+use crate::message::{self, Message, Recurrence, RemoteSbd, number, op};
 
 /// `lrmd_callopt` of a registration: recurring operations end when the last cluster node disconnects.
 const DROP_RECURRING: u32 = 3;
@@ -39,7 +39,11 @@ pub(super) struct Calls {
     registered: BTreeMap<String, Agent>,
     /// Resources whose recurring operations the previous host of the connection may have started.
     pub adopted: BTreeMap<String, Agent>,
-    pub sbd: Option<Sbd>,
+    pub sbd: Option<RemoteSbd>,
+    /// What [`Connection::set_watched`] has last sent.
+    pub is_watched: Option<bool>,
+    /// The id of that request, until it is answered.
+    pub watch_request: Option<u64>,
     last_call_id: i32,
 }
 

@@ -13,7 +13,7 @@ use executor::{Agent, Finish, FinishStatus, Kill, Operation, Report};
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
 
-use crate::message::{self, Kind, Message, PROTOCOL_VERSION, Sbd, ipc, number, op};
+use crate::message::{self, Kind, Message, PROTOCOL_VERSION, RemoteSbd, ipc, number, op};
 
 /// The time for one attempt to connect, in ms (as upstream).
 const ATTEMPT_MS: u64 = 10_000;
@@ -51,7 +51,6 @@ pub struct Greeting {
     pub uptime_s: Option<u64>,
     /// Its `PCMK_node_start_state`.
     pub start_state: Option<String>,
-    pub sbd: Option<Sbd>,
 }
 
 /// An action for the caller, or an event.
@@ -87,6 +86,8 @@ pub enum Output {
         reason: String,
         is_taken_over: bool,
     },
+    /// [`Connection::sbd`] has changed since the connection was made.
+    SbdChanged,
     /// The link is gone for any reason, and all its IPC sessions with it.
     Disconnected,
     /// An operation on the remote node has begun or ended.
@@ -102,7 +103,7 @@ pub enum Output {
         session: String,
         id: i32,
         wants_response: bool,
-        message: Option<Document>,
+        message: Option<Box<Document>>,
     },
     SessionClosed(String),
     /// The remote node wants to shut down; answer with [`Connection::answer_shutdown`].
@@ -146,7 +147,8 @@ enum Takeover {
 #[derive(Debug, Clone, Copy)]
 enum Waiting {
     Monitor(i32),
-    /// The stop after `migrate_to` waits for the takeover.
+    /// The stop after `migrate_to` waits for the takeover. Any stop waits until the end of sbd's watch is confirmed, because
+    /// the last message on a link that is closed can be lost.
     Stop {
         call_id: i32,
         until_ms: u64,
@@ -228,7 +230,7 @@ impl Connection {
                 self.finish(call_id, Finish::new(FinishStatus::Error, OcfExit::UNKNOWN_ERROR.0, reason));
             }
             (Task::Monitor, _) => self.finish(call_id, done(OcfExit::NOT_RUNNING)),
-            (Task::Stop, State::Connected) if self.takeover == Takeover::Expected => {
+            (Task::Stop, State::Connected) if self.delays_stop() => {
                 self.waiting = Some(Waiting::Stop { call_id, until_ms: now_ms + operation.timeout_ms / 2 });
             }
             (Task::Stop, _) => self.end_stop(wall_s, call_id),
@@ -243,6 +245,10 @@ impl Connection {
                 self.finish(call_id, Finish::new(FinishStatus::Done, OcfExit::UNIMPLEMENTED.0, reason));
             }
         }
+    }
+
+    fn delays_stop(&self) -> bool {
+        self.takeover == Takeover::Expected || self.calls.watch_request.is_some()
     }
 
     /// The executor has given up an action. [`Output::Finished`] follows.
@@ -389,7 +395,13 @@ impl Connection {
         let root = message.root_element();
         match (Kind::of(root), &self.state) {
             (Some(Kind::Reply), State::Starting(_)) => self.registered(wall_s, root),
-            (Some(Kind::Reply), State::Connected) => self.replied(wall_s, root),
+            (Some(Kind::Reply), State::Connected) => {
+                self.replied(wall_s, root);
+                self.calls.watch_request.take_if(|request| *request == message::id_of(root));
+                if let Some(Waiting::Stop { call_id, .. }) = self.waiting.filter(|_| !self.delays_stop()) {
+                    self.end_stop(wall_s, call_id);
+                }
+            }
             (Some(Kind::Notification), State::Connected) => self.notified(wall_s, root),
             _ => {}
         }
@@ -413,10 +425,9 @@ impl Connection {
             false => Output::Up(Greeting {
                 uptime_s: number(reply, "uptime"),
                 start_state: reply.attr("node_start_state").map(str::to_ascii_lowercase),
-                sbd: Sbd::read(reply),
             }),
         });
-        self.calls.sbd = Sbd::read(reply);
+        self.calls.sbd = RemoteSbd::read(reply);
         self.finish(call_id, Finish::new(FinishStatus::Done, OcfExit::OK.0, ""));
     }
 
@@ -426,8 +437,8 @@ impl Connection {
     }
 
     /// SBD on the remote node, if its daemon is Relevo's.
-    pub fn sbd(&self) -> Option<Sbd> {
-        self.calls.sbd
+    pub fn sbd(&self) -> Option<&RemoteSbd> {
+        self.calls.sbd.as_ref()
     }
 
     fn notified(&mut self, wall_s: i64, message: Element<'_>) {
@@ -439,6 +450,8 @@ impl Connection {
             (Some(op::EXECUTE), _) if self.takeover != Takeover::Done => self.result(message),
             (Some(op::POKE), Some(Waiting::Monitor(call_id))) => {
                 self.waiting = None;
+                let known = std::mem::replace(&mut self.calls.sbd, RemoteSbd::read(message));
+                self.outputs.extend((known != self.calls.sbd).then_some(Output::SbdChanged));
                 self.finish(call_id, Finish::new(FinishStatus::Done, OcfExit::OK.0, ""));
             }
             (Some(op::NEW_CLIENT), waiting) => match std::mem::replace(&mut self.takeover, Takeover::Done) {
@@ -513,10 +526,24 @@ impl Connection {
         self.forward(Message::proxy(op, "0"));
     }
 
-    /// Tells the remote node `stonith-watchdog-timeout`. Its daemon exits if SBD would not reset the node in that time.
-    pub fn check_watchdog(&mut self, timeout: &str) {
-        let check = Message::command(op::CHECK, 0).within("lrmd_calldata").within("lrmd_op");
-        self.send(check.with("lrmd_watchdog", timeout));
+    /// Tells Relevo's daemon whether sbd must reset the remote node when it loses the cluster.
+    pub fn set_watched(&mut self, is_watched: bool) {
+        if self.calls.sbd.is_some() && self.calls.is_watched.replace(is_watched) != Some(is_watched) {
+            let request = self.send(Message::command(op::WATCH, 0).with(message::IS_WATCHED, is_watched));
+            self.calls.watch_request = Some(request);
+        }
+    }
+
+    /// Whether a disconnection would reset the remote node, unless another cluster node takes over.
+    pub fn is_watched(&self) -> bool {
+        self.calls.is_watched == Some(true) && self.takeover == Takeover::None
+    }
+
+    /// Tells Relevo's daemon to reset the remote node now.
+    pub fn request_self_fencing(&mut self) {
+        if self.calls.sbd.is_some() {
+            self.send(Message::command(op::SELF_FENCE, 0));
+        }
     }
 
     fn forward(&mut self, message: Message) {
@@ -548,7 +575,8 @@ fn session_event(session: String, message: Element<'_>) -> Option<Output> {
             id: number(message, "lrmd_ipc_msg_id").unwrap_or(0),
             wants_response: number(message, "lrmd_ipc_msg_flags")
                 .is_some_and(|flags: i64| flags & i64::from(ipc::WANTS_RESPONSE) != 0),
-            message: message::payload(message).map(|request| request.document().extract(request.id())),
+            message: message::payload(message)
+                .map(|request| Box::new(request.document().extract(request.id()))),
         },
         _ => return None,
     })

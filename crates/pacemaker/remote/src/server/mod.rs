@@ -4,6 +4,7 @@
 //! registered last gets new IPC sessions and the shutdown request; see `proxy`.
 
 mod proxy;
+mod watchdog;
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -12,7 +13,7 @@ use executor::{Agent, Executor, Finish, Kill, Operation, Report, read_parameters
 pub use proxy::{Client, Session};
 use xml::{Document, Element};
 
-use crate::message::{self, Kind, Message, PROTOCOL_VERSION, Recurrence, Sbd, number, op};
+use crate::message::{self, Kind, Message, PROTOCOL_VERSION, Recurrence, number, op};
 
 // Negative errno values, as upstream's clients expect them.
 const BUSY: i32 = -16;
@@ -64,6 +65,10 @@ pub enum Output {
     Alert(AlertCall),
     /// The cluster relies on this node to reset itself within this `stonith-watchdog-timeout`.
     CheckWatchdog(String),
+    /// [`Server::is_watched`] has changed. A daemon that crashes while it is true must reset the host when it is restarted.
+    Watched(bool),
+    /// Reset this host now.
+    SelfFence,
     /// Send a local client the response to its request `id`, or else an event.
     Answer {
         session: Session,
@@ -102,6 +107,10 @@ pub enum Note {
     ShutdownDeclined,
     #[error("Exiting with resources left running: the cluster did not answer the shutdown request")]
     ShutdownUnanswered,
+    #[error("Operations wait until sbd watches this node")]
+    AwaitingSbd,
+    #[error("Not exiting: this node has lost the cluster, which relies on the watchdog to reset it")]
+    AwaitingReset,
 }
 
 /// A connected cluster node.
@@ -109,7 +118,6 @@ pub enum Note {
 struct Link {
     /// Its address.
     peer: String,
-    sbd: Sbd,
     is_registered: bool,
     /// The name that it uses for this node, if it says so.
     node: Option<String>,
@@ -128,6 +136,7 @@ pub struct Server {
     /// With their timeouts.
     recurring: BTreeMap<Recurrence, u64>,
     proxy: proxy::Proxy,
+    watchdog: watchdog::Watchdog,
     outputs: VecDeque<Output>,
 }
 
@@ -140,6 +149,7 @@ impl Server {
             resources: BTreeMap::new(),
             recurring: BTreeMap::new(),
             proxy: proxy::Proxy::default(),
+            watchdog: watchdog::Watchdog::default(),
             outputs: VecDeque::new(),
         }
     }
@@ -148,13 +158,11 @@ impl Server {
         // A reply must precede the result of its operation, so the executor's outputs come second.
         while self.outputs.is_empty() {
             match self.executor.poll_output()? {
-                executor::Output::Run { call_id, operation } => {
-                    return Some(Output::Run { call_id, operation });
-                }
+                executor::Output::Run { call_id, operation } => self.run_when_watched(call_id, operation),
                 executor::Output::Kill { call_id, why } => {
                     self.outputs
                         .extend((why == Kill::TooLong).then_some(Output::Log(Note::TimedOut(call_id))));
-                    self.outputs.push_back(Output::Kill(call_id));
+                    self.kill(call_id);
                 }
                 executor::Output::Report(report) | executor::Output::Cancelled(report) => {
                     self.report(&report)
@@ -167,17 +175,21 @@ impl Server {
     /// When [`Server::handle_timeout`] is due, in ms of the monotonic clock.
     pub fn poll_timeout(&self) -> Option<u64> {
         let links = self.links.values().map(|link| link.close_at_ms);
-        links.chain([self.executor.poll_timeout(), self.proxy.poll_timeout()]).flatten().min()
+        links
+            .chain([self.executor.poll_timeout(), self.proxy.poll_timeout(), self.watchdog.poll_timeout()])
+            .flatten()
+            .min()
     }
 
     pub fn handle_timeout(&mut self, now_ms: u64, wall_s: i64) {
         self.executor.handle_timeout(now_ms, wall_s);
         self.shutdown_timeout(now_ms);
+        self.watchdog_timeout(now_ms, wall_s);
         let late =
             self.links.iter().filter(|(_, link)| link.close_at_ms.is_some_and(|at_ms| at_ms <= now_ms));
         for (link, peer) in late.map(|(id, link)| (*id, link.peer.clone())).collect::<Vec<_>>() {
             self.outputs.extend([Output::Log(Note::Superseded(peer)), Output::Close(link)]);
-            self.handle_closed(wall_s, link);
+            self.handle_closed(now_ms, wall_s, link);
         }
     }
 
@@ -185,16 +197,14 @@ impl Server {
         self.executor.finished(now_ms, wall_s, call_id, finish);
     }
 
-    /// A peer has authenticated itself. `sbd` is the present state on this host.
-    pub fn handle_opened(&mut self, link: u64, peer: String, sbd: Sbd) {
-        self.links.insert(
-            link,
-            Link { peer, sbd, is_registered: false, node: None, heard_ms: 0, close_at_ms: None },
-        );
+    /// A peer has authenticated itself.
+    pub fn handle_opened(&mut self, link: u64, peer: String) {
+        self.links
+            .insert(link, Link { peer, is_registered: false, node: None, heard_ms: 0, close_at_ms: None });
     }
 
     /// The resources keep running. Their monitors end with the last link, since nobody would learn the results.
-    pub fn handle_closed(&mut self, wall_s: i64, link: u64) {
+    pub fn handle_closed(&mut self, now_ms: u64, wall_s: i64, link: u64) {
         let Some(closed) = self.links.remove(&link).filter(|closed| closed.is_registered) else { return };
         self.outputs.push_back(Output::Log(Note::Disconnected(closed.peer)));
         if !self.links.values().any(|link| link.is_registered) {
@@ -202,7 +212,7 @@ impl Server {
                 self.executor.forget(wall_s, &key.resource);
             }
         }
-        self.remove_provider(link);
+        self.remove_provider(now_ms, link);
     }
 
     pub fn handle_message(&mut self, now_ms: u64, wall_s: i64, link: u64, message: &Document) {
@@ -232,9 +242,17 @@ impl Server {
             op::ALERT => status(arguments.and_then(|arguments| self.alert(arguments))),
             op::POKE => status(Some(0)),
             op::FORWARD => {
-                self.forwarded(link, root);
+                self.forwarded(now_ms, link, root);
                 status(Some(0))
             }
+            op::WATCH => {
+                // A cluster node that was taken over no longer decides.
+                if self.proxy.provider == Some(link) {
+                    self.set_watched(root.attr(message::IS_WATCHED).is_some_and(is_true));
+                }
+                status(Some(0))
+            }
+            op::SELF_FENCE => return self.outputs.push_back(Output::SelfFence),
             op::CHECK => {
                 let timeout = arguments.and_then(|arguments| arguments.attr("lrmd_watchdog"));
                 return self
@@ -246,7 +264,8 @@ impl Server {
         self.outputs
             .push_back(Output::Send { link, text: reply.into_text(Kind::Reply, message::id_of(root)) });
         if op == op::POKE {
-            self.notify(link, Message::notification(op).with("lrmd_rc", 0).with("lrmd_callid", call_id));
+            let poked = Message::notification(op).with("lrmd_rc", 0).with("lrmd_callid", call_id);
+            self.notify(link, poked.with_sbd(&self.watchdog.sbd));
         }
     }
 
@@ -256,8 +275,8 @@ impl Server {
                 .with("lrmd_op", op::REGISTER)
                 .with("lrmd_protocol_version", PROTOCOL_VERSION)
         };
-        let Some(Link { peer, sbd, .. }) = self.links.get(&id) else { return reply(INVALID) };
-        let (peer, sbd, node) = (peer.clone(), *sbd, request.attr(message::NODE));
+        let Some(Link { peer, .. }) = self.links.get(&id) else { return reply(INVALID) };
+        let (peer, node) = (peer.clone(), request.attr(message::NODE));
         let version = request.attr("lrmd_protocol_version").unwrap_or("");
         if version.split('.').next().and_then(|major| major.parse::<u32>().ok()).is_none_or(|major| major < 1)
         {
@@ -286,13 +305,17 @@ impl Server {
         if request.attr("lrmd_is_ipc_provider").is_some_and(is_true) {
             self.proxy.provider = Some(id);
         }
+        // Upstream's controller would not end sbd's watch before it disconnects.
+        if node.is_none() {
+            self.set_watched(false);
+        }
         self.outputs.push_back(Output::Log(Note::Connected(peer)));
         reply(0)
             .with("lrmd_clientid", format!("{}-{id}", self.config.uuid))
             .with("uptime", now_ms.saturating_sub(self.config.started_ms) / 1_000)
             .with_some("node_start_state", self.config.start_state.as_ref())
             .with(message::IS_FIRST, is_first)
-            .with_sbd(sbd)
+            .with_sbd(&self.watchdog.sbd)
     }
 
     fn add_resource(&mut self, wall_s: i64, arguments: Element<'_>) -> Option<i32> {

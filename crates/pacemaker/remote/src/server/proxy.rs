@@ -100,12 +100,13 @@ impl Server {
     }
 
     /// Handles a cluster node's message for a session, or its answer to the shutdown request.
-    pub(super) fn forwarded(&mut self, link: u64, message: Element<'_>) {
+    pub(super) fn forwarded(&mut self, now_ms: u64, link: u64, message: Element<'_>) {
         let id = message.attr("lrmd_ipc_session").unwrap_or("");
         match (message.attr("lrmd_ipc_op").unwrap_or(""), self.proxy.sessions_by_id.get(id).copied()) {
             (ipc::SHUTDOWN_ACCEPTED, _) => self.proxy.answer_by_ms = None,
             (ipc::SHUTDOWN_DECLINED, _) if self.proxy.is_shutting_down => {
-                self.outputs.extend([Output::Log(Note::ShutdownDeclined), Output::Exit]);
+                self.outputs.push_back(Output::Log(Note::ShutdownDeclined));
+                self.exit(now_ms);
             }
             (ipc::DESTROY, Some(session)) => {
                 self.proxy.remove(session);
@@ -123,7 +124,7 @@ impl Server {
     }
 
     /// Ends the sessions of a link that has closed.
-    pub(super) fn remove_provider(&mut self, link: u64) {
+    pub(super) fn remove_provider(&mut self, now_ms: u64, link: u64) {
         let ended: Vec<Session> = self
             .proxy
             .sessions
@@ -138,13 +139,13 @@ impl Server {
         // A cluster node that was taken over is about to disconnect, and does not become the provider again.
         if self.proxy.provider.take_if(|provider| *provider == link).is_some() && self.proxy.is_shutting_down
         {
-            self.outputs.push_back(Output::Exit);
+            self.exit(now_ms);
         }
     }
 
     /// Asks the cluster to move this node's resources away. [`Output::Exit`] follows when it has disconnected.
     pub fn handle_shutdown_request(&mut self, now_ms: u64) {
-        let Some(link) = self.proxy.provider else { return self.outputs.push_back(Output::Exit) };
+        let Some(link) = self.proxy.provider else { return self.exit(now_ms) };
         self.outputs.push_back(Output::Log(Note::ShutdownRequested));
         if !std::mem::replace(&mut self.proxy.is_shutting_down, true) {
             self.proxy.answer_by_ms = Some(now_ms + SHUTDOWN_ANSWER_MS);
@@ -155,7 +156,8 @@ impl Server {
 
     pub(super) fn shutdown_timeout(&mut self, now_ms: u64) {
         if self.proxy.answer_by_ms.take_if(|at_ms| *at_ms <= now_ms).is_some() {
-            self.outputs.extend([Output::Log(Note::ShutdownUnanswered), Output::Exit]);
+            self.outputs.push_back(Output::Log(Note::ShutdownUnanswered));
+            self.exit(now_ms);
         }
     }
 }

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use base::NodeId;
 use pacemaker_core::{Input, LinkEvent};
-use remote::Sbd;
 use remote::connection::LinkFailure;
 use xml::Document;
 
@@ -173,7 +172,9 @@ impl Cluster {
                     daemon.handle_message(now_ms, wall_s, id, &message)
                 });
             }
-            (Side::Remote, _) => self.with_remote(host, |daemon, _, wall_s| daemon.handle_closed(wall_s, id)),
+            (Side::Remote, _) => {
+                self.with_remote(host, |daemon, now_ms, wall_s| daemon.handle_closed(now_ms, wall_s, id))
+            }
         }
     }
 
@@ -186,6 +187,6 @@ impl Cluster {
         self.remotes.links.entry(id).and_modify(|link| link.ends[Side::Remote as usize].life = Some(life));
         self.post(id, Side::Cluster, Packet::Open);
         self.checks.has_returned(host);
-        self.with_remote(host, |daemon, _, _| daemon.handle_opened(id, name(peer), Sbd::default()));
+        self.with_remote(host, |daemon, _, _| daemon.handle_opened(id, name(peer)));
     }
 }

@@ -145,6 +145,8 @@ impl Cluster {
                 // No tools, alerts or watchdogs are simulated.
                 Output::Alert(_)
                 | Output::CheckWatchdog(_)
+                | Output::Watched(_)
+                | Output::SelfFence
                 | Output::Answer { .. }
                 | Output::CloseSession(_) => {}
             }
