@@ -143,6 +143,11 @@ fn sbd_watches_a_remote_node_while_the_cluster_relies_on_it() {
     c.until("the watch has ended", |c| !is_watched(c));
     c.ok("nodo1", "pcs node unmaintenance remote1");
     c.until("the watch has begun again", is_watched);
+
+    c.ok("nodo1", "pcs acl enable");
+    c.until("sbd cannot read the CIB", |c| objects(c, "ACLs") && !is_watched(c));
+    c.ok("nodo1", "pcs acl role create reader read xpath /cib && pcs acl user create remote1 reader");
+    c.until("it can", is_watched);
 }
 
 #[test]

@@ -70,6 +70,12 @@ impl Rights {
         marks
     }
 
+    /// Whether nothing in this CIB is hidden from the user.
+    pub fn reads_all(&self, cib: &Document) -> bool {
+        let marks = self.marks(cib);
+        marks.contains_key(&cib.root()) && marks.values().all(|kind| *kind != Kind::Deny)
+    }
+
     /// The part of the CIB that the user may read. Ancestors of readable elements are kept, with only their ids.
     ///
     /// # Errors

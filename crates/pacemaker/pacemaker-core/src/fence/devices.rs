@@ -131,7 +131,8 @@ fn relevant(cib: &Document) -> Document {
                     part.import(resources, cib, resource.id());
                 }
             }
-            "crm_config" | "nodes" | "constraints" | "fencing-topology" | "rsc_defaults" | "tags" => {
+            "crm_config" | "nodes" | "constraints" | "fencing-topology" | "rsc_defaults" | "tags"
+            | "acls" => {
                 part.import(configuration, cib, section.id());
             }
             _ => {}

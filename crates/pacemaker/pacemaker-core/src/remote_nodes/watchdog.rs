@@ -1,10 +1,11 @@
 //! Watchdog fencing of remote nodes. The node that holds a connection records whether the remote node would reset itself, and
 //! tells it when sbd must watch it; see `remote::server`.
 
+use cib::acl::{Rights, User};
 use controller::message::{Messages, Route};
 use fencer::NO_WATCHDOG;
 use remote::RemoteSbd;
-use xml::Element;
+use xml::{Document, Element};
 
 use crate::core::Pacemaker;
 use crate::fence::watchdog_objection;
@@ -13,14 +14,18 @@ use crate::fence::watchdog_objection;
 pub(crate) const SELF_FENCE: &str = "relevo_self_fence";
 
 /// Why a remote node may still be running after this `stonith-watchdog-timeout`.
-fn objection(node: &str, timeout: &str, sbd: Option<&RemoteSbd>) -> Option<&'static str> {
+fn objection(cib: &Document, node: &str, timeout: &str, sbd: Option<&RemoteSbd>) -> Option<&'static str> {
     let Some(sbd) = sbd else {
         return Some("sbd cannot watch upstream's pacemaker-remoted");
     };
     watchdog_objection(timeout, sbd.daemon).or(match &sbd.node {
         None => Some("SBD_PACEMAKER is off"),
-        Some(known) if known.eq_ignore_ascii_case(node) => None,
-        Some(_) => Some("sbd knows the node under another name (set -n in SBD_OPTS)"),
+        Some(known) if !known.eq_ignore_ascii_case(node) => {
+            Some("sbd knows the node under another name (set -n in SBD_OPTS)")
+        }
+        Some(_) => Rights::of(cib, User::named(node))
+            .is_some_and(|rights| !rights.reads_all(cib))
+            .then_some("ACLs do not let it read the whole CIB"),
     })
 }
 
@@ -42,7 +47,7 @@ impl Pacemaker {
         };
         let timeout = self.watchdog_timeout_of(node);
         let objection =
-            timeout.as_ref().and_then(|timeout| objection(node, timeout, remote.connection.sbd()));
+            timeout.as_ref().and_then(|timeout| objection(&self.cib, node, timeout, remote.connection.sbd()));
         self.set_node_attribute(Some(node), NO_WATCHDOG, objection);
         let is_watched = timeout.is_some() && objection.is_none() && !is_in_maintenance;
         self.remotes.get_mut(node).connection.set_watched(is_watched);
