@@ -16,7 +16,7 @@ use xml::{Document, NodeId};
 
 use crate::expand::{BundlePlan, Expanded};
 use crate::model::*;
-use crate::trail::Step;
+use crate::trail::{Step, TrailIndex};
 
 /// Scheduler inputs that are not part of the CIB.
 #[derive(Debug, Clone, Default)]
@@ -162,6 +162,7 @@ pub struct Cluster {
     pub messages: Vec<Message>,
     pub lines: Vec<Line>,
     pub trail: Vec<Step>,
+    pub(crate) trail_index: std::sync::OnceLock<TrailIndex>,
     pub(crate) singletons: FastMap<Str, ActIx>,
     /// Index of the orderings of actions that have many: flags by (first, then).
     pub(crate) related: FastMap<(ActIx, ActIx), OrderFlags>,
@@ -239,6 +240,7 @@ impl Cluster {
                 .collect(),
             lines: Vec::new(),
             trail: Vec::new(),
+            trail_index: std::sync::OnceLock::new(),
             singletons: FastMap::default(),
             related: FastMap::default(),
             by_id: FastMap::default(),

@@ -111,12 +111,10 @@ pub(super) fn of_step(cluster: &Cluster, step: &Trace) -> Reason {
         };
         return Reason::new(cause, kind, remedy);
     }
-    // Colocations within a group or a resource set share an id.
-    let alike = || cluster.colocations.iter().filter(|c| &*c.id == cause);
-    if let Some(c) = alike().find(|c| c.dependent == step.rsc).or(alike().next()) {
+    if let Some(c) = cluster.colocation_named(cause, step.rsc) {
         return of_colocation(cluster, c, step.rsc);
     }
-    if cluster.locations.iter().any(|location| &*location.id == cause) {
+    if cluster.has_location(cause) {
         return of_location(cluster, cause, step.rsc, step.node);
     }
     Reason::new(cause, ReasonKind::Other(cause.into()), None)
@@ -130,8 +128,7 @@ pub fn is_left_over(id: &str) -> bool {
 /// Why a location constraint applies to `rsc` on `node`. `cause` is the id of the constraint or of its rule.
 pub(super) fn of_location(cluster: &Cluster, cause: &str, rsc: RscIx, node: NodeIx) -> Reason {
     let doc = &cluster.doc;
-    let found = doc.root_element().child("configuration").and_then(|all| doc.find_id(all.id(), cause));
-    let found = found.filter(|id| matches!(doc.name(*id), "rule" | "rsc_location"));
+    let found = cluster.location_element(cause);
     if found.is_none() && *cluster.option("node-health-strategy") == *cause {
         return of_health(cluster, cause, node);
     }

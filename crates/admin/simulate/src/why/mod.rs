@@ -227,7 +227,7 @@ fn ban<'a>(answer: &'a Answer) -> Option<Reason> {
 
 /// Whether a ban is a permanent constraint that a user configured.
 fn is_wanted(cluster: &Cluster, ban: &Reason) -> bool {
-    !is_left_over(&ban.cause) && cluster.locations.iter().any(|location| *location.id == *ban.cause)
+    !is_left_over(&ban.cause) && cluster.has_location(&ban.cause)
 }
 
 /// The ids of all resources.
@@ -261,7 +261,7 @@ fn answer(cluster: &Cluster, rsc: RscIx) -> Answer {
     let parts = [&r.class, &r.provider, &r.agent];
     let agent: Vec<&str> = parts.into_iter().flatten().map(|part| &**part).collect();
     let mut steps: Vec<Vec<Step>> = vec![Vec::new(); cluster.nodes.len()];
-    for step in cluster.trail.iter().filter(|step| step.rsc == rsc) {
+    for step in cluster.steps_of(rsc) {
         if let Some(list) = steps.get_mut(usize::from(step.node)) {
             let reason = causes::of_step(cluster, step);
             list.push(Step { reason, from: step.from, to: step.to });

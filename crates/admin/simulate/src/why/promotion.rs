@@ -78,7 +78,7 @@ fn weights(cluster: &Cluster, (instance, node): Placed) -> Vec<(i64, Reason)> {
         found.push((i64::from(weight), causes::of_colocation(cluster, colocation, clone)));
     }
     // Tickets, constraints without a role, and the preferences of resources colocated with the promoted instance.
-    let steps = cluster.trail.iter().filter(|step| step.rsc == clone && step.node == node);
+    let steps = cluster.steps_of(clone).filter(|step| step.node == node);
     for step in steps.filter(|step| &*step.cause != "promotion score" && causes::explains(&step.cause)) {
         let gain = i64::from(step.to.unwrap_or(0)) - i64::from(step.from.unwrap_or(0));
         found.push((gain, causes::of_step(cluster, step)));
