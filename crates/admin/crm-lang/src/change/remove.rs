@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
+use cib_model::removal::{Removal, Section};
 use xml::{Document, Element, NodeId};
 
 use super::constraints::{self, Replacement};
@@ -85,30 +86,24 @@ fn remove_emptied_containers(old: &Document, changed: &mut Changed) {
     }
 }
 
-/// Removes the entries of tags, the permissions and the role assignments that name what is gone.
+/// Removes the entries of tags, the permissions and the role assignments that name what is gone. Constraints have crmsh's
+/// rules of inheritance. Fencing levels stay as they are, as in crmsh: a level that lacked one of two power supplies would
+/// report success for a node that is still running.
 fn remove_entries(changed: &mut Changed, gone: &HashSet<&str>) {
-    let mut doomed = Vec::new();
+    let ids = Vec::from_iter(gone.iter().copied());
+    let removal = Removal::of_references(&changed.doc, &ids, &[Section::Tags, Section::Acls]);
     for object in objects(&changed.doc) {
-        let attribute = match object.kind {
-            Kind::Tag | Kind::AclTarget | Kind::AclGroup => "id",
-            Kind::Role => "reference",
-            _ => continue,
-        };
-        let entries =
-            object.element.children().filter_map(|entry| Some((entry.id(), entry.attr(attribute)?)));
-        let stale: Vec<(NodeId, &str)> = entries.filter(|(_, id)| gone.contains(id)).collect();
-        let (kind, id) = (object.kind, object.id().to_string());
-        if kind == Kind::Tag && !stale.is_empty() && stale.len() == object.element.children().count() {
-            changed.notices.push(Notice::Deleted { kind, id });
-            doomed.push(object.element.id());
+        let (kind, id) = (object.kind, object.id());
+        if removal.removes(object.element) {
+            changed.notices.push(Notice::Deleted { kind, id: id.into() });
             continue;
         }
-        for (entry, from) in stale {
-            changed.notices.push(Notice::Updated { kind, id: id.clone(), from: from.into(), to: None });
-            doomed.push(entry);
+        for entry in object.element.children().filter(|entry| removal.removes(*entry)) {
+            let from = entry.attr("reference").or(entry.attr("id")).unwrap_or_default().into();
+            changed.notices.push(Notice::Updated { kind, id: id.into(), from, to: None });
         }
     }
-    doomed.into_iter().for_each(|element| changed.doc.remove(element));
+    removal.apply(&mut changed.doc);
 }
 
 fn check_shared(doc: &Document, gone: &HashSet<&str>) -> Result<(), Error> {
