@@ -1,8 +1,9 @@
 //! Cluster properties.
 
+use base::iso8601::{Moment, Zone};
 use cib_model::find::section;
 use cib_model::properties::{self, Kind, PROPERTIES, Property, Use};
-use cib_model::{FIRST_SET, Pairs, id, nvset};
+use cib_model::{ClusterOptions, FIRST_SET, Pairs, id, nvset, renamed};
 use serde::Serialize;
 use xml::{Document, NodeId};
 
@@ -41,7 +42,9 @@ pub fn set(env: &mut Env<'_>, pairs: &Pairs) -> Result<(), Error> {
         let set = first_set_or_new(doc)?;
         let present = nvset::pairs(doc.element(set));
         let present: Vec<&str> = present.iter().map(|(name, _)| name.as_str()).collect();
-        let mut found = check(pairs, &present, doc.attr(set, "id").unwrap_or(FIRST_SET));
+        let set_id = doc.attr(set, "id").unwrap_or(FIRST_SET).to_string();
+        let mut found = deprecations(pairs, env.store.is_live());
+        found.extend(check(pairs, &present, &set_id).0);
         for (name, value) in pairs.iter().filter(|(name, value)| !value.is_empty() || present.contains(name))
         {
             if Property::find(name).is_some_and(|property| property.kind == Kind::Watchdog) {
@@ -61,9 +64,22 @@ pub fn set(env: &mut Env<'_>, pairs: &Pairs) -> Result<(), Error> {
         }
         found.extend(pairs.has("cluster-name").then(|| Report::new(PropertyReport::UseClusterRename)));
         env.settle(found)?;
-        pairs.iter().for_each(|(name, value)| nvset::set_brief_pair(doc, set, name, value));
+        for (name, value) in pairs.iter() {
+            nvset::set_brief_pair(doc, set, name, value);
+            if !renamed::other_name(name).is_some_and(|other| pairs.has(other)) {
+                renamed::mirror(doc, &set_id, name, Some(value).filter(|value| !value.is_empty()));
+            }
+        }
         Ok(())
     })
+}
+
+/// The values that apply now.
+pub fn in_effect(doc: &Document) -> ClusterOptions {
+    ClusterOptions::of(
+        doc,
+        Moment { epoch_s: sys::clock::now_s(), zone: Zone::Local(sys::clock::utc_offset_s) },
+    )
 }
 
 fn first_set_or_new(doc: &mut Document) -> Result<NodeId, Error> {
@@ -89,8 +105,7 @@ fn check(pairs: &Pairs, present: &[&str], set_id: &str) -> Reports {
     let names = |test: &dyn Fn(&str, &str) -> bool| -> Vec<&str> {
         pairs.iter().filter(|(name, value)| test(name, value)).map(|(name, _)| name).collect()
     };
-    let mut found =
-        Reports(pairs.iter().filter_map(|(name, _)| writable(name)).filter_map(deprecated).collect());
+    let mut found = Reports::default();
     let absent = names(&|name, value| value.is_empty() && !present.contains(&name));
     if let Some(first) = absent.first() {
         let kind = PropertyReport::NotPresent { container_id: set_id.into(), item_list: strings(&absent) };
@@ -106,6 +121,15 @@ fn check(pairs: &Pairs, present: &[&str], set_id: &str) -> Reports {
     let set = pairs.iter().filter(|(_, value)| !value.is_empty());
     found.extend(set.filter_map(|(name, value)| check_value(name, value, writable(name)?)));
     found
+}
+
+/// A running cluster gets no advice against the former name of a renamed property: only that name is understood by every
+/// version of Pacemaker that a node may run, and so the manual and the remedies use it. For a file, pcs's warning stays.
+fn deprecations(pairs: &Pairs, is_live: bool) -> Reports {
+    let properties = pairs.iter().filter_map(|(name, _)| Property::find(name));
+    Reports(
+        properties.filter(|property| !is_live || property.today().is_none()).filter_map(deprecated).collect(),
+    )
 }
 
 fn deprecated(property: &Property) -> Option<Report> {

@@ -548,3 +548,13 @@ fn set_changes_one_value() {
         assert!(set(wrong).is_err(), "{wrong}");
     }
 }
+
+#[test]
+fn either_name_of_a_renamed_property_changes_both() {
+    let mut doc = empty();
+    run(&mut doc, "property fencing-enabled=false stonith-enabled=false").unwrap();
+    run(&mut doc, "property stonith-enabled=true").unwrap();
+    assert!(!show(&doc).contains("=false"), "{}", show(&doc));
+    let doc = crm_lang::change::set(&doc, "cib-bootstrap-options.fencing-enabled", "false").unwrap();
+    assert!(!show(&doc).contains("=true"), "{}", show(&doc));
+}

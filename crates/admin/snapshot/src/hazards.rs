@@ -1,5 +1,7 @@
 //! Settings of SBD, the quorum device and DLM that look harmless until a node fails.
 
+use cib_model::ClusterOptions;
+use cib_model::renamed::Conflict;
 use cib_model::resource::Resource;
 use fencer::lint::Fix;
 use fencer::sbd::{SBD_ATTRIBUTE, SbdState};
@@ -53,6 +55,11 @@ pub enum Hazard {
     DlmWithoutFencing { resource: String },
     #[error("corosync.conf has both two_node and a quorum device, so Corosync will not start again")]
     TwoNodeWithDevice,
+    #[error(
+        "{}={} contradicts {}={}, which is the same property; the safer value, {}, applies",
+        .0.former, .0.former_value, .0.current, .0.current_value, .0.in_effect
+    )]
+    NamesDisagree(Conflict),
 }
 
 /// A node, and its SBD settings; `None` if it is known not to use SBD.
@@ -79,10 +86,19 @@ pub fn find(cluster: &Cluster, ring: Option<&RingSettings>, nodes: &[NodeSbd]) -
         });
     }
     found.extend(dlm(cluster));
+    found.extend(conflicts(&cluster.config.options));
     if ring.is_some_and(|ring| ring.is_two_node && ring.device.is_some()) {
         found.push((Hazard::TwoNodeWithDevice, Remedy::RemoveTwoNode));
     }
     found
+}
+
+/// The renamed properties whose two names disagree. Setting either name sets both.
+pub fn conflicts(options: &ClusterOptions) -> impl Iterator<Item = (Hazard, Remedy)> {
+    options.conflicts().iter().map(|conflict| {
+        let remedy = Remedy::UnifyProperty { name: conflict.former, value: conflict.in_effect.clone() };
+        (Hazard::NamesDisagree(conflict.clone()), remedy)
+    })
 }
 
 fn missing_devices(node: &str, state: &SbdState) -> Vec<(Hazard, Remedy)> {
@@ -115,22 +131,22 @@ fn differences(nodes: &[NodeSbd]) -> Option<(Hazard, Remedy)> {
     })
 }
 
-/// A cluster property that is a time, in seconds, under its new or its old name. `None` if it is zero or negative.
-fn time_s(cluster: &Cluster, names: [&str; 2]) -> Option<u64> {
-    let text = names.into_iter().find_map(|name| cib_model::properties::configured(&cluster.doc, name))?;
+/// A cluster property that is a time, in seconds. `None` if it is zero or negative.
+fn time_s(cluster: &Cluster, name: &str) -> Option<u64> {
+    let text = cluster.config.options.get(name)?;
     let ms = base::configured_interval_ms(text).filter(|ms| *ms > 0 && !text.trim().starts_with('-'))?;
     Some(ms / 1_000)
 }
 
 /// A positive `stonith-watchdog-timeout`, in seconds.
 fn wait_s(cluster: &Cluster) -> Option<u64> {
-    time_s(cluster, ["fencing-watchdog-timeout", WAIT])
+    time_s(cluster, WAIT)
 }
 
 /// `stonith-timeout` in seconds.
 pub fn fencing_timeout_s(cluster: &Cluster) -> u64 {
     const DEFAULT_S: u64 = 60;
-    time_s(cluster, ["fencing-timeout", "stonith-timeout"]).unwrap_or(DEFAULT_S)
+    time_s(cluster, "stonith-timeout").unwrap_or(DEFAULT_S)
 }
 
 fn without_disks(cluster: &Cluster, ring: Option<&RingSettings>, watchdog_s: u64) -> Vec<(Hazard, Remedy)> {
@@ -284,6 +300,15 @@ mod tests {
         assert_eq!(
             hazards("stonith-enabled=false", dlm, "", &[]),
             [Hazard::DlmWithoutFencing { resource: "dlm".into() }]
+        );
+    }
+
+    #[test]
+    fn two_names_of_a_property_that_disagree() {
+        let found = hazards("fencing-enabled=false stonith-enabled=true", "", "", &[]);
+        assert!(
+            matches!(found.as_slice(), [Hazard::NamesDisagree(it)] if it.in_effect == "true"),
+            "{found:?}"
         );
     }
 }

@@ -229,9 +229,8 @@ pub fn protection(cluster: &Cluster) -> Option<Protection> {
 }
 
 fn has_watchdogs(cluster: &Cluster) -> bool {
-    let is_set = |name| !matches!(cluster.option(name).trim(), "" | "0" | "0s");
     cluster.option("have-watchdog").eq_ignore_ascii_case("true")
-        && ["fencing-watchdog-timeout", "stonith-watchdog-timeout"].into_iter().any(is_set)
+        && !matches!(cluster.option("fencing-watchdog-timeout").trim(), "" | "0" | "0s")
 }
 
 /// Why a node's watchdog is unreliable, if the node has reported that.

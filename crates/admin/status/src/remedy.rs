@@ -47,6 +47,11 @@ pub enum Remedy {
         name: &'static str,
         value: bool,
     },
+    /// Gives both names of a renamed property one value.
+    UnifyProperty {
+        name: &'static str,
+        value: String,
+    },
     EnableAtBoot,
     SynchronizeClocks,
     /// Stops systemd-networkd from removing virtual IPs from the interface that this file configures.
@@ -117,6 +122,9 @@ impl Remedy {
             Self::EndMaintenance(node) => format!("pcs node unmaintenance {node}"),
             Self::ConfirmUnclean(node) | Self::ConfirmPending(node) => format!("pcs stonith confirm {node}"),
             Self::SetProperty { name, value } => format!("pcs property set {name}={value}"),
+            Self::UnifyProperty { name, value } => {
+                format!("pcs property set {name}={}", value.replace(|c| !is_plain(c), "?"))
+            }
             Self::EnableAtBoot => "pcs cluster enable --all".into(),
             Self::SynchronizeClocks => "timedatectl set-ntp true (on both nodes)".into(),
             Self::KeepVirtualIps { network_file } => sys::networkd::remedy(network_file),

@@ -8,16 +8,16 @@ use base::parse_bool;
 use xml::{Document, NodeId};
 
 use crate::nvset::SetKind;
+use crate::renamed::{self, Conflict};
 use crate::rules::{RuleInput, unpack_table};
 use crate::text::{Table, is_int, is_interval};
 
 /// ID of the cluster option set that takes precedence over all others, regardless of score.
 pub const FIRST_SET: &str = "cib-bootstrap-options";
 
-/// Name, older name and default of a cluster option that the scheduler reads.
+/// Name and default of a cluster option that the scheduler reads.
 struct Known {
     name: &'static str,
-    old: &'static str,
     default: &'static str,
     kind: Kind,
 }
@@ -30,54 +30,47 @@ enum Kind {
     Words(&'static [&'static str]),
 }
 
-const fn known(name: &'static str, old: &'static str, default: &'static str, kind: Kind) -> Known {
-    Known { name, old, default, kind }
+const fn known(name: &'static str, default: &'static str, kind: Kind) -> Known {
+    Known { name, default, kind }
 }
 
 const KNOWN: &[Known] = &[
     known(
         "no-quorum-policy",
-        "",
         "stop",
         Kind::Words(&["stop", "freeze", "ignore", "demote", "fence", "suicide"]),
     ),
-    known("shutdown-lock", "", "false", Kind::Bool),
-    known("shutdown-lock-limit", "", "0", Kind::Interval),
-    known("symmetric-cluster", "", "true", Kind::Bool),
-    known("maintenance-mode", "", "false", Kind::Bool),
-    known("start-failure-is-fatal", "", "true", Kind::Bool),
-    known("enable-startup-probes", "", "true", Kind::Bool),
-    known("fence-remote-without-quorum", "", "false", Kind::Bool),
-    known("fencing-enabled", "stonith-enabled", "true", Kind::Bool),
-    known("fencing-action", "stonith-action", "reboot", Kind::Words(&["reboot", "off"])),
-    known("fencing-timeout", "stonith-timeout", "60s", Kind::Interval),
-    known("have-watchdog", "", "false", Kind::Bool),
-    known("concurrent-fencing", "", "true", Kind::Bool),
-    known("startup-fencing", "", "true", Kind::Bool),
-    known("priority-fencing-delay", "", "0", Kind::Interval),
-    known("node-pending-timeout", "", "0", Kind::Interval),
-    known("cluster-delay", "", "60s", Kind::Interval),
-    known("batch-limit", "", "0", Kind::Integer),
-    known("migration-limit", "", "-1", Kind::Integer),
-    known("stop-all-resources", "", "false", Kind::Bool),
-    known("stop-removed-resources", "stop-orphan-resources", "true", Kind::Bool),
-    known("cancel-removed-actions", "stop-orphan-actions", "true", Kind::Bool),
+    known("shutdown-lock", "false", Kind::Bool),
+    known("shutdown-lock-limit", "0", Kind::Interval),
+    known("symmetric-cluster", "true", Kind::Bool),
+    known("maintenance-mode", "false", Kind::Bool),
+    known("start-failure-is-fatal", "true", Kind::Bool),
+    known("enable-startup-probes", "true", Kind::Bool),
+    known("fence-remote-without-quorum", "false", Kind::Bool),
+    known("fencing-enabled", "true", Kind::Bool),
+    known("fencing-action", "reboot", Kind::Words(&["reboot", "off"])),
+    known("fencing-timeout", "60s", Kind::Interval),
+    known("have-watchdog", "false", Kind::Bool),
+    known("concurrent-fencing", "true", Kind::Bool),
+    known("startup-fencing", "true", Kind::Bool),
+    known("priority-fencing-delay", "0", Kind::Interval),
+    known("node-pending-timeout", "0", Kind::Interval),
+    known("cluster-delay", "60s", Kind::Interval),
+    known("batch-limit", "0", Kind::Integer),
+    known("migration-limit", "-1", Kind::Integer),
+    known("stop-all-resources", "false", Kind::Bool),
+    known("stop-removed-resources", "true", Kind::Bool),
+    known("cancel-removed-actions", "true", Kind::Bool),
     known(
         "node-health-strategy",
-        "",
         "none",
         Kind::Words(&["none", "migrate-on-red", "only-green", "progressive", "custom"]),
     ),
-    known("node-health-base", "", "0", Kind::Integer),
-    known("node-health-green", "", "0", Kind::Integer),
-    known("node-health-yellow", "", "0", Kind::Integer),
-    known("node-health-red", "", "-INFINITY", Kind::Integer),
-    known(
-        "placement-strategy",
-        "",
-        "default",
-        Kind::Words(&["default", "utilization", "minimal", "balanced"]),
-    ),
+    known("node-health-base", "0", Kind::Integer),
+    known("node-health-green", "0", Kind::Integer),
+    known("node-health-yellow", "0", Kind::Integer),
+    known("node-health-red", "-INFINITY", Kind::Integer),
+    known("placement-strategy", "default", Kind::Words(&["default", "utilization", "minimal", "balanced"])),
 ];
 
 fn valid(kind: Kind, value: &str) -> bool {
@@ -89,15 +82,12 @@ fn valid(kind: Kind, value: &str) -> bool {
     }
 }
 
-impl Known {
-    fn configured<'a>(&self, values: &'a Table) -> Option<&'a str> {
-        values.get(self.name).or_else(|| values.get(self.old).filter(|_| !self.old.is_empty()))
-    }
-}
-
 /// The option values at one point in time, each from the highest-priority set whose rule is satisfied.
 #[derive(Debug, Clone, Default)]
-pub struct ClusterOptions(Table);
+pub struct ClusterOptions {
+    values: Table,
+    conflicts: Vec<Conflict>,
+}
 
 impl ClusterOptions {
     pub fn of(cib: &Document, now: Moment) -> ClusterOptions {
@@ -114,14 +104,22 @@ impl ClusterOptions {
     ) -> ClusterOptions {
         let mut values = Table::default();
         unpack_table(cib, section, SetKind::ClusterProperties, &RuleInput::at(now), next_change, &mut values);
-        ClusterOptions(values)
+        let conflicts = renamed::resolve(&mut values);
+        ClusterOptions { values, conflicts }
     }
 
-    /// Looks up an option. A scheduler option is also found under its legacy name, and falls back to its default if it is
-    /// missing or invalid.
+    /// Looks up an option. A renamed option is found under both names. A scheduler option falls back to its default if it
+    /// is missing or invalid.
     pub fn get(&self, name: &str) -> Option<&str> {
-        let Some(known) = KNOWN.iter().find(|known| known.name == name) else { return self.0.get(name) };
-        Some(known.configured(&self.0).filter(|value| valid(known.kind, value)).unwrap_or(known.default))
+        let find = |name: &str| KNOWN.iter().find(|known| known.name == name);
+        let value = self.values.get(name);
+        let Some(known) = find(name).or_else(|| find(renamed::other_name(name)?)) else { return value };
+        Some(value.filter(|value| valid(known.kind, value)).unwrap_or(known.default))
+    }
+
+    /// The renamed options whose two names disagree.
+    pub fn conflicts(&self) -> &[Conflict] {
+        &self.conflicts
     }
 
     pub fn is_on(&self, name: &str) -> bool {
@@ -135,8 +133,8 @@ impl ClusterOptions {
     /// Names and values of the options that have their default because their value is not valid.
     pub fn invalid(&self) -> impl Iterator<Item = (&'static str, &str)> {
         KNOWN.iter().filter_map(|known| {
-            known
-                .configured(&self.0)
+            self.values
+                .get(known.name)
                 .filter(|value| !valid(known.kind, value))
                 .map(|value| (known.name, value))
         })

@@ -14,6 +14,7 @@ mod pairs;
 pub mod properties;
 pub mod remote;
 pub mod removal;
+pub mod renamed;
 pub mod resource;
 pub mod role;
 pub mod rules;

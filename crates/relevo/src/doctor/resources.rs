@@ -4,6 +4,7 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use cib_model::{properties, renamed};
 use xml::{Document, Element};
 
 use super::Finding;
@@ -45,12 +46,37 @@ fn of_configuration(cib: &Document) -> Vec<Finding> {
     let resources = within("resources").filter(|element| matches!(element.name(), "primitive" | "template"));
     let faults = resources.filter_map(|resource| lack(&resource));
     let mut findings: Vec<Finding> = faults.map(|text| Err((text, WAY_BACK.into()))).collect();
+    findings.extend(renamed_properties(cib));
     if findings.is_empty() {
         findings.push(Ok("Relevo supports everything in the configuration".into()));
     }
     let has_guest = |element: Element<'_>| element.name() == "bundle" && element.child("primitive").is_some();
     if !cib_model::nodes::remotes(cib).is_empty() || within("resources").any(has_guest) {
         findings.push(remote_key());
+    }
+    findings
+}
+
+/// The renamed properties that change their effect with the packages: Pacemaker before 3.0.2 reads only the former name.
+fn renamed_properties(cib: &Document) -> Vec<Finding> {
+    let options = admin::property::in_effect(cib);
+    let conflicts = snapshot::hazards::conflicts(&options);
+    let mut findings: Vec<Finding> =
+        conflicts.map(|(hazard, remedy)| Err((hazard.to_string(), remedy.to_string()))).collect();
+    let version = properties::configured(cib, "dc-version").unwrap_or_default();
+    let numbers: Vec<u32> = version.split(['.', '-']).map_while(|part| part.parse().ok()).take(3).collect();
+    if numbers.is_empty() || numbers >= vec![3, 0, 2] || version.contains("relevo") {
+        return findings;
+    }
+    for (current, former) in renamed::names() {
+        if let (Some(value), None) =
+            (properties::configured(cib, current), properties::configured(cib, former))
+        {
+            findings.push(Err((
+                format!("Pacemaker {version} ignores {current}={value}, but Relevo applies it as {former}"),
+                format!("crm_attribute --name {current} --delete, then set {former} if you want that value"),
+            )));
+        }
     }
     findings
 }
@@ -90,5 +116,27 @@ fn is_gone(kind: &str) -> bool {
             let file = Path::new(agents::installed::DIRECTORY).join("pacemaker").join(kind);
             agents::find("pacemaker", kind).is_none() && !file.exists()
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_property_that_would_change_its_effect_is_a_problem() {
+        let problems = |properties: &str| {
+            let pair = |(name, value)| format!("<nvpair id='{name}' name='{name}' value='{value}'/>");
+            let pairs: String = properties.split(' ').filter_map(|it| it.split_once('=')).map(pair).collect();
+            let text = format!(
+                "<cib><configuration><crm_config><cluster_property_set id='o'>{pairs}</cluster_property_set>\
+                 </crm_config></configuration></cib>"
+            );
+            of_configuration(&Document::parse(&text).unwrap()).iter().filter(|it| it.is_err()).count()
+        };
+        assert_eq!(problems("dc-version=2.1.5-a3f44794f94 stonith-enabled=true fencing-enabled=false"), 1);
+        assert_eq!(problems("dc-version=2.1.5-a3f44794f94 fencing-enabled=false"), 1);
+        assert_eq!(problems("dc-version=2.1.5-a3f44794f94 stonith-enabled=false"), 0);
+        assert_eq!(problems("dc-version=3.0.2-0a519a6e6b fencing-enabled=false"), 0);
     }
 }

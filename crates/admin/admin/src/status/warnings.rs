@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use base::NodeId;
 use base::iso8601::Zone;
-use base::{NodeId, is_true};
+use cib_model::find;
 use cib_model::nvset::{self, NvPair, SetKind};
-use cib_model::{find, properties};
 use pacemaker_client::LostChanges;
 use scheduler::{Cluster, Level};
 use simulate::why::ReasonKind;
@@ -45,8 +45,7 @@ pub(super) fn of_configuration(cib: &Document, has_sbd: bool) -> Vec<String> {
 
 fn of_devices(cib: &Document, has_sbd: bool) -> Vec<String> {
     let mut found = Vec::new();
-    let switch = |name| properties::configured(cib, name);
-    let enabled = switch("fencing-enabled").or(switch("stonith-enabled")).is_none_or(is_true);
+    let enabled = crate::property::in_effect(cib).is_on("fencing-enabled");
     if enabled && !find::all(cib).into_iter().any(find::is_stonith) && !has_sbd {
         found.push("No stonith devices and stonith-enabled is not false".to_string());
     }

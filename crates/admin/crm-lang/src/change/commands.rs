@@ -166,6 +166,9 @@ pub fn set(old: &Document, path: &str, value: &str) -> Result<Document, Error> {
         [element] => {
             let mut doc = old.clone();
             doc.set_attr(element.id(), attribute, value);
+            if object.kind == Kind::Property {
+                cib_model::renamed::mirror(&mut doc, object.id(), rest, Some(value));
+            }
             Ok(doc)
         }
         _ => Err(Error::AmbiguousPath { path: path.into(), count: found.len() }),

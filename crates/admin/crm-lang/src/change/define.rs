@@ -3,7 +3,8 @@
 
 use std::collections::{HashMap, HashSet};
 
-use cib_model::removal;
+use cib_model::nvset::{NvPair, NvSet};
+use cib_model::{removal, renamed};
 use xml::{Document, Element, NodeId};
 
 use super::constraints::{self, Replacement};
@@ -21,6 +22,7 @@ pub(super) fn define(
     environment: &Environment,
 ) -> Result<Changed, Error> {
     let existing = objects(old);
+    let renamed_properties = renamed_properties(&definitions, method);
     let mut plans = prepare::plans(old, &existing, definitions, method, environment)?;
     plans.iter().try_for_each(|plan| check_allowed(plan, method).map_err(|error| error.at(plan.new.line)))?;
     // An object that changes its kind is deleted and created anew.
@@ -67,11 +69,35 @@ pub(super) fn define(
         finish().map_err(|error| error.at(plan.new.line))?;
     }
 
+    for [set_id, name, value] in &renamed_properties {
+        renamed::mirror(doc, set_id, name, Some(value));
+    }
+
     let given: HashSet<&str> = plans.iter().chain(&unchanged).map(|plan| plan.new.object().id()).collect();
     let containers = plans.iter().filter(|plan| plan.old.is_none()).map(|plan| &plan.new);
     adopt_constraints(&mut changed, containers, &given);
     remove::clean_up(old, &mut changed, &heirs)?;
     Ok(changed)
+}
+
+/// Set id, name and value of the renamed properties that are added to existing sets under only one of their names.
+fn renamed_properties(definitions: &[Definition], method: Method<'_>) -> Vec<[String; 3]> {
+    if matches!(method, Method::Replace | Method::Edit(_)) {
+        return Vec::new();
+    }
+    let properties = definitions.iter().filter(|new| new.kind == Kind::Property);
+    let sets: Vec<NvSet<'_>> = properties.filter_map(|new| NvSet::of(new.xml.root_element())).collect();
+    let is_given = |name: &str| sets.iter().any(|set| set.pair(name).is_some());
+    let mut found = Vec::new();
+    // A rule without a set id makes a new set, in which the other name cannot be.
+    for set in sets.iter().filter(|set| set.id().is_some() || set.rule().is_none()) {
+        for (name, value) in set.pairs().filter_map(NvPair::entry) {
+            if renamed::other_name(name).is_some_and(|other| !is_given(other)) {
+                found.push([set.id().unwrap_or_default(), name, value].map(str::to_string));
+            }
+        }
+    }
+    found
 }
 
 /// Whether an object can turn into one of the other kind in place.

@@ -177,7 +177,6 @@ fn property<'d>(doc: &'d Document, name: &str) -> Option<&'d str> {
     let sets = config.map(|config| nvset::ranked(config, SetKind::ClusterProperties)).unwrap_or_default();
     let configured = |name: &str| sets.iter().find_map(|set| set.pair(name))?.value();
     let known = Property::find(name);
-    let former = PROPERTIES.iter().find(|other| other.today() == Some(name)).map(|other| other.name);
     let default = known.map(|property| property.default).filter(|default| !default.is_empty());
-    configured(name).or_else(|| configured(known.and_then(Property::today).or(former)?)).or(default)
+    configured(name).or_else(|| configured(cib_model::renamed::other_name(name)?)).or(default)
 }

@@ -51,11 +51,9 @@ pub(super) fn clear_state(shell: &mut Shell, words: &[String]) -> Result<(), Err
 
 /// The cluster's configured fencing action.
 fn action(cib: &Document) -> &'static str {
-    let config = cib.root_element().path(&["configuration", "crm_config"]);
-    let is_off = config
-        .into_iter()
-        .flat_map(cib_model::nvset::pairs_below)
-        .any(|pair| matches!(pair.entry(), Some(("stonith-action" | "fencing-action", "off" | "poweroff"))));
+    let options = admin::property::in_effect(cib);
+    let is_off = options.get("fencing-action").is_some_and(|action| action.eq_ignore_ascii_case("off"))
+        || options.invalid().any(|invalid| invalid == ("fencing-action", "poweroff"));
     if is_off { "off" } else { "reboot" }
 }
 
@@ -71,6 +69,9 @@ mod tests {
             action(&Document::parse(&text).unwrap())
         };
         assert_eq!(of(""), "reboot");
-        assert_eq!(of("<nvpair name='stonith-action' value='off'/>"), "off");
+        assert_eq!(
+            of("<cluster_property_set><nvpair name='stonith-action' value='off'/></cluster_property_set>"),
+            "off"
+        );
     }
 }

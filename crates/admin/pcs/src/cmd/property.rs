@@ -284,4 +284,17 @@ mod tests {
             |time: &str| run(&cib(""), &format!("property set fencing-watchdog-timeout={time}")).err();
         assert_eq!(refusal("-1"), refusal("1h"));
     }
+
+    #[test]
+    fn either_name_of_a_renamed_property_changes_both() {
+        let both = |doc: &Document| {
+            ["fencing-enabled", "stonith-enabled"].map(|name| value(doc, name).map(String::from))
+        };
+        let (doc, _) = run(&cib(""), "property set fencing-enabled=false").unwrap();
+        assert_eq!(both(&doc), [Some("false".into()), None]);
+        let (doc, _) = run(&doc, "property set stonith-enabled=true").unwrap();
+        assert_eq!(both(&doc), [Some("true".into()), Some("true".into())]);
+        let (doc, _) = run(&doc, "property unset fencing-enabled").unwrap();
+        assert_eq!(both(&doc), [None, None]);
+    }
 }

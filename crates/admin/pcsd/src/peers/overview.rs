@@ -107,8 +107,8 @@ fn of_fencing(settings: &Value, resources: &[Value], nodes: &[Value]) -> Vec<Val
         found.filter_map(|node| node["name"].as_str()).collect()
     };
     let (is_enabled, is_running) = (!sbd("enabled", true).is_empty(), !sbd("running", true).is_empty());
-    let is_off =
-        FENCING_SWITCHES.iter().filter_map(|name| settings[name].as_str()).any(|on| !is_true(Some(on)));
+    let switches: Vec<&str> = FENCING_SWITCHES.iter().filter_map(|name| settings[name].as_str()).collect();
+    let is_off = !switches.is_empty() && switches.iter().all(|on| !is_true(Some(on)));
     let texts = [
         (!is_enabled && !resources.iter().any(is_device), "No fencing configured in the cluster"),
         (is_off, "Stonith is not enabled"),

@@ -122,7 +122,7 @@ async fn service(verb: &str, name: &str, shown: &str) -> Answer {
 
 /// Sets the watchdog fencing timeout. If Pacemaker is not running, the CIB file is changed.
 async fn watchdog_timeout(user: &User, value: &str) -> Answer {
-    // The newer name takes precedence over the one that every version knows, so it is removed.
+    // Only the name that every version knows is kept.
     let pairs = vec![
         ("fencing-watchdog-timeout".into(), String::new()),
         ("stonith-watchdog-timeout".into(), value.into()),

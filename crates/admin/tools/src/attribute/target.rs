@@ -2,7 +2,7 @@
 
 use base::{ExitCode, Score};
 use cib_model::nvset::{self, NvPair, NvSet, SetKind};
-use cib_model::{nodes, remote};
+use cib_model::{nodes, remote, renamed};
 use pacemaker_client::{Cib, Error, Place, Update};
 use regex_lite::Regex;
 use xml::{Document, NodeId};
@@ -176,7 +176,9 @@ impl Target<'_> {
             let pairs = self.chosen(before)?;
             for pair in &pairs {
                 let old = before.attr(*pair, "value").unwrap_or_default();
-                doc.set_attr(*pair, "value", &incremented(old, value).unwrap_or_else(|| value.to_string()));
+                let value = incremented(old, value).unwrap_or_else(|| value.to_string());
+                doc.set_attr(*pair, "value", &value);
+                self.mirror(doc, before, *pair, Some(&value));
             }
             match self.names {
                 Names::One(name) if pairs.is_empty() => self.insert(doc, before, name, value),
@@ -225,7 +227,20 @@ impl Target<'_> {
             existing.unwrap_or_else(|| after.append_with(owner, self.kind().element(), &[("id", &set_id)]));
         let id = format!("{set_id}-{}", sanitize(name));
         nvset::append_pair(after, set, self.id.unwrap_or(&id), name, value);
+        if self.kind() == SetKind::ClusterProperties {
+            renamed::mirror(after, &set_id, name, Some(value));
+        }
         Ok(())
+    }
+
+    /// Repeats the change of a renamed cluster property for its other name, unless a pattern selects that one too.
+    fn mirror(&self, after: &mut Document, before: &Document, pair: NodeId, value: Option<&str>) {
+        let Some(pair) = NvPair::of(before.element(pair)) else { return };
+        let (Some(set), Some(name)) = (pair.set(), pair.name()) else { return };
+        let is_left_out = renamed::other_name(name).is_some_and(|other| !self.names.fit(other));
+        if set.kind() == SetKind::ClusterProperties && is_left_out {
+            renamed::mirror(after, set.id().unwrap_or_default(), name, value);
+        }
     }
 
     fn new_set_id(&self, doc: &Document, owner: NodeId) -> String {
@@ -275,6 +290,7 @@ impl Target<'_> {
                     let text = |name| before.attr(pair, name).unwrap_or_default();
                     gone.push(format!("id={} name={}", text("id"), text("name")));
                     doc.remove(pair);
+                    self.mirror(doc, before, pair, None);
                 }
                 Ok(())
             },

@@ -256,6 +256,10 @@ impl Translate for snapshot::hazards::Hazard {
             Self::DisklessPair => {
                 "Con dos nodos y sin disco ni dispositivo de quórum, SBD reinicia ambos si uno falla".into()
             }
+            Self::NamesDisagree(it) => format!(
+                "{}={} contradice {}={}, que es la misma propiedad; se aplica el valor más seguro, {}",
+                it.former, it.former_value, it.current, it.current_value, it.in_effect
+            ),
             Self::DlmWithoutFencing { resource } => {
                 format!("{resource} ejecuta DLM, que no se inicia ni se recupera sin fencing")
             }

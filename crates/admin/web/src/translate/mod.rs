@@ -215,6 +215,7 @@ pub(crate) fn note(language: Language, remedy: &Remedy) -> Option<String> {
         | R::EndMaintenance(_)
         | R::EndResourceMaintenance(_)
         | R::SetProperty { .. }
+        | R::UnifyProperty { .. }
         | R::SynchronizeClocks
         | R::KeepVirtualIps { .. }
         | R::ListFenceAgents

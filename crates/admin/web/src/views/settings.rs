@@ -47,7 +47,7 @@ fn rows<'a>(running: &'a Running, options: &'a ClusterOptions, viewer: &Viewer) 
     let row = |property: &'static Property| {
         let former =
             PROPERTIES.iter().find(|other| other.today() == Some(property.name)).map(|other| other.name);
-        // Every version of Pacemaker knows the former name, and guides use it. The current name overrides it.
+        // Every version of Pacemaker knows the former name, and guides use it.
         let (name, alias) = match former {
             Some(former) if !is_set(property.name) => (former, Some(property.name)),
             _ => (property.name, former),
@@ -59,7 +59,7 @@ fn rows<'a>(running: &'a Running, options: &'a ClusterOptions, viewer: &Viewer) 
             Use::ReadOnly => Section::ReadOnly,
             Use::Deprecated | Use::Old(_) | Use::OldAdvanced(_) => Section::Deprecated,
         };
-        let value = if is_set(name) { options.get(property.name).or(options.get(name)) } else { None };
+        let value = if is_set(name) { options.get(name) } else { None };
         let description = translate::property(viewer.language, property);
         Row {
             section,

@@ -12,7 +12,6 @@ mod watchdog;
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::{NodeId, OpStatus};
-use cib_model::ClusterOptions;
 use controller::Env;
 use controller::alerts::Event;
 use fencer::{Conclusion, Ended, Trust, is_fencing};
@@ -211,9 +210,7 @@ impl Pacemaker {
 
     /// Local resources may also be running elsewhere. Self-fences if the configuration asks for it.
     pub(crate) fn self_fence_if_configured(&mut self) {
-        if fencing_option(&self.options(), ["fencing-reaction", "fence-reaction"])
-            .is_some_and(|how| how.eq_ignore_ascii_case("panic"))
-        {
+        if self.options().get("fencing-reaction").is_some_and(|how| how.eq_ignore_ascii_case("panic")) {
             self.outputs.push_back(Output::EndHost);
         }
     }
@@ -232,9 +229,4 @@ fn alert_description(conclusion: &Conclusion) -> String {
     format!(
         "Operation {action} of {target} by {by} for {client_name}@{originator}: {status}{reason} (ref={id})"
     )
-}
-
-/// Reads a fencing cluster option. `names` has its current and legacy name.
-fn fencing_option<'a>(options: &'a ClusterOptions, names: [&str; 2]) -> Option<&'a str> {
-    names.into_iter().find_map(|name| options.get(name))
 }

@@ -8,7 +8,6 @@ use fencer::{Outcome, is_fencing, options};
 use xml::Document;
 
 use crate::core::{Pacemaker, env};
-use crate::fence::fencing_option;
 
 /// The DC's client name for the fencer.
 pub const CLIENT: &str = "pacemaker-controld";
@@ -144,8 +143,7 @@ impl Pacemaker {
             self.log.notice("pacemaker-controld", &text);
             return self.fences.orders.failed.push((self.now.ms + RETRY_MS, Fencing::Failed, order));
         }
-        let most = fencing_option(&self.options(), ["fencing-max-attempts", "stonith-max-attempts"])
-            .and_then(most_attempts);
+        let most = self.options().get("fencing-max-attempts").and_then(most_attempts);
         let attempts = self.fences.orders.attempts.entry(order.node.clone()).or_default();
         *attempts = attempts.saturating_add(1);
         let gives_up = outcome.status == OpStatus::NoFenceDevice || *attempts >= most.unwrap_or(MAX_ATTEMPTS);

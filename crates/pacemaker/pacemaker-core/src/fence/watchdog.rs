@@ -10,7 +10,7 @@ use remote::Sbd;
 use xml::{Document, Element};
 
 use crate::core::{Now, Pacemaker};
-use crate::fence::{DAEMON, fencing_option};
+use crate::fence::DAEMON;
 
 /// The configured watchdog timeout.
 #[derive(Debug, Clone, Copy)]
@@ -54,7 +54,7 @@ impl Wait {
 }
 
 fn configured(options: &ClusterOptions) -> Option<&str> {
-    fencing_option(options, ["fencing-watchdog-timeout", "stonith-watchdog-timeout"])
+    options.get("fencing-watchdog-timeout")
 }
 
 /// Why a node with this SBD may still be running after this `stonith-watchdog-timeout`.
