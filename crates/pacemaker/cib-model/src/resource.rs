@@ -5,7 +5,8 @@ use std::fmt;
 use base::Task;
 use xml::{Document, Element, NodeId};
 
-use crate::nvset::SetKind;
+use crate::nvset::{NvPair, NvSet, SetKind};
+use crate::rules::RuleInput;
 use crate::{find, nvset};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -207,6 +208,53 @@ impl<'a> Resource<'a> {
         nvset::value(self.element, SetKind::Instance, name)
     }
 
+    /// The value that applies to a meta attribute: the resource's own, else that of a parent, else that of `rsc_defaults`.
+    pub fn effective_meta(self, name: &str, input: &RuleInput<'_>) -> Option<&'a str> {
+        let defaults = self.element.document().root_element().path(&["configuration", "rsc_defaults"]);
+        let mut owners = [self].into_iter().chain(self.ancestors()).map(Resource::element).chain(defaults);
+        owners.find_map(|owner| nvset::effective(owner, SetKind::Meta, name, input))
+    }
+
+    /// How many instances of a clone or bundle may be promoted, if it is promotable.
+    pub fn promoted_max(self, input: &RuleInput<'_>) -> u32 {
+        let configured = if self.is(Kind::Bundle) {
+            self.element
+                .children()
+                .find_map(|runtime| runtime.attr("promoted-max").or(runtime.attr("masters")))
+        } else {
+            self.effective_meta("promoted-max", input).or_else(|| self.effective_meta("master-max", input))
+        };
+        configured.and_then(|text| text.trim().parse().ok()).unwrap_or(1)
+    }
+
+    /// Whether a primitive's stop has `on-fail=ignore`, from its own operation, its template or `op_defaults`. Rules are
+    /// assumed to hold.
+    pub fn may_ignore_failed_stop(self) -> bool {
+        fn in_sets(owner: Element<'_>) -> impl Iterator<Item = &str> {
+            let sets = [SetKind::Meta, SetKind::Instance]
+                .into_iter()
+                .flat_map(move |kind| nvset::ranked(owner, kind));
+            sets.flat_map(NvSet::resolved_pairs)
+                .filter(|pair| pair.is_named("on-fail"))
+                .filter_map(NvPair::value)
+        }
+        let doc = self.element.document();
+        let template = self.element.attr("template").and_then(|id| doc.root_element().find_id(id));
+        let lists = [self.element].into_iter().chain(template).filter_map(|owner| owner.child("operations"));
+        let lists = lists.filter_map(|list| Some(doc.element(crate::rules::resolve(doc, list.id())?)));
+        let stop = lists.flat_map(Element::children).find(|op| op.attr("name") == Some("stop"));
+        let mut values: Vec<&str> =
+            stop.into_iter().flat_map(|op| op.attr("on-fail").into_iter().chain(in_sets(op))).collect();
+        if values.is_empty() {
+            values.extend(
+                doc.root_element().path(&["configuration", "op_defaults"]).into_iter().flat_map(in_sets),
+            );
+        }
+        values
+            .iter()
+            .any(|value| value.eq_ignore_ascii_case("ignore") || value.eq_ignore_ascii_case("nothing"))
+    }
+
     /// Whether the resource's own `target-role` is `Stopped`.
     pub fn is_disabled(self) -> bool {
         self.meta("target-role").is_some_and(|role| role.eq_ignore_ascii_case("stopped"))
@@ -303,5 +351,63 @@ mod tests {
         assert!(device.is_fence_device() && device.agent().to_string() == "stonith:fence_x");
         let monitor = remote.operations().next().unwrap();
         assert!(monitor.is_monitor() && !monitor.is_enabled() && monitor.role() == Some("Promoted"));
+    }
+
+    #[test]
+    fn promoted_max_comes_from_references_defaults_and_bundles() {
+        let two =
+            "<meta_attributes id='two'><nvpair id='p' name='promoted-max' value='2'/></meta_attributes>";
+        let one =
+            "<meta_attributes id='one'><nvpair id='q' name='promoted-max' value='1'/></meta_attributes>";
+        let cases = [
+            ("<clone id='C'/>".to_string(), "", 1),
+            ("<clone id='C'/>".into(), two, 2),
+            (format!("<clone id='C'>{one}</clone>"), two, 1),
+            (
+                format!("<clone id='D'>{two}</clone><clone id='C'><meta_attributes id-ref='two'/></clone>"),
+                "",
+                2,
+            ),
+            (format!("<clone id='C'><primitive id='A'>{two}</primitive></clone>"), "", 1),
+            ("<bundle id='C'><podman promoted-max='3'/></bundle>".into(), "", 3),
+        ];
+        let now = base::iso8601::Moment { epoch_s: 0, zone: base::iso8601::Zone::Fixed(0) };
+        for (resources, defaults, expected) in cases {
+            let text = format!(
+                "<cib><configuration><resources>{resources}</resources><rsc_defaults>{defaults}</rsc_defaults>\
+                 </configuration></cib>"
+            );
+            let doc = Document::parse(&text).unwrap();
+            assert_eq!(
+                Resource::find(&doc, "C").unwrap().promoted_max(&RuleInput::at(now)),
+                expected,
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn only_the_stop_of_the_resource_itself_ignores_a_failed_stop() {
+        let op = |name: &str, on_fail: &str| {
+            format!("<operations><op name='{name}' on-fail='{on_fail}'/></operations>")
+        };
+        let default = "<meta_attributes><nvpair name='on-fail' value='ignore'/></meta_attributes>";
+        let cases = [
+            (op("stop", "ignore"), String::new(), "", true),
+            (op("monitor", "ignore"), String::new(), "", false),
+            (String::new(), op("stop", "ignore"), "", true),
+            (String::new(), String::new(), default, true),
+            (op("stop", "fence"), op("stop", "ignore"), default, false),
+        ];
+        for (own, template, defaults, expected) in cases {
+            let text = format!(
+                "<cib><configuration><resources><template id='T'>{template}</template>\
+                 <primitive id='A' template='T'>{own}</primitive><primitive id='B'>{}</primitive></resources>\
+                 <op_defaults>{defaults}</op_defaults></configuration></cib>",
+                op("stop", "ignore")
+            );
+            let doc = Document::parse(&text).unwrap();
+            assert_eq!(Resource::find(&doc, "A").unwrap().may_ignore_failed_stop(), expected, "{text}");
+        }
     }
 }

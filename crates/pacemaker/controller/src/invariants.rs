@@ -9,6 +9,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 
 use base::{OpStatus, Task, is_true};
 use cib_model::nvset::NvPair;
+use cib_model::resource::Resource;
 use scheduler::{Cluster, ResourceFlags};
 use xml::{Document, Element};
 
@@ -28,9 +29,9 @@ const PAUSE_MS: u64 = 2_000;
 #[derive(Debug, Default)]
 pub(crate) struct ActiveNodes {
     nodes: HashMap<String, BTreeSet<String>>,
-    /// The configuration has `on-fail=ignore` for some stop. The administrator may choose that, but after a failed stop the
+    /// The resources whose stop has `on-fail=ignore`. The administrator may choose that, but after a failed stop the
     /// resource's state is then unknown.
-    ignores_failures: bool,
+    ignores_failures: HashSet<String>,
     /// Resources that do not wait for the fencing of their node. Finding them takes time, and is seldom needed.
     not_requiring_fencing: OnceCell<HashSet<String>>,
 }
@@ -49,9 +50,13 @@ fn implies_active(operation: &Task, status: OpStatus, rc: i64) -> Option<bool> {
 }
 
 impl ActiveNodes {
-    fn implies_active(&self, operation: &Task, status: OpStatus, rc: i64) -> Option<bool> {
+    fn implies_active(&self, resource: &str, operation: &Task, status: OpStatus, rc: i64) -> Option<bool> {
         let has_ended = *operation == Task::Stop && status != OpStatus::Pending;
-        if self.ignores_failures && has_ended { Some(false) } else { implies_active(operation, status, rc) }
+        if has_ended && self.ignores_failures.contains(instance_of(resource)) {
+            Some(false)
+        } else {
+            implies_active(operation, status, rc)
+        }
     }
 
     /// Looks these resources up in the status section. Nodes that left cleanly run nothing.
@@ -59,12 +64,9 @@ impl ActiveNodes {
         if wanted.is_empty() {
             return ActiveNodes::default();
         }
-        let is_ignored = |e: Element<'_>| {
-            e.attr("on-fail") == Some("ignore")
-                || e.attr("name") == Some("on-fail") && e.attr("value") == Some("ignore")
-        };
-        let configuration = cib.root_element().child("configuration");
-        let ignores_failures = configuration.is_some_and(|all| all.descendants().any(is_ignored));
+        let ignoring =
+            Resource::all(cib).filter(|it| wanted.contains(it.id()) && it.may_ignore_failed_stop());
+        let ignores_failures = ignoring.map(|resource| resource.id().to_string()).collect();
         let nodes = wanted.iter().map(|id| (id.to_string(), BTreeSet::new())).collect();
         let mut holders = ActiveNodes { nodes, ignores_failures, not_requiring_fencing: OnceCell::new() };
         let status = cib.root_element().child("status");
@@ -88,7 +90,7 @@ impl ActiveNodes {
 
     /// Records an operation result.
     pub fn note(&mut self, result: &OperationResult) {
-        let told = self.implies_active(&result.operation, result.status, result.rc.into());
+        let told = self.implies_active(&result.resource, &result.operation, result.status, result.rc.into());
         let Some(nodes) = self.nodes.get_mut(instance_of(&result.resource)) else { return };
         let Some(runs) = told else { return };
         if runs {
@@ -110,7 +112,12 @@ impl ActiveNodes {
     fn runs(&self, resource: Element<'_>) -> bool {
         let number = |op: Element<'_>, name: &str| op.attr(name).and_then(|text| text.parse::<i64>().ok());
         let told = resource.children().filter_map(|op| {
-            let told = self.implies_active(&task_of(op)?, status_of(op)?, number(op, "rc-code")?)?;
+            let told = self.implies_active(
+                resource.attr("id")?,
+                &task_of(op)?,
+                status_of(op)?,
+                number(op, "rc-code")?,
+            )?;
             Some((number(op, "call-id").unwrap_or(0), !told))
         });
         told.max().is_some_and(|(_, is_stopped)| !is_stopped)
@@ -141,7 +148,7 @@ fn against_start(
 ) -> Option<String> {
     let (cib, resource, node) = (env.cib, action.resource()?, &action.node);
     let is_start = matches!(action.operation, Task::Start | Task::MigrateFrom);
-    if action.kind != Kind::Resource || !is_start || !runs_once(cib, resource, false) {
+    if action.kind != Kind::Resource || !is_start || !runs_once(cib, resource) {
         return None;
     }
     let mut others =

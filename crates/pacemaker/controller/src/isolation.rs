@@ -8,8 +8,11 @@
 
 use std::collections::BTreeSet;
 
+use base::iso8601::Moment;
 use base::{NodeId, OpStatus, Task};
 use cib_model::nvset::{NvPair, SetKind, append_pair, pairs_below};
+use cib_model::resource::Resource;
+use cib_model::rules::RuleInput;
 use xml::{Document, Element};
 
 use crate::core::{Controller, Env, OFFER_WAIT_MS, Output, Role};
@@ -95,7 +98,7 @@ impl Controller {
     /// A node reports that it stalled: it immediately stops the resources that now run elsewhere. It joins afterwards, so
     /// that its history includes the results.
     pub(crate) fn evict(&mut self, env: &Env<'_>, node: NodeId) {
-        let resources = taken_over(env.cib, node);
+        let resources = taken_over(env, node);
         if resources.is_empty() || self.is_evicting() {
             return;
         }
@@ -220,8 +223,8 @@ pub(crate) fn show_only(view: &mut Document, nodes: &[NodeId], keeps_remote: imp
 }
 
 /// Single-instance resources that the CIB shows as active both on `node` and elsewhere.
-fn taken_over(cib: &Document, node: NodeId) -> BTreeSet<String> {
-    let id = node.to_string();
+fn taken_over(env: &Env<'_>, node: NodeId) -> BTreeSet<String> {
+    let (cib, id) = (env.cib, node.to_string());
     let states =
         cib.root_element().child("status").into_iter().flat_map(|status| status.children_named("node_state"));
     let (own, others): (Vec<_>, Vec<_>) = states.partition(|state| state.attr("id") == Some(&id));
@@ -232,8 +235,9 @@ fn taken_over(cib: &Document, node: NodeId) -> BTreeSet<String> {
     let elsewhere: Vec<(&str, Activity)> = others.into_iter().filter(is_there).flat_map(active).collect();
     let is_double = |(id, here): &(&str, Activity)| {
         elsewhere.iter().any(|(other, there)| {
+            let are_promoted = (*here, *there) == (Activity::Promoted, Activity::Promoted);
             instance_of(other) == instance_of(id)
-                && runs_once(cib, id, (*here, *there) == (Activity::Promoted, Activity::Promoted))
+                && (runs_once(cib, id) || are_promoted && has_one_promoted(env, id))
         })
     };
     own.into_iter().flat_map(active).filter(is_double).map(|(id, _)| instance_of(id).to_string()).collect()
@@ -293,26 +297,19 @@ pub(crate) fn instance_of(id: &str) -> &str {
     }
 }
 
-/// Whether the resource may be active on only one node; for a clone instance, whether only one may be promoted.
-pub(crate) fn runs_once(cib: &Document, resource: &str, is_promoted: bool) -> bool {
-    clone_of(cib, instance_of(resource)).is_none_or(|clone| is_promoted && has_one_promoted(clone))
+/// Whether the resource may be active on only one node.
+pub(crate) fn runs_once(cib: &Document, resource: &str) -> bool {
+    clone_of(cib, resource).is_none()
 }
 
-/// The enclosing element that allows a resource to run on several nodes, if any.
-fn clone_of<'a>(cib: &'a Document, resource: &str) -> Option<Element<'a>> {
-    let mut next = cib.find_id(cib.root(), resource).map(|id| cib.element(id));
-    while let Some(element) = next {
-        if matches!(element.name(), "clone" | "master" | "bundle") {
-            return Some(element);
-        }
-        next = element.parent();
-    }
-    None
+/// Whether the resource is part of a clone or bundle of which only one instance may be promoted.
+pub(crate) fn has_one_promoted(env: &Env<'_>, resource: &str) -> bool {
+    let now = RuleInput::at(Moment { epoch_s: env.wall_s, zone: env.zone });
+    clone_of(env.cib, resource).is_some_and(|clone| clone.promoted_max(&now) <= 1)
 }
 
-fn has_one_promoted(clone: Element<'_>) -> bool {
-    let is_limit = |pair: &Element<'_>| {
-        matches!(pair.attr("name"), Some("promoted-max" | "master-max" | "promoted_max"))
-    };
-    clone.descendants().filter(is_limit).all(|pair| pair.attr("value") == Some("1"))
+/// The clone or bundle that allows a resource to run on several nodes, if any.
+fn clone_of<'a>(cib: &'a Document, resource: &str) -> Option<Resource<'a>> {
+    let resource = Resource::find(cib, instance_of(resource))?;
+    resource.wrapper().or(resource.kind().is_multi_instance().then_some(resource))
 }

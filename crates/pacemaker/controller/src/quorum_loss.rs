@@ -15,7 +15,7 @@ use xml::{Document, Element};
 use crate::core::{Controller, Env, Output};
 use crate::event::{OperationResult, digest};
 use crate::fencing::has_fencing;
-use crate::isolation::{runs_once, set_options, show_only};
+use crate::isolation::{has_one_promoted, runs_once, set_options, show_only};
 use crate::peers::Peer;
 use crate::transition::{Action, Graph, Purpose};
 
@@ -108,7 +108,8 @@ impl Controller {
             // The others have quorum: resources that may run in both places keep running.
             let is_shared = |action: &Action| {
                 let is_demoted = *action.subject() == Task::Demote;
-                self.quorate && action.resource().is_some_and(|id| !runs_once(env.cib, id, is_demoted))
+                let is_exclusive = |id| runs_once(env.cib, id) || is_demoted && has_one_promoted(env, id);
+                self.quorate && action.resource().is_some_and(|id| !is_exclusive(id))
             };
             let is_wanted = |action: &Action| action.gives_up() && !is_shared(action);
             let mut graph = Graph::read_some(graph, decision as i32, is_wanted);
