@@ -25,6 +25,8 @@ const TAKERS: &str = "relevo_takers";
 pub(crate) const TERM: &str = "relevo_term";
 pub(crate) const TERM_MINOR: &str = "minor";
 pub(crate) const TERM_NONE: &str = "none";
+/// Beside [`TERM`]: the number of configured nodes.
+pub(crate) const TERM_NODES: &str = "relevo_nodes";
 /// A node's on-disk state ([`crate::Kept::to_text`]).
 pub(crate) const KEPT: &str = "relevo_kept";
 /// `cib_clientid` of the CIB managers' internal changes.

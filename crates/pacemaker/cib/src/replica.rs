@@ -11,7 +11,9 @@ use base::{CibError, NodeId};
 use xml::{Changes, Document, Element};
 
 use crate::generation::{Epochs, Generation};
-use crate::message::{self, KEPT, STANDING, TERM, TERM_MINOR, TERM_NONE, calldata, is_copy, request_of};
+use crate::message::{
+    self, KEPT, STANDING, TERM, TERM_MINOR, TERM_NODES, TERM_NONE, calldata, is_copy, request_of,
+};
 use crate::perform::{Operation, Outcome, Request, is_configuration_change, patch_between, perform};
 use crate::split_merge::meet;
 use crate::terms::{Kept, Terms};
@@ -155,6 +157,14 @@ impl Replica {
             life: life.to_string(),
             copies_asked: 0,
         }
+    }
+
+    /// Nodes were added to corosync.conf, or removed from it. The DC then begins a term with the new majority.
+    pub fn know_nodes(&mut self, nodes: &[(NodeId, String)]) {
+        for (id, name) in nodes {
+            self.names.entry(*id).or_insert_with(|| name.clone());
+        }
+        self.terms.set_configured(nodes.len());
     }
 
     pub fn standing(&self) -> Generation {
@@ -406,7 +416,9 @@ impl Replica {
             }
             (false, false) => TERM_MINOR.to_string(),
         };
-        Some(message::notice(&self.name, TERM, &wish))
+        let mut request = message::notice(&self.name, TERM, &wish);
+        request.set_attr(request.root(), TERM_NODES, &self.terms.configured().to_string());
+        Some(request)
     }
 
     fn has_one_copy(&self) -> bool {
@@ -432,6 +444,7 @@ impl Replica {
             self.terms.reopen();
             return Vec::new();
         }
+        self.terms.count(notice.attr(TERM_NODES).and_then(|nodes| nodes.parse().ok()));
         match (wish, wish.parse::<u64>()) {
             (TERM_NONE, _) => {
                 return if self.follow_foreign() { vec![Event::Save] } else { Vec::new() };

@@ -51,7 +51,11 @@ enum Phase {
 /// The members' agreement, as this node knows it.
 #[derive(Debug)]
 pub struct Terms {
+    /// The number of nodes in this node's corosync.conf.
     configured: usize,
+    /// The number of nodes that the current phase counts. It comes with the DC's request, so that all members use one
+    /// majority although each reads a changed node list at another time.
+    counted: usize,
     members: BTreeSet<NodeId>,
     phase: Phase,
     /// Our request for a term is in flight.
@@ -60,10 +64,22 @@ pub struct Terms {
     highest_promise: u64,
 }
 
+fn majority_of(nodes: usize) -> usize {
+    nodes / 2 + 1
+}
+
 impl Terms {
     pub fn new(configured: usize) -> Terms {
         let (members, kept) = (BTreeSet::new(), BTreeMap::new());
-        Terms { configured, members, phase: Phase::Open, is_asked: false, kept, highest_promise: 0 }
+        Terms {
+            configured,
+            counted: configured,
+            members,
+            phase: Phase::Open,
+            is_asked: false,
+            kept,
+            highest_promise: 0,
+        }
     }
 
     /// The highest term that any node has promised.
@@ -75,8 +91,22 @@ impl Terms {
         &self.members
     }
 
+    pub fn configured(&self) -> usize {
+        self.configured
+    }
+
+    /// The node list has changed. It takes effect with the next term.
+    pub fn set_configured(&mut self, nodes: usize) {
+        self.configured = nodes;
+    }
+
+    /// Takes the number of nodes from a request for a term. Earlier versions send none.
+    pub fn count(&mut self, nodes: Option<usize>) {
+        self.counted = nodes.unwrap_or(self.configured);
+    }
+
     fn majority(&self) -> usize {
-        self.configured.max(1) / 2 + 1
+        majority_of(self.counted)
     }
 
     /// Handles a membership change.
@@ -91,11 +121,12 @@ impl Terms {
 
     /// Whether a new term should be requested.
     pub fn is_open(&self) -> bool {
-        self.phase == Phase::Open && !self.is_asked
+        let is_outdated = self.counted != self.configured && self.phase != Phase::Mixed;
+        (self.phase == Phase::Open || is_outdated) && !self.is_asked
     }
 
     pub fn has_majority(&self) -> bool {
-        self.members.len() >= self.majority()
+        self.members.len() >= majority_of(self.configured)
     }
 
     pub fn asked(&mut self) {

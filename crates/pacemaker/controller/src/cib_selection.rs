@@ -163,6 +163,18 @@ impl Controller {
         true
     }
 
+    /// The node with the best copy has not sent it. A timeout must not choose between copies, so the node's join starts over.
+    /// If it stays silent, the join continues without it and its copy is compared when it answers.
+    pub(crate) fn copy_is_overdue(&mut self, env: &Env<'_>) {
+        let Some(SyncWait { node, .. }) = self.sync_wait.take() else { return };
+        if let Some(name) =
+            self.peers.0.get(&node).filter(|peer| peer.is_running).map(|peer| peer.name.clone())
+        {
+            self.log(&format!("Timed out waiting for the newer CIB of {name}: repeating its join offer"));
+            self.offer(env, node);
+        }
+    }
+
     /// A node's full copy of the CIB has arrived; `env.cib` is the result.
     ///
     /// It may be older than the node claimed when it joined: when partitions merge, another copy can have reached the node

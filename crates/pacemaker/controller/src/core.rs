@@ -634,9 +634,7 @@ impl Controller {
             self.join_expired(env);
         }
         if due(self.sync_wait.map(|wait| wait.until_ms)) {
-            self.sync_wait = None;
-            self.log("Timed out waiting for a newer CIB: continuing with the local one");
-            self.finish_sync(env);
+            self.copy_is_overdue(env);
         }
         if due(self.membership_wait_ms) {
             self.membership_wait_ms = None;

@@ -329,7 +329,7 @@ impl Controller {
         }
     }
 
-    pub(crate) fn finish_sync(&mut self, env: &Env<'_>) {
+    fn finish_sync(&mut self, env: &Env<'_>) {
         let ready: Vec<NodeId> =
             self.peers.running().filter(|peer| peer.join == Join::Requested).map(|peer| peer.id).collect();
         if ready.is_empty() {

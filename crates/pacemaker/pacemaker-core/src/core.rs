@@ -292,6 +292,8 @@ impl Pacemaker {
     pub(crate) fn know_nodes(&mut self, nodes: &[(NodeId, String)]) {
         self.identity.nodes = nodes.to_vec();
         self.controller.know_nodes(nodes);
+        self.cib.know_nodes(nodes);
+        self.needs_cib_maintenance = true;
     }
 
     pub(crate) fn handle_membership(&mut self, now: Now, members: &[NodeId], quorate: bool) {

@@ -47,6 +47,7 @@ const TOKEN_ADDRESSES: u64 = 5;
 const TOKEN_CFG: u64 = 6;
 const TOKEN_REMOTE_NODES: u64 = 7;
 const TOKEN_REMOTE_CIB: u64 = 8;
+const TOKEN_NODE_LIST: u64 = 9;
 const TOKEN_GROUP: u64 = 10;
 const TOKEN_SERVICE: u64 = 30;
 const TOKEN_AGENT: u64 = 1_000;
@@ -105,6 +106,7 @@ pub struct Daemon {
     pub(crate) leave_at_ms: Option<u64>,
     /// When the node list is to be read again.
     pub(crate) learn_at_ms: Option<u64>,
+    pub(crate) node_list: corosync_client::Cmap,
     pub(crate) exit: Option<i32>,
     /// Corosync is gone.
     pub(crate) orphan: Option<crate::reconnect::Reconnect>,
@@ -157,6 +159,8 @@ impl Daemon {
         cfg.track()?;
         let nodes = crate::node::addresses(&mut cfg, &identity);
         poller.add(cfg.fd(), TOKEN_CFG, Interest::READ)?;
+        let node_list = crate::node::track_node_list()?;
+        poller.add(node_list.fd(), TOKEN_NODE_LIST, Interest::READ)?;
         let mut bus = Vec::new();
         for (index, group) in Group::ALL.into_iter().enumerate() {
             let member = Member::join(group, &identity.name)?;
@@ -200,6 +204,7 @@ impl Daemon {
             short_timeouts: ShortTimeouts::default(),
             leave_at_ms: None,
             learn_at_ms: None,
+            node_list,
             exit: None,
             orphan: None,
         })
@@ -344,6 +349,7 @@ impl Daemon {
             }
             TOKEN_QUORUM => self.quorum_events(),
             TOKEN_CFG => self.cfg_events(),
+            TOKEN_NODE_LIST => self.node_list_events(),
             TOKEN_REMOTE_NODES => self.remote_events(),
             TOKEN_REMOTE_CIB => {
                 let inputs = self.cib_server.dispatch(&self.poller, sys::clock::monotonic_ms());

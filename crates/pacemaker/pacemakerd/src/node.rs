@@ -16,7 +16,7 @@ const STATE_DIRECTORY: &str = "/var/lib/corosync";
 const MAX_LINKS: usize = 8;
 /// Maximum node list entries read.
 const MAX_NODES: usize = 384;
-/// How long after a change of the membership the node list is read again.
+/// How long after a change of the membership or of the node list that list is read again.
 const LEARN_AFTER_MS: u64 = 300;
 
 /// Reads this node's identity from Corosync.
@@ -88,7 +88,29 @@ fn configured_addresses(index: usize) -> Vec<IpAddr> {
     (0..MAX_LINKS).filter_map(&mut address).collect()
 }
 
+/// Subscribes to the node list, which a reload of corosync.conf can change without a new membership.
+pub(crate) fn track_node_list() -> Result<Cmap, Error> {
+    use corosync_client::track::{ADD, DELETE, MODIFY, PREFIX};
+    let mut cmap = Cmap::open()?;
+    cmap.track("nodelist.node.", ADD | DELETE | MODIFY | PREFIX, 0)?;
+    Ok(cmap)
+}
+
 impl Daemon {
+    pub(crate) fn node_list_events(&mut self) {
+        loop {
+            match self.node_list.poll_event() {
+                Ok(Some(_)) => self.learn_at_ms = Some(sys::clock::monotonic_ms() + LEARN_AFTER_MS),
+                Ok(None) => return,
+                // The other connections report the loss of Corosync.
+                Err(_) => {
+                    let _ = self.poller.remove(self.node_list.fd());
+                    return;
+                }
+            }
+        }
+    }
+
     /// The membership has changed, so nodes may have been added or removed. Querying Corosync takes longer than scheduling
     /// recovery from a lost node, so it is deferred unless a member is unknown.
     pub(crate) fn note_members(&mut self, members: &[NodeId]) {

@@ -304,3 +304,24 @@ fn what_a_majority_keeps_is_never_lost() {
         assert!(missing.is_empty(), "seed {seed}: {missing:?}");
     }
 }
+
+#[test]
+fn the_majority_follows_the_node_list_of_the_dc() {
+    let mut cluster = Cluster::new(3);
+    let set_size = |cluster: &mut Cluster, id, size| {
+        cluster.nodes.get_mut(&NodeId(id)).unwrap().know_nodes(&names(size));
+        cluster.begin_term(NodeId(1));
+    };
+    // Whether a change that only the disk of n2 has counts as durable there.
+    let one_disk_is_enough = |cluster: &mut Cluster, option| {
+        let all = std::mem::replace(&mut cluster.parts, vec![vec![NodeId(2)]]);
+        cluster.set(NodeId(2), option);
+        let is_kept = cluster.nodes[&NodeId(2)].is_kept(cluster.nodes[&NodeId(2)].epochs());
+        cluster.parts = all;
+        is_kept
+    };
+    (1..=3).for_each(|id| set_size(&mut cluster, id, 1));
+    assert!(one_disk_is_enough(&mut cluster, "alone"));
+    set_size(&mut cluster, 1, 3);
+    assert!(cluster.nodes[&NodeId(2)].is_in_term() && !one_disk_is_enough(&mut cluster, "grown"));
+}

@@ -46,6 +46,9 @@ pub struct Cluster {
     pub loses: fn(NodeId, &str) -> bool,
     /// Nodes whose daemon hangs: they stay members and get no input.
     pub hung: BTreeSet<NodeId>,
+    /// This node stalls at the first message that contains the text. It gets all its inputs after [`Cluster::resume`].
+    pub stalls_at: Option<(NodeId, &'static str)>,
+    deferred: Vec<(NodeId, Input)>,
     pub calls: Vec<Call>,
     /// Messages to other controllers: addressee and text.
     pub sent: Vec<(Option<String>, String)>,
@@ -83,6 +86,8 @@ impl Cluster {
             script: |_| (None, 0),
             loses: |_, _| false,
             hung: BTreeSet::new(),
+            stalls_at: None,
+            deferred: Vec::new(),
             calls: Vec::new(),
             sent: Vec::new(),
             notes: Vec::new(),
@@ -232,7 +237,23 @@ impl Cluster {
         );
     }
 
+    pub fn resume(&mut self) {
+        if let Some((node, _)) = self.stalls_at.take() {
+            self.hung.remove(&node);
+        }
+        self.inputs.extend(self.deferred.drain(..));
+        self.wait(0);
+    }
+
     fn turn(&mut self, node: NodeId, input: Input) {
+        if let Some((_, text)) = self.stalls_at.filter(|(stalling, _)| *stalling == node) {
+            let is_trigger =
+                matches!(&input, Input::Message { content, .. } if content.to_text().contains(text));
+            if is_trigger || !self.deferred.is_empty() {
+                self.hung.insert(node);
+                return self.deferred.push((node, input));
+            }
+        }
         if self.hung.contains(&node) {
             return;
         }

@@ -1,7 +1,7 @@
 //! Cluster options that tune the controller.
 
 use base::NodeId;
-use pacemaker_core::Input;
+use pacemaker_core::{Group, Input};
 
 use crate::cluster::{Cluster, Script};
 use crate::{on_n2, primitive};
@@ -108,4 +108,31 @@ fn a_join_that_is_not_confirmed_starts_over() {
     cluster.loses = |_, _| false;
     cluster.wait(2_000);
     assert_eq!(cluster.state(NodeId(1)), "S_IDLE");
+}
+
+#[test]
+fn a_newer_cib_survives_the_silence_of_its_node() {
+    for silence_ms in [7_000, 40_000] {
+        let mut cluster = Cluster::new(&on_n2("join-integration-timeout=20s", ""));
+        let restored = "<cib epoch='50'><configuration><nodes><node id='3' description='restored'/></nodes>\
+                        </configuration></cib>";
+        let data = xml::Document::parse(restored).unwrap();
+        let content = cib::message::change("n3", 0, cib::Operation::Modify, Some("cib"), 0, Some(&data));
+        cluster.tell(
+            NodeId(3),
+            Input::Message { group: Group::Cib, node: NodeId(3), from: "n3".into(), content },
+        );
+        assert!(cluster.cib(NodeId(3)).contains("restored"));
+        cluster.stalls_at = Some((NodeId(3), "cib_sync"));
+        cluster.form(&[NodeId(1), NodeId(2), NodeId(3)]);
+        cluster.wait(silence_ms);
+        assert!(!cluster.cib(NodeId(1)).contains("restored"));
+        cluster.resume();
+        cluster.wait(30_000);
+        assert_eq!(cluster.state(NodeId(1)), "S_IDLE");
+        for node in (1..=3).map(NodeId) {
+            let cib = cluster.cib(node);
+            assert!(cib.contains("restored") && cib.matches("join=\"member\"").count() == 3, "{node}: {cib}");
+        }
+    }
 }
