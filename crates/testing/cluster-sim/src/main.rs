@@ -1,11 +1,12 @@
 //! `sim SEED` replays one ring with its log; `sim FROM TO` and `sim --seeds N` run many, on all processors. `--seeds` also
 //! runs some whole clusters. `sim cluster SEED` replays a whole cluster with its Pacemaker daemons, and `sim cluster FROM
 //! TO` runs many. `sim record SEED DIRECTORY` writes a recording of each daemon, `sim scenario FILE` runs a scenario, and
-//! `sim load N` and `sim remotes N` measure a cluster with N resources or remote nodes.
+//! `sim load N` and `sim remotes N` measure a cluster with N resources or remote nodes. `sim overlaps FAULTS SEED` and
+//! `sim overlaps FAULTS FROM TO` run clusters whose faults overlap with slow actions.
 
 use std::process::ExitCode;
 
-use cluster_sim::{Load, REMOTE_SEEDS, STATEFUL_SEEDS, WATCHDOG_SEEDS};
+use cluster_sim::{Fault, Load, REMOTE_SEEDS, STATEFUL_SEEDS, WATCHDOG_SEEDS};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The number of rings that `--seeds` runs per whole cluster, which is much slower to simulate.
@@ -24,6 +25,11 @@ fn main() -> ExitCode {
     {
         return record(seed, directory);
     }
+    if let [kind, faults, seeds @ ..] = words.as_slice()
+        && kind == "overlaps"
+    {
+        return overlaps(faults, seeds);
+    }
     if let [kind, count] = words.as_slice()
         && let Ok(count) = count.parse()
     {
@@ -38,7 +44,7 @@ fn main() -> ExitCode {
     words.retain(|word| word != "--seeds");
     let numbers: Vec<u64> = words.iter().filter_map(|word| word.parse().ok()).collect();
     match numbers.as_slice() {
-        [seed] if is_cluster => replay_cluster(*seed),
+        [seed] if is_cluster => show(cluster_sim::run_cluster(*seed, None)),
         [count] if counts => {
             let some =
                 |what, first| many(what, first, first + count.div_ceil(2 * RINGS_PER_CLUSTER), cluster);
@@ -58,12 +64,36 @@ fn main() -> ExitCode {
         },
         [from, to] if many("rings", *from, *to, ring) => ExitCode::SUCCESS,
         [_, _] => ExitCode::FAILURE,
-        _ => {
-            eprintln!(
-                "usage: sim SEED | sim FROM TO | sim --seeds N | sim cluster SEED | sim cluster FROM TO | sim record SEED DIRECTORY | sim scenario FILE | sim load N | sim remotes N"
-            );
-            ExitCode::from(64)
-        }
+        _ => usage(),
+    }
+}
+
+fn usage() -> ExitCode {
+    eprintln!(
+        "usage: sim SEED | sim FROM TO | sim --seeds N | sim cluster SEED | sim cluster FROM TO | sim overlaps FAULTS SEED | \
+         sim overlaps FAULTS FROM TO | sim record SEED DIRECTORY | sim scenario FILE | sim load N | sim remotes N\n\
+         FAULTS is `all`, or some of these with commas between them: {}",
+        Fault::ALL.map(Fault::name).join(",")
+    );
+    ExitCode::from(64)
+}
+
+/// Replays one seed with its log, or runs a range and prints one line for each failure.
+fn overlaps(faults: &str, seeds: &[String]) -> ExitCode {
+    let faults = match faults {
+        "all" => Ok(Fault::ALL.to_vec()),
+        some => some.split(',').map(str::parse).collect::<Result<Vec<Fault>, String>>(),
+    };
+    let Ok(faults) = faults.inspect_err(|problem| eprintln!("{problem}")) else { return usage() };
+    let run = |seed| {
+        let outcome = cluster_sim::run_overlaps(seed, &faults);
+        outcome.map(drop).map_err(|failure| failure.lines().next().unwrap_or_default().to_string())
+    };
+    match seeds.iter().map(|word| word.parse()).collect::<Result<Vec<u64>, _>>().as_deref() {
+        Ok([seed]) => show(cluster_sim::run_overlaps(*seed, &faults)),
+        Ok([from, to]) if many("clusters with overlapping faults", *from, *to, run) => ExitCode::SUCCESS,
+        Ok([_, _]) => ExitCode::FAILURE,
+        _ => usage(),
     }
 }
 
@@ -123,8 +153,8 @@ fn measure(size: &str, load: Result<Load, String>) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-fn replay_cluster(seed: u64) -> ExitCode {
-    match cluster_sim::run_cluster(seed, None) {
+fn show(outcome: Result<cluster_sim::ClusterReport, String>) -> ExitCode {
+    match outcome {
         Ok(report) => {
             println!("{report:?}");
             ExitCode::SUCCESS
@@ -159,7 +189,7 @@ fn cluster(seed: u64) -> Result<(), String> {
 }
 
 /// Runs all seeds of a range; false if one has failed.
-fn many(what: &str, from: u64, to: u64, run: fn(u64) -> Result<(), String>) -> bool {
+fn many(what: &str, from: u64, to: u64, run: impl Fn(u64) -> Result<(), String> + Sync) -> bool {
     let workers = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let (next, failures) = (AtomicU64::new(from), AtomicU64::new(0));
     std::thread::scope(|scope| {

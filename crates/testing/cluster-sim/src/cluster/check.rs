@@ -55,6 +55,11 @@ impl Checks {
         !self.reasons.contains_key(&id)
     }
 
+    /// The cluster has recovered, so earlier faults are no reason to fence.
+    pub fn forgive(&mut self) {
+        self.reasons.clear();
+    }
+
     pub fn has_died(&mut self, id: NodeId, active: &BTreeSet<String>) {
         self.lost.entry(id).or_default().extend(active.iter().cloned());
     }
@@ -75,7 +80,8 @@ impl Checks {
 impl Cluster {
     /// Records a fault of a node, which may now be fenced.
     pub(super) fn blame(&mut self, id: NodeId) {
-        let until_ms = self.now_ms() + REASON_MS;
+        // Fencing waits for the slow actions in flight.
+        let until_ms = if self.judge.is_some() { u64::MAX } else { self.now_ms() + REASON_MS };
         self.checks.reasons.insert(id, until_ms);
         if self.hosts.contains_key(&id) {
             // The scheduler does not recover a connection that is moving, or whose node is shutting down.
@@ -84,9 +90,10 @@ impl Cluster {
         self.excuse_notifications();
     }
 
-    /// No fault is recent enough to matter.
+    /// No fault is recent enough to matter, and no transition is slow enough to be aborted halfway.
     pub(super) fn is_undisturbed(&self) -> bool {
-        self.checks.reasons.values().all(|until_ms| *until_ms < self.now_ms())
+        self.judge.is_none()
+            && self.checks.reasons.values().all(|until_ms| *until_ms < self.now_ms())
             && !self.hosts.values().any(|host| host.is_hung)
     }
 
@@ -189,7 +196,9 @@ impl Cluster {
         }
         let is_seen = |host: &super::Host| !self.checks.unseen.contains(&host.id);
         let runs = |host: &&super::Host| host.id != id && host.active.contains(resource) && is_seen(host);
-        let other = self.all_hosts().find(runs).map(|host| host.id);
+        let most = self.most_instances(resource);
+        let others: Vec<NodeId> = self.all_hosts().filter(runs).map(|host| host.id).collect();
+        let other = others.get(most - 1).copied();
         if let Some(other) = other {
             self.fail(format!("{resource} is started on {} and runs on {}", name(id), name(other)));
         }
@@ -197,11 +206,23 @@ impl Cluster {
             **lost != id && what.contains(resource) && !self.has_watchdog_expired(**lost)
         };
         if self.has_fencing
-            && let Some((lost, _)) = self.checks.lost.iter().find(is_lost)
+            && let Some((lost, _)) =
+                self.checks.lost.iter().filter(is_lost).nth((most - 1).saturating_sub(others.len()))
         {
             let lost = name(*lost);
             self.fail(format!("{resource} of {lost} is started on {} before {lost} is fenced", name(id)));
         }
+    }
+
+    /// On how many nodes a resource, or the promoted role of a clone, may be active.
+    fn most_instances(&self, resource: &str) -> usize {
+        if without_role(resource) == resource { 1 } else { self.promoted_max }
+    }
+
+    /// Whether an agent is running. Clusters with slow operations have so many monitors that those do not count.
+    pub(super) fn is_busy(&self, host: &super::Host) -> bool {
+        let mut agents = host.agents.values().chain(host.orphans.values());
+        agents.any(|agent| self.judge.is_none() || agent.operation.interval_ms == 0)
     }
 
     /// Why the cluster has not settled; `None` if all resources are running.
@@ -220,7 +241,7 @@ impl Cluster {
             if controller.is_shutting_down() || host.is_hung {
                 return Some(format!("{id} is leaving or hangs"));
             }
-            if !controller.is_idle() || !host.agents.is_empty() {
+            if !controller.is_idle() || self.is_busy(host) {
                 return Some(format!("{id} is busy: {}", controller.state_name()));
             }
             managers.push(manager);
@@ -236,7 +257,7 @@ impl Cluster {
             let holds = |host: &&super::Host| host.active.contains(resource);
             let places: Vec<String> = self.all_hosts().filter(holds).map(|host| name(host.id)).collect();
             let lacks_ticket = managers.iter().any(|manager| self.lacks_ticket(manager.copy(), resource));
-            if places.len() != usize::from(!lacks_ticket) {
+            if places.len() != usize::from(!lacks_ticket) * self.most_instances(resource) {
                 return Some(format!("{resource} runs on {places:?}"));
             }
         }

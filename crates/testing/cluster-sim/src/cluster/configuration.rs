@@ -1,6 +1,8 @@
 //! The cluster's configuration, and client requests.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
+use std::time::Duration;
 
 use base::NodeId;
 use cib::{Operation, options};
@@ -37,7 +39,25 @@ pub(crate) fn container(guest: NodeId) -> String {
     format!("vm{guest}")
 }
 
-/// A resource that may be active on only one node.
+/// The attribute that the ping agent publishes.
+pub(crate) const PING_ATTRIBUTE: &str = "pingd";
+
+/// What is special about a resource and its agent.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Behaviour {
+    #[default]
+    Plain,
+    /// It has `allow-migrate=true`.
+    Migrating,
+    /// Its monitor has `on-fail=block`.
+    Blocking,
+    /// Its agent keeps its role in a transient attribute.
+    Database,
+    /// Its agent publishes [`PING_ATTRIBUTE`].
+    Ping,
+}
+
+/// A primitive resource.
 #[derive(Debug, Clone)]
 pub(crate) struct Resource {
     pub name: String,
@@ -49,12 +69,15 @@ pub(crate) struct Resource {
     pub priority: Option<u32>,
     /// The resource is stopped while this ticket is not granted.
     pub ticket: Option<String>,
-    /// The resource runs only on nodes that have this attribute.
+    /// The resource runs only on nodes on which this attribute is at least 1.
     pub needs: Option<String>,
     /// The resource is probed and run only on its preferred nodes.
     pub is_exclusive: bool,
     /// The guest node that runs in this resource.
     pub guest: Option<NodeId>,
+    pub behaviour: Behaviour,
+    /// The durations of its slow operations.
+    pub slow: BTreeMap<&'static str, Duration>,
 }
 
 impl Resource {
@@ -68,45 +91,64 @@ impl Resource {
             needs: None,
             is_exclusive: false,
             guest: None,
+            behaviour: Behaviour::Plain,
+            slow: BTreeMap::new(),
         }
     }
 
     fn to_xml(&self) -> String {
-        self.to_xml_with("")
+        match self.behaviour {
+            Behaviour::Migrating => self.to_xml_with(&self.operations(&["migrate_to", "migrate_from"])),
+            _ => self.to_xml_with(""),
+        }
     }
 
-    /// A clone with one promoted instance and notifications.
-    fn to_promotable_xml(&self) -> String {
+    fn operations(&self, names: &[&str]) -> String {
+        let operation = |name: &&str| {
+            let (id, timeout_s) = (&self.name, 4 + 2 * self.slow.get(name).map_or(0, Duration::as_secs));
+            format!("<op id='{id}-{name}' name='{name}' interval='0s' timeout='{timeout_s}s'/>")
+        };
+        names.iter().map(operation).collect()
+    }
+
+    /// A promotable clone with notifications.
+    fn to_promotable_xml(&self, promoted_max: usize) -> String {
         let id = &self.name;
         let monitor =
             format!("<op id='{id}-promoted' name='monitor' interval='9s' timeout='4s' role='Promoted'/>");
-        let actions = ["promote", "demote", "notify"];
-        let actions =
-            actions.map(|name| format!("<op id='{id}-{name}' name='{name}' interval='0s' timeout='4s'/>"));
+        let actions = self.operations(&["promote", "demote", "notify"]);
+        let most = match promoted_max {
+            0 | 1 => String::new(),
+            most => format!("<nvpair id='{id}-most' name='promoted-max' value='{most}'/>"),
+        };
         format!(
             "<clone id='{id}-clone'><meta_attributes id='{id}-clone-m'><nvpair id='{id}-p' name='promotable' value='true'/>\
-             <nvpair id='{id}-n' name='notify' value='true'/></meta_attributes>{}</clone>",
-            self.to_xml_with(&(monitor + &actions.concat()))
+             <nvpair id='{id}-n' name='notify' value='true'/>{most}</meta_attributes>{}</clone>",
+            self.to_xml_with(&(monitor + &actions))
         )
     }
 
     fn to_xml_with(&self, operations: &str) -> String {
         let Resource { name: id, agent, .. } = self;
         let priority = self.priority.map(|priority| ("priority", priority.to_string()));
-        let pairs: String =
-            (priority.into_iter().chain(self.guest.map(|guest| ("remote-node", name(guest)))))
-                .map(|(name, value)| format!("<nvpair id='{id}-{name}' name='{name}' value='{value}'/>"))
-                .collect();
+        let migrates =
+            (self.behaviour == Behaviour::Migrating).then(|| ("allow-migrate", "true".to_string()));
+        let on_fail = if self.behaviour == Behaviour::Blocking { " on-fail='block'" } else { "" };
+        let changes = self.operations(&["start", "stop"]);
+        let pairs: String = (priority
+            .into_iter()
+            .chain(migrates)
+            .chain(self.guest.map(|guest| ("remote-node", name(guest)))))
+        .map(|(name, value)| format!("<nvpair id='{id}-{name}' name='{name}' value='{value}'/>"))
+        .collect();
         let meta = if pairs.is_empty() {
             pairs
         } else {
             format!("<meta_attributes id='{id}-m'>{pairs}</meta_attributes>")
         };
         format!(
-            "<primitive id='{id}' class='ocf' provider='sim' type='{agent}'>{meta}<operations>\
-             <op id='{id}-start' name='start' interval='0s' timeout='4s'/>\
-             <op id='{id}-stop' name='stop' interval='0s' timeout='4s'/>\
-             <op id='{id}-monitor' name='monitor' interval='10s' timeout='4s'/>{operations}</operations></primitive>"
+            "<primitive id='{id}' class='ocf' provider='sim' type='{agent}'>{meta}<operations>{changes}\
+             <op id='{id}-monitor' name='monitor' interval='10s' timeout='4s'{on_fail}/>{operations}</operations></primitive>"
         )
     }
 }
@@ -115,12 +157,18 @@ impl Resource {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Layout {
     pub nodes: u32,
+    /// Nodes that are added later.
+    pub spare_nodes: u32,
     pub resources: Vec<Resource>,
     /// Resource groups by name, with their members in start order.
     pub groups: Vec<(String, Vec<String>)>,
     /// Resources that run on every node.
     pub clones: Vec<Resource>,
     pub promotables: Vec<Resource>,
+    /// `promoted-max` of the promotable clones, if it is more than 1.
+    pub promoted_max: usize,
+    /// The members of a cloned group with notifications.
+    pub cloned_group: Vec<Resource>,
     pub remotes: Vec<NodeId>,
     /// Each runs in the resource that [`container`] names.
     pub guests: Vec<NodeId>,
@@ -147,19 +195,14 @@ impl Layout {
         Layout {
             nodes,
             resources: ["vip", "web", "db"].map(resource).into(),
-            groups: Vec::new(),
-            clones: Vec::new(),
-            promotables: Vec::new(),
-            remotes: Vec::new(),
-            guests: Vec::new(),
             devices: usize::from(has_fencing),
-            device_options: Vec::new(),
             options: vec![option("stonith-timeout", "10s"), option("start-failure-is-fatal", "false")],
-            overruled_options: Vec::new(),
-            stickiness: None,
-            failure_timeout_s: None,
-            watchdog_wait_ms: None,
+            ..Layout::default()
         }
+    }
+
+    pub fn primitives(&self) -> impl Iterator<Item = &Resource> {
+        self.resources.iter().chain(&self.clones).chain(&self.promotables).chain(&self.cloned_group)
     }
 
     /// Adds a promotable clone, and a resource that depends on a ticket.
@@ -194,7 +237,15 @@ impl Layout {
         for clone in &self.clones {
             let _ = write!(xml, "<clone id='{}-clone'>{}</clone>", clone.name, clone.to_xml());
         }
-        xml.extend(self.promotables.iter().map(Resource::to_promotable_xml));
+        xml.extend(self.promotables.iter().map(|clone| clone.to_promotable_xml(self.promoted_max)));
+        if let Some(Resource { name: id, .. }) = self.cloned_group.first() {
+            let members: String = self.cloned_group.iter().map(Resource::to_xml).collect();
+            let _ = write!(
+                xml,
+                "<clone id='{id}-clone'><meta_attributes id='{id}-clone-m'><nvpair id='{id}-n' name='notify' value='true'/>\
+                 </meta_attributes><group id='{id}-group'>{members}</group></clone>"
+            );
+        }
         for id in self.remotes.iter().copied().map(name) {
             let _ = write!(
                 xml,
@@ -203,7 +254,8 @@ impl Layout {
                  <op id='{id}-monitor' name='monitor' interval='10s' timeout='15s'/></operations></primitive>"
             );
         }
-        let all: Vec<String> = node_ids(self.nodes).chain(self.remotes.iter().copied()).map(name).collect();
+        let all: Vec<String> =
+            node_ids(self.nodes + self.spare_nodes).chain(self.remotes.iter().copied()).map(name).collect();
         for agent in FENCE_AGENTS.iter().take(self.devices) {
             let more = self.device_options.iter();
             let more: String = more
@@ -260,19 +312,29 @@ pub(crate) fn initial(layout: &Layout) -> Result<cib::State, String> {
                 "<rsc_ticket id='{id}-ticket' rsc='{id}' ticket='{ticket}' loss-policy='stop'/>"
             );
         }
-        if let Some(attribute) = needs {
-            let _ = write!(
-                preferences,
-                "<rsc_location id='{id}-needs' rsc='{id}'><rule id='{id}-rule' score='-INFINITY'>\
-                 <expression id='{id}-lacks' attribute='{attribute}' operation='not_defined'/></rule></rsc_location>"
-            );
-        }
+        preferences.extend(needs.iter().map(|attribute| attribute_rule(id, attribute)));
         for (node, rank) in prefers.iter().rev().zip(1..) {
             let (node, score) = (name(*node), 100 * rank);
             let discovery = if *is_exclusive { " resource-discovery='exclusive'" } else { "" };
             let _ = write!(
                 preferences,
                 "<rsc_location id='{id}-on-{node}' rsc='{id}' node='{node}' score='{score}'{discovery}/>"
+            );
+        }
+    }
+    for Resource { name: id, needs, .. } in &layout.promotables {
+        preferences.extend(needs.iter().map(|attribute| attribute_rule(&format!("{id}-clone"), attribute)));
+    }
+    // Tools are not simulated on remote nodes, and only cluster nodes can be the target of a migration.
+    let clones = layout.clones.iter().chain(&layout.promotables).chain(layout.cloned_group.first());
+    let special = layout.resources.iter().filter(|resource| resource.behaviour != Behaviour::Plain);
+    for id in
+        clones.map(|clone| format!("{}-clone", clone.name)).chain(special.map(|known| known.name.clone()))
+    {
+        for node in layout.remotes.iter().chain(&layout.guests).copied().map(name) {
+            let _ = write!(
+                preferences,
+                "<rsc_location id='{id}-off-{node}' rsc='{id}' node='{node}' score='-INFINITY' resource-discovery='never'/>"
             );
         }
     }
@@ -313,6 +375,15 @@ pub(crate) fn initial(layout: &Layout) -> Result<cib::State, String> {
     let place = cib::section_path(&cib, Some("configuration")).ok_or("no such section")?;
     cib::merge(&mut cib, place, part.root_element());
     Ok(cib::State { cib, standing: cib::Generation::default(), base: None })
+}
+
+/// The usual ping rule: the resource is banned from nodes on which the attribute is missing or less than 1.
+fn attribute_rule(id: &str, attribute: &str) -> String {
+    format!(
+        "<rsc_location id='{id}-needs' rsc='{id}'><rule id='{id}-rule' score='-INFINITY' boolean-op='or'>\
+         <expression id='{id}-lacks' attribute='{attribute}' operation='not_defined'/>\
+         <expression id='{id}-low' attribute='{attribute}' operation='lt' value='1' type='integer'/></rule></rsc_location>"
+    )
 }
 
 fn option_xml(name: &str, value: &str) -> String {
@@ -366,6 +437,16 @@ fn modify(call: u32, section: &str, data: &str) -> Option<Document> {
     let root = wish.root();
     wish.remove_attr(root, "cib_clientid");
     Some(wish)
+}
+
+/// `crm_resource --refresh`.
+pub(crate) fn refresh_order(node: NodeId, resource: &str) -> Option<Document> {
+    let node = name(node);
+    let text = format!(
+        "<create_request_adv t='crmd' subt='request' crm_task='lrm_delete' crm_sys_to='lrmd' crm_host_to='{node}'><crm_xml>\
+         <rsc_op on_node='{node}'><primitive id='{resource}'/></rsc_op></crm_xml></create_request_adv>"
+    );
+    Document::parse(&text).ok()
 }
 
 /// `pcs stonith fence`.

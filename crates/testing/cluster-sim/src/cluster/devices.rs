@@ -7,7 +7,8 @@ use executor::{Finish, FinishStatus, Operation};
 use fencer::{End, Ended};
 use pacemaker_core::Input;
 
-use super::configuration::{FENCE_AGENTS, FENCE_METADATA, METADATA, name, number};
+use super::configuration::{Behaviour, FENCE_AGENTS, FENCE_METADATA, METADATA, name, number};
+use super::host::Agent;
 use super::scenario::Does;
 use super::{Broken, Cluster, Future};
 
@@ -36,7 +37,21 @@ pub(super) struct Cut {
 
 impl Cluster {
     pub(super) fn run_agent(&mut self, id: NodeId, call: i32, operation: Operation) {
+        let (began, waits) = (self.ring.now, self.has_orphan(id, &operation.resource));
+        let deadline = began.after(Duration::from_millis(operation.timeout_ms));
+        let Some(host) = self.host_mut(id) else { return };
+        host.agents.insert(call, Agent { operation, has_begun: false, began, deadline });
+        if !waits {
+            self.begin_agent(id, call);
+        }
+    }
+
+    pub(super) fn begin_agent(&mut self, id: NodeId, call: i32) {
+        let Some(agent) = self.host_mut(id).and_then(|host| host.agents.get_mut(&call)) else { return };
+        agent.has_begun = true;
+        let operation = agent.operation.clone();
         let name = operation.task.clone();
+        self.judge_call(id, &operation);
         if matches!(name.as_str(), "start" | "migrate_from") {
             self.check_start(id, &operation.resource);
             self.check_ticket(id, &operation.resource);
@@ -45,7 +60,9 @@ impl Cluster {
             self.instance_called(id, &operation);
         }
         let is_to_fail = self.script.as_mut().is_some_and(|script| script.note_operation(id, &operation));
-        let mut after = self.random.micros(200, 40_000);
+        let is_to_fail = is_to_fail || self.agents.fails(&operation);
+        let mut after =
+            self.random.micros(200, 40_000) + self.agents.duration(&operation).unwrap_or_default();
         let Some(host) = self.host_mut(id) else { return };
         let (life, resource) = (host.life, operation.resource.clone());
         let mut end = AgentEnd::Exits(0);
@@ -53,7 +70,6 @@ impl Cluster {
         if name == Task::Start {
             host.active.insert(resource.clone());
         }
-        host.agents.insert(call, operation);
         // Without fencing, a failed stop needs an administrator.
         if !self.is_calm
             && (name == Task::Start || name == Task::Promote || name == Task::Stop && self.has_fencing)
@@ -86,9 +102,27 @@ impl Cluster {
     }
 
     pub(super) fn operation_ended(&mut self, id: NodeId, call: i32, end: AgentEnd) {
-        let Some(host) = self.host_mut(id) else { return };
-        let Some(operation) = host.agents.remove(&call) else { return };
-        let resource = &operation.resource;
+        let Some(agent) = self.host_mut(id).and_then(|host| host.agents.remove(&call)) else { return };
+        let mut finish = Finish::new(FinishStatus::Done, self.take_effect(id, &agent, end), "");
+        if agent.operation.task == Task::MetaData {
+            finish.output = METADATA.into();
+        }
+        self.agent_finished(id, call, finish);
+    }
+
+    /// Whether an agent cannot end yet, because it calls a tool and no daemon answers.
+    pub(super) fn awaits_daemon(&self, id: NodeId, life: u64, call: i32) -> bool {
+        let Some(host) = self.hosts.get(&id) else { return false };
+        let own = host.agents.get(&call).filter(|_| host.life == life);
+        let agent = own.or_else(|| host.orphans.get(&(life, call)));
+        let answers = host.manager.as_ref().is_some_and(|daemon| daemon.has_corosync() || daemon.gives_up());
+        !answers && agent.is_some_and(|agent| self.agents.calls_tools(&agent.operation.resource))
+    }
+
+    /// Applies what an agent has done when it exits, and returns its exit status.
+    pub(super) fn take_effect(&mut self, id: NodeId, agent: &Agent, end: AgentEnd) -> i32 {
+        let (operation, resource) = (&agent.operation, &agent.operation.resource);
+        let Some(host) = self.host_mut(id) else { return 1 };
         let rc = match end {
             AgentEnd::Exits(rc) => rc,
             AgentEnd::StartsNothing => {
@@ -114,13 +148,16 @@ impl Cluster {
         if operation.task == Task::Start && is_still_active || is_active && !is_still_active {
             self.container_changed(resource, is_still_active);
         }
-        let rc =
-            if self.promotables.contains(resource) { self.instance_ended(id, &operation, rc) } else { rc };
-        let mut finish = Finish::new(FinishStatus::Done, rc, "");
-        if operation.task == Task::MetaData {
-            finish.output = METADATA.into();
+        if self.agents.behaviour(resource) == Behaviour::Ping {
+            self.ping_ended(id, operation);
         }
-        self.agent_finished(id, call, finish);
+        let rc = match operation.task {
+            Task::MigrateTo | Task::MigrateFrom => self.migration_ended(id, agent, rc),
+            _ if self.promotables.contains(resource) => self.instance_ended(id, operation, rc),
+            _ => rc,
+        };
+        self.judge_end(id, operation, rc);
+        rc
     }
 
     fn agent_finished(&mut self, id: NodeId, call: i32, finish: Finish) {
@@ -172,6 +209,9 @@ impl Cluster {
                 Some(device) => {
                     self.check_shot(id, target);
                     let takes = device.takes();
+                    if device.does != Does::Lie {
+                        self.note_fencing(id, target);
+                    }
                     let deed = match device.does {
                         Does::Lie => Future::Lie(target),
                         _ => Future::Cut(Cut { target, is_own: id == target, is_late: false }),
@@ -186,12 +226,18 @@ impl Cluster {
         }
     }
 
+    fn note_fencing(&mut self, id: NodeId, target: NodeId) {
+        let (life, now_ms) = (self.hosts.get(&id).map_or(0, |host| host.life), self.now_ms());
+        self.judge(|judge| judge.fencing_began(target, id, life, now_ms));
+    }
+
     fn shoot(&mut self, id: NodeId, run: u64, target: NodeId, ended: Ended) {
         self.tell(format!("{}: the device is to switch {} off", name(id), name(target)));
         self.check_shot(id, target);
         let life = self.hosts.get(&id).map_or(0, |host| host.life);
         let refused = Ended { end: End::Exited(1), ..ended.clone() };
-        let cut_after = self.random.micros(100_000, 2_000_000);
+        self.note_fencing(id, target);
+        let cut_after = self.agents.fencing_takes.unwrap_or_else(|| self.random.micros(100_000, 2_000_000));
         let cut = |is_late| Future::Cut(Cut { target, is_own: id == target, is_late });
         let (end_after, ended, off) = match self.random.below(12) {
             0 | 1 if !self.is_calm => (cut_after, refused, None),

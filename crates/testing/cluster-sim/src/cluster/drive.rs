@@ -10,7 +10,7 @@ use pacemaker_core::recording::Origin;
 use pacemaker_core::{Config, Group, Identity, Input, Level, Now, Output, Pacemaker, Request, Service};
 use xml::Document;
 
-use super::configuration::{fence_order, name, option, set_option};
+use super::configuration::{fence_order, name, option, refresh_order, set_option};
 use super::recording::Tape;
 use super::wire::{Event, connections, first_request, message, to_group};
 use super::{Broken, Cluster, Future, Posted};
@@ -33,6 +33,10 @@ const CLIENT: (Service, u64) = (Service::CibReadWrite, 1);
 const ATTRIBUTE_CLIENT: (Service, u64) = (Service::Attributes, 1);
 /// The connection of the client that requests fencing.
 const FENCING_CLIENT: (Service, u64) = (Service::Fencer, 1);
+/// The connection of the client that refreshes resources.
+const REFRESH_CLIENT: (Service, u64) = (Service::Controller, 1);
+/// The request id of the queries of attributes.
+const QUERY: i32 = 2;
 
 impl Cluster {
     /// A host's wall clock, in s.
@@ -105,9 +109,7 @@ impl Cluster {
             self.request(id, client, &first_request(client, life as u32));
         }
         let turns = self.hosts.get(&id).and_then(|host| host.turns);
-        if let Some(saved) = self.hosts.get(&id).and_then(|host| host.attributes.clone()) {
-            self.with(id, Input::SavedAttributes(saved));
-        }
+        self.restore_state(id);
         if self.watchdogs.is_some() {
             self.with(id, self.sbd_state());
         }
@@ -206,6 +208,13 @@ impl Cluster {
         let life = self.hosts.get(&id).map_or(0, |host| host.life);
         match output {
             Output::Log(line) => self.log(id, line.level, &line.text),
+            Output::Answer(answer)
+                if answer.service == Service::Attributes && answer.request == Some(QUERY) =>
+            {
+                let answer = Document::parse(&answer.text).ok();
+                let mut elements = answer.iter().flat_map(|answer| answer.root_element().descendants());
+                self.queried = elements.find_map(|element| element.attr("attr_value")).map(str::to_string);
+            }
             Output::Answer(answer) => self.answered(id, &answer.text),
             Output::Send { group, to, text } => self.send(id, group, to, text),
             Output::Run { call_id, operation } => self.run_agent(id, call_id, operation),
@@ -321,7 +330,10 @@ impl Cluster {
             true => (Input::CorosyncLost, Duration::ZERO),
             false => (Input::CorosyncGone, ENGINE_WAIT),
         };
-        self.plan(wait + TIME_TO_STOP, Future::MustHaveStopped { host: id, life });
+        self.plan(
+            wait + TIME_TO_STOP + 3 * self.agents.total_duration(),
+            Future::MustHaveStopped { host: id, life },
+        );
         self.with(id, input);
         self.wake(id);
     }
@@ -340,15 +352,15 @@ impl Cluster {
 
     fn manager_left(&mut self, id: NodeId) {
         self.tell(format!("{}: its manager has left", name(id)));
-        let Some(host) = self.hosts.get_mut(&id) else { return };
+        let Some(host) = self.hosts.get(&id) else { return };
         let has_corosync = host.manager.as_ref().is_some_and(Pacemaker::has_corosync);
         let is_clean = host.manager.as_ref().is_some_and(Pacemaker::has_shut_down_cleanly);
         let left = self.checks.not_warned_of(host);
-        host.lose_pacemaker();
+        self.end_daemon(id);
+        self.judge(|judge| judge.node_left(id));
         if is_clean {
             self.disarm(id);
         }
-        self.close_links_of(id);
         if has_corosync {
             self.disconnect(id);
         }
@@ -444,6 +456,32 @@ impl Cluster {
             id,
             Input::Request(Request { service, conn, id: 1, wants_response: false, message, groups: None }),
         );
+        self.wake(id);
+    }
+
+    /// `attrd_updater --query` on a node.
+    pub(super) fn query_attribute(&mut self, id: NodeId, attribute: &str) -> Option<String> {
+        let mut message = Document::new("create_attrd_op");
+        for (key, text) in [("task", "query"), ("attr_name", attribute), ("attr_host", &name(id))] {
+            message.set_attr(message.root(), key, text);
+        }
+        let ((service, conn), message) = (ATTRIBUTE_CLIENT, Some(message));
+        self.with(
+            id,
+            Input::Request(Request { service, conn, id: QUERY, wants_response: true, message, groups: None }),
+        );
+        self.queried.take()
+    }
+
+    /// `crm_resource --refresh` of one resource on one node.
+    pub(super) fn refresh(&mut self, id: NodeId, resource: &str) {
+        let ((service, conn), message) = (REFRESH_CLIENT, refresh_order(id, resource));
+        self.with(id, Input::Connected { service, conn, name: "sim".into(), uid: 0, user: "root".into() });
+        self.with(
+            id,
+            Input::Request(Request { service, conn, id: 1, wants_response: true, message, groups: None }),
+        );
+        self.with(id, Input::Disconnected { service, conn });
         self.wake(id);
     }
 

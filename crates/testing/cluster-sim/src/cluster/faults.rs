@@ -110,7 +110,7 @@ impl Cluster {
     }
 
     /// Stops the cluster on a node, and restarts it some time after it has left.
-    fn begin_shutdown(&mut self, id: NodeId) {
+    pub(super) fn begin_shutdown(&mut self, id: NodeId) {
         self.tell(format!("{} is told to leave", name(id)));
         let after = self.random.micros(0, 100_000);
         self.plan(after, Future::Leave(id));
@@ -127,8 +127,16 @@ impl Cluster {
     pub(super) fn join_cables(&mut self) {
         if !self.ring.cut.is_empty() {
             self.tell("all cables are whole".into());
+            self.note_isolated_nodes();
             self.ring.cut.clear();
             self.blame_all();
+        }
+    }
+
+    /// Tells the checks which nodes are partitioned from the DC of the others.
+    pub(super) fn note_isolated_nodes(&mut self) {
+        for id in node_ids(self.nodes).filter(|id| self.is_cut_off(*id)).collect::<Vec<_>>() {
+            self.judge(|judge| judge.node_lost(id));
         }
     }
 
@@ -155,11 +163,18 @@ impl Cluster {
 
     /// Kills Pacemaker; its resources keep running. False if it was not running.
     pub(super) fn kill_manager(&mut self, id: NodeId) -> bool {
-        let Some(host) = self.hosts.get_mut(&id).filter(|host| host.manager.is_some()) else { return false };
-        host.lose_pacemaker();
-        self.close_links_of(id);
+        if !self.has_daemon(id) {
+            return false;
+        }
+        self.end_daemon(id);
+        self.judge(|judge| judge.daemon_crashed(id));
         self.tell(format!("FAULT the manager of {} crashes", name(id)));
-        self.blame(id);
+        // A daemon that is restarted promptly is no reason to fence its node, but its connections end with it.
+        if self.judge.is_some() && self.script.is_none() {
+            self.blame_remotes();
+        } else {
+            self.blame(id);
+        }
         self.disconnect(id);
         true
     }
@@ -183,8 +198,8 @@ impl Cluster {
         }
         self.ring.paused.remove(&id);
         self.resume(id);
-        // Saved attributes are valid only under the same Corosync process.
-        self.hosts.entry(id).and_modify(|host| host.attributes = None);
+        self.note_corosync_crash(id);
+        self.judge(|judge| judge.daemon_crashed(id));
         self.tell(format!("FAULT the engine of {} crashes", name(id)));
         self.blame(id);
         self.part(id, false);
@@ -213,16 +228,16 @@ impl Cluster {
         }
         self.tell(format!("{}: its engine starts", name(id)));
         // A Pacemaker that has not begun to stop all resources restarts.
-        let Some(host) = self.hosts.get_mut(&id) else { return };
+        let Some(host) = self.hosts.get(&id) else { return };
         if host.manager.as_ref().is_some_and(|manager| !manager.has_corosync() && !manager.gives_up()) {
-            host.lose_pacemaker();
-            self.close_links_of(id);
+            self.end_daemon(id);
         }
         self.plan(Duration::from_millis(20), Future::ManagerStart(id));
     }
 
     pub(super) fn lose_power(&mut self, id: NodeId) {
         self.blame(id);
+        self.judge(|judge| judge.node_lost(id));
         if self.remotes.nodes.contains_key(&id) {
             return self.remote_loses_power(id);
         }
@@ -241,7 +256,7 @@ impl Cluster {
             if !is_given_up {
                 self.checks.has_died(id, &host.active);
             }
-            host.lose_power();
+            host.lose_power(self.ring.now);
         }
     }
 
@@ -249,6 +264,7 @@ impl Cluster {
         let target = cut.target;
         self.tell(format!("{} is switched off", name(target)));
         self.lose_power(target);
+        self.judge(|judge| judge.fencing_ended(target));
         self.checks.shots += 1;
         if self.remotes.nodes.contains_key(&target) {
             let after = self.random.micros(3_000_000, 12_000_000);

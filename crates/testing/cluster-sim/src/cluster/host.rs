@@ -6,6 +6,7 @@ use base::NodeId;
 use controller::FenceRace;
 use executor::Operation;
 use pacemaker_core::{Group, Pacemaker, Start};
+use totem::Instant;
 use xml::Document;
 
 use crate::cluster::promotable::Instances;
@@ -15,11 +16,23 @@ use crate::cluster::wire::Event;
 /// The event streams that a Pacemaker daemon reads: one per group, plus quorum. There is no ordering between streams.
 pub(crate) const STREAMS: usize = Group::ALL.len() + 1;
 
+/// A call of a resource agent.
+#[derive(Debug)]
+pub(crate) struct Agent {
+    pub operation: Operation,
+    /// False while it waits for an agent of an earlier daemon.
+    pub has_begun: bool,
+    pub began: Instant,
+    pub deadline: Instant,
+}
+
 /// The host.
 #[derive(Debug)]
 pub(crate) struct Host {
     pub id: NodeId,
     pub is_on: bool,
+    /// When it last lost its power.
+    pub off_at: Instant,
     /// How far its wall clock is ahead of the others, in s.
     pub clock_s: i64,
     /// Number of this Pacemaker run, unique in the cluster; events planned for an earlier run are void.
@@ -51,7 +64,9 @@ pub(crate) struct Host {
     /// When disk writes began to fail.
     pub refuses_since_ms: Option<u64>,
     /// The agents that Pacemaker is running.
-    pub agents: BTreeMap<i32, Operation>,
+    pub agents: BTreeMap<i32, Agent>,
+    /// The agents that have outlived their daemon, by its life and their call id.
+    pub orphans: BTreeMap<(u64, i32), Agent>,
     pub fence_agents: BTreeSet<u64>,
 }
 
@@ -60,6 +75,7 @@ impl Host {
         Host {
             id,
             is_on: true,
+            off_at: Instant(0),
             clock_s: 0,
             life: 0,
             manager: None,
@@ -79,6 +95,7 @@ impl Host {
             full_until_ms: 0,
             refuses_since_ms: None,
             agents: BTreeMap::new(),
+            orphans: BTreeMap::new(),
             fence_agents: BTreeSet::new(),
         }
     }
@@ -97,9 +114,10 @@ impl Host {
     }
 
     /// Discards all state except the disk.
-    pub fn lose_power(&mut self) {
+    pub fn lose_power(&mut self, now: Instant) {
         self.lose_pacemaker();
-        self.is_on = false;
+        (self.is_on, self.off_at) = (false, now);
+        self.orphans.clear();
         self.active.clear();
         self.instances.clear();
         self.started.clear();

@@ -4,6 +4,7 @@
 //! [`run_cluster`] runs one: it forms, suffers some faults, and must then settle. `check` has the invariants for each step
 //! and for the end; `drive` does for Pacemaker what the daemon does; `devices` has the agents; `faults` injects faults.
 //! `promotable`, `tickets`, `hangs`, `remotes` and `watchdogs` each have one feature with its invariants.
+//! `supervisor` has what survives the crash of a daemon, and `overlaps` runs clusters whose faults overlap with slow actions.
 
 mod check;
 mod configuration;
@@ -17,10 +18,12 @@ mod hangs;
 mod host;
 mod load;
 mod mutants;
+mod overlaps;
 mod promotable;
 mod recording;
 mod remotes;
 mod scenario;
+mod supervisor;
 mod tickets;
 mod watchdogs;
 mod wire;
@@ -36,6 +39,8 @@ pub use fence_race::run_tie;
 use host::Host;
 pub use load::Load;
 pub use mutants::Broken;
+use overlaps::{Agents, Judge};
+pub use overlaps::{Fault, run_overlaps};
 use pacemaker_core::Input;
 use recording::Tape;
 pub use recording::record_cluster;
@@ -51,7 +56,7 @@ use crate::random::Random;
 use crate::world::World;
 
 /// The number of event log lines shown for a failure.
-const EVENT_LOG_LINES: usize = 300;
+const EVENT_LOG_LINES: usize = 1_000;
 /// How long a cluster may take to form, and to settle after its last fault, in virtual time.
 const FORMING: Duration = Duration::from_secs(60);
 const CALM: Duration = Duration::from_secs(150);
@@ -155,8 +160,15 @@ struct Cluster {
     has_fencing: bool,
     /// Resources that may be active on only one node.
     resources: BTreeSet<String>,
-    /// Clones with one promoted instance and notifications.
+    /// Promotable clones with notifications.
     promotables: BTreeSet<String>,
+    /// How many of their instances may be promoted.
+    promoted_max: usize,
+    agents: Agents,
+    /// The checks for overlapping faults, if the cluster has slow operations.
+    judge: Option<Judge>,
+    /// The answer to the last query of an attribute.
+    queried: Option<String>,
     /// The ticket that a resource depends on.
     tickets: BTreeMap<String, String>,
     broken: Option<Broken>,
@@ -231,11 +243,14 @@ fn cluster_of(seed: u64, broken: Option<Broken>) -> Result<Cluster, String> {
 impl Cluster {
     fn new(mut random: Random, layout: &Layout, loss: u64) -> Result<Cluster, String> {
         let nodes = layout.nodes;
+        let listed = nodes + layout.spare_nodes;
         let options = Options {
-            quorum: if nodes == 2 { QuorumKind::TwoNode } else { QuorumKind::Majority },
-            ..Options::for_pacemaker(nodes, loss)
+            quorum: if listed == 2 { QuorumKind::TwoNode } else { QuorumKind::Majority },
+            ..Options::for_pacemaker(listed, loss)
         };
-        let ring = World::new(options, Random::new(random.next()))?;
+        let mut ring = World::new(options, Random::new(random.next()))?;
+        ring.dark.extend(node_ids(listed).filter(|id| id.0 > nodes));
+        let agents = Agents::of(layout);
         let disk = initial(layout)?;
         let mut cluster = Cluster {
             ring,
@@ -247,6 +262,10 @@ impl Cluster {
                 .chain(layout.promotables.iter().map(|clone| promotable::promoted(&clone.name)))
                 .collect(),
             promotables: layout.promotables.iter().map(|clone| clone.name.clone()).collect(),
+            promoted_max: layout.promoted_max.max(1),
+            judge: agents.has_slow_operations().then(Judge::default),
+            agents,
+            queried: None,
             tickets: layout
                 .resources
                 .iter()
@@ -310,14 +329,18 @@ impl Cluster {
         self.run(self.ring.now.after(REST))?;
         self.until_well(REST)?;
         self.check_rest()?;
-        Ok(ClusterReport {
+        Ok(self.report(settled))
+    }
+
+    fn report(&self, settled: Duration) -> ClusterReport {
+        ClusterReport {
             nodes: self.nodes,
             shots: self.checks.shots,
             lies: self.checks.lies,
             refused: self.checks.refused,
             acknowledged: self.checks.acknowledged.len(),
             settled_ms: u64::try_from(settled.as_millis()).unwrap_or(u64::MAX),
-        })
+        }
     }
 
     /// Runs until all resources are active.
@@ -482,12 +505,17 @@ impl Cluster {
         }
         match future {
             Future::Turn { host, life } if self.lives(host, life) => self.turn(host),
+            Future::OperationEnd { host, life, call, .. } if self.awaits_daemon(host, life, call) => {
+                self.plan(Duration::from_millis(100), future);
+            }
             Future::OperationEnd { host, life, call, end } if self.lives(host, life) => {
                 self.operation_ended(host, call, end);
             }
             Future::OperationKilled { host, life, call } if self.lives(host, life) => {
                 self.operation_killed(host, call);
             }
+            Future::OperationEnd { host, life, call, end } => self.orphan_ended(host, life, call, Some(end)),
+            Future::OperationKilled { host, life, call } => self.orphan_ended(host, life, call, None),
             Future::Decision { host, life, id, cib, now_s } if self.lives(host, life) => {
                 self.decide(host, id, &cib, now_s);
             }

@@ -9,7 +9,8 @@ use base::{NodeId, Task};
 use executor::Operation;
 
 use super::Cluster;
-use super::configuration::name;
+use super::configuration::{Behaviour, name};
+use super::overlaps::meta;
 
 const RUNNING_PROMOTED: i32 = 8;
 /// Operations that are announced to the instances.
@@ -39,11 +40,8 @@ pub(crate) type Instances = BTreeMap<String, Instance>;
 
 /// `pre` or `post`, and the operation, of a notification.
 pub(super) fn notification(operation: &Operation) -> Option<(&str, &str)> {
-    let meta = |name: &str| {
-        operation.parameters.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
-    };
-    meta("CRM_meta_notify_type")
-        .zip(meta("CRM_meta_notify_operation"))
+    meta(operation, "notify_type")
+        .zip(meta(operation, "notify_operation"))
         .filter(|_| operation.task == Task::Notify)
 }
 
@@ -109,6 +107,9 @@ impl Cluster {
             for instance in self.hosts.values_mut().filter_map(|host| host.instances.get_mut(resource)) {
                 instance.due.insert(action.to_string());
             }
+        }
+        if self.agents.behaviour(resource) == Behaviour::Database {
+            return self.database_ended(id, operation, rc);
         }
         if matches!(action, "start" | "stop" | "monitor") {
             // The lowest node id gets the highest promotion score.

@@ -161,9 +161,8 @@ impl Cluster {
     fn end_remote_daemon(&mut self, id: NodeId) {
         if let Some(remote) = self.remotes.nodes.get_mut(&id) {
             remote.daemon = None;
-            remote.host.lose_pacemaker();
         }
-        self.close_links_of(id);
+        self.end_daemon(id);
     }
 
     fn remote_daemon_left(&mut self, id: NodeId) {
@@ -189,7 +188,7 @@ impl Cluster {
             self.checks.has_died(id, &remote.host.active);
         }
         remote.daemon = None;
-        remote.host.lose_power();
+        remote.host.lose_power(self.ring.now);
     }
 
     /// Switches a guest on or off if a resource is its container.
@@ -207,7 +206,7 @@ impl Cluster {
     pub(super) fn missing_remote(&self) -> Option<String> {
         let connected: BTreeSet<NodeId> =
             self.remotes.links.values().filter_map(|link| self.connects(link)).collect();
-        self.remotes.hosts().find_map(|host| match (connected.contains(&host.id), host.agents.is_empty()) {
+        self.remotes.hosts().find_map(|host| match (connected.contains(&host.id), !self.is_busy(host)) {
             (false, _) => Some(format!("{} is not connected", name(host.id))),
             (_, false) => Some(format!("{} is busy", name(host.id))),
             _ => None,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use base::NodeId;
+use base::{NodeId, Task};
 
 use super::Does;
 use super::expectations::Fact;
@@ -79,6 +79,13 @@ pub(super) enum Step {
         device: usize,
         does: Does,
     },
+    /// Waits until an agent runs this operation.
+    Await {
+        resource: String,
+        task: Task,
+    },
+    Refresh(String),
+    Die(String),
     Expect(Fact),
 }
 
@@ -89,7 +96,14 @@ impl Cluster {
 
     pub(super) fn carry_out_step(&mut self, step: &Step) -> Result<(), String> {
         match step {
-            Step::Rest => self.until_rest().and_then(|()| self.check_notified())?,
+            Step::Rest => {
+                self.until_rest()?;
+                self.check_notified()?;
+                self.judge_rest()?;
+            }
+            Step::Await { resource, task } => self.until_call(resource, task)?,
+            Step::Refresh(resource) => self.refresh_everywhere(resource),
+            Step::Die(resource) => self.kill_resource(resource),
             Step::After(time) => self.run(self.ring.now.after(*time))?,
             Step::Cut(nodes) => self.cut(nodes),
             Step::Join => self.join_cables(),
@@ -187,7 +201,24 @@ impl Cluster {
         for (one, other) in nodes.iter().flat_map(|one| others.iter().map(move |other| (*one, *other))) {
             self.ring.cut.extend([(one, other), (other, one)]);
         }
+        self.note_isolated_nodes();
         self.blame_all();
+    }
+
+    fn until_call(&mut self, resource: &str, task: &Task) -> Result<(), String> {
+        let end = self.ring.now.after(CALM);
+        let is_called = |host: &Host| {
+            host.agents
+                .values()
+                .any(|agent| agent.operation.resource == resource && agent.operation.task == *task)
+        };
+        while !self.hosts.values().any(is_called) {
+            if self.ring.now >= end {
+                return Err(format!("no slow {task} of {resource} within {} s", CALM.as_secs()));
+            }
+            self.run(self.ring.now.after(LOOK))?;
+        }
+        Ok(())
     }
 
     fn until_rest(&mut self) -> Result<(), String> {
@@ -207,7 +238,7 @@ impl Cluster {
     }
 
     /// Describes any activity that is still under way. Nodes may be off or partitioned.
-    fn what_goes_on(&self) -> Option<String> {
+    pub(in crate::cluster) fn what_goes_on(&self) -> Option<String> {
         for future in self.futures.values() {
             let (id, what) = match future {
                 Future::Cut(cut) => (cut.target, "is being switched off"),
@@ -249,7 +280,11 @@ impl Cluster {
             let controller = host.manager.as_ref().map(pacemaker_core::Pacemaker::controller);
             host.manager.as_ref().is_some_and(|manager| !manager.has_corosync())
                 || controller.is_some_and(|core| !core.is_idle() || core.is_shutting_down())
-                || host.agents.values().any(|operation| operation.interval_ms == 0)
+                || host
+                    .agents
+                    .values()
+                    .chain(host.orphans.values())
+                    .any(|agent| agent.operation.interval_ms == 0)
                 || !host.fence_agents.is_empty()
         };
         if let Some(host) = hosts().find(is_busy) {

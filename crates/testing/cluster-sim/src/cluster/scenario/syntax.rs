@@ -7,16 +7,21 @@ use base::NodeId;
 use super::Does;
 use super::expectations::Fact;
 use super::steps::{Part, Step};
-use crate::cluster::configuration::{FENCE_AGENTS, Layout, Resource, name, number};
+use crate::cluster::configuration::{Behaviour, FENCE_AGENTS, Layout, Resource, name, number};
 use crate::node_ids;
 
 /// The keywords of lines that describe the cluster, which must precede all other lines.
-const SETUP: [&str; 14] = [
+const SETUP: [&str; 19] = [
     "nodes",
     "fencing",
     "second",
     "resource",
     "promotable",
+    "database",
+    "migrating",
+    "blocking",
+    "cloned",
+    "slow",
     "ticket",
     "require",
     "group",
@@ -27,7 +32,7 @@ const SETUP: [&str; 14] = [
     "option",
     "overruled",
 ];
-const EVENTS: [&str; 25] = [
+const EVENTS: [&str; 28] = [
     "at",
     "after",
     "cut",
@@ -52,8 +57,13 @@ const EVENTS: [&str; 25] = [
     "unstandby",
     "set",
     "device",
+    "await",
+    "refresh",
+    "die",
     "expect",
 ];
+/// The operations that can be slow.
+const OPERATIONS: [&str; 7] = ["start", "stop", "promote", "demote", "notify", "migrate_to", "migrate_from"];
 const FACTS: [&str; 10] = [
     "promoted",
     "calls",
@@ -157,8 +167,11 @@ impl<'a> Words<'a> {
     }
 
     fn known_resources(&self) -> Vec<&'a str> {
-        let layout = &self.scenario.layout;
-        layout.resources.iter().chain(&layout.promotables).map(|resource| resource.name.as_str()).collect()
+        self.scenario.layout.primitives().map(|resource| resource.name.as_str()).collect()
+    }
+
+    fn resource(&mut self) -> Result<&'a str, String> {
+        self.one_of(&self.known_resources())
     }
 
     /// A resource that is not a clone.
@@ -322,6 +335,34 @@ impl Scenario {
                 layout.resources.push(Resource::new(&name, &agent));
             }
             "promotable" => layout.promotables.push(Resource::new(&words.new_resource()?, "Stateful")),
+            "database" => {
+                let database = Resource::new(&words.new_resource()?, "Database");
+                layout.promotables.push(Resource { behaviour: Behaviour::Database, ..database });
+            }
+            "migrating" | "blocking" => {
+                let behaviour = if first == "migrating" { Behaviour::Migrating } else { Behaviour::Blocking };
+                layout
+                    .resources
+                    .push(Resource { behaviour, ..Resource::new(&words.new_resource()?, "Dummy") });
+            }
+            "cloned" => {
+                words.one_of(&["group"])?;
+                while layout.cloned_group.is_empty() || !words.rest.is_empty() {
+                    layout.cloned_group.push(Resource::new(&words.new_resource()?, "Dummy"));
+                }
+            }
+            "slow" => {
+                let (resource, operation, time) =
+                    (words.resource()?, words.one_of(&OPERATIONS)?, words.time()?);
+                let all = layout
+                    .resources
+                    .iter_mut()
+                    .chain(&mut layout.promotables)
+                    .chain(&mut layout.cloned_group);
+                for known in all.filter(|known| known.name == resource) {
+                    known.slow.insert(operation, time);
+                }
+            }
             "ticket" | "require" => {
                 let (resource, name) = (words.primitive()?, words.name("a name")?);
                 for resource in layout.resources.iter_mut().filter(|known| known.name == resource) {
@@ -380,6 +421,11 @@ fn event(first: &str, words: &mut Words<'_>) -> Result<Step, String> {
         "after" => Step::After(words.time()?),
         "cut" => Step::Cut(words.nodes()?),
         "join" => Step::Join,
+        "await" => {
+            Step::Await { resource: words.resource()?.into(), task: words.one_of(&OPERATIONS)?.into() }
+        }
+        "refresh" => Step::Refresh(words.resource()?.into()),
+        "die" => Step::Die(words.resource()?.into()),
         "power" => {
             let is_on = words.one_of(&["off", "on"])? == "on";
             Step::Power { is_on, nodes: words.nodes()? }

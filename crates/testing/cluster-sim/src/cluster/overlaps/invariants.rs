@@ -1,0 +1,241 @@
+//! The invariants for faults that overlap with actions. They are judged by what the agents run, not by the CIB.
+//!
+//! `check` has two more: a resource has no more active or promoted instances than allowed, and recovery completes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use base::{NodeId, Task};
+use controller::TransitionKey;
+use executor::Operation;
+use totem::Instant;
+
+use super::agents::meta;
+use crate::cluster::Cluster;
+use crate::cluster::configuration::{Behaviour, name, number};
+use crate::cluster::promotable::notification;
+
+/// How long an action that was ordered before an event may still begin after it, in ms.
+const IN_TRANSIT_MS: u64 = 1_000;
+
+/// A pre-notification that an instance has received.
+#[derive(Debug)]
+struct Announcement {
+    /// The node that sent it.
+    dc: NodeId,
+    /// The nodes on which the operation has not ended yet. An abort may skip it there, and then no post-notification is due.
+    awaited: BTreeSet<NodeId>,
+}
+
+/// A fence agent that is about to cut the power of its target.
+#[derive(Debug)]
+struct Fencing {
+    executor: NodeId,
+    life: u64,
+    since_ms: u64,
+}
+
+/// The state of the checks.
+#[derive(Debug, Default)]
+pub(in crate::cluster) struct Judge {
+    /// The operation that ended last, and when, by node and resource.
+    last: BTreeMap<(NodeId, String), (Task, Instant)>,
+    /// By the node of the instance, its resource, and the announced operation.
+    announcements: BTreeMap<(NodeId, String, String), Announcement>,
+    /// By target.
+    fencings: BTreeMap<NodeId, Fencing>,
+    /// Resources with `on-fail=block` whose monitor has failed: where, and when in ms.
+    blocked: BTreeMap<String, (NodeId, u64)>,
+    /// When maintenance mode was last switched on, in ms.
+    pub maintenance_since_ms: Option<u64>,
+    /// Resources whose history was deleted on a node, and that have not been probed there since.
+    refreshed: BTreeSet<(NodeId, String)>,
+}
+
+impl Judge {
+    /// The daemon of a node has crashed, and with it any transition that it ran and any request that it had accepted.
+    pub fn daemon_crashed(&mut self, id: NodeId) {
+        self.announcements.retain(|_, announcement| announcement.dc != id);
+        self.refreshed.retain(|(node, _)| *node != id);
+    }
+
+    /// A node has left the cluster with its history.
+    pub fn node_left(&mut self, id: NodeId) {
+        self.announcements.retain(|(node, ..), _| *node != id);
+        self.blocked.retain(|_, (node, _)| *node != id);
+        self.refreshed.retain(|(node, _)| *node != id);
+    }
+
+    /// A node has lost its power or its cable, or its cable is back.
+    pub fn node_lost(&mut self, id: NodeId) {
+        self.daemon_crashed(id);
+        self.node_left(id);
+    }
+
+    pub fn refreshed(&mut self, id: NodeId, resource: &str) {
+        self.blocked.remove(resource);
+        self.refreshed.insert((id, resource.to_string()));
+    }
+
+    pub fn fencing_began(&mut self, target: NodeId, executor: NodeId, life: u64, since_ms: u64) {
+        self.fencings.insert(target, Fencing { executor, life, since_ms });
+    }
+
+    /// The target is off, which demotes its instances.
+    pub fn fencing_ended(&mut self, target: NodeId) {
+        self.fencings.remove(&target);
+        for ((.., operation), announcement) in &mut self.announcements {
+            if operation == Task::Demote.as_str() {
+                announcement.awaited.remove(&target);
+            }
+        }
+    }
+}
+
+fn changes_resource(task: &Task) -> bool {
+    activates(task) || matches!(task, Task::Stop | Task::Demote | Task::MigrateTo)
+}
+
+fn activates(task: &Task) -> bool {
+    matches!(task, Task::Start | Task::Promote | Task::MigrateFrom)
+}
+
+impl Cluster {
+    /// Updates the state of the checks, if they are enabled.
+    pub(in crate::cluster) fn judge(&mut self, note: impl FnOnce(&mut Judge)) {
+        self.judge.as_mut().map(note);
+    }
+
+    /// The node whose daemon ordered an operation, if that daemon is its latest.
+    fn orderer(&self, operation: &Operation) -> Option<NodeId> {
+        let key = TransitionKey::parse(&operation.transition_key)?;
+        let life: u64 = key.uuid.strip_prefix("life-")?.parse().ok()?;
+        self.hosts.values().find(|host| host.life == life && host.manager.is_some()).map(|host| host.id)
+    }
+
+    pub(in crate::cluster) fn is_cut_off(&self, id: NodeId) -> bool {
+        self.hosts.keys().all(|other| *other == id || self.ring.cut.contains(&(id, *other)))
+    }
+
+    /// Checks the call of an agent.
+    pub(in crate::cluster) fn judge_call(&mut self, id: NodeId, operation: &Operation) {
+        let Some(judge) = &self.judge else { return };
+        let (resource, task) = (&operation.resource, &operation.task);
+        if changes_resource(task) {
+            let objection = (self.repeats(judge, id, operation))
+                .or_else(|| self.is_being_fenced(judge, id, operation))
+                .or_else(|| self.is_blocked(judge, operation));
+            if let Some(objection) = objection {
+                self.fail(format!("{task} of {resource} on {} {objection}", name(id)));
+            }
+        }
+        if *task == Task::Monitor && operation.interval_ms == 0 {
+            self.judge(|judge| _ = judge.refreshed.remove(&(id, resource.clone())));
+        }
+        let Some((when, announced)) = notification(operation) else { return };
+        let key = (id, resource.clone(), announced.to_string());
+        let earlier = self.judge.as_mut().and_then(|judge| judge.announcements.remove(&key));
+        if when != "pre" {
+            return;
+        }
+        if let Some(missed) = earlier.and_then(|earlier| self.missed_notification(&key, &earlier)) {
+            self.fail(missed);
+        }
+        let nodes = meta(operation, &format!("notify_{announced}_uname")).unwrap_or_default();
+        let awaited: BTreeSet<NodeId> = nodes.split_whitespace().filter_map(number).collect();
+        if let Some(dc) = self.orderer(operation).filter(|_| !awaited.is_empty()) {
+            self.judge(|judge| drop(judge.announcements.insert(key, Announcement { dc, awaited })));
+        }
+    }
+
+    /// A node runs one operation of a resource at a time, so one that was ordered again begins just as the first one ends.
+    fn repeats(&self, judge: &Judge, id: NodeId, operation: &Operation) -> Option<String> {
+        let (task, ended) = judge.last.get(&(id, operation.resource.clone()))?;
+        (*task == operation.task && *ended == self.ring.now)
+            .then(|| "is repeated while in flight".to_string())
+    }
+
+    /// Only a DC in the partition of the fence agent can know about it.
+    fn is_being_fenced(&self, judge: &Judge, id: NodeId, operation: &Operation) -> Option<String> {
+        let fencing = judge.fencings.get(&id).filter(|_| activates(&operation.task))?;
+        let dc = self.orderer(operation)?;
+        let ring_ms = self.ring.ring_since.get(&dc)?.0 / 1_000_000;
+        let is_known = self.lives(fencing.executor, fencing.life)
+            && self.ring.nodes.get(&dc)?.core.engine.members().contains(&fencing.executor)
+            && fencing.since_ms + IN_TRANSIT_MS < self.now_ms()
+            && ring_ms + 10 < self.now_ms();
+        is_known.then(|| "begins while the node is being fenced".to_string())
+    }
+
+    fn is_blocked(&self, judge: &Judge, operation: &Operation) -> Option<String> {
+        let is_old = |since_ms: u64| since_ms + IN_TRANSIT_MS < self.now_ms();
+        if let Some((node, since_ms)) = judge.blocked.get(&operation.resource)
+            && is_old(*since_ms)
+            && !self.is_cut_off(*node)
+        {
+            return Some(format!("begins although it is blocked on {}", name(*node)));
+        }
+        let dc = self.orderer(operation)?;
+        let is_known =
+            is_old(judge.maintenance_since_ms?) && is_old(self.ring.ring_since.get(&dc)?.0 / 1_000_000);
+        (is_known && self.is_in_maintenance(dc)).then(|| "begins in maintenance mode".to_string())
+    }
+
+    /// Records the exit of an agent.
+    pub(in crate::cluster) fn judge_end(&mut self, id: NodeId, operation: &Operation, rc: i32) {
+        let (now, now_ms) = (self.ring.now, self.now_ms());
+        let (resource, task) = (&operation.resource, &operation.task);
+        let blocks = self.agents.behaviour(resource) == Behaviour::Blocking;
+        // A group has started with its last member, and stopped with its first.
+        let group = &self.agents.group;
+        let edge = if *task == Task::Start { group.last() } else { group.first() };
+        let completed = match group.contains(resource) {
+            true if edge == Some(resource) => group.clone(),
+            true => Vec::new(),
+            false => vec![resource.clone()],
+        };
+        let Some(judge) = &mut self.judge else { return };
+        judge.last.insert((id, resource.clone()), (task.clone(), now));
+        if blocks && operation.interval_ms > 0 && rc != 0 {
+            judge.blocked.entry(resource.clone()).or_insert((id, now_ms));
+        }
+        for ((_, notified, announced), announcement) in &mut judge.announcements {
+            if completed.contains(notified) && announced == task.as_str() {
+                announcement.awaited.remove(&id);
+            }
+        }
+        // A stopped instance gets no more notifications.
+        if *task == Task::Stop {
+            let own = judge
+                .announcements
+                .extract_if(.., |(node, notified, _), _| *node == id && notified == resource);
+            let own: Vec<_> = own.filter(|((.., announced), _)| announced != task.as_str()).collect();
+            if let Some(missed) = own.iter().find_map(|(key, earlier)| self.missed_notification(key, earlier))
+            {
+                self.fail(missed);
+            }
+        }
+    }
+
+    fn missed_notification(
+        &self,
+        (id, resource, operation): &(NodeId, String, String),
+        announcement: &Announcement,
+    ) -> Option<String> {
+        let is_due =
+            announcement.awaited.is_empty() && !self.is_cut_off(*id) && !self.is_cut_off(announcement.dc);
+        is_due.then(|| format!("{resource} on {} had pre-{operation}, but no post-{operation}", name(*id)))
+    }
+
+    /// Checks a settled cluster.
+    pub(in crate::cluster) fn judge_rest(&mut self) -> Result<(), String> {
+        let Some(judge) = &mut self.judge else { return Ok(()) };
+        let announcements = std::mem::take(&mut judge.announcements);
+        if let Some((id, resource)) = judge.refreshed.pop_first() {
+            return Err(format!("{resource} was not probed on {} after a refresh", name(id)));
+        }
+        announcements
+            .iter()
+            .find_map(|(key, earlier)| self.missed_notification(key, earlier))
+            .map_or(Ok(()), Err)
+    }
+}
