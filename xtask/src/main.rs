@@ -24,7 +24,7 @@ cargo xtask COMMAND
 
   test [--quick | --full]     what CI runs (--quick: without labs and simulator; --full: with the long tests)
   labs [NAME…]                only lab tests, several at once: corosync/votes relevo/ring packages …
-  twin check [--on MODE] [NAME…] | record NAME… | lint
+  twin check [--on MODE] [NAME…] | record NAME… | generate DIRECTORY SEED [COUNT] | lint
                               play live scenarios and compare with Pacemaker's transcripts (needs root; tests/twin)
   vm [NAME…]                  SBD, DRBD and GFS2 on real kernels in virtual machines (needs root; tests/vm)
   edges                       check that dependencies point one way only

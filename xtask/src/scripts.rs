@@ -10,7 +10,7 @@ use crate::run::{command, is_root, root, target};
 /// The Python programs: each directory below `tests`, and what has type annotations there.
 const PYTHON: &[(&str, &[&str])] = &[
     ("booth", &["."]),
-    ("twin", &["runner"]),
+    ("twin", &["runner", "generator.py"]),
     ("vm", &["runner", "guest/agent.py", "guest/record_server.py"]),
 ];
 

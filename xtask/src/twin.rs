@@ -6,7 +6,7 @@ use std::process::Command;
 use crate::programs;
 use crate::run::{can_run_labs, command, root, target};
 
-/// The scenarios that `cargo xtask test` runs, about 90 s in total.
+/// The scenarios that `cargo xtask test` runs, about two minutes in total.
 const SMOKE: &[&str] = &[
     "agent-changed",
     "changed-in-maintenance",
@@ -15,21 +15,31 @@ const SMOKE: &[&str] = &[
     "notify",
     "alerts-resources",
     "quorum-stop-notify",
+    "dc-leaves-during-start",
+    "notify-abort-group",
 ];
 
-/// `cargo xtask twin check|record|lint`.
+/// `cargo xtask twin check|record|generate|lint`.
 ///
 /// # Errors
 /// A scenario differs from upstream, or cannot be run.
 pub fn twin(arguments: &[String]) -> Result<(), String> {
     match arguments.split_first() {
         Some((verb, [])) if verb == "lint" => crate::scripts::lint(),
+        Some((verb, rest)) if verb == "generate" => {
+            let status =
+                Command::new("python3").arg("-B").arg(suite().join("generator.py")).args(rest).status();
+            let status = status.map_err(|error| format!("python3: {error}"))?;
+            if status.success() { Ok(()) } else { Err("twin generate failed".into()) }
+        }
         Some((verb, rest)) if verb == "check" || verb == "record" => {
             command("cargo", &["build", "--package", "relevo"])?;
             let status = runner(verb).args(rest).status().map_err(|error| format!("python3: {error}"))?;
             if status.success() { Ok(()) } else { Err(format!("twin {verb} failed")) }
         }
-        _ => Err("usage: cargo xtask twin check [--on MODE] [NAME…] | record NAME… | lint".into()),
+        _ => Err("usage: cargo xtask twin check [--on MODE] [NAME…] | record NAME… | \
+                  generate DIRECTORY SEED [COUNT] | lint"
+            .into()),
     }
 }
 
