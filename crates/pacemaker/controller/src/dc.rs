@@ -1,10 +1,10 @@
 //! The DC role: discovering a DC, voting, taking over and stepping down.
 
-use base::NodeId;
+use base::{NodeId, Task};
 use xml::Element;
 
 use crate::core::{Controller, Env, OFFER_WAIT_MS, Output, Role};
-use crate::election::{Age, Election, ROUND_TIMEOUT_MS, Verdict, Vote};
+use crate::election::{Age, Election, ROUND_TIMEOUT_MS, Stake, Verdict, Vote};
 use crate::isolation::STALLED_MARK;
 use crate::message::Route;
 use crate::peers::Join;
@@ -98,7 +98,7 @@ impl Controller {
         }
         let timeout_ms = env.duration_ms(&["election-timeout"]).unwrap_or(ROUND_TIMEOUT_MS);
         let round = self.election.start(env.now_ms.saturating_add(timeout_ms));
-        let age = self.election.age(env.age);
+        let age = self.election.age(env.age, self.stake());
         let route = Route { task: "vote", to: "crmd", from: "crmd", host: None };
         let mut vote = self.messages.request("election_vote", route, env.wall_s, None);
         let root = vote.root();
@@ -108,6 +108,23 @@ impl Controller {
         vote.set_attr(root, "election-age-nano-sec", &age.nanoseconds.to_string());
         self.outputs.push_back(Output::Send { host: None, message: vote });
         self.check_election(env);
+    }
+
+    fn stake(&self) -> Stake {
+        let transitions = self.graphs.iter().filter(|graph| graph.purpose == Purpose::Goal);
+        let mut in_flight = transitions.flat_map(|graph| graph.running()).peekable();
+        if in_flight.peek().is_none() {
+            Stake::Nothing
+        } else if in_flight.any(|action| action.operation == Task::Fence) {
+            Stake::Fencing
+        } else {
+            Stake::Transition
+        }
+    }
+
+    /// The DC that has accepted this node. During an election or a join, the actions in flight may be another node's.
+    pub fn accepting_dc(&self) -> Option<&str> {
+        self.dc_name().filter(|_| self.is_accepted)
     }
 
     pub(crate) fn check_election(&mut self, env: &Env<'_>) {
@@ -143,7 +160,7 @@ impl Controller {
         let verdict = if self.shutting_down && !stands {
             Verdict::Lost
         } else {
-            let age = self.election.age(env.age);
+            let age = self.election.age(env.age, self.stake());
             Election::judge(&vote, &self.config.name, age)
         };
         match verdict {
@@ -205,7 +222,8 @@ impl Controller {
         }
     }
 
-    /// Takes over as DC after winning the election, and sends join offers to all nodes.
+    /// Takes over as DC after winning the election, and sends join offers to all nodes. A DC that is elected again aborts its
+    /// transition, and waits for the actions in flight as after any abort.
     fn take_over(&mut self, env: &Env<'_>) {
         self.log("Taking over DC status for this partition");
         self.has_stalled = false;
@@ -213,7 +231,7 @@ impl Controller {
         self.election.settle();
         self.dc = Some(self.config.id);
         self.seek_deadline_ms = None;
-        self.graphs.retain(|graph| graph.purpose == Purpose::QuorumLoss);
+        self.graphs.retain(|graph| graph.purpose != Purpose::Eviction);
         self.eviction = None;
         self.join_id += 1;
         self.write_dc_facts(env);

@@ -20,6 +20,9 @@ impl Controller {
     }
 
     fn run_graph(&mut self, env: &Env<'_>, transition: i32) {
+        if self.waits_for_fencing(env, transition) {
+            return;
+        }
         loop {
             let Some(graph) = self.graph_mut(transition) else { return };
             let fired = graph.fire(env.now_ms);
@@ -33,6 +36,9 @@ impl Controller {
         let ended = self.graphs.iter().position(|graph| graph.id == transition && graph.is_over());
         if let Some(graph) = ended.map(|place| self.graphs.remove(place)) {
             self.log_end(&graph);
+            if graph.shuts_down_dc && graph.aborted.is_none() {
+                return self.order_shutdown(env, &self.config.name.clone());
+            }
             // Whatever aborted the transition, the target state has not been reached.
             let again = graph
                 .aborted
@@ -76,6 +82,13 @@ impl Controller {
                 let message = self.messages.request("execute_rsc_action", route, env.wall_s, Some(&op));
                 self.outputs.push_back(Output::Send { host: Some(host), message });
                 false
+            }
+            // The DC leaves last. Its successor would repeat the actions in flight, and drop their post-notifications.
+            Kind::Controller if operation == Task::Shutdown && node == self.config.name => {
+                if let Some(graph) = self.graph_mut(transition) {
+                    graph.shuts_down_dc = true;
+                }
+                true
             }
             Kind::Controller => {
                 let order = element.document().extract(element.id());

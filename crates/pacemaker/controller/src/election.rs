@@ -13,6 +13,19 @@ pub const ROUND_TIMEOUT_MS: u64 = 120_000;
 /// The wait for a candidate doubles each time it expires, at most this many times.
 const DOUBLINGS_MAX: u32 = 5;
 
+/// What each level of [`Stake`] adds to the announced age, in s: more CPU time than a controller ever uses.
+const STAKE_S: u64 = 500_000_000;
+
+/// What is lost if this node is not the next DC. Only the DC that runs a transition can complete it, so it announces a
+/// greater age and wins.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Stake {
+    Nothing = 0,
+    Transition = 1,
+    /// A transition that is fencing a node.
+    Fencing = 2,
+}
+
 /// The CPU time of the process. The older process wins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct Age {
@@ -77,8 +90,9 @@ impl Election {
     /// voters could each find themselves older than the other's vote, forever.
     ///
     /// Upstream puts microseconds into the field for nanoseconds, so votes have them too.
-    pub fn age(&mut self, now: Age) -> Age {
-        *self.age.get_or_insert(Age { seconds: now.seconds, nanoseconds: now.nanoseconds / 1_000 })
+    pub fn age(&mut self, now: Age, stake: Stake) -> Age {
+        let seconds = now.seconds.saturating_add(stake as u64 * STAKE_S);
+        *self.age.get_or_insert(Age { seconds, nanoseconds: now.nanoseconds / 1_000 })
     }
 
     /// How long the candidate that we conceded to may take to become DC, in ms. A slow machine gets more time on each

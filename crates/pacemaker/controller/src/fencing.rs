@@ -2,7 +2,7 @@
 //!
 //! A node's resources start elsewhere only after it has been fenced successfully. The fencer handles the devices.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use base::Task;
 use cib::{Operation, options};
@@ -16,6 +16,8 @@ use crate::transition::Graph;
 
 /// How long a fencing result is kept in case the DC fails before recording it, in ms.
 const REMEMBERED_MS: u64 = 30_000;
+/// How long transitions wait for a pending fencing operation, in ms, in case its result is never announced.
+const PENDING_MAX_MS: u64 = 300_000;
 /// The node attributes that record an unfencing.
 const UNFENCING_ATTRIBUTES: [&str; 3] = ["#node-unfenced", "#digests-all", "#digests-secure"];
 
@@ -31,14 +33,19 @@ pub enum Fencing {
     GivenUp,
 }
 
-/// Recently fenced nodes, and when. The DC that requested the fencing may fail before it records the result.
+/// The fencing operations of all requesters.
 #[derive(Debug, Default)]
-pub(crate) struct Fenced(BTreeMap<String, u64>);
+pub(crate) struct Fenced {
+    /// Recently fenced nodes, and when. The DC that requested the fencing may fail before it records the result.
+    recent: BTreeMap<String, u64>,
+    /// Nodes that are being fenced, and until when transitions wait for that.
+    pending: BTreeMap<String, u64>,
+}
 
 impl Fenced {
     /// Forgets a node that has rejoined.
     pub fn forget(&mut self, node: &str) {
-        self.0.remove(node);
+        self.recent.remove(node);
     }
 }
 
@@ -50,6 +57,42 @@ impl Controller {
         let delay_s = priority_s.unwrap_or(0).max(self.fence_race_delay_s(env, node, &how));
         let digests = ["digests_all", "digests_secure"].map(|name| meta(order, name).map(str::to_string));
         self.outputs.push_back(Output::Fence { action: id, node: node.to_string(), how, delay_s, digests });
+    }
+
+    /// Call on every node with the targets of the pending fencing operations, after the results of those that have ended.
+    pub fn handle_fencing_targets(&mut self, env: &Env<'_>, targets: &BTreeSet<String>) {
+        if self.fenced.pending.keys().eq(targets) {
+            return;
+        }
+        self.fenced.pending.retain(|node, _| targets.contains(node));
+        for node in targets {
+            self.fenced.pending.entry(node.clone()).or_insert(env.now_ms + PENDING_MAX_MS);
+        }
+        self.progress(env);
+    }
+
+    /// Keeps a transition from placing resources on a node that an administrator or an earlier DC is having fenced. If the
+    /// transition has begun, it is aborted. Otherwise it waits for the result, so that nothing is stopped in order to move
+    /// there. Returns whether it waits.
+    pub(crate) fn waits_for_fencing(&mut self, env: &Env<'_>, transition: i32) -> bool {
+        let Some(graph) = self.graphs.iter_mut().find(|graph| graph.id == transition) else { return false };
+        let was_paused = graph.paused_until_ms.take().is_some();
+        // The scheduler has ordered everything after the transition's own fencing.
+        let is_in_the_way = |(node, until_ms): &(&String, &u64)| {
+            **until_ms > env.now_ms
+                && graph.will_place_on(node)
+                && !graph.fencing_targets().any(|target| target == *node)
+        };
+        let Some((node, until_ms)) = self.fenced.pending.iter().find(is_in_the_way) else { return false };
+        if graph.has_begun() {
+            graph.abort(&format!("{node} is being fenced"));
+            return false;
+        }
+        graph.paused_until_ms = Some(*until_ms);
+        if !was_paused {
+            self.log(&format!("Transition {transition} waits until the fencing of {node} has ended"));
+        }
+        true
     }
 
     /// Whether SBD runs on this node. The DC writes that as `have-watchdog`, and the scheduler then needs no fence device.
@@ -88,12 +131,12 @@ impl Controller {
     /// Call on every node after any fencing: the DC may fail before it records the result, and no node should be fenced
     /// twice.
     pub fn note_fenced(&mut self, env: &Env<'_>, node: &str) {
-        self.fenced.0.insert(node.to_string(), env.now_ms);
+        self.fenced.recent.insert(node.to_string(), env.now_ms);
     }
 
     /// Called on becoming DC: the previous DC may not have recorded its fencing results.
     pub(crate) fn note_recent_fencings(&mut self, env: &Env<'_>) {
-        for (node, at_ms) in std::mem::take(&mut self.fenced.0) {
+        for (node, at_ms) in std::mem::take(&mut self.fenced.recent) {
             let is_gone = self.peers.by_name(&node).is_some_and(|peer| !peer.is_running);
             if is_gone && env.now_ms.saturating_sub(at_ms) <= REMEMBERED_MS {
                 self.log(&format!("Marking {node}, target of a previous fencing action, as clean"));

@@ -57,12 +57,14 @@ impl Controller {
             }
             ends
         });
-        if is_bad && !self.is_alone && counts(result, key.target_rc) {
+        // The result of an action in flight is new, even if it arrives with the history of a node that joins again.
+        let is_new = matched || !result.is_repeated;
+        if is_bad && is_new && !self.is_alone && counts(result, key.target_rc) {
             self.note_failure(env, result, failed);
         }
         if failed {
             let what = format!("{}_{}_{}", result.resource, result.operation, result.interval_ms);
-            if !result.is_repeated {
+            if is_new {
                 let unexpected = unexpected(result, key.target_rc);
                 self.log(&format!("Transition {} action {} {unexpected}", key.transition, key.action));
             }
@@ -214,8 +216,5 @@ fn timed_out(env: &Env<'_>, order: Element<'_>, transition_key: String, target_r
 fn counts(result: &OperationResult, target_rc: i32) -> bool {
     let is_own_work = matches!(result.operation, Task::Start | Task::Stop | Task::Promote | Task::Demote)
         || result.operation.as_str() == "asyncmon";
-    (is_own_work || result.interval_ms > 0)
-        && !result.is_repeated
-        && target_rc != -1
-        && result.status != OpStatus::Invalid
+    (is_own_work || result.interval_ms > 0) && target_rc != -1 && result.status != OpStatus::Invalid
 }

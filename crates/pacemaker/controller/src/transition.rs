@@ -59,8 +59,9 @@ pub(crate) struct Action {
     pub is_job: bool,
     /// For a notification, the operation that it announces.
     announces: Option<Task>,
-    /// Runs even if the transition is aborted: a pre-notification must be followed by its post-notification, and the
-    /// `migrate_to` of a connection by its `migrate_from`, because the scheduler routes later actions through the target.
+    /// Runs even if the transition is aborted or an input has failed: a pre-notification must be followed by its
+    /// post-notification, and the `migrate_to` of a connection by its `migrate_from`, because the scheduler routes later
+    /// actions through the target.
     is_promised: bool,
     /// `on-fail=ignore`: the transition continues regardless of the result.
     may_fail: bool,
@@ -88,7 +89,22 @@ impl Action {
         self.kind == Kind::Resource && self.operation == Task::Monitor && self.interval_ms == 0
     }
 
-    /// A recurring monitor changes nothing, so the next transition need not wait for its first result.
+    /// Whether it starts in an aborted transition. All pseudo-actions do, because ordinary ones lead to post-notifications
+    /// too: the demote that fencing implies, or the completion of a group.
+    fn survives_abort(&self) -> bool {
+        self.is_promised || self.kind == Kind::Pseudo
+    }
+
+    /// The node on which it makes a resource active or promoted.
+    fn activates_on(&self) -> Option<&str> {
+        match (&self.operation, self.migration.as_deref()) {
+            _ if self.kind != Kind::Resource => None,
+            (_, Some([_, target])) => Some(target),
+            (Task::Start | Task::Promote, _) => Some(&self.node),
+            _ => None,
+        }
+    }
+
     fn is_recurring(&self) -> bool {
         self.kind == Kind::Resource && self.interval_ms > 0
     }
@@ -211,8 +227,13 @@ pub(crate) struct Graph {
     /// The starts of connections in flight, by remote node, and when the latest of them will count as slow.
     connecting: BTreeMap<String, i32>,
     slow_at_ms: Option<u64>,
-    /// Number of in-flight actions other than recurring monitors.
-    awaited: usize,
+    /// By node, the number of actions that have yet to start, promote or migrate a resource there.
+    placements: BTreeMap<String, usize>,
+    has_begun: bool,
+    /// The transition does not begin before this time, unless the fencing that it waits for ends.
+    pub paused_until_ms: Option<u64>,
+    /// The DC exits when the transition has ended, unless it was aborted.
+    pub shuts_down_dc: bool,
     /// Deadlines of the actions in flight.
     deadlines: BTreeSet<(u64, i32)>,
     /// Actions that have not succeeded.
@@ -223,7 +244,7 @@ pub(crate) struct Graph {
     pub purpose: Purpose,
     /// Where the resources that it starts are active.
     pub holders: ActiveNodes,
-    /// Why the transition was aborted. Only promised actions still start.
+    /// Why the transition was aborted. Only promised actions and pseudo-actions still start.
     pub aborted: Option<String>,
     /// How many actions were visited in searches.
     #[cfg(test)]
@@ -253,6 +274,10 @@ impl Graph {
             actions.insert(action.id, action);
         }
         shut_down_after_probes(&actions, &mut inputs);
+        let mut placements: BTreeMap<String, usize> = BTreeMap::new();
+        for node in actions.values().filter_map(Action::activates_on) {
+            *placements.entry(node.to_string()).or_default() += 1;
+        }
         let limit = |name| root.attr(name).and_then(|text| text.parse().ok()).unwrap_or(0);
         let mut read = Graph {
             id,
@@ -264,7 +289,10 @@ impl Graph {
             downed: BTreeSet::new(),
             removals: BTreeMap::new(),
             heard_ms: BTreeMap::new(),
-            awaited: 0,
+            placements,
+            has_begun: false,
+            paused_until_ms: None,
+            shuts_down_dc: false,
             connecting: BTreeMap::new(),
             slow_at_ms: None,
             deadlines: BTreeSet::new(),
@@ -370,7 +398,10 @@ impl Graph {
             let has_deadline = action.operation != Task::Fence;
             action.deadline_ms = has_deadline.then_some(at_ms);
             busy += usize::from(action.kind != Kind::Pseudo);
-            self.awaited += usize::from(!action.is_recurring());
+            self.has_begun = true;
+            if let Some(count) = action.activates_on().and_then(|node| self.placements.get_mut(node)) {
+                *count -= 1;
+            }
             self.running.insert(id);
             if action.is_recurring() {
                 self.recurring.insert(action.name(), id);
@@ -391,6 +422,15 @@ impl Graph {
             fired.push(id);
         }
         fired
+    }
+
+    pub fn has_begun(&self) -> bool {
+        self.has_begun
+    }
+
+    /// Whether the transition has yet to start, promote or migrate a resource on this node.
+    pub fn will_place_on(&self, node: &str) -> bool {
+        self.aborted.is_none() && self.placements.get(node).is_some_and(|count| *count > 0)
     }
 
     /// Resources that this transition starts.
@@ -423,7 +463,6 @@ impl Graph {
         if action.is_recurring() {
             self.recurring.remove(&action.name());
         }
-        self.awaited -= usize::from(!action.is_recurring());
         if let Some(at_ms) = action.deadline_ms {
             self.deadlines.remove(&(at_ms, id));
         }
@@ -432,15 +471,17 @@ impl Graph {
             return true;
         }
         self.open -= 1;
-        self.release_followers(id);
+        self.release_followers(id, |_| true);
         true
     }
 
-    fn release_followers(&mut self, id: i32) {
+    fn release_followers(&mut self, id: i32, is_released: impl Fn(&Action) -> bool) {
         for follower in self.followers.remove(&id).unwrap_or_default() {
-            let Some(action) = self.actions.get_mut(&follower) else { continue };
+            let Some(action) = self.actions.get_mut(&follower).filter(|action| is_released(action)) else {
+                continue;
+            };
             action.missing -= 1;
-            if action.missing == 0 && (self.aborted.is_none() || action.is_promised) {
+            if action.missing == 0 && (self.aborted.is_none() || action.survives_abort()) {
                 self.ready.insert((action.place, follower));
             }
         }
@@ -449,7 +490,7 @@ impl Graph {
     /// An agent failed and the transition was aborted. Pre-notifications that were sent still get their post-notifications.
     pub fn keep_promises(&mut self, id: i32) {
         if self.aborted.is_some() {
-            self.release_followers(id);
+            self.release_followers(id, |action| action.is_promised);
         }
     }
 
@@ -535,16 +576,17 @@ impl Graph {
     pub fn abort(&mut self, reason: &str) {
         if !self.is_urgent() && self.aborted.is_none() {
             self.aborted = Some(reason.to_string());
-            let is_promised = |id: i32| self.actions.get(&id).is_some_and(|action| action.is_promised);
-            self.slots.retain(is_promised);
-            self.ready.retain(|(_, id)| is_promised(*id));
+            let has_begun = self.has_begun;
+            let survives = |id: i32| has_begun && self.actions.get(&id).is_some_and(Action::survives_abort);
+            self.slots.retain(survives);
+            self.ready.retain(|(_, id)| survives(*id));
         }
     }
 
-    /// Whether no awaited action is in flight and no further action will start.
+    /// Whether no action is in flight and no further action will start. The first result of a recurring monitor is awaited
+    /// too, or the next transition would initiate the monitor again.
     pub fn is_over(&self) -> bool {
-        let is_idle = if self.aborted.is_some() { self.awaited == 0 } else { self.running.is_empty() };
-        is_idle && self.ready.is_empty() && !self.slots.has_waiting()
+        self.running.is_empty() && self.ready.is_empty() && !self.slots.has_waiting()
     }
 
     /// Whether every action has been executed.
@@ -559,7 +601,13 @@ impl Graph {
 
     pub fn deadline_ms(&self) -> Option<u64> {
         let slow_at_ms = self.slow_at_ms.filter(|_| self.aborted.is_some());
-        self.deadlines.first().map(|(at_ms, _)| *at_ms).into_iter().chain(slow_at_ms).min()
+        self.deadlines
+            .first()
+            .map(|(at_ms, _)| *at_ms)
+            .into_iter()
+            .chain(slow_at_ms)
+            .chain(self.paused_until_ms)
+            .min()
     }
 
     /// Fails and returns the actions that have timed out without a result. A node that still reports other actions is only

@@ -330,7 +330,7 @@ impl Fencer {
         node.eq_ignore_ascii_case(&self.config.name)
     }
 
-    pub(crate) fn is_member(&self, node: &str) -> bool {
+    pub fn is_member(&self, node: &str) -> bool {
         self.members.iter().any(|id| self.is_named(*id, node))
     }
 
@@ -345,6 +345,12 @@ impl Fencer {
     /// When a departed node left, in seconds since the epoch.
     pub(crate) fn lost_since_s(&self, node: &str) -> Option<i64> {
         self.left_s.iter().find(|(id, _)| self.is_named(**id, node)).map(|(_, at_s)| *at_s)
+    }
+
+    /// The nodes that are being fenced at the request of a member.
+    pub fn pending_targets(&self) -> impl Iterator<Item = &str> {
+        let pending = self.operations.values().filter(|op| !op.state.is_over() && op.isolates());
+        pending.filter(|op| self.is_member(&op.originator)).map(|op| op.target.as_str())
     }
 
     /// Whether a node has joined since the given time, which makes earlier actions against it obsolete.

@@ -157,11 +157,12 @@ impl Pacemaker {
     }
 
     /// Sends a result that is not kept in the history to the DC, or to this node's controller if it asked itself.
+    /// During an election it goes to all nodes, because the DC that waits for it may be elected again.
     fn send_to_dc(&mut self, record: &Record) {
         let is_own =
             TransitionKey::parse(&record.transition_key).is_some_and(|key| key.uuid == self.config.uuid);
-        let dc = if is_own { Some(self.identity.name.as_str()) } else { self.controller.dc_name() };
-        let Some(dc) = dc.map(str::to_string) else { return };
+        let dc = if is_own { Some(self.identity.name.as_str()) } else { self.controller.accepting_dc() };
+        let dc = dc.map(str::to_string);
         let entry = record.to_xml(self.node_of(record), "send_direct_ack");
         let state = self.wrap(record.remote_node.as_deref(), &entry);
         let mut message = Document::new("create_request_adv");
@@ -175,13 +176,15 @@ impl Pacemaker {
             ("crm_task", "lrm_invoke"),
             ("crm_sys_to", "tengine"),
             ("crm_sys_from", "lrmd"),
-            ("crm_host_to", &dc),
         ] {
             message.set_attr(root, name, value);
         }
+        if let Some(dc) = &dc {
+            message.set_attr(root, "crm_host_to", dc);
+        }
         let data = message.append(root, "crm_xml");
         message.import(data, &state, state.root());
-        self.send_controller(Some(&dc), message);
+        self.send_controller(dc.as_deref(), message);
     }
 
     /// `<node_state><lrm><lrm_resources>` around an `<lrm_resource>`.

@@ -7,6 +7,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// The number of runs, unless `RELEVO_SEEDS` overrides it.
 const SEEDS: u64 = 50;
 
+/// The number of runs with overlapping faults, which take longer.
+const OVERLAP_SEEDS: u64 = 40;
+
+#[test]
+fn faults_that_overlap_with_slow_actions_do_no_harm() {
+    use cluster_sim::Fault;
+    let faults = [Fault::Abort, Fault::Failure, Fault::Stop, Fault::Maintenance, Fault::Addition];
+    let reports = run_all(0, OVERLAP_SEEDS, |seed| cluster_sim::run_overlaps(seed, &faults));
+    assert!(reports.iter().any(|report| report.shots > 0), "no node was fenced");
+}
+
 #[test]
 fn clusters_survive_their_faults() {
     survive(0, SEEDS);
@@ -35,12 +46,17 @@ fn recovery_before_the_watchdog_timeout_is_detected() {
     assert!(failure.lines().next().is_some_and(|line| line.contains(" is started on ")), "{failure}");
 }
 
-fn survive(first: u64, count: u64) {
+/// Runs seeds on all processors; none may fail.
+fn run_all(
+    first: u64,
+    count: u64,
+    run: impl Fn(u64) -> Result<cluster_sim::ClusterReport, String> + Sync,
+) -> Vec<cluster_sim::ClusterReport> {
     let seeds =
         first + std::env::var("RELEVO_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(count);
     let workers = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let (next, failures) = (AtomicU64::new(first), Mutex::new(Vec::new()));
-    let totals = Mutex::new((0, 0, 0, 0));
+    let reports = Mutex::new(Vec::new());
     std::thread::scope(|scope| {
         for _ in 0..workers {
             scope.spawn(|| {
@@ -49,27 +65,29 @@ fn survive(first: u64, count: u64) {
                     if seed >= seeds {
                         return;
                     }
-                    match cluster_sim::run_cluster(seed, None) {
-                        Ok(report) => {
-                            let mut totals = totals.lock().expect("no panics");
-                            totals.0 += report.shots;
-                            totals.1 += report.acknowledged;
-                            totals.2 = report.settled_ms.max(totals.2);
-                            totals.3 += report.lies;
-                        }
+                    match run(seed) {
+                        Ok(report) => reports.lock().expect("no panics").push(report),
                         Err(failure) => failures.lock().expect("no panics").push(failure),
                     }
                 }
             });
         }
     });
-    let (shots, acknowledged, settled_ms, lies) = totals.into_inner().expect("no panics");
-    println!(
-        "{shots} nodes shot, {lies} lies of devices, {acknowledged} changes acknowledged, at rest after {settled_ms} ms at most"
-    );
     let failures = failures.into_inner().expect("no panics");
     let heads: Vec<&str> = failures.iter().filter_map(|text| text.lines().next()).collect();
     assert!(failures.is_empty(), "{} failed:\n{}\n{}", failures.len(), heads.join("\n"), failures[0]);
+    reports.into_inner().expect("no panics")
+}
+
+fn survive(first: u64, count: u64) {
+    let reports = run_all(first, count, |seed| cluster_sim::run_cluster(seed, None));
+    let shots: u32 = reports.iter().map(|report| report.shots).sum();
+    let lies: u32 = reports.iter().map(|report| report.lies).sum();
+    let acknowledged: usize = reports.iter().map(|report| report.acknowledged).sum();
+    let settled_ms = reports.iter().map(|report| report.settled_ms).max().unwrap_or(0);
+    println!(
+        "{shots} nodes shot, {lies} lies of devices, {acknowledged} changes acknowledged, at rest after {settled_ms} ms at most"
+    );
     let has_devices = first < cluster_sim::WATCHDOG_SEEDS;
     assert!(shots > 0 && (lies > 0 || !has_devices) && acknowledged > 0, "hardly anything happened");
 }

@@ -46,6 +46,8 @@ pub(crate) struct Fences {
     just_confirmed: Option<String>,
     /// Fenced nodes that the CIB does not show as gone yet: one of them was the DC.
     unrecorded: BTreeSet<String>,
+    /// Pending operations may have begun or ended since the controller was last told.
+    has_news: bool,
 }
 
 impl Fences {
@@ -63,6 +65,7 @@ impl Fences {
             is_objection_published: true,
             just_confirmed: None,
             unrecorded: BTreeSet::new(),
+            has_news: false,
         }
     }
 
@@ -118,10 +121,12 @@ impl Pacemaker {
     /// Handles a message from any node's fencer, including this one.
     pub(crate) fn fencer_message(&mut self, node: NodeId, from: &str, message: Document) {
         self.fences.service.core.handle_peer(self.now.of_fencer(), node, from, message);
+        self.fences.has_news = true;
     }
 
     pub(crate) fn fencer_members(&mut self, nodes: &[NodeId]) {
         self.fences.service.core.handle_members(self.now.of_fencer(), nodes);
+        self.fences.has_news = true;
         self.report_failures_now();
     }
 
@@ -134,6 +139,7 @@ impl Pacemaker {
     pub(crate) fn fencer_output(&mut self) -> bool {
         self.record_fenced();
         match self.fences.service.next(&mut self.clients) {
+            None if std::mem::take(&mut self.fences.has_news) => self.report_fencing_targets(),
             None => return false,
             Some(Todo::Run(order)) => self.outputs.push_back(Output::RunFenceAgent(order)),
             Some(Todo::Kill(run)) => self.outputs.push_back(Output::KillFenceAgent(run)),
@@ -151,6 +157,11 @@ impl Pacemaker {
             Some(Todo::AwaitsRemoteNode(node)) => self.request_remote_self_fencing(&node),
         }
         true
+    }
+
+    fn report_fencing_targets(&mut self) {
+        let targets = self.fences.service.core.pending_targets().map(str::to_string).collect();
+        self.controller.handle_fencing_targets(&env!(self), &targets);
     }
 
     /// Handles a fencing result, regardless of who requested it.
@@ -177,6 +188,8 @@ impl Pacemaker {
         let level = if is_success { Level::Notice } else { Level::Warning };
         self.log.line("pacemaker-controld", level, &text);
         self.alert(&Event::fencing(target, &alert_description(conclusion), outcome.legacy()));
+        // The reply to our own request arrived just before this, with the same result.
+        let confirmed = self.fences.just_confirmed.take();
         if !is_success || !is_fencing(action) || conclusion.is_outdated {
             return;
         }
@@ -189,8 +202,7 @@ impl Pacemaker {
         self.remote_node_fenced(&target);
         self.controller.note_fenced(&env!(self), &target);
         let may_have_led = self.controller.dc_name().is_none_or(|dc| dc == target);
-        // The reply to our own request arrived just before this, with the same result.
-        let is_known = self.fences.just_confirmed.take().as_ref() == Some(&target);
+        let is_known = confirmed.as_ref() == Some(&target);
         if !self.confirm_fence_requests(&target) && !is_known && (self.controller.is_dc() || may_have_led) {
             self.fences.unrecorded.insert(target);
         }

@@ -119,14 +119,20 @@ impl Pacemaker {
     fn end_fence_request(&mut self, order: Order, outcome: &Outcome) {
         if outcome.is_success() {
             self.fences.orders.attempts.remove(&order.node);
-            let is_back = self.fences.service.core.is_back_since(&order.node, order.asked_ms);
+            // A node that rejoined and has left again was given nothing to run, because the transition waited for this result.
+            // Fencing it again would never end if it boots faster than the device acts.
+            let fencer = &self.fences.service.core;
+            let is_back = fencer.has_come_since(&order.node, order.asked_ms) && fencer.is_member(&order.node);
             let end = match is_fencing(&order.how) {
                 true if is_back => Fencing::Failed,
                 true => Fencing::Confirmed,
                 false => Fencing::Unfenced,
             };
             if end == Fencing::Failed {
-                let text = format!("{} rejoined after being fenced: rechecking its state", order.node);
+                let text = format!(
+                    "{} rejoined while its fencing was pending, and is still a member: rechecking its state",
+                    order.node
+                );
                 self.log.notice("pacemaker-controld", &text);
             }
             match end {
