@@ -115,6 +115,7 @@ impl Controller {
             let mut graph = Graph::read_some(graph, decision as i32, is_wanted);
             // The rest is left to the DC of this partition.
             graph.keep_to(&self.config.name);
+            graph.hold(|action| self.graphs.iter().any(|own| own.is_running(action)));
             graph.purpose = Purpose::QuorumLoss;
             self.begin_graph(graph);
         }

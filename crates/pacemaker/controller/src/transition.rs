@@ -63,6 +63,9 @@ pub(crate) struct Action {
     /// post-notification, and the `migrate_to` of a connection by its `migrate_from`, because the scheduler routes later
     /// actions through the target.
     is_promised: bool,
+    /// Starts even if the transition is aborted. Besides the promised actions, these lead to post-notifications: ordinary
+    /// pseudo-actions, such as the demote that fencing implies, and the probes of a clone, which its `stopped` waits for.
+    survives_abort: bool,
     /// `on-fail=ignore`: the transition continues regardless of the result.
     may_fail: bool,
     /// Position in the graph. Actions that are ready together start in this order.
@@ -87,12 +90,6 @@ impl Action {
 
     fn is_probe(&self) -> bool {
         self.kind == Kind::Resource && self.operation == Task::Monitor && self.interval_ms == 0
-    }
-
-    /// Whether it starts in an aborted transition. All pseudo-actions do, because ordinary ones lead to post-notifications
-    /// too: the demote that fencing implies, or the completion of a group.
-    fn survives_abort(&self) -> bool {
-        self.is_promised || self.kind == Kind::Pseudo
     }
 
     /// The node on which it makes a resource active or promoted.
@@ -179,6 +176,7 @@ impl Action {
             is_job: kind == Kind::Resource,
             announces: value("CRM_meta_notify_operation").filter(|_| is_notification).map(Task::from),
             is_promised,
+            survives_abort: false,
             may_fail: value("CRM_meta_on_fail").is_some_and(|how| how.eq_ignore_ascii_case("ignore")),
             place,
             missing: 0,
@@ -244,7 +242,7 @@ pub(crate) struct Graph {
     pub purpose: Purpose,
     /// Where the resources that it starts are active.
     pub holders: ActiveNodes,
-    /// Why the transition was aborted. Only promised actions and pseudo-actions still start.
+    /// Why the transition was aborted. Only the actions that lead to promised ones still start.
     pub aborted: Option<String>,
     /// How many actions were visited in searches.
     #[cfg(test)]
@@ -274,6 +272,7 @@ impl Graph {
             actions.insert(action.id, action);
         }
         shut_down_after_probes(&actions, &mut inputs);
+        mark_survivors(&mut actions);
         let mut placements: BTreeMap<String, usize> = BTreeMap::new();
         for node in actions.values().filter_map(Action::activates_on) {
             *placements.entry(node.to_string()).or_default() += 1;
@@ -481,7 +480,7 @@ impl Graph {
                 continue;
             };
             action.missing -= 1;
-            if action.missing == 0 && (self.aborted.is_none() || action.survives_abort()) {
+            if action.missing == 0 && (self.aborted.is_none() || action.survives_abort) {
                 self.ready.insert((action.place, follower));
             }
         }
@@ -568,6 +567,16 @@ impl Graph {
         self.running.iter().filter_map(|id| self.actions.get(id))
     }
 
+    /// Whether an action in flight already does what this action of another transition does or announces.
+    pub fn is_running(&self, other: &Action) -> bool {
+        let resource = other.resource().map(instance_of);
+        self.running().any(|own| {
+            own.operation == *other.subject()
+                && own.node == other.node
+                && own.resource().map(instance_of) == resource
+        })
+    }
+
     /// Whether the transition runs to completion regardless of other events.
     pub fn is_urgent(&self) -> bool {
         self.purpose != Purpose::Goal
@@ -577,7 +586,8 @@ impl Graph {
         if !self.is_urgent() && self.aborted.is_none() {
             self.aborted = Some(reason.to_string());
             let has_begun = self.has_begun;
-            let survives = |id: i32| has_begun && self.actions.get(&id).is_some_and(Action::survives_abort);
+            let survives =
+                |id: i32| has_begun && self.actions.get(&id).is_some_and(|action| action.survives_abort);
             self.slots.retain(survives);
             self.ready.retain(|(_, id)| survives(*id));
         }
@@ -642,6 +652,18 @@ impl Graph {
             self.confirm(*id, true);
         }
         lost
+    }
+}
+
+fn mark_survivors(actions: &mut BTreeMap<i32, Action>) {
+    let post_stops =
+        actions.values().filter(|action| action.is_promised && action.announces == Some(Task::Stop));
+    let notified: HashSet<String> =
+        post_stops.filter_map(Action::resource).map(|id| instance_of(id).into()).collect();
+    for action in actions.values_mut() {
+        let is_notified = action.resource().is_some_and(|id| notified.contains(instance_of(id)));
+        action.survives_abort =
+            action.is_promised || action.kind == Kind::Pseudo || action.is_probe() && is_notified;
     }
 }
 
