@@ -84,6 +84,9 @@ const SCHEDULER: &[Described] = &[
 ];
 
 pub fn controld(args: Vec<OsString>) -> i32 {
+    if args.first().is_some_and(|word| word == pacemakerd::SUPERVISED) {
+        return pacemakerd::run_controller(args.iter().any(|word| word == "--verbose"));
+    }
     run("pacemaker-controld", "Pacemaker controller options", CONTROLLER, &args)
 }
 
@@ -131,7 +134,7 @@ fn run(name: &str, what: &str, options: &[Described], args: &[OsString]) -> i32 
 
 fn usage(name: &str) -> String {
     format!(
-        "{name}: in Relevo, this daemon is part of pacemakerd\n\nUsage: {name} metadata | version | \
+        "{name}: in Relevo, pacemakerd runs this daemon\n\nUsage: {name} metadata | version | \
          --version | --help\n\nTo start Pacemaker: systemctl start pacemaker"
     )
 }

@@ -47,6 +47,7 @@ const WORDS: &[(&str, Entry)] = &[
     ("what-if", |arguments| tools::what_if(arguments, pcs::router::refuses_file)),
     ("failover-time", tools::failover_time),
     ("replay", pacemakerd::replay_main),
+    (pacemakerd::holder::COMMAND, pacemakerd::holder::main),
     ("complete", complete::main),
     ("capabilities", pcs::capabilities::main),
     ("doctor", doctor::main),

@@ -17,10 +17,12 @@ use crate::invariants::ActiveNodes;
 use crate::isolation::Eviction;
 use crate::log::Level;
 use crate::message::Messages;
+use crate::node_states::may_go;
 use crate::peers::{Join, Peers};
 use crate::quorum::QuorumHistory;
 use crate::quorum_loss::QuorumLoss;
 use crate::remote_nodes::Attempt;
+use crate::returns::Returns;
 use crate::shutdown::Escalation;
 use crate::stop_retry::StopRetry;
 use crate::transition::{Graph, Kind};
@@ -194,6 +196,7 @@ pub struct Controller {
     pub(crate) attempts: BTreeMap<String, Attempt>,
     pub(crate) quorum_loss_state: QuorumLoss,
     pub(crate) fenced: Fenced,
+    pub(crate) returns: Returns,
     /// SBD runs on this node.
     pub(crate) has_watchdog: bool,
     /// The other nodes left because they continued without us, and we have no DC yet.
@@ -255,6 +258,7 @@ impl Controller {
             attempts: BTreeMap::new(),
             quorum_loss_state: QuorumLoss::default(),
             fenced: Fenced::default(),
+            returns: Returns::default(),
             has_stalled: false,
             is_alone: false,
             stop_retry_state: StopRetry::default(),
@@ -296,6 +300,7 @@ impl Controller {
             self.membership_wait_ms,
             self.quorum_loss_state.others_until_ms,
             self.peers.next_return_ms(),
+            self.returns.poll_timeout(),
             self.attribute_waits.next_ms(),
             self.stop_retry_state.next_ms,
             self.refused_until_ms,
@@ -323,7 +328,7 @@ impl Controller {
         self.quorate
     }
 
-    /// Whether a node has requested shutdown or was told to shut down.
+    /// Whether a node was permitted to shut down.
     pub fn is_expected_to_go(&self, env: &Env<'_>, id: NodeId) -> bool {
         self.peers.0.get(&id).is_some_and(|peer| peer.is_leaving) || may_go(env.cib, id)
     }
@@ -444,6 +449,9 @@ impl Controller {
                 let is_unexpected = !peer.is_leaving && !may_go(env.cib, peer.id);
                 is_any_silent |= is_unexpected && !is_host_up;
                 peer.returns_by_ms = (is_unexpected && is_host_up).then_some(env.now_ms + wait_ms);
+                if is_unexpected {
+                    self.returns.note_exit(peer.id, peer.returns_by_ms, peer.is_host_up && !self.has_stalled);
+                }
                 peer.is_running = false;
                 peer.throttle = peer.throttle.filter(|_| peer.id == self.config.id);
                 peer.join = Join::None;
@@ -474,7 +482,10 @@ impl Controller {
         for id in left {
             self.election.forget(*id);
             let name = self.peers.0.get(id).map(|peer| peer.name.clone()).unwrap_or_default();
-            self.fail_actions_on(&name);
+            // The agents of a crashed daemon keep running, and its successor reports their results.
+            if !self.returns.is_awaited(*id) {
+                self.fail_actions_on(&name);
+            }
         }
         if self.has_stalled {
             self.wait_for_others(env);
@@ -576,8 +587,10 @@ impl Controller {
         // If the input changed during the run, the graph may be stale: rerun the scheduler instead of executing it.
         if self.role == Role::Dc && self.wants_transition.is_none() {
             // An isolated node has no peers to fence or shut down.
-            let mut graph =
-                Graph::read_some(graph, id as i32, |a| !self.is_alone || a.kind != Kind::Controller);
+            let probes = self.probes_of_returned_nodes(graph, id as i32);
+            let mut graph = probes.unwrap_or_else(|| {
+                Graph::read_some(graph, id as i32, |a| !self.is_alone || a.kind != Kind::Controller)
+            });
             graph.holders = ActiveNodes::of(env.cib, &graph.starts());
             self.hold_unreachable_nodes(&mut graph);
             if self.defers_fencing(env, &graph) {
@@ -674,6 +687,7 @@ impl Controller {
     }
 
     fn advance(&mut self, env: &Env<'_>) {
+        self.follow_returns(env);
         self.detach_slow_attempts(env);
         self.run_graphs(env);
         if self.role != Role::Dc {
@@ -695,7 +709,13 @@ impl Controller {
             || self.peers.next_return_ms().is_some()
             || self.refused_until_ms.is_some()
             || !self.is_integrated();
-        if waiting || self.wants_transition.is_none() || self.corrects_cib(env) {
+        if waiting {
+            return;
+        }
+        if self.wants_transition.is_none() {
+            return self.admit_excluded(env);
+        }
+        if self.awaits_earlier_actions(env) || self.corrects_cib(env) {
             return;
         }
         if let Some(reason) = self.wants_transition.take() {
@@ -740,48 +760,4 @@ impl Controller {
             data,
         });
     }
-
-    pub(crate) fn write_root(&mut self, _env: &Env<'_>, attributes: &[(&str, &str)]) {
-        let mut root = Document::new("cib");
-        let id = root.root();
-        for (name, value) in attributes {
-            root.set_attr(id, name, value);
-        }
-        self.change_cib(Operation::Modify, Some("cib"), 0, Some(root));
-    }
-
-    pub(crate) fn write_node_states(&mut self, env: &Env<'_>, ids: &[NodeId], origin: &str) {
-        if ids.is_empty() {
-            return;
-        }
-        let mut status = Document::new("status");
-        let root = status.root();
-        for peer in ids.iter().filter_map(|id| self.peers.0.get(id)) {
-            let state = status.append(root, "node_state");
-            let mut set = |name: &str, value: &str| status.set_attr(state, name, value);
-            set("id", &peer.id.to_string());
-            set("uname", &peer.name);
-            set("in_ccm", &crate::pending::membership(env, peer));
-            set("crmd", if peer.is_running { "online" } else { "offline" });
-            set("join", peer.join.state_text());
-            if peer.join == Join::Confirmed {
-                set("expected", "member");
-            } else if peer.is_leaving {
-                set("expected", "down");
-            }
-            if let Some(mark) = self.upstream_mark(env, peer) {
-                set(crate::cib_selection::FOREIGN, mark);
-            }
-            set("crm-debug-origin", origin);
-        }
-        self.change_cib(Operation::Modify, Some("status"), options::CAN_CREATE, Some(status));
-    }
-}
-
-/// Whether the CIB records that a node was told to shut down.
-fn may_go(cib: &Document, id: NodeId) -> bool {
-    let id = id.to_string();
-    let status = cib.root_element().child("status");
-    let mut states = status.into_iter().flat_map(|status| status.children_named("node_state"));
-    states.any(|state| state.attr("id") == Some(&id) && state.attr("expected") == Some("down"))
 }

@@ -9,7 +9,8 @@ use crate::transition::{Graph, Kind};
 
 impl Controller {
     pub(crate) fn run_graphs(&mut self, env: &Env<'_>) {
-        let transitions: Vec<i32> = self.graphs.iter().map(|graph| graph.id).collect();
+        let transitions: Vec<i32> =
+            self.graphs.iter().filter(|graph| !self.returns.pauses(graph)).map(|graph| graph.id).collect();
         for transition in transitions {
             self.run_graph(env, transition);
         }

@@ -80,7 +80,9 @@ impl Controller {
                 let view = with_everything_stopped(self.with_own_state(cib), self.config.id);
                 self.with_stop_retries(view)
             }
-            None => self.without_unreachable_nodes(self.with_quorum_loss(cib.clone())),
+            None => {
+                self.returns.hide_excluded(self.without_unreachable_nodes(self.with_quorum_loss(cib.clone())))
+            }
         }
     }
 

@@ -14,6 +14,7 @@ use crate::isolation::STALLED_MARK;
 use crate::message::{Route, body};
 use crate::peers::{Join, Peer};
 use crate::pending;
+use crate::returns::LocalState;
 
 /// How often the CIB is corrected before the scheduler runs on it regardless.
 const CORRECTIONS_MAX: u32 = 5;
@@ -189,7 +190,15 @@ impl Controller {
         self.outputs.push_back(Output::Send { host: Some(name.to_string()), message });
     }
 
-    fn send_to_dc(&mut self, env: &Env<'_>, task: &str, origin: &str, join_id: &str, content: &Document) {
+    fn send_to_dc(
+        &mut self,
+        env: &Env<'_>,
+        task: &str,
+        origin: &str,
+        join_id: &str,
+        content: &Document,
+        more: &[(&str, String)],
+    ) {
         let Some(dc) = self.dc_name().map(str::to_string) else { return };
         let route = Route { task, to: "dc", from: "crmd", host: Some(&dc) };
         let mut message = self.messages.request(origin, route, env.wall_s, Some(content));
@@ -197,18 +206,20 @@ impl Controller {
         message.set_attr(root, "join_id", join_id);
         message.set_attr(root, "crm_feature_set", &self.feature_set);
         message.set_attr(root, cib::message::STANDING, &env.standing.to_text());
+        for (name, value) in more {
+            message.set_attr(root, name, value);
+        }
         self.outputs.push_back(Output::Send { host: Some(dc), message });
     }
 
-    /// A message from a controller (ours included). `history` is the `<lrm>` element of this node, for
-    /// the confirmation of a join.
+    /// A message from a controller (ours included). `local` is needed only to confirm a join.
     pub fn handle_message(
         &mut self,
         env: &Env<'_>,
         from: NodeId,
         name: &str,
         message: &Document,
-        history: &Document,
+        local: &LocalState,
     ) {
         if !name.is_empty() {
             self.peers.set_name(from, name);
@@ -233,7 +244,7 @@ impl Controller {
             }
             "join_offer" => self.receive_offer(env, from, root),
             "join_request" if self.role == Role::Dc => self.receive_request(env, from, root),
-            "join_ack_nack" => self.receive_ack(env, from, root, history),
+            "join_ack_nack" => self.receive_ack(env, from, root, local),
             "join_confirm" if self.role == Role::Dc => self.receive_confirm(env, from, root),
             "req_shutdown" if self.role == Role::Dc => self.peer_wants_shutdown(env, from),
             "do_shutdown" if self.dc.is_none_or(|dc| dc == from) => self.shutdown_ordered(),
@@ -280,7 +291,14 @@ impl Controller {
             tuple.set_attr(root, name, value);
         }
         let join_id = message.attr("join_id").unwrap_or("0").to_string();
-        self.send_to_dc(env, "join_request", "join_query_callback", &join_id, &tuple);
+        self.send_to_dc(
+            env,
+            "join_request",
+            "join_query_callback",
+            &join_id,
+            &tuple,
+            &[self.returns.attribute()],
+        );
     }
 
     fn receive_request(&mut self, env: &Env<'_>, from: NodeId, message: Element<'_>) {
@@ -308,6 +326,9 @@ impl Controller {
                  not support validate-with='{schema}'; upgrade it first"
             ));
             self.send_to_member(env, "join_ack_nack", &name, &[("join_ack_nack", "false")]);
+            return;
+        }
+        if self.excludes(env, from, message) {
             return;
         }
         self.note_claim(from, message);
@@ -377,7 +398,7 @@ impl Controller {
         self.change_cib(Operation::Modify, Some("nodes"), options::CAN_CREATE, Some(node));
     }
 
-    fn receive_ack(&mut self, env: &Env<'_>, from: NodeId, message: Element<'_>, history: &Document) {
+    fn receive_ack(&mut self, env: &Env<'_>, from: NodeId, message: Element<'_>, local: &LocalState) {
         if self.dc != Some(from) {
             return;
         }
@@ -387,6 +408,7 @@ impl Controller {
             return;
         }
         self.is_accepted = true;
+        self.returns.has_own_state = true;
         self.end_pause();
         self.report_throttle(env);
         let mut state = Document::new("node_state");
@@ -400,14 +422,21 @@ impl Controller {
         ] {
             state.set_attr(root, name, value);
         }
-        state.import(root, history, history.root());
+        state.import(root, &local.history, local.history.root());
         let join_id = message.attr("join_id").unwrap_or("0").to_string();
         self.outputs.push_back(Output::Attribute {
             node: self.config.name.clone(),
             name: "#feature-set".into(),
             value: Some(self.feature_set.clone()),
         });
-        self.send_to_dc(env, "join_confirm", "do_cl_join_finalize_respond", &join_id, &state);
+        self.send_to_dc(
+            env,
+            "join_confirm",
+            "do_cl_join_finalize_respond",
+            &join_id,
+            &state,
+            &local.attributes(),
+        );
         if self.shutting_down && self.role == Role::Member {
             // The DC that received the shutdown request may be gone, and the new DC does not know about it.
             self.ask_to_leave(env);
@@ -423,6 +452,7 @@ impl Controller {
         };
         peer.join = Join::Confirmed;
         let name = peer.name.clone();
+        self.note_confirmation(env, from, message);
         let xpath = crate::shutdown_locks::outdated_history(env, &format!("//node_state[@uname='{name}']"));
         self.change_cib(Operation::Delete, Some(&xpath), options::XPATH | options::MULTIPLE, None);
         if let Some(state) = body(message).filter(|state| state.name() == "node_state") {

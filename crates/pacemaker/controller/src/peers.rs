@@ -41,7 +41,7 @@ pub struct Peer {
     /// Its controller has been in the process group at some time.
     pub has_run: bool,
     pub join: Join,
-    /// It has requested shutdown.
+    /// The DC has permitted it to shut down, so it is not fenced when it leaves.
     pub is_leaving: bool,
     /// Its Corosync is gone but its host answers, so its resources are still running.
     pub is_host_up: bool,
@@ -54,9 +54,9 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// Its daemon has crashed while its node stayed in the ring, and the cluster is waiting for it to restart.
+    /// Its daemon or its Corosync has crashed, and the cluster is waiting for it to restart.
     pub fn is_restarting(&self) -> bool {
-        self.returns_by_ms.is_some() && self.is_member && !self.is_host_up
+        self.returns_by_ms.is_some()
     }
 }
 

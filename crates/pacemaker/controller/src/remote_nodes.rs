@@ -18,7 +18,7 @@ use crate::transition::{Action, Graph};
 #[derive(Debug)]
 pub(crate) struct Attempt {
     /// The cluster node that makes it.
-    host: String,
+    pub(crate) host: String,
     until_ms: u64,
 }
 

@@ -88,7 +88,7 @@ impl Action {
         if self.loads_router { self.host() } else { &self.node }
     }
 
-    fn is_probe(&self) -> bool {
+    pub fn is_probe(&self) -> bool {
         self.kind == Kind::Resource && self.operation == Task::Monitor && self.interval_ms == 0
     }
 

@@ -6,11 +6,18 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use base::Task;
 
+use crate::handover::{InheritedAgent, Recurrence};
 use crate::operation::{Finish, FinishStatus, Operation, Report};
 use crate::timetable::Timetable;
 
 /// Maximum queued operations per resource.
 const MAX_QUEUED: usize = 256;
+/// When a restored recurring operation is due until [`Executor::resume`] is called.
+const PAUSED: u64 = u64::MAX;
+/// The first restored operation runs this long after that call, in ms, when the node's join has reached the CIB.
+const RESUME_DELAY_MS: u64 = 1_000;
+/// The time between the following ones, in ms. Recurring operations need no job slot, so they must not all start at once.
+const RESUME_STEP_MS: u64 = 50;
 
 /// An action for the driver.
 #[derive(Debug)]
@@ -95,6 +102,7 @@ impl Resource {
             None if self.waits_for_slot => None,
             None => {
                 let due = self.recurring.iter().map(|recurring| recurring.due_ms).min();
+                let due = due.filter(|due_ms| *due_ms != PAUSED);
                 [self.ready_ms(), due].into_iter().flatten().min()
             }
         }
@@ -192,6 +200,88 @@ impl Executor {
     pub fn next_call(&mut self) -> i32 {
         self.last_call = self.last_call.checked_add(1).unwrap_or(1);
         self.last_call
+    }
+
+    /// Makes later call ids greater than this one, because the scheduler orders results by them.
+    pub fn continue_after(&mut self, call_id: i32) {
+        self.last_call = self.last_call.max(call_id);
+    }
+
+    /// The recurring operations of a resource, for [`Executor::restore`].
+    pub fn recurrences(&self, resource: &str) -> Vec<Recurrence> {
+        let recurring = self.resources.get(resource).into_iter().flat_map(|resource| &resource.recurring);
+        recurring
+            .map(|known| Recurrence { call_id: known.call_id, operation: known.operation.clone() })
+            .collect()
+    }
+
+    /// Takes over a recurring operation, with the last result that it reported and the time of that result. It is paused
+    /// until [`Executor::resume`].
+    pub fn restore(&mut self, recurrence: Recurrence, last: (FinishStatus, i32), last_change_s: i64) {
+        let Recurrence { call_id, operation } = recurrence;
+        let last = match last {
+            (FinishStatus::TimedOut, rc) => (rc, true, FinishStatus::Error),
+            (status, rc) => (rc, false, status),
+        };
+        let resource = self.resources.entry(operation.resource.clone()).or_default();
+        resource.recurring.push(Recurring { operation, call_id, due_ms: PAUSED, last, last_change_s });
+    }
+
+    /// Schedules the restored recurring operations.
+    pub fn resume(&mut self, now_ms: u64) {
+        let mut delay_ms = 0;
+        let mut resumed = Vec::new();
+        for (id, resource) in &mut self.resources {
+            for recurring in resource.recurring.iter_mut().filter(|recurring| recurring.due_ms == PAUSED) {
+                recurring.due_ms =
+                    now_ms + RESUME_DELAY_MS + delay_ms % recurring.operation.interval_ms.max(1);
+                delay_ms += RESUME_STEP_MS;
+                resumed.push(id.clone());
+            }
+        }
+        for id in resumed {
+            self.settle(&id);
+        }
+    }
+
+    /// Takes over a running agent with its original deadline. Later operations on its resource are queued behind it, so
+    /// their timeouts begin only when it has exited.
+    pub fn adopt(&mut self, now_ms: u64, wall_s: i64, agent: InheritedAgent) {
+        let InheritedAgent { call_id, operation, started_ms } = agent;
+        let id = operation.resource.clone();
+        let age_s = i64::try_from(now_ms.saturating_sub(started_ms) / 1_000).unwrap_or(0);
+        let started_wall_s = wall_s.saturating_sub(age_s);
+        // The DC must see it whatever `record-pending` says, because no transition may be waiting for it any more.
+        if operation.is_change() {
+            let report = Report::pending(operation.clone(), call_id, started_wall_s);
+            self.outputs.push_back(Output::Report(Box::new(report)));
+        }
+        self.resources.entry(id.clone()).or_default().running = Some(Running {
+            call_id,
+            queue_ms: 0,
+            started_ms,
+            started_wall_s,
+            deadline_ms: started_ms.saturating_add(operation.timeout_ms),
+            killed: None,
+            answered: false,
+            has_slot: false,
+            operation,
+        });
+        self.continue_after(call_id);
+        self.calls.insert(call_id, id.clone());
+        self.settle(&id);
+    }
+
+    /// The non-recurring operations that are running or queued, each with the time that it may still take once it has begun.
+    pub fn unfinished(&self, now_ms: u64) -> impl Iterator<Item = (&Operation, u64)> {
+        let all = self.resources.values().flat_map(move |resource| {
+            let running = resource.running.iter();
+            let running = running.map(move |run| (&run.operation, run.deadline_ms.saturating_sub(now_ms)));
+            running.chain(
+                resource.queue.iter().map(|waiting| (&waiting.operation, waiting.operation.timeout_ms)),
+            )
+        });
+        all.filter(|(operation, _)| operation.interval_ms == 0 && operation.task != Task::MetaData)
     }
 
     /// Queues an operation and returns its call id. Recurring operations are cancelled before the resource is changed; the

@@ -6,11 +6,13 @@
 
 mod agent;
 mod core;
+mod handover;
 mod operation;
 mod timetable;
 
 pub use agent::{OwnAgents, Stamp};
 pub use core::{Executor, Kill, Output};
+pub use handover::{InheritedAgent, Recurrence};
 pub use operation::{
     Agent, BadOperation, DEFAULT_TIMEOUT_MS, Finish, FinishStatus, Operation, Report, is_meta,
     read_parameters, target_rc, write_parameters,

@@ -27,7 +27,7 @@ impl Agent {
 }
 
 /// An operation that the DC asks for.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Operation {
     pub resource: String,
     pub agent: Agent,

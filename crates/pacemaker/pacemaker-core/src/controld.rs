@@ -4,7 +4,7 @@ use base::NodeId;
 use cib::{Operation as CibOperation, options};
 use cib_model::nvset::{NvPair, SetKind, append_pair, pairs_below};
 use controller::message::{body, response, response_as};
-use controller::{Env, OperationResult};
+use controller::{Env, LocalState, OperationResult};
 use xml::{Document, Element};
 
 use crate::clients::Request;
@@ -134,17 +134,16 @@ impl Pacemaker {
             ("maintenance_nodes", _) => self.set_remote_maintenance(root),
             ("lrm_refresh" | "rm_node_cache" | "noop", _) => {}
             _ => {
-                let is_accepted = task == "join_ack_nack";
-                if is_accepted {
+                let local = if task == "join_ack_nack" {
                     self.join_as_asked();
-                }
-                // A joining node reports its resource history.
-                let history = if is_accepted {
-                    self.local.history.to_xml()
+                    if self.has_corosync() {
+                        self.release_results();
+                    }
+                    LocalState::new(self.local.history.to_xml(), self.executor.unfinished(self.now.ms))
                 } else {
-                    History::new(self.identity.id).to_xml()
+                    LocalState::new(History::new(self.identity.id).to_xml(), std::iter::empty())
                 };
-                self.controller.handle_message(&env!(self), node, from, &message, &history);
+                self.controller.handle_message(&env!(self), node, from, &message, &local);
             }
         }
     }

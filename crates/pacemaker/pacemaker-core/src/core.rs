@@ -20,6 +20,7 @@ use crate::remote_nodes::{NodeResources, Remotes};
 
 use crate::metadata_cache::MetadataCache;
 use crate::output::{Group, Log, Members, Output};
+use crate::restart::Restart;
 use crate::results::Results;
 use crate::short_timeouts::ShortTimeouts;
 use crate::start_params::{Start, Started};
@@ -115,6 +116,7 @@ pub struct Pacemaker {
     pub(crate) floating: VirtualIps,
     pub(crate) short_timeouts: ShortTimeouts,
     pub(crate) results: Results,
+    pub(crate) restart: Restart,
     pub(crate) log: Log,
     pub(crate) outputs: VecDeque<Output>,
     /// Corosync is gone.
@@ -189,6 +191,7 @@ impl Pacemaker {
             floating: VirtualIps::default(),
             short_timeouts: ShortTimeouts::default(),
             results: Results::default(),
+            restart: Restart::default(),
             log: Log::default(),
             outputs: VecDeque::new(),
             alone: None,
@@ -261,7 +264,7 @@ impl Pacemaker {
             self.fences_timeout(now.ms);
         }
         if due(self.alone.as_ref().and_then(CorosyncLoss::poll_timeout)) {
-            self.handle_corosync_lost(now);
+            self.end_wait_for_corosync();
         }
         if due(self.short_timeouts.poll_timeout()) {
             self.schedule_deferred();
@@ -321,6 +324,9 @@ impl Pacemaker {
                     self.controller.handle_own_pause();
                 }
                 self.controller.handle_processes(&env!(self), &members.nodes, &members.dead);
+                if std::mem::take(&mut self.restart.wants_shutdown) {
+                    self.handle_shutdown_request(now);
+                }
             }
             Group::Attributes => self.attribute_members(members),
             Group::Cib => self.cib.handle_members(&members.nodes),
@@ -368,6 +374,7 @@ impl Pacemaker {
 
     pub(crate) fn handle_request(&mut self, now: Now, request: Request) {
         self.begin(now);
+        let Some(request) = self.admit_request(request) else { return };
         match request.service {
             Service::CibReadOnly | Service::CibReadWrite | Service::CibShared => self.cib_request(request),
             Service::Controller => self.controller_request(request),
@@ -473,7 +480,7 @@ impl Pacemaker {
             Wish::Exit => {
                 self.log.notice("pacemaker-controld", "Leaving the cluster");
                 self.note(Event::Stopped { node: self.identity.name.clone() });
-                self.outputs.push_back(Output::SaveAttributes(None));
+                self.discard_saved_state();
                 self.outputs.push_back(Output::Leave);
             }
             Wish::Log(level, text) => match level {

@@ -12,6 +12,8 @@ use crate::core::{Identity, Pacemaker};
 pub(crate) struct History {
     node: NodeId,
     resources: BTreeMap<String, Document>,
+    /// Resources whose entries have changed since they were last saved.
+    changed: BTreeSet<String>,
     /// Elements of the documents that results were merged into.
     #[cfg(test)]
     visited_elements: usize,
@@ -22,6 +24,7 @@ impl History {
         History {
             node,
             resources: BTreeMap::new(),
+            changed: BTreeSet::new(),
             #[cfg(test)]
             visited_elements: 0,
         }
@@ -33,6 +36,7 @@ impl History {
             entry.set_attr(op, "crm-debug-origin", controller::REPEATED_ORIGIN);
         }
         let id = entry.attr(entry.root(), "id").unwrap_or_default();
+        self.changed.insert(id.to_string());
         match self.resources.get_mut(id) {
             Some(known) => {
                 #[cfg(test)]
@@ -56,6 +60,16 @@ impl History {
         self.resources.contains_key(resource)
     }
 
+    /// The `<lrm_resource>` of a resource.
+    pub fn get(&self, resource: &str) -> Option<&Document> {
+        self.resources.get(resource)
+    }
+
+    /// The resources that have changed since the last call.
+    pub fn take_changes(&mut self) -> BTreeSet<String> {
+        std::mem::take(&mut self.changed)
+    }
+
     /// One entry of a resource.
     pub fn entry(&self, resource: &str, key: &str) -> Option<Element<'_>> {
         self.resources.get(resource)?.root_element().children().find(|op| op.attr("id") == Some(key))
@@ -63,6 +77,7 @@ impl History {
 
     pub fn remove(&mut self, resource: &str) {
         self.resources.remove(resource);
+        self.changed.insert(resource.to_string());
     }
 
     pub fn remove_entry(&mut self, resource: &str, key: &str) {
@@ -70,6 +85,7 @@ impl History {
             && let Some(known) = self.resources.get_mut(resource)
         {
             known.remove(entry);
+            self.changed.insert(resource.to_string());
         }
     }
 

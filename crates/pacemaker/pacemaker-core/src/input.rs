@@ -15,6 +15,7 @@ use crate::core::{Now, Pacemaker};
 use crate::output::{Group, Members};
 use crate::recording::format::{KeptOnDisk, text};
 use crate::remote_nodes::LinkEvent;
+use crate::restart::Restored;
 
 /// An input event.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -23,6 +24,9 @@ pub enum Input {
     /// Comes before [`Input::Start`] if the previous daemon on this node crashed:
     /// [`Output::SaveAttributes`](crate::Output::SaveAttributes).
     SavedAttributes(#[serde(with = "text")] Document),
+    /// Comes after that input and before [`Input::Start`], if an earlier daemon has left anything:
+    /// [`Output::SaveResource`](crate::Output::SaveResource).
+    Restored(Restored),
     /// The first input.
     Start,
     /// The second input, if an earlier daemon on this node saved it:
@@ -132,8 +136,9 @@ pub enum Input {
     /// Corosync has closed its connections. If it returns soon, the driver starts over with a new [`Pacemaker`].
     #[serde(rename = "engine_gone")]
     CorosyncGone,
-    /// Corosync is permanently gone: all local resources are stopped, then the daemon exits. This also happens automatically
-    /// some time after [`Input::CorosyncGone`].
+    /// After [`Input::CorosyncGone`]: Corosync has exited on all other members too, so none of them can take over.
+    CorosyncGoneEverywhere,
+    /// The daemon has left the ring for good: all local resources are stopped, then it exits.
     #[serde(rename = "engine_lost")]
     CorosyncLost,
 }
@@ -143,6 +148,7 @@ impl Pacemaker {
     pub fn handle(&mut self, now: Now, input: Input) {
         match input {
             Input::SavedAttributes(saved) => self.restore_attributes(now, &saved),
+            Input::Restored(restored) => self.restore(now, restored),
             Input::Start => self.handle_start(now),
             Input::FenceRace(turns) => self.controller.restore_fence_race(now.ms, turns),
             Input::Ring { since_ms } => self.controller.note_ring(since_ms),
@@ -182,6 +188,7 @@ impl Pacemaker {
             Input::Link { link, event } => self.handle_link(now, link, &event),
             Input::ShutdownRequest => self.handle_shutdown_request(now),
             Input::CorosyncGone => self.handle_corosync_gone(now),
+            Input::CorosyncGoneEverywhere => self.handle_corosync_gone_everywhere(),
             Input::CorosyncLost => self.handle_corosync_lost(now),
         }
     }

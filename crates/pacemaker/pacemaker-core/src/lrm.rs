@@ -23,6 +23,10 @@ const NO_DC: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 impl Pacemaker {
     /// Executes an operation requested by the DC.
     pub(crate) fn invoke(&mut self, op: Element<'_>) {
+        // A DC may have this node stop resources before it lets it join, and then waits for the results.
+        if self.has_corosync() {
+            self.release_results();
+        }
         let remote = self.remote_target(op);
         match op.attr("operation") {
             Some("cancel") => self.cancel(op),
@@ -201,6 +205,7 @@ impl Pacemaker {
     pub(crate) fn executor_output(&mut self, output: Wish) {
         match output {
             Wish::Run { call_id, operation } => {
+                self.save_before(call_id, &operation);
                 if operation.agent.class == "stonith" {
                     self.operate_device(call_id, &operation);
                 } else if operation.agent.is_remote_connection() {
@@ -219,7 +224,11 @@ impl Pacemaker {
                     self.outputs.push_back(Output::Kill { call_id });
                 }
             }
-            Wish::Report(report) => self.record(&report),
+            Wish::Report(report) => {
+                if let Some(report) = self.restart.admit(*report) {
+                    self.record(&report);
+                }
+            }
             Wish::Cancelled(report) => self.alert_cancellation(&report),
         }
     }
@@ -272,6 +281,9 @@ impl Pacemaker {
         }
         if record.status != OpStatus::Pending {
             self.log_result(&record);
+            if is_local {
+                self.restart.note_result(&record.resource, record.call_id);
+            }
         }
         self.write_record(&record, "do_update_resource");
     }

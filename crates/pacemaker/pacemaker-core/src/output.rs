@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use xml::Document;
 
 use crate::clients::Answer;
+use crate::restart::SavedResource;
 use crate::start_params::Start;
 
 /// A Pacemaker process group.
@@ -102,8 +103,13 @@ pub enum Output {
     /// Save the fence race state for the next daemon on this node, which gets it as
     /// [`Input::FenceRace`](crate::Input::FenceRace), or (`None`) discard it.
     SaveFenceRace(Option<FenceRace>),
-    /// Save this node's transient attributes for a restart after a crash, or (`None`) discard them. They must not outlive
-    /// the Corosync process.
+    /// Save the state of a resource for the next daemon on this node, which gets it as
+    /// [`Input::Restored`](crate::Input::Restored), or (`None`) discard it.
+    SaveResource {
+        resource: String,
+        saved: Option<SavedResource>,
+    },
+    /// Save this node's transient attributes for a restart after a crash, or (`None`) discard them.
     SaveAttributes(Option<Document>),
     /// Run a fence agent; answer with [`Input::FenceAgentEnd`](crate::Input::FenceAgentEnd).
     RunFenceAgent(fencer::Run),

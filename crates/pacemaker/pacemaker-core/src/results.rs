@@ -193,7 +193,8 @@ impl Pacemaker {
     pub fn write_collected(&mut self, now: Now) -> bool {
         let (attributes, saved) = (self.attributes.poll_write(), self.poll_saved_attributes());
         let is_due = self.results.is_due(now.ms);
-        if attributes.is_none() && saved.is_none() && !is_due {
+        let has_saved_resources = self.save_changed_resources();
+        if attributes.is_none() && saved.is_none() && !is_due && !has_saved_resources {
             return false;
         }
         self.begin(now);

@@ -13,7 +13,7 @@ use pacemaker_wire::PeerMessage;
 const MAX_QUEUED: usize = 10_000;
 
 /// A group's NUL-terminated CPG name, and the daemon type of its messages.
-fn facts(group: Group) -> (&'static [u8], i32) {
+pub(crate) fn facts(group: Group) -> (&'static [u8], i32) {
     match group {
         Group::Cib => (b"cib\0", 3),
         Group::Controller => (b"crmd\0", 4),
@@ -138,7 +138,13 @@ fn report(event: CpgEvent) -> Option<GroupEvent> {
         }),
         CpgEvent::Membership { members, left, .. } => {
             let Losses { dead, hosts_up, after_pause } = Losses::of(&left);
-            let nodes = members.iter().map(|member| member.node).collect();
+            // A node may have two processes in a group: see `stand_in.rs`.
+            let mut nodes: Vec<NodeId> = Vec::new();
+            for member in &members {
+                if !nodes.contains(&member.node) {
+                    nodes.push(member.node);
+                }
+            }
             Some(GroupEvent::Members(Members { nodes, dead, hosts_up, after_pause }))
         }
         CpgEvent::Ring { .. } => None,

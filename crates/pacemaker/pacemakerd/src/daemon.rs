@@ -12,13 +12,12 @@ use cib::message::GROUPS;
 use controller::Age;
 use corosync_client::{Cfg, CfgEvent, Quorum, QuorumEvent};
 use pacemaker_core::recording::Origin;
-use pacemaker_core::{Group, Identity, Input, Level, Now, Output, Pacemaker, Request};
+use pacemaker_core::{Group, Identity, Input, Level, Now, Output, Pacemaker, Request, Restored};
 use remote_transport::Links;
-use runner::{Runner, own_agents};
+use runner::{Ended, Runner, own_agents};
 use sys::accounts::groups_of;
 use sys::poll::{Interest, Poller, Ready};
 use sys::rtnl::Watcher;
-use sys::signal::SignalFd;
 use xml::Document;
 
 use crate::addresses::{Network, Vanished};
@@ -29,15 +28,19 @@ use crate::endpoints::{Endpoints, SERVICES};
 use crate::event_store::{self, EventStore};
 use crate::event_sync::{self, Gap, SyncAction};
 use crate::fence::agents::Agents;
+use crate::heartbeat::{self, Heartbeat, Serving};
 use crate::load::LoadSampler;
 use crate::log::Log;
 use crate::pe_inputs::Series;
+use crate::peer_ports::PeerPorts;
 use crate::recording::Recording;
+use crate::saved_state;
 use crate::saver::Saver;
 use crate::scheduler_thread::{Decision, SchedulerThread};
-use crate::settings::{EMERGENCY_KEYS, Settings, end_host, is_on_host};
+use crate::settings::Settings;
 use crate::short_timeouts::ShortTimeouts;
-use crate::{attributes, debug, fence_race, start_params};
+use crate::signals::Signals;
+use crate::{debug, fence_race, start_params};
 
 const TOKEN_SIGNAL: u64 = 1;
 const TOKEN_QUORUM: u64 = 2;
@@ -51,8 +54,6 @@ const TOKEN_NODE_LIST: u64 = 9;
 const TOKEN_GROUP: u64 = 10;
 const TOKEN_SERVICE: u64 = 30;
 const TOKEN_AGENT: u64 = 1_000;
-/// Signals that ask the node to leave the cluster.
-pub const LEAVE_SIGNALS: &[i32] = &[15, 2];
 /// Maximum outputs performed per iteration before other inputs are polled again.
 const MAX_PUMP: usize = 100_000;
 /// Retry interval for a send that Corosync did not accept.
@@ -77,7 +78,7 @@ pub struct Daemon {
     pub(crate) settings: Arc<Settings>,
     pub(crate) log: Log,
     pub(crate) poller: Poller,
-    signals: Rc<SignalFd>,
+    signals: Rc<Signals>,
     pub(crate) quorum: Quorum,
     /// Corosync asks through this connection before it honours a shutdown request.
     pub(crate) cfg: Cfg,
@@ -93,6 +94,7 @@ pub struct Daemon {
     /// The gap in this node's event log, until a peer is asked to fill it.
     missed: Option<Gap>,
     pub(crate) runner: Runner,
+    pub(crate) peer_ports: PeerPorts,
     pub(crate) fence_agents: Agents,
     pub(crate) alerts: Alerts,
     pub(crate) policy: SchedulerThread,
@@ -128,7 +130,7 @@ impl Daemon {
     ///
     /// # Errors
     /// [`StartError`]; the caller may retry if Corosync is not running yet.
-    pub fn connect(verbose: bool, signals: Rc<SignalFd>) -> Result<Daemon, StartError> {
+    pub fn connect(verbose: bool, signals: Rc<Signals>) -> Result<Daemon, StartError> {
         let local_id = corosync_client::Cpg::open()?.local_node()?;
         let identity = crate::node::identity(local_id)?;
         let settings = Arc::new(Settings::load());
@@ -175,6 +177,7 @@ impl Daemon {
         let manager = Pacemaker::new(now, identity.clone(), config, state, started);
         log.notice("pacemakerd", &format!("Started on {} (node {})", identity.name, identity.id));
         Ok(Daemon {
+            peer_ports: PeerPorts::new(&nodes),
             identity,
             runner: Runner::new(TOKEN_AGENT, settings.for_agents("pacemaker-execd"), nodes),
             fence_agents: Agents::new(settings.for_agents("pacemaker-fenced")),
@@ -210,50 +213,43 @@ impl Daemon {
         })
     }
 
-    /// Runs until the node leaves, and returns the exit status. An internal error terminates the daemon, which a supervisor
-    /// restarts, or the whole host if `PCMK_fail_fast` is set.
-    pub fn run(mut self) -> i32 {
-        let status = catch_unwind(AssertUnwindSafe(|| self.serve())).unwrap_or(EXIT_FAULT);
+    /// Runs until the node leaves, and returns the exit status. An internal error terminates the daemon, which the supervisor
+    /// restarts.
+    pub fn run(mut self, heartbeat: &mut Heartbeat) -> i32 {
+        let status = catch_unwind(AssertUnwindSafe(|| self.serve(heartbeat))).unwrap_or(EXIT_FAULT);
         if status == EXIT_FAULT {
             self.log.error("pacemakerd", "Internal error in Pacemaker: exiting");
-            self.fail_fast();
+        }
+        if status == crate::reconnect::COROSYNC_IS_BACK && self.manager.controller().is_shutting_down() {
+            self.signals.request_shutdown();
         }
         if status == 0 {
-            // The other nodes do not wait for sbd.
+            // The other nodes do not wait for sbd, and the supervisor does not take this wait for a hang.
             self.bus.clear();
+            heartbeat.end(status);
             crate::sbd::report_shutdown(&self.manager, self.endpoints, &self.log);
         }
         self.log.settle();
         status
     }
 
-    fn fail_fast(&self) {
-        if self.settings.is_on("fail_fast") {
-            self.end_host("PCMK_fail_fast");
-        }
-    }
-
-    /// Self-fences the host, as `option` requires.
-    fn end_host(&self, option: &str) {
-        if !is_on_host() {
-            self.log.error("pacemakerd", &format!("Ignoring {option}: running in a container"));
-            return;
-        }
-        let (action, sync) = self.settings.panic_action();
-        self.log
-            .error("pacemakerd", &format!("Self-fencing this host ({action:?}), as configured by {option}"));
-        if sync {
-            rustix::fs::sync();
-        }
-        if let Err(error) = end_host(action, Path::new(EMERGENCY_KEYS)) {
-            self.log.error("pacemakerd", &format!("{EMERGENCY_KEYS}: {error}"));
-        }
-    }
-
-    fn serve(&mut self) -> i32 {
-        if let Some(saved) = attributes::read(Path::new(attributes::FILE), &attributes::corosync_instance()) {
+    /// Gives the core what an earlier daemon has left. Returns the results of the agents that have exited since.
+    fn restore(&mut self, is_recent: bool) -> Vec<Ended> {
+        let directory = Path::new(saved_state::DIRECTORY);
+        let attributes = saved_state::attributes(directory, is_recent);
+        let adopted = self.runner.adopt(&self.poller, &saved_state::agents(directory), attributes.is_some());
+        if let Some(saved) = attributes {
             self.handle_input(Input::SavedAttributes(saved));
         }
+        let resources = saved_state::resources(directory);
+        if !resources.is_empty() || !adopted.agents.is_empty() {
+            self.handle_input(Input::Restored(Restored { resources, agents: adopted.agents }));
+        }
+        adopted.ended
+    }
+
+    fn serve(&mut self, heartbeat: &mut Heartbeat) -> i32 {
+        let ended = self.restore(heartbeat.was_serving_recently());
         self.handle_input(Input::Start);
         if crate::sbd::runs() {
             self.handle_input(crate::sbd::look());
@@ -264,19 +260,28 @@ impl Daemon {
         if let Some(since_ms) = crate::node::ring_since_ms(self.identity.id, sys::clock::monotonic_ms()) {
             self.handle_input(Input::Ring { since_ms });
         }
+        for ended in ended {
+            self.agent_ended(ended);
+        }
         let mut ready: Vec<Ready> = Vec::new();
         loop {
             self.pump();
             while self.write_collected() {
                 self.pump();
             }
+            if self.manager.has_recorded_all_results() {
+                self.runner.discard_records();
+            }
+            let controller = self.manager.controller();
+            let has_upstream_dc = controller.dc_name().map(|_| controller.is_led_by_foreign());
+            heartbeat.beat(Some(Serving { has_upstream_dc }));
             self.remote_links.flush();
             self.cib_server.links.flush();
             if let Some(status) = self.exit {
                 self.log.notice("pacemakerd", "Stopped");
                 return status;
             }
-            if let Err(error) = self.poller.wait(&mut ready, self.timeout()) {
+            if let Err(error) = self.poller.wait(&mut ready, Some(self.timeout())) {
                 self.log.error("pacemakerd", &format!("Cannot wait for events: {error}"));
                 return 71;
             }
@@ -287,7 +292,7 @@ impl Daemon {
         }
     }
 
-    fn timeout(&self) -> Option<Duration> {
+    fn timeout(&self) -> Duration {
         let now = sys::clock::monotonic_ms();
         let next = [
             self.manager.poll_timeout(),
@@ -300,11 +305,8 @@ impl Daemon {
             self.orphan.as_ref().and_then(crate::reconnect::Reconnect::poll_timeout),
         ];
         let wait = next.into_iter().flatten().min().map(|at| Duration::from_millis(at.saturating_sub(now)));
-        if self.bus.iter().any(Member::has_queue) {
-            Some(wait.map_or(RETRY, |wait| wait.min(RETRY)))
-        } else {
-            wait
-        }
+        let most = if self.bus.iter().any(Member::has_queue) { RETRY } else { heartbeat::INTERVAL };
+        wait.map_or(most, |wait| wait.min(most))
     }
 
     fn timers(&mut self) {
@@ -342,7 +344,7 @@ impl Daemon {
     fn dispatch(&mut self, token: u64) {
         match token {
             TOKEN_SIGNAL => {
-                while let Some(signal) = self.signals.next_signal() {
+                while let Some(signal) = self.signals.next_shutdown() {
                     self.log.notice("pacemakerd", &format!("Caught signal {signal}: shutting down"));
                     self.handle_input(Input::ShutdownRequest);
                 }
@@ -386,8 +388,6 @@ impl Daemon {
     fn client_inputs(&mut self, inputs: Vec<Input>) {
         for input in inputs {
             match input {
-                // The request cannot be served without Corosync; the connection closes soon.
-                Input::Request(_) if self.orphan.is_some() => {}
                 Input::Request(request) => self.client_request(request),
                 other => self.handle_input(other),
             }

@@ -1,11 +1,12 @@
 //! The Pacemaker daemon: the core ([`pacemaker_core::Pacemaker`]) with its sockets, files and processes.
 //!
+//! The process `pacemakerd` is a small [`supervisor`]. Its child `pacemaker-controld` does all the work.
+//!
 //! Start with [`daemon::Daemon`]: one thread, one poller. Each input (a client request, a peer message, an agent exit, a
 //! timer) is handled to completion, and then all of the core's outputs are performed (`outputs.rs`).
 
 mod addresses;
 mod alerts;
-mod attributes;
 mod cib_server;
 mod cluster_files;
 mod cpg;
@@ -17,31 +18,41 @@ mod event_store;
 mod event_sync;
 mod fence;
 mod fence_race;
+mod heartbeat;
 mod load;
 mod log;
 mod node;
 mod outputs;
 mod pe_inputs;
+mod peer_ports;
 mod reconnect;
 mod recording;
 mod remote_links;
 pub mod remoted;
 mod replay;
+mod saved_state;
 mod saver;
 mod sbd;
 mod scheduler_thread;
 mod scheduling;
 mod settings;
 mod short_timeouts;
+mod signals;
+mod stand_in;
 mod start_params;
+mod supervisor;
 
 pub use cib_server::{AUTHENTICATE, authenticate_main};
 pub use fence::standalone::main as fenced_main;
 pub use replay::main as replay_main;
+pub use runner::holder;
+pub use supervisor::{SUPERVISED, run};
 
 use std::time::Duration;
 
-/// Exit status that asks a supervisor not to start us again.
+use crate::heartbeat::Heartbeat;
+
+/// Exit status that asks a service manager not to start us again.
 const EXIT_FATAL: i32 = 100;
 /// New files are not readable by other users.
 const UMASK: u32 = 0o026;
@@ -51,30 +62,38 @@ const CORE_DIRECTORY: &str = "/var/lib/pacemaker/cores";
 const COROSYNC_WAIT: Duration = Duration::from_secs(30);
 const COROSYNC_POLL: Duration = Duration::from_millis(20);
 
-/// Runs the daemon until it is told to shut down.
-pub fn run(verbose: bool) -> i32 {
-    sys::signal::ignore_sigpipe();
-    let signals = match sys::signal::SignalFd::new(daemon::LEAVE_SIGNALS) {
-        Ok(signals) => std::rc::Rc::new(signals),
+/// Runs the supervisor's child until it is told to shut down.
+pub fn run_controller(verbose: bool) -> i32 {
+    // Process lists would otherwise show the name of the program's file.
+    let _ = rustix::thread::set_name(c"pacemaker-contr");
+    let started = signals::Signals::new().map_err(std::io::Error::from).and_then(|signals| {
+        let heartbeat = Heartbeat::start(std::path::Path::new(heartbeat::FILE))?;
+        Ok((std::rc::Rc::new(signals), heartbeat))
+    });
+    let (signals, mut heartbeat) = match started {
+        Ok(started) => started,
         Err(error) => {
-            sys::errln!("pacemakerd: cannot set up signal handling: {error}");
+            sys::errln!("pacemaker-controld: cannot start: {error}");
             return EXIT_FATAL;
         }
     };
-    prepare_process();
-    match sbd::await_start(&signals) {
-        Ok(pacemaker_core::HandshakeEnd::Done) => {}
-        Ok(pacemaker_core::HandshakeEnd::Cancelled) => return 0,
-        Err(error) => {
-            sys::errln!("pacemakerd: {error}");
-            return EXIT_FATAL;
-        }
+    let status = connect_and_serve(verbose, &signals, &mut heartbeat);
+    if status != daemon::EXIT_FAULT {
+        heartbeat.end(status);
     }
+    status
+}
+
+fn connect_and_serve(
+    verbose: bool,
+    signals: &std::rc::Rc<signals::Signals>,
+    heartbeat: &mut Heartbeat,
+) -> i32 {
     let mut start = std::time::Instant::now();
     loop {
         match daemon::Daemon::connect(verbose, signals.clone()) {
-            Ok(daemon) => match daemon.run() {
-                // As after a crash of this daemon, running resources are probed and adopted.
+            Ok(daemon) => match daemon.run(heartbeat) {
+                // The saved state is restored, as after a crash of this daemon.
                 reconnect::COROSYNC_IS_BACK => start = std::time::Instant::now(),
                 status => {
                     if status == EXIT_FATAL {
@@ -87,6 +106,7 @@ pub fn run(verbose: bool) -> i32 {
                 if verbose {
                     sys::errln!("pacemakerd: waiting for corosync: {error}");
                 }
+                heartbeat.beat(None);
                 std::thread::sleep(COROSYNC_POLL);
             }
             Err(error) => {

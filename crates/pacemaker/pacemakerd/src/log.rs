@@ -97,10 +97,10 @@ impl Log {
         let failed = ended.finish.rc != 0;
         let errors = if failed { Level::Notice } else { Level::Info };
         let output = if failed && ended.errors.is_empty() { Level::Notice } else { Level::Debug };
-        for (bytes, what, level) in
+        for (text, what, level) in
             [(&ended.errors, "error output", errors), (&ended.output, "output", output)]
         {
-            for line in String::from_utf8_lossy(bytes).lines().take(MAX_LOGGED_LINES) {
+            for line in text.lines().take(MAX_LOGGED_LINES) {
                 self.line(daemon, level, &format!("{} {what} [ {line} ]", ended.label));
             }
         }

@@ -128,7 +128,9 @@ impl Daemon {
         let Ok(identity) = identity(self.identity.id) else { return };
         let is_changed = identity.nodes != self.identity.nodes;
         if is_changed || !self.runner.knows_all(&identity.nodes) {
-            self.runner.know_nodes(addresses(&mut self.cfg, &identity));
+            let nodes = addresses(&mut self.cfg, &identity);
+            self.peer_ports = crate::peer_ports::PeerPorts::new(&nodes);
+            self.runner.know_nodes(nodes);
         }
         if is_changed {
             self.identity.nodes = identity.nodes;

@@ -9,12 +9,10 @@ use runner::command::stamp;
 
 use crate::cib_server::FIRST_CONN;
 use crate::daemon::{Daemon, EXIT_FAULT};
-use crate::{alerts, attributes, fence_race, sbd, start_params};
+use crate::{EXIT_FATAL, alerts, fence_race, saved_state, sbd, start_params};
 
 /// How long an exiting node waits for its last messages to be sent, in ms.
 const LEAVE_GRACE_MS: u64 = 300;
-/// Exit status that asks the supervisor not to start the daemon again.
-const EXIT_FATAL: i32 = 100;
 
 impl Daemon {
     pub(crate) fn carry_out(&mut self, output: Output) {
@@ -40,12 +38,13 @@ impl Daemon {
                 }
             }
             Output::SaveAttributes(saved) => {
-                if let Err(error) =
-                    attributes::save(Path::new(attributes::FILE), &attributes::corosync_instance(), saved)
-                {
-                    let text = format!("Cannot save this node's attributes to {}: {error}", attributes::FILE);
-                    self.log.warning("pacemaker-attrd", &text);
-                }
+                let result = saved_state::save_attributes(Path::new(saved_state::DIRECTORY), saved.as_ref());
+                self.warn_unless_saved("this node's attributes", result);
+            }
+            Output::SaveResource { resource, saved } => {
+                let result =
+                    saved_state::save_resource(Path::new(saved_state::DIRECTORY), &resource, saved.as_ref());
+                self.warn_unless_saved(&resource, result);
             }
             Output::RunFenceAgent(order) => {
                 let run = order.run;
@@ -101,12 +100,20 @@ impl Daemon {
     }
 
     pub(crate) fn agent_ready(&mut self, token: u64) {
-        if !self.runner.owns(token) {
-            return;
-        }
         if let Some(ended) = self.runner.ready(&self.poller, token) {
-            self.log.agent_output("pacemaker-execd", &ended);
-            self.operation_ended(ended.call_id, ended.finish);
+            self.agent_ended(ended);
+        }
+    }
+
+    pub(crate) fn agent_ended(&mut self, ended: runner::Ended) {
+        self.log.agent_output("pacemaker-execd", &ended);
+        self.operation_ended(ended.call_id, ended.finish);
+    }
+
+    fn warn_unless_saved(&self, what: &str, result: std::io::Result<()>) {
+        if let Err(error) = result {
+            let text = format!("Cannot save the state of {what} in {}: {error}", saved_state::DIRECTORY);
+            self.log.warning("pacemaker-controld", &text);
         }
     }
 

@@ -5,13 +5,17 @@ use pacemaker_core::{ENGINE_WAIT_MS, Input};
 use sys::child::{Child, Spawn};
 
 use crate::daemon::Daemon;
+use crate::peer_ports::PortCheck;
 
 /// Return value of [`Daemon::run`] when the daemon must start over.
 pub const COROSYNC_IS_BACK: i32 = -1;
-/// Exit status when the resources were stopped because Corosync did not come back (CRM_EX_DISCONNECT).
+/// Exit status when Corosync did not come back (CRM_EX_DISCONNECT).
 const EXIT_DISCONNECTED: i32 = 102;
 /// Interval between connection attempts, in ms.
 const RECONNECT_INTERVAL_MS: u64 = 20;
+
+/// How long before the end of the wait the other members are checked, in ms. It leaves time for their hosts to answer.
+const CHECK_PEERS_BEFORE_MS: u64 = 400;
 
 /// State of a daemon without Corosync.
 pub(crate) struct Reconnect {
@@ -21,6 +25,9 @@ pub(crate) struct Reconnect {
     exit: i32,
     /// The service manager's command that starts Corosync.
     starter: Option<Child>,
+    /// When to ask whether Corosync has exited on the other members too.
+    check_peers_ms: Option<u64>,
+    check: Option<PortCheck>,
 }
 
 impl Reconnect {
@@ -34,16 +41,20 @@ impl Daemon {
         if self.exit.is_some() || self.orphan.is_some() {
             return;
         }
-        let text = format!(
-            "Lost connection to corosync: {error}. Resources keep running, but will be stopped unless \
-             it returns within {ENGINE_WAIT_MS} ms"
-        );
+        let text =
+            format!("Lost connection to corosync: {error}. Waiting {ENGINE_WAIT_MS} ms for it to return");
         self.log.error("pacemakerd", &text);
         // A service manager starts Corosync along with this daemon, which does not exit here. Without one, Corosync must
         // return by itself.
         let starter = Spawn::new("systemctl").arg("start").arg("corosync").start().ok();
-        let next_attempt_ms = Some(sys::clock::monotonic_ms());
-        self.disconnect(Reconnect { next_attempt_ms, exit: EXIT_DISCONNECTED, starter });
+        let now_ms = sys::clock::monotonic_ms();
+        self.disconnect(Reconnect {
+            next_attempt_ms: Some(now_ms),
+            exit: EXIT_DISCONNECTED,
+            starter,
+            check_peers_ms: Some(now_ms + ENGINE_WAIT_MS - CHECK_PEERS_BEFORE_MS),
+            check: None,
+        });
         self.handle_input(Input::CorosyncGone);
     }
 
@@ -52,7 +63,13 @@ impl Daemon {
         if self.exit.is_some() || self.orphan.is_some() {
             return;
         }
-        self.disconnect(Reconnect { next_attempt_ms: None, exit, starter: None });
+        self.disconnect(Reconnect {
+            next_attempt_ms: None,
+            exit,
+            starter: None,
+            check_peers_ms: None,
+            check: None,
+        });
         self.handle_input(Input::CorosyncLost);
     }
 
@@ -72,6 +89,14 @@ impl Daemon {
         // Once the daemon has begun to stop everything, it does not reconnect. The start command is still reaped.
         orphan.next_attempt_ms = Some(now_ms + RECONNECT_INTERVAL_MS)
             .filter(|_| orphan.starter.is_some() || !self.manager.gives_up());
+        if orphan.check_peers_ms.take_if(|at_ms| *at_ms <= now_ms).is_some() {
+            let others = self.manager.controller().peers().filter(|peer| peer.id != self.identity.id);
+            orphan.check =
+                self.peer_ports.check(others.filter(|peer| peer.is_member).map(|peer| &*peer.name));
+        }
+        if orphan.check.take_if(PortCheck::are_all_closed).is_some() {
+            self.handle_input(Input::CorosyncGoneEverywhere);
+        }
         if !self.manager.gives_up() && corosync_client::Cpg::open().is_ok() {
             self.log.notice("pacemakerd", "Corosync is available again: reconnecting");
             self.exit = Some(COROSYNC_IS_BACK);

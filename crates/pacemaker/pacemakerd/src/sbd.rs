@@ -9,12 +9,12 @@ use fencer::sbd::SbdState;
 use pacemaker_core::{HandshakeEnd, Input, Pacemaker, SbdHandshake, Service};
 use sys::env_file::assignments;
 use sys::poll::{Interest, Poller};
-use sys::signal::SignalFd;
 
 use crate::daemon::{StartError, now};
 use crate::endpoints::Endpoints;
 use crate::log::Log;
 use crate::settings::is_false;
+use crate::signals::Signals;
 
 const PID_FILE: &str = "/run/sbd.pid";
 /// The Debian and Red Hat locations.
@@ -91,7 +91,7 @@ fn is_synchronised() -> Option<bool> {
 ///
 /// # Errors
 /// When the endpoint cannot be opened.
-pub(crate) fn await_start(signals: &SignalFd) -> Result<HandshakeEnd, StartError> {
+pub(crate) fn await_start(signals: &Signals) -> Result<HandshakeEnd, StartError> {
     let Some(pid) = pid().map(|pid| pid.to_string()) else { return Ok(HandshakeEnd::Done) };
     if is_synchronised() != Some(true) || read_to_string(WATCHER_FILE).is_ok_and(|known| known == pid) {
         return Ok(HandshakeEnd::Done);
@@ -126,7 +126,7 @@ pub(crate) fn report_shutdown(manager: &Pacemaker, mut endpoints: Endpoints, log
 fn serve(
     mut handshake: SbdHandshake,
     mut endpoints: Endpoints,
-    signals: Option<&SignalFd>,
+    signals: Option<&Signals>,
 ) -> Result<HandshakeEnd, sys::Errno> {
     let poller = Poller::new()?;
     for (_, server) in endpoints.servers() {
@@ -137,7 +137,7 @@ fn serve(
     }
     let mut ready = Vec::new();
     while runs() {
-        if signals.is_some_and(|signals| signals.next_signal().is_some()) {
+        if signals.is_some_and(|signals| signals.next_shutdown().is_some()) {
             return Ok(HandshakeEnd::Cancelled);
         }
         for input in endpoints.dispatch(Service::Manager) {

@@ -249,6 +249,23 @@ impl Settings {
             log.error(daemon, &format!("{EMERGENCY_KEYS}: {error}"));
         }
     }
+
+    /// Self-fences the host after a crash, as `PCMK_fail_fast` requires.
+    pub(crate) fn fail_fast(&self, log: &crate::log::Log) {
+        if !is_on_host() {
+            return log.error("pacemakerd", "Ignoring PCMK_fail_fast: running in a container");
+        }
+        let (action, sync) = self.panic_action();
+        log.error(
+            "pacemakerd",
+            &format!("Self-fencing this host ({action:?}), as configured by PCMK_fail_fast"),
+        );
+        log.settle();
+        if sync {
+            rustix::fs::sync();
+        }
+        self.self_fence(log, "pacemakerd");
+    }
 }
 
 /// Whether this process may self-fence the host. In a container, the host is not ours to reset.

@@ -27,13 +27,13 @@ pub fn read_all(directory: &Path) -> BTreeMap<String, Start> {
 /// # Errors
 /// Any I/O error; the parameters are then lost when the daemon restarts.
 pub fn keep(directory: &Path, resource: &str, start: &Start) -> io::Result<()> {
-    write(&file_of(directory, resource), &written(resource, start))
+    write(&file_of(directory, resource, "xml"), &written(resource, start))
 }
 
 /// Removes the record of a stopped resource.
 pub fn forget(directory: &Path, resource: &str) {
     // If removal fails, the next daemon finds the resource stopped and removes the record then.
-    let _ = fs::remove_file(file_of(directory, resource));
+    let _ = fs::remove_file(file_of(directory, resource, "xml"));
 }
 
 fn written(resource: &str, start: &Start) -> String {

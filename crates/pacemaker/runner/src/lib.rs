@@ -1,30 +1,101 @@
 //! Runs agents: each operation is a child process in its own process group. Built-in agents that never block run in-process.
+//!
+//! On a cluster node, an agent that changes or notifies a resource runs under a [`holder`], so that the next daemon can
+//! adopt it after a crash ([`Runner::adopt`]).
 
 pub mod command;
-mod inherited;
+pub mod holder;
+pub mod process;
+mod records;
 mod refusal;
 pub mod secrets;
 pub mod state_file;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::path::Path;
+use std::os::fd::AsFd;
+use std::path::{Path, PathBuf};
 
 use agents::installed::prefers_packaged;
 use base::{NodeId, Task};
-use executor::{Finish, FinishStatus, Operation, OwnAgents};
+use executor::{Finish, FinishStatus, InheritedAgent, Operation, OwnAgents};
+use serde::{Deserialize, Serialize};
 use sys::child::{Child, ChildExit};
 use sys::poll::{Interest, Poller};
+use sys::signal::SIGKILL;
 
 use crate::command::{OCF_REASON, class, command, own_agent};
-use crate::inherited::InheritedAgents;
+use crate::process::{Handle, Process};
+use crate::records::{Call, Record};
 
-const SIGKILL: i32 = 9;
+/// How an agent has ended.
+#[derive(Debug, Serialize, Deserialize)]
+enum End {
+    Code(i32),
+    Signal(i32),
+    NotStarted(Finish),
+}
 
+/// An agent's exit status and output.
+#[derive(Debug, Serialize, Deserialize)]
+struct AgentExit {
+    pid: i32,
+    end: End,
+    output: String,
+    errors: String,
+}
+
+impl AgentExit {
+    fn of(pid: i32, exit: ChildExit, output: &[u8], errors: &[u8]) -> AgentExit {
+        let end = match exit {
+            ChildExit::Code(code) => End::Code(code),
+            ChildExit::Signal(signal) => End::Signal(signal),
+        };
+        let [output, errors] = [output, errors].map(|bytes| String::from_utf8_lossy(bytes).into_owned());
+        AgentExit { pid, end, output, errors }
+    }
+}
+
+/// A call that has a process.
 struct Running {
-    child: Child,
     operation: Operation,
-    tokens: [u64; 3],
+    /// The agent or its holder, unless an earlier daemon started it.
+    child: Option<Child>,
+    holder: Option<Handle>,
+    record: Option<Record>,
+    tokens: Vec<u64>,
+}
+
+impl Running {
+    /// The agent's result, once it has exited.
+    fn exit(&mut self) -> Option<AgentExit> {
+        let Some(child) = &mut self.child else {
+            let holder = self.holder.as_ref().filter(|holder| holder.has_exited())?;
+            // It is still a child of this process if only Corosync was restarted.
+            holder.reap();
+            return Some(self.saved_exit());
+        };
+        let exit = child.try_wait().ok().flatten();
+        // The descriptors are closed at EOF, which also removes them from the poller.
+        child.read_output();
+        let exit = exit?;
+        if self.holder.is_none() {
+            return Some(AgentExit::of(child.pid(), exit, child.stdout(), child.stderr()));
+        }
+        Some(serde_json::from_slice(child.stdout()).unwrap_or_else(|_| self.saved_exit()))
+    }
+
+    /// What the holder has saved. If the holder was killed, the result can never be known, so the agent is killed too.
+    fn saved_exit(&self) -> AgentExit {
+        if let Some(exit) = self.record.as_ref().and_then(Record::exit) {
+            return exit;
+        }
+        let agent = self.record.as_ref().and_then(Record::agent);
+        if let Some(agent) = agent {
+            agent.kill_group();
+        }
+        AgentExit::of(agent.map_or(0, |agent| agent.pid), ChildExit::Signal(SIGKILL), &[], &[])
+    }
 }
 
 /// An agent that has exited.
@@ -34,8 +105,16 @@ pub struct Ended {
     pub finish: Finish,
     /// `resource_operation_interval[pid]`, as the log names it.
     pub label: String,
-    pub errors: Vec<u8>,
-    pub output: Vec<u8>,
+    pub errors: String,
+    pub output: String,
+}
+
+/// What [`Runner::adopt`] has found.
+#[derive(Debug, Default)]
+pub struct Adopted {
+    pub agents: Vec<InheritedAgent>,
+    /// The results of those that have already exited.
+    pub ended: Vec<Ended>,
 }
 
 /// The running agents.
@@ -47,7 +126,10 @@ pub struct Runner {
     surroundings: Vec<(&'static str, String)>,
     /// Addresses of the nodes themselves.
     nodes: Vec<(IpAddr, String)>,
-    inherited: InheritedAgents,
+    /// Where agents are recorded for the next daemon, if anywhere.
+    directory: Option<PathBuf>,
+    /// The records of agents that have exited.
+    reported: Vec<Record>,
 }
 
 impl Runner {
@@ -57,8 +139,7 @@ impl Runner {
         surroundings: Vec<(&'static str, String)>,
         nodes: Vec<(IpAddr, String)>,
     ) -> Self {
-        let inherited = InheritedAgents::read(Path::new(inherited::DIRECTORY));
-        Runner { next_token: first_token, surroundings, nodes, inherited, ..Runner::default() }
+        Runner { next_token: first_token, surroundings, nodes, ..Runner::default() }
     }
 
     pub fn know_nodes(&mut self, nodes: Vec<(IpAddr, String)>) {
@@ -70,95 +151,172 @@ impl Runner {
         nodes.iter().all(|(_, name)| self.nodes.iter().any(|(_, known)| known == name))
     }
 
+    /// Takes over the agents that are recorded in `directory`, and records its own there from now on. Monitors are killed,
+    /// as when they are cancelled. Unless `wants_results`, agents that have already exited are ignored.
+    pub fn adopt(&mut self, poller: &Poller, directory: &Path, wants_results: bool) -> Adopted {
+        self.directory = Some(directory.to_path_buf());
+        let mut adopted = Adopted::default();
+        for record in Record::all(directory) {
+            let (process, agent) = match record.call() {
+                Some(Call { process, held: Some(agent) }) => (process, agent),
+                call => {
+                    // Without a call, the daemon died just after it had started the holder.
+                    if let Some(process) = call.map(|call| call.process).or_else(|| record.agent()) {
+                        kill_and_reap(process);
+                    }
+                    record.remove();
+                    continue;
+                }
+            };
+            let mut holder = process.open();
+            if let Some(exited) = holder.take_if(|holder| holder.has_exited()) {
+                exited.reap();
+            }
+            let (call_id, operation) = (agent.call_id, agent.operation.clone());
+            let running =
+                Running { operation, child: None, holder, record: Some(record), tokens: Vec::new() };
+            if running.holder.is_some() {
+                self.watch(poller, call_id, running);
+                adopted.agents.push(agent);
+                continue;
+            }
+            let exit = running.saved_exit();
+            let ended = self.ended(call_id, running, exit);
+            if wants_results {
+                adopted.ended.push(ended);
+                adopted.agents.push(agent);
+            } else {
+                self.discard_records();
+            }
+        }
+        adopted
+    }
+
     /// Starts an agent. Returns a result immediately if it cannot be started or needs no process.
     pub fn start(&mut self, poller: &Poller, call_id: i32, mut operation: Operation) -> Option<Finish> {
         if let Some(finish) = refusal::refused(&operation, &self.nodes) {
             return Some(finish);
         }
+        let only_reads = matches!(operation.task, Task::Monitor | Task::Status | Task::MetaData);
+        // The record has the parameters as configured, without the secrets that they refer to.
+        let held = (self.directory.is_some() && !only_reads).then(|| InheritedAgent {
+            call_id,
+            operation: operation.clone(),
+            started_ms: sys::clock::monotonic_ms(),
+        });
         // A stop is tried in any case: most agents need no password for it.
         if let Err(reason) = secrets::resolve(&mut operation, Path::new(secrets::DIRECTORY))
             && operation.task != Task::Stop
         {
             return Some(Finish::new(FinishStatus::Error, 2, reason.to_string()));
         }
-        let earlier = self.inherited.of(&operation.resource);
-        if earlier.is_none()
-            && !prefers_packaged()
+        if !prefers_packaged()
             && let Some((agent, parameters)) = instant(&operation)
         {
             let outcome = (agent.run)(&operation.task, &parameters);
             return Some(Finish::new(FinishStatus::Done, outcome.exit.0, outcome.reason));
         }
-        let spawn = match command(&operation, &self.surroundings) {
+        let mut spawn = match command(&operation, &self.surroundings) {
             Ok(spawn) => spawn,
             Err(finish) => return Some(finish),
         };
-        let spawn = match earlier {
-            Some(left) => inherited::after(left, spawn),
-            None => spawn,
-        };
+        let record = self.directory.as_deref().map(|directory| Record::new(directory, call_id));
+        if let Some(record) = record.as_ref().filter(|_| held.is_some()) {
+            spawn = holder::around(spawn, record);
+        }
         let child = match spawn.start() {
             Ok(child) => child,
             Err(error) => return Some(not_started(&spawn.program, &error)),
         };
-        self.inherited.begun(&operation, child.pid());
-        let mut tokens = [0; 3];
-        let fds = [Some(child.exit_fd()), child.stdout_fd(), child.stderr_fd()];
-        for (token, fd) in tokens.iter_mut().zip(fds) {
-            *token = self.next_token;
-            self.next_token += 1;
-            if let Some(fd) = fd
-                && poller.add(fd, *token, Interest::READ).is_ok()
-            {
-                self.tokens.insert(*token, call_id);
+        let holder = match held.as_ref().map(|_| Handle::of_child(&child)).transpose() {
+            Ok(holder) => holder,
+            Err(error) => {
+                let _ = child.signal_group(SIGKILL);
+                return Some(not_started(&spawn.program, &error));
             }
+        };
+        if let Some((record, process)) = record.as_ref().zip(Process::of(child.pid())) {
+            // If /run is full, the agent runs all the same. A restarted daemon would have its resource probed.
+            let _ = record.write_call(&Call { process, held });
         }
-        self.running.insert(call_id, Running { child, operation, tokens });
+        self.watch(
+            poller,
+            call_id,
+            Running { operation, child: Some(child), holder, record, tokens: Vec::new() },
+        );
         None
     }
 
-    pub fn owns(&self, token: u64) -> bool {
-        self.tokens.contains_key(&token)
+    fn watch(&mut self, poller: &Poller, call_id: i32, mut running: Running) {
+        let fds = match &running.child {
+            Some(child) => [Some(child.exit_fd()), child.stdout_fd(), child.stderr_fd()],
+            None => [running.holder.as_ref().map(AsFd::as_fd), None, None],
+        };
+        for fd in fds.into_iter().flatten() {
+            let token = self.next_token;
+            self.next_token += 1;
+            if poller.add(fd, token, Interest::READ).is_ok() {
+                self.tokens.insert(token, call_id);
+                running.tokens.push(token);
+            }
+        }
+        self.running.insert(call_id, running);
     }
 
     /// Handles activity of an agent; returns its result once it has exited.
     pub fn ready(&mut self, poller: &Poller, token: u64) -> Option<Ended> {
         let call_id = *self.tokens.get(&token)?;
-        let entry = self.running.get_mut(&call_id)?;
-        let exit = entry.child.try_wait().ok().flatten();
-        let before = (entry.child.stdout_fd().is_some(), entry.child.stderr_fd().is_some());
-        // The descriptors are closed at EOF, which also removes them from the poller.
-        let ended = entry.child.read_output();
-        for (index, gone) in [(1, before.0 && ended.0), (2, before.1 && ended.1)] {
-            if gone {
-                self.tokens.remove(&entry.tokens[index]);
-            }
-        }
-        let exit = exit?;
-        let mut entry = self.running.remove(&call_id)?;
-        let _ = poller.remove(entry.child.exit_fd());
-        for fd in [entry.child.stdout_fd(), entry.child.stderr_fd()].into_iter().flatten() {
+        let exit = self.running.get_mut(&call_id)?.exit()?;
+        let running = self.running.remove(&call_id)?;
+        let child = running
+            .child
+            .iter()
+            .flat_map(|child| [Some(child.exit_fd()), child.stdout_fd(), child.stderr_fd()]);
+        for fd in child.flatten().chain(running.holder.as_ref().map(AsFd::as_fd)) {
             let _ = poller.remove(fd);
         }
-        entry.child.read_output();
-        for token in entry.tokens {
-            self.tokens.remove(&token);
+        for token in &running.tokens {
+            self.tokens.remove(token);
         }
-        self.inherited.ended(&entry.operation);
-        let Operation { resource, task: name, interval_ms, .. } = &entry.operation;
-        Some(Ended {
+        Some(self.ended(call_id, running, exit))
+    }
+
+    fn ended(&mut self, call_id: i32, running: Running, exit: AgentExit) -> Ended {
+        self.reported.extend(running.record);
+        let Operation { resource, task, interval_ms, .. } = &running.operation;
+        Ended {
             call_id,
-            finish: finish(&entry.operation, exit, entry.child.stdout(), entry.child.stderr()),
-            label: format!("{resource}_{name}_{interval_ms}[{}]", entry.child.pid()),
-            errors: entry.child.stderr().to_vec(),
-            output: entry.child.stdout().to_vec(),
-        })
+            finish: finish(&running.operation, &exit),
+            label: format!("{resource}_{task}_{interval_ms}[{}]", exit.pid),
+            errors: exit.errors,
+            output: exit.output,
+        }
+    }
+
+    /// Removes the records of the agents that have exited. Call once their results are saved elsewhere.
+    pub fn discard_records(&mut self) {
+        for record in self.reported.drain(..) {
+            record.remove();
+        }
     }
 
     pub fn kill(&self, call_id: i32) {
-        if let Some(entry) = self.running.get(&call_id) {
-            let _ = entry.child.signal_group(SIGKILL);
+        match self.running.get(&call_id) {
+            Some(Running { holder: Some(holder), .. }) => holder::kill_agent(holder),
+            // The group may have exited meanwhile.
+            Some(Running { child: Some(child), .. }) => drop(child.signal_group(SIGKILL)),
+            _ => {}
         }
+    }
+}
+
+/// Kills a leftover agent. It is still a child of this process if only Corosync was restarted.
+fn kill_and_reap(process: Process) {
+    const EXIT_WAIT: std::time::Duration = std::time::Duration::from_millis(20);
+    process.kill_group();
+    if let Some(handle) = process.open() {
+        let _ = sys::poll::wait_one(&handle, Interest::READ, Some(EXIT_WAIT));
+        handle.reap();
     }
 }
 
@@ -196,10 +354,11 @@ fn not_started(program: &Path, error: &std::io::Error) -> Finish {
     }
 }
 
-fn finish(operation: &Operation, exit: ChildExit, stdout: &[u8], stderr: &[u8]) -> Finish {
-    let rc = match exit {
-        ChildExit::Code(code) => code,
-        ChildExit::Signal(signal) => {
+fn finish(operation: &Operation, exit: &AgentExit) -> Finish {
+    let rc = match exit.end {
+        End::Code(code) => code,
+        End::NotStarted(ref finish) => return finish.clone(),
+        End::Signal(signal) => {
             let reason = format!("Resource agent interrupted by {} signal", sys::signal::description(signal));
             return Finish::new(FinishStatus::Error, 1, reason);
         }
@@ -209,9 +368,9 @@ fn finish(operation: &Operation, exit: ChildExit, stdout: &[u8], stderr: &[u8]) 
         "lsb" => lsb_result(is_status, rc),
         _ => ocf_result(rc),
     };
-    let mut finish = Finish::new(FinishStatus::Done, rc, exit_reason(stderr));
+    let mut finish = Finish::new(FinishStatus::Done, rc, exit_reason(&exit.errors));
     if operation.task == Task::MetaData {
-        finish.output = String::from_utf8_lossy(stdout).into_owned();
+        finish.output.clone_from(&exit.output);
     }
     finish
 }
@@ -234,9 +393,8 @@ fn lsb_result(is_status: bool, rc: i32) -> i32 {
 }
 
 /// The last reason that the agent gave.
-fn exit_reason(stderr: &[u8]) -> String {
-    let text = String::from_utf8_lossy(stderr);
-    let mut reasons = text.lines().rev().filter_map(|line| line.split_once(OCF_REASON));
+fn exit_reason(errors: &str) -> String {
+    let mut reasons = errors.lines().rev().filter_map(|line| line.split_once(OCF_REASON));
     reasons.next().map(|(_, reason)| reason.trim().to_string()).unwrap_or_default()
 }
 

@@ -1,8 +1,8 @@
 //! Attributes of nodes that join, leave or restart.
 //!
 //! After each membership change every node sends its own values, and the DC sends all that it has. A node's attributes
-//! survive a crash of its daemon in two places: the other nodes keep them while they wait for it, and the daemon saves its
-//! own, because there may be no other node.
+//! survive a crash of its daemon or its Corosync in two places: the other nodes keep them while they wait for it, and the
+//! daemon saves its own, because there may be no other node.
 
 use std::collections::BTreeSet;
 
@@ -42,13 +42,15 @@ pub(crate) struct Membership {
     /// Our values come from before a crash, and may be older than those of the other nodes.
     is_restored: bool,
     has_unsaved: bool,
-    /// The node is leaving, so nothing is saved any more.
-    is_leaving: bool,
 }
 
 impl Membership {
     pub fn has_foreign_writer(&self) -> bool {
         self.foreign_writer.is_some()
+    }
+
+    pub fn is_restored(&self) -> bool {
+        self.is_restored
     }
 
     pub fn note_own_change(&mut self, name: &str) {
@@ -67,6 +69,7 @@ impl Pacemaker {
         }
         while self.attributes.poll_published().is_some() {}
         self.attribute_members.is_restored = true;
+        self.controller.note_restored_state();
         // The node has not been started again, so `PCMK_node_start_state` must not put it in standby.
         self.has_joined = true;
     }
@@ -82,16 +85,9 @@ impl Pacemaker {
         self.send_defined_attribute(&name, PROTOCOL_ATTRIBUTE, Some(PROTOCOL_VERSION), private);
     }
 
-    /// The output that saves this node's values if they have changed, or discards them once the node is leaving.
+    /// The output that saves this node's values if they have changed.
     pub(crate) fn poll_saved_attributes(&mut self) -> Option<Output> {
-        if self.attribute_members.is_leaving {
-            return None;
-        }
-        if self.controller.is_shutting_down() || !self.has_corosync() {
-            self.attribute_members.is_leaving = true;
-            return Some(Output::SaveAttributes(None));
-        }
-        if !std::mem::take(&mut self.attribute_members.has_unsaved) {
+        if self.has_left() || !std::mem::take(&mut self.attribute_members.has_unsaved) {
             return None;
         }
         let own = self.attributes.entries(|node| self.is_own_node(node)).into_iter();
@@ -113,7 +109,7 @@ impl Pacemaker {
                 continue;
             }
             self.attribute_members.foreign_writer.take_if(|writer| *writer == name);
-            if members.dead.contains(&id) {
+            if members.dead.contains(&id) && !members.hosts_up.contains(&id) {
                 self.attribute_members.awaited.remove(&id);
                 self.drop_attributes(&name);
             } else {

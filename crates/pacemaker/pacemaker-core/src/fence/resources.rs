@@ -1,7 +1,7 @@
 //! Fence devices as resources: a started one is monitored by the fencer of its node.
 
 use base::{OpStatus, Task};
-use executor::{Finish, FinishStatus, Operation, is_meta};
+use executor::{Agent, Finish, FinishStatus, Operation, is_meta};
 use fencer::{Outcome, options};
 use xml::Document;
 
@@ -28,15 +28,7 @@ impl Pacemaker {
         let done = |rc| Finish::new(FinishStatus::Done, rc, "");
         match &operation.task {
             Task::Start => {
-                let device = registration(operation);
-                let call = self.fences.ask(
-                    self.now.of_fencer(),
-                    CLIENT,
-                    "st_device_register",
-                    options::SYNC,
-                    timeout_s,
-                    &device,
-                );
+                let call = self.register_device(id, &operation.agent, &operation.parameters);
                 let then_monitors = Some((id.to_string(), timeout_s));
                 self.fences.operations.insert(call, Running { call_id, then_monitors });
             }
@@ -66,6 +58,24 @@ impl Pacemaker {
                 self.end_operation(call_id, Finish::new(FinishStatus::Done, IMPLEMENTED_NOT, reason));
             }
         }
+    }
+
+    /// Tells the fencer that a device is started on this node; returns the fencer's call id.
+    pub(crate) fn register_device(
+        &mut self,
+        id: &str,
+        agent: &Agent,
+        parameters: &[(String, String)],
+    ) -> i32 {
+        let mut device = Document::new("st_device_id");
+        let root = device.root();
+        device.set_attr(root, "id", id);
+        device.set_attr(root, "agent", &agent.kind);
+        let attributes = device.append(root, "attributes");
+        for (name, value) in parameters.iter().filter(|(name, _)| !is_meta(name)) {
+            device.append_with(attributes, "param", &[("name", name), ("value", value)]);
+        }
+        self.fences.ask(self.now.of_fencer(), CLIENT, "st_device_register", options::SYNC, 0, &device)
     }
 
     fn monitor_device(&mut self, call_id: i32, id: &str, timeout_s: i64) {
@@ -104,18 +114,6 @@ impl Pacemaker {
         }
         !calls.is_empty()
     }
-}
-
-fn registration(operation: &Operation) -> Document {
-    let mut device = Document::new("st_device_id");
-    let root = device.root();
-    device.set_attr(root, "id", &operation.resource);
-    device.set_attr(root, "agent", &operation.agent.kind);
-    let attributes = device.append(root, "attributes");
-    for (name, value) in operation.parameters.iter().filter(|(name, _)| !is_meta(name)) {
-        device.append_with(attributes, "param", &[("name", name), ("value", value)]);
-    }
-    device
 }
 
 fn finish(outcome: &Outcome) -> Finish {

@@ -130,6 +130,14 @@ impl Secrets {
         match input {
             Input::Message { content, .. } => self.hide(content),
             Input::Decision { graph, .. } => self.hide(graph),
+            Input::Restored(restored) => {
+                for agent in &mut restored.agents {
+                    self.hide_parameters(&mut agent.operation.parameters);
+                }
+                for recurrence in restored.resources.iter_mut().flat_map(|saved| &mut saved.recurring) {
+                    self.hide_parameters(&mut recurrence.operation.parameters);
+                }
+            }
             Input::Request(request) => {
                 if let Some(message) = &mut request.message {
                     self.hide(message);

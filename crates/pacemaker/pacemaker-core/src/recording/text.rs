@@ -8,6 +8,7 @@ use crate::input::Input;
 use crate::output::{Group, Output};
 use crate::recording::secrets::Secrets;
 use crate::remote_nodes::LinkEvent;
+use crate::restart::Restored;
 
 /// Attributes that summarize a message, in the order shown.
 const SUMMARY_ATTRIBUTES: [&str; 20] = [
@@ -114,6 +115,10 @@ pub(crate) fn of_input(input: &Input) -> Option<String> {
     let text = match input {
         Input::Timeout | Input::Collected => return None,
         Input::SavedAttributes(_) => "attributes were saved before a crash".into(),
+        Input::Restored(Restored { resources, agents }) => {
+            format!("{} resources and {} agents are taken over", resources.len(), agents.len())
+        }
+        Input::CorosyncGoneEverywhere => "Corosync has exited on all other members too".into(),
         Input::Start => "Pacemaker starts".into(),
         Input::Ring { since_ms } => format!("the membership has been stable since {since_ms} ms"),
         Input::FenceRace(turns) => {
@@ -238,6 +243,7 @@ pub(crate) fn of_output(output: &Output, secrets: &mut Secrets) -> String {
         Output::SaveFenceRace(Some(turns)) => {
             format!("remember that the other node was lost at {} ms", turns.since_ms)
         }
+        Output::SaveResource { resource, .. } => format!("save the state of {resource}"),
         Output::SaveAttributes(Some(_)) => "save this node's attributes".into(),
         Output::SaveAttributes(None) => "discard the saved attributes".into(),
         Output::SaveFenceRace(None) => "forget when the other node was lost".into(),

@@ -9,20 +9,18 @@ use std::time::Duration;
 use pacemaker_core::fence::{FenceService, Todo};
 use pacemaker_core::{Clients, Group, Input, Level, Service};
 use sys::poll::{Interest, Poller, Ready};
-use sys::signal::SignalFd;
 use xml::Document;
 
 use crate::cpg::{GroupEvent, Member};
 use crate::daemon::now;
 use crate::endpoints::Endpoints;
 use crate::fence::agents::{self, Agents};
+use crate::signals::Signals;
 use crate::{cluster_files, daemon, node};
 
 const TOKEN_SIGNAL: u64 = 1;
 const TOKEN_GROUP: u64 = 2;
 const TOKEN_CLIENTS: u64 = 3;
-const SIGTERM: i32 = 15;
-const SIGINT: i32 = 2;
 const EXIT_USAGE: i32 = 64;
 const EXIT_FATAL: i32 = 100;
 const EXIT_DISCONNECTED: i32 = 102;
@@ -49,7 +47,6 @@ pub fn main(args: Vec<OsString>) -> i32 {
         sys::errln!("{USAGE}");
         return EXIT_USAGE;
     }
-    sys::signal::ignore_sigpipe();
     match Alone::open(&wanted) {
         Ok(mut alone) => alone.run(),
         Err(error) => {
@@ -98,7 +95,7 @@ struct Alone {
     clients: Clients,
     endpoints: Endpoints,
     poller: Poller,
-    signals: SignalFd,
+    signals: Signals,
     group: Member,
     logs: Vec<File>,
     host: String,
@@ -107,7 +104,7 @@ struct Alone {
 
 impl Alone {
     fn open(wanted: &Wanted) -> Result<Alone, daemon::StartError> {
-        let signals = SignalFd::new(&[SIGTERM, SIGINT])?;
+        let signals = Signals::new()?;
         let identity = node::identity(corosync_client::Cpg::open()?.local_node()?)?;
         let uuid = daemon::random_uuid();
         let endpoints = Endpoints::open_some(|service| service == Service::Fencer)?;
@@ -160,7 +157,7 @@ impl Alone {
             for event in &ready {
                 match event.token {
                     TOKEN_SIGNAL => {
-                        if let Some(signal) = self.signals.next_signal() {
+                        if let Some(signal) = self.signals.next_shutdown() {
                             self.log(Level::Info, &format!("Terminating on signal {signal}"));
                             return 0;
                         }

@@ -17,14 +17,14 @@ use remote::server::{Client, Config, Note, Output, Server, Session};
 use remote_transport::{Event, Links, Security};
 use runner::Runner;
 use sys::poll::{Interest, Poller};
-use sys::signal::SignalFd;
 use xml::Document;
 
 use crate::alerts::{self, Alerts};
-use crate::daemon::{LEAVE_SIGNALS, now, random_uuid};
+use crate::daemon::{now, random_uuid};
 use crate::endpoints::{Endpoints, Gates, SERVICES};
 use crate::log::Log;
 use crate::settings::Settings;
+use crate::signals::Signals;
 use crate::{EXIT_FATAL, cluster_files, sbd};
 
 pub const NAME: &str = "pacemaker-remoted";
@@ -62,7 +62,7 @@ enum StartError {
 struct Remoted {
     server: Server,
     poller: Poller,
-    signals: SignalFd,
+    signals: Signals,
     links: Links,
     endpoints: Endpoints,
     gates: Arc<Gates>,
@@ -81,9 +81,8 @@ pub fn run(options: &Options) -> i32 {
     if let Some(status) = init::run_if_needed() {
         return status;
     }
-    sys::signal::ignore_sigpipe();
     // The signals must be blocked before the log's thread starts.
-    let signals = SignalFd::new(LEAVE_SIGNALS);
+    let signals = Signals::new();
     crate::prepare_process();
     let mut settings = Settings::load();
     settings.set("remote_port", options.port.as_deref());
@@ -117,7 +116,7 @@ fn listen_address(settings: &Settings) -> Result<(Option<IpAddr>, u16), StartErr
 }
 
 impl Remoted {
-    fn new(signals: SignalFd, settings: &Arc<Settings>, log: &Log) -> Result<Remoted, StartError> {
+    fn new(signals: Signals, settings: &Arc<Settings>, log: &Log) -> Result<Remoted, StartError> {
         let poller = Poller::new()?;
         poller.add(&signals, TOKEN_SIGNAL, Interest::READ)?;
         let gates = Arc::default();
@@ -184,7 +183,7 @@ impl Remoted {
     fn dispatch(&mut self, token: u64) {
         match token {
             TOKEN_SIGNAL => {
-                while let Some(signal) = self.signals.next_signal() {
+                while let Some(signal) = self.signals.next_shutdown() {
                     self.log.notice(NAME, &format!("Caught '{}' signal", sys::signal::description(signal)));
                     self.server.handle_shutdown_request(now().ms);
                 }

@@ -37,19 +37,9 @@ pub(super) struct Cut {
 
 impl Cluster {
     pub(super) fn run_agent(&mut self, id: NodeId, call: i32, operation: Operation) {
-        let (began, waits) = (self.ring.now, self.has_orphan(id, &operation.resource));
-        let deadline = began.after(Duration::from_millis(operation.timeout_ms));
+        let began = self.ring.now;
         let Some(host) = self.host_mut(id) else { return };
-        host.agents.insert(call, Agent { operation, has_begun: false, began, deadline });
-        if !waits {
-            self.begin_agent(id, call);
-        }
-    }
-
-    pub(super) fn begin_agent(&mut self, id: NodeId, call: i32) {
-        let Some(agent) = self.host_mut(id).and_then(|host| host.agents.get_mut(&call)) else { return };
-        agent.has_begun = true;
-        let operation = agent.operation.clone();
+        host.agents.insert(call, Agent { operation: operation.clone(), began });
         let name = operation.task.clone();
         self.judge_call(id, &operation);
         if matches!(name.as_str(), "start" | "migrate_from") {
@@ -107,7 +97,7 @@ impl Cluster {
         if agent.operation.task == Task::MetaData {
             finish.output = METADATA.into();
         }
-        self.agent_finished(id, call, finish);
+        self.agent_finished(id, call, &agent, finish);
     }
 
     /// Whether an agent cannot end yet, because it calls a tool and no daemon answers.
@@ -160,20 +150,23 @@ impl Cluster {
         rc
     }
 
-    fn agent_finished(&mut self, id: NodeId, call: i32, finish: Finish) {
+    pub(super) fn agent_finished(&mut self, id: NodeId, call: i32, agent: &Agent, finish: Finish) {
         if self.remotes.nodes.contains_key(&id) {
             return self.remote_agent_finished(id, call, finish);
         }
+        self.keep_result(id, call, agent, &finish);
         self.with(id, Input::OperationEnd { call_id: call, finish });
         self.wake(id);
     }
 
     pub(super) fn operation_killed(&mut self, id: NodeId, call: i32) {
-        if self.host_mut(id).and_then(|host| host.agents.remove(&call)).is_none() {
+        let Some(host) = self.host_mut(id) else { return };
+        let adopted = host.orphans.keys().find(|(_, known)| *known == call).copied();
+        let Some(agent) = host.agents.remove(&call).or_else(|| host.orphans.remove(&adopted?)) else {
             return;
-        }
+        };
         let finish = Finish::new(FinishStatus::Error, 1, "ended by signal 9");
-        self.agent_finished(id, call, finish);
+        self.agent_finished(id, call, &agent, finish);
     }
 
     pub(super) fn run_fence_agent(&mut self, id: NodeId, order: fencer::Run) {

@@ -170,6 +170,9 @@ impl Cluster {
         }
         if let Some(host) = self.hosts.get_mut(&id) {
             host.next_ms = host.manager.as_ref().and_then(Pacemaker::poll_timeout);
+            if host.manager.as_ref().is_some_and(Pacemaker::has_recorded_all_results) {
+                host.results.clear();
+            }
         }
     }
 
@@ -236,6 +239,13 @@ impl Cluster {
                 if let Some(host) = self.hosts.get_mut(&id) {
                     host.turns = turns;
                 }
+            }
+            Output::SaveResource { resource, saved } => {
+                let Some(host) = self.hosts.get_mut(&id) else { return };
+                match saved {
+                    Some(saved) => host.resources.insert(resource, saved),
+                    None => host.resources.remove(&resource),
+                };
             }
             Output::SaveAttributes(saved) => {
                 if let Some(host) = self.hosts.get_mut(&id) {
@@ -355,9 +365,13 @@ impl Cluster {
         let Some(host) = self.hosts.get(&id) else { return };
         let has_corosync = host.manager.as_ref().is_some_and(Pacemaker::has_corosync);
         let is_clean = host.manager.as_ref().is_some_and(Pacemaker::has_shut_down_cleanly);
-        let left = self.checks.not_warned_of(host);
+        // Without Corosync, a daemon may exit like upstream's: it leaves its resources running, and keeps their state.
+        let keeps_state = !has_corosync && host.manager.as_ref().is_some_and(|manager| !manager.has_left());
+        let left = if keeps_state { Default::default() } else { self.checks.not_warned_of(host) };
         self.end_daemon(id);
-        self.judge(|judge| judge.node_left(id));
+        if !keeps_state {
+            self.judge(|judge| judge.node_left(id));
+        }
         if is_clean {
             self.disarm(id);
         }

@@ -198,7 +198,6 @@ impl Cluster {
         }
         self.ring.paused.remove(&id);
         self.resume(id);
-        self.note_corosync_crash(id);
         self.judge(|judge| judge.daemon_crashed(id));
         self.tell(format!("FAULT the engine of {} crashes", name(id)));
         self.blame(id);

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use base::NodeId;
 use controller::FenceRace;
-use executor::Operation;
-use pacemaker_core::{Group, Pacemaker, Start};
+use executor::{Finish, InheritedAgent, Operation};
+use pacemaker_core::{Group, Pacemaker, SavedResource, Start};
 use totem::Instant;
 use xml::Document;
 
@@ -20,10 +20,7 @@ pub(crate) const STREAMS: usize = Group::ALL.len() + 1;
 #[derive(Debug)]
 pub(crate) struct Agent {
     pub operation: Operation,
-    /// False while it waits for an agent of an earlier daemon.
-    pub has_begun: bool,
     pub began: Instant,
-    pub deadline: Instant,
 }
 
 /// The host.
@@ -57,6 +54,11 @@ pub(crate) struct Host {
     pub turns: Option<FenceRace>,
     /// The transient attributes that Pacemaker has saved for a restart.
     pub attributes: Option<Document>,
+    /// The same for the resources, and when the daemon that saved them ended, in ms.
+    pub resources: BTreeMap<String, SavedResource>,
+    pub served_ms: u64,
+    /// The results of agents that no daemon has recorded yet.
+    pub results: Vec<(InheritedAgent, Finish)>,
     pub disk: cib::State,
     /// A CIB state that is being written to disk.
     pub unsaved: Option<(u64, Box<cib::State>)>,
@@ -90,6 +92,9 @@ impl Host {
             started: BTreeMap::new(),
             turns: None,
             attributes: None,
+            resources: BTreeMap::new(),
+            served_ms: 0,
+            results: Vec::new(),
             disk,
             unsaved: None,
             full_until_ms: 0,
@@ -123,5 +128,7 @@ impl Host {
         self.started.clear();
         self.turns = None;
         self.attributes = None;
+        self.resources.clear();
+        self.results.clear();
     }
 }

@@ -514,8 +514,7 @@ impl Cluster {
             Future::OperationKilled { host, life, call } if self.lives(host, life) => {
                 self.operation_killed(host, call);
             }
-            Future::OperationEnd { host, life, call, end } => self.orphan_ended(host, life, call, Some(end)),
-            Future::OperationKilled { host, life, call } => self.orphan_ended(host, life, call, None),
+            Future::OperationEnd { host, life, call, end } => self.orphan_ended(host, life, call, end),
             Future::Decision { host, life, id, cib, now_s } if self.lives(host, life) => {
                 self.decide(host, id, &cib, now_s);
             }

@@ -1,67 +1,82 @@
 //! What survives the end of a Pacemaker daemon, and how the next one gets it.
 //!
-//! Agents are processes of their own, so they run on. Their results are lost, and the next daemon's operations on the same
-//! resource wait for them. Transient attributes are saved, and are valid under the same Corosync process.
+//! Agents are processes of their own, so they run on, and the next daemon adopts them with their results. Monitors are
+//! killed. The saved history and transient attributes are valid for a minute.
 
 use std::time::Duration;
 
-use base::NodeId;
-use pacemaker_core::Input;
+use base::{NodeId, Task};
+use executor::{Finish, FinishStatus, InheritedAgent};
+use pacemaker_core::{Input, Restored, SAVED_STATE_LIFETIME_MS};
 
 use super::devices::AgentEnd;
+use super::host::Agent;
 use super::{Cluster, Future};
+
+/// What the daemon records about an agent, unless that only reads.
+fn record(call_id: i32, agent: &Agent) -> Option<InheritedAgent> {
+    let (operation, started_ms) = (agent.operation.clone(), agent.began.0 / 1_000_000);
+    (!matches!(operation.task, Task::Monitor | Task::MetaData)).then_some(InheritedAgent {
+        call_id,
+        operation,
+        started_ms,
+    })
+}
 
 impl Cluster {
     /// The daemon of a host has crashed or exited.
     pub(super) fn end_daemon(&mut self, id: NodeId) {
-        let now = self.ring.now;
+        let now_ms = self.now_ms();
         let Some(host) = self.host_mut(id) else { return };
-        let life = host.life;
-        let mut deadlines = Vec::new();
         for (call, agent) in std::mem::take(&mut host.agents) {
-            if agent.has_begun {
-                deadlines.push((call, agent.deadline.since(now)));
-                host.orphans.insert((life, call), agent);
+            if record(call, &agent).is_some() {
+                host.orphans.insert((host.life, call), agent);
             }
         }
+        host.served_ms = now_ms;
         host.lose_pacemaker();
-        for (call, after) in deadlines {
-            self.plan(after, Future::OperationKilled { host: id, life, call });
-        }
         self.close_links_of(id);
-    }
-
-    /// Corosync has crashed under a running daemon.
-    pub(super) fn note_corosync_crash(&mut self, id: NodeId) {
-        self.hosts.entry(id).and_modify(|host| host.attributes = None);
     }
 
     /// Gives a new daemon what its predecessors have saved, before [`Input::Start`].
     pub(super) fn restore_state(&mut self, id: NodeId) {
-        if let Some(saved) = self.hosts.get(&id).and_then(|host| host.attributes.clone()) {
+        let now_ms = self.now_ms();
+        let Some(host) = self.host_mut(id) else { return };
+        if now_ms > host.served_ms + SAVED_STATE_LIFETIME_MS {
+            host.attributes = None;
+        }
+        if host.attributes.is_none() {
+            host.results.clear();
+        }
+        let running = host.orphans.iter().filter_map(|((_, call), agent)| record(*call, agent));
+        let agents: Vec<_> = running.chain(host.results.iter().map(|(agent, _)| agent.clone())).collect();
+        let resources: Vec<_> = host.resources.values().cloned().collect();
+        let results = host.results.clone();
+        if let Some(saved) = host.attributes.clone() {
             self.with(id, Input::SavedAttributes(saved));
+        }
+        if !resources.is_empty() || !agents.is_empty() {
+            self.with(id, Input::Restored(Restored { resources, agents }));
+        }
+        for (agent, finish) in results {
+            self.with(id, Input::OperationEnd { call_id: agent.call_id, finish });
         }
     }
 
-    /// Whether an operation has to wait for an agent of an earlier daemon.
-    pub(super) fn has_orphan(&self, id: NodeId, resource: &str) -> bool {
-        self.host(id)
-            .is_some_and(|host| host.orphans.values().any(|agent| agent.operation.resource == resource))
+    /// Keeps the result of an agent until a daemon has recorded it.
+    pub(super) fn keep_result(&mut self, id: NodeId, call: i32, agent: &Agent, finish: &Finish) {
+        if let Some(host) = self.hosts.get_mut(&id) {
+            host.results.extend(record(call, agent).map(|agent| (agent, finish.clone())));
+        }
     }
 
-    /// An agent has exited after the daemon that started it; `end` is `None` if it was killed at its deadline.
-    pub(super) fn orphan_ended(&mut self, id: NodeId, life: u64, call: i32, end: Option<AgentEnd>) {
+    /// An agent has exited after the daemon that started it.
+    pub(super) fn orphan_ended(&mut self, id: NodeId, life: u64, call: i32, end: AgentEnd) {
         let Some(agent) = self.host_mut(id).and_then(|host| host.orphans.remove(&(life, call))) else {
             return;
         };
-        if let Some(end) = end {
-            self.take_effect(id, &agent, end);
-        }
-        let waiting = self.host(id).into_iter().flat_map(|host| &host.agents);
-        let waiting = waiting.filter(|(_, next)| next.operation.resource == agent.operation.resource);
-        for call in waiting.map(|(call, _)| *call).collect::<Vec<_>>() {
-            self.begin_agent(id, call);
-        }
+        let finish = Finish::new(FinishStatus::Done, self.take_effect(id, &agent, end), "");
+        self.agent_finished(id, call, &agent, finish);
     }
 
     /// A daemon has crashed, and is restarted.

@@ -1,0 +1,257 @@
+//! The state of this node's resources across a restart of the daemon.
+//!
+//! Resources keep running when the daemon or Corosync crashes, so what is known about them must last too. The driver saves
+//! each resource's history and recurring operations ([`SavedResource`]), and agents that change a resource outlive the
+//! daemon. The next daemon gets both as [`Restored`]. Whatever it cannot be sure of, it forgets, so that the DC probes it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use base::{OpStatus, Task};
+use controller::history::status_of;
+use executor::{Agent, FinishStatus, InheritedAgent, Operation, Recurrence, Report};
+use serde::{Deserialize, Serialize};
+use xml::{Document, Element};
+
+use crate::core::{Now, Pacemaker};
+use crate::output::Output;
+use crate::recording::format::text;
+
+const DAEMON: &str = "pacemaker-execd";
+/// A driver uses saved state for this long after a daemon last ran, in ms. That covers a hang and the restart after it. Later,
+/// an administrator may have started or stopped resources by hand, and the other nodes no longer wait for this one.
+pub const SAVED_STATE_LIFETIME_MS: u64 = 60_000;
+
+/// What is known about one resource on this node.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct SavedResource {
+    /// Its `<lrm_resource>`.
+    #[serde(with = "text")]
+    pub history: Document,
+    pub recurring: Vec<Recurrence>,
+    /// The call that is changing the resource. The history is out of date unless that call's result is recovered.
+    pub changing: Option<i32>,
+}
+
+/// What an earlier daemon on this node has left.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Restored {
+    pub resources: Vec<SavedResource>,
+    /// The driver reports the end of each with [`Input::OperationEnd`](crate::Input::OperationEnd), as for its own agents.
+    pub agents: Vec<InheritedAgent>,
+}
+
+/// The part of the daemon's state that concerns restarts.
+#[derive(Debug, Default)]
+pub(crate) struct Restart {
+    /// By resource, the call that is changing it.
+    changing: BTreeMap<String, i32>,
+    /// Results that wait for a DC. One that first appears in the history of a joining node would not raise a fail count.
+    held: Option<Vec<Report>>,
+    /// The daemon has left the cluster, and its successor must probe.
+    has_left: bool,
+    /// A shutdown was requested before the controller had joined its process group.
+    pub wants_shutdown: bool,
+}
+
+impl Restart {
+    /// Holds back results from now on.
+    pub fn hold_results(&mut self) {
+        self.held.get_or_insert_default();
+    }
+
+    pub fn holds_results(&self) -> bool {
+        self.held.is_some()
+    }
+
+    /// Returns the report unless it is held back.
+    pub fn admit(&mut self, report: Report) -> Option<Report> {
+        // Other operations wait for the metadata, and it is not part of the history.
+        match self.held.as_mut().filter(|_| report.operation.task != Task::MetaData) {
+            Some(held) => {
+                held.push(report);
+                None
+            }
+            None => Some(report),
+        }
+    }
+
+    /// Notes that the result of a call is in the history.
+    pub fn note_result(&mut self, resource: &str, call_id: i32) {
+        if self.changing.get(resource) == Some(&call_id) {
+            self.changing.remove(resource);
+        }
+    }
+}
+
+fn number(entry: Element<'_>, name: &str) -> Option<i64> {
+    entry.attr(name)?.parse().ok()
+}
+
+fn is_pending(entry: Element<'_>) -> bool {
+    status_of(entry) == Some(OpStatus::Pending)
+}
+
+/// The latest result of a call.
+fn result_of(history: Element<'_>, call_id: i32) -> Option<Element<'_>> {
+    let results = history.children().filter(|entry| number(*entry, "call-id") == Some(call_id.into()));
+    results.max_by_key(|entry| number(*entry, "last-rc-change"))
+}
+
+fn agent_of(history: Element<'_>) -> Agent {
+    let text = |name: &str| history.attr(name).map(str::to_string);
+    Agent {
+        class: text("class").unwrap_or_default(),
+        provider: text("provider"),
+        kind: text("type").unwrap_or_default(),
+    }
+}
+
+impl SavedResource {
+    pub fn id(&self) -> &str {
+        self.history.root_element().attr("id").unwrap_or_default()
+    }
+
+    /// Whether the history, together with the result of `agent`, says what state the resource is in.
+    fn is_conclusive(&self, agent: Option<&InheritedAgent>) -> bool {
+        let history = self.history.root_element();
+        // A connection ends with the daemon.
+        if agent_of(history).is_remote_connection() {
+            return false;
+        }
+        if self.changing.is_some() {
+            return self.changing == agent.map(|agent| agent.call_id);
+        }
+        !history.children().any(|entry| is_pending(entry) && number(entry, "interval") == Some(0))
+    }
+
+    /// Removes the entries of recurring operations that are not resumed, so that the DC requests them again.
+    fn forget_ended_recurrences(&mut self) {
+        let history = self.history.root_element();
+        self.recurring.retain(|recurrence| result_of(history, recurrence.call_id).is_some());
+        let mut ended = Vec::new();
+        for entry in history.children() {
+            let is_recurring = number(entry, "interval").is_some_and(|ms| ms > 0);
+            let is_failure = entry.attr("id").is_some_and(|id| id.ends_with("_last_failure_0"));
+            let call_id = number(entry, "call-id");
+            let is_resumed = self.recurring.iter().any(|known| call_id == Some(known.call_id.into()));
+            if is_recurring && !is_failure && !is_resumed {
+                ended.push(entry.id());
+            }
+        }
+        for entry in ended {
+            self.history.remove(entry);
+        }
+    }
+}
+
+impl Pacemaker {
+    /// Takes over from an earlier daemon. The history counts only together with the transient attributes, which hold the
+    /// fail counts and promotion scores that belong to it.
+    pub(crate) fn restore(&mut self, now: Now, restored: Restored) {
+        self.begin(now);
+        self.restart.hold_results();
+        let has_state = self.attribute_members.is_restored();
+        let mut agents: BTreeMap<String, InheritedAgent> =
+            restored.agents.into_iter().map(|agent| (agent.operation.resource.clone(), agent)).collect();
+        for saved in restored.resources {
+            let id = saved.id().to_string();
+            let history = saved.history.root_element();
+            // The daemon recorded this result, but crashed before it had removed the agent's files.
+            if agents.get(&id).is_some_and(|agent| result_of(history, agent.call_id).is_some()) {
+                agents.remove(&id);
+            }
+            for call_id in history.children().filter_map(|entry| entry.attr("call-id")?.parse().ok()) {
+                self.executor.continue_after(call_id);
+            }
+            if has_state && saved.is_conclusive(agents.get(&id)) {
+                self.restore_resource(saved);
+            } else {
+                self.local.history.remove(&id);
+            }
+        }
+        for (resource, agent) in agents {
+            let Operation { task, .. } = &agent.operation;
+            self.log.notice(DAEMON, &format!("Adopting the {task} of {resource}, begun before the restart"));
+            if agent.operation.is_change() {
+                self.restart.changing.insert(resource, agent.call_id);
+            }
+            self.executor.adopt(now.ms, now.wall_s, agent);
+        }
+    }
+
+    fn restore_resource(&mut self, mut saved: SavedResource) {
+        saved.forget_ended_recurrences();
+        let (id, history) = (saved.id().to_string(), saved.history.root_element());
+        for recurrence in saved.recurring {
+            let Some(last) = result_of(history, recurrence.call_id) else { continue };
+            let rc = last.attr("rc-code").and_then(|rc| rc.parse().ok()).unwrap_or(0);
+            let status = FinishStatus::of(status_of(last).unwrap_or(OpStatus::Error));
+            self.floating.note(&recurrence.operation, rc);
+            self.executor.restore(recurrence, (status, rc), number(last, "last-rc-change").unwrap_or(0));
+        }
+        if let Some(start) = self.local.started.get(&id).filter(|start| start.agent.class == "stonith") {
+            let start = start.clone();
+            self.register_device(&id, &start.agent, &start.parameters);
+        }
+        self.local.history.keep(saved.history);
+    }
+
+    /// Records the results that were held back, and resumes the restored monitors. Agents read the CIB and the attributes,
+    /// so a monitor must not run before this node has the cluster's copies.
+    pub(crate) fn release_results(&mut self) {
+        let Some(held) = self.restart.held.take() else { return };
+        for report in held {
+            self.record(&report);
+        }
+        self.write_results();
+        self.executor.resume(self.now.ms);
+    }
+
+    /// Whether the results of all agents that have exited are in the saved history, once the outputs are performed.
+    pub fn has_recorded_all_results(&self) -> bool {
+        !self.restart.holds_results()
+    }
+
+    /// Call before an operation begins: if it changes its resource, the saved state must say so first.
+    pub(crate) fn save_before(&mut self, call_id: i32, operation: &Operation) {
+        if operation.is_change() && operation.interval_ms == 0 {
+            self.restart.changing.insert(operation.resource.clone(), call_id);
+            self.save_resource(operation.resource.clone());
+        }
+    }
+
+    /// Saves the resources whose history has changed; returns whether there were any.
+    pub(crate) fn save_changed_resources(&mut self) -> bool {
+        let changed: BTreeSet<String> = self.local.history.take_changes();
+        let has_any = !changed.is_empty();
+        for resource in changed {
+            self.save_resource(resource);
+        }
+        has_any
+    }
+
+    fn save_resource(&mut self, resource: String) {
+        let history = self.local.history.get(&resource).filter(|_| !self.restart.has_left);
+        let saved = history.map(|history| SavedResource {
+            history: history.clone(),
+            recurring: self.executor.recurrences(&resource),
+            changing: self.restart.changing.get(&resource).copied(),
+        });
+        self.outputs.push_back(Output::SaveResource { resource, saved });
+    }
+
+    /// This node leaves the cluster. Anything may happen to its resources before it returns, so it then starts afresh.
+    pub(crate) fn discard_saved_state(&mut self) {
+        self.restart.has_left = true;
+        self.outputs.push_back(Output::SaveAttributes(None));
+        let resources: Vec<String> = self.local.history.resources().map(str::to_string).collect();
+        for resource in resources {
+            self.save_resource(resource);
+        }
+    }
+
+    /// Whether this node has left the cluster and discarded its saved state.
+    pub fn has_left(&self) -> bool {
+        self.restart.has_left
+    }
+}
