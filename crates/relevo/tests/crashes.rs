@@ -1,0 +1,323 @@
+//! Crashes and hangs of the daemons while resources keep running. The tests judge by the calls that the agent gets.
+
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+
+mod common;
+
+use std::path::Path;
+use std::time::Duration;
+
+use common::{Cluster, cluster};
+
+/// Like the agents for SAP HANA, this one keeps its role in a transient attribute, and sets its score only when it starts.
+/// `/run/script.RESOURCE.ACTION` is run first if it exists.
+const AGENT: &str = r#"#!/bin/sh
+name=${OCF_RESOURCE_INSTANCE%:*}
+role() { attrd_updater -n role-$name "$@"; }
+[ $1 != meta-data ] || { echo '<resource-agent name="Roles"><version>1.1</version></resource-agent>'; exit 0; }
+case $1 in
+notify) echo $name $OCF_RESKEY_CRM_meta_notify_type-$OCF_RESKEY_CRM_meta_notify_operation >>/run/notifications ;;
+monitor) echo $name >>/run/monitors ;;
+*) echo $name $1 >>/run/calls ;;
+esac
+[ ! -e /run/script.$name.$1 ] || . /run/script.$name.$1
+case $1 in
+start) touch /run/on.$name; crm_attribute --promotion=$name -v $(cat /run/score) ;;
+promote) role -U promoted; touch /run/promoted.$name ;;
+demote) role -D && rm -f /run/promoted.$name ;;
+stop) crm_attribute --promotion=$name -D && rm -f /run/on.$name ;;
+monitor) [ -e /run/on.$name ] || exit 7; role -Q 2>/dev/null | grep -q promoted && exit 8; exit 0 ;;
+esac"#;
+
+const DATABASE: &str = "pcs resource create db ocf:heartbeat:Roles --force op monitor interval=1s timeout=5s \
+    role=Promoted op monitor interval=2s timeout=5s role=Unpromoted op promote timeout=60s op stop timeout=5s \
+    promotable notify=true";
+const FENCING: &str = "pcs stonith create plugs fence_lab \
+    pcmk_host_map='nodo1.example.com:nodo1;nodo2.example.com:nodo2' && pcs property set stonith-enabled=true";
+/// Keeps Corosync from starting again, and kills it.
+const LOSE_COROSYNC: &str = "mv /etc/corosync/corosync.conf /run/ && kill -9 $(pidof corosync)";
+const NODES: [&str; 2] = ["nodo1", "nodo2"];
+
+/// A cluster with the agent, which prefers to be promoted on nodo1.
+fn cluster_with_agent(name: &str, nodes: u8) -> Option<Cluster> {
+    const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
+    if !Path::new(AGENTS).exists() {
+        test_support::skip!("there is no {AGENTS} to put an agent in");
+        return None;
+    }
+    let c = cluster(name, nodes)?;
+    c.ok("nodo1", "pcs resource delete CLUSTER_IP");
+    for n in 1..=nodes {
+        let install = format!(
+            "mkdir /run/ocf; cat >/run/ocf/Roles <<'END'\n{AGENT}\nEND\nchmod 755 /run/ocf/Roles; \
+             mount --bind /run/ocf {AGENTS}; touch /run/calls /run/notifications; echo {} >/run/score",
+            100 / n
+        );
+        c.ok(&format!("nodo{n}"), &install);
+    }
+    Some(c)
+}
+
+impl Cluster {
+    fn exists(&self, node: &str, file: &str) -> bool {
+        self.run(node, &format!("test -e /run/{file}")).0 == 0
+    }
+
+    /// Returns the lines of one of the agent's logs, and empties it. The file is gone if the node has been fenced.
+    fn take(&self, node: &str, log: &str) -> Vec<String> {
+        let text = self.ok(node, &format!("cat /run/{log} && : >/run/{log}"));
+        text.lines().map(str::to_string).collect()
+    }
+
+    fn dc(&self) -> String {
+        self.ok("nodo1", "crmadmin -Dq").trim().replace(".example.com", "")
+    }
+
+    fn settle(&self) {
+        self.all_online();
+        self.until("the DC is idle", |c| c.run("nodo1", "crmadmin -S $(crmadmin -Dq)").1.contains("S_IDLE"));
+    }
+
+    fn start_database(&self) {
+        self.ok("nodo1", "pcs property set maintenance-mode=true");
+        self.ok("nodo1", DATABASE);
+        // Both instances have their scores before one is promoted.
+        self.ok(
+            "nodo1",
+            "pcs resource meta db-clone target-role=Unpromoted; pcs property set maintenance-mode=false",
+        );
+        self.until("it runs", |c| (1..=c.nodes).all(|n| c.exists(&format!("nodo{n}"), "on.db")));
+        self.settle();
+    }
+
+    fn promote_database(&self) {
+        self.start_database();
+        self.ok("nodo1", "pcs resource meta db-clone target-role=");
+        self.until("it is promoted", |c| c.exists("nodo1", "promoted.db"));
+        self.settle();
+    }
+
+    /// Kills daemons, and waits until the node has joined again.
+    fn crash(&self, node: &str, daemons: &str) {
+        let joins = "grep -c 'S_PENDING -> S_NOT_DC\\|-> S_INTEGRATION\\|Tracking existing' /var/log/pacemaker/pacemaker.log";
+        let before = self.run(node, joins).1;
+        self.ok(node, &format!("kill -9 $(pidof {daemons})"));
+        self.until("it has been restarted", |c| c.run(node, joins).1 != before);
+    }
+
+    fn await_monitor(&self, node: &str) {
+        self.ok(node, "rm -f /run/monitors");
+        self.until("the database is monitored", |c| c.run(node, "grep -q db /run/monitors").0 == 0);
+    }
+}
+
+#[test]
+fn history_and_attributes_survive_a_crash_of_any_daemon() {
+    let Some(c) = cluster_with_agent("state", 2) else { return };
+    c.ok("nodo1", FENCING);
+    for node in NODES {
+        c.ok(node, "attrd_updater -n pingd -U 1");
+    }
+    c.promote_database();
+    c.ok("nodo1", "pcs constraint location db-clone rule score=-INFINITY 'not_defined pingd'");
+    c.ok("nodo1", "pcs resource create held ocf:heartbeat:Roles --force --disabled op monitor interval=1s on-fail=block");
+    c.ok(
+        "nodo1",
+        "pcs constraint location held prefers nodo1.example.com; pcs resource enable held --wait=30",
+    );
+    c.ok("nodo1", "rm /run/on.held");
+    let is_blocked =
+        |c: &Cluster| c.run("nodo2", "crm_mon -1").1.contains("FAILED nodo1.example.com (blocked)");
+    c.until("the failed resource is blocked", is_blocked);
+    c.settle();
+    for node in NODES {
+        c.take(node, "calls");
+    }
+    let crashes = ["pacemakerd", "pacemaker-controld", "corosync", "pacemakerd pacemaker-controld"];
+    for (node, daemons) in
+        crashes.map(|daemons| ("nodo1", daemons)).into_iter().chain([("nodo2", "corosync")])
+    {
+        c.crash(node, daemons);
+        c.settle();
+        c.await_monitor(node);
+        c.settle();
+        for other in NODES {
+            assert_eq!(
+                c.take(other, "calls"),
+                [""; 0],
+                "on {other}, after a crash of {daemons} on {node}\n{}",
+                c.state()
+            );
+        }
+        assert!(is_blocked(&c), "after a crash of {daemons} on {node}\n{}", c.state());
+        let status = c.ok("nodo1", "crm_mon -1f");
+        assert_eq!(status.matches("fail-count=").count(), 1, "{status}");
+        assert!(status.contains("fail-count=1 "), "{status}");
+    }
+    // The restored monitor still detects a failure.
+    c.ok("nodo2", "rm /run/on.db");
+    c.until("the failed instance is restarted", |c| c.exists("nodo2", "on.db"));
+}
+
+#[test]
+fn a_slow_action_survives_a_crash_and_its_result_counts() {
+    let Some(c) = cluster_with_agent("slow", 2) else { return };
+    c.ok("nodo1", FENCING);
+    c.start_database();
+    // The DC crashes first, so the other node is DC when nodo1 crashes, and has begun the transition.
+    if c.dc() == "nodo1" {
+        c.crash("nodo1", "pacemaker-controld");
+        c.settle();
+    }
+    assert_eq!(c.dc(), "nodo2");
+    for node in NODES {
+        c.take(node, "calls");
+        c.take(node, "notifications");
+    }
+    // It takes longer than the timeouts of the monitor and the stop, and writes to its pipe after the crash.
+    c.ok("nodo1", "echo 'sleep 8; echo still here' >/run/script.db.promote");
+    c.ok("nodo1", "pcs resource meta db-clone target-role=");
+    c.until("the promotion has begun", |c| c.run("nodo1", "grep promote /run/calls").0 == 0);
+    c.crash("nodo1", "corosync");
+    c.until("it is promoted", |c| c.exists("nodo1", "promoted.db"));
+    c.settle();
+    assert_eq!(c.take("nodo1", "calls"), ["db promote"], "{}", c.state());
+    assert_eq!(c.take("nodo2", "calls"), [""; 0], "{}", c.state());
+    for node in NODES {
+        assert_eq!(
+            c.take(node, "notifications"),
+            ["db pre-promote", "db post-promote"],
+            "{node}\n{}",
+            c.state()
+        );
+    }
+
+    // The DC crashes during its own start of a resource. That start fails half way, and is not tried again there.
+    c.ok("nodo2", "echo 'touch /run/on.app; sleep 4; exit 1' >/run/script.app.start");
+    c.ok("nodo1", "pcs resource create app ocf:heartbeat:Roles --force --disabled");
+    c.ok("nodo1", "pcs constraint location app prefers nodo2.example.com=50; pcs resource enable app");
+    c.until("the start has begun", |c| c.exists("nodo2", "on.app"));
+    c.crash("nodo2", "pacemaker-controld");
+    c.until("it has moved", |c| c.exists("nodo1", "on.app"));
+    assert_eq!(c.take("nodo2", "calls"), ["app start", "app stop"], "{}", c.state());
+}
+
+#[test]
+fn a_node_that_returns_without_its_state_is_fenced_before_the_takeover() {
+    let Some(c) = cluster_with_agent("stateless", 2) else { return };
+    c.ok("nodo1", FENCING);
+    c.promote_database();
+    c.ok("nodo2", "echo 'stonith_admin -H nodo1.example.com >/run/history' >/run/script.db.promote");
+    c.run("nodo1", "p=$(pidof pacemaker-controld); kill -STOP $p; rm /run/relevo/attributes.xml; kill -9 $p");
+    c.until("the other instance is promoted", |c| c.exists("nodo2", "promoted.db"));
+    assert!(!c.exists("nodo1", "promoted.db"), "{}", c.state());
+    let history = c.ok("nodo2", "cat /run/history");
+    assert!(history.contains("reboot of nodo1.example.com successful"), "{history}");
+}
+
+#[test]
+fn without_fencing_such_a_node_is_probed_before_anything_else() {
+    let Some(c) = cluster_with_agent("probed", 2) else { return };
+    c.promote_database();
+    // The probe is slow, and the ban keeps a start on nodo1 from ordering the promotion on nodo2 after it.
+    c.ok("nodo1", "echo '[ ! -e /run/promoted.db ] || { sleep 3; exit 8; }' >/run/script.db.monitor");
+    c.ok("nodo1", "attrd_updater -n pingd -U 1; attrd_updater -n pingd -U 1 -N nodo2.example.com");
+    c.ok("nodo1", "pcs constraint location db-clone rule score=-INFINITY 'not_defined pingd'");
+    c.settle();
+    c.ok("nodo1", "p=$(pidof pacemaker-controld); kill -STOP $p; rm /run/relevo/attributes.xml; kill -9 $p");
+    c.until("the other instance is promoted", |c| c.exists("nodo2", "promoted.db"));
+    assert!(!c.exists("nodo1", "promoted.db"), "two instances are promoted\n{}", c.state());
+}
+
+#[test]
+fn a_hung_controller_is_restarted_and_signals_are_survived() {
+    let Some(c) = cluster_with_agent("hung", 1) else { return };
+    c.promote_database();
+    c.take("nodo1", "calls");
+    let pids = c.ok("nodo1", "pidof pacemakerd pacemaker-controld");
+    c.ok("nodo1", "for s in HUP USR1 USR2 TRAP; do kill -$s $(pidof pacemakerd pacemaker-controld); done");
+    c.await_monitor("nodo1");
+    assert_eq!(c.ok("nodo1", "pidof pacemakerd pacemaker-controld"), pids);
+    let (status, text) = c.run("nodo1", "pacemakerd");
+    assert!(status == 100 && text.contains("already active"), "{text}");
+
+    c.ok("nodo1", "kill -STOP $(pidof pacemaker-controld)");
+    std::thread::sleep(Duration::from_secs(15));
+    assert_eq!(c.ok("nodo1", "pidof pacemakerd pacemaker-controld"), pids, "a slow controller is left alone");
+    c.await_monitor("nodo1");
+    c.settle();
+    assert_eq!(c.take("nodo1", "calls"), [""; 0], "{}", c.state());
+
+    // No other node can take over, so the resources keep running without Corosync.
+    c.ok("nodo1", LOSE_COROSYNC);
+    c.until("Pacemaker has exited", |c| {
+        c.run("nodo1", "grep 'no other member' /var/log/pacemaker/pacemaker.log").0 == 0
+    });
+    c.ok("nodo1", "mv /run/corosync.conf /etc/corosync/; systemctl start corosync pacemaker");
+    c.settle();
+    c.await_monitor("nodo1");
+    assert_eq!(c.take("nodo1", "calls"), [""; 0], "{}", c.state());
+}
+
+#[test]
+fn without_corosync_and_fencing_resources_stop_only_if_another_node_can_take_over() {
+    let Some(c) = cluster_with_agent("alone", 2) else { return };
+    c.promote_database();
+    for node in NODES {
+        c.take(node, "calls");
+    }
+    std::thread::scope(|scope| {
+        for node in NODES {
+            scope.spawn(|| c.ok(node, LOSE_COROSYNC));
+        }
+    });
+    for node in NODES {
+        c.until("Pacemaker has exited", |c| {
+            c.run(node, "grep 'without being monitored' /var/log/pacemaker/pacemaker.log").0 == 0
+        });
+    }
+    for node in NODES {
+        c.ok(node, "mv /run/corosync.conf /etc/corosync/; systemctl start corosync pacemaker");
+    }
+    c.settle();
+    for node in NODES {
+        c.await_monitor(node);
+        assert_eq!(c.take(node, "calls"), [""; 0], "{}", c.state());
+    }
+
+    // The demote and the stop both call cluster tools, and fail if those do.
+    c.ok("nodo1", LOSE_COROSYNC);
+    c.until("it is stopped", |c| !c.exists("nodo1", "on.db"));
+    assert_eq!(c.take("nodo1", "calls"), ["db demote", "db stop"], "{}", c.state());
+    assert!(!c.exists("nodo1", "promoted.db"));
+    c.until("the other instance is promoted", |c| c.exists("nodo2", "promoted.db"));
+}
+
+#[test]
+fn an_upstream_dc_does_not_notice_a_crash_of_the_controller() {
+    const UPSTREAM: &str = "/usr/sbin/pacemakerd";
+    if !Path::new(UPSTREAM).exists() {
+        test_support::skip!("{UPSTREAM} (Debian: pacemaker) is not installed");
+        return;
+    }
+    let Some(c) = cluster_with_agent("upstream-dc", 2) else { return };
+    c.ok("nodo1", "pcs property set dc-deadtime=1s; pcs cluster stop --all");
+    c.ok("nodo1", "systemctl start corosync");
+    c.ok("nodo2", &format!("systemctl start corosync; (setsid {UPSTREAM} -f >/run/pacemakerd.out 2>&1 &)"));
+    c.until("upstream is the DC", |c| c.run("nodo2", "crm_mon -1").1.contains("Current DC: nodo2"));
+    c.ok("nodo1", "systemctl start pacemaker");
+    c.promote_database();
+    assert_eq!(c.dc(), "nodo2");
+    let members = "corosync-cpgtool | sed -n '/^crmd/,/^[a-z]/p' | grep -c 172.31.0.11";
+    c.until("the supervisor is in the process group", |c| c.run("nodo1", members).1.trim() == "2");
+    for node in NODES {
+        c.take(node, "calls");
+    }
+    c.crash("nodo1", "pacemaker-controld");
+    c.settle();
+    c.await_monitor("nodo1");
+    c.settle();
+    for node in NODES {
+        assert_eq!(c.take(node, "calls"), [""; 0], "{}", c.state());
+    }
+}
