@@ -66,7 +66,7 @@ impl Link {
             Stream::Clear(_) => true,
             Stream::Tls(session) => session.handshake().map_err(|error| match error {
                 tls::Error::Closed => Failure::ClosedInHandshake,
-                other => Failure::Rejected(other.to_string()),
+                other => failure(other, false),
             })?,
         };
         Ok(())
@@ -137,6 +137,7 @@ impl Link {
 fn failure(error: tls::Error, has_received: bool) -> Failure {
     match error {
         tls::Error::Closed => Failure::Closed,
+        tls::Error::Lost(cause) => Failure::Io(cause.into()),
         other if has_received => Failure::Tls(other.to_string()),
         other => Failure::Rejected(other.to_string()),
     }

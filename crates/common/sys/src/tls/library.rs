@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 
 const FILE: &CStr = c"libgnutls.so.30";
 
-/// A session or a set of credentials.
+/// A session, a certificate or a set of credentials.
 pub(super) type Handle = *mut c_void;
 
 #[repr(C)]
@@ -90,6 +90,10 @@ functions! {
     certificate_set_x509_key_file(Handle, *const c_char, *const c_char, c_int) -> c_int;
     certificate_server_set_request(Handle, c_int);
     certificate_free_credentials(Handle);
+    x509_crt_init(*mut Handle) -> c_int;
+    x509_crt_import(Handle, *const Datum, c_int) -> c_int;
+    x509_crt_get_expiration_time(Handle) -> libc::time_t;
+    x509_crt_deinit(Handle);
 }
 
 /// `name` ends with NUL.

@@ -3,15 +3,18 @@
 //! Pacemaker Remote authenticates with external pre-shared keys of up to 4096 bytes. rustls has no such keys, and OpenSSL
 //! limits them to 512 bytes. The library is loaded on first use, so that clusters without remote nodes do not need it.
 
+mod expiry;
 mod library;
 
 use std::ffi::{CString, c_char, c_int, c_uint};
+use std::io::ErrorKind;
 use std::net::TcpStream;
 use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::ptr::null_mut;
 
+pub use expiry::Expiry;
 use library::{Datum, Handle, Library};
 
 /// The most bytes in one record. A smaller buffer for [`Session::receive`] leaves data where no poller sees it.
@@ -91,6 +94,9 @@ pub enum Error {
     Setup { what: String, reason: String },
     #[error("the peer closed the connection")]
     Closed,
+    /// The kernel has given up on the connection, for example after a timeout.
+    #[error("the connection was lost: {0}")]
+    Lost(ErrorKind),
     /// Either side has refused the other's key, certificate or data.
     #[error("{0}")]
     Refused(String),
@@ -336,11 +342,15 @@ impl Session {
         if let Ok(bytes) = usize::try_from(result) {
             return Ok(Some(bytes));
         }
+        let cause = std::io::Error::last_os_error().kind();
+        let is_lost =
+            matches!(cause, ErrorKind::TimedOut | ErrorKind::HostUnreachable | ErrorKind::NetworkUnreachable);
         let (library, code) = (self.library, c_int::try_from(result).unwrap_or(c_int::MIN));
         // SAFETY: the session is initialised, and the library's texts are static.
         unsafe {
             match code {
                 E_AGAIN | E_INTERRUPTED => Ok(None),
+                E_PUSH_ERROR | E_PULL_ERROR if is_lost => Err(Error::Lost(cause)),
                 E_PUSH_ERROR | E_PULL_ERROR | E_PREMATURE_TERMINATION => Err(Error::Closed),
                 E_FATAL_ALERT_RECEIVED => {
                     let alert = library::text((library.alert_get_name)((library.alert_get)(self.handle)));
