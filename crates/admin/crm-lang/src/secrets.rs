@@ -1,6 +1,9 @@
 //! Secrets: `show` hides them, and its placeholder is never stored.
 
+use std::collections::BTreeSet;
+
 use cib_model::nvset::NvPair;
+use cib_model::secrets::{FREE_TEXT_ATTRIBUTES, hide_embedded};
 use xml::{Document, Element, NodeId};
 
 use crate::object::elements;
@@ -20,6 +23,44 @@ pub fn hide(doc: &mut Document, is_secret: impl Fn(&str) -> bool) {
     secret.into_iter().for_each(|pair| doc.set_attr(pair, "value", PLACEHOLDER));
 }
 
+/// Replaces the secrets inside values, such as the password in a URL.
+pub fn hide_inside_values(doc: &mut Document) {
+    hide_embedded(doc, PLACEHOLDER);
+}
+
+/// Replaces each placeholder inside a value with the secret that the same attribute has in the existing object.
+fn restore_inside_values(definition: &mut Definition, old: Option<Object<'_>>) -> Result<(), Error> {
+    let new = definition.object();
+    let mut values = Vec::new();
+    for (element, attribute) in new.parts().flat_map(|part| FREE_TEXT_ATTRIBUTES.map(|name| (part, name))) {
+        let value = element.attr(attribute).unwrap_or_default();
+        let hidden = |placeholder: &&str| {
+            base::embedded_secrets(value).into_iter().any(|secret| {
+                value[secret].strip_prefix(placeholder).is_some_and(|rest| !rest.starts_with('*'))
+            })
+        };
+        let Some(placeholder) = [PLACEHOLDER, base::HIDDEN_VALUE].into_iter().find(hidden) else { continue };
+        let is_namesake = |other: &Element<'_>| {
+            other.name() == element.name() && other.attr("name") == element.attr("name")
+        };
+        let namesakes = old.into_iter().flat_map(|old| old.parts()).filter(is_namesake);
+        let mut stored: Vec<&str> = namesakes.filter_map(|other| other.attr(attribute)).collect();
+        let is_unchanged = |stored: &&str| base::hide_embedded_secrets(stored, placeholder) == value;
+        if stored.iter().any(is_unchanged) {
+            stored.retain(is_unchanged);
+        }
+        let restore = |stored| base::restore_embedded_secrets(value, stored, placeholder);
+        let mut restored: BTreeSet<String> = stored.into_iter().filter_map(restore).collect();
+        let Some(only) = restored.pop_first().filter(|_| restored.is_empty()) else {
+            let name = element.attr("name").unwrap_or(element.name());
+            return Err(Error::Placeholder { object: new.name().into(), name: name.into() });
+        };
+        values.push((element.id(), attribute, only));
+    }
+    values.into_iter().for_each(|(node, attribute, value)| definition.xml.set_attr(node, attribute, &value));
+    Ok(())
+}
+
 /// What identifies a pair within an object without its id: the operation or recipient that it belongs to, the kind of set,
 /// and the name.
 fn key(pair: NvPair<'_>) -> [Option<&str>; 3] {
@@ -36,6 +77,7 @@ pub(crate) fn restore(definition: &mut Definition, old: Option<Object<'_>>) -> R
     fn namesakes<'d>(object: Object<'d>, pair: NvPair<'_>) -> Vec<NvPair<'d>> {
         object.parts().filter_map(NvPair::of).filter(|other| key(*other) == key(pair)).collect()
     }
+    restore_inside_values(definition, old)?;
     let new = definition.object();
     let is_hidden = |pair: &NvPair<'_>| matches!(pair.value(), Some(PLACEHOLDER | base::HIDDEN_VALUE));
     let mut values = Vec::new();

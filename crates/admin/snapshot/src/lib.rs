@@ -22,6 +22,7 @@ use std::sync::Arc;
 use base::iso8601::Zone;
 pub use causes::Cause;
 use cib_model::nvset::{self, NvSet, SetKind};
+use cib_model::secrets::Secrets;
 pub use constraints::{Constraint, Kind, Member};
 pub use events::{Change, Event, EventKind};
 pub use missing_agents::MissingAgent;
@@ -58,6 +59,9 @@ pub struct Snapshot {
     /// Whether `symmetric-cluster` is false, so that resources run only where a constraint allows it.
     #[serde(skip)]
     pub is_opt_in: bool,
+    /// The parameters whose values must not be shown.
+    #[serde(skip)]
+    pub secrets: Secrets,
     pub nodes: Vec<Node>,
     /// The top-level resources, in configuration order.
     pub resources: Vec<Resource>,
@@ -184,7 +188,7 @@ impl Snapshot {
     /// Never in practice.
     pub fn to_json(&self) -> serde_json::Result<String> {
         let mut shown = self.clone();
-        resources::mask(&mut shown.resources);
+        resources::mask(&mut shown.resources, &self.secrets);
         shown.nodes.iter_mut().for_each(|node| mask(&mut node.attributes));
         for pairs in [&mut shown.properties, &mut shown.resource_defaults, &mut shown.operation_defaults] {
             mask(pairs);
@@ -237,6 +241,7 @@ impl Snapshot {
             properties: pairs(section(configuration, "crm_config"), SetKind::ClusterProperties),
             resource_defaults: pairs(section(configuration, "rsc_defaults"), SetKind::Meta),
             operation_defaults: pairs(section(configuration, "op_defaults"), SetKind::Meta),
+            secrets: Secrets::of(cib),
             access: access(configuration, ::cib::acl::are_enabled(cib)),
         };
         snapshot.properties.retain(|(name, _)| name != silenced::PROPERTY);

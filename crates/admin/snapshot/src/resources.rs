@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use cib_model::nvset::SetKind;
+use cib_model::secrets::Secrets;
 use cib_model::text::parse_int;
 use scheduler::{Cluster, Decision, PlaceFlags, ResourceFlags, Role, RscIx};
 use serde::{Serialize, Serializer};
@@ -108,14 +109,19 @@ impl Resource {
     pub fn option(&self, name: &str) -> Option<&str> {
         self.options.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
     }
+
+    /// The parameters with their secrets hidden.
+    pub fn shown_options(&self, secrets: &Secrets) -> Vec<(String, String)> {
+        self.options.iter().map(|(name, value)| (name.clone(), secrets.shown(name, value).into())).collect()
+    }
 }
 
 /// Replaces the values of secret parameters.
-pub(crate) fn mask(all: &mut [Resource]) {
+pub(crate) fn mask(all: &mut [Resource], secrets: &Secrets) {
     for one in all {
-        crate::mask(&mut one.options);
+        one.options = one.shown_options(secrets);
         crate::mask(&mut one.meta);
-        mask(&mut one.members);
+        mask(&mut one.members, secrets);
     }
 }
 

@@ -152,7 +152,7 @@ impl Command {
             {
                 return format!("{name}={}", base::HIDDEN_VALUE);
             }
-            base::shell::word(word)
+            base::shell::word(&base::shown_argument(word))
         };
         let all: Vec<String> = self.words.iter().chain(&self.options).map(quoted).collect();
         let program = if self.words.first().is_some_and(|first| first == "relevo") { "" } else { "pcs " };

@@ -189,8 +189,8 @@ pub fn pairs(title: &str, pairs: &[(String, String)]) -> Markup {
     }
 }
 
-pub fn masked<'a>(name: &str, value: &'a str) -> &'a str {
-    if base::is_secret_name(name) && !value.is_empty() { "••••••" } else { value }
+pub fn masked(name: &str, value: &str) -> String {
+    base::shown_value(name, value).replace(base::HIDDEN_VALUE, "••••••")
 }
 
 /// A warning, with a button for its remedy if there is one.

@@ -267,6 +267,16 @@ impl Panel {
         }
     }
 
+    /// The parameters that the form sets. A placeholder inside an edited value stands for the secret that is there now.
+    pub fn parameters(&self) -> Vec<(String, String)> {
+        let stored = |(name, value): (&str, &str)| {
+            let own = value_of(&self.current, name).unwrap_or_default();
+            let restored = base::restore_embedded_secrets(value, own, base::HIDDEN_VALUE);
+            (name.to_string(), restored.unwrap_or_else(|| value.into()))
+        };
+        self.form.starting("o_").map(stored).collect()
+    }
+
     /// The agent whose parameters the form shows.
     pub fn agent_name(&self, snapshot: Option<&Snapshot>) -> Option<String> {
         if !self.action.slots().iter().any(|slot| slot.kind == SlotKind::Pairs) {
@@ -387,7 +397,8 @@ fn parameter(l: Language, panel: &Panel, parameter: &Parameter) -> Markup {
     let name = format!("o_{}", parameter.name);
     let own = value_of(&panel.current, &parameter.name).unwrap_or_default();
     let own = base::shown_value(&parameter.name, own);
-    let given = if panel.form.pairs().any(|(known, _)| known == name) { panel.form.text(&name) } else { own };
+    let given =
+        if panel.form.pairs().any(|(known, _)| known == name) { panel.form.text(&name) } else { &own };
     let (choices, unset) = (parameter.choices(), parameter.unset(l));
     let is_listed = choices.iter().any(|choice| choice == given) || given.is_empty();
     html! {

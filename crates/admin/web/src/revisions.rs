@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cib_model::nvset;
+use cib_model::secrets::Secrets;
 use similar::{ChangeTag, TextDiff};
 use xml::Document;
 
@@ -36,6 +36,7 @@ impl Revision {
         cib: &Document,
         at_s: Option<i64>,
         previous: Option<(&str, &Document)>,
+        secrets: &Secrets,
     ) -> Revision {
         let text = |name: &str| cib.attr(cib.root(), name).unwrap_or_default().to_string();
         Revision {
@@ -45,7 +46,7 @@ impl Revision {
             user: text("update-user"),
             client: text("update-client"),
             node: text("update-origin"),
-            previous: previous.map(|(name, old)| (name.into(), changes(old, cib))),
+            previous: previous.map(|(name, old)| (name.into(), changes(old, cib, secrets))),
         }
     }
 }
@@ -63,8 +64,9 @@ impl Revisions {
     pub const PAGE_SIZE: usize = 20;
 }
 
-fn changes(old: &Document, new: &Document) -> Vec<String> {
-    xml::patch::diff(old, new).map(|patch| event_log::changes(patch.root_element(), new)).unwrap_or_default()
+fn changes(old: &Document, new: &Document, secrets: &Secrets) -> Vec<String> {
+    let patch = xml::patch::diff(old, new);
+    patch.map(|patch| event_log::changes_hiding(patch.root_element(), new, secrets)).unwrap_or_default()
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -86,10 +88,10 @@ pub struct Diff {
 }
 
 impl Diff {
-    pub fn new(revisions: [Revision; 2], old: &Document, new: &Document) -> Diff {
+    pub fn new(revisions: [Revision; 2], old: &Document, new: &Document, secrets: &Secrets) -> Diff {
         // The real values are compared, so that a changed secret shows as a changed line.
         let [old_text, new_text] = [old, new].map(configuration);
-        let shown = [old, new].map(|cib| configuration(&masked(cib)));
+        let shown = [old, new].map(|cib| configuration(&masked(cib, secrets)));
         let [old_shown, new_shown] = shown.each_ref().map(|text| text.lines().collect::<Vec<_>>());
         let line = |shown: &[&str], index: Option<usize>| {
             index.and_then(|index| shown.get(index)).copied().unwrap_or_default().to_string()
@@ -108,7 +110,7 @@ impl Diff {
         }
         let is_truncated = lines.len() > LINES_MAX;
         lines.truncate(LINES_MAX);
-        Diff { revisions, changes: changes(old, new), lines, is_truncated }
+        Diff { revisions, changes: changes(old, new, secrets), lines, is_truncated }
     }
 }
 
@@ -117,13 +119,9 @@ fn configuration(cib: &Document) -> String {
 }
 
 /// A copy in which secret values are replaced.
-fn masked(cib: &Document) -> Document {
+fn masked(cib: &Document, secrets: &Secrets) -> Document {
     let mut copy = cib.clone();
-    for pair in nvset::pairs_below(cib.root_element()) {
-        if let Some((name, value)) = pair.entry().filter(|(name, _)| base::is_secret_name(name)) {
-            copy.set_attr(pair.node(), "value", base::shown_value(name, value));
-        }
-    }
+    secrets.hide(&mut copy);
     copy
 }
 
@@ -141,8 +139,12 @@ mod tests {
             );
             Document::parse(&text).unwrap()
         };
-        let diff =
-            Diff::new(Default::default(), &cib("old&#10;hush", "10.0.0.1"), &cib("new-hush", "10.0.0.2"));
+        let diff = Diff::new(
+            Default::default(),
+            &cib("old&#10;hush", "10.0.0.1"),
+            &cib("new-hush", "10.0.0.2"),
+            &Secrets::default(),
+        );
         assert!(!format!("{diff:?}").contains("hush"), "{diff:?}");
         let added: Vec<&str> = diff
             .lines
@@ -156,6 +158,10 @@ mod tests {
                 r#"<nvpair id="b" name="ip" value="10.0.0.2"/>"#
             ]
         );
-        assert!(Diff::new(Default::default(), &cib("a", "b"), &cib("a", "b")).lines.is_empty());
+        assert!(
+            Diff::new(Default::default(), &cib("a", "b"), &cib("a", "b"), &Secrets::default())
+                .lines
+                .is_empty()
+        );
     }
 }

@@ -88,7 +88,8 @@ fn details(view: &View) -> Details {
     let old =
         Document::parse(&running.cib.to_text().replace("10.0.0.1", EVIL).replace("hidden", "old-hidden"))
             .unwrap();
-    let revision = || Revision::new("1", &running.cib, Some(900), Some(("0", &old)));
+    let revision =
+        || Revision::new("1", &running.cib, Some(900), Some(("0", &old)), &running.snapshot.secrets);
     let log = r#"{"at_ms":100000,"event":"operation","resource":"ip","operation":"start","node":"<script>","took_ms":20,"failure":null}
         {"at_ms":200000,"event":"changed","user":"<script>","client":"pcs","node":"n1","changes":["ip: x=<script>"]}
         {"at_ms":503000,"event":"lost","node":"<script>","noticed_after_ms":3000}
@@ -103,7 +104,12 @@ fn details(view: &View) -> Details {
             page: vec![revision()],
             names: vec![LIVE.into(), "1".into()],
         })),
-        View::Diff(..) => Details::Diff(Arc::new(Diff::new([revision(), revision()], &running.cib, &old))),
+        View::Diff(..) => Details::Diff(Arc::new(Diff::new(
+            [revision(), revision()],
+            &running.cib,
+            &old,
+            &running.snapshot.secrets,
+        ))),
         View::Log(..) => Details::NodeLog(Arc::new(NodeLog {
             source: "<script>".into(),
             lines: vec!["error: <script>".into()],

@@ -28,7 +28,8 @@ pub use ocf::OcfExit;
 pub use op_status::OpStatus;
 pub use score::{INFINITY, Score};
 pub use secret::{
-    HIDDEN_VALUE, is_password_name, is_secret_name, secret_name_regex, shown_argument, shown_value,
+    HIDDEN_VALUE, embedded_secrets, hide_embedded_secrets, is_password_name, is_secret_name,
+    restore_embedded_secrets, secret_name_regex, shown_argument, shown_value,
 };
 pub use task::Task;
 

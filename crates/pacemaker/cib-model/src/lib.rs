@@ -18,6 +18,7 @@ pub mod renamed;
 pub mod resource;
 pub mod role;
 pub mod rules;
+pub mod secrets;
 pub mod state;
 pub mod text;
 

@@ -1,6 +1,10 @@
 //! Short descriptions of the configuration changes in a patch.
 
+use std::cell::LazyCell;
+use std::ops::Deref;
+
 use cib_model::nvset::{NvPair, NvSet, SetKind};
+use cib_model::secrets::Secrets;
 use xml::{Document, Element};
 
 use crate::{Change, ChangeAction, ChangedElement};
@@ -14,10 +18,27 @@ const VALUE_CHARS_MAX: usize = 80;
 /// after it.
 #[must_use]
 pub fn changes(patch: Element<'_>, cib: &Document) -> Vec<String> {
+    described(patch, cib, &LazyCell::new(|| Secrets::of(cib)))
+}
+
+/// The same for a CIB without an operation history, from which the private parameters could be known.
+#[must_use]
+pub fn changes_hiding(patch: Element<'_>, cib: &Document, secrets: &Secrets) -> Vec<String> {
+    described(patch, cib, &secrets)
+}
+
+fn described(patch: Element<'_>, cib: &Document, secrets: &impl Deref<Target = Secrets>) -> Vec<String> {
     let all = patch.children_named("change");
     let in_configuration =
         all.filter(|change| change.attr("path").is_some_and(|path| path.starts_with("/cib/configuration")));
     let mut found: Vec<Change> = in_configuration.flat_map(|change| of_change(change, cib)).collect();
+    for change in &mut found {
+        if let Change::Pair { name, value: Some(value), .. } = change
+            && secrets.private.contains(name)
+        {
+            *value = base::HIDDEN_VALUE.into();
+        }
+    }
     if found.len() > LISTED_MAX {
         let more = found.len() - LISTED_MAX;
         found.truncate(LISTED_MAX);

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 pub use active::{Active, active_on};
 pub use change::{Change, ChangeAction, ChangedElement};
-pub use changes::changes;
+pub use changes::{changes, changes_hiding};
 pub use format::{Effect, Formatter, seconds};
 pub use observer::Observer;
 

@@ -136,18 +136,7 @@ fn private_parameters(agents: &Path) -> BTreeSet<String> {
         fs::metadata(path).is_ok_and(|file| file.is_file() && file.len() <= AGENT_BYTES_MAX)
     };
     let texts = files.filter(is_small).take(AGENTS_MAX).filter_map(|path| fs::read(path).ok());
-    texts.flat_map(|text| private_in(&String::from_utf8_lossy(&text))).collect()
-}
-
-fn private_in(text: &str) -> BTreeSet<String> {
-    let tags = text.split("<parameter ").skip(1).filter_map(|rest| Some(rest.split_once('>')?.0));
-    let value = |tag: &str, name: &str| {
-        let (_, rest) = tag.split_once(&format!("{name}="))?;
-        let quote = rest.chars().next().filter(|c| matches!(c, '"' | '\''))?;
-        Some(rest.get(1..)?.split_once(quote)?.0.to_string())
-    };
-    let private = tags.filter(|tag| value(tag, "private").is_some_and(|text| base::is_true(&text)));
-    private.filter_map(|tag| value(tag, "name")).collect()
+    texts.flat_map(|text| cib_model::secrets::private_parameters(&String::from_utf8_lossy(&text))).collect()
 }
 
 #[cfg(test)]
@@ -159,7 +148,10 @@ mod tests {
     fn private_parameters_are_found_in_an_agents_text() {
         let text = "cat <<END\n<parameter name=\"state\" unique=\"1\">\n<parameter name=\"pin\" private=\"1\" >\
                     <parameter private='true' name='word'><parameter name=\"open\" private=\"0\"><parameter ";
-        assert_eq!(private_in(text), BTreeSet::from(["pin".to_string(), "word".to_string()]));
+        assert_eq!(
+            cib_model::secrets::private_parameters(text),
+            BTreeSet::from(["pin".to_string(), "word".to_string()])
+        );
     }
 
     #[test]

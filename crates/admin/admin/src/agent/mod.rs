@@ -22,6 +22,7 @@ pub use validate::{
 };
 
 use crate::{AgentDirs, Env, Report, reports};
+use cib_model::secrets::{Secrets, private_parameters};
 
 reports! {
     pub enum AgentReport {
@@ -360,6 +361,25 @@ fn split(name: &str) -> Result<AgentName, Report> {
         }
         _ => Err(invalid_name(name)),
     }
+}
+
+/// The secrets of a CIB, including the private parameters of resources that no node has probed yet. Those are read from the
+/// files of the OCF agents, which is much faster than asking each for its metadata.
+pub fn secrets(dirs: &AgentDirs, cib: &xml::Document) -> Secrets {
+    let mut secrets = Secrets::of(cib);
+    let primitives = cib.root_element().descendants().filter(|element| element.attr("class") == Some("ocf"));
+    let agents: std::collections::BTreeSet<(&str, &str)> =
+        primitives.filter_map(|element| element.attr("provider").zip(element.attr("type"))).collect();
+    for (provider, kind) in
+        agents.into_iter().filter(|(provider, kind)| !provider.contains('/') && !kind.contains('/'))
+    {
+        if let Some(text) =
+            dirs.ocf.iter().find_map(|root| std::fs::read(root.join(provider).join(kind)).ok())
+        {
+            secrets.private.extend(private_parameters(&String::from_utf8_lossy(&text)));
+        }
+    }
+    secrets
 }
 
 #[cfg(test)]

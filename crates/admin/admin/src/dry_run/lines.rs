@@ -41,7 +41,10 @@ fn masked(line: &str) -> String {
         (Some((_, name, _)), Some((before, _, after))) if base::is_secret_name(name) => {
             format!("{before} value=\"{HIDDEN_VALUE}\"{after}")
         }
-        _ => line.to_string(),
+        _ => {
+            let shown = line.split('"').map(|part| base::hide_embedded_secrets(part, HIDDEN_VALUE));
+            shown.collect::<Vec<_>>().join("\"")
+        }
     }
 }
 

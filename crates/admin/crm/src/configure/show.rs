@@ -84,9 +84,13 @@ impl Shell {
             .filter(|pattern| !pattern.is_empty())
             .collect();
         let mut copy = doc.clone();
+        let known = admin::agent::secrets(&admin::AgentDirs::default(), doc);
+        // As in crmsh, an empty preference shows all values.
+        if !preferred.is_empty() {
+            secrets::hide_inside_values(&mut copy);
+        }
         secrets::hide(&mut copy, |name| {
-            // As in crmsh, an empty preference shows all values.
-            (!preferred.is_empty() && base::is_secret_name(name))
+            (!preferred.is_empty() && known.is_secret(name))
                 || preferred.iter().chain(patterns).any(|pattern| select::matches_pattern(name, pattern))
         });
         copy

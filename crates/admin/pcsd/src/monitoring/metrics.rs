@@ -168,11 +168,9 @@ impl Metrics {
         for node in state.child("node_attributes").into_iter().flat_map(|all| all.children_named("node")) {
             for attribute in node.children_named("attribute") {
                 let name = attribute.attr("name").unwrap_or_default();
-                let pairs = [
-                    ("name", name),
-                    ("node", node.attr("name").unwrap_or_default()),
-                    ("value", base::shown_value(name, attribute.attr("value").unwrap_or_default())),
-                ];
+                let value = base::shown_value(name, attribute.attr("value").unwrap_or_default());
+                let pairs =
+                    [("name", name), ("node", node.attr("name").unwrap_or_default()), ("value", &value)];
                 self.add("ha_cluster_pacemaker_node_attributes", &pairs, 1.0);
             }
         }

@@ -96,6 +96,7 @@ fn lines(text: &str, filter: &Filter) -> Vec<String> {
 }
 
 /// Hides the rest of a line after `SECRET=` or `name="SECRET"`. Where the value ends is unknown, because it may contain spaces.
+/// Passwords in URLs are hidden too.
 fn masked(line: &str) -> String {
     let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
     let secret = line.match_indices('=').find_map(|(at, _)| {
@@ -111,7 +112,12 @@ fn masked(line: &str) -> String {
             _ => base::is_secret_name(name).then(|| line[..=at].to_string()),
         }
     });
-    secret.map_or_else(|| line.to_string(), |start| start + base::HIDDEN_VALUE)
+    let line = secret.map_or_else(|| line.to_string(), |start| start + base::HIDDEN_VALUE);
+    let without_password = |word: &str| match word.contains("://") {
+        true => base::hide_embedded_secrets(word, base::HIDDEN_VALUE).into_owned(),
+        false => word.to_string(),
+    };
+    line.split(' ').map(without_password).collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]

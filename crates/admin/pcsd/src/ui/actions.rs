@@ -72,8 +72,14 @@ pub fn current(shown: &Observed, form: &Form) -> Vec<(String, String)> {
     if let Some(options) = constraint_options(shown, form) {
         return options.into_iter().map(|option| (option.name.into(), option.value)).collect();
     }
-    let resource = snapshot(shown).and_then(|snapshot| snapshot.resource(form.text("resource")));
-    resource.map(|resource| resource.options.clone()).unwrap_or_default()
+    let Some(snapshot) = snapshot(shown) else { return Vec::new() };
+    let mut options =
+        snapshot.resource(form.text("resource")).map(|one| one.options.clone()).unwrap_or_default();
+    // The form recognizes the other secrets by itself.
+    for (name, value) in options.iter_mut().filter(|(name, _)| snapshot.secrets.private.contains(name)) {
+        *value = snapshot.secrets.shown(name, value).into();
+    }
+    options
 }
 
 fn parameter(option: Editable) -> Parameter {

@@ -117,13 +117,13 @@ fn revisions(paths: &Paths, live: &Arc<Document>, page: usize) -> Result<Details
     // One more is read as the predecessor of the last. A damaged checkpoint is listed without details.
     let own = all.iter().skip(page.saturating_mul(Revisions::PAGE_SIZE)).take(Revisions::PAGE_SIZE + 1);
     let mut own = own.map(|(name, at_s)| (name.as_str(), *at_s, document(paths, live, name).ok())).peekable();
-    let mut page = Vec::new();
+    let (mut page, secrets) = (Vec::new(), admin::agent::secrets(&paths.agents, live));
     while let Some((name, at_s, cib)) = own.next().filter(|_| page.len() < Revisions::PAGE_SIZE) {
         let previous = own.peek().and_then(|(name, _, cib)| Some((*name, cib.as_deref()?)));
         let damaged = || Revision { name: name.into(), at_s, ..Revision::default() };
-        page.push(
-            cib.map_or_else(damaged, |cib| Revision::new(name, &cib, changed_s(&cib).or(at_s), previous)),
-        );
+        page.push(cib.map_or_else(damaged, |cib| {
+            Revision::new(name, &cib, changed_s(&cib).or(at_s), previous, &secrets)
+        }));
     }
     Ok(Details::Revisions(Arc::new(Revisions {
         page,
@@ -133,11 +133,15 @@ fn revisions(paths: &Paths, live: &Arc<Document>, page: usize) -> Result<Details
 
 fn diff(paths: &Paths, live: &Arc<Document>, [from, to]: [&str; 2]) -> Result<Details, String> {
     let (all, old, new) = (versions(paths)?, document(paths, live, from)?, document(paths, live, to)?);
+    let mut secrets = admin::agent::secrets(&paths.agents, live);
+    for cib in [&old, &new] {
+        secrets.private.extend(admin::agent::secrets(&paths.agents, cib).private);
+    }
     let revision = |name: &str, cib: &Document| {
         let written_s = all.iter().find(|(own, _)| own == name).and_then(|(_, at_s)| *at_s);
-        Revision::new(name, cib, changed_s(cib).or(written_s), None)
+        Revision::new(name, cib, changed_s(cib).or(written_s), None, &secrets)
     };
-    Ok(Details::Diff(Arc::new(Diff::new([revision(from, &old), revision(to, &new)], &old, &new))))
+    Ok(Details::Diff(Arc::new(Diff::new([revision(from, &old), revision(to, &new)], &old, &new, &secrets))))
 }
 
 #[cfg(test)]

@@ -38,7 +38,7 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
     let text = |name: &str| form.text(name).to_string();
     let pair = || vec![(text("name"), text("value"))];
     let option = |name: &str| vec![(name.to_string(), text(name))];
-    let parameters = || form.starting("o_").map(|(name, value)| (name.into(), value.into())).collect();
+    let parameters = || panel.parameters();
     let resource = |operation| Operation::Resource(text("resource"), operation);
     let node = |operation| Operation::Node(text("node"), operation);
     let location = |avoid| K::Location {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use cib_model::secrets::Secrets;
 use event_log::history::primitive_id;
 use maud::{Markup, html};
 use scheduler::{Options, schedule_shared};
@@ -79,7 +80,7 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
                     h2.sub { (l.say("Members", "Miembros")) }
                     ul.rows { @for member in &resource.members { li { (resource_link(&member.id)) (state_of(l, member)) } } }
                 }
-                (configuration(l, resource))
+                (configuration(l, resource, &running.snapshot.secrets))
             }
             (neighbourhood(l, running, id))
         }
@@ -88,9 +89,9 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
     }
 }
 
-fn configuration(l: Language, resource: &Resource) -> Markup {
+fn configuration(l: Language, resource: &Resource, secrets: &Secrets) -> Markup {
     html! {
-        (pairs(l.say("Parameters", "Parámetros"), &resource.options))
+        (pairs(l.say("Parameters", "Parámetros"), &resource.shown_options(secrets)))
         (pairs(l.say("Meta attributes", "Metaatributos"), &resource.meta))
         (pairs(l.say("Utilization", "Utilización"), &resource.utilization))
         @if !resource.operations.is_empty() {

@@ -1,5 +1,6 @@
 //! The list of resources.
 
+use cib_model::secrets::Secrets;
 use maud::{Markup, html};
 use snapshot::{Collection, Resource, Snapshot, State};
 
@@ -14,7 +15,8 @@ use crate::{Filter, Language, View, Viewer};
 pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let services = || snapshot.resources.iter().filter(|one| !one.is_fence_device);
-    let rows: Vec<(&Resource, usize)> = services().flat_map(|top| rows(top, "", 0, filter)).collect();
+    let rows: Vec<(&Resource, usize)> =
+        services().flat_map(|top| rows(top, "", 0, filter, &snapshot.secrets)).collect();
     let all = services().flat_map(subtree).filter(|one| one.members.is_empty()).count();
     let states = [
         ("", l.say("All states", "Todos los estados")),
@@ -44,6 +46,7 @@ fn rows<'a>(
     ancestors: &str,
     depth: usize,
     filter: &Filter,
+    secrets: &Secrets,
 ) -> Vec<(&'a Resource, usize)> {
     // The primitive of a bundle runs on a guest node, but also counts as running on its host.
     let is_host = resource.collection == Collection::Bundle
@@ -51,13 +54,16 @@ fn rows<'a>(
     let filter = if is_host { &Filter { node: String::new(), ..filter.clone() } } else { filter };
     let names = format!("{ancestors} {} {}", resource.id, resource.description);
     let members: Vec<_> =
-        resource.members.iter().flat_map(|member| rows(member, &names, depth + 1, filter)).collect();
-    let is_shown =
-        if resource.members.is_empty() { matches(resource, &names, filter) } else { !members.is_empty() };
+        resource.members.iter().flat_map(|member| rows(member, &names, depth + 1, filter, secrets)).collect();
+    let is_shown = if resource.members.is_empty() {
+        matches(resource, &names, filter, secrets)
+    } else {
+        !members.is_empty()
+    };
     is_shown.then_some((resource, depth)).into_iter().chain(members).collect()
 }
 
-fn matches(resource: &Resource, names: &str, filter: &Filter) -> bool {
+fn matches(resource: &Resource, names: &str, filter: &Filter, secrets: &Secrets) -> bool {
     let has_state = match filter.show.as_str() {
         "problem" => resource.is_in_trouble() || !resource.failures.is_empty(),
         "started" => resource.state == State::Running,
@@ -67,12 +73,7 @@ fn matches(resource: &Resource, names: &str, filter: &Filter) -> bool {
     };
     // A search must not reveal secret values.
     let values = || {
-        resource
-            .options
-            .iter()
-            .map(|(name, value)| base::shown_value(name, value))
-            .collect::<Vec<_>>()
-            .join(" ")
+        resource.options.iter().map(|(name, value)| secrets.shown(name, value)).collect::<Vec<_>>().join(" ")
     };
     has_state
         && (filter.node.is_empty() || resource.places.iter().any(|place| place.node == filter.node))

@@ -141,7 +141,7 @@ pub(super) fn render(running: &Running, filter: &Filter, view: &View, viewer: &V
 }
 
 fn edit(action: &str, name: &str, value: &str, view: &View, viewer: &Viewer) -> Markup {
-    let value = if base::is_secret_name(name) { "" } else { value };
+    let value = if base::shown_value(name, value) == value { value } else { "" };
     act_named(
         viewer,
         view,

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::is_password_name;
 use cib_model::nvset::NvPair;
+use cib_model::secrets::FREE_TEXT_ATTRIBUTES;
 use xml::{Document, NodeId};
 
 use crate::input::Input;
@@ -52,11 +53,24 @@ impl Secrets {
         Some(format!("(hidden {number})"))
     }
 
+    /// A value with placeholders for the secrets inside it; `None` if it has none.
+    fn without_embedded(&mut self, value: &str) -> Option<String> {
+        let mut hidden = None;
+        for secret in base::embedded_secrets(value).into_iter().rev() {
+            if let Some(stand_in) = self.stand_in(&value[secret.clone()]) {
+                hidden.get_or_insert_with(|| value.to_string()).replace_range(secret, &stand_in);
+            }
+        }
+        hidden
+    }
+
     pub fn hide_parameters(&mut self, parameters: &mut [(String, String)]) {
         for (name, value) in parameters {
             if self.is_parameter(name)
                 && let Some(hidden) = self.stand_in(value)
             {
+                *value = hidden;
+            } else if let Some(hidden) = self.without_embedded(value) {
                 *value = hidden;
             }
         }
@@ -114,6 +128,13 @@ impl Secrets {
             if let Some(hidden) = hidden {
                 document.set_attr(node, &name, &hidden);
             }
+        }
+        let is_text = |name: &str| is_list || name == "attr_value" || FREE_TEXT_ATTRIBUTES.contains(&name);
+        let texts = document.attrs(node).filter(|(name, _)| is_text(name));
+        let hidden =
+            texts.filter_map(|(name, value)| Some((name.to_string(), self.without_embedded(value)?)));
+        for (name, value) in hidden.collect::<Vec<_>>() {
+            document.set_attr(node, &name, &value);
         }
     }
 
