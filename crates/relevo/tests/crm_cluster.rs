@@ -210,6 +210,67 @@ fn a_quorum_device_is_set_up() {
     c.until("the device votes again", has_votes("Total votes:      3"));
 }
 
+/// qnetd tells clusters apart only by their names, and crmsh refuses a name that is in use.
+#[test]
+fn two_clusters_on_one_quorum_server_need_different_names() {
+    if !std::path::Path::new("/usr/bin/corosync-qnetd").exists() {
+        return test_support::skip!("corosync-qnetd is not installed");
+    }
+    let Some(c) = machines_with_ssh("crm-qnetd-name", 3) else { return };
+    let init = format!("{WITH_PASSWORD} crm cluster init -y --qnetd-hostname nodo3");
+    c.ok("nodo1", &init);
+    // The command has waited for the vote.
+    shows(&c, "nodo1", "crm corosync status quorum", &["Total votes:      2"]);
+    refuses(&c, "nodo2", &init, "A cluster named 'hacluster' already uses nodo3");
+    assert_ne!(c.run("nodo2", "test -e /etc/corosync/corosync.conf").0, 0);
+    c.ok("nodo2", "crm cluster init -y");
+    refuses(&c, "nodo2", &init.replace("init", "init qdevice"), "already uses nodo3");
+    assert!(!c.ok("nodo2", "cat /etc/corosync/corosync.conf").contains("device"));
+}
+
+/// The dialogue is that of Microsoft's guide for Pacemaker on SLES in Azure.
+#[test]
+fn prepared_sbd_disks_and_settings_are_kept() {
+    const SETTINGS: &str = "# Agreed with the storage team\nSBD_DEVICE='/run/disk1'\nSBD_WATCHDOG_DEV=/dev/mock\n\
+                            SBD_SYNC_RESOURCE_STARTUP=no\nSBD_OPTS=\"-t 0\"\n";
+    let Some(c) = machines_with_ssh("crm-sbd-prepared", 1) else { return };
+    c.ok("nodo1", SBD);
+    c.ok("nodo1", "mknod /run/disk1 b 60 0; sbd -d /run/disk1 -4 120 -1 60 create; systemctl start sbd");
+    c.ok("nodo1", "ln -s /bin/sleep /run/sbd; /run/sbd 900 >/dev/null 2>&1 & echo $! >/run/sbd.pid; true");
+    c.ok("nodo1", &format!("cat >/etc/default/sbd <<'END'\n{SETTINGS}END\nsystemctl enable sbd"));
+    let mut s =
+        Session::start(c.lab.command("nodo1", &[&IN_SESSION[..], &["crm", "cluster", "init"]].concat()));
+    s.expect("Address for ring0").send("\r").expect("quorum device (y/n)? ").send("n\r");
+    s.expect("use SBD (y/n)? ").send("y\r").expect("use /run/disk1 - overwrite (y/n)? ").send("n\r");
+    s.expect("virtual IP address (y/n)? ").send("n\r");
+    assert_eq!(s.expect("Done").finish(), Some(0));
+    assert_eq!(c.ok("nodo1", "grep -c create /var/log/sbd-calls"), "1\n");
+    shows(&c, "nodo1", "crm configure show stonith-sbd", &["stonith:fence_sbd", "/run/disk1"]);
+
+    let before = c.ok("nodo1", "cat /etc/default/sbd");
+    assert!(before.starts_with(&SETTINGS.replace("-t 0", "-n nodo1.example.com -t 0")), "{before}");
+    c.ok("nodo1", "crm --force sbd configure watchdog-timeout=100");
+    let fixed =
+        |text: &str| text.lines().filter(|line| !line.contains("DELAY")).collect::<Vec<_>>().join("\n");
+    assert_eq!(
+        fixed(&c.ok("nodo1", "cat /etc/default/sbd")),
+        fixed(&before.replace("TIMEOUT=60", "TIMEOUT=100"))
+    );
+    // The agent must outlast the new msgwait of 200 s.
+    let timeout = c.ok("nodo1", "crm resource param stonith-sbd show power_timeout");
+    assert!(timeout.trim().parse::<u32>().unwrap() > 200, "{timeout}");
+
+    // sbd reads its timeout as a duration.
+    let set_timeout =
+        |text: &str| c.ok("nodo1", &format!("echo SBD_WATCHDOG_TIMEOUT={text} >/etc/default/sbd"));
+    set_timeout("15s");
+    shows(&c, "nodo1", "crm sbd status", &["Diskless"]);
+    refuses(&c, "nodo1", "pcs property set stonith-watchdog-timeout=10", "SBD watchdog timeout '15'");
+    set_timeout("soon");
+    refuses(&c, "nodo1", "pcs property set stonith-watchdog-timeout=60", "'soon', which is not a time");
+    refuses(&c, "nodo1", "crm cluster health sbd", "'soon', which is not a time");
+}
+
 /// The lab does not start sbd together with Corosync as systemd does, so the mock is started beforehand.
 #[test]
 fn sbd_is_set_up_and_changed() {

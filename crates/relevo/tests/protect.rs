@@ -83,6 +83,15 @@ fn a_pair_gets_watchdog_fencing_or_stays_as_it_was() {
     says(&c, "relevo protect", 0, &["each node can be fenced by its watchdog", "nothing to change"]);
     says(&c, "relevo doctor | grep SBD", 0, &["✓ the SBD settings, devices and timeouts fit together"]);
     assert!(!c.ok("nodo1", "relevo failover-time").contains("quorum device"));
+    // A timeout with a unit counts, and the wait must be twice as long.
+    for node in NODES {
+        c.ok(node, "sed -i '/^SBD_WATCHDOG_TIMEOUT/s/=.*/=15s/' /etc/default/sbd");
+    }
+    says(&c, "relevo doctor", 1, &["less than twice the watchdog timeout (15 s)"]);
+    says(&c, "relevo protect --yes", 0, &["stonith-watchdog-timeout=30", "Fencing is set up"]);
+    c.until("both nodes have published the timeout", |c| {
+        c.ok("nodo1", "cibadmin -Q").matches(";timeout=15").count() == 2
+    });
     c.ok("nodo1", "pcs quorum device update timeout=10000 sync_timeout=30000");
     c.until("the device votes again", |c| {
         c.ok("nodo1", "relevo failover-time").contains("vote of the quorum device")
@@ -91,7 +100,7 @@ fn a_pair_gets_watchdog_fencing_or_stays_as_it_was() {
         &c,
         "pcs status",
         0,
-        &["sync_timeout (30 s) of the quorum device is not shorter than the watchdog timeout (10 s)"],
+        &["sync_timeout (30 s) of the quorum device is not shorter than the watchdog timeout (15 s)"],
     );
 
     c.ok("nodo2", "rm /run/watchdog");

@@ -32,6 +32,7 @@ const READ_ONLY: &[&str] = &[
     "certutil -d _ -L …",
     "corosync-cmapctl",
     "corosync-qdevice-tool -s …",
+    "corosync-qnetd -v",
     "corosync-qnetd-tool -l …",
     "corosync-qnetd-tool -s …",
     "corosync-quorumtool -p",

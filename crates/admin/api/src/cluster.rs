@@ -99,6 +99,7 @@ calls! { env;
             devices: node_device_dict.into_iter().flatten().filter(|(_, devices)| !devices.is_empty()).collect(),
             options: without_empty_values(sbd_options),
             no_watchdog_validation,
+            is_change: false,
         },
     ),
 }

@@ -20,10 +20,14 @@ pub enum Hazard {
     NoWatchdog { node: String, path: String },
     #[error("{node} cannot see the SBD disk {path}")]
     NoDisk { node: String, path: String },
+    #[error(
+        "SBD_WATCHDOG_TIMEOUT on {node} is not a time of at least a second, so SBD cannot guarantee its reset"
+    )]
+    NoTimeout { node: String },
     #[error("SBD settings differ between the nodes ({setting}): {values}")]
     Differs { setting: &'static str, values: String },
     #[error(
-        "{WAIT} ({wait_s} s) does not exceed the watchdog timeout ({watchdog_s} s), so a resource could run twice"
+        "{WAIT} ({wait_s} s) is less than twice the watchdog timeout ({watchdog_s} s), so a resource could run twice"
     )]
     ShortWait { wait_s: u64, watchdog_s: u64 },
     #[error(
@@ -77,9 +81,14 @@ pub fn published(cluster: &Cluster) -> Vec<NodeSbd> {
 pub fn find(cluster: &Cluster, ring: Option<&RingSettings>, nodes: &[NodeSbd]) -> Vec<(Hazard, Remedy)> {
     let states = || nodes.iter().filter_map(|(node, state)| Some((node, state.as_ref()?)));
     let mut found: Vec<_> = states().flat_map(|(node, state)| missing_devices(node, state)).collect();
+    // With disks, their header has the timeout.
+    let lacks_timeout = |state: &SbdState| state.timeout_s == 0 && state.disks.is_empty();
+    for (node, _) in states().filter(|(_, state)| lacks_timeout(state)) {
+        found.push((Hazard::NoTimeout { node: node.clone() }, Remedy::ShowSbd));
+    }
     found.extend(differences(nodes));
-    if let Some((_, slowest)) = states().max_by_key(|(_, state)| (state.msgwait_s.is_some(), state.timeout_s))
-    {
+    let usable = states().filter(|(_, state)| !lacks_timeout(state));
+    if let Some((_, slowest)) = usable.max_by_key(|(_, state)| (state.msgwait_s.is_some(), state.timeout_s)) {
         found.extend(match slowest.disks.is_empty() {
             true => without_disks(cluster, ring, slowest.timeout_s),
             false => with_disks(cluster, slowest),
@@ -119,7 +128,9 @@ fn differences(nodes: &[NodeSbd]) -> Option<(Hazard, Remedy)> {
             Some(format!("{count} disk{}", if count == 1 { "" } else { "s" }))
         }),
         ("SBD_WATCHDOG_TIMEOUT", |state| {
-            state.filter(|state| state.disks.is_empty()).map(|state| state.timeout_s.to_string())
+            state
+                .filter(|state| state.disks.is_empty() && state.timeout_s > 0)
+                .map(|state| state.timeout_s.to_string())
         }),
     ];
     settings.into_iter().find_map(|(setting, value)| {
@@ -151,7 +162,7 @@ pub fn fencing_timeout_s(cluster: &Cluster) -> u64 {
 
 fn without_disks(cluster: &Cluster, ring: Option<&RingSettings>, watchdog_s: u64) -> Vec<(Hazard, Remedy)> {
     let mut found = Vec::new();
-    if let Some(wait_s) = wait_s(cluster).filter(|wait_s| *wait_s <= watchdog_s) {
+    if let Some(wait_s) = wait_s(cluster).filter(|wait_s| *wait_s < watchdog_s.saturating_mul(2)) {
         let remedy = Remedy::SetTimeout { name: WAIT, seconds: watchdog_s.saturating_mul(2) };
         found.push((Hazard::ShortWait { wait_s, watchdog_s }, remedy));
     }
@@ -287,6 +298,14 @@ mod tests {
                 Hazard::ShortFencingTimeout { timeout_s: 30, msgwait_s: 30 },
                 Hazard::ShortAgentTimeout { device: "disk".into(), timeout_s: 30, msgwait_s: 30 },
             ]
+        );
+    }
+
+    #[test]
+    fn the_wait_must_be_twice_a_readable_timeout() {
+        assert_eq!(
+            hazards(&format!("{WAIT}=11"), "", "", &[DISKLESS, "watchdog=/dev/w;timeout=0"]),
+            [Hazard::NoTimeout { node: "n2".into() }, Hazard::ShortWait { wait_s: 11, watchdog_s: 10 }]
         );
     }
 

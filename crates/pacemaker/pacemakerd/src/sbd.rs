@@ -5,9 +5,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use base::is_true;
-use fencer::sbd::SbdState;
+use fencer::sbd::{SbdState, Settings};
 use pacemaker_core::{HandshakeEnd, Input, Pacemaker, SbdHandshake, Service};
-use sys::env_file::assignments;
 use sys::poll::{Interest, Poller};
 
 use crate::daemon::{StartError, now};
@@ -19,7 +18,6 @@ use crate::signals::Signals;
 const PID_FILE: &str = "/run/sbd.pid";
 /// The Debian and Red Hat locations.
 const SETTINGS_FILES: [&str; 2] = ["/etc/default/sbd", "/etc/sysconfig/sbd"];
-const TIMEOUT: &str = "SBD_WATCHDOG_TIMEOUT";
 const SYNC: &str = "SBD_SYNC_RESOURCE_STARTUP";
 /// Holds the pid of the sbd that is watching Pacemaker. After a crash its watchdog is already counting down, so the restarted
 /// daemon does not wait for another ping.
@@ -42,19 +40,14 @@ pub(crate) fn runs() -> bool {
 }
 
 pub(crate) fn setting(name: &str) -> Option<String> {
-    let in_file = |path: &&str| {
-        let text = read_to_string(path).ok()?;
-        assignments(&text).filter(|(known, _)| known == name).last().map(|(_, value)| value)
-    };
+    let in_file = |path: &&str| sys::env_file::value(&read_to_string(path).ok()?, name);
     // Under systemd the environment has the setting that SBD was started with, even if the file has changed since.
     std::env::var(name).ok().or_else(|| SETTINGS_FILES.iter().find_map(in_file))
 }
 
 pub(crate) fn state() -> remote::Sbd {
-    remote::Sbd {
-        runs: runs(),
-        timeout_ms: setting(TIMEOUT).as_deref().and_then(base::configured_interval_ms),
-    }
+    let timeout_s = Settings::read(setting).configured_timeout_s().ok().flatten();
+    remote::Sbd { runs: runs(), timeout_ms: timeout_s.map(|seconds| seconds * 1_000) }
 }
 
 pub(crate) fn look() -> Input {
@@ -76,7 +69,7 @@ impl Watch {
             return None;
         }
         self.next_ms = now_ms + WATCH_INTERVAL_MS;
-        let state = runs().then(|| SbdState::new(setting, |path| Path::new(path).exists()));
+        let state = runs().then(|| SbdState::new(&Settings::read(setting), |path| Path::new(path).exists()));
         let text = state.as_ref().map(SbdState::to_string);
         (std::mem::replace(&mut self.published, state) != self.published).then_some(Input::SbdState(text))
     }

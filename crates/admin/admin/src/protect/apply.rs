@@ -3,11 +3,11 @@
 
 use std::time::{Duration, Instant};
 
-use corosync_client::info_flags::DEVICE_CAST_VOTE;
-use snapshot::hazards::DISK_AGENT;
+use cib_model::Pairs;
+use scheduler::{Cluster, Options};
 
 use super::choices::gap_once_enabled;
-use super::step::{device_operations, device_parameters, header_options};
+use super::step::header_options;
 use super::survey::{self, DiskContent};
 use super::{Method, Plan, Step};
 use crate::cluster::conf::{self, Nameless};
@@ -22,17 +22,17 @@ use crate::{
 
 /// How long a node may take to join, and the cluster to settle afterwards.
 const SETTLE: Wait = Wait::Seconds(300);
-/// How long the quorum device may take to vote.
-const VOTE_TIMEOUT: Duration = Duration::from_secs(60);
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// How long the nodes get to report that their watchdogs do not fit the new properties.
+const OBJECTION_TIME: Duration = Duration::from_secs(2);
+/// How long the cluster may take to report every node as fenceable.
+const PROTECTION_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 reports! {
     enum ApplyReport {
         Risk { risk: String } = Other("{risk}"),
         Running { command: String } = Other("+ {command}"),
-        NoVote = Other("The quorum device does not vote for this node"),
         DiskDiffers { path: String, node: String } = Other("{node} does not see the disk that was formatted at {path}"),
-        SbdStopped { node: String } = Other("sbd is not running on {node}"),
         Unprotected { reason: String } = Other("{reason}"),
         Undoing = Other("Undoing the changes, because a step has failed"),
         Undone = Other("Fencing was not set up. The cluster is running with its previous fencing settings"),
@@ -52,17 +52,19 @@ pub fn apply(env: &mut Env<'_>, plan: &Plan) -> Result<bool, Error> {
     // The confirmation covers the steps, but overrides none of their checks.
     env.force = Force::flags([ForceFlag::Confirm]);
     env.request_timeout_s += MAX_START_DELAY_S;
+    let before = env.load()?;
     let mut begun = Vec::new();
-    for step in &plan.steps {
+    let outcome = plan.steps.iter().try_for_each(|step| {
         env.info(ApplyReport::Running { command: step.to_string() });
         begun.push(step);
-        if let Err(error) = run(env, plan, step) {
-            error.into_reports().into_iter().for_each(|report| env.report(report));
-            env.info(ApplyReport::Undoing);
-            let is_undone = undo(env, &begun);
-            let report = Report::new(if is_undone { ApplyReport::Undone } else { ApplyReport::NotUndone });
-            return Err(Error::Failed(report.try_next("relevo doctor")));
-        }
+        run(env, plan, step)
+    });
+    if let Err(error) = outcome.and_then(|()| require_protection(env)) {
+        error.into_reports().into_iter().for_each(|report| env.report(report));
+        env.info(ApplyReport::Undoing);
+        let is_undone = undo(env, &begun, &before);
+        let report = Report::new(if is_undone { ApplyReport::Undone } else { ApplyReport::NotUndone });
+        return Err(Error::Failed(report.try_next("relevo doctor")));
     }
     env.info(ApplyReport::Done);
     Ok(true)
@@ -80,11 +82,10 @@ fn run(env: &mut Env<'_>, plan: &Plan, step: &Step) -> Result<(), Error> {
             sbd::local::initialize_devices(env, std::slice::from_ref(path), &header_options(*timeouts))?;
             require_same_disk(env, path)
         }
-        Step::AddQuorumDevice(options) => {
-            device::add(env, qdevice::MODEL, options)?;
-            if plan.steps.contains(&Step::StopAll) { Ok(()) } else { await_vote() }
+        Step::AddQuorumDevice(options) => device::add(env, qdevice::MODEL, options),
+        Step::UpdateQuorumDevice(options) => {
+            device::update(env, options).and_then(|()| device::await_vote(env))
         }
-        Step::UpdateQuorumDevice(options) => device::update(env, options).and_then(|()| await_vote()),
         Step::EnableSbd(request) => without(
             env,
             |report| report.code() == Code::ClusterRestartRequiredToApplyChanges,
@@ -98,15 +99,7 @@ fn run(env: &mut Env<'_>, plan: &Plan, step: &Step) -> Result<(), Error> {
         Step::StopAll => cluster::stop(env, &Target::All, Component::Both),
         Step::StartAll => start(env, &Target::All),
         Step::CreateDiskDevice { id, disks, msgwait_s } => {
-            let parameters = device_parameters(disks, *msgwait_s);
-            let device = resource::NewPrimitive {
-                id: id.clone(),
-                agent: DISK_AGENT.into(),
-                parameters,
-                operations: device_operations(),
-                ..Default::default()
-            };
-            resource::create_fence_device(env, &device, SETTLE)
+            sbd::fencing::create_device(env, id, disks, *msgwait_s, SETTLE)
         }
         Step::SetProperties(pairs) => {
             require_working(env, plan.method)?;
@@ -151,32 +144,29 @@ fn require_same_disk(env: &mut Env<'_>, path: &str) -> Result<(), Error> {
     }
 }
 
-/// Without the device's vote, the first failure would cost quorum, and SBD would reset the remaining node too.
-fn await_vote() -> Result<(), Error> {
-    let votes = || corosync_client::VoteQuorum::open().and_then(|mut votes| votes.info(base::NodeId::NONE));
-    let deadline = Instant::now() + VOTE_TIMEOUT;
-    while !votes().is_ok_and(|info| info.flags & DEVICE_CAST_VOTE != 0) {
+/// Waits until the cluster itself reports every node as fenceable.
+fn require_protection(env: &mut Env<'_>) -> Result<(), Error> {
+    env.wait(SETTLE)?;
+    // A node says nothing if its watchdog fits, so there is no event to wait for.
+    std::thread::sleep(OBJECTION_TIME);
+    let deadline = Instant::now() + PROTECTION_TIMEOUT;
+    loop {
+        let found = status::protection(&Cluster::unpack(&env.load()?, &Options::default()));
+        let Some((verdict, remedy)) = found.and_then(|found| Some((found.verdict, found.remedy?))) else {
+            return Ok(());
+        };
         if Instant::now() > deadline {
-            let next = "check that the nodes reach TCP port 5403 on the witness";
-            return Err(Error::Failed(Report::new(ApplyReport::NoVote).try_next(next)));
+            let report = Report::new(ApplyReport::Unprotected { reason: verdict.to_string() });
+            return Err(Error::Failed(report.try_next(remedy.to_string())));
         }
         std::thread::sleep(POLL_INTERVAL);
     }
-    Ok(())
 }
 
 /// Checks what the method relies on.
 fn require_working(env: &mut Env<'_>, method: Method) -> Result<(), Error> {
     if method != Method::Devices {
-        if let Some(state) = sbd::status(env)?.into_iter().find(|state| state.running != Some(true)) {
-            let next = format!("systemctl status sbd   (on {})", state.node);
-            return Err(Error::Failed(
-                Report::new(ApplyReport::SbdStopped { node: state.node }).try_next(next),
-            ));
-        }
-        if conf::read(env.paths)?.quorum_device().is_some() {
-            await_vote()?;
-        }
+        sbd::fencing::require_working(env)?;
     }
     // Watchdog fencing has no device, and begins with the property that is about to be set.
     match gap_once_enabled(&env.load()?).filter(|_| method != Method::Watchdog) {
@@ -194,12 +184,30 @@ fn attempt(env: &mut Env<'_>, action: impl FnOnce(&mut Env<'_>) -> Result<(), Er
     false
 }
 
+/// Gives these properties the values that they have in an earlier CIB.
+fn restore_properties(env: &mut Env<'_>, pairs: &Pairs, before: &xml::Document) -> Result<(), Error> {
+    let (now, mut old) = (env.load()?, Pairs::default());
+    for (name, _) in pairs.iter() {
+        let [was, is] = [before, &now].map(|cib| cib_model::properties::configured(cib, name));
+        if was != is {
+            old.set(name, was.unwrap_or_default());
+        }
+    }
+    if old.is_empty() {
+        return Ok(());
+    }
+    without(env, |report| report.severity != Severity::Error, |env| property::set(env, &old))
+}
+
 /// Undoes the steps that were begun. A formatted disk and the service on the witness stay, since they affect nothing.
-fn undo(env: &mut Env<'_>, begun: &[&Step]) -> bool {
+fn undo(env: &mut Env<'_>, begun: &[&Step], before: &xml::Document) -> bool {
     env.force = Force::flags([ForceFlag::Force, ForceFlag::SkipOffline]);
     let has = |test: fn(&Step) -> bool| begun.iter().any(|step| test(step));
     let mut is_undone = true;
-    for step in begun {
+    for step in begun.iter().rev() {
+        if let Step::SetProperties(pairs) = step {
+            is_undone &= attempt(env, |env| restore_properties(env, pairs, before));
+        }
         if let Step::CreateDiskDevice { id, .. } = step {
             let request = resource::Delete { ids: vec![id.clone()], ..Default::default() };
             let exists = env.load().is_ok_and(|cib| cib_model::id::exists(&cib, id));

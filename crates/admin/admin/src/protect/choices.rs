@@ -55,6 +55,13 @@ pub enum Obstacle {
     NeedsWitness,
     #[error("{0} is a node of this cluster, and a witness must be another host")]
     WitnessIsNode(String),
+    #[error(
+        "a witness would make {0} nodes less available, because they would need its vote whenever one of them is down; \
+         use --watchdog or --disk without it"
+    )]
+    OddNodes(usize),
+    #[error("the SBD settings already name {}", prepared(.0))]
+    PreparedDisks(Vec<String>),
     #[error("the cluster already has a quorum device, on {0}")]
     OtherWitness(String),
     #[error("name a disk that all nodes see with --disk PATH{}", candidates(.0))]
@@ -69,6 +76,13 @@ pub enum Obstacle {
     DiskDiffers(String),
     #[error("SBD is already enabled in another way; first run: pcs stonith sbd disable")]
     OtherSbd,
+}
+
+fn prepared(disks: &[String]) -> String {
+    match disks {
+        [disk] => format!("{disk}; use it with --disk, or remove it from SBD_DEVICE"),
+        _ => format!("{}; first enable SBD with these disks, using pcs or crm", disks.join(" and ")),
+    }
 }
 
 fn candidates(disks: &[Disk]) -> String {
@@ -92,6 +106,7 @@ impl Choice {
             | Some(Obstacle::NeedsCredentials | Obstacle::NeedsWitness | Obstacle::NotInstalled { .. }) => {
                 true
             }
+            Some(Obstacle::PreparedDisks(_)) => self.method == Method::Disk,
             Some(Obstacle::NeedsDisk(found)) => !found.is_empty(),
             Some(_) => false,
         }
@@ -119,7 +134,11 @@ impl Facts {
         let no_bmc = self.nodes_where(|survey| !survey.has_bmc).map(Obstacle::NoBmc);
         let no_agent =
             self.platform().and_then(Platform::fence_agent).is_none().then_some(Obstacle::NoPlatform);
-        let sbd = |has_disk| self.sbd_obstacle(has_disk).or_else(|| self.witness_obstacle(request));
+        let sbd = |has_disk| {
+            (self.sbd_obstacle(has_disk))
+                .or_else(|| self.prepared_obstacle(request.disk.as_ref().filter(|_| has_disk)))
+                .or_else(|| self.witness_obstacle(request))
+        };
         [
             (Method::Devices, self.devices_obstacle()),
             (Method::Bmc, no_bmc.or(Some(Obstacle::NeedsCredentials))),
@@ -160,8 +179,15 @@ impl Facts {
             .or_else(|| missing(DISK_AGENT, |survey| !survey.has_disk_agent).filter(|_| has_disk))
     }
 
+    /// Disks in the settings of an SBD that is not enabled yet, which a setup with this disk or none would drop.
+    fn prepared_obstacle(&self, disk: Option<&String>) -> Option<Obstacle> {
+        let mut lists = self.surveys().filter_map(Survey::prepared_sbd).map(|state| state.disks);
+        let dropped = lists.find(|disks| disks.iter().any(|prepared| Some(prepared) != disk))?;
+        Some(Obstacle::PreparedDisks(dropped))
+    }
+
     fn witness_obstacle(&self, request: &Request) -> Option<Obstacle> {
-        let (name, witness) = request.witness.as_ref().zip(self.witness.as_ref())?;
+        let name = request.witness.as_ref()?;
         let is_named = |known: &str| known.eq_ignore_ascii_case(name);
         let has_address =
             self.conf.nodes().any(|node| node.addresses().any(|(_, address)| is_named(address)));
@@ -172,7 +198,10 @@ impl Facts {
             let host = device.value_in("net", "host").unwrap_or_default();
             return (!is_named(host)).then(|| Obstacle::OtherWitness(host.into()));
         }
-        if !witness.has_qnetd {
+        if crate::quorum::device::is_harmed_by_ffsplit(self.nodes.len()) {
+            return Some(Obstacle::OddNodes(self.nodes.len()));
+        }
+        if !self.witness.as_ref()?.has_qnetd {
             return Some(Obstacle::NotInstalled { package: "corosync-qnetd", nodes: vec![name.clone()] });
         }
         let nodes = self.nodes_where(|survey| !survey.has_qdevice)?;

@@ -38,7 +38,7 @@ struct Facts {
     cib: xml::Document,
     conf: corosync_conf::Section,
     nodes: Vec<(String, survey::Survey)>,
-    /// The survey of the host that [`Request::witness`] names.
+    /// The survey of the host that [`Request::witness`] names, or else of the host of the quorum device.
     witness: Option<survey::Survey>,
 }
 
@@ -53,12 +53,14 @@ pub fn propose(env: &mut Env<'_>, request: &Request) -> Result<Proposal, Error> 
     let cib = env.load()?;
     let hosts = conf::hosts(env, &conf, Nameless::Refused)?;
     let nodes = survey::of_hosts(env, &hosts, request.disk.as_deref())?;
-    let witness = match &request.witness {
-        Some(name) => {
+    let witness = match (crate::qdevice::client::server(env.paths, &conf)?, &request.witness) {
+        (Some(server), _) if server.token.is_empty() => None,
+        (Some(server), _) => survey::of_optional_host(env, &server),
+        (None, Some(name)) => {
             let hosts = host::find_all(env.paths, std::slice::from_ref(name))?;
             survey::of_hosts(env, &hosts, None)?.pop().map(|(_, survey)| survey)
         }
-        None => None,
+        (None, None) => None,
     };
     Ok(Proposal::new(&Facts { cib, conf, nodes, witness }, request))
 }

@@ -1,12 +1,12 @@
 //! Chooses a kind of fencing, and works out the steps and timeouts that set it up.
 
 use cib_model::Pairs;
-use cib_model::resource::Resource;
+use fencer::sbd::SbdState;
 use scheduler::{Cluster, Options};
-use snapshot::hazards::{self, DISK_AGENT, Hazard, NodeSbd};
+use snapshot::hazards::{self, Hazard, NodeSbd};
 use snapshot::{DeviceTimeouts, RingSettings};
 use status::Remedy;
-use status::protection::{Protection, protection};
+use status::protection::{Protection, Verdict, protection};
 
 use super::choices::{Choice, Method, Obstacle, property_name};
 use super::survey::{DiskContent, Survey};
@@ -23,6 +23,8 @@ const MIN_WATCHDOG_S: u64 = 10;
 const STALL_MARGIN_S: u64 = 5;
 /// sbd does not accept a longer timeout for a disk.
 const MAX_MSGWAIT_S: u64 = 255;
+/// How long qnetd before 3.0.1 may take to give up on a silent node: two turns of its timer.
+const OLD_QNETD_VOTE_S: u64 = 20;
 const DEVICE_ID: &str = "sbd";
 
 /// What was found, and what can be done.
@@ -60,6 +62,15 @@ pub enum Refusal {
     Unmanaged,
     #[error("The present settings must be corrected first: {0}. Next: {1}")]
     Hazard(Hazard, Remedy),
+    #[error(
+        "The watchdog timeout of SBD ({watchdog_s} s) is not longer than the token timeout, so a stall that Corosync \
+         tolerates would reset a node. Raise it to {least_s} s first"
+    )]
+    ShortWatchdog { watchdog_s: u64, least_s: u64 },
+    #[error("The timeouts on the SBD disks cannot be read. Next: pcs stonith sbd status --full")]
+    UnknownMsgwait,
+    #[error("Fencing is configured, but {0}")]
+    Unprotected(Verdict),
 }
 
 impl Proposal {
@@ -123,11 +134,16 @@ impl Proposal {
                 timeouts.fencing_s()
             )
         }));
-        if plan
-            .steps
-            .iter()
-            .any(|step| matches!(step, Step::AddQuorumDevice(_) | Step::UpdateQuorumDevice(_)))
-        {
+        let device = plan.steps.iter().find_map(|step| match step {
+            Step::AddQuorumDevice(options) | Step::UpdateQuorumDevice(options) => Some(options),
+            _ => None,
+        });
+        if device.is_some_and(|options| options.generic.is_empty()) {
+            notes.push(
+                "The quorum device keeps its default timeouts, because shorter ones need corosync-qnetd 3.0.1 or later."
+                    .into(),
+            );
+        } else if device.is_some() {
             notes.push(
                 "The short timeout of the quorum device speeds up failover. While one node is down, a stall of the other \
                  node or the witness for 0.4 times that timeout can cost quorum and restart the resources."
@@ -212,6 +228,11 @@ impl Planner<'_> {
             properties.set(&property_name(&self.facts.cib, "stonith-enabled"), "true");
         }
         plan.steps.extend((!properties.is_empty()).then_some(Step::SetProperties(properties)));
+        if let Some(gap) =
+            protection(self.cluster).filter(|found| found.remedy.is_some() && plan.steps.is_empty())
+        {
+            return Err(Refusal::Unprotected(gap.verdict));
+        }
         // Once fencing is enabled, a node that is missing would be fenced at once.
         let is_missing = |name: &&String| !cib_model::state::is_member(&self.facts.cib, name);
         if let Some(name) = self.names().find(is_missing).filter(|_| !plan.steps.is_empty()) {
@@ -247,14 +268,27 @@ impl Planner<'_> {
             Some(DiskContent::Sbd(header)) => Timeouts::of_header(header),
             _ => None,
         });
-        let timeouts = match &enabled {
-            Some(state) => {
-                self.check_existing(ring)?;
-                let msgwait_s = has_disk.then_some(state.msgwait_s.unwrap_or(2 * state.timeout_s));
-                Timeouts { watchdog_s: state.timeout_s, msgwait_s }
+        let timeouts = match (&enabled, formatted) {
+            (Some(state), _) => {
+                let states = nodes.iter().map(|(name, survey)| (name.clone(), survey.sbd()));
+                self.check_existing(ring, &states.collect::<Vec<_>>())?;
+                if has_disk && state.msgwait_s.is_none() {
+                    return Err(Refusal::UnknownMsgwait);
+                }
+                Timeouts { watchdog_s: state.timeout_s, msgwait_s: state.msgwait_s }
             }
-            None => formatted.unwrap_or_else(|| new_timeouts(ring, has_disk)),
+            (None, Some(header @ Timeouts { watchdog_s, msgwait_s })) => {
+                let disks = Vec::from_iter(self.request.disk.clone());
+                let state = SbdState { timeout_s: watchdog_s, msgwait_s, disks, ..SbdState::default() };
+                self.check_existing(ring, &[(String::new(), Some(state))])?;
+                header
+            }
+            (None, None) => self.new_timeouts(ring, has_disk),
         };
+        if timeouts.watchdog_s.saturating_mul(1_000) <= ring.token_ms {
+            let least_s = ring.token_ms.div_ceil(1_000) + STALL_MARGIN_S;
+            return Err(Refusal::ShortWatchdog { watchdog_s: timeouts.watchdog_s, least_s });
+        }
         if let Some(path) = self.request.disk.clone().filter(|_| formatted.is_none()) {
             steps.push(Step::FormatDisk { path, timeouts });
         }
@@ -279,10 +313,12 @@ impl Planner<'_> {
 
     /// The step that adds the witness, or that shortens the default timeouts of the device that a new SBD has to outlast.
     fn quorum_device(&self, ring: &mut RingSettings, steps: &mut Vec<Step>) -> Option<Step> {
-        let timeouts = DeviceTimeouts::for_token(ring.token_ms);
-        let mut options = DeviceOptions::default();
-        options.generic.set("timeout", &timeouts.timeout_ms.to_string());
-        options.generic.set("sync_timeout", &timeouts.sync_timeout_ms.to_string());
+        let (mut timeouts, mut options) = (DeviceTimeouts::default(), DeviceOptions::default());
+        if self.allows_short_device_timeouts() {
+            timeouts = DeviceTimeouts::for_token(ring.token_ms);
+            options.generic.set("timeout", &timeouts.timeout_ms.to_string());
+            options.generic.set("sync_timeout", &timeouts.sync_timeout_ms.to_string());
+        }
         let step = match (self.facts.conf.quorum_device(), &self.request.witness) {
             (None, None) => return None,
             (None, Some(host)) => {
@@ -295,7 +331,10 @@ impl Planner<'_> {
             (Some(device), _) => {
                 let is_tuned = ["timeout", "sync_timeout"].iter().any(|name| device.value(name).is_some())
                     || device.all("heuristics").any(|section| section.attributes().next().is_some());
-                if is_tuned || self.facts.nodes.iter().any(|(_, survey)| survey.sbd.is_some()) {
+                if is_tuned
+                    || options.generic.is_empty()
+                    || self.facts.nodes.iter().any(|(_, survey)| survey.sbd.is_some())
+                {
                     return None;
                 }
                 Step::UpdateQuorumDevice(options)
@@ -305,19 +344,41 @@ impl Planner<'_> {
         Some(step)
     }
 
+    fn allows_short_device_timeouts(&self) -> bool {
+        self.facts.witness.as_ref().is_some_and(Survey::follows_device_timeout)
+    }
+
+    /// The timeouts of a new setup. A longer watchdog timeout that is already in the settings stays.
+    fn new_timeouts(&self, ring: &RingSettings, has_disk: bool) -> Timeouts {
+        let for_device = ring.device.map_or(0, |device| match self.allows_short_device_timeouts() {
+            true => device.min_watchdog_s(),
+            false => device.min_watchdog_s().max(OLD_QNETD_VOTE_S + STALL_MARGIN_S),
+        });
+        let prepared = self.facts.nodes.iter().filter_map(|(_, survey)| survey.prepared_sbd());
+        let least = [MIN_WATCHDOG_S, ring.token_ms.div_ceil(1_000) + STALL_MARGIN_S, for_device];
+        let watchdog_s = prepared.map(|state| state.timeout_s).chain(least).fold(0, u64::max);
+        match has_disk {
+            true => {
+                let watchdog_s = watchdog_s.min(MAX_MSGWAIT_S / 2);
+                Timeouts { watchdog_s, msgwait_s: Some(2 * watchdog_s) }
+            }
+            false => Timeouts { watchdog_s, msgwait_s: None },
+        }
+    }
+
     /// Refuses to build on SBD settings that are unsafe. Those in the CIB are corrected by the plan itself.
-    fn check_existing(&self, ring: &RingSettings) -> Result<(), Refusal> {
-        let nodes: Vec<NodeSbd> =
-            self.facts.nodes.iter().map(|(name, survey)| (name.clone(), survey.sbd())).collect();
+    fn check_existing(&self, ring: &RingSettings, nodes: &[NodeSbd]) -> Result<(), Refusal> {
+        // Enabling SBD removes `stonith-watchdog-timeout`.
+        let is_new = self.facts.nodes.iter().all(|(_, survey)| survey.sbd.is_none());
         let is_corrected = |hazard: &Hazard| {
             matches!(
                 hazard,
                 Hazard::ShortWait { .. }
                     | Hazard::ShortFencingTimeout { .. }
                     | Hazard::DlmWithoutFencing { .. }
-            )
+            ) || (is_new && *hazard == Hazard::WaitWithDisks)
         };
-        let mut found = hazards::find(self.cluster, Some(ring), &nodes).into_iter();
+        let mut found = hazards::find(self.cluster, Some(ring), nodes).into_iter();
         found
             .find(|(hazard, _)| !is_corrected(hazard))
             .map_or(Ok(()), |(hazard, remedy)| Err(Refusal::Hazard(hazard, remedy)))
@@ -344,15 +405,10 @@ impl Planner<'_> {
 
     fn disk_device(&self, disks: Vec<String>, msgwait_s: u64) -> Option<Step> {
         let cib = &self.facts.cib;
-        if Resource::all(cib)
-            .any(|resource| matches!(resource.agent().kind.as_str(), DISK_AGENT | "external/sbd"))
-        {
+        if sbd::fencing::devices(cib).next().is_some() {
             return None;
         }
-        let numbered = (2..).map(|number| format!("{DEVICE_ID}-{number}"));
-        let id = std::iter::once(DEVICE_ID.to_string())
-            .chain(numbered)
-            .find(|id| !cib_model::id::exists(cib, id))?;
+        let id = sbd::fencing::free_device_id(cib, DEVICE_ID);
         Some(Step::CreateDiskDevice { id, disks, msgwait_s })
     }
 
@@ -368,11 +424,7 @@ impl Planner<'_> {
             let is_enough = match old_name {
                 "stonith-timeout" => hazards::fencing_timeout_s(self.cluster) > timeouts.fencing_s() * 6 / 5,
                 // A negative value means twice the watchdog timeout.
-                _ => {
-                    !is_new
-                        && (value.starts_with('-')
-                            || crate::values::seconds(value) > Some(timeouts.watchdog_s))
-                }
+                _ => !is_new && (value.starts_with('-') || crate::values::seconds(value) >= Some(least_s)),
             };
             if !is_enough {
                 found.set(
@@ -382,17 +434,5 @@ impl Planner<'_> {
             }
         }
         found
-    }
-}
-
-fn new_timeouts(ring: &RingSettings, has_disk: bool) -> Timeouts {
-    let for_device = ring.device.map_or(0, DeviceTimeouts::min_watchdog_s);
-    let watchdog_s = (ring.token_ms.div_ceil(1_000) + STALL_MARGIN_S).max(MIN_WATCHDOG_S).max(for_device);
-    match has_disk {
-        true => {
-            let watchdog_s = watchdog_s.min(MAX_MSGWAIT_S / 2);
-            Timeouts { watchdog_s, msgwait_s: Some(2 * watchdog_s) }
-        }
-        false => Timeouts { watchdog_s, msgwait_s: None },
     }
 }

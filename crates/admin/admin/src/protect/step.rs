@@ -3,10 +3,11 @@
 use std::fmt;
 
 use cib_model::Pairs;
-use snapshot::hazards::{DISK_AGENT, time_for_msgwait_s};
+use snapshot::hazards::DISK_AGENT;
 
 use crate::quorum::device::DeviceOptions;
 use crate::sbd::Enable;
+use crate::sbd::fencing::{device_operations, device_parameters};
 use crate::sbd::timeouts::Timeouts;
 
 /// `Display` gives the command.
@@ -37,21 +38,6 @@ pub enum Step {
 pub(super) fn header_options(timeouts: Timeouts) -> Pairs {
     let all = [("watchdog-timeout", timeouts.watchdog_s), ("msgwait-timeout", timeouts.fencing_s())];
     Pairs(all.map(|(name, seconds)| (name.to_string(), seconds.to_string())).into())
-}
-
-/// The parameters of the fence device for SBD disks.
-pub(super) fn device_parameters(disks: &[String], msgwait_s: u64) -> Pairs {
-    let timeout = time_for_msgwait_s(msgwait_s).to_string();
-    Pairs(vec![("devices".into(), disks.join(",")), ("power_timeout".into(), timeout)])
-}
-
-/// Its operations. The agent reads every slot of the disks, which can take long while a path to them fails over.
-pub(super) fn device_operations() -> Vec<Pairs> {
-    let operation = |name: &str, interval: &str| {
-        let all = [("name", name), ("interval", interval), ("timeout", "60s")];
-        Pairs(all.map(|(name, value)| (name.to_string(), value.to_string())).into())
-    };
-    vec![operation("start", "0s"), operation("monitor", "60s")]
 }
 
 fn words(pairs: &Pairs) -> String {

@@ -4,7 +4,7 @@ use std::io::Read;
 use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
 
-use fencer::sbd::SbdState;
+use fencer::sbd::{NO_DEVICE, SbdState};
 use serde::{Deserialize, Serialize};
 use snapshot::hazards::DISK_AGENT;
 
@@ -46,6 +46,9 @@ pub struct Survey {
     pub has_qdevice: bool,
     pub has_qnetd: bool,
     pub is_qnetd_ready: bool,
+    pub qnetd_version: Option<[u32; 3]>,
+    /// The SBD settings if SBD is not enabled, in the same form as `sbd`.
+    pub prepared_sbd: Option<String>,
     /// The SBD settings if SBD is enabled, as [`SbdState`] writes them.
     pub sbd: Option<String>,
     pub is_sbd_running: bool,
@@ -104,10 +107,11 @@ impl Survey {
     /// Inspects this host, and the disk at this path.
     pub fn of_this_host(paths: &Paths, disk: Option<&str>) -> Survey {
         let settings = local::settings(paths);
-        let configured = settings.value("SBD_WATCHDOG_DEV").map(|path| path.trim_matches('"'));
-        let is_usable = |path: &&str| *path != "/dev/null" && Path::new(path).exists();
+        let configured = settings.watchdog.as_deref();
+        let is_usable = |path: &&str| *path != NO_DEVICE && Path::new(path).exists();
         let watchdog = configured.into_iter().chain([config::WATCHDOG]).find(is_usable);
         let exists = |path: &&str| Path::new(path).exists();
+        let (is_enabled, state) = (local::is_enabled(), local::configured_state(paths).to_string());
         Survey {
             platform: Platform::detect(),
             is_softdog: watchdog.is_some_and(is_softdog),
@@ -124,13 +128,25 @@ impl Survey {
                 && [State::Enabled, State::Active]
                     .into_iter()
                     .all(|state| service::any(state, &["corosync-qnetd"])),
-            sbd: local::state(paths).map(|state| state.to_string()),
+            qnetd_version: crate::qdevice::version(),
+            prepared_sbd: (!is_enabled).then(|| state.clone()),
+            sbd: is_enabled.then_some(state),
             is_sbd_running: service::any(State::Active, &["sbd"]),
         }
     }
 
     pub(super) fn sbd(&self) -> Option<SbdState> {
         SbdState::parse(self.sbd.as_ref()?)
+    }
+
+    pub(super) fn prepared_sbd(&self) -> Option<SbdState> {
+        SbdState::parse(self.prepared_sbd.as_ref()?)
+    }
+
+    /// Whether qnetd on this host gives up on a silent node according to the device's `timeout`. Before 3.0.1 it looks for
+    /// such nodes on a fixed timer.
+    pub(super) fn follows_device_timeout(&self) -> bool {
+        self.qnetd_version >= Some([3, 0, 1])
     }
 }
 
@@ -187,4 +203,10 @@ pub(super) fn of_hosts(
         }
     }
     env.settle(issues).map(|()| found)
+}
+
+/// The survey of a host that need not run Relevo; `None` if it gives none.
+pub(super) fn of_optional_host(env: &mut Env<'_>, host: &Host) -> Option<Survey> {
+    let reply = remote::query_one(env, host, &format!("remote/{CALL}"), &Body::form([("disk", "")]));
+    serde_json::from_str(&reply.ok()?.ok()?).ok()
 }

@@ -14,6 +14,7 @@ fn machine() -> Survey {
         has_disk_agent: true,
         has_qdevice: true,
         has_qnetd: true,
+        qnetd_version: Some([3, 0, 1]),
         ..Survey::default()
     }
 }
@@ -211,10 +212,9 @@ fn what_exists_is_kept() {
         commands(&facts(3, &sbd, "", "", ""), &none),
         ["pcs property set stonith-watchdog-timeout=10 stonith-enabled=true"]
     );
-    assert!(
-        commands(&facts(3, &sbd, "", "stonith-enabled=true stonith-watchdog-timeout=-1", ""), &none)
-            .is_empty()
-    );
+    let enabled = "stonith-enabled=true stonith-watchdog-timeout=-1";
+    assert!(commands(&facts(3, &sbd, "", &format!("{enabled} have-watchdog=true"), ""), &none).is_empty());
+    assert!(refusal(&facts(3, &sbd, "", enabled, ""), &none).starts_with("Fencing is configured, but"));
     assert!(refusal(&pair(&sbd), &witness("w")).contains("SBD could reset healthy nodes"));
     let mut half = facts(3, &sbd, "", "", "");
     half.nodes[2].1 = machine();
@@ -227,4 +227,70 @@ fn all_nodes_must_be_online() {
     facts.cib =
         Document::parse(&facts.cib.to_text().replacen("crmd=\"online\"", "crmd=\"offline\"", 1)).unwrap();
     assert_eq!(Proposal::new(&facts, &Request::default()).plan, Err(Refusal::Offline("n1".into())));
+}
+
+fn with_sbd(state: &str) -> Survey {
+    Survey { sbd: Some(format!("watchdog=/dev/watchdog;{state}")), is_sbd_running: true, ..machine() }
+}
+
+/// The rules are those of docs/how-to/sbd.md.
+#[test]
+fn existing_timeouts_must_be_safe() {
+    let none = Request::default();
+    assert_eq!(
+        commands(&facts(3, &with_sbd("timeout=10"), "", "stonith-watchdog-timeout=11", ""), &none),
+        ["pcs property set stonith-watchdog-timeout=20 stonith-enabled=true"]
+    );
+    for (state, expected) in [
+        ("timeout=0", "not a time of at least a second"),
+        ("timeout=3", "not longer than the token timeout"),
+        ("timeout=10;disk=/dev/sdb", "cannot be read"),
+    ] {
+        assert!(refusal(&facts(3, &with_sbd(state), "", "", ""), &none).contains(expected), "{state}");
+    }
+    let header = DiskContent::Sbd("UUID : 1\nTimeout (watchdog) : 30\nTimeout (msgwait)  : 31\n".into());
+    let prepared = pair(&Survey { named_disk: Some(header), ..machine() });
+    assert!(refusal(&prepared, &disk()).contains("less than twice the watchdog timeout"));
+}
+
+/// corosync-qdevice(8): ffsplit is for an even number of nodes.
+#[test]
+fn an_odd_number_of_nodes_gets_no_witness() {
+    assert!(refusal(&facts(3, &machine(), "", "", ""), &witness("w")).contains("less available"));
+    assert!(commands(&facts(4, &machine(), "", "", ""), &witness("w"))[1].ends_with("algorithm=ffsplit"));
+}
+
+#[test]
+fn device_timeouts_stay_unless_the_witness_is_known_to_follow_them() {
+    let old = Some(Survey { qnetd_version: Some([3, 0, 0]), ..machine() });
+    assert_eq!(
+        commands(&Facts { witness: old.clone(), ..pair(&machine()) }, &witness("w"))[1..3],
+        [
+            "pcs quorum device add model net host=w algorithm=ffsplit",
+            "pcs stonith sbd enable SBD_WATCHDOG_TIMEOUT=35"
+        ]
+    );
+    for (witness, options, seconds) in [(old, "", 35), (None, "", 35), (None, "sync_timeout: 5000", 25)] {
+        let existing = facts(2, &machine(), &format!("device {{\nmodel: net\n{options}\n}}"), "", "");
+        assert_eq!(
+            commands(&Facts { witness, ..existing }, &Request::default())[0],
+            format!("pcs stonith sbd enable SBD_WATCHDOG_TIMEOUT={seconds}")
+        );
+    }
+}
+
+#[test]
+fn prepared_settings_are_not_dropped() {
+    let prepared = |state: &str| {
+        let prepared_sbd = Some(format!("watchdog=/dev/watchdog;{state}"));
+        facts(3, &Survey { prepared_sbd, named_disk: Some(DiskContent::Blank), ..machine() }, "", "", "")
+    };
+    let none = Request::default();
+    assert!(commands(&prepared("timeout=60"), &none)[0].ends_with("SBD_WATCHDOG_TIMEOUT=60"));
+    assert!(refusal(&prepared("timeout=5;disk=/dev/sdb"), &none).contains("use it with --disk"));
+    assert!(commands(&prepared("timeout=5;disk=/dev/sdb"), &disk())[1].contains("device=/dev/sdb"));
+    assert!(
+        refusal(&prepared("timeout=5;disk=/dev/sdb;disk=/dev/sdc"), &disk())
+            .contains("/dev/sdb and /dev/sdc")
+    );
 }

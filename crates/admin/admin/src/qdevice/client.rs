@@ -36,6 +36,17 @@ pub(crate) fn fetch_ca_certificate(env: &mut Env<'_>, server: &Host) -> Result<V
     fetch(env, server, "remote/qdevice_net_get_ca_certificate", &Body::None)
 }
 
+/// The names of the clusters that are connected to the server; `None` if it does not tell, as upstream's pcsd does not.
+pub(crate) fn connected_clusters(env: &mut Env<'_>, server: &Host) -> Result<Option<Vec<String>>, Error> {
+    let reply = remote::query_one(env, server, &format!("remote/{}", super::LIST_CALL), &Body::None)?;
+    let list = match reply {
+        Ok(text) => decode(&text),
+        Err(ReplyError::Status { .. }) => None,
+        Err(error) => return Err(error.report().into()),
+    };
+    Ok(list.map(|list| super::connected_clusters(&String::from_utf8_lossy(&list))))
+}
+
 /// Has the server sign a new certificate for the cluster. Returns it with its key, as the nodes import it.
 pub(crate) fn obtain_bundle(env: &mut Env<'_>, server: &Host, cluster: &str) -> Result<Vec<u8>, Error> {
     let request = encode(&certificates::signing_request(env.paths, cluster)?);

@@ -124,6 +124,29 @@ fn query(arguments: &[&str]) -> Result<Option<String>, Error> {
     }
 }
 
+/// The pcsd call that returns [`client_list`], in base64.
+pub const LIST_CALL: &str = "relevo_qnetd_clients";
+
+/// The clusters and nodes that are connected to the server, as its tool prints them. It is empty if the server is not running.
+///
+/// # Errors
+/// When the tool fails.
+pub fn client_list() -> Result<String, Error> {
+    Ok(query(&["-l"])?.unwrap_or_default())
+}
+
+/// The version of the installed server.
+pub(crate) fn version() -> Option<[u32; 3]> {
+    parse_version(&program::run("corosync-qnetd", &["-v"]).ok()?.stdout)
+}
+
+/// Reads `Corosync Qdevice Network Daemon, version '3.0.3'`.
+fn parse_version(text: &str) -> Option<[u32; 3]> {
+    let mut numbers = text.split_once("version '")?.1.split(|c: char| !c.is_ascii_digit());
+    let mut next = || numbers.next()?.parse().ok();
+    Some([next()?, next()?, next()?])
+}
+
 fn connected_clusters(list: &str) -> Vec<String> {
     strings(list.lines().filter_map(|line| line.strip_prefix("Cluster \"")?.strip_suffix("\":")))
 }
@@ -154,5 +177,14 @@ mod tests {
             "Cluster \"one\":\n    Algorithm:          Fifty-Fifty split\n    Node ID 1:\nCluster \"t w\":\n";
         assert_eq!(connected_clusters(list), ["one", "t w"]);
         assert!(connected_clusters("").is_empty());
+    }
+
+    #[test]
+    fn the_version_is_read() {
+        assert_eq!(
+            parse_version("Corosync Qdevice Network Daemon, version '3.0.1.4-ab1'\n"),
+            Some([3, 0, 1])
+        );
+        assert_eq!(parse_version("usage: corosync-qnetd"), None);
     }
 }

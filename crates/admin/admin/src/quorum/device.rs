@@ -1,6 +1,10 @@
 //! The quorum device: a vote from outside the cluster. Its server runs on another host; see [`crate::qdevice`].
 
+use std::time::{Duration, Instant};
+
 use cib_model::Pairs;
+use corosync_client::info_flags::DEVICE_CAST_VOTE;
+use corosync_client::{NodeState, VoteQuorum};
 use corosync_conf::Section;
 
 use super::{INCOMPATIBLE_WITH_DEVICE, set_all};
@@ -11,7 +15,7 @@ use crate::remote::{Host, Remedy, Skip, Step};
 use crate::report::common::{Common, invalid_value};
 use crate::report::{quoted_list, strings};
 use crate::service::Action;
-use crate::{Env, Error, Report, Reports, host, program, reports, sbd};
+use crate::{Env, Error, Report, Reports, dry_run, host, program, reports, sbd};
 
 const NET_OPTIONS: &[&str] = &[
     "algorithm",
@@ -23,6 +27,10 @@ const NET_OPTIONS: &[&str] = &[
     "tie_breaker",
     "tls",
 ];
+
+/// How long a new device may take to vote.
+const VOTE_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 const HEURISTICS_OPTIONS: [&str; 4] = ["interval", "mode", "sync_timeout", "timeout"];
 
@@ -50,6 +58,18 @@ reports! {
              If it is a different machine, run pcs host auth {qnetd_host}, then remove the device and \
              add it again"
         ),
+        NameInUse { cluster_name: String, qnetd_host: String } = Other(
+            "A cluster named '{cluster_name}' already uses {qnetd_host}, and two clusters with one name would take each \
+             other's vote"
+        ),
+        NameNotChecked { cluster_name: String, qnetd_host: String } = Other(
+            "{qnetd_host} does not tell which clusters use it; make sure that no other one is named '{cluster_name}'"
+        ),
+        OddNodes { count: usize } = Other(
+            "With {count} nodes, the algorithm ffsplit raises the votes needed for quorum, but lets the cluster survive no \
+             further failure; use algorithm=lms, or no quorum device"
+        ),
+        NoVote { node_list: Vec<String> } = Other("The quorum device is configured, but does not vote for {}", quoted_list(node_list)),
         FileNotSupported = LiveEnvironmentRequired("This command does not support '--corosync_conf'"),
         StatusFailed { reason: String } = CorosyncQuorumGetStatusError("Unable to get quorum status: {reason}"),
     }
@@ -223,19 +243,84 @@ fn distribute_and_reload(env: &mut Env<'_>, conf: &Section, hosts: &[Host]) -> R
     conf::reload_on(env, hosts)
 }
 
-/// Adds a quorum device: certificates, corosync.conf and the service on all nodes.
+/// Whether the algorithm `ffsplit` would make a cluster of this size less available. With three nodes, quorum becomes three of
+/// four votes, so two healthy nodes lose it when the server fails.
+pub(crate) fn is_harmed_by_ffsplit(nodes: usize) -> bool {
+    nodes > 1 && !nodes.is_multiple_of(2)
+}
+
+/// Refuses a server that already has a cluster of this name. It tells clusters apart by nothing else.
 ///
 /// # Errors
-/// When there is a device already, an option is invalid, or a step fails on a host.
+/// When the name is in use (forceable), or the server cannot be reached.
+pub fn require_free_name(env: &mut Env<'_>, qnetd_host: &str, cluster_name: &str) -> Result<(), Error> {
+    let server = host::known(env.paths)?.find(qnetd_host);
+    let (qnetd_host, cluster_name) = (qnetd_host.to_string(), cluster_name.to_string());
+    let report = match client::connected_clusters(env, &server)? {
+        Some(names) if !names.contains(&cluster_name) => return Ok(()),
+        Some(_) => Report::forceable(DeviceReport::NameInUse { cluster_name, qnetd_host })
+            .try_next("give this cluster another name"),
+        None => Report::warning(DeviceReport::NameNotChecked { cluster_name, qnetd_host }),
+    };
+    env.settle(Reports(vec![report]))
+}
+
+/// Waits until the device votes for every node that is online. Returns at once if Corosync is not running on this node.
+///
+/// # Errors
+/// When it has not voted within a minute.
+pub fn await_vote(env: &mut Env<'_>) -> Result<(), Error> {
+    if dry_run::is_on() || VoteQuorum::open().is_err() {
+        return Ok(());
+    }
+    let conf = conf::read(env.paths)?;
+    let deadline = Instant::now() + VOTE_TIMEOUT;
+    loop {
+        let node_list = nodes_without_vote(&conf);
+        if node_list.is_empty() {
+            return Ok(());
+        }
+        if Instant::now() > deadline {
+            let next = "pcs quorum device status; check that corosync-qnetd runs, and that the nodes reach its TCP port";
+            return Err(Error::Failed(Report::new(DeviceReport::NoVote { node_list }).try_next(next)));
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+}
+
+fn nodes_without_vote(conf: &Section) -> Vec<String> {
+    let Ok(mut votes) = VoteQuorum::open() else { return strings(conf.node_names()) };
+    let mut found = Vec::new();
+    for node in conf.nodes() {
+        // Corosync does not know a node that has never joined.
+        let Some(info) = node.id().and_then(|id| votes.info(id.parse().ok()?).ok()) else { continue };
+        if info.state == NodeState::Member && info.flags & DEVICE_CAST_VOTE == 0 {
+            found.extend(node.label().map(str::to_string));
+        }
+    }
+    found
+}
+
+/// Adds a quorum device: certificates, corosync.conf and the service on all nodes. In a running cluster it waits for the vote.
+///
+/// # Errors
+/// When there is a device already, an option is invalid, a step fails on a host, or the device does not vote.
 pub fn add(env: &mut Env<'_>, model: &str, options: &DeviceOptions) -> Result<(), Error> {
     let mut conf = conf::read(env.paths)?;
     let apply = insert(env, &mut conf, model, options)?;
     let Some(hosts) = nodes_or_save(env, &mut conf)? else { return Ok(()) };
+    let server = client::server(env.paths, &conf)?;
+    if let Some(server) = &server {
+        require_free_name(env, &server.name, conf.cluster_name().unwrap_or_default())?;
+    }
     if apply == Apply::WhileStopped {
         conf::require_stopped(env, &hosts)?;
     }
+    let count = conf.nodes().count();
+    if options.model.value("algorithm") == Some("ffsplit") && is_harmed_by_ffsplit(count) {
+        env.warn(DeviceReport::OddNodes { count });
+    }
     // corosync.conf comes last, so that the cluster does not count on the device before it can work.
-    let server = client::server(env.paths, &conf)?;
     if let Some(server) = &server {
         client::set_up_certificates(env, server, &conf, &hosts, Remedy::QdeviceNotAdded)?;
     }
@@ -247,7 +332,8 @@ pub fn add(env: &mut Env<'_>, model: &str, options: &DeviceOptions) -> Result<()
         let cluster_name = conf.cluster_name().unwrap_or_default().into();
         env.warn(DeviceReport::NodesSkipped { node_list, qnetd_host: server.name, cluster_name });
     }
-    client::run(env, &hosts, Action::Start)?.finish(Step::StartNewQdevice, Remedy::StartQdevice)
+    client::run(env, &hosts, Action::Start)?.finish(Step::StartNewQdevice, Remedy::StartQdevice)?;
+    await_vote(env)
 }
 
 /// Changes options of the device; an empty value removes one.
@@ -270,11 +356,19 @@ pub fn update(env: &mut Env<'_>, options: &DeviceOptions) -> Result<(), Error> {
         Some(server) if server.token.is_empty() => {
             env.warn(DeviceReport::NewServerUnknown { qnetd_host: server.name })
         }
-        Some(server) => client::set_up_certificates(env, &server, &conf, &hosts, Remedy::QdeviceNotUpdated)?,
+        Some(server) => {
+            let cluster_name = conf.cluster_name().unwrap_or_default();
+            // On the same server, the cluster of this name is this one.
+            if !has_local_certificates(env, &server.name, cluster_name)? {
+                require_free_name(env, &server.name, cluster_name)?;
+            }
+            client::set_up_certificates(env, &server, &conf, &hosts, Remedy::QdeviceNotUpdated)?;
+        }
         None => {}
     }
     distribute_and_reload(env, &conf, &hosts)?;
-    client::restart(env, &hosts)
+    client::restart(env, &hosts)?;
+    if options.model.has("host") { await_vote(env) } else { Ok(()) }
 }
 
 /// # Errors

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use cib_model::Pairs;
-use fencer::sbd::SbdState;
+use fencer::sbd::{SbdState, Settings};
 use rustix::fs::{Mode, OFlags};
 
 use super::config;
@@ -37,6 +37,7 @@ reports! {
             "The {PROPERTY} must be greater than SBD watchdog timeout '{cluster_sbd_watchdog_timeout}', entered '{entered_watchdog_timeout}'"
         ),
         ConfigUnreadable { reason: String } = UnableToGetSbdConfig("Unable to get SBD configuration from node 'local node': {reason}"),
+        TimeoutUnreadable { path: String, reason: String } = UnableToGetSbdConfig("{path}: {reason}"),
         ConfigUnwritable { reason: String } = FileIoError("Unable to save SBD configuration: {reason}"),
         ListFailed { device: String, reason: String } = SbdDeviceListError("Unable to get list of messages from device '{device}': {reason}"),
         DumpFailed { device: String, reason: String } = SbdDeviceDumpError("Unable to get SBD headers from device '{device}': {reason}"),
@@ -61,28 +62,42 @@ reports! {
 }
 
 /// This node's settings; none if there is no file.
-pub(crate) fn settings(paths: &Paths) -> Pairs {
-    config_text(paths).map(|text| config::parse(&text)).unwrap_or_default()
+pub fn settings(paths: &Paths) -> Settings {
+    config::settings(&config_text(paths).unwrap_or_default())
 }
 
-pub(super) fn is_enabled() -> bool {
+/// The watchdog timeout in this node's settings.
+///
+/// # Errors
+/// When sbd could not read it.
+pub fn timeout_s(paths: &Paths) -> Result<u64, Report> {
+    settings(paths).timeout_s().map_err(|error| {
+        let path = paths.sbd_settings.display().to_string();
+        Report::new(LocalSbdReport::TimeoutUnreadable { path, reason: error.to_string() })
+    })
+}
+
+pub fn is_enabled() -> bool {
     service::any(State::Enabled, &[PROGRAM])
 }
 
 /// This node's settings and devices, with the timeouts on its first readable disk; `None` unless SBD is enabled.
 pub fn state(paths: &Paths) -> Option<SbdState> {
-    let settings = is_enabled().then(|| settings(paths))?;
-    let mut state =
-        SbdState::new(|name| settings.value(name).map(str::to_string), |path| Path::new(path).exists());
+    is_enabled().then(|| configured_state(paths))
+}
+
+/// The same, whether or not SBD is enabled.
+pub(crate) fn configured_state(paths: &Paths) -> SbdState {
+    let mut state = SbdState::new(&settings(paths), |path| Path::new(path).exists());
     let mut present = state.disks.iter().filter(|disk| !state.missing.contains(disk));
     if let Some(timeouts) = present.find_map(|disk| Timeouts::of_header(&header(disk)?)) {
         (state.timeout_s, state.msgwait_s) = (timeouts.watchdog_s, timeouts.msgwait_s);
     }
-    Some(state)
+    state
 }
 
 /// The header of a disk, as `sbd dump` prints it; `None` if it has none.
-pub(crate) fn header(device: &str) -> Option<String> {
+pub fn header(device: &str) -> Option<String> {
     let finished = program::run(PROGRAM, &["-d", device, "dump"]).ok()?;
     (finished.code == 0).then_some(finished.stdout)
 }
@@ -101,18 +116,16 @@ pub fn check_watchdog_timeout(env: &Env<'_>, value: &str) -> Option<Report> {
         return (timeout > 0 && !env.force.has(ForceFlag::Force))
             .then(|| Report::new(LocalSbdReport::TimeoutWithoutSbd));
     }
-    let settings = settings(env.paths);
-    if !config::devices(&settings).is_empty() {
+    if !settings(env.paths).disks.is_empty() {
         return (timeout > 0).then(|| Report::forceable(LocalSbdReport::TimeoutWithDevices));
     }
     if timeout == 0 {
         return Some(Report::forceable(LocalSbdReport::TimeoutRequired));
     }
-    let own = settings
-        .value("SBD_WATCHDOG_TIMEOUT")
-        .unwrap_or(config::WATCHDOG_TIMEOUT_S)
-        .parse()
-        .unwrap_or_default();
+    let own = match timeout_s(env.paths) {
+        Ok(seconds) => seconds,
+        Err(report) => return Some(report.forceable_if(true)),
+    };
     let too_small = LocalSbdReport::TimeoutTooSmall {
         cluster_sbd_watchdog_timeout: own,
         entered_watchdog_timeout: value.into(),
@@ -120,7 +133,7 @@ pub fn check_watchdog_timeout(env: &Env<'_>, value: &str) -> Option<Report> {
     (timeout <= own).then(|| Report::forceable(too_small))
 }
 
-/// The file of settings as it is; [`config::parse`] reads it.
+/// The file of settings as it is; [`config::settings`] reads it.
 ///
 /// # Errors
 /// When it cannot be read.
@@ -142,7 +155,7 @@ pub fn set_config(paths: &Paths, text: &str) -> Result<(), Error> {
 
 /// This node's disks, if SBD is enabled.
 pub fn devices(paths: &Paths) -> Vec<String> {
-    if is_enabled() { config::devices(&settings(paths)) } else { Vec::new() }
+    if is_enabled() { settings(paths).disks } else { Vec::new() }
 }
 
 fn read_device(

@@ -1,6 +1,8 @@
 //! SBD in the cluster: nodes that fence themselves with a watchdog, or when told to through shared disks.
 
 pub mod config;
+pub mod fencing;
+mod files;
 pub mod local;
 pub mod timeouts;
 
@@ -10,6 +12,7 @@ use cib_model::Pairs;
 use corosync_conf::Section;
 use serde_json::{Value, json};
 
+use self::files::Files;
 pub use self::local::check_watchdog_timeout;
 use crate::check::{Check, Force, number};
 use crate::cluster::conf::{self, Nameless};
@@ -37,10 +40,14 @@ reports! {
             "At most {MAX_DEVICES} SBD devices can be specified for a node, {} specified for node '{node}'", quoted_list(device_list)
         ),
         DeviceNotAbsolute { device: String, node: String } = SbdDevicePathNotAbsolute("Device path '{device}' on node '{node}' is not absolute"),
+        InvalidText { text: String } = InvalidOptionValue("'{}' cannot be stored in the SBD settings", text.escape_debug()),
+        DevicesDropped { node: String, device_list: Vec<String> } =
+            Other("{node}: SBD no longer uses {}, because no device was specified", quoted_list(device_list)),
+        TimeoutUnreadable { node: String, reason: String } = UnableToGetSbdConfig("{node}: {reason}"),
         DevicesNotUsed { node: String } = SbdWithDevicesNotUsedCannotSetDevice(
             "Cluster is not configured to use SBD with shared storage, cannot specify SBD devices for node '{node}'"
         ),
-        DefaultWatchdog { node: String, watchdog: &'static str } =
+        DefaultWatchdog { node: String, watchdog: String } =
             UsingDefaultWatchdog("No watchdog has been specified for node '{node}'. Using default watchdog '{watchdog}'"),
         TieBreakerNeeded =
             CorosyncQuorumAtbCannotBeDisabledDueToSbd("Unable to disable auto_tie_breaker, SBD fencing would have no effect"),
@@ -66,7 +73,7 @@ reports! {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Enable {
-    /// For nodes without an entry in `watchdogs`; [`config::WATCHDOG`] by default.
+    /// For nodes without an entry in `watchdogs`. By default it is the one in the node's settings, or [`config::WATCHDOG`].
     pub default_watchdog: Option<String>,
     /// By node name.
     pub watchdogs: BTreeMap<String, String>,
@@ -78,6 +85,8 @@ pub struct Enable {
     pub options: Pairs,
     /// Checking a watchdog that cannot be closed may reset the node.
     pub no_watchdog_validation: bool,
+    /// The request changes an existing setup, so the nodes keep their disks unless it names others.
+    pub is_change: bool,
 }
 
 impl Enable {
@@ -85,18 +94,38 @@ impl Enable {
         !self.default_devices.is_empty() || !self.devices.is_empty()
     }
 
+    fn named_watchdog(&self, node: &str) -> Option<&str> {
+        self.watchdogs.get(node).or(self.default_watchdog.as_ref()).map(String::as_str)
+    }
+
     pub fn watchdog_of(&self, node: &str) -> &str {
-        self.watchdogs.get(node).or(self.default_watchdog.as_ref()).map_or(config::WATCHDOG, String::as_str)
+        self.named_watchdog(node).unwrap_or(config::WATCHDOG)
     }
 
     pub fn devices_of(&self, node: &str) -> &[String] {
         self.devices.get(node).unwrap_or(&self.default_devices)
     }
 
-    /// `base` with the options, whose names become upper case.
-    fn options_over(&self, mut base: Pairs) -> Pairs {
-        self.options.iter().for_each(|(name, value)| base.set(&name.to_uppercase(), value));
-        base
+    /// The options, with their names in upper case. Quotes are added when a value is written.
+    fn variables(&self) -> Pairs {
+        let mut variables = Pairs::default();
+        for (name, value) in self.options.iter() {
+            let unquoted = value.strip_prefix('"').and_then(|inside| inside.strip_suffix('"'));
+            variables.set(&name.to_uppercase(), unquoted.unwrap_or(value));
+        }
+        variables
+    }
+
+    /// Refuses names and values that would add lines or disks to the settings, which `pacemaker.service` also reads.
+    fn check_texts(&self, issues: &mut Reports) {
+        let disks = || self.default_devices.iter().chain(self.devices.values().flatten()).map(String::as_str);
+        let watchdogs = self.default_watchdog.iter().chain(self.watchdogs.values()).map(String::as_str);
+        let values = disks().chain(watchdogs).chain(self.options.iter().map(|(_, value)| value));
+        let names = self.options.iter().map(|(name, _)| name).filter(|name| !sys::env_file::is_name(name));
+        let invalid = values.filter(|value| value.contains(char::is_control));
+        for text in invalid.chain(disks().filter(|disk| disk.contains(';'))).chain(names) {
+            issues.push(Report::new(SbdReport::InvalidText { text: text.into() }));
+        }
     }
 
     fn check(&self, nodes: &[String], issues: &mut Reports) {
@@ -112,7 +141,8 @@ impl Enable {
                 check_devices(node, self.devices_of(node), false, issues);
             }
         }
-        let options = self.options_over(Pairs::default()).0.into_iter();
+        self.check_texts(issues);
+        let options = self.variables().0.into_iter();
         let (derived, own): (Vec<_>, Vec<_>) =
             options.partition(|(name, _)| DERIVED_OPTIONS.contains(&name.as_str()));
         Check::new(&Pairs(derived), "", issues).names(OPTIONS, Force::No);
@@ -161,7 +191,7 @@ pub(crate) fn lacks_tie_breaker(conf: &Section) -> bool {
 
 /// The same, if this node uses SBD without shared disks. With disks no tie breaker is needed.
 fn needs_tie_breaker(paths: &Paths, conf: &Section) -> bool {
-    lacks_tie_breaker(conf) && local::is_enabled() && config::devices(&local::settings(paths)).is_empty()
+    lacks_tie_breaker(conf) && local::is_enabled() && local::settings(paths).disks.is_empty()
 }
 
 /// An error if a changed configuration lacks the tie breaker that SBD needs.
@@ -185,6 +215,7 @@ fn check_hosts(
     env: &mut Env<'_>,
     hosts: &[Host],
     request: &Enable,
+    files: &Files,
     issues: &mut Reports,
 ) -> Result<(), Error> {
     if request.no_watchdog_validation {
@@ -192,11 +223,9 @@ fn check_hosts(
     }
     env.info(SbdReport::Checking);
     let body = |host: &Host| {
-        let watchdog = if request.no_watchdog_validation { "" } else { request.watchdog_of(&host.name) };
-        Body::form([
-            ("watchdog", watchdog),
-            ("device_list", &json!(request.devices_of(&host.name)).to_string()),
-        ])
+        let settings = files.settings(&host.name);
+        let watchdog = if request.no_watchdog_validation { "" } else { settings.watchdog() };
+        Body::form([("watchdog", watchdog), ("device_list", &json!(settings.disks).to_string())])
     };
     let outcome = remote::fan_out(env, hosts, "remote/check_sbd", body, |env, node, text| {
         let found = problems(&node, &remote::json(text));
@@ -239,31 +268,6 @@ fn problems(name: &str, response: &Value) -> Vec<Report> {
     found
 }
 
-fn send_config(
-    env: &mut Env<'_>,
-    hosts: &[Host],
-    common: &Pairs,
-    request: &Enable,
-    remedy: Remedy,
-) -> Result<(), Error> {
-    env.info(SbdReport::SendingConfig);
-    let body = |Host { name, .. }: &Host| {
-        Body::form([(
-            "config",
-            &config::text(&config::of_node(
-                common,
-                name,
-                request.watchdog_of(name),
-                request.devices_of(name),
-            )),
-        )])
-    };
-    remote::fan_out(env, hosts, "remote/set_sbd_config", body, |env, node, _| {
-        env.info(SbdReport::ConfigAccepted { node })
-    })?
-    .finish(Step::SendSbdConfig, remedy)
-}
-
 /// Enables or disables the service on the hosts.
 pub(crate) fn switch(env: &mut Env<'_>, hosts: &[Host], is_on: bool) -> Result<Outcome, Error> {
     let action = if is_on { Action::Enable } else { Action::Disable };
@@ -298,16 +302,17 @@ pub fn enable(env: &mut Env<'_>, request: &Enable) -> Result<(), Error> {
     request.check(&remote::names(&hosts), &mut issues);
     env.settle(issues)?;
     let hosts = remote::online(env, &hosts, Skip::Absent)?;
+    let files = Files::fetch(env, &hosts)?.changed(env, request)?;
     let mut issues = Reports::default();
-    check_hosts(env, &hosts, request, &mut issues)?;
+    check_hosts(env, &hosts, request, &files, &mut issues)?;
     env.settle(issues)?;
-    if !request.has_devices() && lacks_tie_breaker(&conf) {
+    if !files.have_disks() && lacks_tie_breaker(&conf) {
         set_tie_breaker(env, &mut conf);
         env.settle(Reports(conf::check_names(&conf, Nameless::Refused).into_iter().collect()))?;
         conf::require_stopped(env, &hosts)?;
         conf::distribute(env, &conf, &hosts)?;
     }
-    send_config(env, &hosts, &request.options_over(config::defaults()), request, Remedy::SbdIncomplete)?;
+    files.send(env, &hosts, Remedy::SbdIncomplete)?;
     change_property(env, &hosts, "remote/remove_stonith_watchdog_timeout")?;
     switch(env, &hosts, true)?.finish(Step::EnableSbd, Remedy::SbdIncomplete)?;
     env.warn(SbdReport::RestartRequired);
@@ -336,7 +341,8 @@ pub fn disable(env: &mut Env<'_>) -> Result<(), Error> {
 
 /// SBD for a node that is being added, based on this node's settings.
 pub(crate) struct Joining {
-    common: Pairs,
+    /// The text of this node's settings.
+    common: String,
     request: Enable,
 }
 
@@ -346,8 +352,8 @@ impl Joining {
         if !local::is_enabled() {
             return Ok(None);
         }
-        let common = config::parse(&local::config_text(paths)?);
-        if !config::devices(&common).is_empty() {
+        let common = local::config_text(paths)?;
+        if !config::settings(&common).disks.is_empty() {
             check_devices(&new.node.name, &new.devices, true, issues);
         } else if !new.devices.is_empty() {
             issues.push(Report::new(SbdReport::DevicesNotUsed { node: new.node.name.clone() }));
@@ -358,18 +364,25 @@ impl Joining {
             no_watchdog_validation: new.no_watchdog_validation,
             ..Enable::default()
         };
+        request.check_texts(issues);
         Ok(Some(Joining { common, request }))
     }
 
     pub fn check(&self, env: &mut Env<'_>, hosts: &[Host], issues: &mut Reports) -> Result<(), Error> {
-        if let (None, Some(host)) = (&self.request.default_watchdog, hosts.first()) {
-            env.info(SbdReport::DefaultWatchdog { node: host.name.clone(), watchdog: config::WATCHDOG });
+        let files = Files::fetch(env, hosts)?.joined(&self.common, &self.request);
+        for host in hosts.iter().filter(|_| self.request.default_watchdog.is_none()) {
+            let watchdog = files.settings(&host.name).watchdog().into();
+            env.info(SbdReport::DefaultWatchdog { node: host.name.clone(), watchdog });
         }
-        check_hosts(env, hosts, &self.request, issues)
+        check_hosts(env, hosts, &self.request, &files, issues)
     }
 
     pub fn set_up(&self, env: &mut Env<'_>, hosts: &[Host]) -> Result<(), Error> {
-        send_config(env, hosts, &self.common, &self.request, Remedy::NodeNotAdded)?;
+        Files::fetch(env, hosts)?.joined(&self.common, &self.request).send(
+            env,
+            hosts,
+            Remedy::NodeNotAdded,
+        )?;
         switch(env, hosts, true)?.finish(Step::EnableSbd, Remedy::NodeNotAdded)
     }
 }
@@ -409,11 +422,11 @@ pub fn is_active(env: &mut Env<'_>) -> bool {
         .is_ok_and(|all| all.iter().any(|node| node.enabled == Some(true) && node.running == Some(true)))
 }
 
-/// The settings of each node; `None` for a node that did not send them.
+/// The text of the settings of each node; `None` for a node that did not send them.
 ///
 /// # Errors
 /// As [`status`].
-pub fn node_configs(env: &mut Env<'_>) -> Result<Vec<(String, Option<Pairs>)>, Error> {
+pub fn node_configs(env: &mut Env<'_>) -> Result<Vec<(String, Option<String>)>, Error> {
     let hosts = conf::hosts(env, &conf::read(env.paths)?, Nameless::Omitted)?;
     let replies = remote::call_all(env, &hosts, "remote/get_sbd_config", &Body::None, |env, node, reply| {
         if let Err(error) = reply {
@@ -421,7 +434,7 @@ pub fn node_configs(env: &mut Env<'_>) -> Result<Vec<(String, Option<Pairs>)>, E
             env.warn(SbdReport::ConfigUnknown { node });
         }
     })?;
-    let settings = |name: &str| replies.get(name)?.as_deref().ok().map(config::parse);
+    let settings = |name: &str| replies.get(name)?.as_deref().ok().map(str::to_string);
     Ok(hosts.iter().map(|host| (host.name.clone(), settings(&host.name))).collect())
 }
 
@@ -475,5 +488,17 @@ mod tests {
         assert!(lacks_tie_breaker(&conf("two_node: 1", 2)) && !lacks_tie_breaker(&conf("", 3)));
         assert!(!lacks_tie_breaker(&conf("auto_tie_breaker: 1", 2)));
         assert!(!lacks_tie_breaker(&conf("device {\nmodel: net\n}", 2)));
+    }
+
+    #[test]
+    fn a_value_cannot_add_a_line_to_the_settings() {
+        for request in [
+            Enable { default_watchdog: Some("/dev/x\nPCMK_x=1".into()), ..Enable::default() },
+            Enable { default_devices: vec!["/dev/a;/dev/b".into()], ..Enable::default() },
+            Enable { options: pairs(&[("SBD_OTHER", "1\nPCMK_x=1")]), ..Enable::default() },
+            Enable { options: pairs(&[("A\nPCMK_x", "1")]), ..Enable::default() },
+        ] {
+            assert!(check(&request).iter().any(|report| !report.forceable), "{request:?}");
+        }
     }
 }

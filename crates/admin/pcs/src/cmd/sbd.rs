@@ -169,7 +169,8 @@ fn status_line(status: &NodeStatus) -> String {
 }
 
 fn config(context: &mut Context<'_>, _: &[String]) -> Outcome {
-    let all = sbd::node_configs(&mut context.env())?;
+    let texts = sbd::node_configs(&mut context.env())?.into_iter();
+    let all: Vec<_> = texts.map(|(node, text)| (node, text.as_deref().map(sbd::config::parse))).collect();
     let first = all
         .iter()
         .find_map(|(_, settings)| settings.as_ref())
@@ -281,7 +282,10 @@ mod tests {
 
     #[test]
     fn settings_are_shown_by_node() {
-        let first = sbd::config::of_node(&sbd::config::defaults(), "n1", "/dev/w", &["/dev/a".into()]);
+        let first = sbd::config::parse(
+            "SBD_DELAY_START=no\nSBD_STARTMODE=always\nSBD_WATCHDOG_DEV=/dev/w\nSBD_WATCHDOG_TIMEOUT=5\n\
+             SBD_OPTS=\"-n n1\"\nSBD_DEVICE=\"/dev/a\"\n",
+        );
         let shown =
             config_lines(&first, &[("n1".into(), Some(first.clone())), ("n2".into(), None)]).join("\n");
         assert_eq!(

@@ -61,6 +61,7 @@ pub async fn call(name: &str, form: &HashMap<String, String>, user: &User) -> Op
             local(user, LocalOperation::Survey(disk), "").await
         }
         admin::qdevice::ENSURE_CALL => local(user, LocalOperation::EnsureQnetd, "").await,
+        admin::qdevice::LIST_CALL => local(user, LocalOperation::ListQnetdClients, "").await,
         "check_sbd" => check_sbd(form, user).await,
         "remove_stonith_watchdog_timeout" => watchdog_timeout(user, "").await,
         "set_stonith_watchdog_timeout_to_zero" => watchdog_timeout(user, "0").await,

@@ -13,6 +13,7 @@ pub fn needed(call: &str) -> Option<Access> {
         "get_permissions" | "set_permissions" => Some(Access::Grant),
         "check_host"
         | "relevo_doctor"
+        | admin::qdevice::LIST_CALL
         | "status"
         | "cluster_status"
         | "cluster_status_plaintext"

@@ -31,6 +31,7 @@ reports! {
     enum WorkerReport {
         IsFenceDevice { id: String } = Other("This command does not accept stonith resources."),
         IsNoFenceDevice { id: String } = Other("This command does not accept resources."),
+        Placeholder { name: String } = Other("The value of {name} has a placeholder in place of a secret; enter the real value"),
         ConfirmedFenced { target: String } = Other("Node: {target} confirmed fenced"),
         /// A line that the equivalent pcs command prints.
         Output { text: String } = Other("{text}"),
@@ -99,6 +100,9 @@ fn on_resource(env: &mut Env<'_>, id: String, operation: ResourceOperation) -> R
             resource::create_fence_device(env, &primitive(id, agent, parameters), Wait::No)
         }
         R::Update(pairs) | R::UpdateFenceDevice(pairs) => {
+            if let Some((name, _)) = pairs.iter().find(|(_, value)| value.contains(base::HIDDEN_VALUE)) {
+                return Err(Error::failed(WorkerReport::Placeholder { name: name.clone() }));
+            }
             resource::update(env, &resource::Update { id, parameters: Pairs(pairs), ..Default::default() })
         }
         R::Delete | R::DeleteFenceDevice => {
@@ -363,6 +367,9 @@ fn on_local_files(env: &mut Env<'_>, operation: LocalOperation) -> Result<Value,
         L::GetSbdConfig => return Ok(sbd::local::config_text(paths)?.into()),
         L::Survey(disk) => return Ok(json!(Survey::of_this_host(paths, disk.as_deref())).to_string().into()),
         L::EnsureQnetd => admin::qdevice::ensure(env),
+        L::ListQnetdClients => {
+            return Ok(certificates::encode(admin::qdevice::client_list()?.as_bytes()).into());
+        }
         L::ListWatchdogs => return Ok(sbd::local::watchdogs()?.into_keys().collect()),
         L::SignQdeviceRequest { cluster, request } => {
             let signed =

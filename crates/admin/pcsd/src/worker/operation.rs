@@ -276,6 +276,8 @@ pub enum LocalOperation {
     /// Returns what this host offers for fencing, including the disk at this path.
     Survey(Option<String>),
     EnsureQnetd,
+    /// Returns the clients of qnetd, in base64.
+    ListQnetdClients,
     /// Returns the signed certificate.
     SignQdeviceRequest {
         cluster: String,

@@ -226,12 +226,16 @@ impl Translate for snapshot::hazards::Hazard {
                 format!("{node} no tiene el watchdog {path}, por lo que SBD no puede garantizar su reinicio")
             }
             Self::NoDisk { node, path } => format!("{node} no ve el disco de SBD {path}"),
+            Self::NoTimeout { node } => format!(
+                "SBD_WATCHDOG_TIMEOUT en {node} no es un tiempo de al menos un segundo, por lo que SBD no puede \
+                 garantizar su reinicio"
+            ),
             Self::Differs { setting, values } => {
                 format!("La configuración de SBD difiere entre los nodos ({setting}): {values}")
             }
             Self::ShortWait { wait_s, watchdog_s } => format!(
-                "stonith-watchdog-timeout ({wait_s} s) no supera el timeout del watchdog ({watchdog_s} s): \
-                 un recurso podría ejecutarse dos veces"
+                "stonith-watchdog-timeout ({wait_s} s) es menor que el doble del timeout del watchdog \
+                 ({watchdog_s} s): un recurso podría ejecutarse dos veces"
             ),
             Self::WaitWithDisks => {
                 "stonith-watchdog-timeout está definido, pero un nodo que ve su disco de SBD \

@@ -22,20 +22,11 @@ const REMOTE_UNIT_LINK: &str = "/etc/systemd/system/pacemaker_remote.service.req
 const REMOTE_WAIT: Duration = Duration::from_secs(15);
 const REMOTE_POLL: Duration = Duration::from_millis(50);
 
-/// The name that sbd's options give this node.
-fn named_node(options: &str) -> Option<&str> {
-    let mut words = options.split_whitespace().skip_while(|word| !word.starts_with("-n"));
-    let attached = words.next()?.strip_prefix("-n").filter(|name| !name.is_empty());
-    attached.or_else(|| words.next()).map(|name| name.trim_matches(['"', '\'']))
-}
-
 fn state() -> RemoteSbd {
     let daemon = sbd::state();
     let watches_pacemaker = !sbd::setting("SBD_PACEMAKER").is_some_and(|text| is_false(&text));
-    let node = (daemon.runs && watches_pacemaker).then(|| {
-        let options = sbd::setting("SBD_OPTS").unwrap_or_default();
-        named_node(&options).map_or_else(crate::node::host_name, str::to_string)
-    });
+    let node = (daemon.runs && watches_pacemaker)
+        .then(|| fencer::sbd::Settings::read(sbd::setting).node.unwrap_or_else(crate::node::host_name));
     RemoteSbd { daemon, node }
 }
 
@@ -109,20 +100,6 @@ impl Remoted {
             }
             Input::Disconnected { .. } => self.server.handle_sbd_gone(),
             _ => {}
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::named_node;
-
-    #[test]
-    fn the_node_name_is_read_as_getopt_does() {
-        for (options, name) in
-            [("", None), ("-W -v", None), ("-n", None), ("-v -n far -W", Some("far")), ("-nfar", Some("far"))]
-        {
-            assert_eq!(named_node(options), name, "{options}");
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::output::{self, Quiet, ask, error};
 use crate::prompt::read_answer;
 use crate::shell::Shell;
 
-pub(super) struct Dialogue {
+pub(crate) struct Dialogue {
     /// Whether questions are asked. If not, confirmations count as given, and optional steps are skipped.
     pub is_interactive: bool,
     _quiet: Option<Quiet>,

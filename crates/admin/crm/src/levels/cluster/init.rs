@@ -15,7 +15,8 @@ use super::qdevice::Qdevice;
 use super::{ClusterError, INTERFACE, NO_SSH_AGENT, QUIET, SSH_AGENT, WATCHDOG, YES, services};
 use crate::Error;
 use crate::flags::{Flag, FlagError, Parsed, Position};
-use crate::levels::sbd::setup::{self as sbd, Sbd};
+use crate::levels::sbd::request::requested as sbd_request;
+use crate::levels::sbd::setup::{self as sbd, Changed};
 use crate::output::{info, warn};
 use crate::peers::{Peers, require_root, user_and_host};
 use crate::shell::{Shell, unpack};
@@ -103,9 +104,10 @@ pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
             )
         }
         Some("sbd") => {
+            sbd::require_unused(shell)?;
             let request =
                 sbd_request(&options, &dialogue, false)?.ok_or(ClusterError::MissingOption("sbd-device"))?;
-            sbd::replace(shell, &request)
+            sbd::apply(shell, &request, Changed::ALL)
         }
         Some(_) => Qdevice::requested(&options, &dialogue)?
             .ok_or(ClusterError::MissingOption("qnetd-hostname"))?
@@ -187,38 +189,6 @@ fn virtual_ip(options: &Parsed, dialogue: &Dialogue, network: &Network) -> Resul
     }
 }
 
-fn sbd_request(options: &Parsed, dialogue: &Dialogue, gets_qdevice: bool) -> Result<Option<Sbd>, Error> {
-    let mut devices: Vec<String> = options.list("sbd-device").into_iter().map(str::to_string).collect();
-    match (devices.is_empty(), options.has("enable-sbd")) {
-        (false, true) => return Err(FlagError::Conflict("sbd-device", "enable-sbd").into()),
-        (true, false) if dialogue.offer("Do you wish to use SBD") => {
-            devices = dialogue.value(
-                "Path of the shared disks, separated by ';', or 'none'",
-                "none",
-                |answer| {
-                    let devices: Vec<String> = answer
-                        .split(';')
-                        .filter(|_| answer != "none")
-                        .map(|path| path.trim().into())
-                        .collect();
-                    sbd::check_devices(&devices).map(|()| devices)
-                },
-            )?;
-        }
-        (true, false) if options.has("watchdog") => {
-            return Err(FlagError::Requires("watchdog", "sbd-device or --enable-sbd").into());
-        }
-        (true, false) => return Ok(None),
-        _ => {}
-    }
-    let request = Sbd::new(devices, options.value("watchdog")?, gets_qdevice)?;
-    if !request.devices.is_empty() {
-        dialogue
-            .confirm(&format!("All data on {} will be destroyed. Continue", request.devices.join(", ")))?;
-    }
-    Ok(Some(request))
-}
-
 /// Creates the cluster. All questions and checks come before the first change.
 fn create(shell: &mut Shell, options: &Parsed, dialogue: &Dialogue) -> Result<(), Error> {
     require_free_node(dialogue)?;
@@ -247,6 +217,7 @@ fn create(shell: &mut Shell, options: &Parsed, dialogue: &Dialogue) -> Result<()
     [&local].into_iter().chain(&further).try_for_each(|node| peers.introduce(node))?;
     if let Some(qdevice) = &qdevice {
         qdevice.prepare(&mut peers, &[std::slice::from_ref(&local), &further].concat())?;
+        qdevice.require_free_name(&peers, &plan.name)?;
     }
 
     info(&format!("Configuring corosync ({})", plan.transport));
@@ -257,7 +228,7 @@ fn create(shell: &mut Shell, options: &Parsed, dialogue: &Dialogue) -> Result<()
         qdevice.add(&peers)?;
     }
     if let Some(sbd) = &sbd {
-        sbd.install(&peers)?;
+        sbd.install(&peers, Changed::ALL)?;
     }
     info("Starting the cluster");
     peers.run(|env| admin::cluster::enable(env, &admin::cluster::Target::Local))?;
@@ -272,8 +243,11 @@ fn create(shell: &mut Shell, options: &Parsed, dialogue: &Dialogue) -> Result<()
     for node in &further {
         add_node(&mut peers, node, options, &addresses)?;
     }
+    if qdevice.is_some() {
+        Qdevice::await_vote(&peers)?;
+    }
     match &sbd {
-        Some(sbd) => sbd.activate(shell, &Peers::over_ssh(shell))?,
+        Some(sbd) => sbd.activate(shell, &Peers::over_ssh(shell), Changed::ALL, 0)?,
         None => warn(
             "fencing is disabled (stonith-enabled=false); configure a fence device before you store data in this cluster",
         ),

@@ -16,7 +16,7 @@ use super::network::Network;
 use super::{ClusterError, INTERFACE, NO_SSH_AGENT, QUIET, SSH_AGENT, WATCHDOG, YES, services};
 use crate::Error;
 use crate::flags::{Flag, Parsed, Position};
-use crate::levels::sbd::setup::{self as sbd, Sbd};
+use crate::levels::sbd::setup as sbd;
 use crate::output::{self, info};
 use crate::peers::{Peers, require_root, user_and_host};
 use crate::shell::Shell;
@@ -153,14 +153,14 @@ pub(super) fn accept(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     info("Exchanging ssh keys between all nodes");
     peers.exchange_keys(&[peers.members.as_slice(), &[name.into()]].concat(), qnetd)?;
 
-    let current = Sbd::current(&Paths::default());
+    let current = sbd::enabled_settings(&Paths::default());
     let request = AddNode {
         node: NewNode { name: name.into(), addresses: addresses.to_vec() },
         watchdog: options
             .value("watchdog")?
             .map(str::to_string)
-            .or(current.as_ref().map(|sbd| sbd.watchdog.clone())),
-        devices: current.map(|sbd| sbd.devices).unwrap_or_default(),
+            .or(current.as_ref().map(|sbd| sbd.watchdog().into())),
+        devices: current.map(|sbd| sbd.disks).unwrap_or_default(),
         ..AddNode::default()
     };
     info(&format!("Adding {name} to corosync.conf on all nodes"));

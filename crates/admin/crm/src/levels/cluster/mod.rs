@@ -1,6 +1,6 @@
 //! The `cluster` level: setting up a cluster, its services, and commands and files on all of its nodes.
 
-mod dialogue;
+pub(super) mod dialogue;
 mod error;
 pub(super) mod files;
 mod init;

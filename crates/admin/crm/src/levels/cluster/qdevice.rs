@@ -113,6 +113,17 @@ impl Qdevice {
         peers.script(&server, START_SERVER, "", Prompts::Never).map(drop)
     }
 
+    /// Refuses a name that another cluster uses on the server, before a cluster gets it.
+    pub fn require_free_name(&self, peers: &Peers, name: &str) -> Result<(), Error> {
+        let server = user_and_host(&self.login)?.1;
+        Ok(peers.run(|env| device::require_free_name(env, server, name))?)
+    }
+
+    pub fn await_vote(peers: &Peers) -> Result<(), Error> {
+        info("Waiting for the vote of the quorum device");
+        Ok(peers.run(device::await_vote)?)
+    }
+
     /// Adds the device to a cluster that has not been started yet.
     pub fn add(&self, peers: &Peers) -> Result<(), Error> {
         info("Configuring the quorum device");
@@ -129,6 +140,8 @@ impl Qdevice {
         services::stopping_if_needed(shell, &peers, "adding the quorum device", |env| {
             device::add(env, "net", &self.options)
         })?;
+        // If the cluster had to be stopped, the operation could not wait.
+        Qdevice::await_vote(&peers)?;
         sbd::adjust_fencing_delay(shell)
     }
 }

@@ -196,7 +196,11 @@ pub(super) fn disable(shell: &mut Shell, words: &[String]) -> Result<(), Error> 
 }
 
 pub(super) fn start_and_wait(peers: &Peers, nodes: &[String]) -> Result<(), Error> {
-    Ok(peers.run(|env| cluster::start(env, &Target::Nodes(nodes.to_vec()), Wait::Seconds(JOIN_TIMEOUT_S)))?)
+    Ok(peers.run(|env| {
+        // `SBD_DELAY_START` holds back the start of Pacemaker.
+        env.request_timeout_s += admin::sbd::timeouts::MAX_START_DELAY_S;
+        cluster::start(env, &Target::Nodes(nodes.to_vec()), Wait::Seconds(JOIN_TIMEOUT_S))
+    })?)
 }
 
 /// Starts all nodes that corosync.conf has now, and waits until they have joined.

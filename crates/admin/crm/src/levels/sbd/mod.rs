@@ -1,12 +1,13 @@
 //! The `sbd` level.
 
+pub(super) mod request;
 pub(super) mod setup;
 
-use admin::sbd::{self, local};
+use admin::sbd::{self, fencing, local};
 use admin::{ForceFlag, Paths};
 use xml::Document;
 
-use self::setup::{Sbd, check_devices, fence_devices, find_watchdog, is_sbd_device};
+use self::setup::{Changed, Sbd, check_devices, enabled_settings, fence_devices, find_watchdog};
 use super::cluster::services;
 use crate::Error;
 use crate::command::Skill::Administrator;
@@ -61,8 +62,12 @@ pub enum SbdError {
         "with a quorum device, diskless SBD needs a longer timeout; run 'crm sbd configure watchdog-timeout={0}'"
     )]
     TimeoutBelowQdevice(u64),
-    #[error("sbd is not running on {}, so the cluster was not told to fence with it; see 'systemctl status sbd'", .0.join(", "))]
-    NotRunning(Vec<String>),
+    #[error("{0}")]
+    BadSettings(String),
+    #[error(
+        "the headers of {0} have different timeouts; overwrite them, or initialize them alike with 'sbd create'"
+    )]
+    HeadersDiffer(String),
     #[error("the SBD configuration has problems")]
     Unhealthy,
 }
@@ -118,10 +123,8 @@ fn property_s(cib: &Document, name: &str) -> u64 {
 /// This node's configuration, with the timeouts on its disks.
 fn current(shell: &Shell) -> Result<(Sbd, Peers), Error> {
     shell.place.must_be_live("SBD belongs to the real cluster")?;
-    let mut sbd = Sbd::current(&Paths::default()).ok_or(SbdError::NotConfigured)?;
-    let peers = Peers::of_cluster(shell)?;
-    sbd.read_header(&peers)?;
-    Ok((sbd, peers))
+    let sbd = Sbd::current(&Paths::default())?.ok_or(SbdError::NotConfigured)?;
+    Ok((sbd, Peers::of_cluster(shell)?))
 }
 
 /// Separates `-F` and `--force` from the other words.
@@ -132,11 +135,11 @@ fn without_force(words: &[String]) -> (Vec<&str>, bool) {
 }
 
 fn status(shell: &mut Shell, _: &[String]) -> Result<(), Error> {
-    let sbd = Sbd::current(&Paths::default()).ok_or(SbdError::NotConfigured)?;
+    let sbd = enabled_settings(&Paths::default()).ok_or(SbdError::NotConfigured)?;
     let peers = Peers::of_cluster(shell)?;
     say(&format!(
         "# Type of SBD:\n{} SBD configured",
-        if sbd.devices.is_empty() { "Diskless" } else { "Disk-based" }
+        if sbd.disks.is_empty() { "Diskless" } else { "Disk-based" }
     ));
     let mut states = peers.run(sbd::status)?;
     states.sort_by(|a, b| a.node.cmp(&b.node));
@@ -146,13 +149,16 @@ fn status(shell: &mut Shell, _: &[String]) -> Result<(), Error> {
     for state in states {
         let [active, enabled] = [state.running, state.enabled]
             .map(|flag| flag.map_or("unknown", |is_set| if is_set { "YES" } else { "NO" }));
-        let own = settings
-            .iter()
-            .find(|(node, _)| *node == state.node)
-            .and_then(|(_, own)| own.as_ref()?.value("SBD_WATCHDOG_DEV"));
-        say(&format!("{:width$} |{active:8}|{enabled:8}|{}", state.node, own.unwrap_or("unknown")));
+        let text =
+            settings.iter().find(|(node, _)| *node == state.node).and_then(|(_, text)| text.as_deref());
+        let own = text.map(sbd::config::settings);
+        let watchdog = own.as_ref().map_or("unknown", |own| own.watchdog());
+        say(&format!("{:width$} |{active:8}|{enabled:8}|{watchdog}", state.node));
+        if let Some(Err(problem)) = own.map(|own| own.timeout_s()) {
+            warn(&format!("{}: {problem}", state.node));
+        }
     }
-    for device in &sbd.devices {
+    for device in &sbd.disks {
         let slots = peers.run(|env| Ok(local::device_messages(env, device)))?;
         say(&format!("\n# Slots on {device}:\n{}", slots.unwrap_or_default()));
     }
@@ -164,9 +170,9 @@ fn show(shell: &Shell, part: Option<&str>) -> Result<(), Error> {
     if !["disk_metadata", "sysconfig", "property"].into_iter().any(wants) {
         return Err(Error::BadArguments);
     }
-    let sbd = Sbd::current(&Paths::default()).ok_or(SbdError::NotConfigured)?;
+    let sbd = enabled_settings(&Paths::default()).ok_or(SbdError::NotConfigured)?;
     let peers = Peers::over_ssh(shell);
-    for device in sbd.devices.iter().filter(|_| wants("disk_metadata")) {
+    for device in sbd.disks.iter().filter(|_| wants("disk_metadata")) {
         say(&peers.run(|env| Ok(local::device_header(env, device)))?.unwrap_or_default());
     }
     if wants("sysconfig") {
@@ -189,7 +195,7 @@ fn configure(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
         _ => {}
     }
     let (mut sbd, _) = current(shell)?;
-    let mut msgwait_s = None;
+    let (mut msgwait_s, mut changed) = (None, Changed::default());
     for word in words {
         let bad = || SbdError::BadSetting(word.into());
         let (name, value) = word.split_once('=').ok_or_else(bad)?;
@@ -198,7 +204,7 @@ fn configure(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
         };
         match name {
             "watchdog-device" => {
-                sbd.watchdog = find_watchdog(Some(value))?;
+                (sbd.watchdog, changed.watchdog) = (find_watchdog(Some(value))?, true);
                 continue;
             }
             "watchdog-timeout" => (sbd.watchdog_timeout_s, sbd.msgwait_s) = (seconds()?, 2 * seconds()?),
@@ -208,9 +214,10 @@ fn configure(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
             _ => return Err(bad().into()),
         }
         sbd.new_devices.clone_from(&sbd.devices);
+        changed.timeouts = true;
     }
     sbd.msgwait_s = msgwait_s.unwrap_or(sbd.msgwait_s);
-    shell.with_force(is_forced, |shell| setup::apply(shell, &sbd))
+    shell.with_force(is_forced, |shell| setup::apply(shell, &sbd, changed))
 }
 
 fn device(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
@@ -247,7 +254,7 @@ fn device(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
                 return Err(SbdError::LastDevice.into());
             }
         }
-        setup::apply(shell, &sbd)
+        setup::apply(shell, &sbd, Changed { devices: true, ..Changed::default() })
     })
 }
 
@@ -257,13 +264,13 @@ fn purge(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
         return Err(Error::BadArguments);
     }
     shell.place.must_be_live("SBD belongs to the real cluster")?;
-    Sbd::current(&Paths::default()).ok_or(SbdError::NotConfigured)?;
+    enabled_settings(&Paths::default()).ok_or(SbdError::NotConfigured)?;
     let (cib, mut peers) = (shell.load()?.1, Peers::of_cluster(shell)?);
     shell.with_force(is_forced, |shell| services::confirm_restart(shell, "removing SBD"))?;
     peers.force.flags.push(ForceFlag::Force);
     peers.run(sbd::disable)?;
-    let (own, others): (Vec<_>, Vec<_>) = fence_devices(&cib).partition(|device| is_sbd_device(*device));
-    if others.is_empty() {
+    let own: Vec<_> = fencing::devices(&cib).collect();
+    if fence_devices(&cib).count() == own.len() {
         shell.configure_lines("property stonith-enabled=false\n")?;
         warn("fencing is now disabled, because the cluster has no other fence device");
     }
@@ -291,7 +298,7 @@ pub(super) fn check(shell: &Shell) -> Result<(), Error> {
     }
     let stopped = peers.run(sbd::status)?.into_iter().filter(|state| state.running != Some(true));
     problems.extend(stopped.map(|state| format!("sbd is not running on {}", state.node)));
-    if !sbd.devices.is_empty() && !fence_devices(&cib).any(is_sbd_device) {
+    if !sbd.devices.is_empty() && fencing::devices(&cib).next().is_none() {
         problems.push("the cluster has no fence device that uses the SBD disks".into());
     }
     problems.iter().for_each(error);

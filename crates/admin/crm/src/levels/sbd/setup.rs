@@ -5,11 +5,11 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use admin::cluster::conf;
 use admin::platform::Platform;
 use admin::sbd::timeouts::{MAX_START_DELAY_S, Timeouts, header_timeout};
-use admin::sbd::{self, Enable, config, local};
-use admin::service::{self, State};
-use admin::{AgentDirs, Code, Paths};
+use admin::sbd::{self, Enable, config, fencing, local};
+use admin::{AgentDirs, Paths, Wait};
 use cib_model::Pairs;
 use cib_model::resource::Resource;
+use fencer::sbd::Settings;
 use snapshot::{DeviceTimeouts, RingSettings};
 use xml::Document;
 
@@ -19,9 +19,11 @@ use crate::levels::cluster::profile::Profile;
 use crate::levels::cluster::services;
 use crate::output::{info, warn};
 use crate::peers::Peers;
-use crate::shell::Shell;
+use crate::shell::{Shell, unpack};
 
 const AGENT: &str = snapshot::hazards::DISK_AGENT;
+const WAIT: &str = "stonith-watchdog-timeout";
+const DEVICE_ID: &str = "stonith-sbd";
 const MAX_DEVICES: usize = 3;
 /// The random delay that keeps two nodes from fencing each other at the same time.
 const FENCING_DELAY_S: u64 = 30;
@@ -39,6 +41,24 @@ pub(crate) struct Sbd {
     pub msgwait_s: u64,
     /// The other timeouts in the header of the disks.
     pub other_timeouts: Pairs,
+}
+
+/// The parts of the configuration that a command sets. The nodes keep the others as they have them.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Changed {
+    pub devices: bool,
+    pub watchdog: bool,
+    pub timeouts: bool,
+}
+
+impl Changed {
+    /// A new setup.
+    pub const ALL: Changed = Changed { devices: true, watchdog: true, timeouts: true };
+}
+
+/// Whether a disk has been initialized for SBD.
+pub(crate) fn has_header(device: &str) -> bool {
+    local::header(device).is_some_and(|header| Timeouts::of_header(&header).is_some())
 }
 
 /// Checks that the paths are block devices that hold no mounted file system.
@@ -63,9 +83,11 @@ pub(crate) fn check_devices(devices: &[String]) -> Result<(), Error> {
     Ok(())
 }
 
-/// The path of the watchdog that is given by its path or its driver, or else of the default one.
+/// The path of the watchdog that is given by its path or its driver, or else of the one in this node's settings, or the first.
 pub(super) fn find_watchdog(wanted: Option<&str>) -> Result<String, Error> {
     let all = local::watchdogs().map_err(|error| SbdError::NoProgram(error.to_string()))?;
+    let configured = local::settings(&Paths::default()).watchdog.filter(|path| all.contains_key(path));
+    let wanted = wanted.or(configured.as_deref());
     let mut matching = all.iter().filter(|(path, watchdog)| {
         wanted.is_none_or(|wanted| *path == wanted || watchdog.driver.as_deref() == Some(wanted))
     });
@@ -88,13 +110,25 @@ pub(super) fn fence_devices(cib: &Document) -> impl Iterator<Item = Resource<'_>
     Resource::all(cib).filter(|resource| resource.is_fence_device())
 }
 
-pub(super) fn is_sbd_device(resource: Resource<'_>) -> bool {
-    matches!(resource.agent().kind.as_str(), AGENT | "external/sbd")
+/// The watchdog timeout in this node's settings.
+fn configured_timeout_s(paths: &Paths) -> Result<u64, SbdError> {
+    local::timeout_s(paths).map_err(|report| SbdError::BadSettings(report.to_string()))
+}
+
+/// This node's settings, if it has any and SBD is enabled.
+pub(crate) fn enabled_settings(paths: &Paths) -> Option<Settings> {
+    local::config_text(paths).ok().filter(|_| local::is_enabled()).map(|text| config::settings(&text))
 }
 
 impl Sbd {
-    /// A new configuration with the default timeouts.
-    pub fn new(devices: Vec<String>, watchdog: Option<&str>, gets_qdevice: bool) -> Result<Sbd, Error> {
+    /// A new configuration. The disks in `kept` keep their header, and the others get the same timeouts. Without such a disk,
+    /// the timeouts are the default ones, unless this node's settings have longer ones.
+    pub fn new(
+        devices: Vec<String>,
+        kept: &[String],
+        watchdog: Option<&str>,
+        gets_qdevice: bool,
+    ) -> Result<Sbd, Error> {
         check_devices(&devices)?;
         let agents = admin::agent::Library::new(&AgentDirs::default()).fence_agents();
         if !devices.is_empty() && !agents.iter().any(|agent| agent == AGENT) {
@@ -102,39 +136,54 @@ impl Sbd {
         }
         let device = ring().device.or(gets_qdevice.then(DeviceTimeouts::default));
         let least = device.filter(|_| devices.is_empty()).map_or(0, DeviceTimeouts::min_watchdog_s);
-        let watchdog_timeout_s = Profile::detect().watchdog_timeout_s.max(least);
-        Ok(Sbd {
-            new_devices: devices.clone(),
+        let configured_s = if kept.is_empty() { configured_timeout_s(&Paths::default())? } else { 0 };
+        let watchdog_timeout_s = Profile::detect().watchdog_timeout_s.max(least).max(configured_s);
+        let mut sbd = Sbd {
+            new_devices: devices.iter().filter(|device| !kept.contains(device)).cloned().collect(),
             devices,
             watchdog: find_watchdog(watchdog)?,
             watchdog_timeout_s,
             msgwait_s: 2 * watchdog_timeout_s,
             other_timeouts: Pairs::default(),
-        })
+        };
+        let mut first = None;
+        for device in kept {
+            sbd.read_header(device)?;
+            if *first.get_or_insert(sbd.timeouts()) != sbd.timeouts() {
+                return Err(SbdError::HeadersDiffer(kept.join(", ")).into());
+            }
+            let Timeouts { watchdog_s, .. } = sbd.timeouts();
+            info(&format!(
+                "Keeping the SBD header of {device}: watchdog timeout {watchdog_s} s, msgwait {} s",
+                sbd.msgwait_s
+            ));
+        }
+        sbd.check_timeouts()?;
+        Ok(sbd)
     }
 
-    /// This node's settings, if SBD is enabled. The timeouts on the disks are not read.
-    pub fn current(paths: &Paths) -> Option<Sbd> {
-        let settings = config::parse(
-            &local::config_text(paths).ok().filter(|_| service::any(State::Enabled, &["sbd"]))?,
-        );
-        let value = |name: &str, default| settings.value(name).unwrap_or(default).trim_matches('"');
-        let watchdog_timeout_s = value("SBD_WATCHDOG_TIMEOUT", config::WATCHDOG_TIMEOUT_S).parse().ok()?;
-        Some(Sbd {
-            devices: config::devices(&settings),
+    /// This node's configuration, if SBD is enabled. With disks, the timeouts are those on the first one.
+    pub fn current(paths: &Paths) -> Result<Option<Sbd>, SbdError> {
+        let Some(settings) = enabled_settings(paths) else { return Ok(None) };
+        let mut sbd = Sbd {
+            watchdog: settings.watchdog().into(),
+            devices: settings.disks,
             new_devices: Vec::new(),
-            watchdog: value("SBD_WATCHDOG_DEV", config::WATCHDOG).into(),
-            watchdog_timeout_s,
-            msgwait_s: 2 * watchdog_timeout_s,
+            watchdog_timeout_s: 0,
+            msgwait_s: 0,
             other_timeouts: Pairs::default(),
-        })
+        };
+        match sbd.devices.first().cloned() {
+            Some(device) => sbd.read_header(&device)?,
+            None => sbd.watchdog_timeout_s = configured_timeout_s(paths)?,
+        }
+        Ok(Some(sbd))
     }
 
-    /// Takes the timeouts from the header of the first disk, which override those in the settings.
-    pub fn read_header(&mut self, peers: &Peers) -> Result<(), Error> {
-        let Some(device) = self.devices.first() else { return Ok(()) };
-        let header = peers.run(|env| Ok(local::device_header(env, device)))?.unwrap_or_default();
-        let timeout = |name| header_timeout(&header, name).ok_or_else(|| SbdError::NoHeader(device.clone()));
+    /// Takes the timeouts from the header of a disk, which override those in the settings.
+    fn read_header(&mut self, device: &str) -> Result<(), SbdError> {
+        let header = local::header(device).unwrap_or_default();
+        let timeout = |name| header_timeout(&header, name).ok_or_else(|| SbdError::NoHeader(device.into()));
         (self.watchdog_timeout_s, self.msgwait_s) = (timeout("watchdog")?, timeout("msgwait")?);
         for name in ["allocate", "loop"] {
             self.other_timeouts.set(&format!("{name}-timeout"), &timeout(name)?.to_string());
@@ -170,24 +219,18 @@ impl Sbd {
         Ok(())
     }
 
-    /// The settings other than the watchdog and the disks. Those that an administrator has added are kept.
-    fn options(&self) -> Pairs {
-        let mut options =
-            local::config_text(&Paths::default()).map(|text| config::parse(&text)).unwrap_or_default();
-        if options
-            .value("SBD_OPTS")
-            .is_some_and(|value| !value.trim_matches('"').is_empty() && !value.starts_with("\"-n "))
-        {
-            warn("SBD_OPTS is replaced by the name of the node");
-        }
-        options.0.retain(|(name, _)| !sbd::DERIVED_OPTIONS.contains(&name.as_str()));
-        options.set("SBD_WATCHDOG_TIMEOUT", &self.watchdog_timeout_s.to_string());
+    /// The settings that follow from the timeouts.
+    fn timeout_options(&self) -> Pairs {
+        let mut options = Pairs::default();
+        options.set(config::TIMEOUT, &self.watchdog_timeout_s.to_string());
         // A virtual machine can restart before the other nodes have noticed that it was fenced.
         if Platform::detect() != Platform::Physical {
             let delay_s = self.timeouts().start_delay_s(&ring())
                 + if self.devices.is_empty() { 0 } else { FENCING_DELAY_S };
+            let text = local::config_text(&Paths::default()).unwrap_or_default();
+            let current = sys::env_file::value(&text, "SBD_DELAY_START");
             let current_s =
-                options.value("SBD_DELAY_START").and_then(|value| value.parse().ok()).unwrap_or(0);
+                current.and_then(|value| base::configured_interval_ms(&value)).unwrap_or(0) / 1_000;
             if delay_s > MAX_START_DELAY_S.max(current_s) {
                 warn(&format!(
                     "SBD_DELAY_START should be {delay_s}, but is limited by systemd's start timeout; raise both for sbd.service"
@@ -199,12 +242,13 @@ impl Sbd {
     }
 
     /// Initializes the new disks, and configures and enables SBD on all nodes. The cluster must be stopped.
-    pub fn install(&self, peers: &Peers) -> Result<(), Error> {
+    pub fn install(&self, peers: &Peers, changed: Changed) -> Result<(), Error> {
         info(if self.devices.is_empty() { "Configuring diskless SBD" } else { "Configuring SBD" });
         let request = Enable {
-            default_watchdog: Some(self.watchdog.clone()),
-            default_devices: self.devices.clone(),
-            options: self.options(),
+            default_watchdog: changed.watchdog.then(|| self.watchdog.clone()),
+            default_devices: if changed.devices { self.devices.clone() } else { Vec::new() },
+            options: if changed.timeouts { self.timeout_options() } else { Pairs::default() },
+            is_change: changed != Changed::ALL,
             ..Enable::default()
         };
         let mut timeouts = self.other_timeouts.clone();
@@ -214,48 +258,49 @@ impl Sbd {
             if !self.new_devices.is_empty() {
                 local::initialize_devices(env, &self.new_devices, &timeouts)?;
             }
-            env.force.codes.extend([Code::InvalidOptions, Code::InvalidOptionValue]);
             sbd::enable(env, &request)
         })?)
     }
 
-    /// Makes the running cluster fence with SBD.
-    pub fn activate(&self, shell: &mut Shell, peers: &Peers) -> Result<(), Error> {
-        // If a node had no SBD, the others would start its resources while it still runs them.
-        let states = peers.run(sbd::status)?;
-        let missing: Vec<String> =
-            states.into_iter().filter(|state| state.running != Some(true)).map(|state| state.node).collect();
-        if !missing.is_empty() {
-            return Err(SbdError::NotRunning(missing).into());
-        }
+    /// Makes the running cluster fence with SBD. `old_wait_s` is the `stonith-watchdog-timeout` to keep if it is longer than
+    /// necessary.
+    pub fn activate(
+        &self,
+        shell: &mut Shell,
+        peers: &Peers,
+        changed: Changed,
+        old_wait_s: u64,
+    ) -> Result<(), Error> {
+        peers.run(fencing::require_working)?;
         let cib = shell.load()?.1;
-        let existing: Vec<&str> =
-            fence_devices(&cib).filter(|device| is_sbd_device(*device)).map(Resource::id).collect();
-        let devices = self.devices.join(",");
-        let mut lines = String::new();
-        match (existing.as_slice(), devices.is_empty()) {
+        let existing: Vec<&str> = fencing::devices(&cib).map(Resource::id).collect();
+        match (existing.as_slice(), self.devices.is_empty()) {
             ([], true) => {}
             ([], false) => {
-                lines = format!(
-                    "primitive stonith-sbd stonith:{AGENT} params devices={}\n",
-                    base::shell::quote(&devices)
-                )
+                let id = fencing::free_device_id(&cib, DEVICE_ID);
+                peers.run(|env| fencing::create_device(env, &id, &self.devices, self.msgwait_s, Wait::No))?;
             }
             (ids, true) => shell.run("crm", &[&["--force", "configure", "delete"], ids].concat())?,
             (_, false) => {
-                for device in fence_devices(&cib)
-                    .filter(|device| device.parameter("devices").is_some() && is_sbd_device(*device))
-                {
-                    shell.run("crm", &["resource", "param", device.id(), "set", "devices", &devices])?;
-                }
+                let disks = changed.devices.then_some(self.devices.as_slice());
+                peers.run(|env| fencing::update_devices(env, disks, self.msgwait_s))?;
             }
         }
-        lines.push_str("property stonith-enabled=true");
+        let mut properties =
+            Vec::from_iter((changed == Changed::ALL).then(|| "stonith-enabled=true".to_string()));
         for (name, seconds) in self.properties() {
-            let is_enough = name == "stonith-timeout" && super::property_s(&cib, name) >= seconds;
-            lines.extend((!is_enough).then(|| format!(" {name}={seconds}")));
+            if name != "stonith-timeout" {
+                properties.push(format!("{name}={}", seconds.max(old_wait_s)));
+            } else if super::property_s(&cib, name) < seconds {
+                properties.push(format!("{name}={seconds}"));
+            }
         }
-        shell.configure_lines(&(lines + "\n"))?;
+        if !properties.is_empty() {
+            shell.configure_lines(&format!("property {}\n", properties.join(" ")))?;
+        }
+        if !unpack(&shell.load()?.1).config.fencing_enabled {
+            warn("fencing is disabled; enable it with 'crm configure property stonith-enabled=true'");
+        }
         if self.devices.is_empty() && peers.members.len() < 3 && ring().device.is_none() {
             warn("diskless SBD needs three nodes or a quorum device to tolerate the failure of any node");
         }
@@ -264,30 +309,36 @@ impl Sbd {
 }
 
 /// Gives a running cluster a new SBD configuration. This restarts the cluster.
-pub(crate) fn apply(shell: &mut Shell, request: &Sbd) -> Result<(), Error> {
+pub(crate) fn apply(shell: &mut Shell, request: &Sbd, changed: Changed) -> Result<(), Error> {
     request.check_timeouts()?;
     shell.cib()?;
     let peers = Peers::of_cluster(shell)?;
     services::confirm_restart(shell, "changing SBD")?;
-    let before = Sbd::current(&Paths::default());
-    let changed = services::while_stopped(&peers, || request.install(&peers));
-    if changed.is_err() && before.is_some() {
+    let was_enabled = enabled_settings(&Paths::default()).is_some();
+    let old_wait_s = if changed.timeouts { 0 } else { super::property_s(&shell.load()?.1, WAIT) };
+    let result = services::while_stopped(&peers, || request.install(&peers, changed));
+    if result.is_err() && was_enabled {
         warn("the change of SBD is incomplete; check it with 'crm cluster health sbd'");
     }
-    changed.and_then(|()| request.activate(shell, &peers))
+    result.and_then(|()| request.activate(shell, &peers, changed, old_wait_s))
 }
 
-/// The stage `sbd` of `crm cluster init`.
-pub(crate) fn replace(shell: &mut Shell, request: &Sbd) -> Result<(), Error> {
-    if !shell.force && Sbd::current(&Paths::default()).is_some() {
+/// Refuses to replace an SBD that the cluster fences with. Debian enables the service on installation, so that alone says nothing.
+pub(crate) fn require_unused(shell: &Shell) -> Result<(), Error> {
+    if shell.force || enabled_settings(&Paths::default()).is_none() {
+        return Ok(());
+    }
+    let cib = shell.load()?.1;
+    let has_wait = !matches!(unpack(&cib).option(WAIT).trim(), "" | "0" | "0s");
+    if has_wait || fencing::devices(&cib).next().is_some() {
         return Err(SbdError::AlreadyConfigured.into());
     }
-    apply(shell, request)
+    Ok(())
 }
 
 /// Refuses a quorum device if diskless SBD would reset the nodes while Corosync waits for it.
 pub(crate) fn require_timeout_for_qdevice() -> Result<(), Error> {
-    Ok(Sbd::current(&Paths::default()).map_or(Ok(()), |sbd| sbd.check_device(DeviceTimeouts::default()))?)
+    Ok(Sbd::current(&Paths::default())?.map_or(Ok(()), |sbd| sbd.check_device(DeviceTimeouts::default()))?)
 }
 
 /// In a pair of nodes, gives each fence device without a delay a random one. In other clusters, removes that delay again.
