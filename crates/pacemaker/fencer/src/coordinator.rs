@@ -244,7 +244,7 @@ impl Fencer {
         let answer =
             op.answers.iter().find(|answer| answer.host == host).filter(|_| op.answers.len() > before);
         let is_verified = answer.is_some_and(|answer| answer.devices.values().any(|offer| offer.is_verified));
-        let is_asking = op.state == State::Query;
+        let is_asking = op.awaits_answers();
         // Unfencing waits for all replies, because the last one may list a required device.
         let has_enough = op.action != "on"
             && if op.uses_levels() { self.has_all_devices(id) } else { is_verified && !is_target };
@@ -473,6 +473,7 @@ impl Fencer {
             return self.end(op, Outcome::error(OpStatus::Timeout, reason));
         }
         if op.replies < op.replies_expected.min(self.members.len()) {
+            op.worker = None;
             let text =
                 format!("Waiting for additional peers capable of fencing ({}) {}", op.action, op.target);
             return self.log(Level::Info, text);

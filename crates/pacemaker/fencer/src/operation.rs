@@ -251,6 +251,12 @@ impl Operation {
         Some(answer.host.clone())
     }
 
+    /// Whether an answer to the query can advance the operation: nobody has been asked to act yet, or all who were have failed.
+    pub fn awaits_answers(&self) -> bool {
+        self.state == State::Query
+            || self.state == State::Exec && self.worker.is_none() && !self.awaits_watchdog
+    }
+
     /// Timeout of one device on one peer, with or without its delays.
     pub fn device_timeout_s(&self, host: &str, device: &str, with_delay: bool) -> i64 {
         let answer = self.answers.iter().find(|answer| answer.host == host);

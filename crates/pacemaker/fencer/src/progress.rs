@@ -89,7 +89,7 @@ impl Fencer {
     }
 
     pub(crate) fn query_expired(&mut self, now: Now, id: &str) {
-        let Some(op) = self.operations.get(id).filter(|op| op.state == State::Query) else { return };
+        let Some(op) = self.operations.get(id).filter(|op| op.awaits_answers()) else { return };
         if !op.answers.is_empty() {
             return self.pursue(now, id);
         }
@@ -138,11 +138,23 @@ impl Fencer {
         self.pursue(now, id);
     }
 
+    /// A node that has left cannot act, and its answer must not count for that of a node that is still to answer.
+    fn forget_answers_of_absent(&mut self, id: &str) {
+        let Some(mut op) = self.operations.remove(id) else { return };
+        let before = op.answers.len();
+        op.answers.retain(|answer| self.is_member(&answer.host));
+        let gone = before - op.answers.len();
+        op.replies = op.replies.saturating_sub(gone);
+        op.replies_expected = op.replies_expected.saturating_sub(gone);
+        self.operations.insert(id.to_string(), op);
+    }
+
     /// Handles departed nodes: reassigns their actions, and fails the operations that they coordinated.
     pub(crate) fn peers_left(&mut self, now: Now) {
         let open = |op: &&Operation| !op.state.is_over() && op.state != State::Duplicate;
         let ids: Vec<String> = self.operations.values().filter(open).map(|op| op.id.clone()).collect();
         for id in ids {
+            self.forget_answers_of_absent(&id);
             let Some(op) = self.operations.get(&id) else { continue };
             if !op.is_ours {
                 if !self.is_member(&op.originator) {

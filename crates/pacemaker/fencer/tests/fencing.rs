@@ -699,3 +699,28 @@ fn a_confirmation_by_hand_counts_on_all_nodes() {
         assert!(end.outcome.is_success() && !end.is_outdated, "on n{node}");
     }
 }
+
+/// The first node that answers the query is asked to fence, and leaves before the others have answered.
+#[test]
+fn a_late_answer_replaces_a_node_that_has_left() {
+    for nodes in [3, 4] {
+        let mut c = Cluster::new(
+            nodes,
+            Box::new(|node, run| match (node, run.action.as_str()) {
+                ("n1", "reboot") => None,
+                ("n1", _) | (_, "reboot") => Some((End::Exited(0), 10)),
+                _ => Some((End::Exited(0), 3_000)),
+            }),
+        );
+        c.printed = "n3\n".into();
+        c.configure(&[("f", &[])], "");
+        c.ask_as_executor("st_execute", "<st_device_id st_device_id='f' st_device_action='monitor'/>");
+        c.lose(NodeId(3));
+        c.fence(NodeId(2), "dc", "n3", "reboot", 60);
+        c.run(500);
+        assert!(c.nodes[&NodeId(2)].log.iter().any(|line| line.contains("Requesting that n1 perform")));
+        c.lose(NodeId(1));
+        c.run(4_000);
+        assert_eq!(c.heard(NodeId(2), "n3"), [true], "{nodes} nodes: {:#?}", c.nodes[&NodeId(2)].log);
+    }
+}
