@@ -23,6 +23,7 @@ mod input;
 mod lrm;
 mod malformed;
 mod metadata_cache;
+mod migration;
 mod mixed_versions;
 mod options;
 mod orphans;

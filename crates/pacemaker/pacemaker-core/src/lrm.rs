@@ -10,6 +10,7 @@ use xml::{Document, Element};
 
 use crate::core::{Now, Pacemaker, env};
 use crate::metadata_cache::Admission;
+use crate::migration::after_migration_to;
 use crate::orphans::is_configured;
 use crate::output::Level;
 use crate::output::Output;
@@ -242,7 +243,15 @@ impl Pacemaker {
             }
             return;
         }
-        let record = self.record_of(report);
+        let mut record = self.record_of(report);
+        // Only the target of an abandoned migration stops a resource that it has neither started nor found.
+        let started = &self.resources_of(record.remote_node.as_deref()).started;
+        if record.operation == Task::Stop
+            && started.get(&record.resource).is_none()
+            && let Some(earliest_s) = after_migration_to(&self.cib, &record.resource, self.node_of(&record))
+        {
+            record.last_rc_change_s = record.last_rc_change_s.max(earliest_s);
+        }
         // The location of a fence device does not matter, and a probe that found nothing changes nothing.
         if is_local
             && report.operation.agent.class != "stonith"
