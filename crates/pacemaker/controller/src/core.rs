@@ -493,7 +493,7 @@ impl Controller {
         }
         if self.dc.is_some_and(|dc| left.contains(&dc)) {
             self.log(&format!("Our peer on the DC ({}) is dead", self.dc_name().unwrap_or_default()));
-            self.dc = None;
+            self.returns.former_dc = self.dc.take();
             self.start_election(env);
         } else if lost_candidate && !self.election.is_running() {
             // The candidate's join offer will never arrive, and no other node is waiting for one.

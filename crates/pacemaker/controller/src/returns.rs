@@ -72,6 +72,8 @@ struct Awaited {
 pub(crate) struct Returns {
     /// This node has been a member, or has restored the state that it had as one.
     pub has_own_state: bool,
+    /// The last DC that this node has lost.
+    pub former_dc: Option<NodeId>,
     awaited: BTreeMap<NodeId, Awaited>,
     /// Nodes that returned without their state.
     excluded: BTreeSet<NodeId>,
@@ -183,6 +185,7 @@ impl Controller {
                 sent.map(|action| action.id).filter(|action| !known.contains(&(graph.id, *action))).collect();
             for action in lost {
                 graph.confirm(action, true);
+                graph.keep_promises(action);
             }
         }
         self.attempts.retain(|_, attempt| attempt.host != name);
@@ -217,11 +220,14 @@ impl Controller {
     }
 
     /// Whether scheduling must wait for actions that an earlier transition began. The scheduler would repeat a pending start,
-    /// and take a pending promotion for a complete one. Recovery from the loss of a node does not wait, as upstream.
+    /// and take a pending promotion for a complete one. The former DC would have waited too, but recovery from the
+    /// loss of that DC does not, as upstream.
     pub(crate) fn awaits_earlier_actions(&self, env: &Env<'_>) -> bool {
         let states = self.returns.busy_until_ms.keys().filter_map(|id| state_of(env.cib, *id));
+        let is_lost =
+            |id: NodeId| is_expected_up(env.cib, id) && self.peers.running().all(|peer| peer.id != id);
         states.flat_map(history_entries).any(is_change_in_flight)
-            && !self.peers.0.values().any(|peer| !peer.is_running && is_expected_up(env.cib, peer.id))
+            && !self.returns.former_dc.is_some_and(is_lost)
     }
 
     /// Reduces a graph to its probes and fencing, if it probes a node that has returned. The scheduler orders only starts
