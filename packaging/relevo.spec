@@ -16,13 +16,15 @@ Version: %{own_version}
 Release: 1
 Epoch: 1
 Summary: Linux high-availability cluster in one program
-License: GPL-3.0-or-later
+License: GPL-3.0-or-later AND BSD-3-Clause
 Requires(pre): shadow-utils
 
 %description
 Keeps services available on two or more servers: when a node fails, its resources fail over to another node. This package
 contains the executable; corosync, pacemaker, pacemaker-remote, pacemaker-cli, pcs and crmsh provide the usual command names
 and services.
+
+Parts of Relevo are translated from Pacemaker, Corosync and pcs. Their notices are in /usr/share/licenses/relevo/copyright.
 
 %package -n corosync
 Version: %{corosync_version}
