@@ -1,4 +1,4 @@
-//! Positions boxes and labelled edges with the crate `dagre`.
+//! Positions boxes and labelled edges: with the crate `dagre`, or with [`layers`](super::layers) where that would be slow.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -7,11 +7,15 @@ use dagre::graph::{Graph, GraphOptions};
 use dagre::layout::types::{Align, LabelPos};
 use dagre::{EdgeLabel, LayoutOptions, NodeLabel, RankDir};
 
+use super::layers::Layers;
+
 /// A drawing that is wider than this, in pixels, is also tried from left to right.
 const WIDTH_MAX: f64 = 1_150.0;
-/// The time for a layout grows much faster than the number of edges.
+/// A drawing with more edges than this cannot be read.
 const EDGES_MAX: usize = 300;
-const MARGIN: f64 = 6.0;
+/// The time that `dagre` takes grows much faster than the total length of the edges, in layers.
+const DAGRE_LENGTH_MAX: usize = 60;
+pub(super) const MARGIN: f64 = 6.0;
 /// The most layouts that are cached.
 const CACHED_MAX: usize = 256;
 
@@ -47,7 +51,13 @@ pub(super) fn layout(shape: &Shape) -> Option<Arc<Layout>> {
         return known;
     }
     // The library panics if one of its assumptions does not hold. The rest of the page must still be served.
-    let attempt = |direction| std::panic::catch_unwind(|| compute(shape, direction)).ok().flatten();
+    let layers = Layers::of(shape);
+    let attempt = |direction| {
+        if layers.total_length() > DAGRE_LENGTH_MAX {
+            return Some(layers.layout(direction == RankDir::LR));
+        }
+        std::panic::catch_unwind(|| compute(shape, direction)).ok().flatten()
+    };
     let vertical = attempt(RankDir::TB);
     let is_narrow = vertical.as_ref().is_some_and(|layout| layout.size.0 <= WIDTH_MAX);
     let horizontal = if is_narrow { None } else { attempt(RankDir::LR) };
@@ -134,14 +144,24 @@ mod tests {
             seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
             usize::try_from(seed >> 40).unwrap() % below
         };
-        for _ in 0..60 {
-            let count = 2 + random(9);
+        for round in 0..70 {
+            // The last ones are too large for dagre.
+            let count = if round < 60 { 2 + random(9) } else { 40 + random(110) };
             let boxes: Vec<Size> = (0..count).map(|_| (200, [46, 140][random(2)])).collect();
             let mut ends: Vec<(usize, usize)> = (1..count).map(|to| (random(to), to)).collect();
             ends.extend((0..count).map(|_| (random(count), random(count))).filter(|(from, to)| from != to));
             let shape =
                 Shape { boxes, edges: ends.into_iter().map(|(from, to)| (from, to, (70, 20))).collect() };
             let layout = layout(&shape).unwrap_or_else(|| panic!("{shape:?}"));
+            for ((from, to, _), (points, _)) in shape.edges.iter().zip(&layout.edges) {
+                for (index, (x, y)) in [(*from, points[0]), (*to, points[points.len() - 1])] {
+                    let ((left, top), height) = (layout.boxes[index], f64::from(shape.boxes[index].1));
+                    assert!(
+                        (left - 1.0..=left + 201.0).contains(&x)
+                            && (top - 1.0..=top + height + 1.0).contains(&y)
+                    );
+                }
+            }
             for (one, (x, y)) in layout.boxes.iter().enumerate() {
                 assert!(*x >= 0.0 && *y >= 0.0 && x + 200.0 <= layout.size.0, "{shape:?}");
                 for (other, (other_x, other_y)) in layout.boxes.iter().enumerate().take(one) {

@@ -1,5 +1,6 @@
 //! The dependency graph: top-level resources, and the order and colocation constraints between them.
 
+mod layers;
 mod layout;
 mod svg;
 
