@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use pacemaker_client::versions::{PCS, Part, capabilities};
+use pacemaker_client::versions::{PCS, Part, capabilities, upstream_capabilities};
 
 /// Notes on capabilities, by name prefix. The first match wins.
 const NOTES: &[(&str, &str)] = &[
@@ -11,16 +11,9 @@ const NOTES: &[(&str, &str)] = &[
     ("cluster.create.transport.knet", "without sctp, and without compression by lzma and lzo2"),
     ("corosync.qdevice", "with the package corosync-qnetd"),
     ("corosync.quorum.device", "with the package corosync-qdevice"),
-    (
-        "node.guest",
-        "host and configuration are prepared; no connection yet, so the resource does not run either",
-    ),
-    ("node.remote", "host and configuration are prepared; no connection yet"),
-    ("pcmk.resource.bundle", "can be configured; containers do not start"),
-    (
-        "pcmk.stonith.update.scsi-devices",
-        "`pcs stonith update` does it, with a restart of what depends on the device",
-    ),
+    ("node.guest", "with the package pacemaker-remote: [Remote nodes](../how-to/remote-nodes.md)"),
+    ("node.remote", "with the package pacemaker-remote: [Remote nodes](../how-to/remote-nodes.md)"),
+    ("pcmk.resource.bundle", "with podman or docker: [Bundles](../how-to/bundles.md)"),
     ("pcs.automatic-pcs-configs-sync", "sent to all nodes with each change instead"),
     ("sbd", "with the package sbd: [SBD](../how-to/sbd.md)"),
 ];
@@ -34,17 +27,13 @@ fn note(name: &str) -> &'static str {
 
 /// The page.
 pub fn page() -> String {
-    let since: BTreeMap<&str, &str> = include_str!("capabilities.txt")
-        .lines()
-        .filter(|line| !line.starts_with('#'))
-        .filter_map(|line| line.split_once(' '))
-        .collect();
+    let since: BTreeMap<&str, &str> = upstream_capabilities().collect();
     let parts = [capabilities(Part::Pcs), capabilities(Part::Pcsd)];
     let is_there = |name: &str| parts.iter().any(|part| part.contains(&name));
-    let mut names: Vec<&str> = since.keys().copied().chain(parts.iter().flatten().copied()).collect();
+    let mut names: Vec<&str> = since.keys().copied().collect();
     let area_of = |name: &str| name.split('.').next().unwrap_or_default().to_string();
     names.sort_by_cached_key(|name| (area_of(name), *name));
-    names.dedup();
+
     let (there, absent): (Vec<&str>, Vec<&str>) = names.into_iter().partition(|name| is_there(name));
 
     let mut text = format!(

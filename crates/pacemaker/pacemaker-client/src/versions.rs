@@ -28,9 +28,22 @@ pub fn pcs(part: Part, full: bool) -> String {
 /// A part's supported capabilities under their pcs 0.12 names, sorted. Update `capabilities.txt` when a command or call is
 /// added or removed (pcs: `pcsd/capabilities.xml`).
 pub fn capabilities(part: Part) -> Vec<&'static str> {
-    let other = if part == Part::Pcs { "pcsd" } else { "pcs" };
-    let lines = include_str!("capabilities.txt").lines().filter_map(|line| line.split_once(' '));
-    lines.filter(|(_, parts)| *parts != other).map(|(name, _)| name).collect()
+    let own = if part == Part::Pcs { "pcs" } else { "pcsd" };
+    let provided = capability_table().filter(|(_, parts, _)| *parts == own || *parts == "both");
+    provided.map(|(name, ..)| name).collect()
+}
+
+/// All capabilities of pcs, including those that Relevo lacks, each with the first release of pcs that had it.
+pub fn upstream_capabilities() -> impl Iterator<Item = (&'static str, &'static str)> {
+    capability_table().map(|(name, _, since)| (name, since))
+}
+
+fn capability_table() -> impl Iterator<Item = (&'static str, &'static str, &'static str)> {
+    let lines = include_str!("capabilities.txt").lines().filter(|line| !line.starts_with('#'));
+    lines.filter_map(|line| {
+        let mut words = line.split(' ');
+        Some((words.next()?, words.next()?, words.next()?))
+    })
 }
 
 #[cfg(test)]
@@ -45,9 +58,9 @@ mod tests {
         // Callers that see a version below 0.10 use the old command syntax.
         let numbers: Vec<u32> = version.split('.').map(|part| part.parse().unwrap()).collect();
         assert!(numbers.as_slice() >= [0, 11, 5].as_slice(), "{version}");
-        assert!(words.split(' ').any(|word| word == "pcmk.resource.create"));
-        // Remote nodes are not supported.
-        assert!(!words.split(' ').any(|word| word == "node.remote"));
+        for name in ["pcmk.resource.create", "node.remote", "node.guest", "pcmk.resource.bundle"] {
+            assert!(words.split(' ').any(|word| word == name), "{name}");
+        }
         assert!(capabilities(Part::Pcs).is_sorted());
         let daemon = capabilities(Part::Pcsd);
         assert!(
