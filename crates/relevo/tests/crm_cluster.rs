@@ -142,6 +142,7 @@ fn init_join_and_remove_ask_their_questions() {
     shows(&c, "nodo1", "crm cluster run 'echo as $SUDO_USER' nodo3", &["as alice"]);
     c.ok("nodo3", "crm cluster run true");
     c.all_online();
+    a_report_has_all_nodes_and_no_secrets(&c);
 
     let mut s = session("nodo3", "remove");
     s.expect("to remove: ")
@@ -179,6 +180,62 @@ fn init_join_and_remove_ask_their_questions() {
         "crm maintenance action app monitor ssh",
         "failed on nodo2.example.com, nodo3.example.com",
     );
+}
+
+/// Root cannot log in to nodo3, and nodo2 greets whoever logs in.
+fn a_report_has_all_nodes_and_no_secrets(c: &Cluster) {
+    c.ok("nodo2", "echo 'echo Welcome' >/root/.bashrc");
+    c.ok("nodo1", "crm options set report.sanitize_rule 'passw.*|fake.*:raw'");
+    c.ok("nodo1", "crm --wait configure primitive shop ocf:pacemaker:Dummy params fake=opensesame");
+    c.ok("nodo1", "echo 'the word is opensesame' >/root/app.log");
+    c.ok("nodo1", "cd /root && crm report -E app.log -X ServerAliveCountMax=5 rep && tar xf rep.tar.*");
+    c.ok("nodo1", "cd /root/rep && ls nodo[123].example.com/cib.xml | wc -l | grep -x 3");
+    assert_eq!(c.ok("nodo1", "cat /root/rep/nodo1*/app.log"), "the word is ******\n");
+    assert_eq!(
+        c.ok("nodo1", "find /root/rep -type f -exec bzcat -f {} + | grep -c opensesame || true"),
+        "0\n"
+    );
+    refuses(c, "nodo1", "crm report -S -d /root/rep", "use -Z");
+    refuses(c, "nodo1", "crm report -S -d -Z /root/sshd", "is not a report");
+    c.ok("nodo1", "crm report -f 1d -Z -Q -S -D -d /root/rep && ! test -e /root/rep/nodo2.example.com");
+    c.ok("nodo2", "rm /root/.bashrc");
+    c.ok("nodo1", "crm -F resource cleanup shop '' && crm configure delete --force shop");
+}
+
+/// The stages are those that Azure's SAP automation calls.
+#[test]
+fn a_cluster_is_set_up_in_stages_with_an_ssh_agent() {
+    let Some(c) = machines_with_ssh("crm-stages", 2) else { return };
+    let key = c.ok("nodo1", "ssh-keygen -q -t ed25519 -N '' -f /root/admin && cat /root/admin");
+    let in_agent = |line: &str| format!("ssh-agent sh -c \"ssh-add -q /root/admin && {line}\"");
+    c.ok("nodo2", &format!("{{ umask 077; printf '%s' '{key}' >/root/admin; }}"));
+    refuses(&c, "nodo1", "crm cluster init -y --use-ssh-agent ssh", "no SSH agent");
+    c.ok("nodo1", &in_agent("crm cluster init -y --use-ssh-agent ssh"));
+    for stage in ["csync2 --interface eth0", "-u corosync", "cluster --name prod.eu"] {
+        c.ok("nodo1", &format!("crm cluster init -y {stage}"));
+    }
+    refuses(&c, "nodo1", "crm cluster init -y corosync", "are running on this node");
+    for stage in ["csync2", "cluster"] {
+        c.ok("nodo2", &in_agent(&format!("crm cluster join -y -c nodo1 {stage}")));
+    }
+    c.all_online();
+    assert_eq!(c.ok("nodo2", "crm corosync get totem.cluster_name"), "prod.eu\n");
+    for node in ["nodo1", "nodo2"] {
+        assert!(!c.ok(node, "ls /root/.ssh").contains("id_"), "{node} has a key of its own");
+    }
+
+    c.ok("nodo1", "crm configure primitive edge ocf:pacemaker:remote server=nodo2 meta target-role=Stopped");
+    shows(
+        &c,
+        "nodo1",
+        "crm --wait node attribute edge set site north; crm status",
+        &["RemoteOFFLINE: [ edge ]"],
+    );
+    c.ok("nodo1", "crm cluster remove -y edge");
+    c.until("the remote node is gone", |c| !c.ok("nodo1", "cibadmin -Q").contains("uname=\"edge\""));
+    assert!(!c.ok("nodo1", "crm status").contains("edge"));
+    c.ok("nodo1", "crm cluster stop");
+    shows(&c, "nodo1", "crm configure show", &["is not running", "stonith-enabled=false"]);
 }
 
 #[test]

@@ -153,6 +153,11 @@ fn preferences_are_saved_but_options_of_one_run_are_not() {
     let home = Home::new("options");
     home.ok("crm --force -o core.pager=cat options editor 'vi -b'");
     assert_eq!(home.ok("cat .config/crm/crm.conf"), "[core]\neditor = vi -b\n");
+    home.ok(r"printf '# mine\n[sbd]\nx = 1\n' >>.config/crm/crm.conf; crm options pager less");
+    assert_eq!(
+        home.ok("cat .config/crm/crm.conf"),
+        "[core]\neditor = vi -b\npager = less\n# mine\n[sbd]\nx = 1\n"
+    );
     home.refuses("crm options wait perhaps", "use one of");
     home.shows("crm options set core.dotty xdot", &["has no effect"]);
     home.ok("crm options skill-level operator");
@@ -198,6 +203,73 @@ fn fail_counts_are_set_for_an_operation() {
     assert!(home.has("name=\"fail-count-website#monitor_10000\" value=\"2\""));
     home.ok("crm resource failcount website set ash INFINITY");
     home.shows("crm resource failcount website show ash", &["value=INFINITY"]);
+    home.refuses("crm resource failcount website set cedar 0", "not a cluster node");
+    home.refuses("crm resource failcount webshop delete ash", "does not exist");
+}
+
+#[test]
+fn missing_and_invalid_values_are_not_committed() {
+    let home = Home::new("values");
+    home.ok("crm configure property maintenance-mode=true");
+    let before = home.ok("cat cib.xml");
+    for (line, message) in [
+        ("--force configure property maintenance-mode", "a value is required"),
+        ("configure property maintenance-mode=ture", "not a valid maintenance-mode value"),
+        ("configure set cib-bootstrap-options.maintenance-mode ''", "is empty"),
+        ("configure primitive disk ocf:pacemaker:Dummy meta target-role=Stoped", "did you mean 'Stopped'"),
+        ("resource meta website set target-role Stoped", "use crm --force"),
+        ("resource param website set fake ''", "is empty"),
+        ("node attribute ash set site ''", "is empty"),
+    ] {
+        home.refuses(&format!("crm {line}"), message);
+    }
+    assert_eq!(home.ok("cat cib.xml"), before);
+    home.shows(
+        "crm --force resource meta website set target-role Stoped",
+        &["WARNING", "Set 'website' option"],
+    );
+    // A value that is already invalid does not stand in the way of other changes.
+    home.ok("crm configure monitor website 20s; crm resource meta website set priority 1");
+}
+
+#[test]
+fn a_pattern_stands_for_the_resources_that_match() {
+    let home = Home::new("patterns");
+    home.ok(r"printf 'primitive %s ocf:pacemaker:Dummy\n' web-a web-b | crm configure");
+    home.ok("crm resource stop 'web-*'; crm resource unmanage 'web-[b]'");
+    let count = |text: &str| home.ok("crm configure show").matches(text).count();
+    assert_eq!((count("target-role=Stopped"), count("is-managed=false")), (2, 1));
+    home.refuses("crm resource start 'db-*'", "db-* does not exist");
+    home.ok("crm configure delete 'web-*'");
+    assert_eq!(count("primitive"), 1);
+}
+
+#[test]
+fn an_empty_node_stands_for_none() {
+    let home = Home::new("hawk");
+    home.shows("crm -F resource migrate website ''", &["away from ash"]);
+    home.ok("crm resource unmigrate website ''");
+    assert!(!home.has("cli-ban"));
+}
+
+/// The agent azure-events compares the last word of each line, which is `pending` in Pacemaker 2.1.5.
+#[test]
+fn a_pending_operation_of_a_node_is_listed_for_agents() {
+    let home = Home::new("pending");
+    home.ok(r#"sed -i '/website_start_0/s/op-status="0"/op-status="-1"/' cib.xml"#);
+    home.shows(&format!("{PROGRAM} crm_resource --list-operations -N ash"), &["): pending\n"]);
+}
+
+/// The cluster test suite splits these records at spaces, and reads the flag 0x2 as "managed".
+#[test]
+fn resources_are_listed_for_the_cluster_test_suite() {
+    let home = Home::new("cts");
+    home.ok(r"printf 'primitive db ocf:pacemaker:Dummy\ncolocation c 5: db website\n' | crm configure");
+    let records = [
+        "Resource: primitive website website NA pacemaker ocf Dummy ash 1 34 0x",
+        "Constraint rsc_colocation c db website 5 NA NA\n",
+    ];
+    home.shows(&format!("{PROGRAM} crm_resource -c"), &records);
 }
 
 #[test]

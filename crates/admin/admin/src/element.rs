@@ -52,7 +52,7 @@ pub fn remove(env: &mut Env<'_>, ids: &[String], stop: bool) -> Result<(), Error
             Type::FenceDevice | Type::Resource => {
                 let no_stop = env.force.has(ForceFlag::Force)
                     || (kind == Type::Resource && !stop && env.store.is_live());
-                resource::delete(env, &Delete { ids, no_stop, ..Delete::default() })?;
+                resource::delete(env, &Delete { ids, no_stop })?;
             }
         }
     }

@@ -71,6 +71,9 @@ pub struct Env<'a> {
     pub is_explicit_file: bool,
     /// The user named [`Paths::corosync_conf`], so only that file may be changed, and no other node.
     pub is_explicit_corosync_conf: bool,
+    /// An invalid value of a meta attribute or a default must be forced. Otherwise it gives a warning, for the callers of
+    /// pcs and its API, whose upstream accepts such values.
+    pub is_strict: bool,
 }
 
 impl std::fmt::Debug for Env<'_> {
@@ -90,6 +93,7 @@ impl<'a> Env<'a> {
             request_timeout_s: REQUEST_TIMEOUT_S,
             is_explicit_file: false,
             is_explicit_corosync_conf: false,
+            is_strict: false,
         }
     }
 
@@ -103,6 +107,7 @@ impl<'a> Env<'a> {
             request_timeout_s: self.request_timeout_s,
             is_explicit_file: self.is_explicit_file,
             is_explicit_corosync_conf: self.is_explicit_corosync_conf,
+            is_strict: self.is_strict,
         }
     }
 
@@ -243,6 +248,7 @@ impl<'a> Env<'a> {
         let mut before = self.load()?;
         let mut after = before.clone();
         let mut result = change(self, &mut after)?;
+        self.check_values(&before, &after)?;
         for _ in 0..MAX_RETRIES {
             let Err(refused) = self.put(&before, &after) else { return Ok(result) };
             // An unanswered change may have been applied, so it must not be repeated.
@@ -257,6 +263,14 @@ impl<'a> Env<'a> {
             before = fresh;
         }
         self.save(&before, &after).map(|()| result)
+    }
+
+    fn check_values(&mut self, before: &Document, after: &Document) -> Result<(), Error> {
+        let mut found = crate::validation::introduced(before, after);
+        if !self.is_strict {
+            found.iter_mut().for_each(|report| report.severity = Severity::Warning);
+        }
+        self.settle(Reports(found))
     }
 
     /// Waits until the cluster has no transition left to run.

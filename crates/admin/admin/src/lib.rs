@@ -12,6 +12,8 @@ pub mod alert;
 pub mod archive;
 pub mod backup;
 pub mod booth;
+#[allow(clippy::disallowed_methods, reason = "its front ends have no dry run")]
+pub mod bug_report;
 pub mod check;
 pub mod checkpoint;
 #[allow(clippy::disallowed_methods, reason = "its front ends have no dry run")]
@@ -56,6 +58,7 @@ pub mod status;
 #[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
 pub mod store;
 pub mod tag;
+pub mod validation;
 pub mod values;
 pub mod verify;
 pub mod warnings;

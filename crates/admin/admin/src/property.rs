@@ -10,7 +10,8 @@ use xml::{Document, NodeId};
 use crate::export::{NvSet, Object};
 use crate::report::{common, quoted_list, strings};
 use crate::rule::Dates;
-use crate::values::{is_boolean, is_score, seconds};
+use crate::validation::{self, Scope};
+use crate::values::seconds;
 use crate::{Env, Error, Report, Reports, reports};
 
 const OPTION_TYPE: &str = "cluster property";
@@ -119,7 +120,8 @@ fn check(pairs: &Pairs, present: &[&str], set_id: &str) -> Reports {
     let read_only = names(&|name, _| Property::find(name).is_some_and(Property::is_read_only));
     found.extend(invalid(&read_only).map(|report| report.forceable_if(false)));
     let set = pairs.iter().filter(|(_, value)| !value.is_empty());
-    found.extend(set.filter_map(|(name, value)| check_value(name, value, writable(name)?)));
+    let set = set.filter(|(name, _)| writable(name).is_some());
+    found.extend(set.filter_map(|(name, value)| validation::check(Scope::Property, name, Some(value))));
     found
 }
 
@@ -136,44 +138,6 @@ fn deprecated(property: &Property) -> Option<Report> {
     let successor = property.today();
     (successor.is_some() || property.whose == Use::Deprecated)
         .then(|| common::deprecated_option(property.name, successor.as_slice(), OPTION_TYPE))
-}
-
-fn check_value(name: &str, value: &str, property: &Property) -> Option<Report> {
-    let invalid = |allowed: &str| common::invalid_value(name, value, allowed).forceable_if(true);
-    Some(match property.kind {
-        Kind::Boolean if !is_boolean(value) => invalid(
-            "a pacemaker boolean value: '0', '1', 'false', 'n', 'no', 'off', 'on', 'true', 'y', 'yes'",
-        ),
-        Kind::Integer | Kind::Score if !is_score(value) => invalid("an integer or INFINITY or -INFINITY"),
-        Kind::Number if !is_positive(value) => invalid("a positive integer or INFINITY"),
-        Kind::Percentage if !is_percentage(value) => {
-            invalid("a non-negative integer followed by '%' (e.g. 0%, 50%, 200%, ...)")
-        }
-        Kind::Time if seconds(value).is_none() && !is_duration(value) => {
-            invalid("time interval (e.g. 1, 2s, 3m, 4h, PT1H2M3S, ...)")
-        }
-        // A negative value means twice the timeout of the watchdog itself.
-        Kind::Watchdog if seconds(value.strip_prefix('-').unwrap_or(value)).is_none() => {
-            invalid("time interval (e.g. 1, 2s, 3m, 4h, ...)").forceable_if(false)
-        }
-        Kind::OneOf(allowed) if !allowed.contains(&value) => {
-            invalid(&quoted_list(property.choices().unwrap_or_default()))
-                .meant(value, allowed.iter().copied())
-        }
-        _ => return None,
-    })
-}
-
-fn is_positive(value: &str) -> bool {
-    matches!(value, "INFINITY" | "+INFINITY") || crate::check::number(value).is_some_and(|number| number > 0)
-}
-
-fn is_duration(value: &str) -> bool {
-    value.starts_with('P') && base::parse_interval_ms(value).is_some()
-}
-
-fn is_percentage(value: &str) -> bool {
-    value.strip_suffix('%').is_some_and(|n| !n.is_empty() && n.chars().all(|c| c.is_ascii_digit()))
 }
 
 /// The properties that are listed and described to users.

@@ -19,6 +19,13 @@ pub(crate) fn form(object: Element<'_>, is_significant: &dyn Fn(&str) -> bool) -
     text
 }
 
+/// As [`form`], for a part of an object, none of whose ids count.
+pub(crate) fn inner_form(part: Element<'_>) -> String {
+    let mut text = String::new();
+    write_form(part, false, &|_| false, &mut text);
+    text
+}
+
 fn write_form(element: Element<'_>, is_top: bool, is_significant: &dyn Fn(&str) -> bool, text: &mut String) {
     let keeps_id = |id: &str| is_top || is_reference(element) || is_significant(id);
     let attributes = element

@@ -130,6 +130,10 @@ pub enum Problem {
     Comment,
     #[error("an id must start with a letter or '_', and contain only letters, digits, '_', '-' and '.'")]
     InvalidId,
+    #[error(
+        "a value is required, as in <name>=<value>; 'get_property' and 'show' print values, and 'edit' removes them"
+    )]
+    NoValue,
     #[error("it is given twice")]
     Repeated,
     #[error("a rule cannot mix 'and' with 'or'; nested rules can be written with 'xml'")]

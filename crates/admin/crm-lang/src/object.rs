@@ -183,7 +183,7 @@ pub struct Object<'d> {
 }
 
 impl<'d> Object<'d> {
-    pub(crate) fn of(element: Element<'d>) -> Option<Object<'d>> {
+    pub fn of(element: Element<'d>) -> Option<Object<'d>> {
         Some(Object { kind: Kind::of(element)?, element })
     }
 

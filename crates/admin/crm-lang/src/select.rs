@@ -75,6 +75,29 @@ pub fn find<'d>(all: &[Object<'d>], id: &str) -> Result<Object<'d>, Error> {
     found.copied().ok_or_else(|| Error::not_found(id, all.iter().map(|object| object.name())))
 }
 
+/// Whether a word is a pattern. No id contains these characters.
+pub fn is_pattern(word: &str) -> bool {
+    word.contains(['*', '?', '['])
+}
+
+/// The object with this id, or all that match a pattern. A pattern does not select nodes or sets of options, which a user
+/// who writes `db*` for resources does not have in mind.
+///
+/// # Errors
+/// If there is none.
+pub fn find_all<'d>(all: &[Object<'d>], word: &str) -> Result<Vec<Object<'d>>, Error> {
+    if !is_pattern(word) {
+        return Ok(vec![find(all, word)?]);
+    }
+    let is_candidate = |object: &Object<'_>| object.kind != Kind::Node && object.kind.default_set().is_none();
+    let found: Vec<Object<'d>> = all
+        .iter()
+        .copied()
+        .filter(|object| is_candidate(object) && matches_pattern(object.id(), word))
+        .collect();
+    if found.is_empty() { Err(Error::not_found(word, [])) } else { Ok(found) }
+}
+
 /// The objects that one word selects.
 fn matching(all: &[Object<'_>], word: &str) -> Result<HashSet<NodeId>, Error> {
     let those = |fits: &dyn Fn(Object<'_>) -> bool| -> HashSet<NodeId> {

@@ -6,6 +6,9 @@ mod common;
 #[path = "round_trip/generate.rs"]
 mod generate;
 
+#[path = "round_trip/side_effects.rs"]
+mod side_effects;
+
 use std::collections::BTreeSet;
 
 use common::{edit, load, show};

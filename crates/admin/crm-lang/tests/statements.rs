@@ -558,3 +558,40 @@ fn either_name_of_a_renamed_property_changes_both() {
     let doc = crm_lang::change::set(&doc, "cib-bootstrap-options.fencing-enabled", "false").unwrap();
     assert!(!show(&doc).contains("=true"), "{}", show(&doc));
 }
+
+/// The results are those of crmsh 4.4.1.
+#[test]
+fn a_node_statement_without_an_id_adds_to_the_node() {
+    for (text, method, expected) in [
+        (
+            "node n1 attributes rack=2",
+            Method::Update,
+            "attributes standby=on site=north rack=2 \\\n\tutilization cpu=4\n",
+        ),
+        (
+            "node n1 attributes site=south",
+            Method::Replace,
+            "attributes standby=on site=south \\\n\tutilization cpu=4\n",
+        ),
+        ("node 1: n1 attributes rack=2", Method::Update, "attributes rack=2\n"),
+    ] {
+        let mut doc = empty();
+        run(&mut doc, "node n1 attributes standby=on site=north utilization cpu=4").unwrap();
+        load(&mut doc, text, method).unwrap();
+        assert!(show(&doc).starts_with(&format!("node 1: n1 \\\n\t{expected}")), "{text}\n{}", show(&doc));
+    }
+}
+
+/// crmsh 4.4.1 gives a syntax error for each.
+#[test]
+fn properties_and_defaults_need_values() {
+    for line in [
+        "property maintenance-mode",
+        "property a=1 b=",
+        "rsc_defaults priority=",
+        "op_defaults op-options timeout=600",
+    ] {
+        assert!(run(&mut empty(), line).unwrap_err().to_string().contains("a value is required"), "{line}");
+        assert!(load(&mut empty(), line, Method::Update).is_err(), "{line}");
+    }
+}

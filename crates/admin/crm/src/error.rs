@@ -13,6 +13,8 @@ pub enum Error {
     BadArguments,
     #[error("{command}: unexpected argument '{word}'")]
     ExtraArgument { command: &'static str, word: String },
+    #[error("the new value of {0} is empty; nothing was changed")]
+    EmptyValue(String),
     #[error("arguments must be valid UTF-8")]
     NotUtf8,
     #[error(transparent)]
@@ -54,7 +56,7 @@ pub enum Error {
     #[error("{action}: {}", .error.explained())]
     Request { action: String, error: pacemaker_client::Error },
     /// The error of an operation, for which this shell has no wording of its own.
-    #[error("{0}")]
+    #[error("{0}{near}{force}", near = did_you_mean(.0.near.as_deref()), force = override_hint(.0))]
     Operation(Report),
     #[error(transparent)]
     Io(#[from] std::io::Error),
@@ -67,6 +69,10 @@ pub enum Error {
 
 fn did_you_mean(near: Option<&str>) -> String {
     near.map(|near| format!(" (did you mean '{near}'?)")).unwrap_or_default()
+}
+
+fn override_hint(report: &Report) -> &'static str {
+    if report.open_flag().is_some() { "; to override this, use crm --force" } else { "" }
 }
 
 impl Error {
@@ -90,14 +96,20 @@ impl Error {
 impl From<ClientFailure> for Error {
     fn from(failure: ClientFailure) -> Error {
         use admin::report::Common;
-        use admin::resource::MoveReport;
+        use admin::resource::{HistoryReport, MoveReport};
         let report = match failure {
             ClientFailure::Cib(error) => return Error::request("could not change the configuration", error),
             ClientFailure::Report(report) => report,
         };
+        if let Some(
+            HistoryReport::NothingToCleanUp { resource } | HistoryReport::NothingToRefresh { resource },
+        ) = report.kind()
+        {
+            return Error::NotFound { kind: "resource", id: resource.clone(), near: report.near.clone() };
+        }
         match (report.kind(), report.kind()) {
             (Some(Common::IdNotFound { id, .. } | Common::IdOfOtherType { id, .. }), _) => {
-                Error::not_found("resource", id)
+                Error::NotFound { kind: "resource", id: id.clone(), near: report.near.clone() }
             }
             (_, Some(MoveReport::StoppedAndNoNode { resource_id })) => {
                 Error::StoppedAndNoNode(resource_id.clone())

@@ -3,14 +3,16 @@
 use admin::client_store::ClientStore;
 use admin::remote::ssh::host_name;
 use admin::store::Store;
+use admin::{Env, EnvReport, Force, ForceFlag, Report, Severity};
 use pacemaker_client::{Cib, Place};
 use scheduler::{Cluster, Options};
 use xml::Document;
 
 use crate::command::{Action, Command, Level};
+use crate::configure::Batch;
 use crate::input::{Input, counted_line, split};
 use crate::levels::{self, ROOT};
-use crate::output::info;
+use crate::output::{info, warn};
 use crate::settings::{Key, Settings};
 use crate::{Error, help};
 
@@ -26,6 +28,8 @@ pub struct Shell {
     pub(crate) levels: Vec<&'static Level>,
     /// Changes of the configure level, collected until `commit`: as loaded, and as changed.
     pub(crate) pending: Option<(Document, Document)>,
+    /// The index of the pending configuration, while a script does nothing but add objects to it.
+    pub(crate) batch: Option<Batch>,
     pub(crate) settings: Settings,
     /// The preference `core.force`, which `--force` sets.
     pub(crate) force: bool,
@@ -52,6 +56,7 @@ impl Shell {
         Shell {
             levels: vec![&ROOT],
             pending: None,
+            batch: None,
             settings: Settings::default(),
             force,
             answers_no: false,
@@ -81,7 +86,7 @@ impl Shell {
     }
 
     pub(crate) fn discard_changes(&mut self) {
-        self.pending = None;
+        (self.pending, self.batch) = (None, None);
     }
 
     /// Runs a command that has its own option `--force`.
@@ -275,6 +280,24 @@ impl Shell {
         let mut cib = self.cib()?;
         let doc = cib.query(None, 0)?;
         Ok((cib, doc))
+    }
+
+    /// Runs an operation of [`admin`], prints its warnings, and returns its other reports. `--force` overrides its errors.
+    pub(crate) fn operate<T>(
+        &self,
+        operation: impl FnOnce(&mut Env<'_>) -> Result<T, admin::Error>,
+    ) -> Result<(T, Vec<Report>), Error> {
+        let (result, mut reports) = self.store()?.run(|env| {
+            env.is_strict = true;
+            env.force = Force::flags(self.force.then_some(ForceFlag::Force));
+            operation(env)
+        })?;
+        // This shell has its own wording of the warnings about fence devices.
+        reports.retain(|report| !matches!(report.kind(), Some(EnvReport::FencingMisconfigured { .. })));
+        reports
+            .extract_if(.., |report| report.severity == Severity::Warning)
+            .for_each(|report| warn(&report));
+        Ok((result, reports))
     }
 
     /// Loads the CIB, changes it, and saves it immediately.

@@ -33,7 +33,7 @@ impl Context<'_> {
         ];
         let force = Force::flags(flags.into_iter().filter_map(|(is_given, flag)| is_given.then_some(flag)));
         Env {
-            force,
+            force: Force { codes: self.options.forced.clone(), ..force },
             request_timeout_s: self.options.request_timeout_s(),
             is_explicit_file: self.options.file().is_some(),
             is_explicit_corosync_conf: self.options.has("--corosync_conf"),

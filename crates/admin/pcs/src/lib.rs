@@ -13,6 +13,7 @@ pub mod dialect;
 mod dry_run;
 mod format;
 mod local;
+mod old_spellings;
 pub mod options;
 pub mod protect;
 pub mod report;
@@ -69,6 +70,7 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
 
 /// Runs one command line against the given files and sink; returns the exit status.
 pub fn run(arguments: &[String], mut paths: Paths, sink: &mut dyn Sink) -> i32 {
+    let arguments = &old_spellings::translate(arguments, sink);
     let tried = dry_run::without_option(arguments);
     let (mut options, mut words) = match options::split(tried.as_deref().unwrap_or(arguments), sink) {
         Ok(parsed) => parsed,

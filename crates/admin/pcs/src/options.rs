@@ -97,6 +97,8 @@ pub struct Options {
     wait: Option<String>,
     /// Chosen by the environment, not by an option.
     pub dialect: Dialect,
+    /// The errors that the command overrides without `--force`.
+    pub forced: Vec<admin::Code>,
 }
 
 impl Options {
@@ -145,6 +147,11 @@ impl Options {
     pub fn request_timeout_s(&self) -> u64 {
         self.value("--request-timeout").and_then(|v| v.parse().ok()).unwrap_or(REQUEST_TIMEOUT_S)
     }
+}
+
+/// Whether the argument after this one is its value.
+pub(crate) fn takes_value(argument: &str) -> bool {
+    VALUED.contains(&argument) || matches!(argument, "-f" | "-p" | "-u")
 }
 
 /// Splits a command line into options and words.

@@ -273,12 +273,9 @@ fn check_options(context: &Context<'_>, command: &Command) -> Outcome {
     if wrong.is_empty() {
         return Ok(());
     }
-    let was_there = command.path == "stonith create" && wrong.iter().any(|name| PLACES.contains(name));
-    Err(Failure::unsupported(&wrong, was_there.then_some(CHANGED)))
+    Err(Failure::unsupported(&wrong, None))
 }
 
-/// Options that `stonith create` accepted in older versions.
-const PLACES: &[&str] = &["--after", "--before", "--group"];
 /// The hint for syntax of older versions.
 pub const CHANGED: &str = "Syntax has changed from previous version. See 'man pcs' -> Changes in pcs-0.12.";
 

@@ -1,5 +1,6 @@
 //! Finding resource agents and fence agents, and reading their metadata.
 
+pub mod environment;
 mod lsb;
 mod metadata;
 pub mod packages;

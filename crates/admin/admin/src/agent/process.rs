@@ -10,14 +10,13 @@ use agents::installed::{self, Installed};
 use agents::{Agent, Outcome, Parameters};
 use base::Task;
 
+use super::environment::{self, EXIT_REASON};
 use super::{AgentError, AgentName, Library};
 
 /// Longest output accepted from an agent, in bytes.
 const OUTPUT_LIMIT: usize = 1 << 20;
 /// The time after which an agent is killed.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// The prefix of an agent's exit reason.
-const REASON: &str = "ocf-exit-reason:";
 
 /// What a program wrote, and whether it succeeded.
 pub(super) struct Output {
@@ -171,20 +170,11 @@ fn lines(text: &str) -> String {
 
 fn ocf(agent: &Installed, name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> Command {
     let mut command = agent.command();
+    command.arg("validate-all").envs(environment::variables(name, resource, options));
     if let Installed::Packaged(path) = agent {
         command.env("OCF_ROOT", ocf_root(path));
     }
-    command
-        .arg("validate-all")
-        .envs(options.iter().map(|(option, value)| (format!("OCF_RESKEY_{option}"), value)))
-        .env("OCF_RA_VERSION_MAJOR", "1")
-        .env("OCF_RA_VERSION_MINOR", "1")
-        .env("OCF_RESOURCE_INSTANCE", resource)
-        .env("OCF_RESOURCE_TYPE", &name.kind)
-        .env("OCF_RESOURCE_PROVIDER", name.provider.as_deref().unwrap_or_default())
-        .env_remove("OCF_CHECK_LEVEL")
-        .env("HA_LOGFACILITY", "none")
-        .env("LC_ALL", "C");
+    command.env_remove("OCF_CHECK_LEVEL").env("HA_LOGFACILITY", "none").env("LC_ALL", "C");
     command
 }
 
@@ -196,10 +186,10 @@ fn parameters(name: &AgentName, resource: &str, options: &BTreeMap<String, Strin
 /// Built-in agents run in this process.
 fn own(agent: &Agent, parameters: &Parameters) -> Verdict {
     if let Some(reason) = (agent.foreign)(parameters) {
-        return Verdict::failed(format!("{REASON}{reason}"));
+        return Verdict::failed(format!("{EXIT_REASON}{reason}"));
     }
     let Outcome { exit, reason } = (agent.run)(&Task::ValidateAll, parameters);
-    let text = if reason.is_empty() { reason } else { format!("{REASON}{reason}") };
+    let text = if reason.is_empty() { reason } else { format!("{EXIT_REASON}{reason}") };
     Verdict { passed: exit == base::OcfExit::OK, output: text }
 }
 

@@ -7,9 +7,10 @@ use cib_model::{Pairs, role};
 use xml::Document;
 
 use super::metadata::OLD_FENCE_PARAMETERS;
-use super::{Action, Metadata};
+use super::{Action, Metadata, Parameter};
 use crate::report::common::{self, Common, invalid_options};
 use crate::report::{quoted_list, strings};
+use crate::validation::ON_FAIL;
 use crate::values::seconds;
 use crate::{Env, Report, Reports, Severity, reports};
 
@@ -73,12 +74,48 @@ const OPERATION_ATTRIBUTES: &[&str] = &[
     "timeout",
 ];
 
-const ON_FAIL: &[&str] =
-    &["block", "demote", "fence", "ignore", "restart", "restart-container", "standby", "stop"];
-
 /// The interval of an operation for which none is given.
 pub fn default_interval(operation: &str) -> &'static str {
     if operation == "monitor" { "60s" } else { "0s" }
+}
+
+impl Metadata {
+    /// Whether a resource of this agent can have this parameter.
+    pub fn accepts(&self, name: &str) -> bool {
+        let implied: &[&str] = match self.name.class.as_str() {
+            // The fencer reads this one, but does not list it.
+            "stonith" => &["provides"],
+            // The shell library of OCF agents reads these.
+            "ocf" => &["trace_ra", "trace_file", "trace_dir"],
+            _ => &[],
+        };
+        self.parameter(name).is_some() || implied.contains(&name)
+    }
+
+    /// The deprecated parameters that this one replaces.
+    fn predecessors<'m>(&'m self, parameter: &'m Parameter) -> impl Iterator<Item = &'m str> {
+        let old = self.parameters.iter().filter(|old| old.deprecated_by.contains(&parameter.name));
+        old.map(|old| old.name.as_str())
+    }
+
+    /// The required parameters that are not set. A deprecated parameter satisfies the requirement for its replacement.
+    pub fn missing_parameters(&self, is_set: impl Fn(&str) -> bool) -> Vec<&Parameter> {
+        let required = self.parameters.iter().filter(|parameter| parameter.required && !parameter.deprecated);
+        required
+            .filter(|parameter| !is_set(&parameter.name) && !self.predecessors(parameter).any(&is_set))
+            .collect()
+    }
+
+    /// The parameters whose combined values must be unique among the resources of this agent, by the name of their group.
+    pub fn unique_groups(&self) -> BTreeMap<&str, Vec<&str>> {
+        let mut groups: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for parameter in &self.parameters {
+            if let Some(group) = &parameter.unique_group {
+                groups.entry(group).or_default().push(&parameter.name);
+            }
+        }
+        groups
+    }
 }
 
 /// Validates instance attributes. For an update, `resource` has the id and the current values.
@@ -132,7 +169,7 @@ fn unknown_names(
     let unknown: Vec<&str> = given
         .iter()
         .map(|(name, _)| name)
-        .filter(|name| metadata.parameter(name).is_none() && !current.is_some_and(|c| c.contains_key(*name)))
+        .filter(|name| !metadata.accepts(name) && !current.is_some_and(|c| c.contains_key(*name)))
         .collect();
     let is_of_today = |name: &&str| kind != "stonith" || !OLD_FENCE_PARAMETERS.contains(name);
     let allowed = metadata.parameters.iter().map(|p| p.name.as_str()).filter(is_of_today);
@@ -157,19 +194,10 @@ fn missing_names(
     reports: &mut Vec<Report>,
 ) {
     let mut missing: Vec<&str> = Vec::new();
-    for parameter in metadata.parameters.iter().filter(|p| p.required && !p.deprecated) {
-        // A deprecated parameter satisfies the requirement for its replacement.
-        let predecessors: Vec<&str> = metadata
-            .parameters
-            .iter()
-            .filter(|old| old.deprecated_by.contains(&parameter.name))
-            .map(|old| old.name.as_str())
-            .collect();
-        let mut names = std::iter::once(parameter.name.as_str()).chain(predecessors.iter().copied());
+    for parameter in metadata.missing_parameters(|name| after.contains_key(name)) {
+        let predecessors: Vec<&str> = metadata.predecessors(parameter).collect();
         // An update is an error only if it removes the parameter itself.
-        if names.clone().any(|name| after.contains_key(name))
-            || (update && !names.any(|name| given.has(name)))
-        {
+        if update && !given.has(&parameter.name) && !predecessors.iter().any(|name| given.has(name)) {
             continue;
         }
         if predecessors.is_empty() {
@@ -193,13 +221,7 @@ fn not_unique(
     doc: &Document,
     reports: &mut Vec<Report>,
 ) {
-    let mut groups: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for parameter in &metadata.parameters {
-        if let Some(group) = &parameter.unique_group {
-            groups.entry(group).or_default().push(&parameter.name);
-        }
-    }
-    for (group, names) in groups {
+    for (group, names) in metadata.unique_groups() {
         let values: Vec<(&str, &str)> =
             names.iter().map(|name| (*name, given.value(name).unwrap_or(""))).collect();
         if values.iter().all(|(_, value)| value.is_empty()) {

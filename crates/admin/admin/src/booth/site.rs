@@ -114,7 +114,7 @@ pub fn remove(env: &mut Env<'_>, instance: &Instance, no_stop: bool) -> Result<(
             address.into_iter().chain([site]).filter_map(|resource| resource.attr("id").map(str::to_string)),
         );
     }
-    resource::stop_and_remove(env, &Delete { ids, no_stop, ..Delete::default() })
+    resource::stop_and_remove(env, &Delete { ids, no_stop })
 }
 
 /// # Errors

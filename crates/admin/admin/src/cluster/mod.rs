@@ -26,7 +26,7 @@ pub use membership::{
     AddNode, MembershipReport, add_node, clear_node, forget_nodes, remove_nodes, remove_nodes_from_cib,
 };
 pub use options::OptionReport;
-pub use plan::{NewNode, Plan, PlanReport};
+pub use plan::{NewNode, Plan, PlanReport, check_name};
 pub use progress::{NodeAction, Progress};
 pub use rename::{RenameReport, remove_name_from_cib, rename, rename_node_in_corosync};
 pub use rename_cib::rename_node_in_cib;

@@ -142,7 +142,7 @@ impl Default for Plan {
 }
 
 impl Plan {
-    pub(super) fn check(&self) -> Reports {
+    pub fn check(&self) -> Reports {
         let mut issues = Reports::default();
         check_name(&self.name, &mut issues);
         if !TRANSPORTS.contains(&self.transport.as_str()) {
@@ -334,7 +334,7 @@ pub(super) fn mixes_versions<'a>(addresses: impl Iterator<Item = &'a str>) -> bo
     addresses.filter_map(IpVersion::of).collect::<BTreeSet<_>>().len() > 1
 }
 
-pub(super) fn check_name(name: &str, issues: &mut Reports) {
+pub fn check_name(name: &str, issues: &mut Reports) {
     let option_name = "cluster name";
     if name.is_empty() {
         issues.push(Report::new(PlanReport::EmptyValue { option_name }));

@@ -52,6 +52,10 @@ pub struct Ssh {
     pub addresses: BTreeMap<String, String>,
     /// The login user of each host on which it is not root. That user needs `sudo` without a password.
     pub users: BTreeMap<String, String>,
+    /// Further arguments of ssh, which take precedence over the defaults.
+    pub options: Vec<String>,
+    /// Let the remote command use this user's SSH agent.
+    pub forwards_agent: bool,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -133,13 +137,18 @@ impl Ssh {
             return command;
         }
         let mut command = Command::new("ssh");
+        command.args(&self.options).args(self.forwards_agent.then_some("-A"));
         command.args(["-T", "-o", "StrictHostKeyChecking=accept-new", "-o", "LogLevel=ERROR"]);
         command.args(["-o", &format!("ConnectTimeout={CONNECT_TIMEOUT_S}"), "-o", "ServerAliveInterval=15"]);
         if prompts == Prompts::Never {
             command.args(["-o", "BatchMode=yes"]);
         }
         let user = self.user(host);
-        let sudo = if user == "root" { "" } else { "sudo -n -H " };
+        let sudo = match (user, self.forwards_agent) {
+            ("root", _) => "",
+            (_, false) => "sudo -n -H ",
+            (_, true) => "sudo -n -H --preserve-env=SSH_AUTH_SOCK ",
+        };
         command.args(["-l", user, "--", self.addresses.get(host).map_or(host, String::as_str)]);
         command.arg(format!("{sudo}/bin/sh -c {}", quote(script)));
         command

@@ -261,7 +261,7 @@ pub fn remove_remote(env: &mut Env<'_>, identifier: &str, no_stop: bool) -> Resu
         let doc = env.load()?;
         let (ids, names) = lookup(env, &doc, identifier, false)?;
         release_hosts(env, &names)?;
-        resource::stop_and_remove(env, &Delete { ids, no_stop, ..Delete::default() })?;
+        resource::stop_and_remove(env, &Delete { ids, no_stop })?;
         return forget(env, names);
     }
     env.warn(DeleteReport::StopSkipped);

@@ -1,7 +1,7 @@
 //! Editing a single attribute of a resource, wherever among its sets, parents and children the attribute is defined.
 //!
 //! [`update_meta`](super::update_meta) and [`update`](super::update) validate their input and write to the first set of the
-//! resource that is named. The operations here do not validate, but look for the pairs that matter.
+//! resource that is named. The operations here do not check names, but look for the pairs that matter.
 
 use std::collections::BTreeMap;
 
@@ -54,6 +54,19 @@ pub struct Edited {
     pub set_id: String,
     pub pair_id: String,
     pub is_new: bool,
+}
+
+/// The lines with which both `crm_resource` and `crm` confirm an edit.
+impl Edited {
+    pub fn set_line(&self, name: &str, value: &str) -> String {
+        let set = if self.is_new { format!(" set={}", self.set_id) } else { String::new() };
+        format!("Set '{}' option: id={}{set} name={name} value={value}", self.resource, self.pair_id)
+    }
+
+    pub fn deleted_line(&self, attribute: &Attribute) -> String {
+        let set = attribute.set_id.as_ref().map(|set| format!(" set={set}")).unwrap_or_default();
+        format!("Deleted '{}' option: id={}{set} name={}", self.resource, self.pair_id, attribute.name)
+    }
 }
 
 fn id_of(element: Element<'_>) -> &str {

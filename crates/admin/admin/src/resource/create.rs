@@ -8,7 +8,7 @@ use xml::{Document, NodeId};
 use super::guest::{self, GuestReport};
 use super::meta::{MetaReport, MetaScope, has_values, unknown_meta};
 use super::{
-    Adjacent, Expected, GroupReport, bundle, clone, fence_device_not_accepted, group, invalid, missing,
+    Adjacent, Expected, GroupReport, bundle, clone, fence_device_deprecated, group, invalid, missing,
     self_validation, wait_for_state,
 };
 use crate::agent::{self, AgentReport, Library, Metadata};
@@ -78,14 +78,14 @@ pub struct Create {
     pub wait: Wait,
 }
 
-/// Creates a resource that is not a fence device.
+/// Creates a resource. For a fence device this is deprecated; see [`create_fence_device`].
 ///
 /// # Errors
 /// If validation fails, the change is refused, or the resource does not reach its configured state.
 pub fn create(env: &mut Env<'_>, request: &Create) -> Result<(), Error> {
     let Create { primitive, place, wait } = request;
     if primitive.agent.starts_with("stonith:") {
-        return Err(fence_device_not_accepted(Some("pcs stonith create")).into());
+        env.report(fence_device_deprecated());
     }
     env.check_wait(*wait)?;
     let library = Library::new(&env.paths.agents);
@@ -97,7 +97,7 @@ pub fn create(env: &mut Env<'_>, request: &Create) -> Result<(), Error> {
         env.change(|env, doc| {
             let found = pending.take().and_then(|pending| pending.join().ok());
             let metadata = accept_agent(env, &primitive.agent, found.unwrap_or_else(look_up))?;
-            add_in_place(env, doc, primitive, &metadata, place)
+            add_in_place(env, doc, &with_unfencing(primitive, &metadata), &metadata, place)
         })
     })?;
     wait_for_state(env, std::slice::from_ref(&primitive.id), *wait, Expected::AsConfigured)
@@ -113,16 +113,21 @@ pub fn create_fence_device(env: &mut Env<'_>, device: &NewPrimitive, wait: Wait)
         return Err(invalid(AgentReport::InvalidFenceAgentName { name: device.agent.clone() }));
     }
     env.check_wait(wait)?;
-    let mut device = NewPrimitive { agent: format!("stonith:{kind}"), ..device.clone() };
+    let device = NewPrimitive { agent: format!("stonith:{kind}"), ..device.clone() };
     env.change(|env, doc| {
         let metadata = load_agent(env, &device.agent)?;
-        if metadata.unfences {
-            // The cluster then starts no resource on a node until this device has unfenced it.
-            device.meta.set("provides", "unfencing");
-        }
-        add_primitive(env, doc, &device, &metadata).map(drop)
+        add_primitive(env, doc, &with_unfencing(&device, &metadata), &metadata).map(drop)
     })?;
     wait_for_state(env, &[device.id], wait, Expected::AsConfigured)
+}
+
+/// The cluster starts no resource on a node until the devices that provide unfencing have unfenced it.
+fn with_unfencing(new: &NewPrimitive, metadata: &Metadata) -> NewPrimitive {
+    let mut new = new.clone();
+    if metadata.unfences && metadata.name.is_fence_agent() {
+        new.meta.set("provides", "unfencing");
+    }
+    new
 }
 
 fn add_in_place(

@@ -52,8 +52,6 @@ pub struct Delete {
     pub ids: Vec<String>,
     /// Do not stop running resources first. Deleting them must then be forced.
     pub no_stop: bool,
-    /// Do not check whether the fence devices that `ids` names directly are the last ones.
-    pub allow_last_fence_device: bool,
 }
 
 impl Delete {
@@ -95,16 +93,13 @@ impl Delete {
 /// If a resource does not exist, a check fails, or a resource does not stop. Nothing is deleted then.
 pub fn delete(env: &mut Env<'_>, request: &Delete) -> Result<(), Error> {
     let doc = env.load()?;
-    let mut primitives: Vec<Resource<'_>> =
+    let primitives: Vec<Resource<'_>> =
         request.find_all(&doc)?.into_iter().flat_map(Resource::primitives).collect();
     // As in pcs 0.11, a running cluster only warns: the recommended command needs the host, which may never have existed.
     let only_warn = env.force.has(ForceFlag::Force) || env.store.is_live();
     let connections = primitives.iter().copied().filter_map(node_connection);
     let mut reports: Vec<Report> =
         connections.map(if only_warn { Report::warning } else { Report::new }).collect();
-    primitives.retain(|primitive| {
-        !(request.allow_last_fence_device && request.ids.iter().any(|id| id == primitive.id()))
-    });
     reports.extend(fencing_left(env, &doc, &primitives));
     // Upstream gives the warnings about a CIB file even when it refuses.
     if !env.store.is_live() && reports.iter().any(|report| report.is_error() && !env.force.overrides(report))

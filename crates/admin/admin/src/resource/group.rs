@@ -160,8 +160,9 @@ fn check_types(doc: &Document, ids: &[String], reports: &mut Reports) -> Vec<Nod
             continue;
         };
         let resource_id = id.clone();
-        if resource.is_fence_device() || !resource.is(Kind::Primitive) {
-            let resource_type = if resource.is_fence_device() { "stonith" } else { resource.kind().name() };
+        reports.extend(resource.is_fence_device().then(super::fence_device_deprecated));
+        if !resource.is(Kind::Primitive) {
+            let resource_type = resource.kind().name();
             reports.push(Report::new(GroupReport::WrongType { resource_id, resource_type }));
         } else if let Some(parent) = resource.parent().filter(|parent| parent.kind().is_multi_instance()) {
             let (parent_id, parent_type) = (parent.id().into(), parent.kind().name());

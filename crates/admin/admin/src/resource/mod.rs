@@ -2,6 +2,7 @@
 
 pub mod attribute;
 pub mod bundle;
+mod checks;
 mod clone;
 pub mod config;
 mod create;
@@ -27,6 +28,7 @@ mod state;
 mod update;
 mod wait;
 
+pub use checks::Checks;
 use cib_model::find::resource_ids;
 use cib_model::resource::Resource;
 pub use clone::{CloneReport, CreateClone, clone, find_cloneable, unclone};
@@ -68,12 +70,11 @@ const ANY_OR_TAG: &str = "bundle / clone / group / resource / tag";
 reports! {
     /// Reports that several operations share.
     pub enum ResourceReport {
-        /// `instead` is the command for fence devices, if there is one.
-        FenceDeviceNotAccepted { not_accepted_type: &'static str, instead: Option<&'static str> } =
-            CommandArgumentTypeMismatch(
-                "This command does not accept {not_accepted_type}.{}",
-                instead.map(|command| format!(" Use '{command}' command instead.")).unwrap_or_default()
-            ),
+        FenceDeviceNotAccepted { not_accepted_type: &'static str } =
+            CommandArgumentTypeMismatch("This command does not accept {not_accepted_type}."),
+        FenceDeviceDeprecated = Other(
+            "Ability of this command to accept stonith resources is deprecated and will be removed in a future release."
+        ),
         Unmanaged { resource_id: String } = ResourceIsUnmanaged("'{resource_id}' is unmanaged"),
         NotFound { id: String } = Other("Unable to find resource: {id}"),
     }
@@ -88,9 +89,13 @@ fn suggesting(report: Report, doc: &Document, id: &str) -> Report {
     report.meant(id, resource_ids(doc).iter().map(String::as_str))
 }
 
-/// `instead` is the command for fence devices, if there is one.
-pub fn fence_device_not_accepted(instead: Option<&'static str>) -> Report {
-    Report::new(ResourceReport::FenceDeviceNotAccepted { not_accepted_type: "stonith resource", instead })
+pub fn fence_device_not_accepted() -> Report {
+    Report::new(ResourceReport::FenceDeviceNotAccepted { not_accepted_type: "stonith resource" })
+}
+
+/// For an operation that accepts a fence device in pcs 0.11, and no longer in 0.12.
+fn fence_device_deprecated() -> Report {
+    Report::deprecation(ResourceReport::FenceDeviceDeprecated)
 }
 
 /// The resources with these ids, where a tag stands for its members, and a report for each unknown id.

@@ -9,7 +9,7 @@ use status::Whereabouts;
 use xml::Document;
 
 use super::forecast::{Forecast, settled};
-use super::{ANY, ResourceReport, Roles, State, fence_device_not_accepted, invalid, missing};
+use super::{ANY, ResourceReport, Roles, State, fence_device_deprecated, invalid, missing};
 use crate::report::{common, plural, quoted_list, strings};
 use crate::{Env, Error, Report, Reports, Wait, reports};
 
@@ -171,7 +171,7 @@ impl Move {
             None => reports.push(missing(doc, &self.id, ANY)),
             Some(_) if self.lenient => {}
             Some(resource) => {
-                reports.extend(resource.is_fence_device().then(|| fence_device_not_accepted(None)));
+                reports.extend(resource.is_fence_device().then(fence_device_deprecated));
                 reports.extend(check_target(resource, verb, self.promoted_only).map(Report::new));
             }
         }

@@ -11,7 +11,7 @@ use xml::{Document, Element, NodeId};
 
 use super::history::check_node;
 use super::state::Instance;
-use super::{State, fence_device_not_accepted, invalid};
+use super::{State, fence_device_deprecated, invalid};
 use crate::report::{common, quoted_list};
 use crate::verify::scheduler_options;
 use crate::{Env, Error, Report, reports};
@@ -170,7 +170,7 @@ fn find_target<'a>(
         None => bundle_of(env, doc, state, &request.id)?,
     };
     if named.is_fence_device() && !request.as_named {
-        return Err(fence_device_not_accepted(None).into());
+        env.report(fence_device_deprecated());
     }
     check_node(doc, request.node.as_deref())?;
     match named.wrapper() {

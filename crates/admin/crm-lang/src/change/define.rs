@@ -54,11 +54,7 @@ pub(super) fn define(
     let doc = &mut changed.doc;
     let heirs = remove::take_out(doc, &doomed);
     let written: Vec<NodeId> = plans.iter().map(|plan| write(doc, plan)).collect();
-    let stored: HashMap<String, (Kind, NodeId)> = objects(doc)
-        .into_iter()
-        .filter(|object| matches!(object.key(), Key::Id(_)))
-        .map(|object| (object.id().to_string(), (object.kind, object.element.id())))
-        .collect();
+    let stored = by_id(doc);
     for (plan, element) in plans.iter().zip(written) {
         let mut finish = || {
             check_references(&plan.new, method, &stored, &ids)?;
@@ -98,6 +94,15 @@ fn renamed_properties(definitions: &[Definition], method: Method<'_>) -> Vec<[St
         }
     }
     found
+}
+
+/// The kind and the element of each object that has an id in the common namespace.
+pub(super) fn by_id(doc: &Document) -> HashMap<String, (Kind, NodeId)> {
+    objects(doc)
+        .into_iter()
+        .filter(|object| matches!(object.key(), Key::Id(_)))
+        .map(|object| (object.id().to_string(), (object.kind, object.element.id())))
+        .collect()
 }
 
 /// Whether an object can turn into one of the other kind in place.
@@ -172,7 +177,7 @@ fn references<'a>(new: &'a Definition, method: Method<'_>) -> impl Iterator<Item
     new.object().constrained().chain(inner)
 }
 
-fn check_references(
+pub(super) fn check_references(
     new: &Definition,
     method: Method<'_>,
     stored: &HashMap<String, (Kind, NodeId)>,
@@ -240,7 +245,7 @@ pub(super) fn check_member(container: Kind, member: Object<'_>) -> Result<(), Er
 }
 
 /// Moves the members of a container into it.
-fn link_members(
+pub(super) fn link_members(
     doc: &mut Document,
     container: NodeId,
     stored: &HashMap<String, (Kind, NodeId)>,

@@ -11,6 +11,7 @@ use crate::parse::Definition;
 use crate::{Error, Kind, Object};
 
 /// The ids that are taken.
+#[derive(Debug)]
 pub(super) struct Ids<'d> {
     taken: HashSet<Cow<'d, str>>,
     /// For each base, the next number to try.
@@ -50,6 +51,14 @@ impl<'d> Ids<'d> {
     pub fn of(objects: impl IntoIterator<Item = Object<'d>>) -> Ids<'d> {
         let taken = objects.into_iter().flat_map(Object::parts).filter_map(own_id).map(Cow::from).collect();
         Ids { taken, numbers: HashMap::new() }
+    }
+
+    /// A copy that does not borrow from the document.
+    pub fn into_owned(self) -> Ids<'static> {
+        Ids {
+            taken: self.taken.into_iter().map(|id| id.into_owned().into()).collect(),
+            numbers: self.numbers,
+        }
     }
 
     pub fn is_taken(&self, id: &str) -> bool {

@@ -1,5 +1,7 @@
-//! Changes to a configuration. Each function returns a changed copy, so a failure changes nothing.
+//! Changes to a configuration. Each function returns a changed copy, so a failure changes nothing. Only [`Additions`]
+//! works in place.
 
+mod additions;
 mod commands;
 mod constraints;
 mod define;
@@ -16,6 +18,7 @@ use crate::parse::{self, Instruction};
 use crate::script::{self, Statement};
 use crate::{Environment, Error, Key, Kind, Object, objects, select};
 
+pub use additions::Additions;
 pub use commands::{add_operation, set};
 
 #[derive(Debug)]
@@ -56,7 +59,8 @@ impl fmt::Display for Notice {
 pub enum Method<'a> {
     /// Objects must be new, except that properties, defaults and node attributes are added to the existing ones.
     Create,
-    /// Objects replace those with the same ids. Properties and defaults are added to the existing ones.
+    /// Objects replace those with the same ids. Properties, defaults and the attributes of a node without an id are
+    /// added to the existing ones.
     Update,
     /// As [`Method::Update`], and all other objects are deleted.
     Push,
@@ -86,7 +90,10 @@ fn execute(doc: &Document, instruction: Instruction, environment: &Environment) 
         Instruction::Rename { old, new } => commands::rename(doc, &old, &new).map(Changed::from),
         Instruction::Delete(ids) => {
             let all = objects(doc);
-            delete(doc, &ids.iter().map(|id| select::find(&all, id)).collect::<Result<Vec<_>, _>>()?)
+            delete(
+                doc,
+                &ids.iter().map(|id| select::find_all(&all, id)).collect::<Result<Vec<_>, _>>()?.concat(),
+            )
         }
     }
 }

@@ -8,7 +8,7 @@ use cib_model::role;
 use xml::{Document, Element, NodeId};
 
 use super::Method;
-use crate::compare::{form, holds_role};
+use crate::compare::{form, holds_role, inner_form};
 use crate::object::{comments, node_names};
 use crate::parse::{self, Definition, Notation};
 use crate::{Environment, Error, Key, Kind, Object, secrets};
@@ -52,6 +52,8 @@ pub(super) fn plans<'d>(
         node_names(doc).into_iter().map(str::to_string).chain(defined_nodes).collect();
     names.sort_unstable();
     names.dedup();
+    // crmsh replaces a node only if the statement gives its id.
+    let lacks_id: Vec<bool> = definitions.iter().map(|new| new.object().id().is_empty()).collect();
     for new in &mut definitions {
         match new.kind {
             Kind::Node => identify_node(new, &nodes),
@@ -63,16 +65,18 @@ pub(super) fn plans<'d>(
     }
     let mut positions = HashMap::new();
     let mut plans: Vec<Plan<'d>> = Vec::new();
-    for given in &definitions {
+    for (given, lacks_id) in definitions.iter().zip(lacks_id) {
         let key = given.object().key();
         let (mut new, old) = (given.clone(), index.get(&key).copied());
         let at_line = |error: Error| error.at(given.line);
         secrets::restore(&mut new, old).map_err(at_line)?;
         adapt_to_schema(&mut new, doc, old);
         let position = *positions.entry(key).or_insert(plans.len());
+        let is_partial = lacks_id && new.kind == Kind::Node && !new.is_xml();
         match plans.get_mut(position) {
+            Some(earlier) if is_partial => merge(&mut earlier.new, &new),
             Some(earlier) => combine(earlier, new).map_err(at_line)?,
-            None => plans.push(Plan { new: merged(new, old, method), old }),
+            None => plans.push(Plan { new: merged(new, old, method, is_partial), old }),
         }
     }
     if environment.has_cluster && matches!(method, Method::Replace | Method::Push) {
@@ -125,7 +129,7 @@ fn identify_set(new: &mut Definition, existing: &[Object<'_>], method: Method<'_
 }
 
 /// Spells roles as the schema requires, and turns `ms` into a promotable clone where it has to be one.
-fn adapt_to_schema(new: &mut Definition, doc: &Document, old: Option<Object<'_>>) {
+pub(super) fn adapt_to_schema(new: &mut Definition, doc: &Document, old: Option<Object<'_>>) {
     if new.is_xml() {
         return;
     }
@@ -185,13 +189,15 @@ fn combine(earlier: &mut Plan<'_>, later: Definition) -> Result<(), Error> {
     Ok(())
 }
 
-/// The whole new definition of an object to which a statement only adds.
-fn merged(new: Definition, old: Option<Object<'_>>, method: Method<'_>) -> Definition {
+/// The whole new definition of an object to which a statement only adds. `is_partial` is for a node statement without an id.
+fn merged(new: Definition, old: Option<Object<'_>>, method: Method<'_>, is_partial: bool) -> Definition {
     let is_set = new.kind.default_set().is_some();
     let adds = match method {
         Method::Create => is_set || new.kind == Kind::Node,
-        Method::Update | Method::Push => is_set && !new.is_xml(),
-        Method::Replace | Method::Edit(_) => false,
+        Method::Update | Method::Push => is_partial || (is_set && !new.is_xml()),
+        Method::Replace => is_partial,
+        // The user sees the whole node, and removes an attribute by deleting it from the text.
+        Method::Edit(_) => false,
     };
     match old.filter(|old| adds && old.kind == new.kind && !is_equivalent(&new, *old)) {
         Some(old) => {
@@ -211,14 +217,35 @@ fn merge(whole: &mut Definition, addition: &Definition) {
     given.attrs().for_each(|(name, value)| whole.xml.set_attr(root, name, value));
     for set in given.children().filter_map(NvSet::of) {
         let namesake = set.id().and_then(|id| whole.xml.find_id(root, id)).filter(|found| *found != root);
+        let is_plain = set.element().attrs().next().is_none() && set.rule().is_none();
+        let is_same = |old: NvSet<'_>| inner_form(old.element()) == inner_form(set.element());
         let target = match namesake {
             Some(namesake) => namesake,
-            None if set.element().attrs().next().is_none() && set.rule().is_none() => {
-                plain_set(&mut whole.xml, root, set.kind())
+            None if is_plain => {
+                merge_plain_set(&mut whole.xml, root, set);
+                continue;
+            }
+            None if set.id().is_none() && nvset::sets(whole.xml.root_element(), set.kind()).any(is_same) => {
+                continue;
             }
             None => whole.xml.append(root, set.kind().element()),
         };
         merge_set(&mut whole.xml, target, set.element());
+    }
+}
+
+/// Changes each pair in the unconditional sets that have it, and adds the other pairs to the first such set.
+fn merge_plain_set(xml: &mut Document, owner: NodeId, given: NvSet<'_>) {
+    for pair in given.pairs() {
+        let has_it = |set: &NvSet<'_>| {
+            is_unconditional(set.element()) && pair.name().is_some_and(|name| set.pair(name).is_some())
+        };
+        let mut targets: Vec<NodeId> =
+            nvset::sets(xml.element(owner), given.kind()).filter(has_it).map(NvSet::node).collect();
+        if targets.is_empty() {
+            targets.push(plain_set(xml, owner, given.kind()));
+        }
+        targets.into_iter().for_each(|set| merge_child(xml, set, pair.element()));
     }
 }
 
@@ -230,23 +257,26 @@ fn merge_set(xml: &mut Document, set: NodeId, given: Element<'_>) {
             xml.append_comment(set, comment);
         }
     }
-    for child in given.children() {
-        let is_counterpart = |other: &Element<'_>| {
-            let identity =
-                |element: Element<'_>| element.attr("name").or(element.attr("id-ref")).map(str::to_string);
-            other.name() == child.name() && (child.name() == "rule" || identity(*other) == identity(child))
-        };
-        let counterparts: Vec<NodeId> =
-            xml.element(set).children().filter(is_counterpart).map(Element::id).collect();
-        if counterparts.is_empty() {
-            xml.import(set, child.document(), child.id());
-        }
-        for counterpart in counterparts {
-            let id = xml.attr(counterpart, "id").map(str::to_string);
-            xml.overwrite(counterpart, child.document(), child.id());
-            if let Some(id) = id.filter(|_| child.attr("id").or(child.attr("id-ref")).is_none()) {
-                xml.set_attr(counterpart, "id", &id);
-            }
+    given.children().for_each(|child| merge_child(xml, set, child));
+}
+
+/// Puts a pair or a rule into a set, in place of its counterpart if there is one.
+fn merge_child(xml: &mut Document, set: NodeId, child: Element<'_>) {
+    let is_counterpart = |other: &Element<'_>| {
+        let identity =
+            |element: Element<'_>| element.attr("name").or(element.attr("id-ref")).map(str::to_string);
+        other.name() == child.name() && (child.name() == "rule" || identity(*other) == identity(child))
+    };
+    let counterparts: Vec<NodeId> =
+        xml.element(set).children().filter(is_counterpart).map(Element::id).collect();
+    if counterparts.is_empty() {
+        xml.import(set, child.document(), child.id());
+    }
+    for counterpart in counterparts {
+        let id = xml.attr(counterpart, "id").map(str::to_string);
+        xml.overwrite(counterpart, child.document(), child.id());
+        if let Some(id) = id.filter(|_| child.attr("id").or(child.attr("id-ref")).is_none()) {
+            xml.set_attr(counterpart, "id", &id);
         }
     }
 }

@@ -37,7 +37,17 @@ pub(super) fn options(words: &mut Words<'_>, xml: &mut Document) -> Parsed {
     if words.peek().is_none() {
         return Err(words.error(Problem::Expected("<name>=<value>")));
     }
-    sets::content(words, xml, xml.root(), &[])
+    let set = xml.root();
+    if sets::head(words, xml, set)? {
+        while sets::pair(words, xml, set, &[])? {
+            // Such a pair would replace the stored value with the default.
+            let pair = xml.last_child(set).filter(|pair| xml.attr(*pair, "id-ref").is_none());
+            if pair.is_some_and(|pair| xml.attr(pair, "value").is_none_or(str::is_empty)) {
+                return Err(words.error_in_previous(Problem::NoValue));
+            }
+        }
+    }
+    Ok(())
 }
 
 /// `<id>[:] <object>...`

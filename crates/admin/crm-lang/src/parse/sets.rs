@@ -56,7 +56,7 @@ pub(super) fn content(
 }
 
 /// Parses what precedes the pairs. Returns false for a reference, which has none.
-fn head(words: &mut Words<'_>, xml: &mut Document, set: NodeId) -> Parsed<bool> {
+pub(super) fn head(words: &mut Words<'_>, xml: &mut Document, set: NodeId) -> Parsed<bool> {
     if let Some(target) = words.option("$id-ref") {
         xml.set_attr(set, "id-ref", words.valid_id(target)?);
         return Ok(false);

@@ -102,18 +102,31 @@ pub(super) fn correct_parameter_names(before: &Document, after: &mut Document) {
         crm_lang::objects(before).into_iter().map(|object| (object.key(), object)).collect();
     let mut corrections: Vec<(NodeId, String)> = Vec::new();
     for primitive in compare::changed(before, after).into_iter().filter_map(Primitive::of) {
-        let old = old.get(&primitive.object.key());
-        let is_new =
-            |name: &str| !old.is_some_and(|old| parameters(old.element).any(|(known, _)| known == name));
-        for pair in nvset::own_pairs(primitive.object.element, SetKind::Instance) {
-            if let Some(name) = pair.name().filter(|name| name.contains('-') && is_new(name))
-                && let Some(metadata) = agents.metadata(&primitive.agent())
-                && metadata.parameter(name).is_none()
-                && let Some(meant) = metadata.parameter(&name.replace('-', "_"))
-            {
-                corrections.push((pair.node(), meant.name.clone()));
-            }
-        }
+        corrections.extend(corrected_names(
+            primitive,
+            old.get(&primitive.object.key()).copied(),
+            &mut agents,
+        ));
     }
     corrections.into_iter().for_each(|(pair, name)| after.set_attr(pair, "name", &name));
+}
+
+/// The pairs to correct in one primitive, each with the agent's name for it. `old` is its former definition.
+pub(super) fn corrected_names(
+    primitive: Primitive<'_>,
+    old: Option<Object<'_>>,
+    agents: &mut Agents,
+) -> Vec<(NodeId, String)> {
+    let is_new = |name: &str| !old.is_some_and(|old| parameters(old.element).any(|(known, _)| known == name));
+    let mut corrections = Vec::new();
+    for pair in nvset::own_pairs(primitive.object.element, SetKind::Instance) {
+        if let Some(name) = pair.name().filter(|name| name.contains('-') && is_new(name))
+            && let Some(metadata) = agents.metadata(&primitive.agent())
+            && metadata.parameter(name).is_none()
+            && let Some(meant) = metadata.parameter(&name.replace('-', "_"))
+        {
+            corrections.push((pair.node(), meant.name.clone()));
+        }
+    }
+    corrections
 }

@@ -1,21 +1,17 @@
 //! Checks that go beyond the schema: agents and their parameters, operations, options, and what constraints name.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{HashMap, HashSet};
 
 use admin::agent::Metadata;
 use admin::resource::KNOWN_META;
+use admin::validation::{self, ValueReport};
 use cib_model::nvset::{self, NvPair, NvSet, SetKind};
-use cib_model::properties::{self, PROPERTIES, Property};
+use cib_model::properties::{self, PROPERTIES};
 use crm_lang::{Key, Kind, OPERATION_ATTRIBUTES, Object, compare, objects};
 use xml::Document;
 
 use super::agents::{Agents, Primitive, advised_timeout};
 use crate::output::{error, warn};
-
-/// Parameters that every OCF agent takes through the shell library.
-const OCF_PARAMETERS: &[&str] = &["trace_ra", "trace_file", "trace_dir"];
-/// Parameters of every fence device that the fencer's metadata does not list.
-const DEVICE_PARAMETERS: &[&str] = &["priority", "provides", "stonith-timeout"];
 
 /// The meta attributes of groups and clones, besides those of primitives.
 pub(super) const CONTAINER_META: &[&str] = &[
@@ -61,16 +57,18 @@ enum Problem {
     SameInterval(String),
     #[error("unknown attribute '{name}'{}", did_you_mean(.near.as_deref()))]
     UnknownOption { name: String, near: Option<String> },
-    #[error("'{value}' is not a valid value for {name}, so the default is used; use one of: {choices}")]
-    InvalidValue { name: String, value: String, choices: String },
-    #[error("'{0}' has no value; a value follows its name after '=', without spaces")]
-    NoValue(String),
+    #[error("{text}{}", did_you_mean(.near.as_deref()))]
+    InvalidValue { text: String, near: Option<String> },
+    #[error("{}", ValueReport::NoValue { option_name: name.clone() })]
+    NoValue { name: String },
     #[error("{0} is given twice in one set, and only the first value is used")]
     Repeated(String),
     #[error("referenced node {0} does not exist")]
     UnknownNode(String),
     #[error("{member} is a member of {container}; apply the constraint to {container}")]
     ConstrainedMember { member: String, container: String },
+    #[error("a remote connection cannot be a member of {0}; the cluster would not know its node")]
+    ContainedConnection(String),
     #[error("{0} does not exist")]
     Dangling(String),
 }
@@ -84,7 +82,11 @@ impl Finding {
     pub fn is_error(&self) -> bool {
         matches!(
             self.problem,
-            Problem::NoAgent(_) | Problem::MissingParameter(_) | Problem::UnknownParameter { .. }
+            Problem::NoAgent(_)
+                | Problem::MissingParameter(_)
+                | Problem::UnknownParameter { .. }
+                | Problem::InvalidValue { .. }
+                | Problem::ContainedConnection(_)
         )
     }
 }
@@ -152,6 +154,11 @@ impl<'a, 'd> Checker<'a, 'd> {
         for object in objects {
             self.options(*object);
             self.references(*object);
+            if let Some(container) = object.container()
+                && Primitive::of(*object).is_some_and(|primitive| primitive.agent().is_remote_connection())
+            {
+                self.problems.push(Problem::ContainedConnection(container.id().into()));
+            }
             if let Some(primitive) = Primitive::of(*object).filter(|primitive| primitive.has_metadata()) {
                 self.primitive(primitive);
             }
@@ -178,25 +185,17 @@ impl<'a, 'd> Checker<'a, 'd> {
     }
 
     fn parameters(&mut self, primitive: Primitive<'d>, metadata: &Metadata) {
-        let implied = if metadata.name.is_fence_agent() { DEVICE_PARAMETERS } else { OCF_PARAMETERS };
-        let known = || {
-            metadata.parameters.iter().map(|parameter| parameter.name.as_str()).chain(implied.iter().copied())
-        };
         let given: HashSet<&str> =
             primitive.parameters().chain(primitive.inherited_parameters()).map(|(name, _)| name).collect();
         // A template leaves the rest to its primitives.
-        let required = metadata
-            .parameters
-            .iter()
-            .filter(|parameter| parameter.required && primitive.object.kind == Kind::Primitive);
-        for name in required.filter(|parameter| !parameter.deprecated).map(|parameter| &parameter.name) {
-            let mut former = metadata.parameters.iter().filter(|other| other.deprecated_by.contains(name));
-            if !given.contains(name.as_str()) && !former.any(|other| given.contains(other.name.as_str())) {
-                self.problems.push(Problem::MissingParameter(name.clone()));
+        if primitive.object.kind == Kind::Primitive {
+            for parameter in metadata.missing_parameters(|name| given.contains(name)) {
+                self.problems.push(Problem::MissingParameter(parameter.name.clone()));
             }
         }
-        for (name, _) in primitive.parameters().filter(|(name, _)| !known().any(|known| known == *name)) {
-            let near = base::nearest(name, known()).map(str::to_string);
+        for (name, _) in primitive.parameters().filter(|(name, _)| !metadata.accepts(name)) {
+            let known = metadata.parameters.iter().map(|parameter| parameter.name.as_str());
+            let near = base::nearest(name, known).map(str::to_string);
             self.problems.push(Problem::UnknownParameter {
                 name: name.into(),
                 agent: metadata.name.to_string(),
@@ -206,20 +205,16 @@ impl<'a, 'd> Checker<'a, 'd> {
     }
 
     fn uniqueness(&mut self, primitive: Primitive<'d>, metadata: &Metadata) {
+        let groups = metadata.unique_groups();
         let combinations = |primitive: Primitive<'d>| {
-            let mut groups: BTreeMap<&str, Vec<(String, Option<&'d str>)>> = BTreeMap::new();
-            for parameter in &metadata.parameters {
-                let value = || {
-                    primitive
-                        .parameters()
-                        .find(|(name, _)| *name == parameter.name)
-                        .and_then(|(_, value)| value)
-                };
-                parameter.unique_group.iter().for_each(|group| {
-                    groups.entry(group).or_default().push((parameter.name.clone(), value()))
-                });
-            }
-            let used = groups.into_values().filter(|values| values.iter().any(|(_, value)| value.is_some()));
+            let entry = |name: &&str| {
+                (
+                    name.to_string(),
+                    primitive.parameters().find(|(own, _)| own == name).and_then(|(_, value)| value),
+                )
+            };
+            let all = groups.values().map(|names| names.iter().map(entry).collect::<Vec<_>>());
+            let used = all.filter(|values| values.iter().any(|(_, value)| value.is_some()));
             used.filter(|_| primitive.object.kind == Kind::Primitive)
                 .map(|values| (metadata.name.to_string(), values))
                 .collect::<Vec<_>>()
@@ -277,11 +272,18 @@ impl<'a, 'd> Checker<'a, 'd> {
     }
 
     fn options(&mut self, object: Object<'d>) {
+        let mut without_value = HashSet::new();
+        for report in object.parts().flat_map(validation::check_element) {
+            if let Some(ValueReport::NoValue { option_name }) = report.kind() {
+                without_value.insert(option_name.clone());
+            }
+            self.problems.push(Problem::InvalidValue { text: report.to_string(), near: report.near });
+        }
         for set in object.parts().filter_map(NvSet::of) {
             let mut seen = HashSet::new();
             for (pair, name) in set.pairs().filter_map(|pair| Some((pair, pair.name()?))) {
-                if pair.id().is_some() && pair.value().is_none() {
-                    self.problems.push(Problem::NoValue(name.into()));
+                if pair.id().is_some() && pair.value().is_none() && !without_value.contains(name) {
+                    self.problems.push(Problem::NoValue { name: name.into() });
                 } else if !seen.insert(name) {
                     self.problems.push(Problem::Repeated(name.into()));
                 }
@@ -291,7 +293,6 @@ impl<'a, 'd> Checker<'a, 'd> {
         let (known, pairs): (Vec<&str>, Vec<NvPair<'_>>) = match (object.kind, NvSet::of(object.element)) {
             // Agents keep their own state in other sets.
             (Kind::Property, Some(set)) if object.id() == cib_model::FIRST_SET => {
-                set.pairs().filter_map(NvPair::entry).for_each(|(name, value)| self.property(name, value));
                 (PROPERTIES.iter().map(|property| property.name).collect(), set.pairs().collect())
             }
             (Kind::RscDefaults, Some(set)) => (meta(), set.pairs().collect()),
@@ -310,19 +311,6 @@ impl<'a, 'd> Checker<'a, 'd> {
             let near = base::nearest(name, known.iter().copied()).map(str::to_string);
             self.problems.push(Problem::UnknownOption { name: name.into(), near });
         }
-    }
-
-    fn property(&mut self, name: &str, value: &str) {
-        let choices = match Property::find(name).map(|property| property.kind) {
-            Some(properties::Kind::Boolean) if base::parse_bool(value).is_none() => "true, false".into(),
-            Some(properties::Kind::OneOf(choices))
-                if !choices.iter().any(|choice| choice.eq_ignore_ascii_case(value)) =>
-            {
-                choices.join(", ")
-            }
-            _ => return,
-        };
-        self.problems.push(Problem::InvalidValue { name: name.into(), value: value.into(), choices });
     }
 
     fn references(&mut self, object: Object<'d>) {

@@ -192,7 +192,7 @@ impl Shell {
         if let Some((before, after)) = &self.pending {
             let current = self.load()?.1;
             let merged = merge(before, after, &current)?;
-            self.pending = Some((current, merged));
+            (self.pending, self.batch) = (Some((current, merged)), None);
         }
         Ok(())
     }

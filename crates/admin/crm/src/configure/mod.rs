@@ -2,6 +2,7 @@
 //! difference.
 
 mod agents;
+mod batch;
 mod checks;
 mod commit;
 mod complete;
@@ -31,6 +32,7 @@ use crate::output::info;
 use crate::settings::Key;
 use crate::shell::Shell;
 
+pub(crate) use batch::Batch;
 pub use error::ConfigureError;
 pub(crate) use table::LEVEL;
 
@@ -54,6 +56,7 @@ impl Shell {
         }
         let mut doc = self.load()?.1;
         doc.share();
+        self.batch = None;
         self.pending = Some((doc.clone(), doc.clone()));
         Ok(doc)
     }
@@ -67,7 +70,7 @@ impl Shell {
             checks::print(&checks::introduced(before, &changed.doc), false);
         }
         if let Some((_, working)) = &mut self.pending {
-            *working = changed.doc;
+            (*working, self.batch) = (changed.doc, None);
         }
         Ok(())
     }

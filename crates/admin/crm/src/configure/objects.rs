@@ -14,8 +14,12 @@ use crate::shell::Shell;
 
 /// Applies a statement of the language.
 pub(super) fn statement(shell: &mut Shell, keyword: &str, words: &[String]) -> Result<(), Error> {
+    let words = [&[keyword.to_string()], words].concat();
+    if shell.add_in_place(&words) {
+        return Ok(());
+    }
     let doc = shell.working()?;
-    let changed = change::command(&doc, &[&[keyword.to_string()], words].concat(), &shell.environment())?;
+    let changed = change::command(&doc, &words, &shell.environment())?;
     shell.accept(&doc, changed)
 }
 
@@ -52,8 +56,8 @@ pub(super) fn delete(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
         let all = objects(doc);
         let mut doomed = Vec::new();
         for id in &ids {
-            match select::find(&all, id) {
-                Ok(object) => doomed.push(object),
+            match select::find_all(&all, id) {
+                Ok(found) => doomed.extend(found),
                 Err(_) if force => {}
                 Err(error) => return Err(error),
             }
@@ -87,6 +91,9 @@ pub(super) fn erase(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
 
 pub(super) fn set(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let [path, value] = words else { return Err(Error::BadArguments) };
+    if value.is_empty() {
+        return Err(Error::EmptyValue(path.clone()));
+    }
     let doc = shell.working()?;
     shell.accept(&doc, change::set(&doc, path, value)?.into())
 }
@@ -96,13 +103,27 @@ pub(super) fn primitive<'d>(all: &[Object<'d>], id: &str) -> Result<Primitive<'d
     found.ok_or_else(|| ConfigureError::NotPrimitive(id.into()).into())
 }
 
+/// The ids, with each pattern replaced by the primitives that match it.
+pub(super) fn primitive_ids(all: &[Object<'_>], words: &[String]) -> Result<Vec<String>, Error> {
+    let mut ids = Vec::new();
+    for word in words {
+        let mut found = select::find_all(all, word)?;
+        found.retain(|object| object.kind == Kind::Primitive);
+        if found.is_empty() {
+            return Err(ConfigureError::NotPrimitive(word.clone()).into());
+        }
+        ids.extend(found.into_iter().map(|object| object.id().to_string()));
+    }
+    Ok(ids)
+}
+
 /// Gives the operations of primitives the timeouts that their agents advise, and adds the operations that the cluster runs
 /// without being told to.
 pub(super) fn default_timeouts(shell: &mut Shell, ids: &[String]) -> Result<(), Error> {
     let before = shell.working()?;
     let all = objects(&before);
     let mut doc = before.clone();
-    for id in std::collections::BTreeSet::from_iter(ids) {
+    for id in &std::collections::BTreeSet::from_iter(primitive_ids(&all, ids)?) {
         let primitive = primitive(&all, id)?;
         let (element, agent) = (primitive.object.element, primitive.agent());
         let metadata = agents::metadata(&agent)

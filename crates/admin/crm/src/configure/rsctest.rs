@@ -2,7 +2,8 @@
 
 use std::fmt::Write as _;
 
-use admin::agent::raw::{LSB_ROOT, OCF_ROOT, ocf_command};
+use admin::agent::raw::{LSB_ROOT, ocf_command};
+use admin::agent::{AgentName, environment};
 use admin::remote::ssh::Prompts;
 use base::shell::quote;
 use cib_model::resource::Resource;
@@ -48,6 +49,7 @@ enum Standard {
 
 struct Subject<'d> {
     id: &'d str,
+    agent: AgentName,
     standard: Standard,
     is_promotable: bool,
 }
@@ -86,6 +88,7 @@ fn subject<'d>(primitive: Resource<'d>, all: &[crm_lang::Object<'d>]) -> Result<
     };
     Ok(Subject {
         id: primitive.id(),
+        agent,
         standard,
         is_promotable: primitive.wrapper().is_some_and(Resource::is_promotable),
     })
@@ -101,19 +104,16 @@ impl Tester<'_> {
             reason: "its definition is invalid",
         })?;
         let timeout_ms = cluster.timeout_ms(rsc, &action.into());
-        let meta = cluster.rscs[rsc]
-            .meta
-            .iter()
-            .map(|(name, value)| (format!("CRM_meta_{name}").replace('-', "_"), value.to_string()));
-        let mut parameters: Vec<(String, String)> = meta.collect();
-        parameters.extend(cluster.parameters(rsc, cluster.find_node(node)));
+        let on = cluster.find_node(node);
+        let mut parameters = environment::parameters(cluster, rsc, on);
         let implied =
             [("timeout", timeout_ms.to_string()), ("interval", "0".into()), ("on_node", node.into())];
         parameters.extend(implied.map(|(name, value)| (format!("CRM_meta_{name}"), value)));
-        let mut script = format!("export OCF_ROOT={OCF_ROOT} OCF_RESOURCE_INSTANCE={}\n", quote(subject.id));
-        for (name, value) in parameters {
+        let parameters = parameters.iter().map(|(name, value)| (name, value));
+        let mut script = String::new();
+        for (name, value) in environment::variables(&subject.agent, subject.id, parameters) {
             let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
-            let _ = writeln!(script, "export OCF_RESKEY_{name}={}", quote(&value));
+            let _ = writeln!(script, "export {name}={}", quote(&value));
         }
         let command = match (&subject.standard, action) {
             (Standard::Lsb(script), "monitor") => format!("{script} status"),

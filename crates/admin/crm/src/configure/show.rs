@@ -110,11 +110,23 @@ impl Shell {
     }
 }
 
+/// The configuration that a stopped node has stored.
+fn stored_cib(error: Error) -> Result<Document, Error> {
+    let path = admin::Paths::default().cib_dir.join("cib.xml");
+    let stored = matches!(error, Error::NotRunning).then(|| pacemaker_client::read_document(&path).ok());
+    let doc = stored.flatten().ok_or(error)?;
+    crate::output::warn(&format!(
+        "the cluster is not running on this node; this is its copy in {}",
+        path.display()
+    ));
+    Ok(doc)
+}
+
 /// `show [xml] [<selector>...] [obscure:<pattern>...]`. Unlike `edit` and `save`, it hides secrets.
 pub(super) fn show(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let patterns: Vec<&str> = words.iter().filter_map(|word| word.strip_prefix("obscure:")).collect();
     let words: Vec<String> = words.iter().filter(|word| !word.starts_with("obscure:")).cloned().collect();
-    let (selection, doc) = (Selection::new(&words), shell.working()?);
+    let (selection, doc) = (Selection::new(&words), shell.working().or_else(stored_cib)?);
     let shown = shell.without_secrets(&doc, &patterns);
     let in_copy =
         |object: Object<'_>| Object { kind: object.kind, element: shown.element(object.element.id()) };

@@ -65,8 +65,7 @@ pub(super) fn simulate(shell: &mut Shell, words: &[String]) -> Result<(), Error>
 pub(super) fn validate_all(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let doc = shell.working()?;
     let all = objects(&doc);
-    for id in words {
-        super::objects::primitive(&all, id)?;
+    for id in &super::objects::primitive_ids(&all, words)? {
         shell.run_on(&doc, "crm_resource", &["--validate", "--resource", id])?;
     }
     Ok(())

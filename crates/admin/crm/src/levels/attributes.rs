@@ -1,91 +1,114 @@
-//! Commands of the form `COMMAND OWNER set|delete|show NAME [VALUE]`, which `crm_resource` or `crm_attribute` carries out.
+//! Commands of the form `COMMAND OWNER set|delete|show NAME [VALUE]`.
 
+use admin::resource::attribute::{self, Attribute, AttributeReport};
+use cib_model::Pairs;
+use cib_model::nvset::SetKind;
+
+use super::node::known_name;
+use super::resource;
 use crate::Error;
 use crate::completion::{Request, choice};
+use crate::output::say;
 use crate::shell::Shell;
 
-/// The options with which a tool accesses one kind of attribute.
-pub(super) struct Attributes {
-    program: &'static str,
-    /// Options that precede all others.
-    kind: &'static [&'static str],
-    owner: &'static str,
-    /// The options that precede the name for `set`, `delete` and `show`, and the option that precedes a value.
-    set: &'static [&'static str],
-    delete: &'static [&'static str],
-    show: &'static [&'static str],
-    value: &'static str,
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Action<'w> {
+    Set(&'w str),
+    Delete,
+    Show,
 }
 
 pub(super) fn actions(_: &Request<'_>) -> Vec<String> {
     choice(&["set", "delete", "show"])
 }
 
-impl Attributes {
-    pub fn of_resource(kind: &'static [&'static str]) -> Attributes {
-        Attributes {
-            program: "crm_resource",
-            kind,
-            owner: "--resource",
-            set: &["--set-parameter"],
-            delete: &["--delete-parameter"],
-            show: &["--get-parameter"],
-            value: "--parameter-value",
-        }
-    }
-
-    pub fn of_node(kind: &'static [&'static str]) -> Attributes {
-        Attributes {
-            program: "crm_attribute",
-            kind,
-            owner: "--node",
-            set: &["--name"],
-            delete: &["--delete", "--name"],
-            show: &["--query", "--name"],
-            value: "--update",
-        }
-    }
-
-    fn options<'a>(&'a self, words: &'a [String]) -> Option<Vec<&'a str>> {
-        let [owner, action, name, value @ ..] = words else { return None };
-        let lead = match (action.as_str(), value.len()) {
-            ("set", 1) => self.set,
-            ("delete", 0) => self.delete,
-            ("show" | "get", 0) => self.show,
-            _ => return None,
-        };
-        let mut options = [self.kind, &[self.owner, owner], lead, &[name.as_str()]].concat();
-        value.iter().for_each(|value| options.extend([self.value, value]));
-        Some(options)
-    }
-
-    pub fn run(&self, shell: &Shell, words: &[String]) -> Result<(), Error> {
-        shell.run(self.program, &self.options(words).ok_or(Error::BadArguments)?)
-    }
+/// The owner, the name and the action. An empty value is usually an unset shell variable, and is refused.
+fn parse(words: &[String]) -> Result<(&str, &str, Action<'_>), Error> {
+    let [owner, action, name, value @ ..] = words else { return Err(Error::BadArguments) };
+    let action = match (action.as_str(), value) {
+        _ if name.is_empty() => return Err(Error::BadArguments),
+        ("set", [value]) if value.is_empty() => return Err(Error::EmptyValue(name.clone())),
+        ("set", [value]) => Action::Set(value),
+        ("delete", []) => Action::Delete,
+        ("show" | "get", []) => Action::Show,
+        _ => return Err(Error::BadArguments),
+    };
+    Ok((owner, name, action))
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+pub(super) fn of_resource(shell: &Shell, kind: SetKind, words: &[String]) -> Result<(), Error> {
+    let (owner, name, action) = parse(words)?;
+    resource::expand(shell, &[owner.into()])?
+        .iter()
+        .try_for_each(|id| edit_resource(shell, id, kind, name, action))
+}
 
-    #[test]
-    fn attributes_become_options() {
-        let options = |kind: &Attributes, line: &str| {
-            let words: Vec<String> = line.split(' ').map(str::to_string).collect();
-            kind.options(&words).map(|options| options.join(" "))
+pub(super) fn edit_resource(
+    shell: &Shell,
+    id: &str,
+    kind: SetKind,
+    name: &str,
+    action: Action<'_>,
+) -> Result<(), Error> {
+    let selected =
+        Attribute { resource: id.into(), kind, name: name.into(), set_id: None, pair_id: None, exact: false };
+    let (lines, reports): (Vec<String>, _) = match action {
+        Action::Set(value) => {
+            let (edited, reports) = shell.operate(|env| attribute::set(env, &selected, value, false))?;
+            (edited.iter().map(|edited| edited.set_line(name, value)).collect(), reports)
+        }
+        Action::Delete => {
+            let (edited, reports) = shell.operate(|env| attribute::delete(env, &selected))?;
+            (edited.iter().map(|edited| edited.deleted_line(&selected)).collect(), reports)
+        }
+        Action::Show => {
+            let mut options = vec!["--resource", id, "--get-parameter", name];
+            match kind {
+                SetKind::Meta => options.push("--meta"),
+                SetKind::Utilization => options.push("--utilization"),
+                _ => {}
+            }
+            return shell.run("crm_resource", &options);
+        }
+    };
+    let notices = reports.iter().filter_map(|report| report.kind::<AttributeReport>());
+    notices.map(ToString::to_string).chain(lines).for_each(|line| say(&line));
+    Ok(())
+}
+
+/// The kinds of attributes that a node has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum NodeSet {
+    Permanent,
+    Transient,
+    Utilization,
+}
+
+pub(super) fn of_node(shell: &Shell, set: NodeSet, words: &[String]) -> Result<(), Error> {
+    let (node, name, action) = parse(words)?;
+    // Only crm_attribute knows increments, and the names that stand for the local node.
+    if let Action::Set(value) = action
+        && set != NodeSet::Transient
+        && !value.starts_with("value+")
+        && let Ok(node) = known_name(&shell.load()?.1, node)
+    {
+        let pairs = Pairs(vec![(name.into(), value.into())]);
+        let operation = if set == NodeSet::Permanent {
+            admin::node::set_attributes
+        } else {
+            admin::node::set_utilization
         };
-        let (meta, status) =
-            (Attributes::of_resource(&["--meta"]), Attributes::of_node(&["--type", "status"]));
-        for (kind, line, want) in [
-            (&meta, "A set priority 5", "--meta --resource A --set-parameter priority --parameter-value 5"),
-            (&meta, "A delete ip", "--meta --resource A --delete-parameter ip"),
-            (&status, "n1 show x", "--type status --node n1 --query --name x"),
-            (&status, "n1 set x 1", "--type status --node n1 --name x --update 1"),
-        ] {
-            assert_eq!(options(kind, line).as_deref(), Some(want));
-        }
-        for wrong in ["A", "A set priority", "A show priority 5", "A change priority 5"] {
-            assert!(options(&meta, wrong).is_none(), "{wrong}");
-        }
+        return shell.operate(|env| operation(env, &node, &pairs)).map(drop);
     }
+    let mut options = vec!["--type", if set == NodeSet::Transient { "status" } else { "nodes" }];
+    if set == NodeSet::Utilization {
+        options.push("--utilization");
+    }
+    options.extend(["--node", node, "--name", name]);
+    match action {
+        Action::Set(value) => options.extend(["--update", value]),
+        Action::Delete => options.push("--delete"),
+        Action::Show => options.push("--query"),
+    }
+    shell.run("crm_attribute", &options)
 }

@@ -23,6 +23,7 @@ level_errors! {
     Maintenance(super::maintenance::MaintenanceError),
     Node(super::node::NodeError),
     Peer(crate::peers::PeerError),
+    Report(super::report::ReportError),
     Resource(super::resource::ResourceError),
     Sbd(super::sbd::SbdError),
     Shadow(super::cib::ShadowError),

@@ -1,6 +1,9 @@
 //! The `maintenance` level.
 
-use super::resource::find;
+use cib_model::nvset::SetKind;
+
+use super::attributes::{self, Action};
+use super::resource::{expand, find};
 use crate::Error;
 use crate::command::Skill::Administrator;
 use crate::command::{Command, Level};
@@ -62,13 +65,13 @@ pub(super) static LEVEL: Level = Level::new(
 );
 
 fn switch(shell: &Shell, words: &[String], value: &str) -> Result<(), Error> {
-    match words.first() {
-        None => shell.run("crm_attribute", &["--name", "maintenance-mode", "--update", value]),
-        Some(id) => shell.run(
-            "crm_resource",
-            &["--resource", id, "--meta", "--set-parameter", "maintenance", "--parameter-value", value],
-        ),
+    if words.is_empty() {
+        return shell.configure_lines(&format!("property maintenance-mode={value}\n"));
     }
+    for id in expand(shell, words)? {
+        attributes::edit_resource(shell, &id, SetKind::Meta, "maintenance", Action::Set(value))?;
+    }
+    Ok(())
 }
 
 fn action(shell: &mut Shell, words: &[String]) -> Result<(), Error> {

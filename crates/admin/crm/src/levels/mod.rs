@@ -12,17 +12,19 @@ mod node;
 mod node_fencing;
 mod options;
 pub(crate) mod ra;
+mod report;
 mod resource;
 mod sbd;
 mod site;
 mod status;
+mod time;
 
 pub use error::LevelError;
 
 use crate::Error;
 use crate::command::{Command, Level};
 use crate::completion::choice;
-use crate::settings::Key;
+
 use crate::shell::Shell;
 
 pub(crate) static ROOT: Level = Level::new(
@@ -39,8 +41,14 @@ pub(crate) static ROOT: Level = Level::new(
             .arguments(0, 1)
             .completes(&[|_| choice(&["scores"])])
             .details("With 'scores', the allocation scores of the resources are shown too."),
-        Command::new("report", "[<option>...] [<destination>]", "Collect logs and configuration for analysis", report)
-            .details("The options are those of crm_report; see 'crm_report --help'.\n\nExample:\n  report -f \"2026-03-01 14:00\" /tmp/outage"),
+        Command::new(
+            "report",
+            "[<option>...] [<destination>]",
+            "Collect logs and configuration for analysis",
+            report::run,
+        )
+        .flags(report::FLAGS)
+        .details(report::DETAILS),
         Command::level(&cib::LEVEL),
         Command::level(&cibstatus::LEVEL),
         Command::level(&cluster::LEVEL),
@@ -54,8 +62,14 @@ pub(crate) static ROOT: Level = Level::new(
         Command::level(&resource::LEVEL),
         Command::level(&sbd::LEVEL),
         Command::level(&site::LEVEL),
-        Command::refused("assist", "define the objects with 'configure rsc_template' and 'configure colocation'"),
-        Command::refused("script", "set up a cluster with 'crm cluster init', and its resources with 'crm configure'"),
+        Command::refused(
+            "assist",
+            "define the objects with 'configure rsc_template' and 'configure colocation'",
+        ),
+        Command::refused(
+            "script",
+            "set up a cluster with 'crm cluster init', and its resources with 'crm configure'",
+        ),
         Command::refused("template", "'crm ra info AGENT' shows the parameters that a resource needs"),
     ],
 );
@@ -79,9 +93,4 @@ fn verify(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
         shell.run("crm_simulate", &["--show-scores", "--live-check"])?;
     }
     verified
-}
-
-fn report(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
-    let defaults = shell.settings.text(Key::ReportOptions).split_whitespace();
-    shell.run("crm_report", &defaults.chain(words.iter().map(String::as_str)).collect::<Vec<_>>())
 }

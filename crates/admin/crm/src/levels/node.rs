@@ -5,7 +5,7 @@ use cib_model::nvset::{self, NvPair, SetKind};
 use pacemaker_client::{Controller, Place};
 use xml::{Document, Element};
 
-use super::attributes::{Attributes, actions};
+use super::attributes::{self, NodeSet, actions};
 use super::node_fencing;
 use crate::Error;
 use crate::command::{Command, Level, Skill};
@@ -71,7 +71,7 @@ pub(super) static LEVEL: Level = Level::new(
             "attribute",
             ATTRIBUTE_SYNTAX,
             "Show or change a permanent node attribute",
-            |shell, words| Attributes::of_node(&["--type", "nodes"]).run(shell, words),
+            |shell, words| attributes::of_node(shell, NodeSet::Permanent, words),
         )
         .completes(&[completion::nodes, actions, attribute_names, nothing])
         .waits(),
@@ -79,7 +79,7 @@ pub(super) static LEVEL: Level = Level::new(
             "status-attr",
             ATTRIBUTE_SYNTAX,
             "Show or change a transient node attribute",
-            |shell, words| Attributes::of_node(&["--type", "status"]).run(shell, words),
+            |shell, words| attributes::of_node(shell, NodeSet::Transient, words),
         )
         .aliases(&["status_attr"])
         .completes(&[completion::nodes, actions, transient_names, nothing])
@@ -88,7 +88,7 @@ pub(super) static LEVEL: Level = Level::new(
             "utilization",
             ATTRIBUTE_SYNTAX,
             "Show or change the capacity of a node",
-            |shell, words| Attributes::of_node(&["--type", "nodes", "--utilization"]).run(shell, words),
+            |shell, words| attributes::of_node(shell, NodeSet::Utilization, words),
         )
         .completes(&[completion::nodes, actions, nothing])
         .waits(),
@@ -207,10 +207,8 @@ fn standby(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
         shell.run("crm_standby", &["--node", &node, "--update", "on", "--lifetime", "reboot"])?;
         // A permanent standby would outlast the restart.
         if nodes::all(&doc).any(|known| known.name() == Some(&node) && known.flag("standby")) {
-            shell.run(
-                "crm_attribute",
-                &["--type", "nodes", "--node", &node, "--name", "standby", "--delete", "--quiet"],
-            )?;
+            let removal = cib_model::Pairs(vec![("standby".into(), String::new())]);
+            shell.operate(|env| admin::node::set_attributes(env, &node, &removal))?;
         }
         info(&format!("standby node {node}"));
     }
@@ -271,10 +269,12 @@ fn show(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
 fn delete(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let [node] = words else { return Err(Error::BadArguments) };
     shell.place.must_be_live("the node would be removed from the running cluster")?;
-    if !shell.force && is_online(&shell.load()?.1, node) {
+    let doc = shell.load()?.1;
+    if !shell.force && is_online(&doc, node) {
         return Err(NodeError::Active(node.clone()).into());
     }
-    shell.run("crm_node", &["--force", "--remove", node])?;
+    let name = known_name(&doc, node).unwrap_or_else(|_| node.clone());
+    shell.operate(|env| admin::cluster::remove_nodes_from_cib(env, &[name]))?;
     info(&format!("node {node} deleted"));
     Ok(())
 }

@@ -39,7 +39,7 @@ pub(super) fn clear_state(shell: &mut Shell, words: &[String]) -> Result<(), Err
         })
     };
     if is_set("crmd") {
-        return shell.run("crm_resource", &["--cleanup", "--node", node]);
+        return super::resource::clean_up_node(shell, node);
     }
     if is_set("in_ccm") {
         return Err(NodeError::StillMember(node.clone()).into());

@@ -1,4 +1,5 @@
-//! SSH keys with which root on each node logs in to the other nodes without a password.
+//! SSH keys with which root on each node logs in to the other nodes without a password: its own, or those of the
+//! user's SSH agent.
 
 use admin::remote::ssh::Prompts;
 use base::shell::quote;
@@ -32,9 +33,25 @@ while read -r type key comment; do
 done
 "#;
 
+/// The preference that records that a cluster was set up with an agent.
+pub(crate) const USES_AGENT: &str = "core.no_generating_ssh_key";
+
+/// The public keys in the user's SSH agent, one on each line.
+pub(crate) fn agent_keys() -> Result<String, PeerError> {
+    let output = std::process::Command::new("ssh-add")
+        .arg("-L")
+        .output()
+        .ok()
+        .filter(|output| output.status.success());
+    Ok(String::from_utf8_lossy(&output.ok_or(PeerError::NoAgentKey)?.stdout).into_owned())
+}
+
 impl Peers {
-    /// Root's public key on a host, as one line.
+    /// The public keys with which root on a host logs in, one on each line.
     pub fn public_key(&self, host: &str) -> Result<String, Error> {
+        if self.uses_agent {
+            return Ok(agent_keys()?);
+        }
         let output = self.script(host, PRINT_KEY, "", Prompts::Never)?;
         // The login scripts of the remote user may have printed something first.
         let line =
@@ -54,7 +71,13 @@ impl Peers {
         if host != self.ssh.local {
             info(&format!("Configuring passwordless ssh to {}@{host}", self.ssh.user(host)));
         }
-        self.authorize(host, &self.public_key(&self.ssh.local)?, Prompts::Allowed)
+        self.authorize(host, &self.public_key(&self.ssh.local)?, Prompts::Allowed)?;
+        if host == self.ssh.local { self.record_agent(host) } else { Ok(()) }
+    }
+
+    /// Keeps later commands on a node from creating keys.
+    fn record_agent(&self, node: &str) -> Result<(), Error> {
+        if self.uses_agent { self.crm(node, &["options", "set", USES_AGENT, "yes"]) } else { Ok(()) }
     }
 
     /// Lets each of these nodes log in to all others, and to a qnetd server. This node must be able to log in to them.
@@ -63,6 +86,7 @@ impl Peers {
         for host in nodes.iter().map(String::as_str).chain(qnetd) {
             self.authorize(host, &keys, Prompts::Never)?;
         }
+        nodes.iter().try_for_each(|node| self.record_agent(node))?;
         let logins = self.ssh.users.iter().filter(|(_, user)| *user != "root");
         let logins: Vec<String> = logins.map(|(host, user)| format!("{user}@{host}")).collect();
         if logins.is_empty() {

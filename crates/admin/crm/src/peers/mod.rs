@@ -25,6 +25,11 @@ pub enum PeerError {
     NotMember { name: String, members: Vec<String> },
     #[error("'{0}' is not a valid host; use HOST or USER@HOST")]
     BadHost(String),
+    #[error(
+        "no SSH agent with a key is available; load a key with ssh-add (and use 'sudo --preserve-env=SSH_AUTH_SOCK'), or \
+         let each node have its own key with --no-use-ssh-agent"
+    )]
+    NoAgentKey,
     #[error("this command must be run as root")]
     NotRoot,
     #[error("{node}: {message}")]
@@ -44,6 +49,8 @@ pub(crate) struct Peers {
     pub force: Force,
     obeys_force: bool,
     uses_pcsd: bool,
+    /// The nodes get no keys of their own; the user's SSH agent is forwarded to them instead.
+    uses_agent: bool,
 }
 
 /// Splits `[USER@]HOST`.
@@ -76,6 +83,7 @@ impl Peers {
             force: Force::default(),
             obeys_force: false,
             uses_pcsd: false,
+            uses_agent: false,
         };
         peers.read_logins(shell);
         peers
@@ -89,12 +97,14 @@ impl Peers {
             force: Force::default(),
             obeys_force: false,
             uses_pcsd: false,
+            uses_agent: false,
         };
         peers.read_logins(shell);
         peers
     }
 
     fn read_logins(&mut self, shell: &Shell) {
+        self.uses_agent = shell.settings.flag(Key::NoGeneratedKeys);
         let logins =
             shell.settings.text(Key::Hosts).split([',', ' ']).filter_map(|login| login.split_once('@'));
         self.ssh.users.extend(logins.map(|(user, host)| (host.into(), user.into())));
@@ -179,8 +189,10 @@ impl Peers {
         let paths = Paths { ssh: (!self.uses_pcsd).then(|| self.ssh.clone()), ..Paths::default() };
         let mut printer = reports::Printer::new(!self.uses_pcsd, self.obeys_force);
         let mut store = LiveStore::default();
-        let result =
-            operation(&mut Env { force: self.force.clone(), ..Env::new(&paths, &mut store, &mut printer) });
+        let mut force = self.force.clone();
+        // crmsh accepts any name for a cluster, so one that GFS2 cannot use gives only a warning.
+        force.codes.push(admin::Code::CorosyncClusterNameInvalidForGfs2);
+        let result = operation(&mut Env { force, ..Env::new(&paths, &mut store, &mut printer) });
         result.map_err(|error| printer.failures(error))
     }
 
@@ -192,7 +204,9 @@ impl Peers {
 
     /// Runs `crm` as root on a host, with its output passed through.
     pub fn crm(&self, host: &str, words: &[&str]) -> Result<(), Error> {
-        let mut command = self.ssh.program(host, &[&["crm"], words].concat());
+        // That command may in turn log in to other nodes.
+        let ssh = Ssh { forwards_agent: self.uses_agent, ..self.ssh.clone() };
+        let mut command = ssh.program(host, &[&["crm"], words].concat());
         let status = command.stdin(Stdio::null()).status().map_err(|error| Error::at("ssh", error))?;
         if status.success() { Ok(()) } else { Err(PeerError::FailedOn(vec![host.into()]).into()) }
     }

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use admin::cluster::MembershipReport;
 use admin::remote::{RemoteReport, ReplyError, RequestReport};
 use admin::report::Kind;
 use admin::{Code, Report, Reporter, Severity};
@@ -79,6 +80,11 @@ impl Failures {
                     failed.join(", ")
                 )
             }
+            _ if let Some(MembershipReport::RemovedNodesOffline { node_list }) = report.kind() => format!(
+                "{} could not be reached and kept the cluster's configuration; before it starts there again, run \
+                 'crm cluster disable' and delete /etc/corosync/corosync.conf there",
+                node_list.join(", ")
+            ),
             _ => report.to_string(),
         };
         if report.open_flag().is_some() && self.obeys_force {

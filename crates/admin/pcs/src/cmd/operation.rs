@@ -2,7 +2,7 @@
 
 use admin::resource::{self, NewOperation};
 
-use super::kinds::resources_only;
+use super::kinds::meant_for_resources;
 use super::resource::without_closing_line;
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
@@ -16,7 +16,7 @@ pub const COMMANDS: &[Command] = &[
         about: "Add an operation to a resource.",
         options: &["-f", "--force"],
         run: |c, w| {
-            resources_only(c, w.get(..1).unwrap_or_default(), "pcs stonith op add")?;
+            meant_for_resources(c, w.get(..1).unwrap_or_default(), "pcs stonith op add")?;
             add(c, w)
         },
     },
@@ -27,7 +27,7 @@ pub const COMMANDS: &[Command] = &[
             given, all operations with that name are removed.",
         options: &["-f"],
         run: |c, w| {
-            resources_only(c, w.get(..1).unwrap_or_default(), "pcs stonith op delete")?;
+            meant_for_resources(c, w.get(..1).unwrap_or_default(), "pcs stonith op delete")?;
             delete(c, w)
         },
     },
@@ -37,7 +37,7 @@ pub const COMMANDS: &[Command] = &[
         about: "Remove an operation.",
         options: &["-f"],
         run: |c, w| {
-            resources_only(c, w.get(..1).unwrap_or_default(), "pcs stonith op delete")?;
+            meant_for_resources(c, w.get(..1).unwrap_or_default(), "pcs stonith op delete")?;
             delete(c, w)
         },
     },

@@ -15,6 +15,15 @@ const ANSWERS: [(&str, &str); 2] = [
     (include_str!("../answers-grown.txt"), include_str!("../answers-grown.xml")),
 ];
 
+/// The commands that differ on purpose: pcs 0.11 accepts a fence device in the first two, and the others get a warning about
+/// their values. One that matches its recording is a failure too.
+const DIFFERENT: [&str; 4] = [
+    "resource|update|F1|ip=1",
+    "resource|ban|S3|--promoted",
+    "resource|create|N2|ocf:pcsmock:minimal|clone|meta|interleave=-INFINITY|clone-max=Yes",
+    "resource|create|N3|ocf:pcsmock:minimal|clone|meta|interleave=Master|clone-max=2030-01-01",
+];
+
 /// Each element in a line of its own, with its attributes sorted.
 fn elements(text: &str) -> BTreeSet<String> {
     let doc = Document::parse(text).unwrap();
@@ -48,7 +57,8 @@ fn answers_are_those_of_the_reference() {
     for (call, configuration) in calls.into_iter().flatten() {
         let (command, expected) = call.split_once('\n').unwrap();
         let got = answer(&machine, configuration, command);
-        if !got.lines().map(str::trim_end).eq(expected.trim_end().lines().map(str::trim_end)) {
+        let is_same = got.lines().map(str::trim_end).eq(expected.trim_end().lines().map(str::trim_end));
+        if is_same == DIFFERENT.contains(&command) {
             wrong.push(format!("── {command}\n{}\n── but\n{got}", expected.trim_end()));
         }
     }

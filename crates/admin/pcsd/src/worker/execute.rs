@@ -108,7 +108,7 @@ fn on_resource(env: &mut Env<'_>, id: String, operation: ResourceOperation) -> R
         R::Delete | R::DeleteFenceDevice => {
             // As in pcs, a forced deletion does not stop the resource first.
             let no_stop = env.force.has(ForceFlag::Force);
-            resource::delete(env, &resource::Delete { ids, no_stop, ..Default::default() })
+            resource::delete(env, &resource::Delete { ids, no_stop })
         }
         R::SetMeta(pairs) => {
             resource::update_meta(env, &resource::UpdateMeta { id, meta: Pairs(pairs), wait: Wait::No })

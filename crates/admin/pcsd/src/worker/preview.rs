@@ -45,7 +45,11 @@ fn changed<T>(
     change: impl FnOnce(&mut Env<'_>) -> Result<T, Error>,
 ) -> Result<Document, Error> {
     let mut copy = CheckedCopy(MemoryStore(trial.cib().clone()));
-    change(&mut Env { force: env.force.clone(), ..Env::new(env.paths, &mut copy, &mut *env.reporter) })?;
+    change(&mut Env {
+        force: env.force.clone(),
+        is_strict: env.is_strict,
+        ..Env::new(env.paths, &mut copy, &mut *env.reporter)
+    })?;
     Ok(copy.0.0)
 }
 

@@ -75,9 +75,9 @@ fn serve(request: Request) -> Result<Value, Error> {
     let mut env = Env::new(&paths, &mut *store, &mut pipe);
     match request {
         Request::Call(call) => api::call(&mut env, call),
-        Request::Run(operation, force) => execute::run(&mut Env { force, ..env }, operation),
+        Request::Run(operation, force) => execute::run(&mut Env { force, is_strict: true, ..env }, operation),
         Request::Preview(subject, force, language) => {
-            let outlook = preview::simulate(&mut Env { force, ..env }, subject)?;
+            let outlook = preview::simulate(&mut Env { force, is_strict: true, ..env }, subject)?;
             Ok(json!(web::effects(language, &outlook)))
         }
         Request::PlanProtection(request) => {

@@ -1,21 +1,19 @@
-//! `crm_report`: collects each node's logs, configuration, scheduler inputs and status into one archive. It runs
-//! `collect.sh` on the other nodes through ssh.
+//! `crm_report`: the options of Pacemaker's tool for [`admin::bug_report`].
 
-mod compare;
 mod cts;
 mod time;
 
 use std::ffi::OsString;
-use std::fs::{DirBuilder, File};
-use std::io::Write as _;
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
+use admin::bug_report::sanitize::Rules;
+use admin::bug_report::{self, Contents, Failure, Request};
+use admin::{Report, Reporter, Severity};
 use base::ExitCode;
 
+use crate::err;
 use crate::options::{Parsed, Tool, Value, opt, start};
-use crate::{err, session};
 
 const TOOL: Tool = Tool {
     name: "crm_report",
@@ -112,16 +110,11 @@ struct Span {
     to_s: i64,
 }
 
-const COLLECTOR: &str = include_str!("collect.sh");
-const BETWEEN: &str = include_str!("between.awk");
-/// The patterns to search for in logs.
-const TROUBLE: [&str; 2] = ["CRIT:", "ERROR:"];
-/// Log lines this close to the period are included too.
-const MARGIN_S: i64 = 10;
-/// Compression programs, each with its tar option and file extension.
-const PACKERS: [(&str, &str, &str); 3] = [("bzip2", "j", "bz2"), ("gzip", "z", "gz"), ("xz", "J", "xz")];
-
-pub fn main(arguments: Vec<OsString>) -> i32 {
+pub fn main(mut arguments: Vec<OsString>) -> i32 {
+    // Azure's checks pass this word. It is not an option, but upstream goes on.
+    if arguments.extract_if(.., |argument| argument == "-yes").count() > 0 {
+        say("WARN: Unknown option -yes is ignored");
+    }
     start(&TOOL, arguments, |parsed| match report(parsed) {
         Ok(()) => ExitCode::OK,
         Err(text) => {
@@ -171,264 +164,66 @@ fn report(parsed: &Parsed) -> Result<(), String> {
     make(parsed, &now, Span { label: None, from_s, to_s })
 }
 
-/// Collects, compares and archives the data of one period.
+/// Prints the steps of a report.
+struct Progress;
+
+impl Reporter for Progress {
+    fn report(&mut self, report: Report) {
+        say(&format!("{}{report}", if report.severity == Severity::Warning { "WARN: " } else { "" }));
+    }
+}
+
+/// Makes the report of one period.
 fn make(parsed: &Parsed, now: &jiff::Zoned, span: Span) -> Result<(), String> {
-    let Span { label, from_s, to_s } = span;
-    let nodes = nodes(parsed)?;
-    let base = destination(parsed, now, label)?;
-    say(&format!("Collecting data from {} ({} to {})", nodes.join(" "), local(from_s), local(to_s)));
-    let collected: Vec<String> =
-        nodes.into_iter().filter(|node| collect(parsed, node, &base, (from_s, to_s))).collect();
-    if collected.is_empty() {
-        let _ = std::fs::remove_dir(&base);
-        return Err("no data was collected from any node".into());
-    }
-    summarize(&base, &collected)?;
-    let result = if parsed.has("as-directory") { base } else { pack(&base)? };
-    say(&format!("Collected results are available in {}", result.display()));
-    Ok(())
-}
-
-fn local(at_s: i64) -> String {
-    let at = jiff::Timestamp::from_second(at_s).unwrap_or_default();
-    at.to_zoned(sys::clock::zone().clone()).strftime("%F %T").to_string()
-}
-
-/// The named nodes, or else all cluster nodes.
-fn nodes(parsed: &Parsed) -> Result<Vec<String>, String> {
-    if parsed.has("single-node") || parsed.has("sos-mode") {
-        return Ok(vec![own_name()]);
-    }
-    let named = parsed.given.iter().filter(|(name, _)| matches!(*name, "nodes" | "node"));
-    let named: Vec<String> = named
-        .flat_map(|(_, value)| value.as_deref().unwrap_or_default().split_whitespace())
-        .map(str::to_owned)
-        .collect();
-    if !named.is_empty() {
-        return Ok(named);
-    }
-    let live = crate::open_cib("crm_report").and_then(|mut cib| cib.query(None, 0));
-    let cib = live.or_else(|_| pacemaker_client::read_document(Path::new("/var/lib/pacemaker/cib/cib.xml")));
-    let cib = cib.map_err(|_| "specify the nodes with --nodes \"NAME NAME\" or --single-node")?;
-    let all = cib.root_element().path(&["configuration", "nodes"]);
-    let all = all.into_iter().flat_map(|nodes| nodes.children_named("node"));
-    Ok(all.filter_map(|node| node.attr("uname").map(str::to_owned)).collect())
-}
-
-/// The cluster's name for this node.
-fn own_name() -> String {
-    session::local_node("crm_report").unwrap_or_else(|_| host())
-}
-
-fn is_here(node: &str) -> bool {
-    let host = host();
-    node == host || node == own_name() || host.split('.').next() == Some(node)
-}
-
-/// Creates the directory for the result.
-fn destination(parsed: &Parsed, now: &jiff::Zoned, label: Option<String>) -> Result<PathBuf, String> {
-    let given = parsed.words.first().map(String::as_str).or(parsed.value("dest"));
-    let base = match given {
-        Some(name) => std::path::absolute(name).map_err(|error| format!("{name}: {error}"))?,
-        None => {
-            let home = std::env::var_os("HOME").unwrap_or_else(|| "/root".into());
-            let label = label.unwrap_or_else(|| now.strftime("pcmk-%a-%d-%b-%Y").to_string());
-            Path::new(&home).join(label)
-        }
-    };
-    let taken = [base.clone()].into_iter().chain(PACKERS.map(|(_, _, end)| archive(&base, end)));
-    if let Some(taken) = taken.into_iter().find(|path| path.exists()) {
-        return Err(format!("{} already exists, specify an alternate name with --dest", taken.display()));
-    }
-    // The report has the whole configuration, whatever ACLs deny to other users.
-    let parent = base.parent().map_or(Ok(()), std::fs::create_dir_all);
-    let made = parent.and_then(|()| DirBuilder::new().mode(0o700).create(&base));
-    made.map(|()| base.clone()).map_err(|error| format!("{}: {error}", base.display()))
-}
-
-fn archive(base: &Path, end: &str) -> PathBuf {
-    let mut name = base.as_os_str().to_owned();
-    name.push(format!(".tar.{end}"));
-    name.into()
-}
-
-/// The script to run on a node.
-fn script(parsed: &Parsed, node: &str, (from_s, to_s): (i64, i64)) -> String {
     let all = |name: &str| {
         let given = parsed.given.iter().filter(|(option, _)| *option == name);
         given.filter_map(|(_, value)| value.clone()).collect::<Vec<_>>()
     };
-    let yes = |is: bool| u8::from(is).to_string();
-    let mask: Vec<String> =
-        all("mask").iter().flat_map(|text| text.split_whitespace()).map(str::to_owned).collect();
-    let patterns = [TROUBLE.map(str::to_owned).to_vec(), all("pattern")].concat();
-    let values = [
-        ("NODE", node.to_owned()),
-        ("FROM", (from_s - MARGIN_S).to_string()),
-        ("TO", (to_s + MARGIN_S).to_string()),
-        ("SECRETS", base::secret_name_regex()),
-        ("MASK", mask.join("\n")),
-        ("PATTERNS", patterns.join("\n")),
-        ("LOGS", all("logfile").join("\n")),
-        ("SEARCH", yes(!parsed.has("no-search"))),
-        ("SOS", yes(parsed.has("sos-mode"))),
-        ("VERBOSE", yes(parsed.has("verbose"))),
-        ("BETWEEN", BETWEEN.to_owned()),
-    ];
-    let values = values.map(|(name, value)| format!("{name}={}\n", base::shell::quote(&value)));
-    let trace = if parsed.has("trace") { "set -x\n" } else { "" };
-    values.concat() + trace + COLLECTOR
-}
-
-/// Collects the data of one node, and reports a failure.
-fn collect(parsed: &Parsed, node: &str, base: &Path, span_s: (i64, i64)) -> bool {
-    let mut words: Vec<&str> = Vec::new();
-    if !is_here(node) {
-        words.extend(parsed.value("rsh").unwrap_or("ssh -T").split_whitespace());
-        words.extend(["-l", parsed.value("user").unwrap_or("root"), node, "--"]);
+    let words = |name: &str| all(name).join(" ").split_whitespace().map(str::to_owned).collect::<Vec<_>>();
+    let mut nodes = [words("nodes"), words("node")].concat();
+    if parsed.has("single-node") || parsed.has("sos-mode") {
+        nodes = vec![bug_report::local_node()];
+    } else if nodes.is_empty() {
+        let cib =
+            bug_report::local_cib().ok_or("specify the nodes with --nodes \"NAME NAME\" or --single-node")?;
+        nodes = bug_report::nodes(&cib);
     }
-    words.extend(["sh", "-s"]);
-    let done = run(&words, &script(parsed, node, span_s), base);
-    let is_there = done.is_ok() && base.join(node).is_dir();
-    if !is_there {
-        let reason = done.err().unwrap_or_else(|| "it sent no data".to_owned());
-        say(&format!("WARN: nothing was collected from {node}: {reason}"));
-    }
-    is_there
-}
-
-/// Runs a script and unpacks the archive that it prints.
-fn run(words: &[&str], script: &str, into: &Path) -> Result<(), String> {
-    let Some((program, words)) = words.split_first() else { return Err("no command".to_owned()) };
-    let failed = |error: std::io::Error| format!("{program}: {error}");
-    let mut child = Command::new(program)
-        .args(words)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .map_err(failed)?;
-    let packed = child.stdout.take().map_or_else(Stdio::null, Stdio::from);
-    let unpack =
-        Command::new("tar").arg("-C").arg(into).args(["--no-same-owner", "-xmf", "-"]).stdin(packed).spawn();
-    let written = child.stdin.take().map_or(Ok(()), |mut input| input.write_all(script.as_bytes()));
-    let status = child.wait().map_err(failed)?;
-    let unpacked = unpack.and_then(|mut tar| tar.wait()).map_err(|error| format!("tar: {error}"))?;
-    written.map_err(failed)?;
-    match (status.success(), unpacked.success()) {
-        (true, true) => Ok(()),
-        (false, _) => Err(format!("{program} failed ({status})")),
-        (true, false) => Err("its archive is corrupt".to_owned()),
-    }
-}
-
-/// Summarises the findings of all nodes.
-fn summarize(base: &Path, nodes: &[String]) -> Result<(), String> {
-    let mut analysis = compare::nodes(base, nodes);
-    let mut events = Vec::new();
-    for node in nodes {
-        let read = |name: &str| std::fs::read(base.join(node).join(name)).unwrap_or_default();
-        analysis += &String::from_utf8_lossy(&read("analysis.txt"));
-        events.extend(read("events.txt"));
-    }
-    let write = |name: &str, text: &[u8]| {
-        std::fs::write(base.join(name), text).map_err(|error| format!("{}/{name}: {error}", base.display()))
+    let default_destination = || {
+        let home = std::env::var_os("HOME").unwrap_or_else(|| "/root".into());
+        Path::new(&home)
+            .join(span.label.clone().unwrap_or_else(|| now.strftime("pcmk-%a-%d-%b-%Y").to_string()))
     };
-    write("analysis.txt", analysis.as_bytes())?;
-    if events.is_empty() { Ok(()) } else { write("events.txt", &events) }
-}
-
-/// Archives the directory.
-fn pack(base: &Path) -> Result<PathBuf, String> {
-    let is_installed = |program: &str| Command::new(program).arg("--version").output().is_ok();
-    let packer = PACKERS.iter().find(|(program, ..)| is_installed(program));
-    let (_, letter, end) = packer.ok_or("none of bzip2, gzip and xz is installed: use --as-directory")?;
-    let target = archive(base, end);
-    let (directory, name) = (base.parent().unwrap_or(Path::new("/")), base.file_name().unwrap_or_default());
-    let packed = File::options().write(true).create_new(true).mode(0o600).open(&target).and_then(|file| {
-        Command::new("tar")
-            .arg(format!("-c{letter}f"))
-            .args(["-", "-C"])
-            .arg(directory)
-            .arg(name)
-            .stdout(file)
-            .status()
-    });
-    if !packed.is_ok_and(|status| status.success()) {
-        return Err(format!("{} cannot be written; the files are in {}", target.display(), base.display()));
-    }
-    std::fs::remove_dir_all(base).map_err(|error| format!("{}: {error}", base.display()))?;
-    Ok(target)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn logs_are_cut_by_time() {
-        let log = "Dec 31 23:59:58.100 n1 a\nDec 31 23:59:59.100 n1 b\n  goes on\nJan  1 00:00:01 [7] n1 c\n\
-                   2027-01-01T00:00:02.5+01:00 n1 d\nJan 02 00:00:00 n1 e\n";
-        let cut = |from: &str, to: &str| {
-            let script = format!("printf '%s' \"$1\" | awk -v from={from} -v to={to} \"$2\"");
-            let output = Command::new("sh").args(["-c", &script, "sh", log, BETWEEN]).output().unwrap();
-            assert!(output.stderr.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
-            let text = String::from_utf8(output.stdout).unwrap();
-            text.lines().filter_map(|line| line.chars().last()).collect::<String>()
-        };
-        assert_eq!(cut("1231235959", "0101000002"), "bncd");
-        assert_eq!(cut("0101000002", "0102000000"), "de");
-        assert_eq!(cut("0601000000", "0602000000"), "");
-    }
-
-    #[test]
-    fn values_reach_the_script_as_they_are() {
-        let words = ["-p", "it's $(x)", "-l", "/a b.log", "-M"].map(OsString::from);
-        let parsed = TOOL.parse(words.into()).unwrap();
-        let script = script(&parsed, "n1", (100, 200));
-        let text = script
-            .replace(COLLECTOR, "printf '%s|' \"$NODE\" \"$FROM\" \"$TO\" \"$MASK\" \"$LOGS\" \"$SEARCH\"");
-        let output = Command::new("sh").args(["-c", &text]).output().unwrap();
-        assert_eq!(String::from_utf8(output.stdout).unwrap(), "n1|90|210|it's\n$(x)|/a b.log|0|");
-    }
-
-    #[test]
-    fn every_secret_parameter_is_masked() {
-        let parsed = TOOL.parse(["-p", "own.*"].map(OsString::from).into()).unwrap();
-        let script = script(&parsed, "n1", (100, 200));
-        let (functions, _) = script.split_once("\nunpacked() {").unwrap();
-        let mask = |text: String| {
-            let script = format!("{functions}\nprintf '%s' \"$1\" | mask >&3");
-            String::from_utf8(Command::new("sh").args(["-c", &script, "sh", &text]).output().unwrap().stdout)
-                .unwrap()
-        };
-        let forms = |name: &str, value: &str| {
-            format!(
-                "<nvpair name=\"ip\" value=\"1\"/><nvpair name=\"{name}\" value=\"{value}\"/>\n\
-                 <nvpair value=\"{value}\" id=\"x\" name=\"{name}\"/>\n\
-                 <attributes {name}=\"{value}\" ip=\"1\"/>\npcs stonith update f {name}={value} ip=1\n"
-            )
-        };
-        for name in [
-            "passwd",
-            "Password",
-            "apikey",
-            "hexadecimal_kg",
-            "community",
-            "snmp_priv_passwd",
-            "secret_key",
-            "token",
-        ] {
-            assert_eq!(mask(forms(name, "hush")), forms(name, "****"));
-        }
-        let history =
-            "<lrm_rsc_op operation_key=\"a_start_0\" transition-key=\"1:2:0:x\"/>\n    token: 3000\n";
-        for kept in [forms("keyboard", "x"), forms("bypass", "x"), history.to_string()] {
-            assert_eq!(mask(kept.clone()), kept);
-        }
-        assert_eq!(
-            mask("<nvpair name=\"owner\" value=\"x\"/>".into()),
-            "<nvpair name=\"owner\" value=\"****\"/>"
-        );
-        assert_eq!(mask("    key: hush\n".into()), "    key: ****\n");
-    }
+    let given = parsed.words.first().map(String::as_str).or(parsed.value("dest"));
+    let request = Request {
+        nodes,
+        contents: Contents {
+            from_s: span.from_s,
+            to_s: span.to_s,
+            logs: all("logfile"),
+            no_search: parsed.has("no-search"),
+            masks: words("mask"),
+            patterns: all("pattern"),
+            for_sos: parsed.has("sos-mode"),
+            verbose: parsed.has("verbose"),
+            trace: parsed.has("trace"),
+            ..Contents::default()
+        },
+        rules: Rules::default(),
+        destination: given.map_or_else(default_destination, PathBuf::from),
+        as_directory: parsed.has("as-directory"),
+        replace: false,
+    };
+    let remote_shell = |node: &str| {
+        let mut words = parsed.value("rsh").unwrap_or("ssh -T").split_whitespace();
+        let mut command = Command::new(words.next().unwrap_or("ssh"));
+        command.args(words).args(["-l", parsed.value("user").unwrap_or("root"), node, "--", "sh", "-s"]);
+        command
+    };
+    let result =
+        bug_report::make(&request, &remote_shell, &mut Progress).map_err(|failure| match failure {
+            Failure::Exists(_) => format!("{failure}, specify an alternate name with --dest"),
+            _ => failure.to_string(),
+        })?;
+    say(&format!("Collected results are available in {}", result.display()));
+    Ok(())
 }

@@ -121,10 +121,7 @@ pub(crate) fn set(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     }
     let selected = select(parsed, &before, node, name);
     let edited = edit(&mut store, |env| attribute::set(env, &selected, value, parsed.has("recursive")))?;
-    let line = |Edited { resource, set_id, pair_id, is_new, .. }: &Edited| {
-        let set = if *is_new { format!(" set={set_id}") } else { String::new() };
-        format!("Set '{resource}' option: id={pair_id}{set} name={name} value={value}\n")
-    };
+    let line = |edited: &Edited| edited.set_line(name, value) + "\n";
     answer(
         || edited.iter().map(line).collect(),
         |answer, root| {
@@ -150,9 +147,8 @@ pub(crate) fn delete(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
         info(&format!("Deleted attribute: {name}"));
         return Ok(());
     }
-    let set = selected.set_id.as_ref().map(|set| format!(" set={set}")).unwrap_or_default();
-    for Edited { resource, pair_id, .. } in edit(&mut store, |env| attribute::delete(env, &selected))? {
-        info(&format!("Deleted '{resource}' option: id={pair_id}{set} name={name}"));
+    for edited in edit(&mut store, |env| attribute::delete(env, &selected))? {
+        info(&edited.deleted_line(&selected));
     }
     Ok(())
 }

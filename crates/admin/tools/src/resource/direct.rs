@@ -17,8 +17,8 @@ use crate::options::Parsed;
 use crate::output::answer;
 use crate::{agent_process, err, secret, session};
 use admin::agent::raw::{LSB_ROOT, OCF_ROOT, ocf_command};
+use admin::agent::{AgentName, environment};
 
-const REASON: &str = "ocf-exit-reason:";
 /// The timeout of an operation for which none is configured.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -86,14 +86,9 @@ pub(super) fn resource(parsed: &Parsed, command: &str, id: &str) -> Result<(), E
         return Err(session::failed(ExitCode::UNIMPLEMENTED));
     }
     let text = |field: &Option<cib_model::text::Str>| field.as_ref().map(ToString::to_string);
-    let mut parameters: Vec<(String, String)> = rsc
-        .meta
-        .iter()
-        .map(|(name, value)| (format!("CRM_meta_{}", name.replace('-', "_")), value.to_string()))
-        .collect();
     let (class, provider, kind) = (text(&rsc.class), text(&rsc.provider), text(&rsc.agent));
     let name = rsc.xml_id.to_string();
-    parameters.extend(cluster.parameters(instance, None));
+    let mut parameters = environment::parameters(&mut cluster, instance, None);
     for (parameter, value) in &mut parameters {
         if value == secret::MARK {
             *value = secret::value(&name, parameter).map_err(|text| {
@@ -260,33 +255,21 @@ impl Call {
     }
 
     fn set_environment(&self, agent: &mut Command, level: Option<u32>, verbose: usize) {
-        for (name, value) in [
-            ("OCF_ROOT", OCF_ROOT),
-            ("OCF_RA_VERSION_MAJOR", "1"),
-            ("OCF_RA_VERSION_MINOR", "1"),
-            ("OCF_EXIT_REASON_PREFIX", REASON),
+        let name =
+            AgentName { class: self.class.clone(), provider: self.provider.clone(), kind: self.kind.clone() };
+        agent.envs([
             ("OCF_OUTPUT_FORMAT", "text"),
-            ("OCF_RESOURCE_INSTANCE", &self.instance),
-            ("OCF_RESOURCE_TYPE", &self.kind),
-            ("OCF_RESOURCE_PROVIDER", self.provider.as_deref().unwrap_or_default()),
             ("OCF_RESKEY_CRM_meta_timeout", &self.limit.as_millis().to_string()),
-            ("OCF_RESKEY_crm_feature_set", base::CRM_FEATURE_SET),
             ("HA_logfacility", "none"),
             ("HA_debug", if verbose > 0 { "1" } else { "0" }),
-        ] {
-            agent.env(name, value);
-        }
+        ]);
+        let parameters = self.parameters.iter().map(|(name, value)| (name, value));
+        agent.envs(environment::variables(&name, &self.instance, parameters));
         if verbose > 1 {
             agent.env("OCF_TRACE_RA", "1").env("OCF_TRACE_FILE", "/dev/stderr");
         }
         if let Some(level) = level {
             agent.env("OCF_CHECK_LEVEL", level.to_string());
-        }
-        let can_be_told = |(name, value): &&(String, String)| {
-            !name.contains(['=', '\0']) && !name.is_empty() && !value.contains('\0')
-        };
-        for (name, value) in self.parameters.iter().filter(can_be_told) {
-            agent.env(format!("OCF_RESKEY_{name}"), value);
         }
     }
 
@@ -383,6 +366,6 @@ fn ocf_code_of_status(rc: i32) -> i32 {
 /// The agent's last exit reason.
 fn reason(output: &Said) -> Option<String> {
     let text = String::from_utf8_lossy(&output.stderr);
-    let found = text.lines().rev().find_map(|line| line.split_once(REASON));
+    let found = text.lines().rev().find_map(|line| line.split_once(environment::EXIT_REASON));
     found.map(|(_, reason)| reason.trim().to_string())
 }

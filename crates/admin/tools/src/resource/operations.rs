@@ -31,6 +31,16 @@ impl<'a> HistoryEntry<'a> {
         status::sections::status_text(self.text("op-status").parse().unwrap_or(0))
     }
 
+    /// The status at the end of a line. The agents azure-events and azure-events-az list the operations of one node, and let
+    /// the platform reboot it unless a line ends with `pending`, as it does in Pacemaker 2. Other listings have the word of
+    /// Pacemaker 3.
+    fn last_word(&self, parsed: &Parsed) -> &'static str {
+        let is_pending = self.text("op-status") == "-1";
+        let is_for_agent =
+            node_option(parsed).is_some() || std::env::var_os("OCF_RESOURCE_INSTANCE").is_some();
+        if is_pending && is_for_agent { "pending" } else { self.status() }
+    }
+
     /// The time at which its result last changed.
     fn time(&self, cluster: &Cluster) -> Option<String> {
         let seconds = self.operation.attr("last-rc-change").and_then(|text| text.parse::<i64>().ok())?;
@@ -101,7 +111,7 @@ pub(super) fn list(parsed: &Parsed) -> Result<(), ExitCode> {
             one.text("rc-code"),
             one.time(&cluster).map(|time| format!("last-rc-change='{time}', ")).unwrap_or_default(),
             one.text("exec-time"),
-            one.status(),
+            one.last_word(parsed),
         )
     };
     answer(

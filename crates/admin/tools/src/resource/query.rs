@@ -24,7 +24,18 @@ pub(super) fn load(parsed: &Parsed) -> Result<Document, ExitCode> {
 
 pub(super) fn list(parsed: &Parsed) -> Result<(), ExitCode> {
     let doc = load(parsed)?;
-    if parsed.has("list-raw") || parsed.has("list-cts") {
+    if parsed.has("list-cts") {
+        let cluster = session::cluster(&doc);
+        cluster.top.iter().for_each(|rsc| print_cts_record(&cluster, *rsc));
+        let constraints = doc.root_element().path(&["configuration", "constraints"]);
+        for colocation in constraints.into_iter().flat_map(|all| all.children_named("rsc_colocation")) {
+            let fields = ["id", "rsc", "with-rsc", "score", "rsc-role", "with-rsc-role"];
+            let fields = fields.map(|name| colocation.attr(name).unwrap_or("NA"));
+            out(&format!("Constraint rsc_colocation {}", fields.join(" ")));
+        }
+        return Ok(());
+    }
+    if parsed.has("list-raw") {
         let cluster = session::cluster(&doc);
         let mut ids = Vec::new();
         cluster.top.iter().for_each(|rsc| instance_ids(&cluster, *rsc, &mut ids));
@@ -57,6 +68,29 @@ pub(super) fn list(parsed: &Parsed) -> Result<(), ExitCode> {
         return Err(ExitCode::NOSUCH);
     }
     Ok(())
+}
+
+/// Prints a resource and its members in the format that Pacemaker's cluster test suite parses.
+fn print_cts_record(cluster: &Cluster, rsc: RscIx) {
+    // The suite reads only these flags, at these positions.
+    const FLAGS: [(ResourceFlags, u64); 3] =
+        [(ResourceFlags::REMOVED, 0x1), (ResourceFlags::MANAGED, 0x2), (ResourceFlags::UNIQUE, 0x20)];
+    let resource = &cluster.rscs[rsc];
+    let flags: u64 = FLAGS.iter().filter(|(flag, _)| resource.is(*flag)).map(|(_, bit)| bit).sum();
+    let fields = [
+        Some(cluster.doc.name(resource.xml)),
+        Some(&*resource.id),
+        Some(resource.history_id.as_deref().unwrap_or(&resource.id)),
+        resource.parent.map(|parent| &*cluster.rscs[parent].id),
+        resource.provider.as_deref(),
+        resource.class.as_deref(),
+        resource.agent.as_deref(),
+        cluster.current_node(rsc).map(|node| cluster.node_name(node)),
+    ];
+    let fields = fields.map(|field| field.unwrap_or("NA")).join(" ");
+    let needs_quorum = u8::from(!resource.is(ResourceFlags::FENCE_DEVICE));
+    out(&format!("Resource: {fields} {needs_quorum} {flags} {flags:#018x}"));
+    resource.children.iter().for_each(|child| print_cts_record(cluster, *child));
 }
 
 /// Adds the ids of the primitives in a resource, with each instance of a clone.

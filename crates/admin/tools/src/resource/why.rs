@@ -1,7 +1,8 @@
 //! `crm_resource --why`: whether resources are running, and what in the configuration prevents it.
 
+use admin::resource::Checks;
 use base::ExitCode;
-use scheduler::{Cluster, NodeIx, ResourceFlags, Role, RscIx};
+use scheduler::{Cluster, RscIx};
 use status::instances;
 use xml::{Document, NodeId};
 
@@ -11,65 +12,17 @@ use crate::options::Parsed;
 use crate::output::{answer, is_xml};
 use crate::{out, session};
 
-/// The conditions that keep a resource from running or from moving.
-#[derive(Debug, Default, PartialEq, Eq)]
-struct Checks {
-    remains_stopped: bool,
-    is_not_promoted: bool,
-    is_unmanaged: bool,
-    locked_to: Option<String>,
-    is_unhealthy: bool,
-}
-
-impl Checks {
-    /// Checks one node, or all nodes on which the resource may run.
-    fn of(cluster: &Cluster, rsc: RscIx, on: Option<NodeIx>) -> Checks {
-        let resource = &cluster.rscs[rsc];
-        let target = Role::parse(resource.meta.get("target-role"));
-        let top = cluster.top_of(rsc, false);
-        let mut nodes = on.map_or_else(|| cluster.nodes.indices().collect(), |node| vec![node]).into_iter();
-        Checks {
-            remains_stopped: target == Role::Stopped,
-            is_not_promoted: target == Role::Unpromoted && cluster.rscs[top].is(ResourceFlags::PROMOTABLE),
-            is_unmanaged: !resource.is(ResourceFlags::MANAGED),
-            locked_to: resource.lock_node.map(|node| cluster.node_name(node).to_string()),
-            is_unhealthy: !cluster.nodes.is_empty() && nodes.all(|node| cluster.is_unhealthy(node)),
-        }
-    }
-
-    fn text(&self, id: &str) -> Vec<String> {
-        let says = "Configuration specifies";
-        let all = [
-            (self.remains_stopped, format!("{says} '{id}' should remain stopped")),
-            (self.is_not_promoted, format!("{says} '{id}' should not be promoted")),
-            (
-                self.is_unmanaged,
-                format!("Configuration prevents cluster from stopping or starting unmanaged '{id}'"),
-            ),
-            (
-                self.locked_to.is_some(),
-                format!(
-                    "'{id}' is locked to node {} due to shutdown",
-                    self.locked_to.as_deref().unwrap_or_default()
-                ),
-            ),
-            (self.is_unhealthy, format!("'{id}' cannot run on unhealthy nodes (see node-health-strategy)")),
-        ];
-        all.into_iter().filter(|(holds, _)| *holds).map(|(_, text)| text).collect()
-    }
-
-    fn element(&self, doc: &mut Document, parent: NodeId, id: &str) {
-        let check = doc.append_with(parent, "check", &[("id", id)]);
-        for (holds, name, value) in [
-            (self.remains_stopped, "remain_stopped", "true"),
-            (self.is_not_promoted, "promotable", "false"),
-            (self.is_unmanaged, "unmanaged", "true"),
-            (self.locked_to.is_some(), "locked-to", self.locked_to.as_deref().unwrap_or_default()),
-            (self.is_unhealthy, "unhealthy", "true"),
-        ] {
-            if holds {
-                doc.set_attr(check, name, value);
-            }
+fn checks_element(checks: &Checks, doc: &mut Document, parent: NodeId, id: &str) {
+    let check = doc.append_with(parent, "check", &[("id", id)]);
+    for (holds, name, value) in [
+        (checks.remains_stopped, "remain_stopped", "true"),
+        (checks.is_not_promoted, "promotable", "false"),
+        (checks.is_unmanaged, "unmanaged", "true"),
+        (checks.locked_to.is_some(), "locked-to", checks.locked_to.as_deref().unwrap_or_default()),
+        (checks.is_unhealthy, "unhealthy", "true"),
+    ] {
+        if holds {
+            doc.set_attr(check, name, value);
         }
     }
 }
@@ -80,7 +33,7 @@ pub(super) fn print_checks(cluster: &Cluster, rsc: RscIx, on: Option<&str>) {
     let checks = Checks::of(cluster, rsc, on.and_then(|name| cluster.find_node(name)));
     answer(
         || checks.text(&id).iter().map(|line| format!("  * {line}\n")).collect(),
-        |doc, root| checks.element(doc, root, &id),
+        |doc, root| checks_element(&checks, doc, root, &id),
     );
 }
 
@@ -147,7 +100,7 @@ fn elements(
                 doc.set_attr(place, "host", node);
             }
         }
-        Checks::of(cluster, *rsc, on).element(doc, place, name);
+        checks_element(&Checks::of(cluster, *rsc, on), doc, place, name);
     }
 }
 

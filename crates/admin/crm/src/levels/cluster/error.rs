@@ -12,8 +12,12 @@ pub enum ClusterError {
     UnknownStage(String, &'static str),
     #[error("option --{0} is not supported; create the file system first, and add it with 'crm configure'")]
     StorageOption(&'static str),
-    #[error("option --{option} has no effect in the stage '{stage}'")]
-    OptionOfOtherStage { option: &'static str, stage: String },
+    #[error(
+        "this node has no corosync.conf; run 'crm cluster init corosync' first, or 'crm cluster init' without a stage"
+    )]
+    NoConfiguration,
+    #[error("the cluster is called {0}; start it without --name, and use 'crm cluster rename'")]
+    OtherName(String),
     #[error("option --{0} is required")]
     MissingOption(&'static str),
     #[error("'{0}' is neither a network interface with an address nor an address of this node")]

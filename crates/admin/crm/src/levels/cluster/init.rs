@@ -2,7 +2,6 @@
 
 use std::net::IpAddr;
 
-use admin::cluster::{NewNode, Plan, Setup};
 use admin::remote::ssh::host_name;
 use admin::service::{self, State};
 use admin::{Code, Paths};
@@ -10,9 +9,9 @@ use status::Whereabouts;
 
 use super::dialogue::Dialogue;
 use super::network::Network;
-use super::profile::Profile;
+
 use super::qdevice::Qdevice;
-use super::{ClusterError, INTERFACE, NO_SSH_AGENT, QUIET, SSH_AGENT, WATCHDOG, YES, services};
+use super::{ClusterError, INTERFACE, NO_SSH_AGENT, QUIET, SSH_AGENT, WATCHDOG, YES, stages};
 use crate::Error;
 use crate::flags::{Flag, FlagError, Parsed, Position};
 use crate::levels::sbd::request::requested as sbd_request;
@@ -24,7 +23,8 @@ use crate::shell::{Shell, unpack};
 /// The id of the virtual IP.
 const ADMIN_IP: &str = "admin-ip";
 
-pub(super) const STAGES: &[&str] = &["ssh", "admin", "sbd", "qdevice"];
+pub(super) const STAGES: &[&str] =
+    &["ssh", "csync2", "firewalld", "corosync", "cluster", "admin", "sbd", "qdevice"];
 
 pub(super) const FLAGS: &[Flag] = &[
     YES,
@@ -61,15 +61,17 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new('m', "mount-point", "PATH", "Not supported"),
 ];
 
-/// The stage that an option belongs to; `cluster` if it only applies to a new cluster, and `None` if it applies to all.
-fn stage_of(option: &str) -> Option<&'static str> {
-    match option {
-        "admin-ip" => Some("admin"),
-        "sbd-device" | "enable-sbd" | "watchdog" => Some("sbd"),
-        "node" | "nodes" => Some("ssh"),
-        "name" | "interface" | "transport" | "multicast" | "multi-heartbeats" | "ipv6" => Some("cluster"),
-        _ => (option.starts_with("qnetd") || option.starts_with("qdevice")).then_some("qdevice"),
-    }
+/// The stages in which an option has an effect; `None` if it applies to all.
+fn stages_of(option: &str) -> Option<&'static [&'static str]> {
+    Some(match option {
+        "admin-ip" => &["admin"],
+        "sbd-device" | "enable-sbd" | "watchdog" => &["sbd"],
+        "node" | "nodes" => &["ssh"],
+        "name" => &["corosync", "cluster"],
+        "interface" | "transport" | "multicast" | "multi-heartbeats" | "ipv6" => &["corosync"],
+        _ if option.starts_with("qnetd") || option.starts_with("qdevice") => &["qdevice"],
+        _ => return None,
+    })
 }
 
 pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
@@ -85,16 +87,25 @@ pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
         if ["ocfs2-device", "gfs2-device", "cluster-lvm2", "mount-point"].contains(&option) {
             return Err(ClusterError::StorageOption(option).into());
         }
-        if let Some(stage) = stage.filter(|stage| stage_of(option).is_some_and(|own| own != *stage)) {
-            return Err(ClusterError::OptionOfOtherStage { option, stage: stage.into() }.into());
+        // Automation passes the same options to each stage.
+        if let Some(stage) = stage.filter(|stage| stages_of(option).is_some_and(|own| !own.contains(stage))) {
+            warn(&format!("option --{option} has no effect in the stage '{stage}'"));
         }
     }
     shell.place.must_be_live("this command sets up the real cluster")?;
     require_root()?;
+    super::choose_keys(shell, &options)?;
     let dialogue = Dialogue::new(shell, &options)?;
     shell.with_force(options.has("force"), |shell| match stage {
         None => create(shell, &options, &dialogue),
         Some("ssh") => connect(shell, &options),
+        Some(stage @ ("csync2" | "firewalld")) => {
+            info(&format!("The stage {stage} has nothing to do, because this shell does not use {stage}"));
+            Ok(())
+        }
+        Some("corosync") => stages::corosync(shell, &options, &dialogue),
+        Some("cluster") => stages::cluster(shell, &options),
+        Some("sbd") if stages::is_unstarted(shell) => stages::sbd(shell, &options, &dialogue),
         Some("admin") => {
             shell.cib()?;
             add_virtual_ip(
@@ -163,7 +174,11 @@ pub(super) fn require_free_node(dialogue: &Dialogue) -> Result<(), Error> {
 pub(super) const OLD_CONFIGURATION: [Code; 2] =
     [Code::HostAlreadyInClusterConfig, Code::ClusterWillBeDestroyed];
 
-fn addresses(options: &Parsed, dialogue: &Dialogue, network: &Network) -> Result<Vec<IpAddr>, Error> {
+pub(super) fn addresses(
+    options: &Parsed,
+    dialogue: &Dialogue,
+    network: &Network,
+) -> Result<Vec<IpAddr>, Error> {
     let resolve = |word: &str| network.resolve(word, options.has("ipv6"));
     let mut found = options.list("interface").into_iter().map(resolve).collect::<Result<Vec<_>, _>>()?;
     if found.is_empty() {
@@ -199,19 +214,7 @@ fn create(shell: &mut Shell, options: &Parsed, dialogue: &Dialogue) -> Result<()
     qdevice.iter().try_for_each(|qdevice| qdevice.check(&peers))?;
     let sbd = sbd_request(options, dialogue, qdevice.is_some())?;
     let virtual_ip = virtual_ip(options, dialogue, &network)?;
-    let plan = Plan {
-        name: options.value("name")?.unwrap_or("hacluster").into(),
-        nodes: vec![NewNode {
-            name: local.clone(),
-            addresses: addresses.iter().map(ToString::to_string).collect(),
-        }],
-        transport: options
-            .value("transport")?
-            .unwrap_or(if options.has("multicast") { "udp" } else { "knet" })
-            .into(),
-        totem: Profile::detect().totem(),
-        ..Plan::default()
-    };
+    let plan = stages::plan(&peers, options, &addresses)?;
     let further = further_nodes(options, &local)?.into_iter().map(|word| peers.add_host(word));
     let further: Vec<String> = further.collect::<Result<_, _>>()?;
     [&local].into_iter().chain(&further).try_for_each(|node| peers.introduce(node))?;
@@ -220,25 +223,15 @@ fn create(shell: &mut Shell, options: &Parsed, dialogue: &Dialogue) -> Result<()
         qdevice.require_free_name(&peers, &plan.name)?;
     }
 
-    info(&format!("Configuring corosync ({})", plan.transport));
-    peers.force.codes.extend(OLD_CONFIGURATION);
-    peers.run(|env| admin::cluster::setup(env, &Setup { plan, ..Setup::default() }))?;
-    peers.members = vec![local.clone()];
+    stages::write_configuration(&mut peers, plan)?;
     if let Some(qdevice) = &qdevice {
         qdevice.add(&peers)?;
     }
     if let Some(sbd) = &sbd {
         sbd.install(&peers, Changed::ALL)?;
     }
-    info("Starting the cluster");
-    peers.run(|env| admin::cluster::enable(env, &admin::cluster::Target::Local))?;
-    services::start_all(&peers)?;
-    info("Loading the initial cluster configuration");
-    shell.configure_lines(
-        "property stonith-enabled=false\n\
-         op_defaults op-options: timeout=600\n\
-         rsc_defaults rsc-options: resource-stickiness=1 migration-threshold=3\n",
-    )?;
+    stages::start(&peers)?;
+    stages::load_defaults(shell)?;
     // These nodes join first, because a cluster with diskless SBD may have to restart for them.
     for node in &further {
         add_node(&mut peers, node, options, &addresses)?;
@@ -248,9 +241,7 @@ fn create(shell: &mut Shell, options: &Parsed, dialogue: &Dialogue) -> Result<()
     }
     match &sbd {
         Some(sbd) => sbd.activate(shell, &Peers::over_ssh(shell), Changed::ALL, 0)?,
-        None => warn(
-            "fencing is disabled (stonith-enabled=false); configure a fence device before you store data in this cluster",
-        ),
+        None => warn(stages::NO_FENCING),
     }
     if let Some(ip) = virtual_ip {
         add_virtual_ip(shell, ip)?;

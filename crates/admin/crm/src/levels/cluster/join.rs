@@ -18,7 +18,8 @@ use crate::Error;
 use crate::flags::{Flag, Parsed, Position};
 use crate::levels::sbd::setup as sbd;
 use crate::output::{self, info};
-use crate::peers::{Peers, require_root, user_and_host};
+use crate::peers::{Peers, keys, require_root, user_and_host};
+use crate::settings::Key;
 use crate::shell::Shell;
 
 /// Held while a node is added, so that nodes which join at the same time do not overwrite each other's entry.
@@ -34,8 +35,12 @@ pub(super) const FLAGS: &[Flag] = &[
     NO_SSH_AGENT,
 ];
 
-pub(super) const ACCEPT_FLAGS: &[Flag] =
-    &[QUIET, WATCHDOG, Flag::long("login", "USER", "The user with which other nodes log in to this one")];
+pub(super) const ACCEPT_FLAGS: &[Flag] = &[
+    QUIET,
+    WATCHDOG,
+    SSH_AGENT,
+    Flag::long("login", "USER", "The user with which other nodes log in to this one"),
+];
 
 /// The user with which other nodes log in to this one: root if root logs in to them, and else the user of sudo.
 pub(super) fn own_login(remote_user: &str) -> String {
@@ -46,13 +51,20 @@ pub(super) fn own_login(remote_user: &str) -> String {
 
 pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let options = Parsed::new(FLAGS, words, Position::Anywhere)?;
-    if let Some(stage) = options.words.iter().find(|stage| *stage != "ssh") {
-        return Err(ClusterError::UnknownStage(stage.clone(), "join").into());
-    }
+    let is_complete = match options.words.as_slice() {
+        [] => true,
+        [stage] if stage == "cluster" => true,
+        [stage] if stage == "ssh" => false,
+        [stage] if ["csync2", "ssh_merge", "firewalld"].contains(&stage.as_str()) => {
+            info(&format!("The stage {stage} has nothing to do; the stage cluster copies the configuration"));
+            return Ok(());
+        }
+        [.., stage] => return Err(ClusterError::UnknownStage(stage.clone(), "join").into()),
+    };
     shell.place.must_be_live("this command sets up the real cluster")?;
     require_root()?;
     let dialogue = Dialogue::new(shell, &options)?;
-    let is_complete = options.words.is_empty();
+    super::choose_keys(shell, &options)?;
     if is_complete {
         require_free_node(&dialogue)?;
     }
@@ -63,6 +75,9 @@ pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
             Ok(user_and_host(word).map(|_| word.into())?)
         })?,
     };
+    if !options.has(NO_SSH_AGENT.long) && was_set_up_with_agent(shell, &login)? {
+        shell.settings.set_for_session(keys::USES_AGENT, "yes")?;
+    }
     let (network, mut peers) = (Network::read()?, Peers::alone(shell));
     let (local, peer) = (peers.ssh.local.clone(), peers.add_host(&login)?);
     if peer == local || sys::names::address(&peer).is_ok_and(|all| all.iter().any(|ip| network.has(*ip))) {
@@ -85,11 +100,20 @@ pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let mut words: Vec<&str> = shell.force.then_some("--force").into_iter().collect();
     words.extend(["cluster", "accept-node", "--login", peers.ssh.user(&peer)]);
     words.extend(options.has("quiet").then_some("--quiet"));
+    words.extend(shell.settings.flag(Key::NoGeneratedKeys).then_some("--use-ssh-agent"));
     words.extend(options.value("watchdog")?.into_iter().flat_map(|watchdog| ["--watchdog", watchdog]));
     words.extend([&name].into_iter().chain(&addresses).map(String::as_str));
     peers.crm(&peer, &words)?;
     info(&format!("Done. {local} has joined the cluster"));
     Ok(())
+}
+
+/// Whether the user has an agent, and the existing node is not to have a key of its own.
+fn was_set_up_with_agent(shell: &Shell, login: &str) -> Result<bool, Error> {
+    let mut peers = Peers::alone(shell);
+    let peer = peers.add_host(login)?;
+    let script = "grep -qsE '^no_generating_ssh_key *= *yes' ~root/.config/crm/crm.conf /etc/crm/crm.conf";
+    Ok(keys::agent_keys().is_ok() && peers.script(&peer, script, "", Prompts::Never).is_ok())
 }
 
 /// This node's address for each link of the cluster: the one given, or else the one in the network of the other nodes.
@@ -138,6 +162,10 @@ pub(super) fn accept(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let lock = std::fs::File::create(LOCK_FILE).map_err(|error| Error::at(LOCK_FILE, error))?;
     lock.lock().map_err(|error| Error::at(LOCK_FILE, error))?;
 
+    // Only a joining node that uses an agent forwards it.
+    shell
+        .settings
+        .set_for_session(keys::USES_AGENT, if options.has(SSH_AGENT.long) { "yes" } else { "no" })?;
     let mut peers = Peers::over_ssh(shell);
     let local = peers.ssh.local.clone();
     shell.cib().map_err(|_| ClusterError::PeerNotRunning(local.clone()))?;
@@ -171,6 +199,13 @@ pub(super) fn accept(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     })?;
     peers.members.push(name.into());
     sbd::adjust_fencing_delay(shell)?;
+    // Older versions of crmsh set this for a single node. Removing it could stop resources, so the user decides.
+    if cib_model::properties::configured(&shell.load()?.1, "no-quorum-policy") == Some("ignore") {
+        output::warn(
+            "no-quorum-policy=ignore lets both sides of a split cluster run the resources; unless you need it, run \
+             'crm configure property no-quorum-policy=stop'",
+        );
+    }
     info(&format!("Starting the cluster on {name}"));
     peers.run(|env| admin::cluster::enable(env, &Target::Nodes(vec![name.into()])))?;
     services::start_and_wait(&peers, &[name.into()])

@@ -10,14 +10,18 @@ pub(super) mod profile;
 mod qdevice;
 mod remove;
 pub(super) mod services;
+mod stages;
 
 pub use error::ClusterError;
 
 use super::node::nodes_or_all;
+use crate::Error;
 use crate::command::Skill::{Administrator, Expert};
 use crate::command::{ANY, Command, Level};
 use crate::completion::{self, choice, nodes, nothing};
-use crate::flags::Flag;
+use crate::flags::{Flag, FlagError, Parsed};
+use crate::peers::keys;
+use crate::shell::Shell;
 
 const YES: Flag = Flag::new('y', "yes", "", "Ask no questions, and answer them with yes");
 const QUIET: Flag = Flag::new('q', "quiet", "", "Print only warnings and errors");
@@ -25,9 +29,9 @@ const INTERFACE: Flag =
     Flag::new('i', "interface", "INTERFACE", "The interface or address of a link; repeat for more links");
 const WATCHDOG: Flag = Flag::new('w', "watchdog", "WATCHDOG", "The watchdog device or driver for SBD");
 const SSH_AGENT: Flag =
-    Flag::long("use-ssh-agent", "", "Accepted for compatibility; ssh uses an agent if there is one");
+    Flag::long("use-ssh-agent", "", "Authorize the keys of your SSH agent, and create no keys for root");
 const NO_SSH_AGENT: Flag =
-    Flag::long("no-use-ssh-agent", "", "Accepted for compatibility; each node always gets its own key");
+    Flag::long("no-use-ssh-agent", "", "Give root on each node its own key; this is the default");
 const NODES: &str = "[--all | <node>...]";
 
 pub(super) static LEVEL: Level = Level::new(
@@ -41,20 +45,23 @@ pub(super) static LEVEL: Level = Level::new(
             .details(
                 "Creates the keys and corosync.conf, and starts and enables the cluster. Fencing is\n\
                  disabled unless SBD is configured. Other nodes are added with -N or with 'join'.\n\n\
-                 A stage changes an existing cluster:\n  \
+                 A stage does one step:\n  \
                  ssh      Set up passwordless ssh between all nodes\n  \
+                 corosync Write the keys and corosync.conf\n  \
+                 cluster  Start and enable the cluster\n  \
                  admin    Add the virtual IP\n  \
                  sbd      Configure SBD; this restarts the cluster\n  \
                  qdevice  Add a quorum device\n\n\
                  Examples:\n  init -y -A 192.0.2.100\n  init -y -N node2 -s /dev/disk/by-id/scsi-1234\n  \
                  init qdevice -y --qnetd-hostname arbiter",
             ),
-        Command::new("join", "[<option>...] [ssh]", "Add this node to an existing cluster", join::run)
+        Command::new("join", "[<option>...] [<stage>]", "Add this node to an existing cluster", join::run)
             .flags(join::FLAGS)
             .skill(Administrator)
             .details(
                 "If ssh has no key for the existing node yet, it asks for the password. A user other than\n\
-                 root needs sudo without a password. The stage 'ssh' only exchanges keys.\n\n\
+                 root needs sudo without a password. The stage 'ssh' only exchanges keys, and 'cluster'\n\
+                 does everything; 'csync2', 'ssh_merge' and 'firewalld' have nothing to do.\n\n\
                  Example:\n  join -y -c node1",
             ),
         Command::new("accept-node", "[<option>...] [<user>@]<name> <address>...", "Add a node; 'join' runs this on the existing node", join::accept)
@@ -65,7 +72,7 @@ pub(super) static LEVEL: Level = Level::new(
             .flags(remove::FLAGS)
             .completes(&[nodes])
             .skill(Administrator)
-            .details("Stops the cluster services on the node, and deletes its cluster configuration.\nRemoving the last node destroys the cluster."),
+            .details("Stops the cluster services on the node, and deletes its cluster configuration.\nRemoving the last node destroys the cluster. For a remote node, its connection\nresource is stopped and deleted."),
         Command::new("start", NODES, "Start the cluster services", services::start).completes(&[nodes_or_all]).skill(Administrator),
         Command::new("stop", NODES, "Stop the cluster services", services::stop).completes(&[nodes_or_all]).skill(Administrator),
         Command::new("restart", NODES, "Restart the cluster services", services::restart).completes(&[nodes_or_all]).skill(Administrator),
@@ -99,3 +106,14 @@ pub(super) static LEVEL: Level = Level::new(
         Command::refused("geo_join", "use 'pcs booth pull'").aliases(&["geo-join"]),
     ],
 );
+
+/// Applies `--use-ssh-agent` or its opposite to the rest of the session.
+fn choose_keys(shell: &mut Shell, options: &Parsed) -> Result<(), Error> {
+    let value = match (options.has(SSH_AGENT.long), options.has(NO_SSH_AGENT.long)) {
+        (true, true) => return Err(FlagError::Conflict(SSH_AGENT.long, NO_SSH_AGENT.long).into()),
+        (true, false) => keys::agent_keys().map(|_| "yes")?,
+        (false, true) => "no",
+        (false, false) => return Ok(()),
+    };
+    Ok(shell.settings.set_for_session(keys::USES_AGENT, value)?)
+}

@@ -1,5 +1,10 @@
 //! `crm cluster remove`.
 
+use admin::resource::Delete;
+use cib_model::nodes::{self, Remote};
+use cib_model::resource::Resource;
+use xml::Document;
+
 use super::dialogue::Dialogue;
 use super::{ClusterError, QUIET, YES, services};
 use crate::Error;
@@ -40,7 +45,12 @@ pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
             info("The quorum device was removed");
             return sbd::adjust_fencing_delay(shell);
         }
-        let member = |word: &str| peers.member(user_and_host(word)?.1);
+        let remotes = shell.load().map(|(_, doc)| remote_nodes(&doc)).unwrap_or_default();
+        let member = |word: &str| {
+            let host = user_and_host(word)?.1;
+            let remote = remotes.iter().find(|remote| remote.name == host || remote.address == host);
+            peers.member(host).or_else(|error| remote.map(|remote| remote.name.clone()).ok_or(error))
+        };
         let mut nodes = match named.as_slice() {
             [] if !dialogue.is_interactive => return Err(ClusterError::MissingOption("cluster-node").into()),
             [] => vec![dialogue.value("Name or address of the node to remove", "", member)?],
@@ -52,8 +62,30 @@ pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
             return Err(ClusterError::RemoveSelf.into());
         }
         dialogue.confirm(&format!("Remove {} from the cluster", nodes.join(", ")))?;
-        remove(shell, peers, &nodes)
+        let (members, remote): (Vec<String>, Vec<String>) =
+            nodes.into_iter().partition(|node| peers.members.contains(node));
+        remote.iter().try_for_each(|node| remove_remote(shell, node))?;
+        if members.is_empty() { Ok(()) } else { remove(shell, peers, &members) }
     })
+}
+
+/// The remote nodes. A guest node is a resource with other purposes, which this command must not delete.
+fn remote_nodes(doc: &Document) -> Vec<Remote> {
+    let is_connection =
+        |id: &str| Resource::find(doc, id).is_some_and(|found| found.agent().is_remote_connection());
+    nodes::remotes(doc).into_iter().filter(|remote| is_connection(&remote.resource)).collect()
+}
+
+/// As in crmsh, the host itself is not changed, because the nodes need not be able to log in to it.
+fn remove_remote(shell: &Shell, node: &str) -> Result<(), Error> {
+    info(&format!("Removing the remote node {node} from the cluster"));
+    let ids = vec![node.to_string()];
+    shell.operate(|env| {
+        admin::resource::stop_and_remove(env, &Delete { ids: ids.clone(), ..Delete::default() })?;
+        admin::cluster::forget_nodes(env, &ids)
+    })?;
+    info(&format!("Done. pacemaker_remote can now be stopped and disabled on {node}"));
+    Ok(())
 }
 
 fn remove(shell: &mut Shell, mut peers: Peers, nodes: &[String]) -> Result<(), Error> {

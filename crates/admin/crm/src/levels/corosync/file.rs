@@ -110,10 +110,19 @@ fn assign(conf: &mut Section, path: &str, value: &str, index: usize) -> Result<(
 pub(super) fn set(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let [path, value, index @ ..] = words else { return Err(Error::BadArguments) };
     let index = index.first().map_or(Ok(0), |index| index.parse()).map_err(|_| Error::BadArguments)?;
+    if value.is_empty() {
+        return Err(Error::EmptyValue(path.clone()));
+    }
     let mut conf = read()?;
     conf.merge_repeated();
     assign(&mut conf, path, value, index)?;
-    save_section(shell, &conf)
+    let edited = super::in_place::set(&text()?, path, value, index);
+    // A file with repeated sections or an unusual layout is written anew.
+    let means_the_same = Section::parse(&edited).is_ok_and(|mut parsed| {
+        parsed.merge_repeated();
+        parsed.checked_text().is_ok_and(|text| text == conf.text())
+    });
+    if means_the_same { save(shell, &edited) } else { save_section(shell, &conf) }
 }
 
 pub(super) fn edit(shell: &mut Shell, _: &[String]) -> Result<(), Error> {

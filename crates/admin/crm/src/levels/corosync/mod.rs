@@ -1,6 +1,7 @@
 //! The `corosync` level.
 
 mod file;
+mod in_place;
 mod link;
 
 use admin::Paths;

@@ -1,7 +1,6 @@
 //! The period to which the history is restricted.
 
-use jiff::civil::{DateTime, Time};
-use jiff::{Span, Timestamp, Zoned};
+use jiff::{Timestamp, Zoned};
 
 use super::HistoryError;
 use crate::Error;
@@ -22,14 +21,9 @@ impl Period {
 
 /// Parses an age, a date with an optional time, or a time of today.
 fn parse(text: &str, now: &Zoned) -> Result<i64, HistoryError> {
-    let age = || {
-        now.checked_sub(text.trim_start_matches('-').to_ascii_lowercase().parse::<Span>().ok()?.abs()).ok()
-    };
-    let date = || text.replace('/', "-").parse::<DateTime>().ok()?.to_zoned(now.time_zone().clone()).ok();
-    let padded = if text.find(':') == Some(1) { format!("0{text}") } else { text.into() };
-    let time = || now.with().time(padded.parse::<Time>().ok().filter(|_| text.contains(':'))?).build().ok();
-    let found = date().or_else(time).or_else(age);
-    found.map(|time| time.timestamp().as_millisecond()).ok_or_else(|| HistoryError::BadTime(text.into()))
+    crate::levels::time::parse(text, now)
+        .map(Timestamp::as_millisecond)
+        .ok_or_else(|| HistoryError::BadTime(text.into()))
 }
 
 pub(super) fn format(at_ms: i64) -> String {

@@ -3,7 +3,7 @@
 use admin::resource::attribute::{self, AttributeReport};
 use admin::resource::{self, Clear, Expiry, Move, Source};
 
-use super::{ResourceError, find};
+use super::{ResourceError, expand, find, without_empty_node};
 use crate::Error;
 use crate::levels::node::known_name;
 use crate::output::{info, warn};
@@ -19,6 +19,7 @@ impl Shell {
 
 /// Sets a meta attribute so that it takes effect. The user decides about group members that have their own value.
 pub(super) fn set_meta(shell: &Shell, ids: &[String], name: &str, value: &str) -> Result<(), Error> {
+    let ids = &expand(shell, ids)?;
     let mut may_override = |id: &str| match shell.settings.text(Key::ManageChildren) {
         "always" => true,
         "never" => false,
@@ -40,7 +41,7 @@ pub(super) fn set_role(shell: &Shell, ids: &[String], role: &str) -> Result<(), 
 
 pub(super) fn set_clone_role(shell: &Shell, ids: &[String], role: &str) -> Result<(), Error> {
     let doc = shell.load()?.1;
-    for id in ids {
+    for id in &expand(shell, ids)? {
         if !find(&doc, id)?.is_promotable() {
             return Err(ResourceError::NotPromotable(id.clone()).into());
         }
@@ -51,6 +52,7 @@ pub(super) fn set_clone_role(shell: &Shell, ids: &[String], role: &str) -> Resul
 /// As in crmsh, this is a stop followed by a start. Unlike [`resource::restart`], it also starts a stopped resource, works on
 /// a CIB file, leaves `target-role=Started`, and does not wait for the start.
 pub(super) fn restart(shell: &mut Shell, ids: &[String]) -> Result<(), Error> {
+    let ids = &expand(shell, ids)?;
     info(&format!("ordering {} to stop", ids.join(", ")));
     shell.stop_and_wait(ids)?;
     info(&format!("ordering {} to start", ids.join(", ")));
@@ -69,6 +71,7 @@ pub(super) fn maintenance(shell: &mut Shell, words: &[String]) -> Result<(), Err
 
 /// Parses `<rsc> [<node>] [<lifetime>] [force]`. The second result is whether the move is forced.
 fn move_request(shell: &Shell, words: &[String]) -> Result<(Move, bool), Error> {
+    let words = without_empty_node(words);
     let (force, words): (Vec<&String>, Vec<&String>) =
         words.iter().partition(|word| matches!(word.as_str(), "force" | "--force"));
     let doc = shell.load()?.1;
@@ -111,10 +114,13 @@ pub(super) fn ban(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
 }
 
 pub(super) fn clear(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
-    let (id, node) = words.split_first().ok_or(Error::BadArguments)?;
-    let request =
-        Clear { id: Some(id.clone()), node: node.first().cloned(), lenient: true, ..Clear::default() };
-    shell.store()?.run(|env| resource::clear(env, &request))?;
-    info(&format!("Removed migration constraints for {id}"));
+    let words = without_empty_node(words);
+    let (ids, node) = words.split_at_checked(1).ok_or(Error::BadArguments)?;
+    for id in expand(shell, ids)? {
+        let request =
+            Clear { id: Some(id.clone()), node: node.first().cloned(), lenient: true, ..Clear::default() };
+        shell.store()?.run(|env| resource::clear(env, &request))?;
+        info(&format!("Removed migration constraints for {id}"));
+    }
     Ok(())
 }

@@ -4,16 +4,20 @@ mod control;
 mod failures;
 mod trace;
 
+use cib_model::nvset::SetKind;
 use cib_model::resource::Resource;
+use crm_lang::{Kind, select};
 use xml::Document;
 
-use super::attributes::{Attributes, actions};
+use super::attributes::{self, actions};
 use crate::Error;
 use crate::command::Skill::Administrator;
 use crate::command::{ANY, Command, Level};
 use crate::completion::{Request, agent_parameters, choice, nodes, nothing, primitives, resources};
 use crate::configure::fence_lint;
 use crate::shell::Shell;
+use failures::Cleaning;
+pub(super) use failures::clean_up_node;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ResourceError {
@@ -61,7 +65,7 @@ pub(super) static LEVEL: Level = Level::new(
             .arguments(1, ANY)
             .completes(&[resources])
             .waits()
-            .details("Sets the meta attribute target-role. A tag stands for its resources."),
+            .details("Sets the meta attribute target-role. A tag, or a pattern such as 'web-*', stands for\nits resources."),
         Command::new("restart", "<rsc>...", "Restart resources", control::restart)
             .arguments(1, ANY)
             .completes(&[resources])
@@ -109,12 +113,12 @@ pub(super) static LEVEL: Level = Level::new(
             .completes(&[resources, nodes])
             .waits()
             .skill(Administrator),
-        Command::new("cleanup", "[<rsc>] [<node>] [force]", "Clear the failures of resources", |shell, words| failures::clean(shell, "--cleanup", words))
+        Command::new("cleanup", "[<rsc>] [<node>] [force]", "Clear the failures of resources", |shell, words| failures::clean(shell, Cleaning::Failures, words))
             .arguments(0, 3)
             .completes(&[resources, nodes, |_| choice(&["force"])])
             .waits()
             .details("Without 'force', the whole group or clone of the resource is cleaned up."),
-        Command::new("refresh", "[<rsc>] [<node>] [force]", "Forget the history of resources and probe them again", |shell, words| failures::clean(shell, "--refresh", words))
+        Command::new("refresh", "[<rsc>] [<node>] [force]", "Forget the history of resources and probe them again", |shell, words| failures::clean(shell, Cleaning::History, words))
             .aliases(&["reprobe"])
             .arguments(0, 3)
             .completes(&[resources, nodes, |_| choice(&["force"])])
@@ -137,11 +141,11 @@ pub(super) static LEVEL: Level = Level::new(
             .completes(&[resources, actions, parameter_names, nothing])
             .waits()
             .skill(Administrator),
-        Command::new("meta", ATTRIBUTE_SYNTAX, "Show or change a meta attribute of a resource", |shell, words| Attributes::of_resource(&["--meta"]).run(shell, words))
+        Command::new("meta", ATTRIBUTE_SYNTAX, "Show or change a meta attribute of a resource", |shell, words| attributes::of_resource(shell, SetKind::Meta, words))
             .completes(&[resources, actions, nothing])
             .waits()
             .skill(Administrator),
-        Command::new("utilization", ATTRIBUTE_SYNTAX, "Show or change the utilization of a resource", |shell, words| Attributes::of_resource(&["--utilization"]).run(shell, words))
+        Command::new("utilization", ATTRIBUTE_SYNTAX, "Show or change the utilization of a resource", |shell, words| attributes::of_resource(shell, SetKind::Utilization, words))
             .completes(&[resources, actions, nothing])
             .waits()
             .skill(Administrator),
@@ -166,7 +170,7 @@ pub(super) static LEVEL: Level = Level::new(
             .completes(&[primitives, operation_names]),
         Command::new("untrace", "<rsc> [<operation>] [<interval>]", "Stop tracing a resource agent", |shell, words| trace::run(shell, "untrace", words))
             .completes(&[primitives, operation_names]),
-        Command::new("wait", "", "Wait until the cluster is idle", |shell, _| shell.run("crm_resource", &["--wait"])).arguments(0, 0),
+        Command::new("wait", "", "Wait until the cluster is idle", |shell, _| shell.wait_until_idle()).arguments(0, 0),
     ],
 );
 
@@ -176,6 +180,44 @@ pub(super) fn find<'a>(doc: &'a Document, id: &str) -> Result<Resource<'a>, Erro
         id: id.into(),
         near: base::nearest(id, Resource::all(doc).map(Resource::id)).map(str::to_string),
     })
+}
+
+/// The ids, with each pattern such as `web-*` replaced by the resources and tags that match it.
+pub(super) fn expand(shell: &Shell, words: &[String]) -> Result<Vec<String>, Error> {
+    if !words.iter().any(|word| select::is_pattern(word)) {
+        return Ok(words.to_vec());
+    }
+    let doc = shell.load()?.1;
+    let mut all = crm_lang::objects(&doc);
+    all.retain(|object| object.kind.is_resource() || object.kind == Kind::Tag);
+    let mut ids = Vec::new();
+    for word in words {
+        if !select::is_pattern(word) {
+            ids.push(word.clone());
+            continue;
+        }
+        for object in select::find_all(&all, word).map_err(|_| Error::not_found("resource", word))? {
+            match object.kind {
+                Kind::Tag => {
+                    ids.extend(object.element.children().filter_map(|entry| Some(entry.attr("id")?.into())))
+                }
+                _ => ids.push(object.id().into()),
+            }
+        }
+    }
+    let mut seen = std::collections::HashSet::new();
+    ids.retain(|id| seen.insert(id.clone()));
+    Ok(ids)
+}
+
+/// The arguments without the empty ones after the resource. Hawk passes an empty argument if no node was chosen.
+fn without_empty_node(words: &[String]) -> Vec<String> {
+    words
+        .iter()
+        .enumerate()
+        .filter(|(at, word)| *at == 0 || !word.is_empty())
+        .map(|(_, word)| word.clone())
+        .collect()
 }
 
 fn parameter_names(request: &Request<'_>) -> Vec<String> {
@@ -203,7 +245,7 @@ fn status(shell: &mut Shell, ids: &[String]) -> Result<(), Error> {
         return shell.run("crm_resource", &["--list"]);
     }
     let doc = shell.load()?.1;
-    ids.iter().try_for_each(|id| {
+    expand(shell, ids)?.iter().try_for_each(|id| {
         find(&doc, id)?;
         shell.run("crm_resource", &["--locate", "--resource", id])
     })
@@ -212,7 +254,7 @@ fn status(shell: &mut Shell, ids: &[String]) -> Result<(), Error> {
 fn parameter(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let is_live_change = shell.place.is_live() && words.get(1).is_some_and(|action| action == "set");
     let before = if is_live_change { Some(shell.load()?.1) } else { None };
-    Attributes::of_resource(&[]).run(shell, words)?;
+    attributes::of_resource(shell, SetKind::Instance, words)?;
     if let Some(before) = before {
         fence_lint::check(&before, &shell.load()?.1);
     }
@@ -222,6 +264,7 @@ fn parameter(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
 fn secret(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     match *words.as_slice() {
+        [_, "set", name, ""] => Err(Error::EmptyValue(name.into())),
         [id, "set", name, value] => shell.run("cibsecret", &["set", id, name, value]),
         [id, "show" | "get", name] => shell.run("cibsecret", &["get", id, name]),
         [id, action @ ("stash" | "unstash" | "delete" | "check"), name] => {

@@ -2,9 +2,10 @@
 
 use admin::resource::{self, CreateClone, GroupReport};
 use cib_model::Pairs;
+use cib_model::resource::Resource;
 
 use super::{change_then_wait, deprecated_wait, without_closing_line};
-use crate::cmd::kinds::resources_only;
+use crate::cmd::kinds::meant_for_resources;
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::words::{self, groups};
@@ -19,7 +20,11 @@ pub(super) fn promotable(context: &mut Context<'_>, words: &[String]) -> Outcome
 
 fn create(context: &mut Context<'_>, words: &[String], promotable: bool) -> Outcome {
     let [id, rest @ ..] = words else { return Err(Failure::USAGE) };
-    resources_only(context, std::slice::from_ref(id), "")?;
+    // Any node can use a fence device without a clone. pcs 0.11 also requires --force here.
+    if !context.force() && Resource::find(&context.load()?, id).is_some_and(Resource::is_fence_device) {
+        return Err(Failure::error("This command does not accept stonith resources."));
+    }
+    meant_for_resources(context, std::slice::from_ref(id), "")?;
     let wait = deprecated_wait(context)?;
     // Upstream looks at the resource before it parses the other arguments.
     resource::find_cloneable(&context.load()?, id)?;

@@ -57,7 +57,7 @@ fn check(context: &mut Context<'_>, id: &str, word: &str) -> Outcome {
         return Err(Failure::hinted(format!("unable to find a resource/clone/group/bundle: {id}"), hint));
     };
     if resource.is_fence_device() {
-        return Err(Failure::issue(resource::fence_device_not_accepted(None)));
+        return Err(Failure::issue(resource::fence_device_not_accepted()));
     }
     let inside = Vec::from_iter(resource.primitives().map(Resource::id)).join(",");
     Err(Failure::Error(match resource.kind() {

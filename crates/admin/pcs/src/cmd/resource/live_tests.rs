@@ -230,10 +230,10 @@ fn nothing_that_is_deleted_starts_in_the_place_of_the_rest() {
 }
 
 #[test]
-fn fence_devices_are_deleted_as_they_are_and_never_restarted() {
+fn fence_devices_are_deleted_without_a_stop() {
     let device = |id: &str| format!("<primitive id='{id}' class='stonith' type='fence_x'/>");
     let mut cluster = Simulated::with(&format!("{}{}", device("F"), device("G")));
-    cluster.refuses("resource restart F", "does not accept stonith resource");
+
     cluster.succeeds("property set maintenance-mode=true");
     cluster.succeeds("stonith delete F");
     cluster.refuses("stonith delete G", "no enabled means to fence");

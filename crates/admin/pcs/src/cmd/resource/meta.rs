@@ -7,7 +7,7 @@ use cib_model::nvset;
 use cib_model::resource::{Kind, Resource};
 
 use super::deprecated_wait;
-use crate::cmd::kinds::resources_only;
+use crate::cmd::kinds::meant_for_resources;
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::words;
@@ -21,7 +21,7 @@ pub(crate) fn meta(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 pub(super) fn utilization(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    resources_only(context, words.get(..1).unwrap_or_default(), "")?;
+    meant_for_resources(context, words.get(..1).unwrap_or_default(), "")?;
     let doc = context.load()?;
     admin::node::warn_if_utilization_unused(&mut context.env(), &doc);
     let primitives = || Resource::all(&doc).filter(|resource| resource.is(Kind::Primitive));

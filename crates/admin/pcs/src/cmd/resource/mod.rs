@@ -32,7 +32,7 @@ pub(crate) use remove::delete_request;
 pub(crate) use restart::restart;
 pub(crate) use update::update as update_resource;
 
-use super::kinds::resources_only;
+use super::kinds::meant_for_resources;
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::router::Command;
@@ -253,7 +253,7 @@ pub const COMMANDS: &[Command] = &[
         about: "Allow the cluster to start resources that were disabled.",
         options: &["-f", "--wait"],
         run: |c, w| {
-            resources_only(c, w, "pcs stonith enable")?;
+            meant_for_resources(c, w, "pcs stonith enable")?;
             enable::enable(c, w)
         },
     },
@@ -265,7 +265,7 @@ pub const COMMANDS: &[Command] = &[
             the effects.",
         options: &["--brief", "--force", "--no-strict", "--safe", "--simulate", "--wait", "-f"],
         run: |c, w| {
-            resources_only(c, w, "pcs stonith disable")?;
+            meant_for_resources(c, w, "pcs stonith disable")?;
             enable::disable_with_options(c, w)
         },
     },
@@ -275,7 +275,7 @@ pub const COMMANDS: &[Command] = &[
         about: "Same as 'pcs resource disable --safe'.",
         options: &["--brief", "--force", "--no-strict", "--simulate", "--wait"],
         run: |c, w| {
-            resources_only(c, w, "pcs stonith disable")?;
+            meant_for_resources(c, w, "pcs stonith disable")?;
             enable::safe_disable(c, w)
         },
     },
@@ -321,7 +321,7 @@ pub const COMMANDS: &[Command] = &[
         about: "Return resources to cluster control; --monitor also enables their monitor operations.",
         options: &["-f", "--monitor"],
         run: |c, w| {
-            resources_only(c, w, "")?;
+            meant_for_resources(c, w, "")?;
             enable::manage(c, w)
         },
     },
@@ -332,7 +332,7 @@ pub const COMMANDS: &[Command] = &[
             monitor operations.",
         options: &["-f", "--monitor"],
         run: |c, w| {
-            resources_only(c, w, "")?;
+            meant_for_resources(c, w, "")?;
             enable::unmanage(c, w)
         },
     },
@@ -342,7 +342,7 @@ pub const COMMANDS: &[Command] = &[
         about: "Set meta attributes of a resource; an empty value removes one.",
         options: &["-f", "--force", "--wait"],
         run: |c, w| {
-            resources_only(c, w.get(..1).unwrap_or_default(), "pcs stonith meta")?;
+            meant_for_resources(c, w.get(..1).unwrap_or_default(), "pcs stonith meta")?;
             meta::meta(c, w)
         },
     },
@@ -360,7 +360,7 @@ pub const COMMANDS: &[Command] = &[
         about: "Change options, operations, and meta attributes of a resource; an empty value removes an option.",
         options: &["-f", "--force", "--wait", "--agent-validation"],
         run: |c, w| {
-            resources_only(c, w.get(..1).unwrap_or_default(), "pcs stonith update")?;
+            meant_for_resources(c, w.get(..1).unwrap_or_default(), "pcs stonith update")?;
             update::update(c, w)
         },
     },

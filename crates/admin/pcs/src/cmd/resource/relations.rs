@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use admin::Report;
 use admin::agent::AgentName;
 use cib_model::find;
 use xml::{Document, Element, NodeId};
@@ -10,12 +9,6 @@ use xml::{Document, Element, NodeId};
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use admin::resource::missing;
-
-admin::reports! {
-    enum RelationsReport {
-        FenceDevice = CommandArgumentTypeMismatch("This command does not accept stonith resource."),
-    }
-}
 
 /// A resource, or a relation between resources.
 #[derive(Debug, Clone)]
@@ -252,12 +245,10 @@ impl Printer<'_> {
 pub(super) fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [id] = words else { return Err(Failure::USAGE) };
     let doc = context.load()?;
-    let Some(node) = find::resource(&doc, id) else {
+    if find::resource(&doc, id).is_none() {
         return context.plainly(Err(Failure::issue(missing(&doc, id, "resource"))));
-    };
-    if find::is_stonith(doc.element(node)) {
-        return Err(Failure::issue(Report::new(RelationsReport::FenceDevice)));
     }
+    crate::cmd::kinds::meant_for_resources(context, words, "")?;
     let all = entries(&doc, id);
     let places = tree(&all, id);
     let mut printer =

@@ -2,7 +2,7 @@
 
 use admin::resource::relocate;
 
-use crate::cmd::kinds::resources_only;
+use crate::cmd::kinds::meant_for_resources;
 use crate::context::Context;
 use crate::report::Outcome;
 
@@ -13,12 +13,12 @@ pub(super) fn show(context: &mut Context<'_>, _: &[String]) -> Outcome {
 }
 
 pub(super) fn dry_run(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    resources_only(context, words, "")?;
+    meant_for_resources(context, words, "")?;
     Ok(relocate::dry_run(&mut context.env(), words)?)
 }
 
 pub(super) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
-    resources_only(context, words, "")?;
+    meant_for_resources(context, words, "")?;
     Ok(relocate::run(&mut context.env(), words)?)
 }
 

@@ -1,9 +1,8 @@
 //! `pcs resource delete`.
 
-use admin::report::{plural, quoted_list};
 use admin::resource::{self, Delete};
-use cib_model::resource::Resource;
 
+use crate::cmd::kinds::meant_for_resources;
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
 use crate::words;
@@ -11,7 +10,7 @@ use crate::words;
 /// `--force` implies `--no-stop`, unless `--future` is given.
 pub(crate) fn delete_request(context: &Context<'_>, ids: &[String]) -> Delete {
     let no_stop = context.options.has("--no-stop") || (context.force() && !context.options.has("--future"));
-    Delete { ids: ids.to_vec(), no_stop, allow_last_fence_device: false }
+    Delete { ids: ids.to_vec(), no_stop }
 }
 
 pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
@@ -19,21 +18,12 @@ pub(super) fn remove(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::usage("Only one of '--no-stop', '-f' can be used"));
     }
     words::unique(words)?;
-    let doc = context.load()?;
     if words.is_empty() {
+        context.load()?;
         return Err(Failure::USAGE);
     }
-    let devices: Vec<&String> =
-        words.iter().filter(|id| Resource::find(&doc, id).is_some_and(Resource::is_fence_device)).collect();
-    if !devices.is_empty() && !context.is_v011() {
-        return Err(Failure::Error(format!(
-            "This command cannot remove stonith resource{}: {}. Use 'pcs stonith remove' instead.",
-            plural(devices.len()),
-            quoted_list(&devices)
-        )));
-    }
-    // The fence devices that are named here come only from Puppet, and are deleted without that check.
-    let request = Delete { allow_last_fence_device: true, ..delete_request(context, words) };
+    meant_for_resources(context, words, "pcs stonith delete")?;
+    let request = delete_request(context, words);
     Ok(resource::delete(&mut context.env(), &request)?)
 }
 

@@ -1,7 +1,9 @@
 //! The user's preferences: `/etc/crm/crm.conf`, `~/.config/crm/crm.conf`, the `options` level and `crm -o`.
 
-use std::collections::BTreeMap;
-use std::fmt::Write;
+mod file;
+
+use std::collections::{BTreeMap, BTreeSet};
+
 use std::path::{Path, PathBuf};
 
 use crate::Error;
@@ -29,8 +31,15 @@ pub(crate) enum Key {
     ObscurePattern,
     ReportOptions,
     Hosts,
+    NoGeneratedKeys,
     SchedulerInputs,
     Style,
+    ReportFrom,
+    ReportCompress,
+    ReportExtraLogs,
+    ReportReplace,
+    ReportSingleNode,
+    SanitizeRule,
 }
 
 /// The declaration of an option.
@@ -65,8 +74,15 @@ pub(crate) const OPTIONS: &[Definition] = &[
     option(Key::ObscurePattern, "core.obscure_pattern", "passw*", &[]),
     option(Key::ReportOptions, "core.report_tool_options", "", &[]),
     option(Key::Hosts, "core.hosts", "", &[]),
+    option(Key::NoGeneratedKeys, "core.no_generating_ssh_key", "no", BOOLEAN),
     option(Key::SchedulerInputs, "path.pe_state_dir", "/var/lib/pacemaker/pengine", &[]),
     option(Key::Style, "color.style", "color", &["plain", "color", "color-always", "uppercase"]),
+    option(Key::ReportFrom, "report.from_time", "-12H", &[]),
+    option(Key::ReportCompress, "report.compress", "yes", BOOLEAN),
+    option(Key::ReportExtraLogs, "report.collect_extra_logs", "/etc/crm/crm.conf /etc/crm/profiles.yml", &[]),
+    option(Key::ReportReplace, "report.remove_exist_dest", "no", BOOLEAN),
+    option(Key::ReportSingleNode, "report.single_node", "no", BOOLEAN),
+    option(Key::SanitizeRule, "report.sanitize_rule", "", &[]),
 ];
 
 #[derive(Debug, thiserror::Error)]
@@ -89,8 +105,10 @@ type Values = BTreeMap<String, String>;
 #[derive(Debug, Default)]
 pub(crate) struct Settings {
     system: Values,
-    /// The user's file with the changes of this session. This is what `save` writes.
+    /// The user's file with the changes of this session.
     user: Values,
+    /// The options that this session has set or reset, which `save` writes.
+    changed: BTreeSet<String>,
     /// From the command line. These are never saved: `crm --force options ...` must not make force permanent.
     overrides: Values,
 }
@@ -158,7 +176,7 @@ fn installed(programs: &[&str]) -> Option<String> {
 impl Settings {
     pub fn load() -> Result<Settings, SettingError> {
         let user = user_file().map(|path| read(&path)).transpose()?.unwrap_or_default();
-        Ok(Settings { system: read(Path::new(SYSTEM_FILE))?, user, overrides: Values::new() })
+        Ok(Settings { system: read(Path::new(SYSTEM_FILE))?, user, ..Settings::default() })
     }
 
     fn value(&self, name: &str) -> Option<&str> {
@@ -207,6 +225,7 @@ impl Settings {
     pub fn set(&mut self, name: &str, value: &str) -> Result<(), SettingError> {
         check(name, value)?;
         self.overrides.remove(name);
+        self.changed.insert(name.into());
         self.user.insert(name.into(), value.into());
         Ok(())
     }
@@ -225,27 +244,23 @@ impl Settings {
     }
 
     pub fn reset(&mut self) {
-        self.user.clear();
+        self.changed.extend(std::mem::take(&mut self.user).into_keys());
     }
 
-    /// Writes the user's file, if it would change.
-    pub fn save(&self) -> Result<(), Error> {
+    /// Writes the options that this session has changed to the user's file, and leaves the rest of it as it is.
+    pub fn save(&mut self) -> Result<(), Error> {
         let path = user_file().ok_or(SettingError::NoHome)?;
-        if read(&path)? == self.user {
+        // A file that cannot be read is not overwritten.
+        let stored = read(&path)?;
+        let names = std::mem::take(&mut self.changed);
+        let changes: Vec<(&str, Option<&str>)> = names
+            .iter()
+            .filter(|name| stored.get(*name) != self.user.get(*name))
+            .map(|name| (name.as_str(), self.user.get(name).map(String::as_str)))
+            .collect();
+        if changes.is_empty() {
             return Ok(());
         }
-        let (mut text, mut current) = (String::new(), "");
-        for (name, value) in &self.user {
-            let (section, name) = name.split_once('.').unwrap_or_default();
-            if section != current {
-                let _ = writeln!(text, "[{section}]");
-                current = section;
-            }
-            let _ = writeln!(text, "{name} = {}", value.replace('\n', "\n\t"));
-        }
-        let written = path.parent().map_or(Ok(()), std::fs::create_dir_all);
-        written
-            .and_then(|()| sys::file::replace(&path, text.as_bytes(), 0o644))
-            .map_err(|error| Error::at(path.display(), error))
+        file::change(&path, &changes).map_err(|error| Error::at(path.display(), error))
     }
 }

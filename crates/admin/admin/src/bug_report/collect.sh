@@ -1,7 +1,7 @@
 # Collects what a report needs of one node and writes it to standard output, as an archive. It runs on nodes with any
-# cluster software, so it is plain sh. `crm_report` puts these values in front of it: NODE, FROM and TO (seconds since
-# 1970), SECRETS (an extended regular expression), MASK and PATTERNS (one regular expression a line), LOGS (one file a
-# line), SEARCH, SOS and VERBOSE (0 or 1), and BETWEEN (a program for awk).
+# cluster software, so it is plain sh. The caller puts these values in front of it: NODE, FROM and TO (seconds since
+# 1970), SECRETS (an extended regular expression), MASK and PATTERNS (one regular expression a line), LOGS, FILES and
+# EXCLUDED (one file a line), SEARCH, SOS and VERBOSE (0 or 1), and BETWEEN (a program for awk).
 export LC_ALL=C
 PATH=$PATH:/usr/sbin:/sbin
 umask 077
@@ -53,16 +53,32 @@ configured_logs() {
 
 from=$(date -d "@$FROM" +%m%d%H%M%S)
 to=$(date -d "@$TO" +%m%d%H%M%S)
+# Many logs have no year, so a period of a year or more selects all lines.
+if [ $((TO - FROM)) -ge $((365 * 86400)) ]; then from=0000000000 to=9999999999; fi
+
+is_excluded() { each_line "$EXCLUDED" | grep -qxF -e "$1" -e "${1##*/}"; }
 
 # A log with its older parts, which logrotate has renamed and perhaps packed.
 extract() {
     result=${1##*/}.extract.txt
-    [ ! -e "$result" ] || return 0
+    if [ -e "$result" ] || is_excluded "$1"; then return 0; fi
     find "${1%/*}" -maxdepth 1 -type f \( -name "${1##*/}" -o -name "${1##*/}[.-]*" \) -newermt "@$FROM" \
         -printf '%T@ %p\n' 2>/dev/null | sort -n | cut -d' ' -f2- | while read -r part; do
         unpacked "$part"
     done | awk -v from="$from" -v to="$to" "$BETWEEN" | mask >"$result"
     [ ! -s "$result" ] || debug "Including the log $1"
+}
+
+# A file that the user has asked for, under its own name: the period if it has timestamps, and otherwise all of it.
+copy() {
+    if [ ! -f "$1" ] || is_excluded "$1"; then return 0; fi
+    name=${1##*/}
+    [ ! -e "$name" ] || name=$(printf '%s' "$1" | tr / _)
+    if unpacked "$1" | awk -v from=0000000000 -v to=9999999999 "$BETWEEN" | grep -q .; then
+        unpacked "$1" | awk -v from="$from" -v to="$to" "$BETWEEN"
+    else
+        unpacked "$1"
+    fi | mask >"$(printf '%s' "$name" | sed -E 's/\.(gz|bz2|xz)$//')"
 }
 
 system() {
@@ -172,6 +188,7 @@ find /var/lib/pacemaker/cores /var/lib/corosync -type f -name 'core*' -newermt "
     done
 
 configured_logs | while read -r log; do extract "$log"; done
+each_line "$FILES" | while read -r file; do copy "$file"; done
 if have journalctl; then
     journalctl --no-pager --since "$(date -d "@$FROM" '+%F %T')" --until "$(date -d "@$TO" '+%F %T')" 2>/dev/null |
         mask >journal.log

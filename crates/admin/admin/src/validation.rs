@@ -1,0 +1,222 @@
+//! The values that Pacemaker accepts for cluster properties, meta attributes, defaults and operation options.
+//!
+//! The schema allows any text for most of them, and Pacemaker silently uses the default in place of a value that it cannot
+//! read. [`Env::change`](crate::Env::change) and the crm shell therefore check each value that a change introduces.
+
+use std::collections::HashSet;
+
+use cib_model::nvset::{NvPair, NvSet, SetKind};
+use cib_model::properties::{Kind, Property};
+use cib_model::role;
+use xml::{Document, Element};
+
+use crate::report::{common, quoted_list};
+use crate::values::{is_boolean, is_score};
+use crate::{Report, reports};
+
+reports! {
+    pub enum ValueReport {
+        NoValue { option_name: String } =
+            InvalidOptionValue("'{option_name}' has no value; a value follows its name after '=', without spaces"),
+    }
+}
+
+/// The values of the operation option `on-fail`.
+pub const ON_FAIL: &[&str] =
+    &["block", "demote", "fence", "ignore", "restart", "restart-container", "standby", "stop"];
+
+/// What an option belongs to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    Property,
+    /// A meta attribute of a resource, or a resource default.
+    Resource,
+    /// An option of an operation, or an operation default.
+    Operation,
+}
+
+impl Scope {
+    /// The type of an option; `None` if Pacemaker does not use it, or takes any text.
+    fn kind(self, name: &str) -> Option<Kind> {
+        let kind = match self {
+            Scope::Property => Property::find(name)?.kind,
+            Scope::Resource => match name {
+                "allow-migrate"
+                | "allow-unhealthy-nodes"
+                | "collocated"
+                | "critical"
+                | "globally-unique"
+                | "interleave"
+                | "is-managed"
+                | "maintenance"
+                | "notify"
+                | "ordered"
+                | "promotable"
+                | "remote-allow-migrate" => Kind::Boolean,
+                "migration-threshold" | "priority" | "resource-stickiness" => Kind::Score,
+                "clone-max" | "clone-min" | "clone-node-max" | "master-max" | "master-node-max"
+                | "promoted-max" | "promoted-node-max" => Kind::Integer,
+                "failure-timeout" | "remote-connect-timeout" => Kind::Time,
+                "remote-port" => Kind::Port,
+                "multiple-active" => Kind::OneOf(&["block", "stop_only", "stop_start", "stop_unexpected"]),
+                "requires" => Kind::OneOf(&["fencing", "nothing", "quorum", "unfencing"]),
+                "target-role" => Kind::OneOf(role::ALL),
+                _ => return None,
+            },
+            Scope::Operation => match name {
+                "enabled" | "record-pending" => Kind::Boolean,
+                "interval" | "start-delay" | "timeout" => Kind::Time,
+                "on-fail" => Kind::OneOf(ON_FAIL),
+                "role" => Kind::OneOf(role::ALL),
+                _ => return None,
+            },
+        };
+        Some(kind).filter(|kind| !matches!(kind, Kind::Text | Kind::Version))
+    }
+
+    fn of(set: NvSet<'_>) -> Option<Scope> {
+        match (set.kind(), set.element().parent()?.name()) {
+            (SetKind::ClusterProperties, _) => Some(Scope::Property),
+            (SetKind::Meta, "op" | "op_defaults") => Some(Scope::Operation),
+            (SetKind::Meta, "alert" | "recipient") => None,
+            (SetKind::Meta, _) => Some(Scope::Resource),
+            _ => None,
+        }
+    }
+}
+
+/// The error for a value that Pacemaker would not use. All but an invalid watchdog timeout can be forced, because fencing
+/// depends on that one.
+pub fn check(scope: Scope, name: &str, value: Option<&str>) -> Option<Report> {
+    let kind = scope.kind(name)?;
+    let Some(value) = value.filter(|value| !value.is_empty()) else {
+        return Some(Report::forceable(ValueReport::NoValue { option_name: name.into() }));
+    };
+    // Pacemaker treats this as if the pair were absent, and the second word as the default of these meta attributes.
+    let has_default_word = scope == Scope::Resource
+        && matches!(name, "target-role" | "is-managed" | "resource-stickiness" | "allow-migrate");
+    if value.eq_ignore_ascii_case("#default") || (has_default_word && value.eq_ignore_ascii_case("default")) {
+        return None;
+    }
+    let invalid = |allowed: &str| common::invalid_value(name, value, allowed).forceable_if(true);
+    let is_number = is_score(&value.trim().to_ascii_uppercase());
+    let is_time = |text: &str| base::scheduler_interval_ms(text).is_some_and(|ms| ms >= 0);
+    Some(match kind {
+        Kind::Boolean if !is_boolean(value) => invalid(
+            "a pacemaker boolean value: '0', '1', 'false', 'n', 'no', 'off', 'on', 'true', 'y', 'yes'",
+        ),
+        Kind::Score if matches!(value, "red" | "yellow" | "green") => return None,
+        Kind::Integer | Kind::Score if !is_number => invalid("an integer or INFINITY or -INFINITY"),
+        Kind::Number if !is_positive(value) => invalid("a positive integer or INFINITY"),
+        Kind::Percentage if !is_percentage(value) => {
+            invalid("a non-negative integer followed by '%' (e.g. 0%, 50%, 200%, ...)")
+        }
+        Kind::Port if !crate::check::is_port(value) => invalid("a port number (1..65535)"),
+        Kind::Time if !is_time(value) => invalid("time interval (e.g. 1, 2s, 3m, 4h, PT1H2M3S, ...)"),
+        // A negative value means twice the timeout of the watchdog itself.
+        Kind::Watchdog if base::parse_ms(value).is_none() => {
+            invalid("time interval (e.g. 1, 2s, 3m, 4h, ...)").forceable_if(false)
+        }
+        Kind::OneOf(allowed) if !allowed.iter().any(|word| word.eq_ignore_ascii_case(value)) => {
+            let current = allowed.iter().filter(|word| !["poweroff", "Master", "Slave"].contains(word));
+            invalid(&quoted_list(current)).meant(value, allowed.iter().copied())
+        }
+        _ => return None,
+    })
+}
+
+fn is_positive(value: &str) -> bool {
+    matches!(value, "INFINITY" | "+INFINITY") || crate::check::number(value).is_some_and(|number| number > 0)
+}
+
+fn is_percentage(value: &str) -> bool {
+    value.strip_suffix('%').is_some_and(|n| !n.is_empty() && n.chars().all(|c| c.is_ascii_digit()))
+}
+
+/// The errors in the values of one element, if it is a set of options or an operation.
+pub fn check_element(element: Element<'_>) -> Vec<Report> {
+    if element.name() == "op" {
+        return element
+            .attrs()
+            .filter_map(|(name, value)| check(Scope::Operation, name, Some(value)))
+            .collect();
+    }
+    let Some((set, scope)) = NvSet::of(element).and_then(|set| Some((set, Scope::of(set)?))) else {
+        return Vec::new();
+    };
+    // A pair without an id refers to another one, which is checked where it is defined.
+    let own = set.pairs().filter(|pair| pair.id().is_some());
+    own.filter_map(|pair: NvPair<'_>| check(scope, pair.name()?, pair.value())).collect()
+}
+
+/// The errors in the values that `after` has and `before` did not have. Cluster properties are left out, because
+/// [`property::set`](crate::property::set) has reported them.
+pub fn introduced(before: &Document, after: &Document) -> Vec<Report> {
+    fn all(doc: &Document) -> impl Iterator<Item = (Option<&str>, Report)> {
+        let sections = doc.root_element().child("configuration").into_iter().flat_map(Element::children);
+        let elements =
+            sections.filter(|section| section.name() != "crm_config").flat_map(Element::descendants);
+        elements.flat_map(|element| {
+            check_element(element).into_iter().map(move |found| (element.attr("id"), found))
+        })
+    }
+    let mut found: Vec<_> = all(after).collect();
+    if !found.is_empty() {
+        let known: HashSet<_> = all(before).map(|(id, report)| (id, report.to_string())).collect();
+        found.retain(|(id, report)| !known.contains(&(*id, report.to_string())));
+    }
+    found.into_iter().map(|(_, report)| report).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::resource::{self, UpdateMeta};
+    use crate::store::MemoryStore;
+    use crate::{Env, Force, ForceFlag, Paths, Severity};
+
+    /// The types are those of Pacemaker Explained.
+    #[test]
+    fn values_are_judged_as_pacemaker_reads_them() {
+        for (scope, name, valid, invalid) in [
+            (Scope::Property, "maintenance-mode", "On", "ture"),
+            (Scope::Property, "stonith-timeout", "5 Minutes", "abc"),
+            (Scope::Property, "no-quorum-policy", "Ignore", "ignor"),
+            (Scope::Property, "stonith-watchdog-timeout", "-1", "x"),
+            (Scope::Resource, "target-role", "stopped", "Stoped"),
+            (Scope::Resource, "target-role", "#default", ""),
+            (Scope::Resource, "resource-stickiness", "-infinity", "10o"),
+            (Scope::Resource, "failure-timeout", "PT1M", "1 day"),
+            (Scope::Resource, "clone-max", "2", "two"),
+            (Scope::Operation, "on-fail", "FENCE", "reboot"),
+        ] {
+            assert_eq!(check(scope, name, Some(valid)), None, "{name}");
+            assert!(
+                check(scope, name, Some(invalid)).is_some() && check(scope, name, None).is_some(),
+                "{name}"
+            );
+        }
+        assert_eq!(check(Scope::Resource, "owner", None), None);
+    }
+
+    #[test]
+    fn a_new_invalid_value_is_refused_or_warned_about() {
+        let cib = "<cib><configuration><resources><primitive id='A' class='lsb' type='a'><meta_attributes id='m'>\
+                   <nvpair id='p' name='priority' value='high'/></meta_attributes></primitive></resources></configuration></cib>";
+        let set = |value: &str, is_strict, flags: &[ForceFlag]| {
+            let (paths, mut reports) = (Paths::default(), Vec::new());
+            let mut store = MemoryStore(Document::parse(cib).unwrap());
+            let mut request = UpdateMeta { id: "A".into(), ..UpdateMeta::default() };
+            request.meta.set("target-role", value);
+            let force = Force::flags(flags.iter().copied());
+            let env = &mut Env { is_strict, force, ..Env::new(&paths, &mut store, &mut reports) };
+            let is_ok = resource::update_meta(env, &request).is_ok();
+            assert_eq!(is_ok, store.0.to_text().contains(value));
+            (is_ok, reports.iter().filter(|report| report.severity == Severity::Warning).count())
+        };
+        assert_eq!(set("Stopped", true, &[]), (true, 0));
+        assert_eq!(set("Stoped", true, &[]), (false, 0));
+        assert_eq!(set("Stoped", true, &[ForceFlag::Force]), (true, 1));
+        assert_eq!(set("Stoped", false, &[]), (true, 1));
+    }
+}
