@@ -125,6 +125,8 @@ fn sbd_watches_a_remote_node_while_the_cluster_relies_on_it() {
         bash -c 'exec -a crmadmin /run/sbd-ping --pacemakerd --quiet --ipc-name sbd:pcmk'";
     let is_watched = |c: &Cluster| c.run("remote1", ping).1.trim() == "running";
     let objects = |c: &Cluster, text: &str| shows(c, "pcs node attribute remote1", text);
+    // Agents would wait for an sbd that stays connected.
+    c.ok("nodo1", "pcs resource disable app --wait=30");
     c.ok("nodo1", "crm_attribute -n stonith-watchdog-timeout -v 20");
     c.until("it has no sbd", |c| objects(c, "sbd is not running"));
     c.ok(
@@ -135,12 +137,13 @@ fn sbd_watches_a_remote_node_while_the_cluster_relies_on_it() {
     c.until("sbd looks for another node", |c| objects(c, "another name"));
     assert!(!is_watched(&c));
 
-    c.ok("remote1", "echo 'SBD_OPTS=\"-n remote1\"' >/etc/default/sbd");
+    c.ok("remote1", "printf 'SBD_OPTS=\"-n remote1\"\\nSBD_WATCHDOG_TIMEOUT=8\\n' >/etc/default/sbd");
     c.until("sbd is answered", is_watched);
     c.until("the objection is gone", |c| !objects(c, "relevo-no-watchdog"));
     assert!(!c.run("remote1", "crmadmin --pacemakerd --quiet").1.contains("running"));
     c.ok("nodo1", "pcs node maintenance remote1");
     c.until("the watch has ended", |c| !is_watched(c));
+    assert!(objects(&c, "maintenance mode"), "the cluster must know before the watch ends");
     c.ok("nodo1", "pcs node unmaintenance remote1");
     c.until("the watch has begun again", is_watched);
 
@@ -148,6 +151,20 @@ fn sbd_watches_a_remote_node_while_the_cluster_relies_on_it() {
     c.until("sbd cannot read the CIB", |c| objects(c, "ACLs") && !is_watched(c));
     c.ok("nodo1", "pcs acl role create reader read xpath /cib && pcs acl user create remote1 reader");
     c.until("it can", is_watched);
+    c.until("the watch is confirmed", |c| objects(c, "relevo-watched") && !objects(c, "relevo-no-watchdog"));
+
+    // The holder fails and cannot be fenced, so the connection is not recovered. sbd must keep its CIB all the same.
+    let map = "nodo1.example.com:nodo1;nodo2.example.com:nodo2";
+    c.ok("nodo1", &format!("pcs stonith create plugs fence_lab pcmk_host_map='{map}' --wait=30"));
+    c.ok("nodo1", "crm_attribute -n stonith-enabled -v true && pcs resource meta remote1 requires=fencing");
+    c.lab.strip("strip-a", "jammed").unwrap();
+    let holder = if shows(&c, "crm_resource --locate -r remote1", "nodo1") { "nodo1" } else { "nodo2" };
+    c.lab.kill(holder).unwrap();
+    c.until("the other node serves the CIB", |c| {
+        let status = c.run("remote1", "timeout 2 crm_mon -1").1;
+        status.contains("UNCLEAN") && status.contains("RemoteOnline: [ remote1 ]")
+    });
+    assert!(is_watched(&c));
 }
 
 #[test]

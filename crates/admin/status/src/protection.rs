@@ -233,10 +233,14 @@ fn has_watchdogs(cluster: &Cluster) -> bool {
         && !matches!(cluster.option("fencing-watchdog-timeout").trim(), "" | "0" | "0s")
 }
 
-/// Why a node's watchdog is unreliable, if the node has reported that.
+/// Why a node's watchdog is unreliable: the node has reported a reason, or is a remote node that has not confirmed its watch.
 fn no_watchdog<'a>(cluster: &'a Cluster, node: &str) -> Option<&'a str> {
-    let mut nodes = cluster.doc.root_element().path(&["configuration", "nodes"])?.children();
-    parameter(nodes.find(|known| known.attr("uname") == Some(node))?, fencer::NO_WATCHDOG)
+    let nodes = cluster.doc.root_element().path(&["configuration", "nodes"]);
+    let entry = nodes.and_then(|nodes| nodes.children().find(|known| known.attr("uname") == Some(node)));
+    let attribute = |name| parameter(entry?, name);
+    let is_remote = cluster.find_node(node).is_some_and(|node| cluster.nodes[node].is_remote);
+    let is_unconfirmed = is_remote && has_watchdogs(cluster) && attribute(fencer::WATCHED).is_none();
+    attribute(fencer::NO_WATCHDOG).or(is_unconfirmed.then_some("it has not confirmed that sbd watches it"))
 }
 
 /// Whether the fencer has a device or watchdog that it would try for this node.

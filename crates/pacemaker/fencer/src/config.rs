@@ -12,6 +12,8 @@ use crate::topology::Topology;
 
 /// Permanent attribute of a node that would not be reset by its watchdog in time; the value says why.
 pub const NO_WATCHDOG: &str = "relevo-no-watchdog";
+/// Permanent attribute of a remote node that has confirmed that sbd watches it.
+pub const WATCHED: &str = "relevo-watched";
 
 /// Cluster options and nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -34,8 +36,9 @@ impl Settings {
     /// Whether an unreachable node can be assumed to self-fence.
     pub fn ends_itself(&self, node: &str) -> bool {
         let own = self.attributes.iter().filter(|(known, _)| known.eq_ignore_ascii_case(node));
-        let objects = own.flat_map(|(_, all)| all).any(|(name, _)| name == NO_WATCHDOG);
-        self.watchdog_ms > 0 && self.lists(node) && !objects
+        let has = |wanted: &str| own.clone().flat_map(|(_, all)| all).any(|(name, _)| name == wanted);
+        let is_remote = self.remote_nodes.iter().any(|known| known.eq_ignore_ascii_case(node));
+        self.watchdog_ms > 0 && self.lists(node) && !has(NO_WATCHDOG) && (!is_remote || has(WATCHED))
     }
 
     /// Whether watchdog fencing applies to a node.

@@ -35,7 +35,7 @@ mod unmapped_nodes;
 pub use core::{Conclusion, Config, Fencer, Level, Now, Output, Run};
 
 pub use common_options::metadata;
-pub use config::{Configuration, NO_WATCHDOG, Settings};
+pub use config::{Configuration, NO_WATCHDOG, Settings, WATCHED};
 pub use device::{HOST_CHECKS, Registration, WATCHDOG};
 pub use execute::{End, Ended};
 pub use history::{SURVIVED, wait};

@@ -119,6 +119,7 @@ impl Pacemaker {
             self.send(Group::Cib, None, wish.to_text());
         }
         self.serve_waiting();
+        self.maintain_remote_watchdogs();
         if self.answers.is_time_to_compare(self.now.ms)
             && self.controller.is_dc()
             && self.cib.members().len() > 1

@@ -10,7 +10,7 @@ use sys::tls::{self, RECORD_BYTES, Session};
 
 use crate::Failure;
 
-/// A peer with this many bytes waiting for it gets no further message. One message may be larger.
+/// A peer with this many bytes waiting for it gets no further message. The largest message does not count.
 pub(crate) const MAX_QUEUED_BYTES: usize = 32 << 20;
 /// Records read from one link before the others get their turn.
 const RECORDS_PER_TURN: usize = 64;
@@ -49,6 +49,10 @@ impl Link {
         self.is_established
     }
 
+    pub fn queued_bytes(&self) -> usize {
+        self.queued_bytes
+    }
+
     pub fn set_limit(&mut self, limit: usize) {
         self.decoder.set_limit(limit);
     }
@@ -73,7 +77,11 @@ impl Link {
     }
 
     pub fn queue(&mut self, text: String) -> Result<(), Failure> {
-        if self.queued_bytes > MAX_QUEUED_BYTES {
+        // One very large message must not end the link at the next small one.
+        let largest = || self.queue.iter().map(Vec::len).max().unwrap_or(0);
+        if self.queued_bytes > MAX_QUEUED_BYTES
+            && self.queued_bytes.saturating_sub(largest()) > MAX_QUEUED_BYTES
+        {
             return Err(Failure::Backlog);
         }
         let parts = stream::encode(text);

@@ -257,14 +257,19 @@ impl Links {
         }
     }
 
-    /// Ends a link when sent data stays unacknowledged for this long.
+    /// Ends every link on which sent data stays unacknowledged for this long. `None` restores the system's limit.
     ///
     /// # Errors
     /// If the kernel refuses the option.
-    pub fn limit_silence(&self, link: u64, limit: Duration) -> io::Result<()> {
+    pub fn limit_silence(&self, limit: Option<Duration>) -> io::Result<()> {
         self.entries
-            .get(&link)
-            .map_or(Ok(()), |entry| SockRef::from(entry.link.socket()).set_tcp_user_timeout(Some(limit)))
+            .values()
+            .try_for_each(|entry| SockRef::from(entry.link.socket()).set_tcp_user_timeout(limit))
+    }
+
+    /// The bytes that the link's socket has not taken yet.
+    pub fn queued_bytes(&self, link: u64) -> usize {
+        self.entries.get(&link).map_or(0, |entry| entry.link.queued_bytes())
     }
 
     /// Queues a message; [`Links::flush`] sends it.

@@ -7,6 +7,7 @@
 //! The driver provides links: authenticated streams of XML messages, each with a number that is never reused.
 
 pub mod connection;
+mod fair_queue;
 mod message;
 pub mod server;
 

@@ -51,7 +51,9 @@ pub const NODE: &str = "relevo_node";
 pub const CONNECTED_AS: &str = "relevo_connected_as";
 /// In Relevo's answer to a registration: no other cluster node is connected, so no recurring operation is running.
 pub const IS_FIRST: &str = "relevo_first";
-/// In [`op::WATCH`]: whether the cluster relies on the node's watchdog.
+/// In Relevo's registration: the link only serves IPC sessions, and must not displace another one.
+pub const IS_INTERIM: &str = "relevo_interim";
+/// In [`op::WATCH`]: whether the cluster relies on the node's watchdog. In its reply and notification: whether sbd is watching.
 pub const IS_WATCHED: &str = "relevo_watched";
 const SBD_NODE: &str = "relevo_sbd_node";
 const SBD_RUNS: &str = "relevo_sbd";

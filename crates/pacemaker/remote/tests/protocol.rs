@@ -17,6 +17,8 @@ struct Net {
     /// What becomes of a new link; `None` if it opens.
     failure: Option<LinkFailure>,
     is_silent: bool,
+    /// The remote host's links have no room for the messages of its clients.
+    is_congested: bool,
     /// What each cluster node has learned, and what the remote host has done.
     events: [Vec<Event>; 2],
     outputs: Vec<Output>,
@@ -48,6 +50,7 @@ impl Net {
             server: Server::new(Config { uuid: "u".into(), started_ms: 0, start_state: None }),
             failure: None,
             is_silent: false,
+            is_congested: false,
             events: Default::default(),
             outputs: Vec::new(),
         }
@@ -73,7 +76,10 @@ impl Net {
     fn pump(&mut self) {
         let now_ms = self.now_ms;
         loop {
-            if let Some(output) = self.server.poll_output() {
+            let forwarded = |server: &mut Server| {
+                server.poll_forwarded(|_| !self.is_congested).map(|(link, text)| Output::Send { link, text })
+            };
+            if let Some(output) = self.server.poll_output().or_else(|| forwarded(&mut self.server)) {
                 match output {
                     Output::Send { link, text } => {
                         let message = Document::parse(&text).unwrap();
@@ -156,6 +162,19 @@ impl Net {
         net.pump();
         net.ping();
         net
+    }
+
+    /// A new client on the remote host sends a request. Returns the id of its session.
+    fn request(&mut self, conn: u64, text: &str) -> String {
+        let local = Session { service: "cib_rw", conn };
+        self.server.handle_session_opened(local, Client { name: "tool".into(), user: "root".into() });
+        self.server.handle_session_request(local, 1, true, text.into());
+        self.pump();
+        format!("u-{conn}")
+    }
+
+    fn closed_sessions(&self) -> usize {
+        self.outputs.iter().filter(|output| matches!(output, Output::CloseSession(_))).count()
     }
 
     fn ping(&mut self) {
@@ -310,7 +329,7 @@ fn a_session_is_forwarded_and_an_oversized_request_ends_only_that_session() {
         panic!("no request");
     };
     assert_eq!(request.to_text(), "<query/>");
-    net.connections[0].answer_session(&session, Some(9), "<answer/>".into());
+    net.connections[0].answer_session(0, &session, Some(9), "<answer/>".into());
     net.pump();
     assert!(
         matches!(net.outputs.last(), Some(Output::Answer { id: Some(9), text, .. }) if text == "<answer/>")
@@ -400,4 +419,108 @@ fn a_stop_waits_until_the_end_of_the_watch_is_confirmed() {
     assert_eq!(net.finished(0), []);
     net.wait(2_000);
     assert_eq!(net.finished(0), [(0, String::new())]);
+}
+
+fn sent_bytes(connection: &mut Connection) -> usize {
+    let size = |event| if let Event::Send { text, .. } = event { text.len() } else { 0 };
+    std::iter::from_fn(|| connection.poll_output()).map(size).sum()
+}
+
+#[test]
+fn queries_wait_while_answers_are_unacknowledged_except_those_of_sbd() {
+    let mut net = Net::connected();
+    let first = net.request(1, "<q cib_op='cib_query'/>");
+    net.events[0].clear();
+    net.is_silent = true;
+    net.connections[0].answer_session(0, &first, Some(1), format!("<a v='{}'/>", "x".repeat(2 << 20)));
+    net.request(2, "<q cib_op='cib_query'/>");
+    let of_sbd = net.request(3, "<q cib_op='cib_query' cib_clientname='sbd:pcmk'/>");
+    let asking = |event: &Event| {
+        if let Event::SessionRequest { session, .. } = event { Some(session.clone()) } else { None }
+    };
+    assert_eq!(net.events[0].iter().filter_map(asking).collect::<Vec<_>>(), [of_sbd]);
+}
+
+#[test]
+fn notifications_that_the_link_cannot_carry_end_sessions_but_not_the_link() {
+    let mut net = Net::connected();
+    let subscribers: Vec<String> = (1..=20).map(|conn| net.request(conn, "<subscribe/>")).collect();
+    let event = format!("<diff v='{}'/>", "x".repeat(4 << 20));
+    for session in &subscribers {
+        net.connections[0].answer_session(0, session, None, event.clone());
+    }
+    assert!(sent_bytes(&mut net.connections[0]) < 2 * event.len());
+    net.operate(0, Task::Monitor, 1_000);
+    assert_eq!(net.finished(0), [(0, String::new())]);
+}
+
+#[test]
+fn requests_that_the_link_cannot_carry_end_sessions_but_not_the_link() {
+    let mut net = Net::connected();
+    net.is_congested = true;
+    let change = format!("<change v='{}'/>", "x".repeat(8 << 20));
+    (1..=10).for_each(|conn| drop(net.request(conn, &change)));
+    assert_eq!(net.closed_sessions(), 3);
+    net.operate(0, Task::Monitor, 1_000);
+    assert_eq!(net.finished(0), [(0, String::new())]);
+}
+
+#[test]
+fn a_command_that_moves_or_stops_its_own_connection_gets_its_reply() {
+    for is_move in [true, false] {
+        let mut net = Net::connected();
+        let session = net.request(1, "<ban/>");
+        if is_move {
+            net.operate(0, Task::MigrateTo, 0);
+            net.operate(1, Task::MigrateFrom, 0);
+            net.finished(0);
+        }
+        net.operate(0, Task::Stop, 0);
+        net.wait(2_000);
+        net.connections[0].answer_session(net.now_ms, &session, Some(1), "<done/>".into());
+        net.wait(500);
+        assert!(matches!(net.outputs.last(), Some(Output::Answer { .. })) && net.finished(0).is_empty());
+        net.server.handle_session_closed(Session { service: "cib_rw", conn: 1 });
+        net.pump();
+        assert_eq!(net.finished(0), [(0, String::new())]);
+    }
+}
+
+#[test]
+fn a_tool_cannot_delay_a_stop_for_long() {
+    let mut net = Net::connected();
+    net.request(1, "<never-answered/>");
+    net.operate(0, Task::Stop, 0);
+    net.wait(5_000);
+    assert_eq!(net.finished(0), [(0, String::new())]);
+}
+
+#[test]
+fn a_watch_is_confirmed_only_after_sbd_has_pinged() {
+    let mut net = Net::connected();
+    for _ in 0..2 {
+        net.connections[0].set_watched(true);
+        net.pump();
+        assert!(!net.connections[0].is_watch_confirmed());
+        net.ping();
+        assert!(net.connections[0].is_watch_confirmed());
+        net.connections[0].set_watched(false);
+        net.pump();
+    }
+}
+
+#[test]
+fn an_interim_link_serves_sbd_and_displaces_nobody() {
+    let mut net = Net::watched();
+    net.connections[1].begin_interim(0, "far", 3121);
+    net.wait(2_000);
+    assert!(net.connections[0].is_connected());
+    net.server.handle_closed(net.now_ms, 0, 0);
+    net.wait(500);
+    net.request(1, "<q cib_op='cib_query'/>");
+    assert!(net.server.is_watched() && matches!(net.events[1].last(), Some(Event::SessionRequest { .. })));
+    net.operate(1, Task::Monitor, 0);
+    assert_eq!(net.finished(1), [(7, String::new())]);
+    net.operate(0, Task::Start, 0);
+    assert!(net.connections[0].is_connected() && net.connections[1].is_stopped());
 }

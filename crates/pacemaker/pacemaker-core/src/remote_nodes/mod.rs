@@ -66,6 +66,8 @@ pub(crate) struct Remote {
     container: Option<String>,
     /// The local clients that stand for its IPC sessions.
     sessions: BTreeMap<String, (Service, u64)>,
+    /// What the DC last said about maintenance mode on this link. The CIB shows it a moment later.
+    is_in_maintenance: Option<bool>,
     /// When to check that the cluster still knows of the failure of its connection.
     check_ms: Option<u64>,
     /// Its entry in [`Remotes::deadlines`].
@@ -88,6 +90,7 @@ pub(crate) struct Remotes {
     announced: BTreeMap<String, bool>,
     /// When a cluster node or its daemon was last lost, in ms.
     pub last_peer_loss_ms: Option<u64>,
+    watches: watchdog::Watches,
 }
 
 impl Remotes {
@@ -111,6 +114,7 @@ impl Remotes {
                 serial: self.last_serial,
                 container: None,
                 sessions: BTreeMap::new(),
+                is_in_maintenance: None,
                 check_ms: None,
                 listed_ms: None,
             }
@@ -256,7 +260,11 @@ impl Pacemaker {
             Event::MovedHere => self.adopt_remote_node(&node),
             Event::Down { was_connected } => self.remote_node_down(&node, was_connected),
             Event::Lost { reason, is_taken_over } => self.remote_node_lost(&node, &reason, is_taken_over),
-            Event::Disconnected => self.close_sessions(&node),
+            Event::Disconnected => {
+                self.remotes.get_mut(&node).is_in_maintenance = None;
+                self.close_sessions(&node);
+            }
+            Event::InterimLinked => self.interim_linked(&node),
             Event::SbdChanged => self.follow_remote_watchdog(&node),
             Event::Report(report) => self.record(&report),
             Event::Cancelled(report) => self.alert_cancellation(&report),
@@ -265,6 +273,13 @@ impl Pacemaker {
                 self.session_request(&node, &session, id, wants_response, message.map(|boxed| *boxed));
             }
             Event::SessionClosed(session) => self.close_session(&node, &session),
+            Event::SessionOverloaded(session) => {
+                let text = format!(
+                    "Disconnecting a client on {node}: its clients ask for more than the link can carry"
+                );
+                self.log.warning(DAEMON, &text);
+                self.close_session(&node, &session);
+            }
             Event::ShutdownRequested => self.remote_node_wants_shutdown(&node),
         }
         true

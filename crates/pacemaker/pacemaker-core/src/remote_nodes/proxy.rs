@@ -11,7 +11,6 @@ use crate::core::Pacemaker;
 
 /// Proxied clients are numbered from here on, apart from the driver's.
 const FIRST_CONN: u64 = 1 << 48;
-const MAX_SESSIONS: usize = 1_024;
 
 fn service_named(name: &str) -> Option<Service> {
     Some(match name {
@@ -30,11 +29,9 @@ impl Pacemaker {
         self.remotes.last_session += 1;
         let conn = FIRST_CONN + self.remotes.last_session;
         let remote = self.remotes.get_mut(node);
-        let Some(service) = service_named(service).filter(|_| remote.sessions.len() < MAX_SESSIONS) else {
+        let Some(service) = service_named(service) else {
             remote.connection.close_session(&session);
-            let text = format!(
-                "Refused an IPC session of {node}: unknown service, or more than {MAX_SESSIONS} sessions"
-            );
+            let text = format!("Refused an IPC session of {node}: unknown service");
             return self.log.warning(DAEMON, &text);
         };
         remote.sessions.insert(session.clone(), (service, conn));
@@ -79,7 +76,12 @@ impl Pacemaker {
             }
             let client = self.clients.client(answer.service, answer.conn);
             if let Some(Proxied { node, session }) = client.and_then(|client| client.proxied.as_ref()) {
-                self.remotes.get_mut(node).connection.answer_session(session, answer.request, answer.text);
+                self.remotes.get_mut(node).connection.answer_session(
+                    self.now.ms,
+                    session,
+                    answer.request,
+                    answer.text,
+                );
             }
         }
     }

@@ -93,7 +93,6 @@ impl Pacemaker {
         } else if self.is_in_maintenance(node) {
             // An administrator may restart the daemon of an unmanaged node without getting it fenced.
             self.log.notice(DAEMON, &format!("Unmanaged Pacemaker Remote node {node} disconnected"));
-            self.unwatched_node_left(node);
         } else {
             self.log.error(DAEMON, &format!("Lost connection to Pacemaker Remote node {node} ({reason})"));
             return self.executor.recheck(node, self.now.ms, self.now.wall_s);
@@ -161,7 +160,8 @@ impl Pacemaker {
                     true,
                     &[(IN_MAINTENANCE, if is_true(value) { "1" } else { "0" })],
                 );
-                self.set_remote_watchdog(node, is_true(value));
+                self.remotes.get_mut(node).is_in_maintenance = Some(is_true(value));
+                self.follow_remote_watchdog(node);
             }
         }
     }
@@ -207,6 +207,10 @@ impl Pacemaker {
     /// Handles such an announcement from any node.
     pub(crate) fn remote_node_announced(&mut self, message: Element<'_>) {
         let Some((node, is_up)) = message.attr("id").zip(message.attr("in_ccm").map(is_true)) else { return };
+        if is_up {
+            self.remotes.watches.fenced.remove(node);
+            self.remotes.get_mut(node).connection.end_interim(self.now.wall_s);
+        }
         if self.remotes.announced.insert(node.to_string(), is_up) != Some(is_up) {
             self.log.notice(
                 DAEMON,

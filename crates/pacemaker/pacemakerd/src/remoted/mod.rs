@@ -31,6 +31,9 @@ pub const NAME: &str = "pacemaker-remoted";
 /// Where agents keep their state.
 const AGENT_DIRECTORY: &str = "/run/resource-agents";
 
+/// Messages of local clients wait while a link has this many bytes to send.
+const CONGESTED_BYTES: usize = 256 << 10;
+
 const TOKEN_SIGNAL: u64 = 1;
 const TOKEN_LINKS: u64 = 2;
 const TOKEN_SERVICE: u64 = 10;
@@ -160,6 +163,9 @@ impl Remoted {
         loop {
             self.pump();
             self.links.flush();
+            while self.forward() {
+                self.links.flush();
+            }
             if let Some(status) = self.exit {
                 watchdog::remember_watch(false, &self.log);
                 return status;
@@ -217,7 +223,7 @@ impl Remoted {
             // The handshake has proved that the peer has the key or a certificate.
             Event::Opened { link, peer } => {
                 self.links.trust(link);
-                self.limit_silence(link);
+                self.limit_silence();
                 self.server.handle_opened(link, peer.ip().to_string());
             }
             Event::Message { link, text } => match Document::parse(&text) {
@@ -267,7 +273,20 @@ impl Remoted {
         }
     }
 
+    /// Queues as many messages of local clients as the links have room for. Returns whether there were any.
+    fn forward(&mut self) -> bool {
+        let mut has_sent = false;
+        while let Some((link, text)) =
+            self.server.poll_forwarded(|link| self.links.queued_bytes(link) < CONGESTED_BYTES)
+        {
+            self.links.send(link, text);
+            has_sent = true;
+        }
+        has_sent
+    }
+
     fn pump(&mut self) {
+        self.forward();
         while let Some(output) = self.server.poll_output() {
             self.perform(output);
         }
@@ -296,7 +315,10 @@ impl Remoted {
                     self.exit = Some(EXIT_FATAL);
                 }
             }
-            Output::Watched(is_watched) => watchdog::remember_watch(is_watched, &self.log),
+            Output::Watched(is_watched) => {
+                watchdog::remember_watch(is_watched, &self.log);
+                self.limit_silence();
+            }
             Output::SelfFence => {
                 self.log.error(NAME, "Watchdog self-fencing required: fencing this node");
                 self.settings.self_fence(&self.log, NAME);
@@ -342,7 +364,9 @@ fn level_of(note: &Note) -> Level {
         | Note::Result { .. }
         | Note::ShutdownRequested
         | Note::AwaitingSbd => Level::Notice,
-        Note::Superseded(_) | Note::RequestTooLarge | Note::ShutdownDeclined => Level::Warning,
+        Note::Superseded(_) | Note::RequestTooLarge | Note::Overloaded | Note::ShutdownDeclined => {
+            Level::Warning
+        }
         Note::OtherName { .. }
         | Note::OldVersion { .. }
         | Note::TimedOut(_)

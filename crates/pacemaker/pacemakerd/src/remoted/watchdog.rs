@@ -79,10 +79,10 @@ impl Remoted {
     }
 
     /// sbd resets this host only if it loses the CIB, so a dead link must be noticed before the watchdog's time.
-    pub(super) fn limit_silence(&self, link: u64) {
-        let sbd = sbd::state();
-        let limit = sbd.timeout_ms.filter(|_| sbd.runs).map(|ms| Duration::from_millis(ms / 2));
-        if let Some(Err(error)) = limit.map(|limit| self.links.limit_silence(link, limit)) {
+    /// Without a watch, a link survives an outage of the network as it does upstream.
+    pub(super) fn limit_silence(&self) {
+        let timeout_ms = if self.server.is_watched() { sbd::state().timeout_ms } else { None };
+        if let Err(error) = self.links.limit_silence(timeout_ms.map(|ms| Duration::from_millis(ms / 2))) {
             self.log.warning(NAME, &format!("Cannot set the TCP timeout that SBD needs: {error}"));
         }
     }

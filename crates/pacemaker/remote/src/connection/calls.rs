@@ -44,6 +44,7 @@ pub(super) struct Calls {
     pub is_watched: Option<bool>,
     /// The id of that request, until it is answered.
     pub watch_request: Option<u64>,
+    pub is_watch_confirmed: bool,
     last_call_id: i32,
 }
 

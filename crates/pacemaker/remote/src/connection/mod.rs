@@ -1,16 +1,21 @@
 //! A cluster node's connection to one remote node: the actions of the resource `ocf:pacemaker:remote`.
 //!
 //! The local executor queues those actions, repeats the monitor and enforces timeouts, as for any resource. It calls
-//! [`Connection::operate`] instead of running an agent. Operations on the remote node's own resources are in `calls`.
+//! [`Connection::operate`] instead of running an agent. Operations on the remote node's own resources are in `calls`, and
+//! the tools that run there in `sessions`.
 
 mod calls;
+mod interim;
+mod sessions;
 
 use std::collections::{BTreeMap, VecDeque};
 
 use base::{OcfExit, Task};
 use calls::Calls;
 use executor::{Agent, Finish, FinishStatus, Kill, Operation, Report};
+use interim::Interim;
 use serde::{Deserialize, Serialize};
+use sessions::Sessions;
 use xml::{Document, Element};
 
 use crate::message::{self, Kind, Message, PROTOCOL_VERSION, RemoteSbd, ipc, number, op};
@@ -26,6 +31,8 @@ const LAST_ATTEMPT_MS: u64 = 3_000;
 const REJECTION_MS: u64 = 2_000;
 /// A remote node that owes a reply and sends nothing for this long is lost, in ms (as upstream).
 const REPLY_MS: u64 = 10_000;
+/// The longest that a stop waits for tools on the remote node, in ms.
+const TOOLS_MS: u64 = 5_000;
 
 /// Why a link has ended or could not be made.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
@@ -86,8 +93,10 @@ pub enum Output {
         reason: String,
         is_taken_over: bool,
     },
-    /// [`Connection::sbd`] has changed since the connection was made.
+    /// [`Connection::sbd`] has changed since the connection was made, or sbd has begun to watch.
     SbdChanged,
+    /// The remote node has accepted the link of [`Connection::begin_interim`].
+    InterimLinked,
     /// The link is gone for any reason, and all its IPC sessions with it.
     Disconnected,
     /// An operation on the remote node has begun or ended.
@@ -106,6 +115,8 @@ pub enum Output {
         message: Option<Box<Document>>,
     },
     SessionClosed(String),
+    /// A session was closed, because there are too many or the link cannot carry its messages.
+    SessionOverloaded(String),
     /// The remote node wants to shut down; answer with [`Connection::answer_shutdown`].
     ShutdownRequested,
 }
@@ -131,6 +142,7 @@ enum State {
     Stopped,
     Starting(Start),
     Connected,
+    Interim(Interim),
     /// With the reason.
     Lost(String),
 }
@@ -148,10 +160,12 @@ enum Takeover {
 enum Waiting {
     Monitor(i32),
     /// The stop after `migrate_to` waits for the takeover. Any stop waits until the end of sbd's watch is confirmed, because
-    /// the last message on a link that is closed can be lost.
+    /// the last message on a link that is closed can be lost. It also waits for busy tools, up to `tools_until_ms`: the stop
+    /// may be the effect of a command on the remote node that has not got its reply yet.
     Stop {
         call_id: i32,
         until_ms: u64,
+        tools_until_ms: u64,
     },
 }
 
@@ -165,6 +179,7 @@ pub struct Connection {
     takeover: Takeover,
     waiting: Option<Waiting>,
     calls: Calls,
+    sessions: Sessions,
     last_message: u64,
     /// When the remote node last sent anything, or began to owe a reply.
     heard_ms: u64,
@@ -182,6 +197,7 @@ impl Connection {
             takeover: Takeover::None,
             waiting: None,
             calls: Calls::default(),
+            sessions: Sessions::default(),
             last_message: 0,
             heard_ms: 0,
             outputs: VecDeque::new(),
@@ -189,14 +205,15 @@ impl Connection {
     }
 
     pub fn poll_output(&mut self) -> Option<Output> {
-        self.outputs.pop_front()
+        self.outputs.pop_front().or_else(|| self.sessions.release_query())
     }
 
     /// When [`Connection::handle_timeout`] is due, in ms of the monotonic clock.
     pub fn poll_timeout(&self) -> Option<u64> {
         match (&self.state, self.waiting) {
             (State::Starting(start), _) => Some(start.next_ms),
-            (_, Some(Waiting::Stop { until_ms, .. })) => Some(until_ms),
+            (State::Interim(interim), _) => interim.next_ms,
+            (_, Some(Waiting::Stop { .. })) => self.stop_due_ms(),
             (State::Connected, _) if self.calls.awaits_reply() => Some(self.heard_ms + REPLY_MS),
             _ => None,
         }
@@ -220,6 +237,9 @@ impl Connection {
     /// Begins an action of the connection resource. [`Output::Finished`] follows.
     pub fn operate(&mut self, now_ms: u64, wall_s: i64, call_id: i32, operation: &Operation) {
         let done = |rc: OcfExit| Finish::new(FinishStatus::Done, rc.0, "");
+        if operation.task != Task::Monitor {
+            self.end_interim(wall_s);
+        }
         match (&operation.task, &self.state) {
             (Task::Start | Task::MigrateFrom, _) => self.start(now_ms, wall_s, call_id, operation),
             (Task::Monitor, State::Connected) => {
@@ -230,8 +250,14 @@ impl Connection {
                 self.finish(call_id, Finish::new(FinishStatus::Error, OcfExit::UNKNOWN_ERROR.0, reason));
             }
             (Task::Monitor, _) => self.finish(call_id, done(OcfExit::NOT_RUNNING)),
-            (Task::Stop, State::Connected) if self.delays_stop() => {
-                self.waiting = Some(Waiting::Stop { call_id, until_ms: now_ms + operation.timeout_ms / 2 });
+            (Task::Stop, State::Connected) => {
+                let until_ms = now_ms + operation.timeout_ms / 2;
+                self.waiting = Some(Waiting::Stop {
+                    call_id,
+                    until_ms,
+                    tools_until_ms: until_ms.min(now_ms + TOOLS_MS),
+                });
+                self.end_stop_if_due(now_ms, wall_s);
             }
             (Task::Stop, _) => self.end_stop(wall_s, call_id),
             (Task::MigrateTo, _) => {
@@ -247,8 +273,25 @@ impl Connection {
         }
     }
 
-    fn delays_stop(&self) -> bool {
-        self.takeover == Takeover::Expected || self.calls.watch_request.is_some()
+    pub fn is_stopping(&self) -> bool {
+        matches!(self.waiting, Some(Waiting::Stop { .. }))
+    }
+
+    /// When the stop in progress ends, unless something happens before.
+    fn stop_due_ms(&self) -> Option<u64> {
+        let Some(Waiting::Stop { until_ms, tools_until_ms, .. }) = self.waiting else { return None };
+        if self.takeover == Takeover::Expected || self.calls.watch_request.is_some() {
+            return Some(until_ms);
+        }
+        Some(self.sessions.idle_from_ms().map_or(tools_until_ms, |idle_ms| idle_ms.min(tools_until_ms)))
+    }
+
+    fn end_stop_if_due(&mut self, now_ms: u64, wall_s: i64) {
+        if let Some(Waiting::Stop { call_id, .. }) = self.waiting
+            && self.stop_due_ms().is_some_and(|at_ms| at_ms <= now_ms)
+        {
+            self.end_stop(wall_s, call_id);
+        }
     }
 
     /// The executor has given up an action. [`Output::Finished`] follows.
@@ -277,6 +320,7 @@ impl Connection {
             return;
         }
         match (&self.state, self.waiting) {
+            (State::Interim(_), _) => self.interim_timeout(now_ms, wall_s),
             (State::Starting(_), _) if self.link.is_none() => self.dial(now_ms),
             (State::Starting(_), _) => {
                 let failure = LinkFailure::Broken(format!("no answer within {} s", ATTEMPT_MS / 1_000));
@@ -319,19 +363,30 @@ impl Connection {
 
     fn dial(&mut self, now_ms: u64) {
         let State::Starting(start) = &mut self.state else { return };
+        start.next_ms = now_ms + ATTEMPT_MS;
+        let (server, port) = (start.server.clone(), start.port);
+        self.open_link(server, port);
+    }
+
+    fn open_link(&mut self, server: String, port: u16) {
         let link = self.next_link;
-        (self.link, self.next_link, start.next_ms) = (Some(link), link + 1, now_ms + ATTEMPT_MS);
-        self.outputs.push_back(Output::Dial { link, server: start.server.clone(), port: start.port });
+        (self.link, self.next_link) = (Some(link), link + 1);
+        self.outputs.push_back(Output::Dial { link, server, port });
     }
 
     /// The TLS handshake is complete.
     pub fn handle_opened(&mut self, link: u64) {
-        let State::Starting(start) = &self.state else { return };
+        let (State::Starting(Start { server, port, .. }) | State::Interim(Interim { server, port, .. })) =
+            &self.state
+        else {
+            return;
+        };
         if self.link == Some(link) {
             let hello = Message::command(op::REGISTER, 0)
-                .with("lrmd_clientname", format!("pacemaker-remote-{}:{}", start.server, start.port))
+                .with("lrmd_clientname", format!("pacemaker-remote-{server}:{port}"))
                 .with("lrmd_protocol_version", PROTOCOL_VERSION)
                 .with("lrmd_is_ipc_provider", true)
+                .with_some(message::IS_INTERIM, matches!(self.state, State::Interim(_)).then_some(true))
                 .with(message::NODE, &self.node);
             self.send(hello);
         }
@@ -343,6 +398,7 @@ impl Connection {
         }
         match (&self.state, self.waiting) {
             (State::Starting(_), _) => self.attempt_failed(now_ms, wall_s, failure),
+            (State::Interim(_), _) => self.interim_failed(now_ms, wall_s),
             (_, Some(Waiting::Stop { call_id, .. })) => self.end_stop(wall_s, call_id),
             _ => self.lose(wall_s, format!("Lost connection to remote executor: {failure}")),
         }
@@ -397,14 +453,16 @@ impl Connection {
             (Some(Kind::Reply), State::Starting(_)) => self.registered(wall_s, root),
             (Some(Kind::Reply), State::Connected) => {
                 self.replied(wall_s, root);
-                self.calls.watch_request.take_if(|request| *request == message::id_of(root));
-                if let Some(Waiting::Stop { call_id, .. }) = self.waiting.filter(|_| !self.delays_stop()) {
-                    self.end_stop(wall_s, call_id);
+                self.acknowledged(message::id_of(root));
+                if self.calls.watch_request.take_if(|request| *request == message::id_of(root)).is_some() {
+                    self.note_watch(root);
                 }
             }
             (Some(Kind::Notification), State::Connected) => self.notified(wall_s, root),
+            (_, State::Interim(_)) => self.interim_message(now_ms, wall_s, root),
             _ => {}
         }
+        self.end_stop_if_due(now_ms, wall_s);
     }
 
     fn registered(&mut self, wall_s: i64, reply: Element<'_>) {
@@ -443,7 +501,7 @@ impl Connection {
 
     fn notified(&mut self, wall_s: i64, message: Element<'_>) {
         if let Some(session) = message.attr("lrmd_ipc_session") {
-            return self.outputs.extend(session_event(session.to_string(), message));
+            return self.session_message(session, message);
         }
         match (message.attr("lrmd_op"), self.waiting) {
             // The new host records the results from now on.
@@ -454,13 +512,14 @@ impl Connection {
                 self.outputs.extend((known != self.calls.sbd).then_some(Output::SbdChanged));
                 self.finish(call_id, Finish::new(FinishStatus::Done, OcfExit::OK.0, ""));
             }
-            (Some(op::NEW_CLIENT), waiting) => match std::mem::replace(&mut self.takeover, Takeover::Done) {
-                Takeover::None => {
-                    self.lose(wall_s, "Another cluster node has taken over the connection".into())
+            // While a request is unanswered, the notification may be about an earlier watch.
+            (Some(op::WATCH), _) if self.calls.watch_request.is_none() => self.note_watch(message),
+            (Some(op::NEW_CLIENT), _) => {
+                let was_expected = std::mem::replace(&mut self.takeover, Takeover::Done) != Takeover::None;
+                if !was_expected && !self.is_stopping() {
+                    self.lose(wall_s, "Another cluster node has taken over the connection".into());
                 }
-                _ if let Some(Waiting::Stop { call_id, .. }) = waiting => self.end_stop(wall_s, call_id),
-                _ => {}
-            },
+            }
             _ => {}
         }
     }
@@ -506,18 +565,9 @@ impl Connection {
     fn disconnect(&mut self, wall_s: i64) {
         if let Some(link) = self.link.take() {
             self.outputs.extend([Output::Close(link), Output::Disconnected]);
+            self.sessions = Sessions::default();
             self.drop_calls(wall_s);
         }
-    }
-
-    /// Sends a client on the remote node the response to its request `id`, or else an event.
-    pub fn answer_session(&mut self, session: &str, id: Option<i32>, text: String) {
-        let op = if id.is_some() { ipc::RESPONSE } else { ipc::EVENT };
-        self.forward(Message::proxy(op, session).with_some("lrmd_ipc_msg_id", id).carrying(text));
-    }
-
-    pub fn close_session(&mut self, session: &str) {
-        self.forward(Message::proxy(ipc::DESTROY, session));
     }
 
     /// If the cluster will not stop the remote node's resources, its daemon exits and leaves them running.
@@ -530,8 +580,20 @@ impl Connection {
     pub fn set_watched(&mut self, is_watched: bool) {
         if self.calls.sbd.is_some() && self.calls.is_watched.replace(is_watched) != Some(is_watched) {
             let request = self.send(Message::command(op::WATCH, 0).with(message::IS_WATCHED, is_watched));
-            self.calls.watch_request = Some(request);
+            (self.calls.watch_request, self.calls.is_watch_confirmed) = (Some(request), false);
         }
+    }
+
+    /// Earlier versions of Relevo's daemon only acknowledge the request.
+    fn note_watch(&mut self, message: Element<'_>) {
+        let is_watching = message.attr(message::IS_WATCHED).is_none_or(base::is_true);
+        self.calls.is_watch_confirmed = is_watching && self.calls.is_watched == Some(true);
+        self.outputs.extend(self.calls.is_watch_confirmed.then_some(Output::SbdChanged));
+    }
+
+    /// Whether the remote node has reported that sbd is watching it.
+    pub fn is_watch_confirmed(&self) -> bool {
+        self.calls.is_watch_confirmed
     }
 
     /// Whether a disconnection would reset the remote node, unless another cluster node takes over.
@@ -546,8 +608,8 @@ impl Connection {
         }
     }
 
-    fn forward(&mut self, message: Message) {
-        self.send(message.with("lrmd_op", op::FORWARD));
+    fn forward(&mut self, message: Message) -> u64 {
+        self.send(message.with("lrmd_op", op::FORWARD))
     }
 
     /// Sends a request, and returns its id.
@@ -563,21 +625,4 @@ impl Connection {
     fn finish(&mut self, call_id: i32, finish: Finish) {
         self.outputs.push_back(Output::Finished { call_id, finish });
     }
-}
-
-fn session_event(session: String, message: Element<'_>) -> Option<Output> {
-    Some(match message.attr("lrmd_ipc_op")? {
-        ipc::NEW => Output::SessionOpened { session, service: message.attr("lrmd_ipc_server")?.to_string() },
-        ipc::DESTROY => Output::SessionClosed(session),
-        ipc::SHUTDOWN_REQUEST => Output::ShutdownRequested,
-        ipc::REQUEST => Output::SessionRequest {
-            session,
-            id: number(message, "lrmd_ipc_msg_id").unwrap_or(0),
-            wants_response: number(message, "lrmd_ipc_msg_flags")
-                .is_some_and(|flags: i64| flags & i64::from(ipc::WANTS_RESPONSE) != 0),
-            message: message::payload(message)
-                .map(|request| Box::new(request.document().extract(request.id()))),
-        },
-        _ => return None,
-    })
 }

@@ -101,6 +101,8 @@ pub enum Note {
     TimedOut(i32),
     #[error("Disconnecting a local client: its request exceeds {} bytes", crate::MAX_REQUEST_BYTES)]
     RequestTooLarge,
+    #[error("Disconnecting a local client: too many requests wait for the link to the cluster")]
+    Overloaded,
     #[error("Waiting for the cluster to stop resources before exiting")]
     ShutdownRequested,
     #[error("Exiting with resources left running: this node is in maintenance mode")]
@@ -250,7 +252,7 @@ impl Server {
                 if self.proxy.provider == Some(link) {
                     self.set_watched(root.attr(message::IS_WATCHED).is_some_and(is_true));
                 }
-                status(Some(0))
+                status(Some(0)).with(message::IS_WATCHED, self.watchdog.is_watching)
             }
             op::SELF_FENCE => return self.outputs.push_back(Output::SelfFence),
             op::CHECK => {
@@ -282,6 +284,9 @@ impl Server {
         {
             self.outputs.push_back(Output::Log(Note::OldVersion { peer, version: version.to_string() }));
             return reply(PROTOCOL);
+        }
+        if request.attr(message::IS_INTERIM).is_some() && (self.has_cluster() || !self.is_watched()) {
+            return reply(BUSY);
         }
         // Two connection resources with one address would take the link from each other, and get this host fenced.
         let recent = self.links.values().filter(|link| now_ms < link.heard_ms + NAME_RESERVED_MS);

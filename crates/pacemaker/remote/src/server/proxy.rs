@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use xml::Element;
 
 use super::{Note, Output, Server};
-use crate::message::{self, Message, ipc, number};
+use crate::fair_queue::FairQueue;
+use crate::message::{self, Kind, Message, ipc, number};
 
 /// How long the cluster may take to answer a shutdown request, in ms (as upstream).
 const SHUTDOWN_ANSWER_MS: u64 = 20_000;
@@ -40,6 +41,8 @@ pub(super) struct Proxy {
     pub provider: Option<u64>,
     sessions: BTreeMap<Session, Open>,
     sessions_by_id: BTreeMap<String, Session>,
+    /// With their links.
+    forwarded: FairQueue<(u64, String)>,
     count: u64,
     is_shutting_down: bool,
     /// Set while the shutdown request is unanswered.
@@ -72,7 +75,7 @@ impl Server {
         let id = format!("{}-{}", self.config.uuid, self.proxy.count);
         // Upstream's controller knows only two of the CIB's three services.
         let service = if session.service == "cib_shm" { "cib_rw" } else { session.service };
-        self.notify(link, Message::proxy(ipc::NEW, &id).with("lrmd_ipc_server", service));
+        self.forward(link, &id, Message::proxy(ipc::NEW, &id).with("lrmd_ipc_server", service));
         self.proxy.sessions_by_id.insert(id.clone(), session);
         self.proxy.sessions.insert(session, Open { id, link, client });
     }
@@ -90,12 +93,34 @@ impl Server {
             .with("lrmd_ipc_user", &open.client.user)
             .with("lrmd_ipc_msg_id", id)
             .with("lrmd_ipc_msg_flags", ipc::PROXIED | if wants_response { ipc::WANTS_RESPONSE } else { 0 });
-        self.notify(open.link, request.carrying(text));
+        self.forward(open.link, &open.id.clone(), request.carrying(text));
+        while let Some(id) = self.proxy.forwarded.evict() {
+            self.outputs.push_back(Output::Log(Note::Overloaded));
+            let open = self.proxy.sessions_by_id.get(&id).copied();
+            self.outputs.extend(open.map(Output::CloseSession));
+            match (open, self.proxy.provider) {
+                (Some(session), _) => self.handle_session_closed(session),
+                // The client is gone, and the message that said so was discarded.
+                (None, Some(link)) => self.forward(link, &id, Message::proxy(ipc::DESTROY, &id)),
+                (None, None) => {}
+            }
+        }
+    }
+
+    fn forward(&mut self, link: u64, session: &str, message: Message) {
+        let text = message.into_text(Kind::Notification, 0);
+        self.proxy.forwarded.push(session, text.len(), false, (link, text));
+    }
+
+    /// The next message of a local client, with its link. The driver fetches these separately, and only for links that have
+    /// room, so that results and the answers to monitors never wait behind many of them.
+    pub fn poll_forwarded(&mut self, has_room: impl Fn(u64) -> bool) -> Option<(u64, String)> {
+        self.proxy.forwarded.pop(|(link, _)| has_room(*link)).map(|(message, _)| message)
     }
 
     pub fn handle_session_closed(&mut self, session: Session) {
         if let Some(open) = self.proxy.remove(session) {
-            self.notify(open.link, Message::proxy(ipc::DESTROY, &open.id));
+            self.forward(open.link, &open.id, Message::proxy(ipc::DESTROY, &open.id));
         }
     }
 

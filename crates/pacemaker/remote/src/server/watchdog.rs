@@ -7,7 +7,7 @@
 use executor::{Finish, FinishStatus, Operation};
 
 use super::{Note, Output, Server};
-use crate::message::RemoteSbd;
+use crate::message::{self, Message, RemoteSbd, op};
 
 /// sbd's watch begins when it has seen this node online in the CIB. That is so before the cluster requests an operation, and sbd
 /// reads the CIB between two pings.
@@ -24,6 +24,8 @@ pub(super) struct Watchdog {
     is_relied_on: bool,
     /// sbd has pinged, and is still connected.
     is_pinged: bool,
+    /// sbd has been told that Pacemaker is running. The cluster relies on the watchdog only after it has learned this.
+    pub is_watching: bool,
     /// Pings since the first operation was held, up to [`ARMING_PINGS`].
     pings: u8,
     /// Agents that wait for sbd's watch to begin, by call id.
@@ -54,6 +56,12 @@ impl Server {
     /// sbd has pinged, and was answered according to [`Server::is_watched`].
     pub fn handle_sbd_ping(&mut self) {
         let has_cluster = self.has_cluster();
+        if self.watchdog.is_relied_on
+            && let Some(link) = self.proxy.provider
+            && !std::mem::replace(&mut self.watchdog.is_watching, true)
+        {
+            self.notify(link, Message::notification(op::WATCH).with(message::IS_WATCHED, true));
+        }
         let watchdog = &mut self.watchdog;
         watchdog.is_pinged = true;
         if !watchdog.is_relied_on {
@@ -68,7 +76,7 @@ impl Server {
 
     /// sbd has disconnected, so it no longer watches this daemon.
     pub fn handle_sbd_gone(&mut self) {
-        (self.watchdog.is_pinged, self.watchdog.pings) = (false, 0);
+        (self.watchdog.is_pinged, self.watchdog.is_watching, self.watchdog.pings) = (false, false, 0);
         self.outputs.extend(self.watchdog.exit_by_ms.take().map(|_| Output::Exit));
     }
 
@@ -77,6 +85,7 @@ impl Server {
             self.outputs.push_back(Output::Watched(is_watched));
         }
         if !is_watched {
+            self.watchdog.is_watching = false;
             self.run_held();
         }
     }
