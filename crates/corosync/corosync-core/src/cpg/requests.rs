@@ -44,7 +44,8 @@ impl Cpg {
                 plain(12, CsError::Ok)
             }
             12 => plain(18, self.partial_mcast(ctx, client, m)?),
-            // The driver handles memory shared with the client.
+            // The driver handles memory shared with the client. It removes the path of a buffer that it has refused.
+            9 if m.u32(24).is_none() => plain(id, CsError::Library),
             9 | 10 => plain(id, CsError::Ok),
             11 => plain(11, self.mcast(ctx, client, m).unwrap_or(CsError::InvalidParam)),
             _ => plain(id, CsError::NotSupported),

@@ -3,19 +3,20 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::os::unix::fs::FileExt as _;
 
 use bytes::Bytes;
 use corosync_core::{Client, Service};
+use sys::shm::SharedMap;
 
 /// The path prefix of the files that clients create.
 const PATH: &str = "/dev/shm/corosync_zerocopy-";
 const PATH_AT: usize = 24;
 /// The offsets of the buffer's id and of the request.
-const NUMBER_AT: u64 = 8;
-const REQUEST_AT: u64 = 16;
+const NUMBER_AT: usize = 8;
+const REQUEST_AT: usize = 16;
 const REQUEST_MAX: usize = 1024 * 1024;
-const PER_CLIENT_MAX: usize = 64;
+/// For all clients together. The other mappings are left for IPC connections.
+const BUFFERS_MAX: usize = sys::shm::MAX_MAPPINGS / 2;
 
 const ALLOCATE: u32 = 9;
 const FREE: u32 = 10;
@@ -24,17 +25,18 @@ const SEND: u32 = 11;
 /// The buffers of all clients, by the id that the daemon assigned.
 #[derive(Debug, Default)]
 pub(super) struct Buffers {
-    files: BTreeMap<(Client, u64), File>,
+    files: BTreeMap<(Client, u64), SharedMap>,
     last: u64,
 }
 
 impl Buffers {
-    /// Handles a zero-copy request. A request to send a buffer is replaced by the request in that buffer.
+    /// Handles a zero-copy request. A request to send a buffer is replaced by the request in that buffer. A refused
+    /// allocation loses its path, which makes the service answer with an error.
     pub(super) fn resolve(&mut self, client: Client, request: Bytes) -> Bytes {
         let id = request.first_chunk().map(|id| u32::from_ne_bytes(*id));
         match id.filter(|_| client.service == Service::Cpg) {
-            Some(ALLOCATE) => {
-                self.allocate(client, &request);
+            Some(ALLOCATE) if self.allocate(client, &request).is_none() => {
+                return request.slice(..PATH_AT.min(request.len()));
             }
             Some(FREE) => drop(number(&request, 24).and_then(|number| self.files.remove(&(client, number)))),
             Some(SEND) => {
@@ -51,21 +53,22 @@ impl Buffers {
         self.files.retain(|(owner, _), _| *owner != client);
     }
 
-    /// An unusable buffer gets no id; the client gets the error when it tries to send.
+    /// Maps a client's file, and gives it an id. A mapping needs no descriptor, of which the daemon has few.
     fn allocate(&mut self, client: Client, request: &[u8]) -> Option<()> {
         let path = request.get(PATH_AT..)?.split(|byte| *byte == 0).next()?;
         let path = std::str::from_utf8(path).ok()?;
-        let is_plain = path.strip_prefix(PATH)?.bytes().all(|byte| byte.is_ascii_alphanumeric());
-        let has_room = self.files.keys().filter(|(owner, _)| *owner == client).count() < PER_CLIENT_MAX;
-        if !is_plain || !has_room {
+        if !path.strip_prefix(PATH)?.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
             return None;
         }
-        let file = File::from(sys::shm::open_shared(path).ok()?);
-        // Both sides have the file open, so its name is no longer needed.
+        let file = sys::shm::open_shared(path);
+        // The client has mapped the file and never removes it, even if the buffer is refused.
         let _ = std::fs::remove_file(path);
+        let file = File::from(file.ok().filter(|_| self.files.len() < BUFFERS_MAX)?);
+        let length = usize::try_from(file.metadata().ok()?.len()).ok()?.min(REQUEST_AT + REQUEST_MAX);
+        let buffer = SharedMap::new(&file, length).ok()?;
         self.last += 1;
-        file.write_all_at(&self.last.to_ne_bytes(), NUMBER_AT).ok()?;
-        self.files.insert((client, self.last), file);
+        buffer.write(NUMBER_AT, &self.last.to_ne_bytes()).ok()?;
+        self.files.insert((client, self.last), buffer);
         Some(())
     }
 }
@@ -75,13 +78,32 @@ fn number(request: &[u8], at: usize) -> Option<u64> {
 }
 
 /// Reads the request in a buffer, marked as a zero-copy send.
-fn read_request(file: &File) -> Option<Bytes> {
+fn read_request(buffer: &SharedMap) -> Option<Bytes> {
     let mut head = [0; 16];
-    file.read_exact_at(&mut head, REQUEST_AT).ok()?;
+    buffer.read(REQUEST_AT, &mut head).ok()?;
     let len = u32::from_ne_bytes(*head.get(8..)?.first_chunk()?);
     let len = usize::try_from(len).ok().filter(|len| (head.len()..=REQUEST_MAX).contains(len))?;
-    let mut request = vec![0; len];
-    file.read_exact_at(&mut request, REQUEST_AT).ok()?;
+    let mut request = buffer.read_vec(REQUEST_AT, len).ok()?;
     request.get_mut(..4)?.copy_from_slice(&SEND.to_ne_bytes());
     Some(request.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refused_buffer_leaves_no_file() {
+        let (mut buffers, client) = (Buffers::default(), Client { service: Service::Cpg, conn: 1 });
+        let path = format!("{PATH}test{}", std::process::id());
+        let mut request = vec![0; PATH_AT];
+        request[..4].copy_from_slice(&ALLOCATE.to_ne_bytes());
+        request.extend(path.bytes().chain([0]));
+        for count in 0..=BUFFERS_MAX {
+            File::create(&path).and_then(|file| file.set_len(64)).expect("shared memory");
+            let is_accepted = buffers.resolve(client, request.clone().into()) == request;
+            assert_eq!(is_accepted, count < BUFFERS_MAX);
+            assert!(!std::path::Path::new(&path).exists());
+        }
+    }
 }

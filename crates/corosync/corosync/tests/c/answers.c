@@ -103,6 +103,10 @@ static void buffers(void)
     SAY(cpg_zcb_mcast_joined(handle, CPG_TYPE_AGREED, buffer, 60000));
     cpg_dispatch(handle, CS_DISPATCH_ONE);
     SAY(cpg_zcb_free(handle, buffer));
+    /* More buffers than the daemon has descriptors. */
+    for (int count = 0; count < 1500; count++)
+        cpg_zcb_alloc(handle, 100, &buffer);
+    SAY(cpg_zcb_mcast_joined(handle, CPG_TYPE_AGREED, buffer, 10));
     cpg_finalize(handle);
 }
 
