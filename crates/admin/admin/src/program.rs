@@ -30,6 +30,7 @@ const READ_ONLY: &[&str] = &[
     "booth peers -c _",
     "booth status -c _",
     "certutil -d _ -L …",
+    "corosync -t",
     "corosync-cmapctl",
     "corosync-qdevice-tool -s …",
     "corosync-qnetd -v",

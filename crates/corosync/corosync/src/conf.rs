@@ -22,6 +22,14 @@ pub struct ConfError {
     pub is_logging: bool,
 }
 
+impl ConfError {
+    /// The daemon's warning about a mistake that it tolerates.
+    #[must_use]
+    pub fn warning(&self) -> String {
+        format!("Ignoring {}:{}: {}", self.file, self.line, self.problem)
+    }
+}
+
 /// Parses a file. Only the syntax is checked here, not the names.
 ///
 /// # Errors

@@ -48,6 +48,7 @@ pub enum Exit {
 struct NewConfig {
     map: Map,
     settings: Settings,
+    tolerated: Vec<crate::conf::ConfError>,
     /// Why a daemon could not start with it, although the running one can continue.
     obstacle: Option<String>,
 }

@@ -26,8 +26,8 @@ const DEFAULT_MTU: u32 = 1500;
 /// Knet cuts packets into fragments itself.
 const KNET_MTU: u32 = 65_536;
 /// The smallest packet that has room for a fragment after all headers.
-const MTU_MIN: u32 = 256;
-const MTU_MAX: u32 = 65_536;
+pub(crate) const MTU_MIN: u32 = 256;
+pub(crate) const MTU_MAX: u32 = 65_536;
 
 /// How packets travel.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -174,9 +174,9 @@ impl Settings {
         config.net_mtu = usize::try_from(self.net_mtu).unwrap_or(1500);
         config.seed = seed;
         config.known_nodes = self.known_nodes();
-        let number = |key: &str, default: u32| map.u32(key).unwrap_or(default);
-        config.window_size = number("totem.window_size", config.window_size).max(1);
-        config.max_messages = number("totem.max_messages", config.max_messages).max(1);
+        let number = |key: &str, default: u32| map.u32(key).filter(|value| *value > 0).unwrap_or(default);
+        config.window_size = number("totem.window_size", config.window_size);
+        config.max_messages = number("totem.max_messages", config.max_messages);
         config.widen_window =
             ["totem.window_size", "totem.max_messages"].into_iter().all(|key| map.number(key).is_none());
         if matches!(&self.transport, Transport::Knet(knet) if knet.keys.is_some()) {
@@ -264,16 +264,18 @@ pub fn without_zone(host: &str) -> &str {
 }
 
 fn read_timing(map: &Map, nodes: usize) -> Result<Timing, SettingsError> {
-    let value = |name: &str| map.u32(&format!("totem.{name}"));
+    let number = |name: &str| map.u32(&format!("totem.{name}"));
+    // As upstream, 0 selects the default where it is not a possible value.
+    let value = |name: &str| number(name).filter(|value| *value > 0);
     let settings = TimingSettings {
         token_ms: value("token"),
-        token_coefficient_ms: value("token_coefficient"),
-        token_warning_percent: value("token_warning"),
+        token_coefficient_ms: number("token_coefficient"),
+        token_warning_percent: number("token_warning"),
         token_retransmit_ms: value("token_retransmit"),
         token_retransmits_before_loss_const: value("token_retransmits_before_loss_const"),
         hold_ms: value("hold"),
         join_ms: value("join"),
-        send_join_ms: value("send_join"),
+        send_join_ms: number("send_join"),
         consensus_ms: value("consensus"),
         merge_ms: value("merge"),
     };
@@ -551,5 +553,14 @@ mod tests {
         let mut map = map(&[]);
         map.set("nodelist.node.1.nodeid", 1u32);
         assert!(Settings::from_map(&map, &local(1), "").is_err());
+    }
+
+    #[test]
+    fn zero_selects_the_default_timeout() {
+        let mut zeros = map(&[]);
+        for name in ["token", "token_retransmit", "hold", "join", "consensus", "merge"] {
+            zeros.set(&format!("totem.{name}"), 0u32);
+        }
+        assert_eq!(read_timing(&zeros, 2).expect("valid").token, core::time::Duration::from_secs(3));
     }
 }

@@ -179,6 +179,15 @@ fn exit_statuses_of_wrong_configurations() {
     );
 }
 
+/// A file with which Debian's daemon starts must not keep a node down.
+#[test]
+fn a_misplaced_key_does_not_prevent_the_start() {
+    let Some(mut ring) = Ring::new("do", 1, " knet_ping_timeout: 5000\n hold: 0") else { return };
+    ring.up();
+    assert!(!ring.shell(2, "grep 'warning.*knet_ping_timeout' /var/log/corosync/corosync.log").is_empty());
+    assert!(ring.shell(2, &format!("{OURS} -t 2>&1; echo $?")).ends_with("8\n"));
+}
+
 /// Addresses are shown by name where they resolve, in both Debian's tool and Relevo's.
 #[test]
 fn names_of_further_links() {

@@ -330,8 +330,14 @@ pub fn sync(env: &mut Env<'_>) -> Result<(), Error> {
 /// Makes the local Corosync, and through it all others, reload the file.
 ///
 /// # Errors
-/// When Corosync is not running or refuses.
+/// When the file is invalid, or Corosync is not running or refuses.
 pub fn reload(env: &mut Env<'_>) -> Result<(), Error> {
+    // The daemon only warns of an unknown key. If the check cannot run, the daemon decides.
+    if let Ok(check) = crate::program::run("corosync", &["-t"])
+        && check.code != 0
+    {
+        return Err(Error::failed(ConfReport::LocalReloadFailed { reason: check.output() }));
+    }
     daemon_calls::reload_corosync()
         .map_err(|error| Error::failed(ConfReport::LocalReloadFailed { reason: error.to_string() }))?;
     env.info(ConfReport::Reloaded);

@@ -15,6 +15,8 @@ pub(super) enum Kind {
     Flag,
     /// A DSCP class or number.
     Dscp,
+    /// A packet size, or 0 for the default.
+    Mtu,
 }
 
 use Kind::{Flag, Number, Text, Word};
@@ -61,7 +63,7 @@ const TOTEM: &[(&str, Kind)] = &[
     ("keyfile", Text),
     ("key", Text),
     ("link_mode", Word(&["passive", "active", "rr"])),
-    ("netmtu", Number(U32)),
+    ("netmtu", Kind::Mtu),
     ("transport", Word(&["knet", "udp", "udpu"])),
     ("cluster_name", Text),
     ("cluster_uuid", Text),
@@ -216,6 +218,8 @@ const SYSTEM: &[(&str, Kind)] = &[
 ];
 
 const NOZZLE: &[(&str, Kind)] = &[("name", Text), ("ipaddr", Text), ("ipprefix", Text), ("macaddr", Text)];
+
+pub(super) const UNKNOWN_SECTION: Schema = open("", &[], &[]);
 
 pub(super) const SCHEMAS: &[Schema] = &[
     schema(

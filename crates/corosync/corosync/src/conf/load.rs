@@ -4,22 +4,32 @@ use corosync_conf::{Attribute, Entry, Section};
 use corosync_core::{Map, Value, ValueType};
 
 use super::ConfError;
-use super::keys::{DSCP_NAMES, Kind, Schema, find, nearest};
+use super::keys::{DSCP_NAMES, Kind, Schema, UNKNOWN_SECTION, find, nearest};
+use crate::settings::{MTU_MAX, MTU_MIN};
+
+/// Keys with which upstream starts whatever their value is. An invalid value is skipped.
+const UNCHECKED_UPSTREAM: [&str; 5] =
+    ["ip_dscp", "ringnumber", "cancel_wait_for_all", "config_version", "netmtu"];
 
 /// Where a section's keys go in the map.
 struct Target<'a> {
     file: &'a str,
     map: &'a mut Map,
     nodes: u32,
+    tolerated: Vec<ConfError>,
 }
 
 /// Puts the file's keys into the map, with upstream's names and types.
 ///
+/// Returns the mistakes with which upstream starts, such as unknown names. They must not keep a node down at boot, so the
+/// daemon only logs them; the commands that check a file refuse them.
+///
 /// # Errors
-/// Unknown names (with the nearest known one), values of the wrong kind, missing mandatory keys.
-pub fn load(file: &str, root: &Section, map: &mut Map) -> Result<(), ConfError> {
-    let mut target = Target { file, map, nodes: 0 };
-    target.section(root, "", "")
+/// Values of the wrong kind, and missing mandatory keys.
+pub fn load(file: &str, root: &Section, map: &mut Map) -> Result<Vec<ConfError>, ConfError> {
+    let mut target = Target { file, map, nodes: 0, tolerated: Vec::new() };
+    target.section(root, "", "")?;
+    Ok(target.tolerated)
 }
 
 /// Puts the keys of a file in uidgid.d into the map.
@@ -27,7 +37,7 @@ pub fn load(file: &str, root: &Section, map: &mut Map) -> Result<(), ConfError> 
 /// # Errors
 /// Anything but a section `uidgid` with `uid` and `gid`.
 pub fn uidgid_keys(file: &str, root: &Section, map: &mut Map) -> Result<(), ConfError> {
-    let mut target = Target { file, map, nodes: 0 };
+    let mut target = Target { file, map, nodes: 0, tolerated: Vec::new() };
     for item in root.entries() {
         match item {
             Entry::Section(section) if section.name == "uidgid" => {
@@ -51,9 +61,7 @@ impl Target<'_> {
 
     /// `path` is the section's path in the file, and `prefix` the prefix of its keys in the map.
     fn section(&mut self, section: &Section, path: &str, prefix: &str) -> Result<(), ConfError> {
-        let Some(schema) = find(path) else {
-            return Err(self.error(section.line, format!("Unknown section \"{}\"", section.name)));
-        };
+        let schema = find(path).unwrap_or(&UNKNOWN_SECTION);
         for item in section.entries() {
             match item {
                 Entry::Attribute(Attribute { name, value, line }) => {
@@ -74,9 +82,9 @@ impl Target<'_> {
         prefix: &str,
         inner: &Section,
     ) -> Result<(), ConfError> {
-        if !schema.sections.contains(&inner.name.as_str()) {
+        if find(path).is_some() && !schema.sections.contains(&inner.name.as_str()) {
             let near = nearest(&inner.name, schema.sections.iter().copied());
-            return Err(self.error(inner.line, unknown("section", &inner.name, path, near)));
+            self.tolerated.push(self.error(inner.line, unknown("section", &inner.name, path, near)));
         }
         let inner_path = join(path, &inner.name);
         let inner_prefix = match inner_path.as_str() {
@@ -129,7 +137,13 @@ impl Target<'_> {
             None if schema.open => Kind::Text,
             None => {
                 let near = nearest(name, schema.keys.iter().map(|(known, _)| *known));
-                return Err(self.error(line, unknown("key", name, path, near)));
+                let mistake = self.error(line, unknown("key", name, path, near));
+                if path == "uidgid" {
+                    return Err(mistake);
+                }
+                // As upstream, the key is stored as text: other programs may read it.
+                self.tolerated.push(mistake);
+                Kind::Text
             }
         };
         if path == "uidgid" {
@@ -138,9 +152,16 @@ impl Target<'_> {
         let skip = matches!((path, name), ("totem.interface", "linknumber" | "ringnumber"))
             || (prefix == "logging" && matches!(name, "name" | "subsys"));
         let key = join(prefix, name);
-        let value = check(kind, value).map_err(|problem| {
+        let checked = check(kind, value).map_err(|problem| {
             self.error(line, format!("Value of key \"{key}\" {problem}, but \"{value}\" was given"))
-        })?;
+        });
+        let value = match checked {
+            Err(mistake) if UNCHECKED_UPSTREAM.contains(&name) => {
+                self.tolerated.push(mistake);
+                return Ok(());
+            }
+            other => other?,
+        };
         if !skip {
             let bytes = value.bytes.clone();
             self.map.set_checked(&key, value.kind as u8, &bytes).map_err(|error| {
@@ -199,6 +220,8 @@ enum ValueError {
     InvalidNumber(ValueType),
     #[error("is expected to be number (0..63) or symbolical dscp value")]
     BadDscp,
+    #[error("must be between {MTU_MIN} and {MTU_MAX}")]
+    BadMtu,
 }
 
 fn check(kind: Kind, text: &str) -> Result<Value, ValueError> {
@@ -207,6 +230,10 @@ fn check(kind: Kind, text: &str) -> Result<Value, ValueError> {
         Kind::Word(words) if words.contains(&text) => Ok(Value::string(text)),
         Kind::Word(words) => Err(ValueError::UnknownWord(words)),
         Kind::Number(kind) => number(kind, text).ok_or(ValueError::InvalidNumber(kind)),
+        Kind::Mtu => {
+            let mtu = text.parse().ok().filter(|mtu| *mtu == 0 || (MTU_MIN..=MTU_MAX).contains(mtu));
+            mtu.map(Value::from).ok_or(ValueError::BadMtu)
+        }
         Kind::Dscp => {
             let named = DSCP_NAMES.iter().find(|(name, _)| *name == text).map(|(_, value)| *value);
             let value = named.or_else(|| text.parse().ok().filter(|value| *value <= 63u8));
@@ -234,8 +261,7 @@ mod tests {
     fn keys(text: &str) -> Result<Map, ConfError> {
         let root = parse("corosync.conf", text)?;
         let mut map = Map::default();
-        load("corosync.conf", &root, &mut map)?;
-        Ok(map)
+        load("corosync.conf", &root, &mut map)?.into_iter().next().map_or(Ok(map), Err)
     }
 
     #[test]
@@ -277,5 +303,17 @@ mod tests {
         ] {
             assert!(keys(text).is_err(), "{text}");
         }
+    }
+
+    /// Corosync 3.1.7 starts with each of these.
+    #[test]
+    fn mistakes_that_upstream_tolerates_are_reported_and_the_rest_is_loaded() {
+        let text = "totem {\n knet_ping_timeout: 5000\n netmtu: 70000\n token: 4000\n extra {\n a: 1\n }\n}\n\
+                    site {\n rack {\n row: 7\n }\n}\nnodelist {\n node {\n nodeid: 1\n owner: me\n }\n}\n";
+        let mut map = Map::default();
+        let mistakes = load("f", &parse("f", text).expect("syntax"), &mut map).expect("tolerated");
+        assert_eq!(mistakes.iter().map(|mistake| mistake.line).collect::<Vec<_>>(), [2, 3, 5, 9, 17]);
+        assert_eq!((map.u32("totem.token"), map.u32("totem.netmtu")), (Some(4_000), None));
+        assert_eq!((map.text("site.rack.row"), map.text("nodelist.node.0.owner")), (Some("7"), Some("me")));
     }
 }

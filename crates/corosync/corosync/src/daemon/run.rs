@@ -286,9 +286,15 @@ impl Daemon {
     fn finish_reread(&mut self, outcome: Reloaded) {
         match outcome {
             Ok(mut new) => {
-                if let Some(obstacle) = new.obstacle {
-                    let text = format!("This node will fail to start with the new corosync.conf: {obstacle}");
-                    new.map.set(corosync_core::RELOAD_WARNING, text.as_str());
+                let obstacle = new
+                    .obstacle
+                    .map(|cause| format!("This node will fail to start with the new corosync.conf: {cause}"));
+                let warnings: Vec<String> =
+                    obstacle.into_iter().chain(new.tolerated.iter().map(conf::ConfError::warning)).collect();
+                if let Some(first) = warnings.first() {
+                    new.map.set(corosync_core::RELOAD_WARNING, first.as_str());
+                }
+                for text in warnings {
                     self.logger.line(Level::Warning, "CFG", text);
                 }
                 for text in conf::misleading_keys(&new.map) {

@@ -83,15 +83,21 @@ impl StartError {
 /// Reads and validates the configuration file and the directory uidgid.d next to it.
 ///
 /// # Errors
-/// The first problem, with file and line.
+/// The first problem, with file and line. That includes the mistakes that the daemon tolerates.
 pub fn read_config(path: &Path) -> Result<Map, StartError> {
+    let (map, tolerated) = read_leniently(path)?;
+    tolerated.into_iter().next().map_or(Ok(map), |mistake| Err(mistake.into()))
+}
+
+/// Reads the configuration as the daemon does. Also returns the mistakes to warn of.
+fn read_leniently(path: &Path) -> Result<(Map, Vec<conf::ConfError>), StartError> {
     let text = read_text(path)?;
     let name = path.display().to_string();
     let root = conf::parse(&name, &text)?;
     let mut map = Map::default();
-    conf::load(&name, &root, &mut map)?;
+    let tolerated = conf::load(&name, &root, &mut map)?;
     let dir = path.parent().unwrap_or(Path::new("/")).join("uidgid.d");
-    let Ok(entries) = std::fs::read_dir(dir) else { return Ok(map) };
+    let Ok(entries) = std::fs::read_dir(dir) else { return Ok((map, tolerated)) };
     let mut files: Vec<PathBuf> = entries.filter_map(|entry| Some(entry.ok()?.path())).collect();
     files.sort();
     for file in files.into_iter().filter(|file| file.is_file()) {
@@ -99,7 +105,7 @@ pub fn read_config(path: &Path) -> Result<Map, StartError> {
         let root = conf::parse(&name, &read_text(&file)?)?;
         conf::uidgid_keys(&name, &root, &mut map)?;
     }
-    Ok(map)
+    Ok((map, tolerated))
 }
 
 fn read_text(path: &Path) -> Result<String, StartError> {
@@ -154,11 +160,11 @@ fn late_address(settings: &Settings) -> Option<String> {
 /// Reads the configuration for a running daemon. The transport cannot change, so the nodes are read for the running
 /// transport, whatever the file now says.
 pub(super) fn reread(path: &Path, transport: &'static str) -> Reloaded {
-    let map = read_config(path)?;
+    let (map, tolerated) = read_leniently(path)?;
     let read = settings_of(&map);
     let is_same = map.text("totem.transport").unwrap_or("knet") == transport;
     if is_same && read.is_ok() {
-        return Ok(NewConfig { settings: read?.0, map, obstacle: None });
+        return Ok(NewConfig { settings: read?.0, map, tolerated, obstacle: None });
     }
     let mut as_ours = map.clone();
     as_ours.set("totem.transport", transport);
@@ -170,7 +176,7 @@ pub(super) fn reread(path: &Path, transport: &'static str) -> Reloaded {
         }
     }
     let (settings, _) = settings_of(&as_ours)?;
-    Ok(NewConfig { settings, map, obstacle: read.err().map(|error| error.to_string()) })
+    Ok(NewConfig { settings, map, tolerated, obstacle: read.err().map(|error| error.to_string()) })
 }
 
 /// udp and udpu do not use the key, but a damaged key should be noticed before a switch to knet.
@@ -249,14 +255,17 @@ pub fn start(options: Options) -> Result<Daemon, StartError> {
         sys::signal::SIGUSR2,
     ])?;
     sys::signal::ignore_sigpipe();
-    let configured = read_config(&options.config_file).and_then(|map| {
+    let configured = read_leniently(&options.config_file).and_then(|(map, tolerated)| {
         let log_config = LogConfig::from_map(&map, options.foreground);
-        check_log_file(&log_config).map(|()| (map, log_config))
+        check_log_file(&log_config).map(|()| (map, tolerated, log_config))
     });
-    let (mut map, log_config) = configured.inspect_err(log_to_syslog)?;
+    let (mut map, tolerated, log_config) = configured.inspect_err(log_to_syslog)?;
     let mut logger = Logger::start(LogConfig::early()).map_err(StartError::Logger)?;
     logger.configure(log_config);
     logger.line(Level::Notice, "MAIN", format!("Corosync Cluster Engine {} starting up", crate::VERSION));
+    for mistake in tolerated {
+        logger.line(Level::Warning, "MAIN", mistake.warning());
+    }
     match assemble(options, &mut map, &mut logger, signals) {
         Ok(parts) => Ok(parts.finish(logger)),
         Err(error) => {

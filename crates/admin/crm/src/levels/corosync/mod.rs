@@ -67,11 +67,17 @@ pub(super) static LEVEL: Level = Level::new(
         Command::new("diff", "[--checksum] [<node>...]", "Compare corosync.conf between nodes", diff).completes(&[nodes]),
         Command::new("push", "[<node>...]", "Copy corosync.conf to the other nodes", push).completes(&[nodes]).skill(Administrator),
         Command::new("pull", "<node>", "Copy corosync.conf from another node", pull).arguments(1, 1).completes(&[nodes]).skill(Administrator),
-        Command::new("reload", "", "Make all nodes reload corosync.conf", |shell, _| shell.run("corosync-cfgtool", &["-R"])).arguments(0, 0).skill(Administrator),
+        Command::new("reload", "", "Make all nodes reload corosync.conf", reload).arguments(0, 0).skill(Administrator),
         Command::new("log", "", "Show the log file of Corosync", log).arguments(0, 0),
         Command::level(&link::LEVEL),
     ],
 );
+
+/// The daemon only warns of an unknown key, so the file is checked first.
+fn reload(shell: &mut Shell, _: &[String]) -> Result<(), Error> {
+    file::validate(shell, &file::text()?)?;
+    shell.run("corosync-cfgtool", &["-R"])
+}
 
 fn status(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     match words.first().map_or("ring", String::as_str) {
