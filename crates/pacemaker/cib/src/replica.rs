@@ -15,6 +15,7 @@ use crate::message::{
     self, KEPT, STANDING, TERM, TERM_MINOR, TERM_NODES, TERM_NONE, calldata, is_copy, request_of,
 };
 use crate::perform::{Operation, Outcome, Request, is_configuration_change, patch_between, perform};
+use crate::schema::{self, Fault};
 use crate::split_merge::meet;
 use crate::terms::{Kept, Terms};
 use crate::transfer::{Transfer, Transfers, adopt, without_status};
@@ -129,6 +130,8 @@ pub struct Replica {
     /// Identifies this incarnation of the CIB manager.
     life: String,
     copies_asked: u64,
+    /// The configuration has passed validation. Changes keep it valid, but a file or a copy from another node may not be.
+    is_validated: bool,
 }
 
 impl Deref for Replica {
@@ -156,6 +159,7 @@ impl Replica {
             asked: Asked { number: 0, digest: None },
             life: life.to_string(),
             copies_asked: 0,
+            is_validated: false,
         }
     }
 
@@ -169,6 +173,16 @@ impl Replica {
 
     pub fn standing(&self) -> Generation {
         self.standing
+    }
+
+    /// How the document violates its schema.
+    pub fn faults(&mut self) -> Vec<Fault> {
+        if self.is_validated {
+            return Vec::new();
+        }
+        let faults = schema::validate(&self.cib).err().unwrap_or_default();
+        self.is_validated = faults.is_empty();
+        faults
     }
 
     /// The state to persist.
@@ -328,6 +342,7 @@ impl Replica {
         let outcome = adopt(&self.cib, cib);
         let must_save = outcome.configuration_changed || standing != self.standing || self.base.is_some();
         self.standing = standing;
+        self.is_validated &= !outcome.configuration_changed;
         let ours = std::mem::replace(&mut self.cib, outcome.cib);
         if let Some(base) = self.base.take()
             && outcome.configuration_changed

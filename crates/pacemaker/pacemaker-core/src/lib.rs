@@ -20,6 +20,7 @@ mod events;
 pub mod fence;
 mod history;
 mod input;
+mod invalid_cib;
 mod lrm;
 mod malformed;
 mod metadata_cache;

@@ -68,7 +68,7 @@ impl Pacemaker {
     }
 
     pub(crate) fn review_short_timeouts(&mut self) {
-        let is_harmless = has_only_virtual_ips(&self.cib) && !self.options().is_on("fencing-enabled");
+        let is_harmless = has_only_virtual_ips(&self.cib) && is_node_loss_harmless(&self.options());
         self.short_timeouts.set_wanted(self.now.ms, is_harmless);
     }
 
@@ -85,7 +85,15 @@ impl Pacemaker {
             let text = "A node was lost under the short token timeout; waiting for the default timeout before scheduling";
             return self.log.notice("pacemaker-controld", text);
         }
-        let cib = self.controller.to_decide_on(id, &self.cib);
+        let mut cib = self.controller.to_decide_on(id, &self.cib);
+        let faults = self.cib.faults();
+        if !faults.is_empty() {
+            for resource in crate::invalid_cib::unmanage_affected(&mut cib, &faults) {
+                let text =
+                    format!("Not managing {resource}: one of its constraints is invalid (crm_verify -LV)");
+                self.log.error("pacemaker-controld", &text);
+            }
+        }
         self.outputs.push_back(Output::Schedule { id, cib, now_s: self.now.wall_s });
     }
 
@@ -95,6 +103,11 @@ impl Pacemaker {
             self.schedule(id);
         }
     }
+}
+
+/// sbd resets a node that loses quorum even if fencing is disabled.
+fn is_node_loss_harmless(options: &cib_model::ClusterOptions) -> bool {
+    !options.is_on("fencing-enabled") && !options.is_on("have-watchdog")
 }
 
 /// True if there is at least one resource, and all of them are virtual IPs.
@@ -162,5 +175,19 @@ mod tests {
         };
         assert_eq!(defers_after_loss_at(10_750), Some(3_650));
         assert_eq!(defers_after_loss_at(14_000), None);
+    }
+
+    #[test]
+    fn a_false_verdict_is_not_harmless_with_sbd() {
+        let is_harmless = |have_watchdog: &str| {
+            let text = format!(
+                "<cib><configuration><crm_config><cluster_property_set><nvpair name='stonith-enabled' value='false'/>\
+                 <nvpair name='have-watchdog' value='{have_watchdog}'/></cluster_property_set></crm_config>\
+                 </configuration></cib>"
+            );
+            let now = base::iso8601::Moment { epoch_s: 0, zone: base::iso8601::Zone::Fixed(0) };
+            is_node_loss_harmless(&cib_model::ClusterOptions::of(&Document::parse(&text).unwrap(), now))
+        };
+        assert_eq!(["false", "true"].map(is_harmless), [true, false]);
     }
 }

@@ -3,7 +3,7 @@
 use base::NodeId;
 use pacemaker_core::{Group, Input};
 
-use crate::cluster::{Cluster, Script};
+use crate::cluster::{Cluster, NODES, Script, configuration};
 use crate::{on_n2, primitive};
 
 const SLOW_STOPS: Script = |call| (None, if call.label() == "stop" { 10_000 } else { 0 });
@@ -134,5 +134,24 @@ fn a_newer_cib_survives_the_silence_of_its_node() {
             let cib = cluster.cib(node);
             assert!(cib.contains("restored") && cib.matches("join=\"member\"").count() == 3, "{node}: {cib}");
         }
+    }
+}
+
+/// Upstream starts nothing from a CIB that violates the schema.
+#[test]
+fn a_resource_does_not_start_without_its_invalid_mandatory_constraint() {
+    let resources = ["A", "B", "C"].map(|id| primitive(id, "")).concat();
+    for (constraint, expected) in [
+        ("<rsc_location id='x' rsc='A' node='n1' scor='-INFINITY'/>", "BC"),
+        ("<rsc_order id='x' frist='B' then='A'/>", "C"),
+        ("<rsc_location id='x' rsc='A' node='n1' scor='5'/>", "ABC"),
+    ] {
+        let mut cluster = Cluster::new(&configuration("", NODES, &resources, constraint));
+        cluster.form(&[NodeId(1), NodeId(2), NodeId(3)]);
+        cluster.wait(1_000);
+        let starts = cluster.calls.iter().filter(|call| call.label() == "start");
+        let mut started: Vec<&str> = starts.map(|call| call.operation.resource.as_str()).collect();
+        started.sort_unstable();
+        assert_eq!(started.concat(), expected, "{constraint}");
     }
 }
