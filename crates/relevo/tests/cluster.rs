@@ -59,7 +59,7 @@ fn nodes_that_are_cut_off_killed_frozen_or_disturbed() {
     c.until("the other node takes over", |c| c.has_address(&other));
     let told = || c.ok(&other, "relevo events CLUSTER_IP --since 1min");
     c.until("the story has it", |_| told().contains("downtime"));
-    assert!(told().contains("s until the address was reachable again"), "{}", told());
+    assert!(told().contains("s until the address was assigned again"), "{}", told());
     assert!(told().contains(&format!("{active}.example.com was lost, detected after")), "{}", told());
     let expected = c.ok(&other, "relevo failover-time");
     assert!(
@@ -345,10 +345,15 @@ fn corosync_negotiates_shutdown_and_rejects_other_configurations() {
         "grep \"'totem.transport' in corosync.conf cannot be changed\" /var/log/corosync/corosync.log",
     );
     // An invalid file changes nothing.
-    c.ok("nodo1", "cp /etc/corosync/corosync.conf /root/good; sed -i 's/token: 4321/tokn: 1/' /etc/corosync/corosync.conf");
+    c.ok("nodo1", "cp /etc/corosync/corosync.conf /root/good; sed -i 's/token: 4321/token: soon/' /etc/corosync/corosync.conf");
     let (status, _) = c.run("nodo1", "corosync-cfgtool -R");
     assert_ne!(status, 0, "a file with a mistake was taken");
     assert!(c.ok("nodo1", "corosync-cmapctl -g totem.token").contains("= 4321"));
+    // An unknown key is refused where somebody is watching, and the daemon only warns of it.
+    c.ok("nodo1", "sed 's/token: 4321/&\\n tokn: 1/' /root/good > /etc/corosync/corosync.conf");
+    c.refused("pcs cluster reload corosync", "tokn");
+    c.refused("crm corosync reload", "tokn");
+    assert!(c.ok("nodo1", "corosync-cfgtool -R").contains("tokn"));
     c.ok("nodo1", "cp /root/good /etc/corosync/corosync.conf");
     c.ok(
         "nodo2",

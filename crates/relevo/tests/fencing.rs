@@ -21,6 +21,16 @@ fn fenced_cluster(name: &str) -> Option<Cluster> {
 }
 
 #[test]
+fn pulling_the_cable_of_the_idle_node_does_not_get_the_active_one_fenced() {
+    let Some(c) = fenced_cluster("idle-cable") else { return };
+    let (active, idle) = c.active_and_other();
+    c.lab.cut(&idle).unwrap();
+    c.until("a node is fenced", |c| c.lab.strips().unwrap().contains(" reboot "));
+    let pulls = c.lab.strips().unwrap();
+    assert!(pulls.contains(&format!("reboot {idle} for {active}")) && c.has_address(&active), "{pulls}");
+}
+
+#[test]
 fn a_lost_nodes_address_moves_only_once_the_node_is_off() {
     let Some(c) = fenced_cluster("fencing") else { return };
 

@@ -4,6 +4,9 @@
 //! The node that runs more resources waits. If that node is the one that died, which is when recovery time matters, the
 //! survivor does not wait. If it is alive, its resources keep running while it waits.
 //!
+//! A node whose cluster links all lack carrier is probably the one that is cut off from the clients too, so it also lets the
+//! peer's turn pass, however few resources it runs.
+//!
 //! A device may refuse a request, which is then retried. The nodes therefore alternate in time slots ("turns"): a request is
 //! sent only at the start of a turn, and the device has until its end. There is no arbiter, so a device that acts later than
 //! that can still lose the race.
@@ -35,11 +38,21 @@ pub struct FenceRace {
     /// This node has the lower id of the two.
     pub is_first: bool,
     pub waits: bool,
+    /// None of this node's cluster links had carrier.
+    #[serde(default)]
+    pub is_unplugged: bool,
 }
 
 impl FenceRace {
+    pub fn new(since_ms: u64, is_first: bool, waits: bool) -> FenceRace {
+        FenceRace { since_ms, is_first, waits, is_unplugged: false }
+    }
+
     fn is_own(self, turn: u64) -> bool {
         let of_waiting = |is_first| if is_first { 1 } else { 2 };
+        if self.is_unplugged && turn <= of_waiting(!self.is_first) {
+            return false;
+        }
         match self.waits {
             true => turn % TURNS == of_waiting(self.is_first),
             false => turn % TURNS != of_waiting(!self.is_first),
@@ -53,7 +66,7 @@ impl FenceRace {
         if self.is_own(turn) && late_ms <= LATE_MS {
             return 0;
         }
-        let next = (turn + 1..=turn + TURNS).find(|turn| self.is_own(*turn)).unwrap_or(turn + TURNS);
+        let next = (turn + 1..=turn + 2 * TURNS).find(|turn| self.is_own(*turn)).unwrap_or(turn + TURNS);
         let wait_ms = (next * TURN_MS).saturating_sub(passed_ms);
         i64::try_from(wait_ms.div_ceil(1_000)).unwrap_or(i64::MAX)
     }
@@ -131,19 +144,28 @@ impl Controller {
         }
     }
 
+    /// Call after the membership in which the peer was lost: none of this node's cluster links has carrier.
+    pub fn note_no_carrier(&mut self) {
+        let Some(other) = self.other_of_two() else { return };
+        if let Some(turns) = self.peers.entry(other).fence_race_state.filter(|turns| !turns.is_unplugged) {
+            self.log("No cluster link of this node has carrier: letting the other node fence first");
+            self.set_fence_race(other, Some(FenceRace { is_unplugged: true, ..turns }));
+        }
+    }
+
     fn begin_fence_race(&mut self, env: &Env<'_>, other: NodeId) {
         let own = self.config.id;
         let is_first = own < other;
         let recent_operations = self.recent_operations.resources(env.now_ms);
         let waits = has_to_wait(env.cib, &recent_operations, own, other, is_first);
-        self.set_fence_race(other, Some(FenceRace { since_ms: env.now_ms, is_first, waits }));
+        self.set_fence_race(other, Some(FenceRace::new(env.now_ms, is_first, waits)));
     }
 
     /// The peer continued without this node and may have started fencing it long ago, so this node's first turn is over.
     pub(crate) fn wait_after_pause(&mut self, env: &Env<'_>) {
         if let Some(other) = self.other_of_two() {
             let is_first = self.config.id < other;
-            self.set_fence_race(other, Some(FenceRace { since_ms: env.now_ms, is_first, waits: true }));
+            self.set_fence_race(other, Some(FenceRace::new(env.now_ms, is_first, true)));
         }
     }
 
@@ -161,7 +183,7 @@ impl Controller {
             let since_ms =
                 self.ring_since_ms.filter(|since_ms| *since_ms <= env.now_ms).unwrap_or(env.now_ms);
             let is_first = self.config.id < other;
-            self.set_fence_race(other, Some(FenceRace { since_ms, is_first, waits: true }));
+            self.set_fence_race(other, Some(FenceRace::new(since_ms, is_first, true)));
         }
         self.peers.entry(other).fence_race_state.map_or(0, |turns| turns.delay_s(env.now_ms))
     }
@@ -270,12 +292,8 @@ mod tests {
     fn waits(cib: &Document, own: NodeId, recent_operations: &[String]) -> i64 {
         let (is_first, recent_operations) =
             (own == NodeId(1), recent_operations.iter().map(String::as_str).collect());
-        FenceRace {
-            since_ms: 0,
-            is_first,
-            waits: has_to_wait(cib, &recent_operations, own, NodeId(3 - own.0), is_first),
-        }
-        .delay_s(0)
+        FenceRace::new(0, is_first, has_to_wait(cib, &recent_operations, own, NodeId(3 - own.0), is_first))
+            .delay_s(0)
     }
 
     /// Devices refuse after arbitrary times and requests are retried. The two nodes' requests stay further apart than a
@@ -285,7 +303,7 @@ mod tests {
         const END_MS: u64 = 200_000;
         // Times at which a node invokes its device, if each request fails after `pause_ms`.
         let orders = |is_first, waits, pause_ms: u64| {
-            let fence_race_state = FenceRace { since_ms: 0, is_first, waits };
+            let fence_race_state = FenceRace::new(0, is_first, waits);
             let at = |now_ms: u64| now_ms + 1_000 * u64::try_from(fence_race_state.delay_s(now_ms)).unwrap();
             let times = std::iter::successors(Some(at(0)), |last| Some(at(last + pause_ms)));
             times.take_while(|at_ms| *at_ms < END_MS).collect::<Vec<u64>>()
@@ -435,6 +453,31 @@ mod tests {
                 (0..stopped).map(|number| format!("r{}", 100 + number)).collect();
             let ends = [waits(&before, NodeId(1), &[]), waits(&after, NodeId(2), &recent_operations)];
             assert_ne!(ends[0], ends[1], "{first} {second} {stopped}");
+        }
+    }
+
+    /// With a direct cable, both nodes lose carrier.
+    #[test]
+    fn a_node_without_carrier_fences_last_and_never_together_with_its_peer() {
+        for (load, unplugged) in [[1, 0], [0, 1], [1, 1]]
+            .into_iter()
+            .flat_map(|load| [&[1][..], &[2], &[1, 2]].map(|ids| (load, ids)))
+        {
+            let cib = cib(load[0], load[1], 0);
+            let [one, two] = [1, 2].map(|id| {
+                let mut controller = controller(NodeId(id));
+                controller.handle_membership(&env(&cib, 0), &[NodeId(1), NodeId(2)], true);
+                controller.handle_membership(&env(&cib, 0), &[NodeId(id)], true);
+                if unplugged.contains(&id) {
+                    controller.note_no_carrier();
+                }
+                fenced_at_ms(&mut controller, &cib, 0)
+            });
+            assert!(one.abs_diff(two) >= TURN_MS, "{load:?} {unplugged:?}: {one} {two}");
+            assert!(
+                unplugged.len() == 2 || (one > two) == (unplugged == [1]),
+                "{load:?} {unplugged:?}: {one} {two}"
+            );
         }
     }
 }

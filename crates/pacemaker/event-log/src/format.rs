@@ -86,7 +86,7 @@ impl Formatter {
             }
             Event::Operation { resource, operation, node, took_ms, is_address, .. } => {
                 let is_back = *is_address && effect.away_ms.is_some();
-                let until = if is_back { " until the address was reachable again" } else { "" };
+                let until = if is_back { " until the address was assigned again" } else { "" };
                 done(resource, operation, node, &seconds(*took_ms), &effect) + until
             }
             Event::Changed { user, client, node, changes } => {

@@ -37,6 +37,8 @@ pub enum Input {
     Ring {
         since_ms: u64,
     },
+    /// Follows a membership without the other of two nodes, if none of this node's cluster links has carrier.
+    NoCarrier,
     /// Must be given once per iteration of the driver's loop; it also applies configuration changes.
     Timeout,
     /// [`Pacemaker::write_collected`] has something to write.
@@ -152,6 +154,7 @@ impl Pacemaker {
             Input::Start => self.handle_start(now),
             Input::FenceRace(turns) => self.controller.restore_fence_race(now.ms, turns),
             Input::Ring { since_ms } => self.controller.note_ring(since_ms),
+            Input::NoCarrier => self.controller.note_no_carrier(),
             Input::Timeout => self.handle_timeout(now),
             Input::Collected => {
                 self.write_collected(now);

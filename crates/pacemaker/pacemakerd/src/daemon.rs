@@ -409,7 +409,11 @@ impl Daemon {
                     | QuorumEvent::Quorum { quorate, members, .. },
                 )) => {
                     self.note_members(&members);
+                    let is_alone = members.len() == 1;
                     self.handle_input(Input::Membership { members, quorate });
+                    if is_alone {
+                        self.check_carrier();
+                    }
                     self.pump();
                 }
                 Ok(Some(QuorumEvent::Nodes { .. })) => {}

@@ -24,6 +24,7 @@ pub fn read(file: &Path) -> Option<FenceRace> {
         since_ms: root.attr("since")?.parse().ok()?,
         is_first: is_true("first")?,
         waits: is_true("waits")?,
+        is_unplugged: is_true("unplugged").unwrap_or(false),
     })
 }
 
@@ -45,6 +46,7 @@ pub fn keep(file: &Path, turns: Option<FenceRace>) -> io::Result<()> {
     for (name, value) in [("version", FORMAT), ("since", &since), ("first", &first), ("waits", &waits)] {
         doc.set_attr(root, name, value);
     }
+    doc.set_attr(root, "unplugged", &turns.is_unplugged.to_string());
     runner::state_file::write(file, &doc.to_text())
 }
 
@@ -57,7 +59,7 @@ mod tests {
         let directory = std::env::temp_dir().join(format!("relevo-turns-{}", std::process::id()));
         let file = directory.join("turns.xml");
         assert_eq!(read(&file), None);
-        let turns = FenceRace { since_ms: 12_345, is_first: false, waits: true };
+        let turns = FenceRace { since_ms: 12_345, is_first: false, waits: true, is_unplugged: true };
         keep(&file, Some(turns)).unwrap();
         assert_eq!(read(&file), Some(turns));
         fs::write(&file, fs::read_to_string(&file).unwrap().replace("version=\"1\"", "version=\"2\""))

@@ -120,6 +120,7 @@ pub(crate) fn of_input(input: &Input) -> Option<String> {
         }
         Input::CorosyncGoneEverywhere => "Corosync has exited on all other members too".into(),
         Input::Start => "Pacemaker starts".into(),
+        Input::NoCarrier => "no cluster link has carrier".into(),
         Input::Ring { since_ms } => format!("the membership has been stable since {since_ms} ms"),
         Input::FenceRace(turns) => {
             format!("a previous Pacemaker process lost the peer at {} ms", turns.since_ms)
