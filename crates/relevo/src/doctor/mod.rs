@@ -116,7 +116,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
     let (cib, is_live) = if has("--resources") { (None, false) } else { cluster::cib() };
     let silenced = cib.as_ref().map(Silenced::of).unwrap_or_default();
     let mut findings: Vec<Found> = match has("--resources") {
-        true => resources::look().into_iter().map(Found::from).collect(),
+        true => resources::look(true).into_iter().map(Found::from).collect(),
         false if snapshot::live::is_remote_host() => {
             remote_host(is_live).into_iter().map(Found::from).collect()
         }
@@ -172,7 +172,7 @@ fn machine(cib: Option<&Document>, silenced: &Silenced, uses_pcs: bool) -> Vec<F
     findings.extend(uses_pcs.then(|| log_in().into()));
     findings.extend(directories().into_iter().chain(configuration()).map(Found::from));
     if resources::is_manager_ours() {
-        findings.extend(resources::look().into_iter().map(Found::from));
+        findings.extend(resources::look(false).into_iter().map(Found::from));
     }
     findings.extend(services(cib.is_some_and(cluster::has_promotable_clone), uses_pcs, silenceable));
     findings.extend(firewall().map(|finding| silenceable(Topic::Firewall, finding)));

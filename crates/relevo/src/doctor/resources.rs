@@ -20,14 +20,15 @@ pub(super) fn is_manager_ours() -> bool {
     program.is_some_and(|program| !program.ends_with("pacemakerd"))
 }
 
-pub(super) fn look() -> Vec<Finding> {
+/// `is_alone`: no other check runs. The others report renamed properties themselves.
+pub(super) fn look(is_alone: bool) -> Vec<Finding> {
     let named = std::env::var_os("CIB_file").filter(|name| !name.is_empty()).map(PathBuf::from);
     let path = named.as_deref().unwrap_or(Path::new(CIB));
     let unread = |cause: String, remedy: String| {
         vec![Err((format!("{} cannot be read: {cause}", path.display()), remedy))]
     };
     match std::fs::read(path).map(|bytes| Document::parse_bytes(&bytes)) {
-        Ok(Ok(cib)) => of_configuration(&cib),
+        Ok(Ok(cib)) => of_configuration(&cib, is_alone),
         Ok(Err(error)) => unread(error.to_string(), format!("crm_verify -V -x {}", path.display())),
         Err(error) if error.kind() == ErrorKind::NotFound && named.is_none() => {
             vec![Ok("no resources are configured on this host".into())]
@@ -39,14 +40,16 @@ pub(super) fn look() -> Vec<Finding> {
     }
 }
 
-fn of_configuration(cib: &Document) -> Vec<Finding> {
+fn of_configuration(cib: &Document, checks_properties: bool) -> Vec<Finding> {
     let root = cib.root_element();
     let within = |section| root.path(&["configuration", section]).into_iter().flat_map(|it| it.descendants());
 
     let resources = within("resources").filter(|element| matches!(element.name(), "primitive" | "template"));
     let faults = resources.filter_map(|resource| lack(&resource));
     let mut findings: Vec<Finding> = faults.map(|text| Err((text, WAY_BACK.into()))).collect();
-    findings.extend(renamed_properties(cib));
+    if checks_properties {
+        findings.extend(renamed_properties(cib));
+    }
     if findings.is_empty() {
         findings.push(Ok("Relevo supports everything in the configuration".into()));
     }
@@ -132,7 +135,7 @@ mod tests {
                 "<cib><configuration><crm_config><cluster_property_set id='o'>{pairs}</cluster_property_set>\
                  </crm_config></configuration></cib>"
             );
-            of_configuration(&Document::parse(&text).unwrap()).iter().filter(|it| it.is_err()).count()
+            of_configuration(&Document::parse(&text).unwrap(), true).iter().filter(|it| it.is_err()).count()
         };
         assert_eq!(problems("dc-version=2.1.5-a3f44794f94 stonith-enabled=true fencing-enabled=false"), 1);
         assert_eq!(problems("dc-version=2.1.5-a3f44794f94 fencing-enabled=false"), 1);
