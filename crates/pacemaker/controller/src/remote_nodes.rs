@@ -99,10 +99,7 @@ impl Controller {
     /// Fails the actions in flight that run on a node or go through it, since they can no longer complete.
     pub(crate) fn fail_actions_on(&mut self, node: &str) {
         for graph in &mut self.graphs {
-            for action in graph.fail_node(node) {
-                graph.abort("Node with pending actions lost");
-                graph.keep_promises(action);
-            }
+            graph.fail_node(node);
         }
         self.attempts.retain(|_, attempt| attempt.host != node);
     }

@@ -272,6 +272,7 @@ impl Graph {
             actions.insert(action.id, action);
         }
         shut_down_after_probes(&actions, &mut inputs);
+        promote_after_probes(&actions, &mut inputs);
         mark_survivors(&mut actions);
         let mut placements: BTreeMap<String, usize> = BTreeMap::new();
         for node in actions.values().filter_map(Action::activates_on) {
@@ -643,6 +644,7 @@ impl Graph {
     }
 
     /// Fails the in-flight operations of a lost node, which can no longer complete. Fencing of that node is unaffected.
+    /// As after any failure, the other instances still get their post-notifications.
     pub fn fail_node(&mut self, node: &str) -> Vec<i32> {
         let is_lost = |action: &&Action| {
             action.kind == Kind::Resource && (action.node == node || action.host() == node)
@@ -650,6 +652,10 @@ impl Graph {
         let lost: Vec<i32> = self.running().filter(is_lost).map(|action| action.id).collect();
         for id in &lost {
             self.confirm(*id, true);
+            self.abort("Node with pending actions lost");
+            if self.aborted.is_some() {
+                self.release_followers(*id, |action| action.is_promised && action.kind == Kind::Pseudo);
+            }
         }
         lost
     }
@@ -664,6 +670,23 @@ fn mark_survivors(actions: &mut BTreeMap<i32, Action>) {
         let is_notified = action.resource().is_some_and(|id| notified.contains(instance_of(id)));
         action.survives_abort =
             action.is_promised || action.kind == Kind::Pseudo || action.is_probe() && is_notified;
+    }
+}
+
+/// An instance whose state is unknown, as after a refresh, may be promoted. The scheduler orders only starts after probes. A
+/// probe that has inputs is not waited for, because it may itself wait for the promotion.
+fn promote_after_probes(actions: &BTreeMap<i32, Action>, inputs: &mut [(i32, BTreeSet<i32>)]) {
+    let mut probes: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
+    for (id, _) in inputs.iter().filter(|(_, inputs)| inputs.is_empty()) {
+        if let Some(resource) = actions.get(id).filter(|action| action.is_probe()).and_then(Action::resource)
+        {
+            probes.entry(instance_of(resource)).or_default().push(*id);
+        }
+    }
+    for (id, inputs) in inputs {
+        let promoted =
+            actions.get(id).filter(|action| action.operation == Task::Promote).and_then(Action::resource);
+        inputs.extend(promoted.and_then(|resource| probes.get(instance_of(resource))).into_iter().flatten());
     }
 }
 

@@ -451,6 +451,9 @@ impl Executor {
         }
         let Some(resource) = self.resources.get_mut(id) else { return };
         let timed_out = running.killed == Some(Kill::TooLong);
+        let repeats =
+            resource.queue.iter().take_while(|next| repeats(&next.operation, &running.operation)).count();
+        let repeats: Vec<Waiting> = resource.queue.drain(..repeats).collect();
         let result = (finish.rc, timed_out, finish.status);
         let mut report = Report {
             call_id: running.call_id,
@@ -483,7 +486,13 @@ impl Executor {
                 }),
             }
         }
-        self.outputs.push_back(Output::Report(Box::new(report)));
+        let shared: Vec<Report> = repeats
+            .into_iter()
+            .map(|Waiting { operation, call_id, .. }| Report { operation, call_id, ..report.clone() })
+            .collect();
+        for report in std::iter::once(report).chain(shared) {
+            self.outputs.push_back(Output::Report(Box::new(report)));
+        }
     }
 
     pub fn handle_timeout(&mut self, now_ms: u64, wall_s: i64) {
@@ -566,6 +575,22 @@ fn due(recurring: &[Recurring], now_ms: u64) -> Option<Waiting> {
         not_before_ms: now_ms,
         answered: true,
     })
+}
+
+/// Whether a request asks again for the change that was in flight when it arrived, as that of a new DC does. It gets that
+/// call's result: a second `migrate_to` would fail, and a second start would hide the failure of the first.
+fn repeats(request: &Operation, running: &Operation) -> bool {
+    let matters =
+        |(name, _): &&(String, String)| !name.starts_with("CRM_meta_") || name == "CRM_meta_migrate_target";
+    let moves = matches!(
+        request.task,
+        Task::Start | Task::Stop | Task::Promote | Task::Demote | Task::MigrateTo | Task::MigrateFrom
+    );
+    moves
+        && request.interval_ms == 0
+        && same(request, running)
+        && request.agent == running.agent
+        && request.parameters.iter().filter(matters).eq(running.parameters.iter().filter(matters))
 }
 
 fn same(left: &Operation, right: &Operation) -> bool {

@@ -253,7 +253,7 @@ impl Pacemaker {
             return;
         };
         if op.attr("mode") != Some("cib") {
-            self.forget_resource(self.remote_target(op), &resource);
+            self.refresh(self.remote_target(op), &resource);
         } else if let Some(node) = op.attr("on_node").filter(|node| *node != self.identity.name) {
             self.controller.lift_lock(node, &resource);
         } else {
@@ -287,7 +287,7 @@ impl Pacemaker {
         for remote in nodes.iter().map(Option::as_deref) {
             let ids: Vec<String> =
                 self.resources_of(remote).history.resources().map(str::to_string).collect();
-            ids.iter().for_each(|id| self.forget_resource(remote, id));
+            ids.iter().for_each(|id| self.refresh(remote, id));
         }
         let reply = History::new(self.identity.id).to_xml();
         self.reply(message, "handle_reprobe_op", &reply);

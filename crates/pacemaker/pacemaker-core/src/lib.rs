@@ -31,6 +31,7 @@ mod orphans;
 mod output;
 mod pacemakerd;
 pub mod recording;
+mod refresh;
 mod remote_nodes;
 mod restart;
 mod results;

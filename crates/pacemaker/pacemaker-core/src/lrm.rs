@@ -295,6 +295,7 @@ impl Pacemaker {
             }
         }
         self.write_record(&record, "do_update_resource");
+        self.resume_refresh(&record);
     }
 
     /// A failed notification is only logged. If it were reported, the DC would compute the same transition repeatedly, and

@@ -12,9 +12,7 @@ const OVERLAP_SEEDS: u64 = 40;
 
 #[test]
 fn faults_that_overlap_with_slow_actions_do_no_harm() {
-    use cluster_sim::Fault;
-    let faults = [Fault::Abort, Fault::Failure, Fault::Stop, Fault::Maintenance, Fault::Addition];
-    let reports = run_all(0, OVERLAP_SEEDS, |seed| cluster_sim::run_overlaps(seed, &faults));
+    let reports = run_all(0, OVERLAP_SEEDS, |seed| cluster_sim::run_overlaps(seed, &cluster_sim::Fault::ALL));
     assert!(reports.iter().any(|report| report.shots > 0), "no node was fenced");
 }
 

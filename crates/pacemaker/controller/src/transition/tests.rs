@@ -189,3 +189,30 @@ fn an_unreported_action_times_out() {
     other.fire(0);
     assert_eq!(other.fail_node("n1"), [1]);
 }
+
+#[test]
+fn a_promotion_waits_for_the_probes_of_its_clone() {
+    let actions = [(1, "promote", "db:1", "n2"), (2, "monitor", "db:0", "n1"), (3, "monitor", "web", "n1")];
+    let synapses = actions.map(|(id, operation, resource, node)| {
+        format!(
+            "<synapse><action_set><rsc_op id='{id}' operation='{operation}' on_node='{node}'>\
+             <primitive id='{resource}'/></rsc_op></action_set></synapse>"
+        )
+    });
+    let text = format!("<transition_graph>{}</transition_graph>", synapses.concat());
+    let mut graph = Graph::read_some(&Document::parse(&text).unwrap(), 1, |_| true);
+    assert_eq!(graph.fire(0), [2, 3]);
+    graph.confirm(2, false);
+    assert_eq!(graph.fire(0), [1]);
+}
+
+/// The next transition would initiate it again.
+#[test]
+fn an_aborted_graph_waits_for_the_first_result_of_a_monitor() {
+    let mut graph = monitors(1);
+    graph.fire(0);
+    graph.abort("configuration change");
+    assert!(!graph.is_over());
+    graph.confirm(1, false);
+    assert!(graph.is_over());
+}

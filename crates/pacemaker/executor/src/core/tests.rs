@@ -342,3 +342,19 @@ proptest::proptest! {
         proptest::prop_assert!(open.is_empty(), "{open:?}");
     }
 }
+
+#[test]
+fn a_change_that_is_requested_again_while_in_flight_runs_once() {
+    let with = |name: &str, value: &str| Operation {
+        parameters: vec![(name.into(), value.into())],
+        ..op("start", 0)
+    };
+    let mut executor = Executor::new();
+    executor.execute(0, 0, with("CRM_meta_notify_start_uname", "n1"));
+    executor.execute(1, 0, with("CRM_meta_notify_start_uname", "n1 n2"));
+    executor.execute(2, 0, with("port", "80"));
+    assert_eq!(drain(&mut executor), ["pending start", "run start"]);
+    executor.finished(5, 0, 1, done(1));
+    let expected = ["report start 1 false", "report start 1 false", "pending start", "run start"];
+    assert_eq!(drain(&mut executor), expected, "only a start with other parameters runs");
+}

@@ -1,4 +1,5 @@
-//! A Pacemaker daemon that hangs while its Corosync runs on, so that its node stays a member.
+//! A Pacemaker daemon that hangs while its Corosync runs on, so that its node stays a member. Here its supervisor hangs too;
+//! `supervisor` has the usual case.
 
 use std::time::Duration;
 

@@ -132,6 +132,10 @@ enum Future {
         host: NodeId,
         life: u64,
     },
+    MissedHeartbeats {
+        host: NodeId,
+        life: u64,
+    },
     Resume(NodeId),
     PowerOn(NodeId),
     EngineStart(NodeId),
@@ -494,6 +498,7 @@ impl Cluster {
             | Future::Resume(_)
             | Future::Remote(_)
             | Future::Sbd
+            | Future::MissedHeartbeats { .. }
             | Future::MustBeFenced { .. } => None,
         };
         if host.is_some_and(|host| self.ring.paused.contains_key(&host) || self.is_hung(host)) {
@@ -524,6 +529,7 @@ impl Cluster {
             }
             Future::MustHaveStopped { host, life } if self.lives(host, life) => self.check_stopped(host),
             Future::MustBeFenced { host, life } if self.lives(host, life) => self.check_hung_is_fenced(host),
+            Future::MissedHeartbeats { host, life } if self.lives(host, life) => self.kill_hung_daemon(host),
             Future::Resume(id) => self.resume(id),
             Future::Remote(event) => self.remote_event(event),
             Future::Sbd => self.run_sbd(),

@@ -1,7 +1,7 @@
 //! What survives the end of a Pacemaker daemon, and how the next one gets it.
 //!
 //! Agents are processes of their own, so they run on, and the next daemon adopts them with their results. Monitors are
-//! killed. The saved history and transient attributes are valid for a minute.
+//! killed. The saved history and transient attributes are valid for a minute. A daemon that hangs is killed and restarted.
 
 use std::time::Duration;
 
@@ -9,9 +9,13 @@ use base::{NodeId, Task};
 use executor::{Finish, FinishStatus, InheritedAgent};
 use pacemaker_core::{Input, Restored, SAVED_STATE_LIFETIME_MS};
 
+use super::configuration::name;
 use super::devices::AgentEnd;
 use super::host::Agent;
 use super::{Cluster, Future};
+
+/// How long the supervisor waits for a heartbeat.
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(25);
 
 /// What the daemon records about an agent, unless that only reads.
 fn record(call_id: i32, agent: &Agent) -> Option<InheritedAgent> {
@@ -77,6 +81,25 @@ impl Cluster {
         };
         let finish = Finish::new(FinishStatus::Done, self.take_effect(id, &agent, end), "");
         self.agent_finished(id, call, &agent, finish);
+    }
+
+    /// The daemon hangs while its supervisor runs on.
+    pub(super) fn hang_supervised(&mut self, id: NodeId) {
+        let Some(host) = self.hosts.get_mut(&id).filter(|host| host.manager.is_some()) else { return };
+        host.is_hung = true;
+        let life = host.life;
+        self.tell(format!("FAULT the controller of {} hangs", name(id)));
+        // Agents that call tools hang with it, and a stop may time out.
+        self.blame(id);
+        let after = HEARTBEAT_TIMEOUT + self.random.micros(0, 1_000_000);
+        self.plan(after, Future::MissedHeartbeats { host: id, life });
+    }
+
+    pub(super) fn kill_hung_daemon(&mut self, id: NodeId) {
+        if self.is_hung(id) && self.kill_manager(id) {
+            self.judge(|judge| judge.daemon_hung(id));
+            self.restart_daemon(id);
+        }
     }
 
     /// A daemon has crashed, and is restarted.

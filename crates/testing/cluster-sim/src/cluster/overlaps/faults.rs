@@ -158,7 +158,13 @@ impl Cluster {
             }
             Fault::Refresh => {
                 let resource = self.slow_resource(id).unwrap_or_else(|| DATABASE.to_string());
-                self.refresh_everywhere(&resource);
+                if self.random.chance(500) {
+                    self.refresh_everywhere(&resource);
+                } else {
+                    // As upstream, the next action of the transition may restore the history before a probe is scheduled.
+                    self.tell(format!("{resource} is refreshed on {}", name(id)));
+                    self.refresh(id, &resource);
+                }
             }
             Fault::Failure => self.fail_something()?,
             Fault::Stop => self.dc().into_iter().for_each(|dc| self.begin_shutdown(dc)),
@@ -197,7 +203,7 @@ impl Cluster {
                     self.restart_corosync(id);
                 }
             }
-            Fault::Hang => self.hang(id),
+            Fault::Hang => self.hang_supervised(id),
             Fault::Remote => {}
         }
         Ok(())

@@ -22,6 +22,7 @@ const IN_TRANSIT_MS: u64 = 1_000;
 struct Announcement {
     /// The node that sent it.
     dc: NodeId,
+    at_ms: u64,
     /// The nodes on which the operation has not ended yet. An abort may skip it there, and then no post-notification is due.
     awaited: BTreeSet<NodeId>,
 }
@@ -58,6 +59,11 @@ impl Judge {
         self.refreshed.retain(|(node, _)| *node != id);
     }
 
+    /// What was sent to a hung daemon is lost when it is killed, as upstream.
+    pub fn daemon_hung(&mut self, id: NodeId) {
+        self.announcements.retain(|(node, ..), _| *node != id);
+    }
+
     /// A node has left the cluster with its history.
     pub fn node_left(&mut self, id: NodeId) {
         self.announcements.retain(|(node, ..), _| *node != id);
@@ -80,11 +86,11 @@ impl Judge {
         self.fencings.insert(target, Fencing { executor, life, since_ms });
     }
 
-    /// The target is off, which demotes its instances.
+    /// The target is off, which is the demote that was announced together with the fencing.
     pub fn fencing_ended(&mut self, target: NodeId) {
-        self.fencings.remove(&target);
+        let Some(fencing) = self.fencings.remove(&target) else { return };
         for ((.., operation), announcement) in &mut self.announcements {
-            if operation == Task::Demote.as_str() {
+            if operation == Task::Demote.as_str() && announcement.at_ms + IN_TRANSIT_MS > fencing.since_ms {
                 announcement.awaited.remove(&target);
             }
         }
@@ -143,7 +149,8 @@ impl Cluster {
         let nodes = meta(operation, &format!("notify_{announced}_uname")).unwrap_or_default();
         let awaited: BTreeSet<NodeId> = nodes.split_whitespace().filter_map(number).collect();
         if let Some(dc) = self.orderer(operation).filter(|_| !awaited.is_empty()) {
-            self.judge(|judge| drop(judge.announcements.insert(key, Announcement { dc, awaited })));
+            let announcement = Announcement { dc, at_ms: self.now_ms(), awaited };
+            self.judge(|judge| drop(judge.announcements.insert(key, announcement)));
         }
     }
 
@@ -193,13 +200,15 @@ impl Cluster {
             true => Vec::new(),
             false => vec![resource.clone()],
         };
+        // An action that a lost DC began does not complete what its successor has announced.
+        let dc = self.orderer(operation);
         let Some(judge) = &mut self.judge else { return };
         judge.last.insert((id, resource.clone()), (task.clone(), now));
         if blocks && operation.interval_ms > 0 && rc != 0 {
             judge.blocked.entry(resource.clone()).or_insert((id, now_ms));
         }
         for ((_, notified, announced), announcement) in &mut judge.announcements {
-            if completed.contains(notified) && announced == task.as_str() {
+            if completed.contains(notified) && announced == task.as_str() && dc == Some(announcement.dc) {
                 announcement.awaited.remove(&id);
             }
         }

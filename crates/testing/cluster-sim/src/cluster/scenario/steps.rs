@@ -40,6 +40,7 @@ pub(super) enum Step {
     Freeze(NodeId),
     Wake(NodeId),
     Hang(NodeId),
+    HangSupervised(NodeId),
     Resume(NodeId),
     /// A clean stop of Pacemaker.
     Leave(NodeId),
@@ -142,6 +143,7 @@ impl Cluster {
             Step::Freeze(id) => self.stand_still(*id),
             Step::Wake(id) => self.wake_up_after(*id, Duration::ZERO),
             Step::Hang(id) => self.hang(*id),
+            Step::HangSupervised(id) => self.hang_supervised(*id),
             Step::Resume(id) => self.resume(*id),
             Step::Leave(id) => self.plan(Duration::ZERO, Future::Leave(*id)),
             Step::Ticket { is_granted, ticket } => {
@@ -245,6 +247,7 @@ impl Cluster {
                 Future::PowerOn(id) | Future::EngineStart(id) | Future::ManagerStart(id) => {
                     (*id, "is starting")
                 }
+                Future::MissedHeartbeats { host, .. } => (*host, "hangs"),
                 Future::Leave(id) => (*id, "is leaving"),
                 _ => continue,
             };

@@ -435,6 +435,10 @@ fn event(first: &str, words: &mut Words<'_>) -> Result<Step, String> {
         "fence" => Step::Fence(words.node()?),
         "freeze" => Step::Freeze(words.node()?),
         "wake" => Step::Wake(words.node()?),
+        "hang" if words.rest.first() == Some(&"controller") => {
+            words.one_of(&["controller"])?;
+            Step::HangSupervised(words.node()?)
+        }
         "hang" => Step::Hang(words.node()?),
         "resume" => Step::Resume(words.node()?),
         "leave" => Step::Leave(words.node()?),
