@@ -68,7 +68,11 @@ pub fn files(data: &[u8]) {
             }
         }
         2 => drop(KnownHosts::parse(text)),
-        3 => drop(sbd::parse(text)),
+        3 => {
+            let change = sbd::Change { new_node: Some("n1"), ..sbd::Change::default() };
+            drop((sbd::parse(text), sbd::settings(text).timeout_s(), change.apply(text)));
+            drop(base::shown_value("options", text));
+        }
         4 => drop(QuorumState::parse(text)),
         _ => {
             if let Some(view) = View::at(text) {

@@ -370,6 +370,23 @@ fn a_hidden_secret_is_never_stored() {
 }
 
 #[test]
+fn a_secret_hidden_inside_a_value_is_never_stored() {
+    let mut doc = empty();
+    run(&mut doc, "primitive F ocf:heartbeat:Filesystem params options=\"password=rook,vers=2\"").unwrap();
+    run(&mut doc, "alert A /bin/a to \"https://ana:pawn@h/\" to \"https://eva:king@h/\"").unwrap();
+    let mut hidden = doc.clone();
+    crm_lang::secrets::hide_inside_values(&mut hidden);
+    let shown = show(&hidden).replace("vers=2", "vers=3");
+    assert!(["rook", "pawn", "king"].iter().all(|secret| !shown.contains(secret)), "{shown}");
+    for method in [Method::Replace, Method::Update, Method::Push] {
+        let mut changed = doc.clone();
+        load(&mut changed, &shown, method).unwrap();
+        assert_eq!(show(&changed), show(&doc).replace("vers=2", "vers=3"));
+        assert!(load(&mut empty(), &shown, method).unwrap_err().to_string().contains("configure save"));
+    }
+}
+
+#[test]
 fn an_edit_of_some_objects_removes_what_was_taken_out() {
     let mut doc = with("", "", "");
     for line in [

@@ -14,7 +14,7 @@ use xml::Document;
 
 const NO_AGENTS: OwnAgents = OwnAgents { is_instant: |_| false, metadata: |_| None };
 /// Strings that must not appear in any recording.
-const SECRETS: [&str; 5] = ["Hunter2", "Tr0ub4dor", "S3same", "4711", "Xyzzy"];
+const SECRETS: [&str; 6] = ["Hunter2", "Plugh", "Tr0ub4dor", "S3same", "4711", "Xyzzy"];
 
 fn now(ms: u64) -> Now {
     Now { ms, wall_s: 1_800_000_000, wall_ns: 5, age: Age { seconds: 0, nanoseconds: ms } }
@@ -121,7 +121,7 @@ fn secrets_are_redacted_everywhere() {
         6,
         Group::Controller,
         "<create_request_adv crm_task='lrm_invoke'><crm_xml><rsc_op operation='start' transition-key='3:1:0:u'>\
-         <primitive id='db' class='ocf' provider='heartbeat' type='x'/><attributes passwd='Xyzzy' door='4711'/></rsc_op>\
+         <primitive id='db' class='ocf' provider='heartbeat' type='x'/><attributes passwd='Xyzzy' door='4711' options='vers=3,password=Plugh'/></rsc_op>\
          </crm_xml></create_request_adv>",
     );
     let finish = Finish::new(FinishStatus::Done, 1, "login with Xyzzy refused");

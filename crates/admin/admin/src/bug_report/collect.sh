@@ -19,9 +19,19 @@ each_line() { printf '%s\n' "$1" | sed '/^$/d'; }
 
 # Hides the values of parameters whose names look like those of secrets.
 each_line "$MASK" | sed 's|/|\\/|g; s|.*|/name="&"/s/value="[^"]*"/value="****"/g|' >../mask
-# The forms are an nvpair, NAME=VALUE in a command line or as an XML attribute, and the key in corosync.conf. Keys of
+# The parameters that agents mark as private. The history also has `user` for agents that mark none.
+private=$({
+    cat "${OCF_ROOT:-/usr/lib/ocf}"/resource.d/*/* | grep -aE '<parameter .*private=.(1|true|yes)' |
+        sed -nE 's/.* name=.([A-Za-z0-9_-]+).*/\1/p'
+    cibadmin -Q -o status | grep -o 'op-secure-params="[^"]*' | cut -d'"' -f2 | tr ' ' '\n' | grep -vx user
+} 2>/dev/null | grep -xE '[A-Za-z0-9_-]+' | sort -u | paste -sd'|' -)
+SECRETS="($SECRETS${private:+|$private})"
+# The forms are a URL, an nvpair, NAME=VALUE in a command line or as an XML attribute, and the key in corosync.conf. Keys of
 # operations and transitions are not secret, and the scheduler needs them.
 cat >../secrets <<EOF
+s|(://[^/:@" ]*:)[^/" ]*@|\\1****@|g
+s/((^|[^a-z0-9_-])user(name)?=[^%,"' ]*%)[^,"' ]+/\\1****/g
+s/((^|[ "])--$SECRETS )[^-"' ][^"' ]*/\\1****/gI
 s/(name="$SECRETS"[^<>]* value=")[^"]*"/\\1****"/gI
 s/ value="[^"]*"([^<>]* name="$SECRETS")/ value="****"\\1/gI
 s/(operation_key|transition[-_]key)=/\\1\\r=/g
