@@ -176,6 +176,9 @@ impl FileStore {
             unfit if unfit.cib() == Some(base::CibError::SchemaValidation) => {
                 StoreError::Refused(unfit.explained())
             }
+            // The CIB of another host has no path.
+            denied if path.is_empty() && denied.cib().is_some() => StoreError::Refused(denied.explained()),
+            other if path.is_empty() => StoreError::Unreadable(other.explained()),
             other => StoreError::File { path, cause: other.explained() },
         }
     }

@@ -2,10 +2,10 @@
 
 use std::collections::VecDeque;
 use std::os::fd::BorrowedFd;
-use std::sync::OnceLock;
+use std::sync::{Once, OnceLock};
 use std::time::{Duration, Instant};
 
-use remote_transport::{Event, Failure, Links, Security};
+use remote_transport::{Credentials, Event, Failure, Links, Security};
 use sys::poll::{Interest, wait_one};
 use xml::Document;
 
@@ -25,6 +25,19 @@ fn password() -> &'static str {
     static PASSWORD: OnceLock<String> = OnceLock::new();
     let ask = || sys::console::ask(&mut std::io::stderr(), "Password: ", false);
     PASSWORD.get_or_init(|| variable("passwd").or_else(ask).unwrap_or_default())
+}
+
+/// A user who names only some of the files expects the server to be authenticated, and it is not.
+fn warn_of_unused_certificates() {
+    const FILES: [&str; 3] = ["ca_file", "cert_file", "key_file"];
+    static ONCE: Once = Once::new();
+    let missing: Vec<&str> = FILES.into_iter().filter(|name| variable(name).is_none()).collect();
+    if missing.len() < FILES.len() {
+        let missing = missing.join(" and CIB_");
+        ONCE.call_once(|| {
+            sys::errln!("warning: the server is not authenticated, because CIB_{missing} must be set too")
+        });
+    }
 }
 
 /// A connection that has logged in.
@@ -52,6 +65,9 @@ impl RemoteCib {
             true => Security::of_cib(variable),
             false => Security::CLEAR,
         };
+        if security.credentials == Credentials::Anonymous {
+            warn_of_unused_certificates();
+        }
         let mut links =
             Links::new(base::MAX_STREAM_BYTES).map_err(|error| Error::Protocol(error.to_string()))?;
         links.dial(LINK, &server, port, security);

@@ -2,7 +2,7 @@
 //!
 //! A client logs in as a member of the group `haclient`. It is then a CIB client like a local one, under that user's ACLs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::Read;
 
 use pacemaker_core::{Input, Request, Service};
@@ -11,6 +11,7 @@ use sys::child::{Child, ChildExit, Output, Spawn, own_program};
 use sys::poll::{Interest, Poller};
 use xml::{Document, Element};
 
+use crate::certificates::ExpiryWatch;
 use crate::endpoints::DAEMON_GROUP;
 use crate::log::Log;
 use crate::settings::Settings;
@@ -43,8 +44,12 @@ pub(crate) struct CibServer {
     /// The poller token of the links and of the password checks.
     token: u64,
     security: Security,
+    /// Connections to remote nodes use the same certificates.
+    expiry: ExpiryWatch,
     ports: [Option<String>; 2],
     logins: BTreeMap<u64, Login>,
+    /// The login messages that wait for a password check to end, at most one for each of the `strangers`.
+    waiting: VecDeque<(u64, String)>,
     /// Links that are open and have not logged in.
     strangers: BTreeSet<u64>,
     clients: BTreeSet<u64>,
@@ -59,8 +64,10 @@ impl CibServer {
             links,
             token,
             security: Security::of_cib(|name| settings.text(name).map(str::to_string)),
+            expiry: ExpiryWatch::default(),
             ports: [None, None],
             logins: BTreeMap::new(),
+            waiting: VecDeque::new(),
             strangers: BTreeSet::new(),
             clients: BTreeSet::new(),
             log,
@@ -69,6 +76,7 @@ impl CibServer {
 
     /// Call often: opens and closes the ports as the CIB changes, and ends password checks that hang.
     pub fn follow(&mut self, cib: Element<'_>, now_ms: u64) {
+        self.expiry.check(&self.security, &self.log, DAEMON, now_ms);
         for login in self.logins.values().filter(|login| login.until_ms <= now_ms) {
             let _ = login.child.signal_group(sys::signal::SIGKILL);
         }
@@ -115,11 +123,10 @@ impl CibServer {
                 Event::Message { link, text } if self.clients.contains(&link) => {
                     inputs.push(request(link, &text))
                 }
-                Event::Message { link, text } => {
-                    if let Err(reason) = self.begin_login(poller, now_ms, link, &text) {
-                        self.refuse(link, reason);
-                    }
+                Event::Message { link, .. } if self.waiting.iter().any(|(other, _)| *other == link) => {
+                    self.refuse(link, "it has not logged in".into())
                 }
+                Event::Message { link, text } => self.waiting.push_back((link, text)),
                 Event::Closed { link, .. } => {
                     self.strangers.remove(&link);
                     let conn = FIRST_CONN + link;
@@ -128,6 +135,14 @@ impl CibServer {
                     );
                 }
                 Event::Refused { peer, reason, is_last } => self.log.refusal(DAEMON, peer, &reason, is_last),
+            }
+        }
+        self.waiting.retain(|(link, _)| self.strangers.contains(link));
+        while self.logins.len() < MAX_LOGINS
+            && let Some((link, text)) = self.waiting.pop_front()
+        {
+            if let Err(reason) = self.begin_login(poller, now_ms, link, &text) {
+                self.refuse(link, reason);
             }
         }
         inputs
@@ -147,8 +162,8 @@ impl CibServer {
         let (user, password) = login
             .and_then(|root| root.attr("user").zip(root.attr("password")))
             .ok_or("it has not logged in")?;
-        if self.logins.len() >= MAX_LOGINS || self.clients.len() >= MAX_CLIENTS {
-            return Err(format!("the limit is {MAX_LOGINS} logins at once and {MAX_CLIENTS} clients"));
+        if self.clients.len() >= MAX_CLIENTS {
+            return Err(format!("the limit is {MAX_CLIENTS} clients"));
         }
         let mut spawn = Spawn::new(own_program()).arg(DAEMON).arg(AUTHENTICATE);
         (spawn.stdin, spawn.output) = (Some(format!("{user}\0{password}").into_bytes()), Output::Discard);

@@ -7,6 +7,7 @@
 
 mod addresses;
 mod alerts;
+mod certificates;
 mod cib_server;
 mod cluster_files;
 mod cpg;
@@ -42,6 +43,7 @@ mod stand_in;
 mod start_params;
 mod supervisor;
 
+pub use certificates::expiring_certificates;
 pub use cib_server::{AUTHENTICATE, authenticate_main};
 pub use fence::standalone::main as fenced_main;
 pub use replay::main as replay_main;

@@ -122,6 +122,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
         }
         false => machine(cib.as_ref(), &silenced, !has("--no-pcs")),
     };
+    findings.extend(expiring_certificates().filter(|_| !has("--resources")).map(Found::from));
     let timeouts = Detection::read().ok().flatten().filter(|_| !has("--resources"));
     let own_sbd = (!has("--resources")).then(|| admin::sbd::local::state(&admin::Paths::default()));
     let mut sbd = Vec::from_iter(own_sbd.clone().map(|state| (here(), state)));
@@ -178,6 +179,17 @@ fn machine(cib: Option<&Document>, silenced: &Silenced, uses_pcs: bool) -> Vec<F
     findings.extend(firewall().map(|finding| silenceable(Topic::Firewall, finding)));
     findings.extend(network().into_iter().map(|finding| silenceable(Topic::Network, finding)));
     findings
+}
+
+/// The certificates of Pacemaker and pcsd that expire within 30 days.
+fn expiring_certificates() -> impl Iterator<Item = Finding> {
+    let pacemaker = pacemakerd::expiring_certificates().into_iter();
+    let pcsd = sys::tls::Expiry::of(&admin::Paths::default().pcsd_file("pcsd.crt"), sys::clock::now_s());
+    let remedies =
+        pacemaker.map(|expiry| (expiry, "replace the file; new connections use it without a restart")).chain(
+            pcsd.map(|expiry| (expiry, "pcs pcsd certkey --force CERTIFICATE KEY && systemctl restart pcsd")),
+        );
+    remedies.map(|(expiry, remedy)| Err((expiry.to_string(), remedy.into())))
 }
 
 /// A remote node needs neither Corosync nor a CIB of its own.

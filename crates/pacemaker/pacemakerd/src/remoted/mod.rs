@@ -160,7 +160,10 @@ impl Remoted {
 
     fn serve(mut self) -> i32 {
         let mut ready = Vec::new();
+        let (security, mut expiry) =
+            (self.settings.remote_security(), crate::certificates::ExpiryWatch::default());
         loop {
+            expiry.check(&security, &self.log, NAME, now().ms);
             self.pump();
             self.links.flush();
             while self.forward() {
