@@ -52,6 +52,7 @@ const WORDS: &[(&str, Entry)] = &[
     ("capabilities", pcs::capabilities::main),
     ("doctor", doctor::main),
     ("protect", pcs::protect::main),
+    ("metrics-token", pcsd::metrics_token_main),
 ];
 
 /// The user-facing subcommands, with their descriptions.
@@ -64,6 +65,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("doctor", "Check the nodes for problems"),
     ("protect", "Find out how the nodes can be fenced, set that up, and test it"),
     ("warnings", "List warnings, and silence those that you accept"),
+    ("metrics-token", "Issue a token that can only read this node's metrics"),
     ("lab", "Run a test cluster on this machine"),
     ("replay", "Replay a Pacemaker recording"),
 ];

@@ -7,6 +7,7 @@ mod common;
 use std::time::{Duration, Instant};
 
 use common::{Cluster, PASSWORD, cluster};
+use privileges::{Entrance, Permission, Requirement, TABLE};
 
 /// Creates `alice`, who is in haclient, and `bob`, who is not, and gives root a password.
 const USERS: &str = "useradd alice -G haclient 2>/dev/null; useradd bob 2>/dev/null; \
@@ -30,6 +31,143 @@ impl Cluster {
     /// The HTTP status of a call with this token.
     fn call(&self, token: &str, name: &str, more: &str) -> String {
         self.ask(&format!("remote/{name}"), &format!("-b 'token={token}' {more}")).0
+    }
+}
+
+/// A shell command that prints the entrance unless it refuses the user who has `$token` and the session in `/run/jar`.
+fn unless_refused(entrance: Entrance<'_>) -> String {
+    const SCRIPT: &str = "-b /run/jar -H 'X-Requested-With: XMLHttpRequest'";
+    let (path, options, refusal) = match entrance {
+        Entrance::Remote(name) => (format!("/remote/{name}"), "-b token=$token -d x=y".to_string(), " 403$"),
+        Entrance::File(kind) => {
+            let data = format!(r#"-d 'data_json={{"f":{{"type":"{kind}"}}}}'"#);
+            ("/remote/remove_file".into(), format!("-b token=$token {data}"), " 403$")
+        }
+        Entrance::Command(pattern) => {
+            let words: Vec<&str> =
+                pattern.split(' ').map(|word| if word == "..." { "x" } else { word }).collect();
+            ("/run_pcs".into(), format!("-b token=$token -d 'command={words:?}'"), " 403$")
+        }
+        Entrance::Api(name) => {
+            let body = format!(r#"{{"command_name":"{name}","params":{{}},"options":{{}}}}"#);
+            let options = format!("-b token=$token -H 'Content-Type: application/json' -d '{body}'");
+            ("/api/v2/task/run".into(), options, "NOT_AUTHORIZED")
+        }
+        Entrance::Action(name) => {
+            ("/manage/do".into(), format!("-b /run/jar -d do={name} -d step=go"), " 403$")
+        }
+        Entrance::Route(path @ "/manage/can-add-cluster-or-nodes") => (path.into(), SCRIPT.into(), " 403$"),
+        Entrance::Route(path) => (path.into(), format!("{SCRIPT} -d x=y"), " 403$"),
+    };
+    let url = format!("https://nodo1.example.com:2224{path}");
+    format!(
+        "curl -sk -m 60 -w ' %{{http_code}}' {options} {url} | grep -q '{refusal}' || echo '{entrance:?}'\n"
+    )
+}
+
+#[test]
+fn a_reader_is_refused_at_every_entrance_that_needs_more() {
+    let Some(c) = cluster("reader", 1) else { return };
+    c.ok("nodo1", USERS);
+    let settings = r#"{"format_version": 2, "data_version": 1, "clusters": [], "permissions": {"local_cluster":
+        [{"type": "user", "name": "alice", "allow": ["read"]}]}}"#;
+    c.ok("nodo1", &format!("printf %s '{settings}' > /var/lib/pcsd/pcs_settings.conf"));
+    let token = c.token("alice", "a1");
+    c.ask("login", "-c /run/jar -d username=alice -d password=a1");
+    assert_eq!(c.ask("manage/nodes", "-b /run/jar").0, "200");
+    let state = "cibadmin -Q -o configuration; cd /var/lib/pcsd; md5sum known-hosts pcs_settings.conf /etc/corosync/*.conf";
+    let before = c.ok("nodo1", state);
+    for rule in TABLE {
+        let requirement = rule.privilege.requirement();
+        if !matches!(
+            requirement,
+            Requirement::Nothing | Requirement::Login | Requirement::Has(Permission::Read)
+        ) {
+            let script: String = rule.entrances().map(unless_refused).collect();
+            assert_eq!(c.ok("host", &format!("token={token}\n{script}")), "", "{:?}", rule.privilege);
+        }
+    }
+    assert_eq!(c.ok("nodo1", state), before);
+
+    // The commands are those of docs/how-to/monitoring.md. This token reads metrics and nothing else.
+    let token = c.ok("nodo1", "relevo metrics-token").trim().to_string();
+    let scrape = format!(
+        "curl -sf --cacert /var/lib/pcsd/pcsd.crt -H 'Authorization: Bearer {token}' https://$(hostname):2224/metrics"
+    );
+    assert!(c.ok("nodo1", &scrape).contains("ha_cluster_pacemaker_nodes"));
+    for call in ["check_auth", "status", "get_corosync_conf", "cluster_stop"] {
+        assert_eq!(c.call(&token, call, ""), "401", "{call}");
+    }
+    let standby = c.ask("api/v1/node-standby-unstandby/v1", &format!("-b token={token} -d '{{}}'")).1;
+    assert!(standby.contains("notauthorized"), "{standby}");
+    c.ok("nodo1", &format!("pcs pcsd deauth {token}"));
+    assert_ne!(c.run("nodo1", &scrape).0, 0);
+
+    // Pacemaker warns 30 days before a certificate expires.
+    let certificate = |days: u32| {
+        let request = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test";
+        c.ok("nodo1", &format!("{request} -days {days} -keyout /run/key.pem -out /run/cert.pem 2>/dev/null"));
+        let files = "PCMK_ca_file=/run/cert.pem PCMK_cert_file=/run/cert.pem PCMK_key_file=/run/key.pem";
+        c.run("nodo1", &format!("{files} relevo doctor --local")).1
+    };
+    assert!(certificate(29).contains("the certificate /run/cert.pem expires in 2"));
+    assert!(!certificate(32).contains("/run/cert.pem"));
+}
+
+#[test]
+fn the_web_ui_cannot_do_what_the_acls_of_its_user_forbid() {
+    let Some(c) = cluster("acl-web", 2) else { return };
+    for node in ["nodo1", "nodo2"] {
+        c.ok(node, USERS);
+    }
+    c.ok("nodo1", "pcs acl role create ro read xpath /cib && pcs acl user create alice ro && pcs acl enable");
+    c.ask("login", "-c /run/jar -d username=alice -d password=a1");
+    let node = "node=nodo2.example.com";
+    for (fields, command) in [
+        (format!("do=fence&{node}"), "pcs stonith fence nodo2.example.com"),
+        (format!("do=confirm&{node}"), "pcs stonith confirm nodo2.example.com --force"),
+        ("do=refresh&resource=CLUSTER_IP".into(), "pcs resource refresh CLUSTER_IP"),
+    ] {
+        let form = format!("-L -b /run/jar -d '{fields}&step=go' --data-urlencode 'looked={command}'");
+        c.ask("manage/do", &form);
+        let logged = format!("grep -F \"{command}: \" /var/log/pcsd/pcsd.log");
+        c.until("the action has ended", |c| c.run("nodo1", &logged).0 == 0);
+        assert!(c.ok("nodo1", &logged).ends_with(": failed\n"), "{command}");
+    }
+    // This is what a worker does.
+    for line in
+        ["stonith_admin --confirm nodo2.example.com", "attrd_updater -n x -U 1", "crm_resource --refresh"]
+    {
+        let (status, text) = c.run("nodo1", &format!("CIB_user=alice {line}"));
+        assert!(status == 4 && !text.contains("connect"), "{line}: {status} {text}");
+    }
+    c.ok("nodo1", "CIB_user=alice stonith_admin --history nodo2.example.com && CIB_user=alice crm_mon -1");
+    assert!(!c.ok("nodo1", "pcs stonith history").contains("nodo2"));
+}
+
+#[test]
+fn secrets_inside_values_and_private_parameters_are_not_shown() {
+    let Some(c) = cluster("secrets", 1) else { return };
+    let parameters = r#"<parameter name="licence" private="1"><content type="string"/></parameter>\n&"#;
+    c.ok(
+        "nodo1",
+        &format!(
+            "set -e; cp -a /usr/lib/ocf/resource.d /run/ocf; mount --bind /run/ocf /usr/lib/ocf/resource.d
+            cd /run/ocf; mkdir own; sed 's|<parameter name=\"fake\".*|{parameters}|' heartbeat/Dummy >own/Db
+            chmod +x own/Db; pcs resource create db ocf:own:Db licence=Hush1 fake=vers=3,password=Hush2 --wait=60
+            pcs alert create id=a path=/bin/true; pcs alert recipient add a value=https://ana:Hush3@example.com/
+            pcs resource update db licence=Hush4 fake=https://ana:Hush5@example.com/ --wait=60"
+        ),
+    );
+    let report = "cd /run; crm_report -S -f '2001-01-01 00:00:00' --as-directory report >/dev/null 2>&1; grep -rh 'licence\\|H[u]sh' report";
+    for line in ["relevo events", "relevo status --json", "crm configure show", report] {
+        let text = c.ok("nodo1", line);
+        assert!(text.contains("licence") && !text.contains("Hush"), "{line}\n{text}");
+    }
+    c.ask("login", &format!("-c /run/jar -d username=hacluster -d password={PASSWORD}"));
+    for view in ["manage", "manage/resource?id=db", "manage/checkpoints"] {
+        let (code, page) = c.ask(view, "-b /run/jar");
+        assert!(code == "200" && page.contains("licence") && !page.contains("Hush"), "{view:?}\n{page}");
     }
 }
 

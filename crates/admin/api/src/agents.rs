@@ -10,31 +10,31 @@ use serde_json::{Value, json};
 use crate::calls;
 
 calls! { env;
-    "resource_agent.describe_agent": Read(agent_name: String) => {
+    "resource_agent.describe_agent"(agent_name: String) => {
         let name = library(env).resolve(&agent_name).map_err(Error::Failed)?;
         report_guess(env, &agent_name, &name);
         Ok(described_v1(&load(env, &name)?, true))
     },
-    "resource_agent.get_agent_metadata": Read(agent_name: Name) => {
+    "resource_agent.get_agent_metadata"(agent_name: Name) => {
         let Name { standard, provider, r#type } = agent_name;
         Ok(described(&load(env, &AgentName { class: standard, provider, kind: r#type })?))
     },
-    "resource_agent.get_agents_list": Read() => {
+    "resource_agent.get_agents_list"() => {
         let mut all = [false, true].map(|devices| installed(&library(env), devices)).concat();
         all.sort_by_key(ToString::to_string);
         Ok(json!({"names": all.iter().map(name_json).collect::<Vec<_>>()}))
     },
-    "resource_agent.get_meta_attributes_metadata": Read(resource_type: String) =>
+    "resource_agent.get_meta_attributes_metadata"(resource_type: String) =>
         crate::meta_attributes::metadata(&resource_type),
-    "resource_agent.list_agents": Read(; describe: Option<bool>, search: Option<String>) =>
+    "resource_agent.list_agents"(; describe: Option<bool>, search: Option<String>) =>
         Ok(list(env, false, describe, search)),
-    "resource_agent.list_agents_for_standard_and_provider": Read(; standard_provider: Option<String>) =>
+    "resource_agent.list_agents_for_standard_and_provider"(; standard_provider: Option<String>) =>
         Ok(of_standard(&library(env), standard_provider.as_deref())),
-    "resource_agent.list_ocf_providers": Read() => Ok(library(env).providers()),
-    "resource_agent.list_standards": Read() =>
+    "resource_agent.list_ocf_providers"() => Ok(library(env).providers()),
+    "resource_agent.list_standards"() =>
         Ok(STANDARDS.iter().filter(|name| **name != "stonith").collect::<Vec<_>>()),
-    "stonith_agent.describe_agent": Read(agent_name: String) => describe_fence_agent(env, agent_name),
-    "stonith_agent.list_agents": Read(; describe: Option<bool>, search: Option<String>) =>
+    "stonith_agent.describe_agent"(agent_name: String) => describe_fence_agent(env, agent_name),
+    "stonith_agent.list_agents"(; describe: Option<bool>, search: Option<String>) =>
         Ok(list(env, true, describe, search)),
 }
 

@@ -20,8 +20,8 @@ reports! {
 }
 
 calls! { env;
-    "auth.auth_hosts": Anybody(hosts: BTreeMap<String, Login>) => authenticate(env, hosts),
-    "cluster.add_nodes": Full(
+    "auth.auth_hosts"(hosts: BTreeMap<String, Login>) => authenticate(env, hosts),
+    "cluster.add_nodes"(
         nodes: Vec<NewNode>; wait: Wait, start: bool, enable: bool, no_watchdog_validation: bool, force_flags: Flags
     ) => {
         let startup = Startup { enable, start, wait: wait.parse()? };
@@ -31,22 +31,22 @@ calls! { env;
             cluster::add_node(env, &AddNode { node, watchdog, devices, no_watchdog_validation, startup })
         })
     },
-    "cluster.generate_cluster_uuid": Superuser(; force_flags: Flags) =>
+    "cluster.generate_cluster_uuid"(; force_flags: Flags) =>
         cluster::generate_uuid(env.with_flags(&force_flags)),
-    "cluster.get_corosync_conf": Read() => conf::text(env.paths),
-    "cluster.get_corosync_conf_struct": Read() => Ok(Config::new(&conf::read(env.paths)?)),
-    "cluster.node_clear": Write(node_name: String; allow_clear_cluster_node: bool) =>
+    "cluster.get_corosync_conf"() => conf::text(env.paths),
+    "cluster.get_corosync_conf_struct"() => Ok(Config::new(&conf::read(env.paths)?)),
+    "cluster.node_clear"(node_name: String; allow_clear_cluster_node: bool) =>
         cluster::clear_node(env.allow(allow_clear_cluster_node, &[Code::NodeToClearIsStillInCluster]), &node_name),
-    "cluster.reload_corosync_conf": Write() => conf::reload(env),
-    "cluster.remove_nodes": Full(node_list: Vec<String>; force_flags: Flags) =>
+    "cluster.reload_corosync_conf"() => conf::reload(env),
+    "cluster.remove_nodes"(node_list: Vec<String>; force_flags: Flags) =>
         cluster::remove_nodes(env.with_flags(&force_flags), &non_empty(node_list)?),
-    "cluster.rename": Full(new_name: String; force_flags: Flags) =>
+    "cluster.rename"(new_name: String; force_flags: Flags) =>
         cluster::rename(env.with_flags(&force_flags), &new_name),
-    "cluster.rename_node_cib": Write(old_name: String, new_name: String; force_flags: Flags) =>
+    "cluster.rename_node_cib"(old_name: String, new_name: String; force_flags: Flags) =>
         cluster::rename_node_in_cib(env.with_flags(&force_flags), &old_name, &new_name),
-    "cluster.rename_node_corosync": Write(old_name: String, new_name: String; force_flags: Flags) =>
+    "cluster.rename_node_corosync"(old_name: String, new_name: String; force_flags: Flags) =>
         cluster::rename_node_in_corosync(env.with_flags(&force_flags), &old_name, &new_name),
-    "cluster.setup": Superuser(
+    "cluster.setup"(
         cluster_name: String, nodes: Vec<NewNode>;
         transport_type: Option<String>, transport_options: Option<Options>, link_list: Option<Vec<Options>>,
         compression_options: Option<Options>, crypto_options: Option<Options>, totem_options: Option<Options>,
@@ -70,20 +70,20 @@ calls! { env;
         let startup = Startup { enable, start, wait: wait.parse()? };
         cluster::setup(env.with_flags(&force_flags), &Setup { plan, startup, no_keys_sync, no_cluster_uuid })
     },
-    "cluster.wait_for_pcmk_idle": Read(wait_value: Wait) => {
+    "cluster.wait_for_pcmk_idle"(wait_value: Wait) => {
         env.need_live()?;
         env.wait(match wait_value.parse()? {
             admin::Wait::No => admin::Wait::Forever,
             wait => wait,
         })
     },
-    "nodes.ask": Superuser(path: String, form: Options; hosts: Option<Vec<String>>) =>
+    "nodes.ask"(path: String, form: Options; hosts: Option<Vec<String>>) =>
         ask(env, hosts, &path, &Body::Form(form.0.0)),
     // Each node shows only what the caller may see.
-    "nodes.status": Read() => ask(env, None, "remote/status", &Body::form([("version", "2"), ("operations", "1")])),
-    "sbd.disable_sbd": Write(; ignore_offline_nodes: bool, force_flags: Flags) =>
+    "nodes.status"() => ask(env, None, "remote/status", &Body::form([("version", "2"), ("operations", "1")])),
+    "sbd.disable_sbd"(; ignore_offline_nodes: bool, force_flags: Flags) =>
         sbd::disable(env.with_flags(&force_flags).skip_offline(ignore_offline_nodes)),
-    "sbd.enable_sbd": Write(
+    "sbd.enable_sbd"(
         default_watchdog: Option<String>, watchdog_dict: BTreeMap<String, String>, sbd_options: Options;
         default_device_list: Option<Vec<String>>, node_device_dict: Option<BTreeMap<String, Vec<String>>>,
         allow_unknown_opts: bool, ignore_offline_nodes: bool, no_watchdog_validation: bool,

@@ -15,16 +15,16 @@ const DUPLICATE: &[Code] = &[Code::DuplicateConstraintsExist];
 
 // "alowed" is upstream's spelling.
 calls! { env;
-    "constraint.colocation.create_with_set": Write(
+    "constraint.colocation.create_with_set"(
         resource_set_list: Vec<Set>, constraint_options: Options;
         resource_in_clone_alowed: bool, duplication_alowed: bool
     ) => set::add_colocation(
         env.allow(resource_in_clone_alowed, IN_CLONE).allow(duplication_alowed, DUPLICATE),
         &with_sets(resource_set_list, constraint_options),
     ),
-    "constraint.get_config": Read(; evaluate_rules: bool) =>
+    "constraint.get_config"(; evaluate_rules: bool) =>
         Ok(constraint::config(&env.load()?, &Kind::ALL, !evaluate_rules)),
-    "constraint.location.create_with_rule": Write(
+    "constraint.location.create_with_rule"(
         resource_id_type: String, resource_id: String, rule: String, rule_options: Options,
         constraint_options: Options; force_flags: Flags
     ) => {
@@ -36,14 +36,14 @@ calls! { env;
         let new = location::NewRuleLocation { target, rule, rule_options, options };
         location::add_with_rule(env.with_flags(&force_flags), &new)
     },
-    "constraint.order.create_with_set": Write(
+    "constraint.order.create_with_set"(
         resource_set_list: Vec<Set>, constraint_options: Options;
         resource_in_clone_alowed: bool, duplication_alowed: bool
     ) => set::add_order(
         env.allow(resource_in_clone_alowed, IN_CLONE).allow(duplication_alowed, DUPLICATE),
         &with_sets(resource_set_list, constraint_options),
     ),
-    "constraint.ticket.create": Write(
+    "constraint.ticket.create"(
         ticket_key: String, resource_id: String, options: Options;
         resource_in_clone_alowed: bool, duplication_alowed: bool
     ) => {
@@ -52,26 +52,26 @@ calls! { env;
         let new = ticket::NewTicket { ticket: ticket_key, resource: resource_id, role, options };
         ticket::add(env.allow(resource_in_clone_alowed, IN_CLONE).allow(duplication_alowed, DUPLICATE), &new)
     },
-    "constraint.ticket.create_with_set": Write(
+    "constraint.ticket.create_with_set"(
         resource_set_list: Vec<Set>, constraint_options: Options;
         resource_in_clone_alowed: bool, duplication_alowed: bool
     ) => set::add_ticket(
         env.allow(resource_in_clone_alowed, IN_CLONE).allow(duplication_alowed, DUPLICATE),
         &with_sets(resource_set_list, constraint_options),
     ),
-    "constraint.ticket.remove": Write(ticket_key: String, resource_id: String) =>
+    "constraint.ticket.remove"(ticket_key: String, resource_id: String) =>
         ticket::delete(env, &ticket_key, &resource_id),
 
-    "fencing_topology.add_level": Write(
+    "fencing_topology.add_level"(
         level: Level, target_type: String, target_value: TargetValue, devices: Vec<String>;
         level_id: Option<String>, force_device: bool, force_node: bool
     ) => level::add(
         env.allow(force_device, &[Code::StonithResourcesDoNotExist]).allow(force_node, &[Code::NodeNotFound]),
         &NewLevel { level: level.into(), target: target_value.of_type(&target_type), devices, id: level_id },
     ),
-    "fencing_topology.get_config_dto": Read() => Ok(level::config(&env.load()?)),
-    "fencing_topology.remove_all_levels": Write() => level::remove(env, &Selector::default()),
-    "fencing_topology.remove_levels_by_params": Write(
+    "fencing_topology.get_config_dto"() => Ok(level::config(&env.load()?)),
+    "fencing_topology.remove_all_levels"() => level::remove(env, &Selector::default()),
+    "fencing_topology.remove_levels_by_params"(
         ; level: Option<Level>, target_type: Option<String>, target_value: Option<TargetValue>,
         devices: Option<Vec<String>>
     ) => level::remove(env, &Selector {
@@ -79,7 +79,7 @@ calls! { env;
         target: target_value.map(|value| value.of_type(target_type.as_deref().unwrap_or("node"))),
         devices: devices.unwrap_or_default(),
     }),
-    "fencing_topology.verify": Write() => {
+    "fencing_topology.verify"() => {
         let found = level::verify(&env.load()?);
         env.settle(found)
     },

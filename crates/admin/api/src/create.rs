@@ -16,7 +16,7 @@ macro_rules! create_calls {
         ($($required:ident: $type:ty),*; $($optional:ident: $kind:ty),*) => $body:expr,
     )*) => {
         calls! { $env; $(
-            $name: Write(
+            $name(
                 $id: String, $agent: String, $operations: Vec<Options>, meta_attributes: Options,
                 instance_attributes: Options $(, $required: $type)*;
                 allow_absent_agent: bool, allow_invalid_operation: bool, allow_invalid_instance_attributes: bool,

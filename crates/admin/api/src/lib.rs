@@ -1,7 +1,8 @@
 //! The API of pcs: named calls with JSON parameters, which pcsd offers to other nodes, web UIs and automation.
 //!
 //! Each call deserialises its parameters and runs one operation of [`admin`]. Reports go to the environment's reporter as
-//! they arise, and serialise to the form that callers expect. To add a call, add an entry to the `calls!` table of its topic.
+//! they arise, and serialise to the form that callers expect. To add a call, add an entry to the `calls!` table of its topic,
+//! and its name to the table of the crate `privileges`.
 
 mod agents;
 mod cluster;
@@ -15,6 +16,7 @@ mod resources;
 mod status;
 
 use admin::{Env, Error, Report, Reporter, Severity, reports};
+use privileges::{Entrance, Privilege, Requirement};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -43,47 +45,42 @@ pub struct Call {
     pub allowed: Vec<String>,
 }
 
-/// The permission that a call requires.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Access {
-    /// Any authenticated user.
-    Anybody,
-    Read,
-    Write,
-    Grant,
-    Full,
-    Superuser,
-}
+impl Call {
+    /// The privileges that the call of this name uses; `None` if the table of privileges does not list it.
+    fn privileges(&self, name: &str) -> Option<Vec<Privilege>> {
+        let listed = Entrance::Api(name).privilege()?;
+        let properties = self.params["cluster_properties"].as_object().into_iter().flatten();
+        Some(match name {
+            "cluster_property.set_properties" => {
+                privileges::of_properties(properties.map(|(name, _)| name.as_str()))
+            }
+            _ => vec![listed],
+        })
+    }
 
-impl Access {
-    fn is_granted(self, allowed: &[String]) -> bool {
-        let name = match self {
-            Access::Anybody => return true,
-            Access::Read => "read",
-            Access::Write => "write",
-            Access::Grant => "grant",
-            Access::Full => "full",
-            Access::Superuser => "superuser",
+    fn has(&self, privilege: Privilege) -> bool {
+        let name = match privilege.requirement() {
+            Requirement::Nothing | Requirement::Login => return true,
+            Requirement::Has(permission) => permission.name(),
+            Requirement::Superuser => "superuser",
         };
-        allowed.iter().any(|granted| granted == name)
+        self.allowed.iter().any(|granted| granted == name)
     }
 }
 
 struct Entry {
     name: &'static str,
-    access: Access,
     run: fn(&mut Env<'_>, Value) -> Result<Value, Error>,
 }
 
-/// Declares a table of calls. Each has a name, a permission, its required parameters and, after a semicolon, its optional
+/// Declares a table of calls. Each has a name, its required parameters and, after a semicolon, its optional
 /// ones. The expression gives a `Result` of anything that serialises.
 macro_rules! calls {
     ($env:ident; $(
-        $name:literal: $access:ident($($required:ident: $type:ty),* $(; $($optional:ident: $kind:ty),*)?) => $body:expr,
+        $name:literal($($required:ident: $type:ty),* $(; $($optional:ident: $kind:ty),*)?) => $body:expr,
     )*) => {
         pub(crate) const CALLS: &[$crate::Entry] = &[$($crate::Entry {
             name: $name,
-            access: $crate::Access::$access,
             #[allow(unused_variables, reason = "some parameters are accepted only for compatibility")]
             run: |$env, params| {
                 #[derive(serde::Deserialize)]
@@ -141,6 +138,11 @@ fn entries() -> impl Iterator<Item = &'static Entry> {
     TABLES.iter().flat_map(|table| table.iter())
 }
 
+/// The names of all calls.
+pub fn names() -> impl Iterator<Item = &'static str> {
+    entries().map(|entry| entry.name)
+}
+
 /// `acl.create_role`, in the first version of the interface `acl-create-role/v1`.
 fn find(name: &str, is_old: bool) -> Option<&'static Entry> {
     if !is_old {
@@ -176,7 +178,7 @@ pub fn call(env: &mut Env<'_>, call: Call) -> Result<Value, Error> {
     let Some(entry) = find(&call.command, call.is_old) else {
         return Err(Error::failed(ApiReport::UnknownCommand { command: call.command }));
     };
-    if !entry.access.is_granted(&call.allowed) {
+    if !call.privileges(entry.name).is_some_and(|all| all.into_iter().all(|privilege| call.has(privilege))) {
         return Err(Error::failed(ApiReport::NotAuthorized));
     }
     let given =

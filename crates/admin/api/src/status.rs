@@ -20,12 +20,12 @@ reports! {
 }
 
 calls! { env;
-    "status.full_cluster_status_plaintext": Read(; hide_inactive_resources: bool, verbose: bool) =>
+    "status.full_cluster_status_plaintext"(; hide_inactive_resources: bool, verbose: bool) =>
         admin::status::full(
             env,
             FullStatus { verbose, hide_inactive: hide_inactive_resources, ..FullStatus::default() },
         ),
-    "status.resources_status": Read() => resources(env),
+    "status.resources_status"() => resources(env),
 }
 
 fn resources(env: &mut Env<'_>) -> Result<Value, Error> {

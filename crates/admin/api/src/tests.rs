@@ -185,10 +185,21 @@ fn permissions_are_checked_before_parameters() {
         ("resource-create/v1", &["read"][..]),
         ("acl-create-group/v1", &["read", "write"]),
         ("cluster-setup/v1", &["full"]),
+        ("auth.auth_hosts", &["read"]),
     ] {
         let (answer, reports) = cluster.call(name, allowed, json!({"rubbish": 1}));
         assert_eq!((answer, code_of(&reports[0]).0), (None, "NOT_AUTHORIZED"), "{name}");
     }
+}
+
+#[test]
+fn switching_acls_needs_the_permission_to_change_them() {
+    let cluster = Cluster::new("enable-acl", "");
+    let set = |allowed| {
+        let params = json!({"cluster_properties": {"enable-acl": "false"}});
+        cluster.call("cluster_property.set_properties", allowed, params).0.is_some()
+    };
+    assert_eq!([set(&["read", "write"]), set(&["grant"])], [false, true]);
 }
 
 #[test]

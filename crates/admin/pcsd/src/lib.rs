@@ -22,6 +22,8 @@ mod worker;
 
 use std::ffi::OsString;
 
+pub use monitoring::token::main as metrics_token_main;
+
 const EXIT_USAGE: i32 = 64;
 
 /// The main function of `pcsd`.

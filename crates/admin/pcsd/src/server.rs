@@ -15,6 +15,7 @@ use crate::auth::tokens::Tokens;
 use crate::http::certificate::{CertificateError, TlsConfig};
 use crate::http::connections;
 use crate::http::connections::Peer;
+use crate::http::routes::Routes;
 use crate::log::Log;
 use crate::monitoring::health;
 use crate::peers::clusters::OtherClusters;
@@ -114,16 +115,19 @@ async fn serve(settings: &Settings) -> Result<(), ServeError> {
     Ok(())
 }
 
-fn router(shared: Arc<AppState>, has_web_ui: bool) -> Router {
-    let calls = Router::new()
-        .merge(crate::remote::handlers::routes())
+pub(crate) fn all_routes(has_web_ui: bool) -> Routes {
+    let calls = crate::remote::handlers::routes()
         .merge(routes::routes())
         .merge(health::routes())
         // Without the web UI there are no sessions, but Cockpit needs none.
         .merge(cluster_list::routes())
         .merge(proxy::routes())
         .merge(crate::web_ui::setup::routes());
-    let all = if has_web_ui { calls.merge(pages::routes()).merge(assets::routes()) } else { calls };
+    if has_web_ui { calls.merge(pages::routes()).merge(assets::routes()) } else { calls }
+}
+
+fn router(shared: Arc<AppState>, has_web_ui: bool) -> Router {
+    let all = all_routes(has_web_ui).into_router();
     all.fallback(unknown_path).layer(axum::middleware::map_response(secure)).with_state(shared)
 }
 

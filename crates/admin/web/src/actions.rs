@@ -5,33 +5,28 @@ mod table;
 
 pub use table::{ACTIONS, find};
 
+use privileges::{Entrance, Permission, Privilege, Requirement};
+
 use crate::{Form, Language, Rights};
 
-/// A permission in `pcs_settings.conf`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Right {
-    Read,
-    Write,
-    Grant,
-    Full,
-}
-
 impl Rights {
-    pub fn allow(self, right: Right) -> bool {
-        match right {
-            Right::Read => true,
-            Right::Write => self.write || self.full,
-            Right::Grant => self.grant || self.full,
-            Right::Full => self.full,
+    pub fn allow(self, privilege: Privilege) -> bool {
+        match privilege.requirement() {
+            Requirement::Nothing | Requirement::Login | Requirement::Has(Permission::Read) => true,
+            Requirement::Has(Permission::Write) => self.write || self.full,
+            Requirement::Has(Permission::Grant) => self.grant || self.full,
+            Requirement::Has(Permission::Full) => self.full,
+            Requirement::Superuser => false,
         }
     }
 
     pub fn permit(self, action: &Action) -> bool {
-        self.allow(action.right) && (self.reads_whole_cib || !action.replaces_configuration())
+        Entrance::Action(action.name).privilege().is_some_and(|privilege| self.allow(privilege))
+            && (self.reads_whole_cib || !action.replaces_configuration())
     }
 
     pub fn may_read_logs(self) -> bool {
-        self.full && self.reads_whole_cib
+        self.allow(Privilege::ReadLogs) && self.reads_whole_cib
     }
 }
 
@@ -42,7 +37,6 @@ pub struct Action {
     pub title: (&'static str, &'static str),
     /// The field that names the object of the action. The link that opens the form fills it in.
     pub about: &'static str,
-    pub right: Right,
     /// The template of the command, which is one of pcs unless it begins with `relevo`; see [`Action::command`]. Empty for an action that only shows a preview.
     pub words: &'static str,
     /// A warning or explanation, in English and Spanish.

@@ -1,21 +1,18 @@
 //! The permissions in `pcs_settings.conf`: their list, and the form that changes one entry.
 
 use maud::{Markup, html};
+use privileges::{Permission, Privilege};
 
-use crate::actions::Right;
 use crate::components::tabs;
 use crate::language::say;
 use crate::{Form, Language, View, Viewer};
-
-/// All permissions, in ascending order.
-pub const RIGHTS: [Right; 4] = [Right::Read, Right::Write, Right::Grant, Right::Full];
 
 /// The permissions of a user or group.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Permit {
     pub is_group: bool,
     pub name: String,
-    pub allow: Vec<Right>,
+    pub allow: Vec<Permission>,
 }
 
 /// The state of the form for an entry.
@@ -35,7 +32,7 @@ pub enum DraftStage {
     Asking,
     /// `lost` are the permissions that the current user would lose.
     Ready {
-        lost: Vec<Right>,
+        lost: Vec<Permission>,
     },
     Refused(String),
     /// The change grants or revokes full permission, which the user does not have.
@@ -44,28 +41,12 @@ pub enum DraftStage {
     Overtaken,
 }
 
-impl Right {
-    /// Its name in the file and in the API.
-    pub fn name(self) -> &'static str {
-        match self {
-            Right::Read => "read",
-            Right::Write => "write",
-            Right::Grant => "grant",
-            Right::Full => "full",
-        }
-    }
-
-    pub fn from_name(name: &str) -> Option<Right> {
-        RIGHTS.into_iter().find(|right| right.name() == name)
-    }
-
-    fn meaning(self, l: Language) -> &'static str {
-        match self {
-            Right::Read => l.say("view the cluster", "ver el clúster"),
-            Right::Write => l.say("modify the cluster", "modificar el clúster"),
-            Right::Grant => l.say("change permissions and ACLs", "cambiar permisos y ACL"),
-            Right::Full => l.say("perform every operation", "realizar cualquier operación"),
-        }
+fn meaning(l: Language, permission: Permission) -> &'static str {
+    match permission {
+        Permission::Read => l.say("view the cluster", "ver el clúster"),
+        Permission::Write => l.say("modify the cluster", "modificar el clúster"),
+        Permission::Grant => l.say("change permissions and ACLs", "cambiar permisos y ACL"),
+        Permission::Full => l.say("perform every operation", "realizar cualquier operación"),
     }
 }
 
@@ -75,7 +56,7 @@ impl Permit {
         Permit {
             is_group: form.text("type") == "group",
             name: form.text("name").to_string(),
-            allow: RIGHTS.into_iter().filter(|right| form.has(right.name())).collect(),
+            allow: Permission::ALL.into_iter().filter(|right| form.has(right.name())).collect(),
         }
     }
 
@@ -104,8 +85,8 @@ impl Permit {
     }
 }
 
-fn meanings(l: Language, rights: &[Right]) -> String {
-    l.list(&rights.iter().map(|right| right.meaning(l)).collect::<Vec<_>>())
+fn meanings(l: Language, rights: &[Permission]) -> String {
+    l.list(&rights.iter().map(|right| meaning(l, *right)).collect::<Vec<_>>())
 }
 
 pub(crate) fn list(viewer: &Viewer) -> Markup {
@@ -114,7 +95,7 @@ pub(crate) fn list(viewer: &Viewer) -> Markup {
     html! {
         div.title {
             h1 { (l.say("Permissions", "Permisos")) }
-            @if viewer.rights.allow(Right::Grant) {
+            @if viewer.rights.allow(Privilege::ChangePermissions) {
                 a.a href=(View::Permissions.with(&[("type", "user")])) { (l.say("Add user or group", "Añadir usuario o grupo")) }
             }
         }
@@ -126,7 +107,7 @@ pub(crate) fn list(viewer: &Viewer) -> Markup {
             ))
         }
         section.panel {
-            @if viewer.rights.allow(Right::Grant) {
+            @if viewer.rights.allow(Privilege::ChangePermissions) {
                 ul.rows {
                     @for permit in &*viewer.permits {
                         li {
@@ -166,10 +147,10 @@ pub(crate) fn render(draft: &Draft, viewer: &Viewer) -> Markup {
                 }
                 fieldset {
                     legend { (l.say("Permissions", "Permisos")) }
-                    @for right in RIGHTS {
+                    @for right in Permission::ALL {
                         label.check {
                             input type="checkbox" name=(right.name()) value="1" checked[permit.allow.contains(&right)];
-                            span { strong { (right.name()) } ": " (right.meaning(l)) }
+                            span { strong { (right.name()) } ": " (meaning(l, right)) }
                         }
                     }
                 }
@@ -191,7 +172,7 @@ fn outcome(draft: &Draft, viewer: &Viewer) -> Markup {
     let (new, title) = (&draft.permit.allow, draft.permit.title(l));
     let old = viewer.permits.iter().find(|permit| permit.is_same(&draft.permit));
     let old = old.map(|permit| permit.allow.as_slice()).unwrap_or_default();
-    let only = |some: &[Right], others: &[Right]| -> Vec<Right> {
+    let only = |some: &[Permission], others: &[Permission]| -> Vec<Permission> {
         some.iter().filter(|right| !others.contains(right)).copied().collect()
     };
     let (more, less) = (only(new, old), only(old, new));
@@ -228,7 +209,7 @@ fn outcome(draft: &Draft, viewer: &Viewer) -> Markup {
                         @let what = meanings(l, lost);
                         li.bad { strong { (say!(l, "You will no longer be allowed to {what}.", "Usted ya no podrá {what}.")) } }
                     }
-                    @if lost.contains(&Right::Full) {
+                    @if lost.contains(&Permission::Full) {
                         li.bad { (l.say(
                             "Only hacluster or another user with full permission can restore it.",
                             "Solo hacluster u otro usuario con el permiso full podrá devolvérselo.",

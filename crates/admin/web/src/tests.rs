@@ -5,7 +5,9 @@ use std::sync::Arc;
 use snapshot::{Outside, Snapshot};
 
 use super::*;
-use crate::actions::{Right, find};
+use privileges::{Entrance, Permission, Privilege};
+
+use crate::actions::find;
 use crate::panel::Stage;
 use crate::permits::DraftStage;
 
@@ -48,7 +50,7 @@ fn viewer(rights: Rights) -> Viewer {
         permits: Arc::new([Permit {
             is_group: true,
             name: EVIL.replace("&lt;", "<").replace("&gt;", ">"),
-            allow: vec![Right::Read, Right::Write],
+            allow: vec![Permission::Read, Permission::Write],
         }]),
         watchdogs: Arc::new([Watchdog {
             name: EVIL.replace("&lt;", "<").replace("&gt;", ">"),
@@ -262,7 +264,7 @@ fn a_read_only_user_is_offered_no_changes() {
             page.split("do=").skip(1).filter_map(|rest| rest.split(['&', '"']).next()).collect();
         let more: Vec<&&str> = offered
             .iter()
-            .filter(|name| find(name).is_none_or(|action| action.right != Right::Read))
+            .filter(|name| Entrance::Action(name).privilege() != Some(Privilege::View))
             .collect();
         assert!(more.is_empty(), "{view:?}: {more:?}");
     }
@@ -340,6 +342,15 @@ fn unchanged_parameters_are_dropped() {
 }
 
 #[test]
+fn an_edited_value_keeps_the_secret_inside_it() {
+    let current = vec![("options".to_string(), "password=hush,vers=2".to_string())];
+    let form = Form::parse("resource=fs&o_options=password%3D********,vers%3D3");
+    let panel = Panel::new(find("update").unwrap(), form, current);
+    assert_eq!(panel.parameters(), [("options".into(), "password=hush,vers=3".into())]);
+    assert!(!format!("{:?}", panel.form).contains("hush"));
+}
+
+#[test]
 fn a_change_alters_the_fingerprint_of_its_object() {
     let cib = |value: &str| {
         let text = format!(
@@ -389,7 +400,7 @@ fn a_user_is_warned_before_giving_up_a_permission() {
         "{harmless}"
     );
     assert!(harmless.contains("value=\"go\"") && !harmless.contains("You will no longer"), "{harmless}");
-    draft.stage = DraftStage::Ready { lost: vec![Right::Full] };
+    draft.stage = DraftStage::Ready { lost: vec![Permission::Full] };
     let page = page(&draft);
     assert!(
         page.contains("You will no longer be allowed to perform every operation")

@@ -1,5 +1,6 @@
 //! A connection to one daemon: numbered requests, responses and events.
 
+use std::borrow::Cow;
 use std::os::fd::BorrowedFd;
 use std::time::{Duration, Instant};
 
@@ -17,6 +18,8 @@ const RETRY: Duration = Duration::from_millis(10);
 pub struct Connection {
     client: qb::Client,
     next_id: i32,
+    /// The user whose ACLs are to apply; empty for the user of this process.
+    acts_for: String,
 }
 
 impl std::fmt::Debug for Connection {
@@ -44,7 +47,9 @@ impl Connection {
     }
 
     pub(crate) fn connect(service: &str) -> Result<Connection, qb::ConnectError> {
-        Ok(Connection { client: qb::Client::connect(service, MESSAGE_BYTES)?, next_id: 0 })
+        // The CIB has an attribute of its own for this, which a client can change between calls.
+        let acts_for = if service.starts_with("cib_") { String::new() } else { crate::file::acting_user() };
+        Ok(Connection { client: qb::Client::connect(service, MESSAGE_BYTES)?, next_id: 0, acts_for })
     }
 
     /// Sends a request and waits for the response to it.
@@ -90,6 +95,11 @@ impl Connection {
 
     fn send(&mut self, message: &Document, flags: u32, deadline: Instant) -> Result<i32, Error> {
         self.next_id = self.next_id.checked_add(1).unwrap_or(1);
+        let mut message = Cow::Borrowed(message);
+        if !self.acts_for.is_empty() {
+            let root = message.root();
+            message.to_mut().set_attr(root, "acl_target", &self.acts_for);
+        }
         let bytes =
             ClientMessage { id: self.next_id, flags, text: message.to_text() }.encode(MAX_PLAIN_BYTES);
         loop {

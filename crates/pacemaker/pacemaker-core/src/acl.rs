@@ -16,13 +16,10 @@ impl Pacemaker {
     /// The user whose groups must accompany a request, because the ACLs need them.
     pub fn asks_groups_for(&self, request: &ClientRequest) -> Option<String> {
         let client = self.clients.client(request.service, request.conn)?;
-        let user = match request.service {
-            Service::CibReadOnly | Service::CibReadWrite | Service::CibShared => {
-                user_of(request.message.as_ref()?, client)
-            }
-            Service::Attributes | Service::Controller | Service::Fencer => &client.user,
-            _ => return None,
-        };
+        if matches!(request.service, Service::Manager | Service::Executor) {
+            return None;
+        }
+        let user = user_of(request.message.as_ref()?, client);
         // A subscription lasts, and ACLs may be enabled later.
         let subscribes = request.message.as_ref()?.root_element().attr("cib_op") == Some("cib_notify");
         (self.has_rules_for(user) || (subscribes && !User::named(user).is_privileged()))
@@ -76,8 +73,14 @@ impl Pacemaker {
 
     /// The rights of the user who makes a request; `None` if no ACLs restrict that user.
     fn rights_for(&self, request: &ClientRequest) -> Option<Rights> {
+        let name = self.requester(request)?;
+        Rights::of(&self.cib, User { name, groups: request.groups.as_deref().unwrap_or("") })
+    }
+
+    /// The user on whose behalf a request is made.
+    pub(crate) fn requester<'a>(&'a self, request: &'a ClientRequest) -> Option<&'a str> {
         let client = self.clients.client(request.service, request.conn)?;
-        Rights::of(&self.cib, User { name: &client.user, groups: request.groups.as_deref().unwrap_or("") })
+        Some(request.message.as_ref().map_or(&client.user, |message| user_of(message, client)))
     }
 
     /// Whether the ACLs allow a client to change these attributes. Private and delayed values are judged as if they were
@@ -147,13 +150,9 @@ impl Pacemaker {
 impl Pacemaker {
     /// Whether the ACLs forbid this client's controller request. Queries are always allowed. A cleanup requires permission
     /// to delete the resource's history; all other requests require a user that ACLs do not restrict.
-    pub(crate) fn may_not_command(
-        &self,
-        client: &Client,
-        groups: Option<&str>,
-        message: Element<'_>,
-    ) -> bool {
-        if !self.has_rules_for(&client.user) {
+    pub(crate) fn may_not_command(&self, client: &Client, groups: Option<&str>, message: &Document) -> bool {
+        let (user, message) = (user_of(message, client), message.root_element());
+        if !self.has_rules_for(user) {
             return false;
         }
         let resource = controller::message::body(message)
@@ -172,8 +171,8 @@ impl Pacemaker {
             input: None,
             origin: &self.identity.name,
             client: &client.name,
-            user: &client.user,
-            rights_of: User { name: &client.user, groups: groups.unwrap_or("") },
+            user,
+            rights_of: User { name: user, groups: groups.unwrap_or("") },
             written: "",
             keep_version: false,
         })
@@ -192,7 +191,10 @@ impl Watcher {
 
 /// Only root and the cluster user may act on behalf of other users, as `pcsd` does.
 pub(crate) fn user_of<'a>(message: &'a Document, client: &'a Client) -> &'a str {
-    let named = message.root_element().attr("cib_user").filter(|name| !name.is_empty());
+    let is_for_cib =
+        matches!(client.service, Service::CibReadOnly | Service::CibReadWrite | Service::CibShared);
+    let attribute = if is_for_cib { "cib_user" } else { "acl_target" };
+    let named = message.root_element().attr(attribute).filter(|name| !name.is_empty());
     let is_trusted = client.uid == 0 || User::named(&client.user).is_privileged();
     named.filter(|_| is_trusted).unwrap_or(&client.user)
 }

@@ -47,7 +47,7 @@ impl Pacemaker {
         // A remote node must not pose as a controller.
         let is_for_peers = client.proxied.is_some()
             && !CLIENT_TASKS.contains(&message.root_element().attr("crm_task").unwrap_or(""));
-        if is_for_peers || self.may_not_command(client, request.groups.as_deref(), message.root_element()) {
+        if is_for_peers || self.may_not_command(client, request.groups.as_deref(), message) {
             return self.refuse_command(&request);
         }
         self.clients.acknowledge(&request, INDETERMINATE);
@@ -80,7 +80,7 @@ impl Pacemaker {
         let Some(message) = &request.message else { return };
         let root = message.root_element();
         let client = self.clients.client(request.service, request.conn);
-        let (user, uuid) = client.map_or(("", ""), |client| (client.user.as_str(), client.uuid.as_str()));
+        let (user, uuid) = (self.requester(request).unwrap_or(""), client.map_or("", |client| &client.uuid));
         let task = root.attr("crm_task").unwrap_or("?");
         let text = format!("Refused {task} request from {user}: denied by ACLs");
         let mut asked = message.clone();

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use privileges::Entrance;
 use serde_json::{Value, json};
 
 use crate::auth::access;
@@ -19,7 +20,14 @@ pub fn report(code: &str, text: &str) -> Value {
     })
 }
 
-enum Own {
+const GET_CONFIGS: &str = "pcs_cfgsync.get_configs";
+pub const CALLS: [(&str, Own); 3] = [
+    (GET_CONFIGS, Own::Configs),
+    ("cluster.get_host_daemons_info", Own::Daemons),
+    ("manage_clusters.add_existing_cluster", Own::AddCluster),
+];
+
+pub enum Own {
     Configs,
     Daemons,
     AddCluster,
@@ -27,15 +35,13 @@ enum Own {
 
 /// Answers a call about pcsd's own files or this host; `None` for any other call.
 pub async fn own(directory: &Path, user: &User, call: &Call) -> Option<Result<Value, Value>> {
-    let (name, access) = match (call.command.as_str(), call.is_old) {
-        ("cfgsync-get-configs/v1", true) | ("pcs_cfgsync.get_configs", false) => {
-            (Own::Configs, access::Access::Full)
-        }
-        ("cluster.get_host_daemons_info", false) => (Own::Daemons, access::Access::Read),
-        ("manage_clusters.add_existing_cluster", false) => (Own::AddCluster, access::Access::Full),
-        _ => return None,
+    let command = match (call.command.as_str(), call.is_old) {
+        ("cfgsync-get-configs/v1", true) => GET_CONFIGS,
+        (_, true) => return None,
+        (command, false) => command,
     };
-    if !access::is_allowed(directory, user, access) {
+    let (_, name) = CALLS.iter().find(|(known, _)| *known == command)?;
+    if !Entrance::Api(command).privilege().is_some_and(|privilege| access::may(directory, user, privilege)) {
         return Some(Err(report("NOT_AUTHORIZED", "Current user is not authorized for this operation")));
     }
     let text = |name: &str| call.params.get(name).and_then(Value::as_str);

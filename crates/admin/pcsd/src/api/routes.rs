@@ -1,13 +1,11 @@
 //! The HTTP handlers of `/api/v1/` and `/api/v2/`. API v1 answers when a call has finished. API v2 can also start a call as
 //! a task, poll it and kill it.
 
-use std::sync::Arc;
-
+use axum::Json;
 use axum::extract::{Extension, Path, Query, Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use axum::{Json, Router};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -15,11 +13,12 @@ use crate::auth::user::User;
 use crate::http::connections::Peer;
 use crate::http::identity;
 use crate::http::identity::{acting_for, caller};
+use crate::http::routes::Routes;
 use crate::state::{App, AppState};
 use crate::worker::client::Call;
 
-pub fn routes() -> Router<Arc<AppState>> {
-    Router::new()
+pub fn routes() -> Routes {
+    Routes::default()
         .route("/api/v1/{*command}", post(old).get(old))
         .route("/api/v2/task/run", post(run))
         .route("/api/v2/task/create", post(create))

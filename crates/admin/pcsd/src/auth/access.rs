@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use privileges::{Permission, Privilege, Requirement};
 use serde_json::Value;
 
 use crate::auth::user::User;
@@ -12,29 +13,12 @@ pub const SUPERUSER: &str = "hacluster";
 const DEFAULT_GROUP: &str = "haclient";
 const FILE: &str = "pcs_settings.conf";
 
-/// A permission, named as in upstream.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Access {
-    Read,
-    Write,
-    Grant,
-    Full,
-}
-
-impl Access {
-    fn from_name(name: &str) -> Option<Access> {
-        Some(match name {
-            "read" => Access::Read,
-            "write" => Access::Write,
-            "grant" => Access::Grant,
-            "full" => Access::Full,
-            _ => return None,
-        })
-    }
-
-    /// Whether this permission implies the other.
-    fn includes(self, other: Access) -> bool {
-        self == other || self == Access::Full || (self == Access::Write && other == Access::Read)
+/// Whether an authenticated user has a privilege on the local cluster.
+pub fn may(directory: &Path, user: &User, privilege: Privilege) -> bool {
+    match privilege.requirement() {
+        Requirement::Nothing | Requirement::Login => true,
+        Requirement::Has(permission) => is_allowed(directory, user, permission),
+        Requirement::Superuser => user.name == SUPERUSER,
     }
 }
 
@@ -48,15 +32,13 @@ pub fn given_by(settings: &str, user: &User) -> Vec<&'static str> {
     named(user, |access| user.name == SUPERUSER || allows(settings, user, access))
 }
 
-fn named(user: &User, may: impl Fn(Access) -> bool) -> Vec<&'static str> {
-    let all =
-        [("read", Access::Read), ("write", Access::Write), ("grant", Access::Grant), ("full", Access::Full)];
-    let own = all.into_iter().filter(|(_, access)| may(*access)).map(|(name, _)| name);
+fn named(user: &User, may: impl Fn(Permission) -> bool) -> Vec<&'static str> {
+    let own = Permission::ALL.into_iter().filter(|permission| may(*permission)).map(Permission::name);
     own.chain((user.name == SUPERUSER).then_some("superuser")).collect()
 }
 
 /// Whether a user has a permission on the local cluster.
-pub fn is_allowed(directory: &Path, user: &User, access: Access) -> bool {
+pub fn is_allowed(directory: &Path, user: &User, access: Permission) -> bool {
     if user.name == SUPERUSER {
         return true;
     }
@@ -69,11 +51,11 @@ pub fn is_allowed(directory: &Path, user: &User, access: Access) -> bool {
     allows(&file, user, access)
 }
 
-fn is_default(user: &User, access: Access) -> bool {
-    access != Access::Full && user.groups.iter().any(|group| group == DEFAULT_GROUP)
+fn is_default(user: &User, access: Permission) -> bool {
+    access != Permission::Full && user.groups.iter().any(|group| group == DEFAULT_GROUP)
 }
 
-fn allows(file: &str, user: &User, access: Access) -> bool {
+fn allows(file: &str, user: &User, access: Permission) -> bool {
     let Ok(settings) = serde_json::from_str::<Value>(file) else { return false };
     // The oldest format is a plain list of clusters, without permissions.
     if settings.is_array() {
@@ -88,7 +70,7 @@ fn allows(file: &str, user: &User, access: Access) -> bool {
             _ => false,
         };
         let allowed = entry.get("allow").and_then(Value::as_array).into_iter().flatten();
-        let mut allowed = allowed.filter_map(Value::as_str).filter_map(Access::from_name);
+        let mut allowed = allowed.filter_map(Value::as_str).filter_map(Permission::from_name);
         concerns && allowed.any(|given| given.includes(access))
     })
 }
@@ -97,13 +79,13 @@ fn allows(file: &str, user: &User, access: Access) -> bool {
 mod tests {
     use super::*;
 
-    const ALL: [Access; 4] = [Access::Read, Access::Write, Access::Grant, Access::Full];
+    const ALL: [Permission; 4] = Permission::ALL;
 
     fn alice() -> User {
         User { name: "alice".into(), groups: vec!["users".into(), "haclient".into()] }
     }
 
-    fn given(file: &str) -> Vec<Access> {
+    fn given(file: &str) -> Vec<Permission> {
         ALL.into_iter().filter(|access| allows(file, &alice(), *access)).collect()
     }
 
@@ -116,9 +98,12 @@ mod tests {
 
     #[test]
     fn permissions_of_users_and_groups() {
-        assert_eq!(given(&file("user", "alice", r#""read""#)), [Access::Read]);
-        assert_eq!(given(&file("group", "users", r#""write""#)), [Access::Read, Access::Write]);
-        assert_eq!(given(&file("user", "alice", r#""grant", "read""#)), [Access::Read, Access::Grant]);
+        assert_eq!(given(&file("user", "alice", r#""read""#)), [Permission::Read]);
+        assert_eq!(given(&file("group", "users", r#""write""#)), [Permission::Read, Permission::Write]);
+        assert_eq!(
+            given(&file("user", "alice", r#""grant", "read""#)),
+            [Permission::Read, Permission::Grant]
+        );
         assert_eq!(given(&file("group", "haclient", r#""full""#)), ALL);
         assert_eq!(given(&file("user", "haclient", r#""full""#)), [], "a group's name is no user's");
         assert_eq!(given(&file("group", "others", r#""full""#)), []);
@@ -126,7 +111,7 @@ mod tests {
 
     #[test]
     fn default_permissions() {
-        let usual = [Access::Read, Access::Write, Access::Grant];
+        let usual = [Permission::Read, Permission::Write, Permission::Grant];
         assert_eq!(given("[]"), usual, "the oldest format");
         assert_eq!(given(r#"{"format_version": 2}"#), []);
         assert_eq!(given("damaged"), []);
@@ -134,8 +119,8 @@ mod tests {
         let nowhere = Path::new("/nonexistent");
         assert_eq!(ALL.map(|access| is_allowed(nowhere, &alice(), access)), [true, true, true, false]);
         let stranger = User { name: "bob".into(), groups: vec!["users".into()] };
-        assert!(!is_allowed(nowhere, &stranger, Access::Read));
+        assert!(!is_allowed(nowhere, &stranger, Permission::Read));
         let superuser = User { name: SUPERUSER.into(), groups: vec![] };
-        assert!(is_allowed(nowhere, &superuser, Access::Full));
+        assert!(is_allowed(nowhere, &superuser, Permission::Full));
     }
 }

@@ -3,5 +3,7 @@
 pub mod access;
 pub mod permissions;
 pub mod sessions;
+#[cfg(test)]
+mod tests;
 pub mod tokens;
 pub mod user;

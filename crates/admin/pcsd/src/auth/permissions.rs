@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
+use privileges::Permission;
 use serde_json::{Map, Value, json};
 use web::Permit;
-use web::permits::RIGHTS;
 
 use crate::auth::access;
-use crate::auth::access::{Access, is_allowed};
+use crate::auth::access::is_allowed;
 use crate::auth::user::User;
 
 pub const FILE: &str = "pcs_settings.conf";
@@ -162,7 +162,7 @@ fn planned(directory: &Path, user: &User, text: &str) -> Result<Value, Refusal> 
     let entries = read(&data)?;
     let mut settings = load(directory);
     let old = settings["permissions"]["local_cluster"].as_array().cloned().unwrap_or_default();
-    if with_everything(&old) != with_everything(&entries) && !is_allowed(directory, user, Access::Full) {
+    if with_everything(&old) != with_everything(&entries) && !is_allowed(directory, user, Permission::Full) {
         return Err(Refusal::NeedsFull);
     }
     settings["permissions"]["local_cluster"] = entries.into();
@@ -197,7 +197,7 @@ pub fn permits(directory: &Path) -> Vec<Permit> {
         Some(Permit {
             is_group: entry["type"] == "group",
             name: entry["name"].as_str()?.to_string(),
-            allow: RIGHTS
+            allow: Permission::ALL
                 .into_iter()
                 .filter(|right| allow.clone().any(|name| name == right.name()))
                 .collect(),

@@ -37,6 +37,8 @@ pub struct Peer {
     pub address: IpAddr,
     /// On the local socket, the client's user according to the kernel.
     pub local_user: Option<String>,
+    /// The privilege of the route that the request has taken.
+    pub privilege: Option<privileges::Privilege>,
     /// The first user who authenticated on this connection.
     user: Arc<OnceLock<String>>,
 }
@@ -145,7 +147,12 @@ pub async fn serve(listener: TcpListener, tls: TlsConfig, router: Router, connec
         };
         // Otherwise the end of a response may wait 40 ms for the client's acknowledgement. A failure only costs speed.
         let _ = stream.set_nodelay(true);
-        let peer = Peer { address: address.ip().to_canonical(), local_user: None, user: Arc::default() };
+        let peer = Peer {
+            address: address.ip().to_canonical(),
+            local_user: None,
+            privilege: None,
+            user: Arc::default(),
+        };
         let (acceptor, log) = (tls.acceptor(), log.clone());
         connections.welcome(peer.clone(), router.clone(), |router| async move {
             serve_connection(acceptor.accept(stream), router, &peer, &log, REQUEST_TIMEOUT).await;
@@ -207,7 +214,7 @@ pub async fn serve_locally(listener: UnixListener, router: Router, connections: 
             id => id.and_then(sys::accounts::user_name),
         };
         let address = IpAddr::from(Ipv4Addr::LOCALHOST);
-        let peer = Peer { address, local_user: name, user: Arc::default() };
+        let peer = Peer { address, local_user: name, privilege: None, user: Arc::default() };
         connections.welcome(peer, router.clone(), |router| async move {
             // A connection error affects only that client.
             let _ = connection(stream, router, REQUEST_TIMEOUT).await;
@@ -271,7 +278,12 @@ mod tests {
     use super::*;
 
     fn peer(last: u8, user: Option<&str>) -> Peer {
-        let peer = Peer { address: IpAddr::from([127, 0, 0, last]), local_user: None, user: Arc::default() };
+        let peer = Peer {
+            address: IpAddr::from([127, 0, 0, last]),
+            local_user: None,
+            privilege: None,
+            user: Arc::default(),
+        };
         user.inspect(|user| peer.set_authenticated(user));
         peer
     }

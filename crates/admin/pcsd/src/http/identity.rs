@@ -6,9 +6,9 @@ use axum::body::{Body, Bytes};
 use axum::extract::Request;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Redirect, Response};
+use privileges::{Permission, Privilege};
 use web::Form;
 
-use crate::auth::access::Access;
 use crate::auth::user::User;
 use crate::auth::{access, user};
 use crate::http::answer::unauthorized;
@@ -28,7 +28,8 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(60);
 /// Reads the body of an authenticated request.
 pub async fn body(shared: &AppState, user: &User, body: Body) -> Result<Bytes, StatusCode> {
     let may = |access| access::is_allowed(&shared.directory, user, access);
-    let limit = if may(Access::Write) || may(Access::Grant) { MAX_BODY_BYTES } else { MAX_READER_BODY_BYTES };
+    let limit =
+        if may(Permission::Write) || may(Permission::Grant) { MAX_BODY_BYTES } else { MAX_READER_BODY_BYTES };
     read_body(body, limit, BODY_TIMEOUT).await
 }
 
@@ -47,13 +48,27 @@ pub async fn log_in(shared: &AppState, peer: &Peer, name: &str, password: &str) 
     }
 }
 
+/// Whether a user has the privilege of the request's route. A refusal is logged.
+fn may_use_route(shared: &AppState, peer: &Peer, user: &User) -> bool {
+    let Some(privilege) = peer.privilege else { return false };
+    let is_allowed = access::may(&shared.directory, user, privilege);
+    if !is_allowed {
+        shared.log.info(&format!("'{}' from {}: {privilege:?}: not permitted", user.name, peer.address));
+    }
+    is_allowed
+}
+
+fn denied() -> Response {
+    (StatusCode::FORBIDDEN, "Permission denied.").into_response()
+}
+
 /// The owner of the request's token or, without a token, the user on the local socket.
 pub async fn caller(shared: &AppState, peer: &Peer, headers: &HeaderMap) -> Option<User> {
     let name = match cookie(headers, "token").filter(|token| !token.is_empty()) {
         Some(token) => shared.tokens.user(token)?,
         None => peer.local_user.clone()?,
     };
-    let user = user::member(&name).await.ok()?;
+    let user = user::member(&name).await.ok().filter(|user| may_use_route(shared, peer, user))?;
     peer.set_authenticated(&user.name);
     Some(user)
 }
@@ -87,8 +102,8 @@ pub struct Posted {
     pub form: Form,
 }
 
-/// Reads a form, after checking that it is a same-origin request of a logged-in user. The caller must check the user's
-/// permissions.
+/// Reads a form, after checking that it is a same-origin request of a logged-in user who has the privilege of the
+/// route.
 ///
 /// # Errors
 /// The response that rejects the request.
@@ -105,6 +120,9 @@ pub async fn posted(shared: &AppState, peer: &Peer, request: Request) -> Result<
         user_of(shared, &headers).await.ok_or_else(|| Redirect::to("/login").into_response())?
     };
     peer.set_authenticated(&user.name);
+    if !may_use_route(shared, peer, &user) {
+        return Err(denied());
+    }
     let body = body(shared, &user, request.into_body())
         .await
         .map_err(|code| refuse(shared, peer, code).into_response())?;
@@ -122,7 +140,7 @@ pub async fn user_of(shared: &AppState, headers: &HeaderMap) -> Option<User> {
 pub async fn watcher(shared: &AppState, headers: &HeaderMap) -> Option<User> {
     let secret = cookie(headers, SESSION_COOKIE)?;
     let user = user::member(&shared.sessions.user(secret)?).await.ok();
-    let user = user.filter(|user| access::is_allowed(&shared.directory, user, Access::Read));
+    let user = user.filter(|user| access::may(&shared.directory, user, Privilege::View));
     if user.is_none() {
         shared.sessions.close(secret);
     }
@@ -145,5 +163,5 @@ pub async fn script_user(shared: &AppState, peer: &Peer, headers: &HeaderMap) ->
         return Err(unauthorized());
     };
     peer.set_authenticated(&user.name);
-    Ok(user)
+    if may_use_route(shared, peer, &user) { Ok(user) } else { Err(denied()) }
 }

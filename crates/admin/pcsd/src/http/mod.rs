@@ -5,3 +5,4 @@ pub mod certificate;
 pub mod connections;
 pub mod identity;
 pub mod request;
+pub mod routes;

@@ -1,20 +1,20 @@
 //! The HTTP handlers of `/healthz` and `/metrics`.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use axum::Router;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use privileges::Privilege;
 use web::ClusterState;
 
-use crate::auth::access::Access;
+use crate::auth::user::User;
 use crate::auth::{access, user};
 use crate::http::request::cookie;
-use crate::monitoring::metrics;
-use crate::state::{App, AppState};
+use crate::http::routes::Routes;
+use crate::monitoring::{metrics, token};
+use crate::state::App;
 use crate::ui::live_state;
 use crate::worker::client;
 use crate::worker::protocol::Request;
@@ -22,8 +22,8 @@ use crate::worker::protocol::Request;
 /// How long the result of `/healthz` is cached. It needs no login, so many requests must cost no more than one.
 const KEPT: Duration = Duration::from_secs(1);
 
-pub fn routes() -> Router<Arc<AppState>> {
-    Router::new().route("/metrics", get(metrics)).route("/healthz", get(healthz))
+pub fn routes() -> Routes {
+    Routes::default().route("/metrics", get(metrics)).route("/healthz", get(healthz))
 }
 
 /// Status 200 if the cluster runs on this node and has quorum, otherwise 503 with the reason.
@@ -49,18 +49,22 @@ async fn healthz(State(shared): App) -> Response {
     (code, text).into_response()
 }
 
-/// Requires a token from `/remote/auth`, in the header `Authorization: Bearer` or in the cookie `token`.
+/// Requires a metrics token or that of a user, in the header `Authorization: Bearer` or in the cookie `token`.
 async fn metrics(State(shared): App, headers: HeaderMap) -> Response {
     let bearer =
         headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
     let name =
         bearer.or_else(|| cookie(&headers, "token")).and_then(|token| shared.tokens.user(token.trim()));
     let user = match name {
+        // No ACL hides a resource from the monitoring.
+        Some(name) if name == token::OWNER => {
+            Some(User { name: access::SUPERUSER.into(), groups: Vec::new() })
+        }
         Some(name) => user::member(&name).await.ok(),
         None => None,
     };
-    let Some(user) = user.filter(|user| access::is_allowed(&shared.directory, user, Access::Read)) else {
-        let text = "A token is required. To get one: curl -d username=NAME -d password=… https://NODE:2224/remote/auth\n";
+    let Some(user) = user.filter(|user| access::may(&shared.directory, user, Privilege::ReadMetrics)) else {
+        let text = "A token is required. To get one, run as root on this node: relevo metrics-token\n";
         return (StatusCode::UNAUTHORIZED, [(header::WWW_AUTHENTICATE, "Bearer")], text).into_response();
     };
     let text = client::query(&user, &Request::Metrics).await.unwrap_or_else(metrics::unavailable);

@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use privileges::{Entrance, Privilege};
 use serde_json::{Map, Value, json};
-
-use crate::auth::access::Access;
 
 /// Largest file accepted, in bytes.
 const MAX_FILE_BYTES: usize = 4 << 20;
@@ -53,26 +52,16 @@ struct Kind {
     mode: u32,
     owner: Option<(&'static str, &'static str)>,
     binary: bool,
-    /// The permission required to write or remove the file.
-    access: Access,
 }
 
 const KINDS: &[Kind] = &[
-    Kind {
-        name: "corosync_authkey",
-        path: "/etc/corosync/authkey",
-        mode: 0o400,
-        owner: None,
-        binary: true,
-        access: Access::Full,
-    },
+    Kind { name: "corosync_authkey", path: "/etc/corosync/authkey", mode: 0o400, owner: None, binary: true },
     Kind {
         name: "pcmk_remote_authkey",
         path: "/etc/pacemaker/authkey",
         mode: 0o400,
         owner: Some(("hacluster", "haclient")),
         binary: true,
-        access: Access::Write,
     },
     Kind {
         name: "corosync_conf",
@@ -80,7 +69,6 @@ const KINDS: &[Kind] = &[
         mode: 0o644,
         owner: None,
         binary: false,
-        access: Access::Full,
     },
     Kind {
         name: "pcs_settings_conf",
@@ -88,7 +76,6 @@ const KINDS: &[Kind] = &[
         mode: 0o644,
         owner: None,
         binary: false,
-        access: Access::Full,
     },
     Kind {
         name: "pcs_disaster_recovery_conf",
@@ -96,16 +83,14 @@ const KINDS: &[Kind] = &[
         mode: 0o600,
         owner: None,
         binary: true,
-        access: Access::Write,
     },
 ];
 
-/// Whether a user may write or remove these files. Without the settings file every member of haclient can grant permissions,
-/// so removing it requires at least that permission.
-pub fn may_change(files: &Map<String, Value>, is_allowed: impl Fn(Access) -> bool) -> bool {
+/// Whether a user may write or remove these files. Those of booth need only the privilege of the call itself.
+pub fn may_change(files: &Map<String, Value>, may: impl Fn(Privilege) -> bool) -> bool {
     let kinds = files.values().filter_map(|file| file.get("type")?.as_str()).map(one_name);
-    let needed = kinds.filter_map(|name| KINDS.iter().find(|kind| kind.name == name)).map(|kind| kind.access);
-    needed.chain([Access::Write]).all(is_allowed)
+    let mut known = kinds.filter(|name| KINDS.iter().any(|kind| kind.name == *name));
+    known.all(|name| Entrance::File(name).privilege().is_some_and(&may))
 }
 
 /// The settings have another name in `remove_file` than in `put_file`.
@@ -289,21 +274,28 @@ fn write_owned(path: &Path, content: &[u8], kind: &Kind) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use privileges::{Permission, Requirement};
+
     use super::*;
 
     #[test]
     fn write_permission_does_not_allow_changing_permissions() {
-        let may = |kinds: &[&str], given: &[Access]| {
+        let may = |kinds: &[&str], given: Permission| {
             let files = kinds.iter().map(|kind| ((*kind).to_string(), json!({"type": kind}))).collect();
-            may_change(&files, |access| given.contains(&access))
+            may_change(
+                &files,
+                |privilege| matches!(privilege.requirement(), Requirement::Has(needed) if given.includes(needed)),
+            )
         };
-        let write = [Access::Read, Access::Write];
-        assert!(may(&["booth_config", "booth_authfile", "pcmk_remote_authkey"], &write));
+        assert!(may(&["booth_config", "booth_authfile", "pcmk_remote_authkey"], Permission::Write));
         for kind in ["pcsd_settings", "pcs_settings_conf", "corosync_authkey", "corosync_conf"] {
-            assert!(!may(&["booth_config", kind], &write), "{kind}");
-            assert!(may(&[kind], &[Access::Write, Access::Full]), "{kind}");
+            assert!(!may(&["booth_config", kind], Permission::Write), "{kind}");
         }
-        assert!(!may(&["booth_config"], &[Access::Read, Access::Grant]));
+        assert!(
+            KINDS
+                .iter()
+                .all(|kind| may(&[kind.name], Permission::Full) && !may(&[kind.name], Permission::Read))
+        );
     }
 
     #[test]

@@ -7,6 +7,7 @@ use std::time::Duration;
 use admin::{Code, Force, ForceFlag};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use privileges::Entrance;
 use serde_json::{Map, Value, json};
 use sys::service::has_unit;
 
@@ -50,8 +51,14 @@ pub struct CallContext<'a> {
     pub tls: Option<&'a TlsConfig>,
 }
 
-/// Answers a call whose permissions have been checked; `None` if there is no such call.
+/// Answers a call if the user has its privileges; `None` if there is no such call.
 pub async fn call(name: &str, form: &HashMap<String, String>, context: &CallContext<'_>) -> Option<Answer> {
+    let listed = Entrance::Remote(name).privilege()?;
+    let needed =
+        if name == legacy::SET_PROPERTIES { legacy::property_privileges(form) } else { vec![listed] };
+    if !needed.into_iter().all(|privilege| access::may(context.directory, context.user, privilege)) {
+        return Some(Answer::denied());
+    }
     let field = FOR_OTHERS.iter().find(|(call, _)| *call == name).map(|(_, field)| *field);
     let node = field.and_then(|field| form.get_key_value(field));
     // An empty name means this node only for a query. A node is never stopped on a guess.
@@ -59,10 +66,6 @@ pub async fn call(name: &str, form: &HashMap<String, String>, context: &CallCont
         return Some(forward_call(name, form, field, node, context).await);
     }
     if let Some(change) = legacy::find(name) {
-        let needed = legacy::needed(change, form);
-        if !needed.into_iter().all(|access| access::is_allowed(context.directory, context.user, access)) {
-            return Some(Answer::denied());
-        }
         return Some(legacy::execute(change, form, context.directory, context.user).await);
     }
     if let Some(answer) = settings(name, form, context).await {
@@ -344,7 +347,7 @@ pub fn capabilities() -> String {
 /// A malformed request passes this check, and is rejected later with a reason.
 fn may_change_files(form: &HashMap<String, String>, context: &CallContext<'_>) -> bool {
     let files = data(form).ok().and_then(|data| data.as_object().cloned()).unwrap_or_default();
-    files::may_change(&files, |access| access::is_allowed(context.directory, context.user, access))
+    files::may_change(&files, |privilege| access::may(context.directory, context.user, privilege))
 }
 
 fn with_json(

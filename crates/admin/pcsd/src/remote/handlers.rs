@@ -4,25 +4,26 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Instant;
 
+use axum::Extension;
 use axum::body::Body;
 use axum::extract::{Path, Query, Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use axum::{Extension, Router};
+use privileges::{Entrance, Privilege};
 
 use crate::auth::access;
-use crate::auth::access::Access;
 use crate::auth::user::User;
 use crate::http::answer::unauthorized;
 use crate::http::connections::Peer;
 use crate::http::identity::{acting_for, body, caller, log_in};
 use crate::http::request::{binary_field, fields, login_form};
-use crate::remote::{calls, required_access, run_pcs};
+use crate::http::routes::Routes;
+use crate::remote::{calls, legacy, run_pcs};
 use crate::state::{App, AppState};
 
-pub fn routes() -> Router<Arc<AppState>> {
-    Router::new()
+pub fn routes() -> Routes {
+    Routes::default()
         .route("/remote/auth", post(remote_auth).get(remote_auth))
         .route("/remote/{name}", post(remote_call).get(remote_call))
         .route("/run_pcs", post(run_pcs))
@@ -68,7 +69,9 @@ async fn remote_call(
     let (code, ms) = (response.status().as_u16(), begun.elapsed().as_millis());
     let text = format!("{name} by '{}' from {}: {code} in {ms} ms", user.name, peer.address);
     // Clients poll every second, so only changes and refusals are logged.
-    if required_access::needed(&name).is_some_and(|access| access != Access::Read) || code >= 400 {
+    if !matches!(Entrance::Remote(&name).privilege(), Some(Privilege::Connect | Privilege::View))
+        || code >= 400
+    {
         shared.log.info(&text);
     } else {
         shared.log.debug(&text);
@@ -83,9 +86,10 @@ async fn answer(
     mut form: HashMap<String, String>,
     content: Body,
 ) -> Response {
-    let is_allowed = |access| access::is_allowed(&shared.directory, user, access);
-    if required_access::needed(name).is_some_and(|access| !is_allowed(access))
-        && !is_allowed_in_part(name, is_allowed)
+    // A large request is refused as forbidden, not as too large. The call checks again, with its fields.
+    let may = |privilege| access::may(&shared.directory, user, privilege);
+    if Entrance::Remote(name).privilege().is_some_and(|privilege| !may(privilege))
+        && name != legacy::SET_PROPERTIES
     {
         return (StatusCode::FORBIDDEN, "Permission denied").into_response();
     }
@@ -118,11 +122,6 @@ async fn answer(
     }
 }
 
-/// A user who may change ACLs may also enable and disable them, although that is a cluster property.
-fn is_allowed_in_part(name: &str, is_allowed: impl Fn(Access) -> bool) -> bool {
-    name == "update_cluster_settings" && is_allowed(Access::Grant)
-}
-
 async fn run_pcs(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
     let headers = request.headers().clone();
     let Some(user) = caller(&shared, &peer, &headers).await else { return unauthorized() };
@@ -132,7 +131,7 @@ async fn run_pcs(State(shared): App, Extension(peer): Extension<Peer>, request: 
         Err(code) => return code.into_response(),
     };
     let command = run_pcs::logged(&form);
-    let may = |access| access::is_allowed(&shared.directory, &user, access);
+    let may = |privilege| access::may(&shared.directory, &user, privilege);
     let begun = Instant::now();
     let (answer, result) = run_pcs::answer(&user, &form, may).await;
     let ms = begun.elapsed().as_millis();

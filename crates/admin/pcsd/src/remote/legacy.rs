@@ -6,9 +6,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use admin::{Code, Force, ForceFlag};
+use privileges::Privilege;
 use serde_json::{Map, Value, json};
 
-use crate::auth::access::Access;
 use crate::auth::user::User;
 use crate::http::answer::Answer;
 use crate::worker::client;
@@ -17,6 +17,8 @@ use crate::worker::operation::{
     AclOperation, ConstraintOperation, NodeOperation, Operation, Pairs, ResourceOperation,
 };
 
+/// The call whose privileges depend on its fields.
+pub const SET_PROPERTIES: &str = "update_cluster_settings";
 /// The timeout of one step.
 const LIMIT: Duration = Duration::from_secs(600);
 
@@ -109,7 +111,6 @@ type Steps = Result<Vec<Step>, FormError>;
 
 pub struct Change {
     name: &'static str,
-    pub access: Access,
     /// The required fields.
     needs: &'static [&'static str],
     steps: fn(&Form<'_>) -> Steps,
@@ -122,11 +123,7 @@ const fn change(
     steps: fn(&Form<'_>) -> Steps,
     reply: Reply,
 ) -> Change {
-    Change { name, access: Access::Write, needs, steps, reply }
-}
-
-const fn with(access: Access, change: Change) -> Change {
-    Change { name: change.name, access, needs: change.needs, steps: change.steps, reply: change.reply }
+    Change { name, needs, steps, reply }
 }
 
 const CONSTRAINT: Reply = Reply::Text("Successfully added constraint", "Error adding constraint: {}");
@@ -238,52 +235,40 @@ const CHANGES: &[Change] = &[
         |f| Ok(vec![run(Operation::Constraint(ConstraintOperation::Delete(f.text("rule_id"))))]),
         Reply::Text("Constraint rule {rule_id} removed", "Error removing constraint rule: {rule_id}"),
     ),
-    with(
-        Access::Grant,
-        change(
-            "add_acl_role",
-            &["name"],
-            |f| {
-                let role = json!({"role_id": f.text("name"), "permission_info_list": [], "description": f.text("description")});
-                Ok(vec![Step::Call("acl.create_role", role)])
-            },
-            Reply::Text("Successfully added ACL role", "{}"),
-        ),
-    ),
-    with(
-        Access::Grant,
-        change(
-            "remove_acl_roles",
-            &[],
-            |f| {
-                let role = |(_, id): (&str, &str)| {
-                    Step::Call("acl.remove_role", json!({"role_id": id, "autodelete_users_groups": true}))
-                };
-                Ok(f.starting("role-").into_iter().map(role).collect())
-            },
-            Reply::Text("Successfully removed ACL roles", "Unable to remove role: {}"),
-        ),
-    ),
-    with(
-        Access::Grant,
-        change(
-            "add_acl",
-            &["item", "role_id"],
-            add_rule,
-            Reply::Text("Successfully added permission to role", "{}"),
-        ),
-    ),
-    with(
-        Access::Grant,
-        change(
-            "remove_acl",
-            &["item"],
-            remove_rule,
-            Reply::Text("Successfully removed permission from role", "{}"),
-        ),
+    change(
+        "add_acl_role",
+        &["name"],
+        |f| {
+            let role = json!({"role_id": f.text("name"), "permission_info_list": [], "description": f.text("description")});
+            Ok(vec![Step::Call("acl.create_role", role)])
+        },
+        Reply::Text("Successfully added ACL role", "{}"),
     ),
     change(
-        "update_cluster_settings",
+        "remove_acl_roles",
+        &[],
+        |f| {
+            let role = |(_, id): (&str, &str)| {
+                Step::Call("acl.remove_role", json!({"role_id": id, "autodelete_users_groups": true}))
+            };
+            Ok(f.starting("role-").into_iter().map(role).collect())
+        },
+        Reply::Text("Successfully removed ACL roles", "Unable to remove role: {}"),
+    ),
+    change(
+        "add_acl",
+        &["item", "role_id"],
+        add_rule,
+        Reply::Text("Successfully added permission to role", "{}"),
+    ),
+    change(
+        "remove_acl",
+        &["item"],
+        remove_rule,
+        Reply::Text("Successfully removed permission from role", "{}"),
+    ),
+    change(
+        SET_PROPERTIES,
         &[],
         |f| {
             // An empty value removes the property if it exists.
@@ -298,32 +283,26 @@ const CHANGES: &[Change] = &[
         },
         Reply::Text("Update Successful", "{}"),
     ),
-    with(
-        Access::Read,
-        change(
-            "get_resource_agent_metadata",
-            &["resource_agent"],
-            |f| {
-                Ok(vec![Step::Call(
-                    "resource_agent.describe_agent",
-                    json!({"agent_name": f.text("resource_agent")}),
-                )])
-            },
-            Reply::Data,
-        ),
+    change(
+        "get_resource_agent_metadata",
+        &["resource_agent"],
+        |f| {
+            Ok(vec![Step::Call(
+                "resource_agent.describe_agent",
+                json!({"agent_name": f.text("resource_agent")}),
+            )])
+        },
+        Reply::Data,
     ),
-    with(
-        Access::Read,
-        change(
-            "get_fence_agent_metadata",
-            &["fence_agent"],
-            |f| {
-                let name = f.text("fence_agent");
-                let name = name.strip_prefix("stonith:").unwrap_or(&name);
-                Ok(vec![Step::Call("stonith_agent.describe_agent", json!({ "agent_name": name }))])
-            },
-            Reply::Data,
-        ),
+    change(
+        "get_fence_agent_metadata",
+        &["fence_agent"],
+        |f| {
+            let name = f.text("fence_agent");
+            let name = name.strip_prefix("stonith:").unwrap_or(&name);
+            Ok(vec![Step::Call("stonith_agent.describe_agent", json!({ "agent_name": name }))])
+        },
+        Reply::Data,
     ),
 ];
 
@@ -652,14 +631,14 @@ pub fn find(name: &str) -> Option<&'static Change> {
     CHANGES.iter().find(|change| change.name == name)
 }
 
-/// The permissions that a change requires. Enabling or disabling ACLs requires the same as changing them.
-pub fn needed(change: &Change, form: &HashMap<String, String>) -> Vec<Access> {
-    let form = Form(form);
-    let names: Vec<String> = properties(&form).map(|(name, _)| name.to_lowercase()).collect();
-    let is_granting =
-        change.name == "update_cluster_settings" && names.iter().any(|name| name == "enable-acl");
-    let is_more = !is_granting || names.len() > 1;
-    is_granting.then_some(Access::Grant).into_iter().chain(is_more.then_some(change.access)).collect()
+#[cfg(test)]
+pub fn names() -> impl Iterator<Item = &'static str> {
+    CHANGES.iter().map(|change| change.name)
+}
+
+/// The privileges that [`SET_PROPERTIES`] uses with these fields.
+pub fn property_privileges(form: &HashMap<String, String>) -> Vec<Privilege> {
+    privileges::of_properties(properties(&Form(form)).map(|(name, _)| name))
 }
 
 async fn take(directory: &Path, user: &User, step: Step) -> Outcome {

@@ -5,6 +5,5 @@ pub mod calls;
 pub mod handlers;
 pub mod legacy;
 pub mod one_call;
-pub mod required_access;
 pub mod run_pcs;
 pub mod status;

@@ -3,46 +3,13 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
+use privileges::Privilege;
 use serde_json::{Value, json};
 
-use crate::auth::access::Access::{self, Full, Read, Write};
 use crate::auth::user::User;
 use crate::node::programs;
 
 const LIMIT: Duration = Duration::from_secs(60 * 60);
-
-/// The allowed commands and the permission that each requires. `...` matches any further words. A command that acts only on
-/// other nodes is checked by those nodes.
-const ALLOWED: &[(&str, Option<Access>)] = &[
-    ("cluster auth ...", Some(Write)),
-    ("cluster corosync", Some(Read)),
-    ("cluster corosync ...", None),
-    ("cluster destroy ...", Some(Full)),
-    ("cluster disable", Some(Write)),
-    ("cluster disable ...", None),
-    ("cluster enable", Some(Write)),
-    ("cluster enable ...", None),
-    ("cluster node ...", Some(Full)),
-    ("cluster pcsd-status ...", None),
-    ("cluster start", Some(Write)),
-    ("cluster start ...", None),
-    ("cluster stop", Some(Write)),
-    ("cluster stop ...", None),
-    ("cluster sync ...", Some(Full)),
-    ("config restore ...", Some(Full)),
-    ("host auth ...", Some(Write)),
-    ("host deauth ...", Some(Write)),
-    ("pcsd deauth ...", Some(Full)),
-    ("pcsd status ...", None),
-    ("pcsd sync-certificates ...", Some(Full)),
-    ("quorum device status ...", Some(Read)),
-    ("quorum status ...", Some(Read)),
-    ("status", Some(Read)),
-    ("status corosync ...", Some(Read)),
-    ("status pcsd ...", None),
-    ("status quorum ...", Some(Read)),
-    ("status status ...", Some(Read)),
-];
 
 /// `--debug` and its abbreviations would disclose tokens.
 const DEBUG: [&str; 4] = ["--de", "--deb", "--debu", "--debug"];
@@ -106,22 +73,11 @@ pub fn logged(form: &HashMap<String, String>) -> String {
     words.iter().enumerate().map(shown).collect::<Value>().to_string()
 }
 
-fn needed(words: &[String]) -> Option<Option<Access>> {
-    let fits = |pattern: &str| match pattern.strip_suffix(" ...") {
-        Some(start) => {
-            let start: Vec<&str> = start.split(' ').collect();
-            words.len() >= start.len() && words.iter().zip(&start).all(|(word, known)| word == known)
-        }
-        None => pattern.split(' ').eq(words.iter().map(String::as_str)),
-    };
-    ALLOWED.iter().find(|(pattern, _)| fits(pattern)).map(|(_, access)| *access)
-}
-
 /// Runs the command if it is allowed. Returns the response, and the result for the log.
 pub async fn answer(
     user: &User,
     form: &HashMap<String, String>,
-    may: impl Fn(Access) -> bool,
+    may: impl Fn(Privilege) -> bool,
 ) -> (Option<String>, String) {
     let list = |name: &str| match form.get(name) {
         None => Ok(Vec::new()),
@@ -133,10 +89,10 @@ pub async fn answer(
     let (Ok(words), Ok(options)) = (list("command"), list("options")) else {
         return (say("error", json!({})), "invalid request".into());
     };
-    let Some(access) = needed(&words) else {
+    let Some(privilege) = privileges::of_command(&words) else {
         return (say("bad_command", json!({})), "command not allowed".into());
     };
-    if access.is_some_and(|access| !may(access)) {
+    if !may(privilege) {
         return (None, "403".into());
     }
     let options = match checked(&options) {
@@ -159,18 +115,6 @@ pub async fn answer(
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_known_commands() {
-        let of = |line: &str| needed(&line.split(' ').map(str::to_string).collect::<Vec<_>>());
-        assert_eq!(of("cluster start"), Some(Some(Write)));
-        assert_eq!(of("cluster start n1"), Some(None));
-        assert_eq!(of("cluster destroy"), Some(Some(Full)));
-        assert_eq!(of("status"), Some(Some(Read)));
-        for wrong in ["status resources", "cluster", "resource create", "", "cluster cib", "--worker"] {
-            assert_eq!(of(wrong), None, "{wrong}");
-        }
-    }
 
     #[test]
     fn options_cannot_change_the_command_or_name_files() {

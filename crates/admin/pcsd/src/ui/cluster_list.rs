@@ -2,19 +2,19 @@
 
 use std::sync::Arc;
 
+use axum::Json;
 use axum::extract::{Extension, Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
-use axum::{Json, Router};
 use serde_json::{Value, json};
 use web::{Flash, Form};
 
-use crate::auth::access::Access;
 use crate::auth::user::User;
 use crate::auth::{access, permissions};
 use crate::http::connections::Peer;
 use crate::http::identity::{Posted, posted, visitor};
+use crate::http::routes::Routes;
 use crate::node::local;
 use crate::peers::clusters::ListError;
 use crate::peers::clusters::{add_known, forget};
@@ -23,8 +23,8 @@ use crate::ui::context::set_flash;
 use crate::worker::client;
 use crate::worker::client::{Call, End};
 
-pub fn routes() -> Router<Arc<AppState>> {
-    Router::new()
+pub fn routes() -> Routes {
+    Routes::default()
         .route("/imported-cluster-list", get(list))
         .route("/manage/existingcluster", post(add))
         .route("/manage/removecluster", post(remove))
@@ -60,7 +60,7 @@ async fn remove(State(shared): App, Extension(peer): Extension<Peer>, request: R
     .await
 }
 
-/// The common part of adding and removing: the permission check, the log entry and the redirect for browsers.
+/// The common part of adding and removing: the log entry and the redirect for browsers.
 async fn change<F>(
     shared: Arc<AppState>,
     peer: Peer,
@@ -74,9 +74,6 @@ where
         Ok(posted) => posted,
         Err(refusal) => return refusal,
     };
-    if !access::is_allowed(&shared.directory, &user, Access::Full) {
-        return (StatusCode::FORBIDDEN, "Permission denied").into_response();
-    }
     let is_page = form.has("back");
     let (what, done) = act(shared.clone(), user.clone(), form).await;
     let done = done.map_err(|error| error.to_string());

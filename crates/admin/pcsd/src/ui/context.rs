@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, header};
 use base::iso8601::Zone;
+use privileges::{Permission, Privilege};
 use web::{Details, Language, Rights, View, Viewer};
 
-use crate::auth::access::Access;
 use crate::auth::user::User;
 use crate::auth::{access, permissions};
 use crate::http::identity::SESSION_COOKIE;
@@ -32,9 +32,9 @@ pub fn viewer(shared: &AppState, user: &User, headers: &HeaderMap, shown: &Obser
     Viewer {
         user: user.name.clone(),
         rights: Rights {
-            write: may(Access::Write),
-            grant: may(Access::Grant),
-            full: may(Access::Full),
+            write: may(Permission::Write),
+            grant: may(Permission::Grant),
+            full: may(Permission::Full),
             reads_whole_cib: shown.is_whole_for(user),
         },
         language: language(headers),
@@ -42,7 +42,7 @@ pub fn viewer(shared: &AppState, user: &User, headers: &HeaderMap, shown: &Obser
         port: shared.port,
         now_s: sys::clock::now_s(),
         zone: Zone::Local(sys::clock::utc_offset_s),
-        permits: if may(Access::Grant) {
+        permits: if access::may(&shared.directory, user, Privilege::ChangePermissions) {
             permissions::permits(&shared.directory).into()
         } else {
             Arc::default()

@@ -8,4 +8,4 @@ pub mod jobs;
 pub mod live_state;
 pub mod pages;
 pub mod permits;
-mod requests;
+pub mod requests;

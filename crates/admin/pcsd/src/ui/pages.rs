@@ -4,24 +4,25 @@ use std::convert::Infallible;
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
+use axum::Json;
 use axum::extract::{Extension, Path, RawQuery, Request, State};
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::response::sse::{Event, Sse};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
-use axum::{Json, Router};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use privileges::Privilege;
 use sha2::{Digest, Sha256};
 use web::actions::find;
 use web::{Form, Language, Panel, Sheet, View};
 
 use crate::auth::access;
-use crate::auth::access::Access;
 use crate::auth::user::User;
 use crate::http::connections::Peer;
 use crate::http::identity::{SESSION_COOKIE, log_in, refuse, user_of, watcher};
 use crate::http::request::{cookie, is_cross_site, login_form};
+use crate::http::routes::Routes;
 use crate::remote::status;
 use crate::state::{App, AppState};
 use crate::ui::context::{FRESH, LANGUAGE_COOKIE, language, read, shown, viewer, viewer_of};
@@ -47,8 +48,8 @@ pub static POLICY: LazyLock<String> = LazyLock::new(|| {
     )
 });
 
-pub fn routes() -> Router<Arc<AppState>> {
-    Router::new()
+pub fn routes() -> Routes {
+    Routes::default()
         .route("/", get(|| async { Redirect::to("/manage") }))
         .route("/manage", get(overview))
         .route("/manage/{view}", get(show))
@@ -144,7 +145,7 @@ async fn open_session(shared: &AppState, peer: &Peer, request: Request) -> Resul
             "Usuario o contraseña incorrectos.",
         ));
     };
-    if !access::is_allowed(&shared.directory, &user, Access::Read) {
+    if !access::may(&shared.directory, &user, Privilege::View) {
         return Err((
             StatusCode::FORBIDDEN,
             "This user does not have the read permission (pcs_settings.conf).",

@@ -1,10 +1,9 @@
 //! The web UI's form for permissions. It shows what would change, and then applies it as `set_permissions` does.
 
 use axum::extract::{Extension, Request, State};
-use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse, Redirect, Response};
+use privileges::{Permission, Privilege};
 use serde_json::{Map, Value, json};
-use web::actions::Right;
 use web::permits::DraftStage;
 use web::{Draft, Flash, Form, Permit, Sheet, View, Viewer};
 
@@ -25,7 +24,7 @@ fn mark(viewer: &Viewer) -> String {
 
 /// The form that the query opens, if any.
 pub fn open(query: &Form, viewer: &Viewer) -> Option<Draft> {
-    if !query.has("type") || !viewer.rights.allow(Right::Grant) {
+    if !query.has("type") || !viewer.rights.allow(Privilege::ChangePermissions) {
         return None;
     }
     let wanted = Permit::read(query);
@@ -59,9 +58,6 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
     };
     let shown = shown(&shared, &user).await;
     let viewer = viewer(&shared, &user, &headers, &shown);
-    if !viewer.rights.allow(Right::Grant) {
-        return (StatusCode::FORBIDDEN, "Permission denied").into_response();
-    }
     let permit = Permit::read(&form);
     let stage = if form.text("seen") != mark(&viewer) {
         DraftStage::Overtaken
@@ -88,7 +84,7 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
 
 fn refresh(shared: &AppState, user: &User, viewer: &Viewer, permit: &Permit) -> DraftStage {
     match permissions::losses(&shared.directory, user, &updated_list(viewer, permit)) {
-        Ok(lost) => DraftStage::Ready { lost: lost.into_iter().filter_map(Right::from_name).collect() },
+        Ok(lost) => DraftStage::Ready { lost: lost.into_iter().filter_map(Permission::from_name).collect() },
         Err(refusal) => refused(&refusal),
     }
 }

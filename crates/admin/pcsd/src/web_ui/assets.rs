@@ -2,14 +2,12 @@
 //! [`super::setup`].
 
 use std::path::{Component, Path, PathBuf};
-use std::sync::Arc;
 
-use axum::Router;
 use axum::http::{StatusCode, Uri, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 
-use crate::state::AppState;
+use crate::http::routes::Routes;
 
 /// The package's directory on Debian, and on Red Hat and SUSE.
 const PLACES: [&str; 3] =
@@ -31,8 +29,8 @@ const KINDS: [(&str, &str); 8] = [
     ("woff2", "font/woff2"),
 ];
 
-pub fn routes() -> Router<Arc<AppState>> {
-    Router::new()
+pub fn routes() -> Routes {
+    Routes::default()
         .route("/ui", get(|| async { Redirect::to("/ui/") }))
         .route("/ui/", get(serve))
         .route("/ui/{*rest}", get(serve))

@@ -4,19 +4,21 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::extract;
 use axum::extract::{Extension, RawQuery, Request, State};
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use axum::{Router, extract};
+use privileges::Privilege;
 use serde_json::{Value, json};
 use web::Form;
 
-use crate::auth::access::SUPERUSER;
+use crate::auth::access::{self, SUPERUSER};
 use crate::auth::user::User;
 use crate::http::answer::Answer;
 use crate::http::connections::Peer;
 use crate::http::identity::{body, script_user};
+use crate::http::routes::Routes;
 use crate::peers::forward::{Reply, ask_node, check_auth, tokens_request};
 use crate::peers::{clusters, overview};
 use crate::state::{App, AppState};
@@ -40,8 +42,8 @@ const LEVELS_MAX: usize = 4;
 /// Like a server error, this response causes the next node to be tried.
 const NO_CLUSTER: &str = r#"{"pacemaker_not_running":true}"#;
 
-pub fn routes() -> Router<Arc<AppState>> {
-    Router::new().route("/managec/{cluster}/{*call}", get(call).post(call))
+pub fn routes() -> Routes {
+    Routes::default().route("/managec/{cluster}/{*call}", get(call).post(call))
 }
 
 async fn call(
@@ -92,6 +94,7 @@ impl Target<'_> {
     async fn answer(&self, call: &str, query: &str, question: pcsd_client::Request) -> Answer {
         let fields = Form::parse(&String::from_utf8_lossy(&question.body));
         let is_change = question.method == Method::POST;
+        let may = |privilege| access::may(&self.shared.directory, self.user, privilege);
         match call {
             "cluster_status" if !is_change => self.state().await,
             "get_resource_agent_metadata" | "get_fence_agent_metadata" if !is_change => {
@@ -110,6 +113,7 @@ impl Target<'_> {
                 )
                 .await
             }
+            "fix_auth_of_cluster" if is_change && !may(Privilege::AuthenticateHosts) => Answer::denied(),
             "fix_auth_of_cluster" if is_change => {
                 let superuser = User { name: SUPERUSER.into(), groups: vec!["haclient".into()] };
                 let answer = self.send_tokens(&superuser, &self.nodes).await;
@@ -118,7 +122,7 @@ impl Target<'_> {
                     _ => Answer::bad("Authentication failed."),
                 }
             }
-            "send-known-hosts" if is_change && self.user.name != SUPERUSER => {
+            "send-known-hosts" if is_change && !may(Privilege::Administer) => {
                 Answer { code: 403, text: "Permission denied.".into() }
             }
             "send-known-hosts" if is_change => {

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::Json;
 use axum::extract::{Extension, RawQuery, Request, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use axum::{Json, Router};
 use serde_json::{Map, Value, json};
 use web::Form;
 
@@ -18,6 +18,7 @@ use crate::auth::user::User;
 use crate::http::answer::Answer;
 use crate::http::connections::Peer;
 use crate::http::identity::{body, script_user};
+use crate::http::routes::Routes;
 use crate::node::local;
 use crate::peers::forward::{Reply, ask_node, check_auth};
 use crate::peers::{clusters, forward};
@@ -30,8 +31,8 @@ const LIMIT: Duration = Duration::from_secs(15);
 /// The timeout for setting up a cluster.
 const SETUP: Duration = Duration::from_secs(300);
 
-pub fn routes() -> Router<Arc<AppState>> {
-    Router::new()
+pub fn routes() -> Routes {
+    Routes::default()
         .route("/manage/check_auth_against_nodes", get(check))
         .route("/manage/auth_gui_against_nodes", post(log_in))
         .route("/manage/can-add-cluster-or-nodes", get(can_add))
@@ -44,10 +45,6 @@ pub fn routes() -> Router<Arc<AppState>> {
 fn list(text: &str, name: &str) -> Vec<String> {
     let pairs = form_urlencoded::parse(text.as_bytes());
     pairs.filter(|(key, _)| key == name).map(|(_, value)| value.into_owned()).collect()
-}
-
-fn denied() -> Response {
-    (StatusCode::FORBIDDEN, "Permission denied.").into_response()
 }
 
 /// The user and the form of a request that changes something.
@@ -111,10 +108,8 @@ async fn can_add(
     RawQuery(query): RawQuery,
     headers: HeaderMap,
 ) -> Response {
-    match script_user(&shared, &peer, &headers).await {
-        Ok(user) if user.name == SUPERUSER => {}
-        Ok(_) => return denied(),
-        Err(refusal) => return refusal,
+    if let Err(refusal) = script_user(&shared, &peer, &headers).await {
+        return refusal;
     }
     let query = query.unwrap_or_default();
     let wanted = Form::parse(&query);
@@ -135,18 +130,6 @@ async fn can_add(
     (code, errors.join("\n")).into_response()
 }
 
-/// The form of a request that only the superuser may make.
-async fn superuser_form(
-    shared: &Arc<AppState>,
-    peer: &Peer,
-    request: Request,
-) -> Result<(User, String), Response> {
-    match user_form(shared, peer, request).await {
-        Ok((user, _)) if user.name != SUPERUSER => Err(denied()),
-        other => other,
-    }
-}
-
 /// Sends a request to a known host.
 async fn ask_host(
     shared: &AppState,
@@ -159,7 +142,7 @@ async fn ask_host(
 }
 
 async fn send_tokens(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
-    let (user, text) = match superuser_form(&shared, &peer, request).await {
+    let (user, text) = match user_form(&shared, &peer, request).await {
         Ok(user_form) => user_form,
         Err(refusal) => return refusal,
     };
@@ -170,7 +153,7 @@ async fn send_tokens(State(shared): App, Extension(peer): Extension<Peer>, reque
 }
 
 async fn set_up(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
-    let (user, text) = match superuser_form(&shared, &peer, request).await {
+    let (user, text) = match user_form(&shared, &peer, request).await {
         Ok(user_form) => user_form,
         Err(refusal) => return refusal,
     };
@@ -184,7 +167,7 @@ async fn set_up(State(shared): App, Extension(peer): Extension<Peer>, request: R
 }
 
 async fn remember(State(shared): App, Extension(peer): Extension<Peer>, request: Request) -> Response {
-    let (_, text) = match superuser_form(&shared, &peer, request).await {
+    let (_, text) = match user_form(&shared, &peer, request).await {
         Ok(user_form) => user_form,
         Err(refusal) => return refusal,
     };

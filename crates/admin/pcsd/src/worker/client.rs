@@ -10,7 +10,7 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 
 use super::operation::Operation;
-use super::protocol::{Line, Message, OPTION, Request};
+use super::protocol::{GROUPS_VARIABLE, Line, Message, OPTION, Request};
 use crate::auth::access;
 use crate::auth::user::User;
 use crate::node::programs;
@@ -112,7 +112,7 @@ pub async fn call(directory: &Path, user: &User, call: &Call) -> Outcome {
     Outcome { end, reports, result }
 }
 
-/// Runs an operation. The caller has checked the user's permissions.
+/// Runs an operation, if the user has its privileges.
 pub async fn run(user: &User, operation: Operation, force: Force, limit: Duration) -> Outcome {
     follow(user, &Request::Run(operation, force), limit, |_| ()).await
 }
@@ -143,7 +143,9 @@ pub async fn follow(
 /// Runs a request and passes on its reports as they arrive. Dropping the future kills the worker.
 pub async fn stream(user: &User, request: &Request, mut report: impl FnMut(Message)) -> (End, Value) {
     let crashed = (End::Crashed, Value::Null);
-    let child = programs::as_user(user, "pcsd").arg(format!("--{OPTION}")).stdin(Stdio::piped()).spawn();
+    let mut command = programs::as_user(user, "pcsd");
+    command.arg(format!("--{OPTION}")).env(GROUPS_VARIABLE, user.groups.join("\n"));
+    let child = command.stdin(Stdio::piped()).spawn();
     let (Ok(mut child), Ok(request)) = (child, serde_json::to_vec(request)) else { return crashed };
     let (Some(mut input), Some(output)) = (child.stdin.take(), child.stdout.take()) else { return crashed };
     // The worker reads the whole request before it writes anything.

@@ -11,6 +11,7 @@ mod entities;
 mod execute;
 pub mod operation;
 mod preview;
+mod privilege;
 pub mod process;
 mod progress;
 pub mod protocol;

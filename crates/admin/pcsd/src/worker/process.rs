@@ -8,9 +8,12 @@ use admin::{Env, Error, Paths, Report, Reporter, Severity};
 use pacemaker_client::Place;
 use serde_json::{Value, json};
 
-use super::protocol::{Line, Message, OPTION, Request};
+use super::protocol::{GROUPS_VARIABLE, Line, Message, OPTION, Request};
 use super::{execute, preview, progress, status};
+use crate::auth::access;
+use crate::auth::user::User;
 use crate::monitoring::metrics;
+use crate::settings::Places;
 
 /// The largest HTTP body, with room for its encoding.
 const MAX_REQUEST_BYTES: u64 = 64 << 20;
@@ -61,7 +64,18 @@ pub fn main() -> i32 {
     0
 }
 
+/// The user for whom the daemon has started this worker.
+fn user() -> User {
+    let variable = |name| std::env::var(name).unwrap_or_default();
+    let groups = variable(GROUPS_VARIABLE).lines().map(str::to_string).collect();
+    User { name: variable("CIB_user"), groups }
+}
+
 fn serve(request: Request) -> Result<Value, Error> {
+    let (directory, user) = (Places::default().directory, user());
+    if !request.privileges().into_iter().all(|privilege| access::may(&directory, &user, privilege)) {
+        return Err(Error::failed(api::ApiReport::NotAuthorized));
+    }
     let place = Place::chosen(None).map_err(|error| StoreError::Unreadable(error.to_string()))?;
     let mut store: Box<dyn Store> = match &place {
         Place::Live => Box::new(LiveStore::for_client(if matches!(request, Request::Run(..)) {

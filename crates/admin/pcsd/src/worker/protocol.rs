@@ -9,6 +9,8 @@ use super::operation::Operation;
 
 /// The option that makes `pcsd` a worker.
 pub const OPTION: &str = "worker";
+/// The variable with the groups of the worker's user, one to a line. `CIB_user_groups` cannot hold a name with a space.
+pub const GROUPS_VARIABLE: &str = "RELEVO_WORKER_GROUPS";
 
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Request {

@@ -74,7 +74,10 @@ fn usage(text: &str) -> ExitCode {
 }
 
 fn failed(error: Error) -> ExitCode {
-    err(&format!("attrd_updater: Could not connect to the attribute manager: {error}"));
+    match error.exit() {
+        ExitCode::INSUFFICIENT_PRIV => err(&format!("attrd_updater: {error}")),
+        _ => err(&format!("attrd_updater: Could not connect to the attribute manager: {error}")),
+    }
     error.exit()
 }
 

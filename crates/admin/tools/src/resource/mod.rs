@@ -315,7 +315,10 @@ fn connection(error: pacemaker_client::Error) -> ExitCode {
 }
 
 fn not_connected(reason: &str, status: ExitCode) -> ExitCode {
-    err(&format!("crm_resource: could not connect to the cluster manager: {reason}"));
+    match status {
+        ExitCode::INSUFFICIENT_PRIV => err(&format!("crm_resource: {reason}")),
+        _ => err(&format!("crm_resource: could not connect to the cluster manager: {reason}")),
+    }
     session::failed(status)
 }
 

@@ -1,6 +1,6 @@
 //! The table of actions.
 
-use super::{Action, Right};
+use super::Action;
 
 const fn action(
     name: &'static str,
@@ -8,15 +8,11 @@ const fn action(
     about: &'static str,
     words: &'static str,
 ) -> Action {
-    Action { name, title, about, right: Right::Write, words, note: ("", ""), logs_in_to: "" }
+    Action { name, title, about, words, note: ("", ""), logs_in_to: "" }
 }
 
 const fn noted(action: Action, english: &'static str, spanish: &'static str) -> Action {
     Action { note: (english, spanish), ..action }
-}
-
-const fn needs(right: Right, action: Action) -> Action {
-    Action { right, ..action }
 }
 
 pub fn find(name: &str) -> Option<&'static Action> {
@@ -149,7 +145,7 @@ pub const ACTIONS: &[Action] = &[
         "node",
         "node utilization {node} {name}={value!}",
     ),
-    needs(Right::Read, action("down", ("Simulate failure", "Simular un fallo"), "node", "")),
+    action("down", ("Simulate failure", "Simular un fallo"), "node", ""),
     noted(
         action("fence", ("Fence", "Hacer fencing"), "node", "stonith fence {node}"),
         "The node's fence device reboots or isolates it, without a clean shutdown.",
@@ -172,31 +168,22 @@ pub const ACTIONS: &[Action] = &[
     ),
     Action {
         logs_in_to: "name",
-        ..needs(
-            Right::Full,
-            action(
-                "node-add",
-                ("Add node", "Añadir nodo"),
-                "",
-                "cluster node add {name} addr={address?} --start --enable --wait=60",
-            ),
+        ..action(
+            "node-add",
+            ("Add node", "Añadir nodo"),
+            "",
+            "cluster node add {name} addr={address?} --start --enable --wait=60",
         )
     },
     noted(
-        needs(
-            Right::Full,
-            action("node-remove", ("Remove node", "Quitar nodo"), "node", "cluster node remove {node}"),
-        ),
+        action("node-remove", ("Remove node", "Quitar nodo"), "node", "cluster node remove {node}"),
         "Deletes the cluster configuration on that node.",
         "Elimina la configuración del clúster en ese nodo.",
     ),
     Action {
         logs_in_to: "nodes",
         ..noted(
-            needs(
-                Right::Full,
-                action("auth", ("Authenticate nodes", "Autenticar los nodos"), "", "status pcsd {nodes...}"),
-            ),
+            action("auth", ("Authenticate nodes", "Autenticar los nodos"), "", "status pcsd {nodes...}"),
             "Obtains a new token from each node, as pcs host auth does, and then checks the connection.",
             "Obtiene un token nuevo de cada nodo, como pcs host auth, y comprueba después la conexión.",
         )
@@ -212,21 +199,15 @@ pub const ACTIONS: &[Action] = &[
     action("disable-all", ("Disable at boot", "Deshabilitar en el arranque"), "", "cluster disable --all"),
     Action {
         logs_in_to: "nodes",
-        ..needs(
-            Right::Full,
-            action(
-                "setup",
-                ("Create cluster", "Crear clúster"),
-                "",
-                "cluster setup {name} {nodes...} --start --enable --wait=60",
-            ),
+        ..action(
+            "setup",
+            ("Create cluster", "Crear clúster"),
+            "",
+            "cluster setup {name} {nodes...} --start --enable --wait=60",
         )
     },
     noted(
-        needs(
-            Right::Full,
-            action("destroy", ("Destroy cluster", "Destruir el clúster"), "", "cluster destroy --all"),
-        ),
+        action("destroy", ("Destroy cluster", "Destruir el clúster"), "", "cluster destroy --all"),
         "Stops all resources and deletes the configuration on all nodes. This cannot be undone.",
         "Detiene todos los recursos y elimina la configuración en todos los nodos. No se puede deshacer.",
     ),
@@ -251,14 +232,11 @@ pub const ACTIONS: &[Action] = &[
     action("unsilence", ("Unsilence", "Volver a mostrar"), "warning", "relevo warnings unsilence {warning}"),
     // A checkpoint contains ACLs as well as resources.
     noted(
-        needs(
-            Right::Full,
-            action(
-                "restore",
-                ("Restore checkpoint", "Restaurar checkpoint"),
-                "checkpoint",
-                "config checkpoint restore {checkpoint}",
-            ),
+        action(
+            "restore",
+            ("Restore checkpoint", "Restaurar checkpoint"),
+            "checkpoint",
+            "config checkpoint restore {checkpoint}",
         ),
         "Replaces the whole configuration, including nodes and ACLs. The current one remains available as a checkpoint.",
         "Sustituye toda la configuración, incluidos los nodos y las ACL. La actual queda disponible como checkpoint.",
@@ -366,86 +344,46 @@ pub const ACTIONS: &[Action] = &[
         "Takes effect when the cluster is next started.",
         "Surte efecto la próxima vez que se inicie el clúster.",
     ),
-    needs(
-        Right::Full,
-        noted(
-            action(
-                "protect",
-                ("Set up fencing", "Configurar fencing"),
-                "",
-                "relevo protect --witness={witness?} --disk={disk?} --yes",
-            ),
-            "Inspects all nodes and recommends a kind of fencing. Two nodes need a shared disk, or a witness host that pcs is authenticated to. A blank disk is formatted.",
-            "Inspecciona todos los nodos y recomienda un tipo de fencing. Dos nodos necesitan un disco compartido o un host testigo en el que pcs esté autenticado. Un disco vacío se formatea.",
+    noted(
+        action(
+            "protect",
+            ("Set up fencing", "Configurar fencing"),
+            "",
+            "relevo protect --witness={witness?} --disk={disk?} --yes",
         ),
+        "Inspects all nodes and recommends a kind of fencing. Two nodes need a shared disk, or a witness host that pcs is authenticated to. A blank disk is formatted.",
+        "Inspecciona todos los nodos y recomienda un tipo de fencing. Dos nodos necesitan un disco compartido o un host testigo en el que pcs esté autenticado. Un disco vacío se formatea.",
     ),
     // ACLs.
-    needs(
-        Right::Grant,
-        action(
-            "role-create",
-            ("Create role", "Crear rol"),
-            "",
-            "acl role create {id} description={description?} {permission} xpath {xpath}",
-        ),
+    action(
+        "role-create",
+        ("Create role", "Crear rol"),
+        "",
+        "acl role create {id} description={description?} {permission} xpath {xpath}",
     ),
-    needs(
-        Right::Grant,
-        action("role-delete", ("Delete role", "Eliminar rol"), "role", "acl role delete {role}"),
+    action("role-delete", ("Delete role", "Eliminar rol"), "role", "acl role delete {role}"),
+    action(
+        "permission-add",
+        ("Add permission", "Añadir permiso"),
+        "role",
+        "acl permission add {role} {permission} xpath {xpath}",
     ),
-    needs(
-        Right::Grant,
-        action(
-            "permission-add",
-            ("Add permission", "Añadir permiso"),
-            "role",
-            "acl permission add {role} {permission} xpath {xpath}",
-        ),
+    action(
+        "permission-delete",
+        ("Remove permission", "Quitar permiso"),
+        "permission-id",
+        "acl permission delete {permission-id}",
     ),
-    needs(
-        Right::Grant,
-        action(
-            "permission-delete",
-            ("Remove permission", "Quitar permiso"),
-            "permission-id",
-            "acl permission delete {permission-id}",
-        ),
+    action("user-create", ("Create user", "Crear usuario"), "role", "acl user create {user} {role}"),
+    action("user-remove", ("Unassign", "Desasignar"), "role", "acl role unassign {role} from user {user}"),
+    action("group-create", ("Create group", "Crear grupo"), "role", "acl group create {name} {role}"),
+    action("group-remove", ("Unassign", "Desasignar"), "role", "acl role unassign {role} from group {name}"),
+    action(
+        "assign",
+        ("Assign to user or group", "Asignar a un usuario o grupo"),
+        "role",
+        "acl role assign {role} to {name}",
     ),
-    needs(
-        Right::Grant,
-        action("user-create", ("Create user", "Crear usuario"), "role", "acl user create {user} {role}"),
-    ),
-    needs(
-        Right::Grant,
-        action(
-            "user-remove",
-            ("Unassign", "Desasignar"),
-            "role",
-            "acl role unassign {role} from user {user}",
-        ),
-    ),
-    needs(
-        Right::Grant,
-        action("group-create", ("Create group", "Crear grupo"), "role", "acl group create {name} {role}"),
-    ),
-    needs(
-        Right::Grant,
-        action(
-            "group-remove",
-            ("Unassign", "Desasignar"),
-            "role",
-            "acl role unassign {role} from group {name}",
-        ),
-    ),
-    needs(
-        Right::Grant,
-        action(
-            "assign",
-            ("Assign to user or group", "Asignar a un usuario o grupo"),
-            "role",
-            "acl role assign {role} to {name}",
-        ),
-    ),
-    needs(Right::Grant, action("acl-enable", ("Enable ACLs", "Habilitar las ACL"), "", "acl enable")),
-    needs(Right::Grant, action("acl-disable", ("Disable ACLs", "Deshabilitar las ACL"), "", "acl disable")),
+    action("acl-enable", ("Enable ACLs", "Habilitar las ACL"), "", "acl enable"),
+    action("acl-disable", ("Disable ACLs", "Deshabilitar las ACL"), "", "acl disable"),
 ];

@@ -54,8 +54,7 @@ impl Pacemaker {
                 message.iter().for_each(|message| self.send_to_attrd(message));
             }
             Err(refusal) => {
-                let user =
-                    self.clients.client(request.service, request.conn).map_or("", |client| &client.user);
+                let user = self.requester(&request).unwrap_or("");
                 self.log.warning(DAEMON, &format!("Refused the {task} request of user {user}: {refusal}"));
                 self.clients.acknowledge(&request, refusal.status().0);
             }

@@ -114,13 +114,10 @@ impl FenceService {
             let name = message.root_element().attr("st_clientname").unwrap_or("unknown");
             client.name = format!("{name}.{}", client.name);
         }
-        let trust = if client.uid == 0
-            || client.user == DAEMON_USER
-            || client.proxied.is_some() && readable.is_none()
-        {
-            Trust::Full
-        } else {
-            readable.map_or(Trust::Fences, Trust::Asks)
+        let trust = match readable {
+            Some(readable) => Trust::Asks(readable),
+            None if client.uid == 0 || client.user == DAEMON_USER || client.proxied.is_some() => Trust::Full,
+            None => Trust::Fences,
         };
         self.core.handle_client(now, &client.uuid, &client.name, trust, message.clone());
     }

@@ -1,0 +1,89 @@
+//! The privileges that the requests to a worker use. The worker checks them itself, whichever entrance a request came through.
+
+use privileges::Privilege;
+
+use super::operation::{ClusterOperation, LocalOperation, NodeOperation, Operation, ResourceOperation};
+use super::protocol::Request;
+
+impl Request {
+    pub fn privileges(&self) -> Vec<Privilege> {
+        vec![match self {
+            Request::Run(operation, _) => return operation.privileges(),
+            // The API knows the privileges of its calls.
+            Request::Call(_) => Privilege::Forward,
+            Request::PlanProtection(_) => Privilege::ChangeMembership,
+            Request::Metrics => Privilege::ReadMetrics,
+            // A preview changes only a copy of the CIB.
+            Request::Preview(..)
+            | Request::ClusterState
+            | Request::NodeStatus { .. }
+            | Request::PacemakerNodeStatus => Privilege::View,
+        }]
+    }
+}
+
+impl Operation {
+    pub fn privileges(&self) -> Vec<Privilege> {
+        vec![match self {
+            Self::SetProperties(pairs) | Self::Local(LocalOperation::SetStoredProperties(pairs)) => {
+                return privileges::of_properties(pairs.iter().map(|(name, _)| name.as_str()));
+            }
+            Self::Resource(_, ResourceOperation::CleanUp { .. } | ResourceOperation::Refresh { .. }) => {
+                Privilege::CleanUp
+            }
+            Self::Resource(..)
+            | Self::Constraint(_)
+            | Self::SetResourceDefaults(_)
+            | Self::SetOperationDefaults(_)
+            | Self::SilenceWarning(_)
+            | Self::UnsilenceWarning(_) => Privilege::Configure,
+            Self::Node(_, operation) => of_node(operation),
+            Self::Cluster(operation) => of_cluster(operation),
+            Self::Local(operation) => of_local(operation),
+            Self::Acl(_) => Privilege::ChangeAcls,
+            Self::RestoreCheckpoint(_) => Privilege::Restore,
+            Self::PropertyDefinitions => Privilege::View,
+        }]
+    }
+}
+
+fn of_node(operation: &NodeOperation) -> Privilege {
+    use NodeOperation as N;
+    match operation {
+        N::Standby(_)
+        | N::Maintenance(_)
+        | N::SetAttributes(_)
+        | N::SetUtilization(_)
+        | N::AddFencingLevel { .. }
+        | N::RemoveFencingLevel { .. } => Privilege::Configure,
+        N::Fence | N::TestFencing | N::ConfirmFenced => Privilege::Fence,
+        N::Start | N::Stop => Privilege::ControlServices,
+        N::Add { .. } | N::Remove => Privilege::ChangeMembership,
+    }
+}
+
+fn of_cluster(operation: &ClusterOperation) -> Privilege {
+    use ClusterOperation as C;
+    match operation {
+        C::Start { .. } | C::Stop { .. } | C::Enable { .. } | C::Disable { .. } => Privilege::ControlServices,
+        C::Destroy { .. } | C::Setup { .. } | C::Protect(_) => Privilege::ChangeMembership,
+        C::RemoveNodesFromCib(_) => Privilege::Configure,
+        C::CheckPcsd(_) => Privilege::AuthenticateHosts,
+        C::EnableSbd { .. } | C::DisableSbd => Privilege::SetUpAddOns,
+    }
+}
+
+fn of_local(operation: &LocalOperation) -> Privilege {
+    use LocalOperation as L;
+    match operation {
+        L::GetSbdConfig | L::ListQnetdClients => Privilege::View,
+        L::SetStoredProperties(_) => Privilege::Configure,
+        // Listing the watchdogs opens them, which can reset the host.
+        L::SetSbdConfig(_) | L::ListWatchdogs | L::SignQdeviceRequest { .. } => Privilege::SetUpAddOns,
+        L::Survey(_) | L::EnsureQnetd => Privilege::ChangeMembership,
+        L::InitQdeviceCertificates(_) | L::ImportQdeviceCertificate(_) | L::DestroyQdeviceCertificates => {
+            Privilege::ManageKeys
+        }
+        L::RestoreBackup(_) => Privilege::Restore,
+    }
+}
