@@ -122,7 +122,7 @@ fn kill_daemon(c: &Cluster, node: &str, daemon: &str) -> Vec<String> {
 }
 
 fn kill_manager(c: &Cluster, node: &str) -> Vec<String> {
-    kill_daemon(c, node, "pacemakerd")
+    kill_daemon(c, node, "pacemaker-controld")
 }
 
 fn kill_engine(c: &Cluster, node: &str) -> Vec<String> {

@@ -73,7 +73,7 @@ impl Step {
             Step::Cut => "cable cut for a while",
             Step::Freeze => "host stands still",
             Step::Loss => "packets lost",
-            Step::KillManager => "pacemakerd killed",
+            Step::KillManager => "pacemaker-controld killed",
             Step::KillEngine => "corosync killed",
             Step::Standby => "standby and back",
             Step::Restart => "cluster stopped and started",
@@ -141,7 +141,7 @@ impl Step {
                 format!("{node} {percent} %")
             }
             Step::KillManager | Step::KillEngine => {
-                let daemon = if matches!(self, Step::KillEngine) { "corosync" } else { "pacemakerd" };
+                let daemon = if matches!(self, Step::KillEngine) { "corosync" } else { "pacemaker-controld" };
                 cluster.run(&node, &format!("kill -9 $(pidof {daemon})"));
                 // Wait, so that the next check does not see the previous state.
                 wait(300);

@@ -249,7 +249,9 @@ impl Daemon {
     }
 
     fn serve(&mut self, heartbeat: &mut Heartbeat) -> i32 {
-        let ended = self.restore(heartbeat.was_serving_recently());
+        // Without a stored CIB, the cluster has been destroyed, and the state belongs to no resource of the new one.
+        let has_cib = self.manager.copy().epochs() != (0, 0);
+        let ended = self.restore(has_cib && heartbeat.was_serving_recently());
         self.handle_input(Input::Start);
         if crate::sbd::runs() {
             self.handle_input(crate::sbd::look());
