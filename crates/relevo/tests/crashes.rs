@@ -154,6 +154,8 @@ fn history_and_attributes_survive_a_crash_of_any_daemon() {
         assert_eq!(status.matches("fail-count=").count(), 1, "{status}");
         assert!(status.contains("fail-count=1 "), "{status}");
     }
+    let events = c.ok("nodo2", "relevo events --json");
+    assert!(events.matches("\"crashed\"").count() >= 2, "{events}");
     // The restored monitor still detects a failure.
     c.ok("nodo2", "rm /run/on.db");
     c.until("the failed instance is restarted", |c| c.exists("nodo2", "on.db"));

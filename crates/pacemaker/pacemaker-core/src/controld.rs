@@ -132,6 +132,9 @@ impl Pacemaker {
             ("remote_state", _) => self.remote_node_announced(root),
             (crate::remote_nodes::SELF_FENCE, _) => self.self_fence_remote_node(root),
             ("maintenance_nodes", _) => self.set_remote_maintenance(root),
+            ("noop", _) if root.attr(crate::restart::SUPERVISOR_RESTARTED).is_some() => {
+                self.note_supervisor_restart(from)
+            }
             ("lrm_refresh" | "rm_node_cache" | "noop", _) => {}
             _ => {
                 let local = if task == "join_ack_nack" {

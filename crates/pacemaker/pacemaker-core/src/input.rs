@@ -133,6 +133,8 @@ pub enum Input {
         link: u64,
         event: LinkEvent,
     },
+    /// `pacemakerd` has crashed, and a new one has adopted this daemon.
+    SupervisorRestarted,
     /// A shutdown of this node was requested.
     ShutdownRequest,
     /// Corosync has closed its connections. If it returns soon, the driver starts over with a new [`Pacemaker`].
@@ -189,6 +191,7 @@ impl Pacemaker {
             Input::Load(load) => self.handle_load(now, load),
             Input::Saved { number, kept } => self.handle_saved(now, number, kept),
             Input::Link { link, event } => self.handle_link(now, link, &event),
+            Input::SupervisorRestarted => self.announce_supervisor_restart(now),
             Input::ShutdownRequest => self.handle_shutdown_request(now),
             Input::CorosyncGone => self.handle_corosync_gone(now),
             Input::CorosyncGoneEverywhere => self.handle_corosync_gone_everywhere(),

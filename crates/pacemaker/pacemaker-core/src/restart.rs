@@ -7,12 +7,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::{OpStatus, Task};
+use controller::Env;
 use controller::history::status_of;
+use controller::message::{Messages, Route};
 use executor::{Agent, FinishStatus, InheritedAgent, Operation, Recurrence, Report};
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
 
-use crate::core::{Now, Pacemaker};
+use crate::core::{Now, Pacemaker, env};
 use crate::output::Output;
 use crate::recording::format::text;
 
@@ -20,6 +22,8 @@ const DAEMON: &str = "pacemaker-execd";
 /// A driver uses saved state for this long after a daemon last ran, in ms. That covers a hang and the restart after it. Later,
 /// an administrator may have started or stopped resources by hand, and the other nodes no longer wait for this one.
 pub const SAVED_STATE_LIFETIME_MS: u64 = 60_000;
+/// Marks a `noop` message, which upstream ignores, as the news that the sender's `pacemakerd` has crashed.
+pub(crate) const SUPERVISOR_RESTARTED: &str = "relevo_supervisor_restarted";
 
 /// What is known about one resource on this node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -247,6 +251,25 @@ impl Pacemaker {
         let resources: Vec<String> = self.local.history.resources().map(str::to_string).collect();
         for resource in resources {
             self.save_resource(resource);
+        }
+    }
+
+    /// No other node can see a crash of the supervisor, and it belongs in every event log.
+    pub(crate) fn announce_supervisor_restart(&mut self, now: Now) {
+        self.begin(now);
+        let route = Route { task: "noop", to: "crmd", from: "crmd", host: None };
+        let mut message = Messages::new().request("supervisor_restart", route, now.wall_s, None);
+        message.set_attr(message.root(), SUPERVISOR_RESTARTED, "true");
+        self.send_controller(None, message);
+    }
+
+    /// An idle DC rechecks the cluster, so that its log shows the outcome. A running transition is not disturbed.
+    pub(crate) fn note_supervisor_restart(&mut self, node: &str) {
+        self.note(event_log::Event::Crashed { node: node.to_string() });
+        self.note(event_log::Event::Joined { node: node.to_string() });
+        if self.controller.is_dc() && self.controller.is_idle() {
+            self.controller.request_transition(&format!("pacemakerd was restarted on {node}"));
+            self.controller.handle_timeout(&env!(self));
         }
     }
 

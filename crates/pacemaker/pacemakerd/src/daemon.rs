@@ -39,7 +39,7 @@ use crate::saver::Saver;
 use crate::scheduler_thread::{Decision, SchedulerThread};
 use crate::settings::Settings;
 use crate::short_timeouts::ShortTimeouts;
-use crate::signals::Signals;
+use crate::signals::{Notice, Signals};
 use crate::{debug, fence_race, start_params};
 
 const TOKEN_SIGNAL: u64 = 1;
@@ -345,12 +345,7 @@ impl Daemon {
 
     fn dispatch(&mut self, token: u64) {
         match token {
-            TOKEN_SIGNAL => {
-                while let Some(signal) = self.signals.next_shutdown() {
-                    self.log.notice("pacemakerd", &format!("Caught signal {signal}: shutting down"));
-                    self.handle_input(Input::ShutdownRequest);
-                }
-            }
+            TOKEN_SIGNAL => self.take_signals(),
             TOKEN_QUORUM => self.quorum_events(),
             TOKEN_CFG => self.cfg_events(),
             TOKEN_NODE_LIST => self.node_list_events(),
@@ -383,6 +378,25 @@ impl Daemon {
             token => {
                 let index = (token - TOKEN_GROUP) as usize;
                 self.bus_events(index);
+            }
+        }
+    }
+
+    fn take_signals(&mut self) {
+        while let Some(notice) = self.signals.next_notice() {
+            match notice {
+                Notice::Shutdown(signal) => {
+                    self.log.notice("pacemakerd", &format!("Caught signal {signal}: shutting down"));
+                    self.handle_input(Input::ShutdownRequest);
+                }
+                Notice::Adopted => {
+                    let Identity { name, id, .. } = &self.identity;
+                    let text = format!(
+                        "Started on {name} (node {id}) after an unexpected exit; the controller kept running"
+                    );
+                    self.log.notice("pacemakerd", &text);
+                    self.handle_input(Input::SupervisorRestarted);
+                }
             }
         }
     }

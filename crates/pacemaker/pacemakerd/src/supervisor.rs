@@ -122,6 +122,7 @@ impl Supervisor {
                     let text =
                         format!("Tracking existing pacemaker-controld process {}", controller.process.pid);
                     self.log.notice(NAME, &text);
+                    controller.handle.signal(crate::signals::ADOPTED);
                     controller
                 }
                 None => self.start()?,

@@ -196,6 +196,7 @@ pub(crate) fn of_input(input: &Input) -> Option<String> {
             }
             LinkEvent::Closed(failure) => format!("link {link} is closed: {failure}"),
         },
+        Input::SupervisorRestarted => "the supervisor was restarted".into(),
         Input::ShutdownRequest => "shutdown is requested".into(),
         Input::CorosyncGone => "the Corosync connection is lost".into(),
         Input::CorosyncLost => "Corosync did not return".into(),
