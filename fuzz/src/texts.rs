@@ -67,7 +67,7 @@ pub fn files(data: &[u8]) {
                 assert_eq!(Booth::parse(&booth.text()), Ok(booth));
             }
         }
-        2 => drop(KnownHosts::parse(text)),
+        2 => drop((KnownHosts::parse(text), admin::bug_report::sanitize::Rules::parse(text))),
         3 => {
             let change = sbd::Change { new_node: Some("n1"), ..sbd::Change::default() };
             drop((sbd::parse(text), sbd::settings(text).timeout_s(), change.apply(text)));

@@ -79,7 +79,7 @@ pub(crate) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
         (None, false) => "The command would fail. Before failing, this would happen:".to_string(),
     }];
     lines.extend(steps(&notes.steps));
-    lines.extend(copy.describe(&notes.events, context.paths.corosync_conf.exists()));
+    lines.extend(copy.describe(&notes.events, &context.paths));
     lines.push("Nothing was changed.".into());
     warnings.into_iter().for_each(|message| context.message(message));
     context.lines(&lines);

@@ -50,6 +50,8 @@ pub struct Action {
 pub struct Command {
     pub options: Vec<String>,
     pub words: Vec<String>,
+    /// The parameters that the agent marks as private.
+    pub private: std::collections::BTreeSet<String>,
 }
 
 /// Why a form is not ready.
@@ -141,7 +143,7 @@ impl Command {
     pub fn text(&self) -> String {
         let quoted = |word: &String| {
             if let Some((name, value)) = word.split_once('=')
-                && base::is_secret_name(name)
+                && (base::is_secret_name(name) || self.private.contains(name))
                 && !value.is_empty()
             {
                 return format!("{name}={}", base::HIDDEN_VALUE);
@@ -269,6 +271,11 @@ mod tests {
                 .unwrap();
         assert_eq!(command.text(), "pcs stonith create a f passwd=********");
         assert_eq!(command.words.last().unwrap(), "passwd=hush");
+
+        let form = Form::parse("id=a&o_licence=hush");
+        let command = Command::fill("resource update {id} {o_*}", &form).unwrap();
+        let command = Command { private: ["licence".to_string()].into(), ..command };
+        assert_eq!(command.text(), "pcs resource update a licence=********");
     }
 
     #[test]

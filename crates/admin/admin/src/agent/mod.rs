@@ -371,16 +371,21 @@ pub fn secrets(dirs: &AgentDirs, cib: &xml::Document) -> Secrets {
     let primitives = cib.root_element().descendants().filter(|element| element.attr("class") == Some("ocf"));
     let agents: std::collections::BTreeSet<(&str, &str)> =
         primitives.filter_map(|element| element.attr("provider").zip(element.attr("type"))).collect();
-    for (provider, kind) in
-        agents.into_iter().filter(|(provider, kind)| !provider.contains('/') && !kind.contains('/'))
-    {
-        if let Some(text) =
-            dirs.ocf.iter().find_map(|root| std::fs::read(root.join(provider).join(kind)).ok())
-        {
-            secrets.private.extend(private_parameters(&String::from_utf8_lossy(&text)));
-        }
+    for (provider, kind) in agents {
+        secrets.private.extend(private_parameters_of(dirs, provider, kind));
     }
     secrets
+}
+
+/// The parameters that an OCF agent marks as private.
+pub fn private_parameters_of(
+    dirs: &AgentDirs,
+    provider: &str,
+    kind: &str,
+) -> std::collections::BTreeSet<String> {
+    let mut roots = dirs.ocf.iter().filter(|_| !provider.contains('/') && !kind.contains('/'));
+    let text = roots.find_map(|root| std::fs::read(root.join(provider).join(kind)).ok());
+    text.map(|text| private_parameters(&String::from_utf8_lossy(&text))).unwrap_or_default()
 }
 
 #[cfg(test)]

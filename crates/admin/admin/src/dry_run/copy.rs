@@ -143,15 +143,17 @@ impl<'a> Copy<'a> {
         Copy { real, changed: None, trial: None, was_different: false }
     }
 
-    /// Describes how the configuration would change and what resources would do. `is_member`: this host belongs to a
-    /// cluster.
-    pub fn describe(mut self, events: &[Event], is_member: bool) -> Vec<String> {
+    /// Describes how the configuration would change and what resources would do.
+    pub fn describe(mut self, events: &[Event], paths: &crate::Paths) -> Vec<String> {
+        let is_member = paths.corosync_conf.exists();
         let mut lines = Vec::new();
         if let Some((first, last)) = &self.changed {
             let [old, new] = [first, last].map(|cib| section(cib, "configuration"));
+            let mut secrets = crate::agent::secrets(&paths.agents, first);
+            secrets.private.extend(crate::agent::secrets(&paths.agents, last).private);
             lines.push(match self.was_different && old == new {
                 true => "The configuration is changed temporarily and then restored.".to_string(),
-                false => super::lines::change("The configuration", Some(&old), &new),
+                false => super::lines::change_with("The configuration", Some(&old), &new, &secrets),
             });
             let [old, new] =
                 [first, last].map(|cib| cib.attr(cib.root(), "validate-with").unwrap_or_default());

@@ -1,6 +1,7 @@
 //! The differences that a change makes to a file, with secrets masked.
 
 use base::HIDDEN_VALUE;
+use cib_model::secrets::Secrets;
 use similar::TextDiff;
 
 /// The number of unchanged lines shown around a change.
@@ -8,6 +9,11 @@ const CONTEXT_LINES: usize = 2;
 
 /// A sentence about the named file, followed by its changed lines. `old` is `None` if it does not exist yet.
 pub fn change(name: &str, old: Option<&str>, new: &str) -> String {
+    change_with(name, old, new, &Secrets::default())
+}
+
+/// The same for a CIB, whose agents may mark parameters as private.
+pub fn change_with(name: &str, old: Option<&str>, new: &str, secrets: &Secrets) -> String {
     let verb = match old {
         Some(old) if old.trim_end() == new.trim_end() => return format!("{name} is unchanged."),
         Some(_) => "changes",
@@ -17,7 +23,10 @@ pub fn change(name: &str, old: Option<&str>, new: &str) -> String {
     let whole = |text: &str| text.trim_end().lines().map(|line| format!("{line}\n")).collect::<String>();
     let (old, new) = (whole(old.unwrap_or_default()), whole(new));
     let lines = TextDiff::from_lines(&old, &new).unified_diff().context_radius(CONTEXT_LINES).to_string();
-    lines.lines().map(masked).fold(format!("{name} {verb}:"), |text, line| format!("{text}\n{line}"))
+    lines
+        .lines()
+        .map(|line| masked(line, secrets))
+        .fold(format!("{name} {verb}:"), |text, line| format!("{text}\n{line}"))
 }
 
 /// The same for a file with keys or tokens.
@@ -26,7 +35,7 @@ pub fn secret(name: &str) -> String {
 }
 
 /// A line of the CIB or of corosync.conf with the value of a password or key masked.
-fn masked(line: &str) -> String {
+fn masked(line: &str, secrets: &Secrets) -> String {
     if let Some((name, _)) = line.split_once(':')
         && name.trim_start_matches(['+', '-']).trim() == "key"
     {
@@ -38,7 +47,7 @@ fn masked(line: &str) -> String {
         rest.split_once('"').map(|(value, after)| (before, value, after))
     };
     match (attribute("name"), attribute("value")) {
-        (Some((_, name, _)), Some((before, _, after))) if base::is_secret_name(name) => {
+        (Some((_, name, _)), Some((before, _, after))) if secrets.is_secret(name) => {
             format!("{before} value=\"{HIDDEN_VALUE}\"{after}")
         }
         _ => {
@@ -51,6 +60,14 @@ fn masked(line: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_changed_private_parameter_is_shown_without_its_values() {
+        let pair = |value: &str| format!("<nvpair name=\"licence\" value=\"{value}\"/>");
+        let secrets = Secrets { private: ["licence".to_string()].into() };
+        let text = change_with("It", Some(&pair("hush1")), &pair("hush2"), &secrets);
+        assert!(text.contains("+<nvpair name=\"licence\"") && !text.contains("hush"), "{text}");
+    }
 
     #[test]
     fn changed_lines_are_shown_and_secrets_are_not() {

@@ -134,6 +134,16 @@ async fn agent(shared: &AppState, user: &User, name: &str, is_device: bool) -> O
     serde_json::from_value(found).ok()
 }
 
+/// The pcs command that a form stands for, if it is complete.
+fn command_of(shown: &Observed, panel: &Panel) -> Option<Command> {
+    let mut command = panel.action.command(&panel.form).ok()?;
+    let agent = panel.agent_name(snapshot(shown)).unwrap_or_default();
+    if let ["ocf", provider, kind] = agent.split(':').collect::<Vec<_>>()[..] {
+        command.private = admin::agent::private_parameters_of(&admin::AgentDirs::default(), provider, kind);
+    }
+    Some(command)
+}
+
 /// Loads the data that the form needs and, if the form is complete, previews the action.
 pub async fn prepare(
     shared: &AppState,
@@ -161,10 +171,7 @@ pub async fn prepare(
     if !panel.has_been_asked() {
         return panel;
     }
-    let command = match panel.action.command(&panel.form) {
-        Ok(command) => command,
-        Err(_) => return panel,
-    };
+    let Some(command) = command_of(shown, &panel) else { return panel };
     let command = if command.words.is_empty() { String::new() } else { command.text() };
     let request = match (requests::operation(&panel), requests::preview(&panel)) {
         (Some(Operation::Cluster(ClusterOperation::Protect(request))), _) => {
@@ -275,7 +282,7 @@ impl ActionContext<'_> {
             panel.stage = if is.is_empty() { Stage::Gone { by } } else { Stage::Overtaken { by } };
             return Err(panel);
         }
-        let (Ok(command), Some(operation)) = (panel.action.command(&panel.form), requests::operation(&panel))
+        let (Some(command), Some(operation)) = (command_of(self.shown, &panel), requests::operation(&panel))
         else {
             return Err(again(panel).await);
         };
