@@ -48,7 +48,9 @@ await does(resource("CLUSTER_IP"), "ban", { node: one }, /CLUSTER_IP moves/);
 await sees("/manage", "pcs resource clear CLUSTER_IP");
 await does(resource("CLUSTER_IP"), "clear", {});
 await does("/manage", "silence", {});
-check((await page.getByRole("link", { name: "Configure fencing" }).count()) === 0, "the silenced warning is still shown");
+// The change reaches the open page as a live update, which can arrive after the confirmation.
+const warning = page.getByRole("link", { name: "Configure fencing" });
+await warning.waitFor({ state: "detached" }).catch(() => wrong.push("the silenced warning is still shown"));
 await does("/manage/settings", "unsilence", {});
 await sees("/manage", "Configure fencing");
 await does(resource("CLUSTER_IP"), "prefer", { node: one, score: "50" });
