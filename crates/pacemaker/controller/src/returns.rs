@@ -184,8 +184,7 @@ impl Controller {
             let lost: Vec<i32> =
                 sent.map(|action| action.id).filter(|action| !known.contains(&(graph.id, *action))).collect();
             for action in lost {
-                graph.confirm(action, true);
-                graph.keep_promises(action);
+                graph.fail_lost(action);
             }
         }
         self.attempts.retain(|_, attempt| attempt.host != name);

@@ -644,20 +644,25 @@ impl Graph {
     }
 
     /// Fails the in-flight operations of a lost node, which can no longer complete. Fencing of that node is unaffected.
-    /// As after any failure, the other instances still get their post-notifications.
     pub fn fail_node(&mut self, node: &str) -> Vec<i32> {
         let is_lost = |action: &&Action| {
             action.kind == Kind::Resource && (action.node == node || action.host() == node)
         };
         let lost: Vec<i32> = self.running().filter(is_lost).map(|action| action.id).collect();
         for id in &lost {
-            self.confirm(*id, true);
-            self.abort("Node with pending actions lost");
-            if self.aborted.is_some() {
-                self.release_followers(*id, |action| action.is_promised && action.kind == Kind::Pseudo);
-            }
+            self.fail_lost(*id);
         }
         lost
+    }
+
+    /// Fails an action whose result will never arrive. As after any failure, the other instances still get their
+    /// post-notifications. A `migrate_from` does not follow, because the `migrate_to` may never have run.
+    pub fn fail_lost(&mut self, id: i32) {
+        self.confirm(id, true);
+        self.abort("Node with pending actions lost");
+        if self.aborted.is_some() {
+            self.release_followers(id, |action| action.is_promised && action.kind == Kind::Pseudo);
+        }
     }
 }
 
