@@ -307,6 +307,8 @@ fn an_upstream_dc_does_not_notice_a_crash_of_the_controller() {
     c.ok("nodo1", "systemctl start corosync");
     c.ok("nodo2", &format!("systemctl start corosync; (setsid {UPSTREAM} -f >/run/pacemakerd.out 2>&1 &)"));
     c.until("upstream is the DC", |c| c.run("nodo2", "crm_mon -1").1.contains("Current DC: nodo2"));
+    // With a short dc-deadtime, the joining node could call an election before the DC answers, and win it.
+    c.ok("nodo2", "crm_attribute --name dc-deadtime --update 20s");
     c.ok("nodo1", "systemctl start pacemaker");
     c.promote_database();
     assert_eq!(c.dc(), "nodo2");
