@@ -304,12 +304,18 @@ fn an_upstream_dc_does_not_notice_a_crash_of_the_controller() {
     }
     let Some(c) = cluster_with_agent("upstream-dc", 2) else { return };
     c.ok("nodo1", "pcs property set dc-deadtime=1s; pcs cluster stop --all");
+    // With every configured node present, a joining node waits only briefly for a DC before it calls an election, which it
+    // would win by its feature set. With a node absent, it waits for dc-deadtime.
+    let absent = r"nodelist {\n node {\n ring0_addr: 172.31.0.13\n name: absent\n nodeid: 3\n }";
+    for node in NODES {
+        c.ok(node, &format!("sed -i '/two_node/d; s/^nodelist {{/{absent}/' /etc/corosync/corosync.conf"));
+    }
     c.ok("nodo1", "systemctl start corosync");
     c.ok("nodo2", &format!("systemctl start corosync; (setsid {UPSTREAM} -f >/run/pacemakerd.out 2>&1 &)"));
     c.until("upstream is the DC", |c| c.run("nodo2", "crm_mon -1").1.contains("Current DC: nodo2"));
-    // With a short dc-deadtime, the joining node could call an election before the DC answers, and win it.
     c.ok("nodo2", "crm_attribute --name dc-deadtime --update 20s");
     c.ok("nodo1", "systemctl start pacemaker");
+    c.all_online();
     c.promote_database();
     assert_eq!(c.dc(), "nodo2");
     let members = "corosync-cpgtool | sed -n '/^crmd/,/^[a-z]/p' | grep -c 172.31.0.11";
