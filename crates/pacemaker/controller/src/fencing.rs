@@ -120,7 +120,10 @@ impl Controller {
             graph.confirm(action, !matches!(end, Fencing::Confirmed | Fencing::Unfenced));
         }
         match end {
-            Fencing::Failed => self.request_transition(&format!("Fencing of {node} failed")),
+            Fencing::Failed => {
+                self.admit_unfenced(env, node);
+                self.request_transition(&format!("Fencing of {node} failed"));
+            }
             Fencing::Confirmed if !is_ours => self.request_transition(&format!("{node} was fenced")),
             // Actions that do not depend on the fencing continue in any case.
             _ => {}

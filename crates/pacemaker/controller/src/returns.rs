@@ -218,6 +218,15 @@ impl Controller {
         }
     }
 
+    /// Fencing has failed. Upstream does not try again once the target has rejoined, so an excluded node joins and is probed.
+    pub(crate) fn admit_unfenced(&mut self, env: &Env<'_>, node: &str) {
+        let is_target = |id: &NodeId| self.peers.0.get(id).is_some_and(|peer| peer.name == node);
+        if let Some(id) = self.returns.excluded.iter().copied().find(is_target) {
+            self.returns.excluded.remove(&id);
+            self.offer(env, id);
+        }
+    }
+
     /// Whether scheduling must wait for actions that an earlier transition began. The scheduler would repeat a pending start,
     /// and take a pending promotion for a complete one. The former DC would have waited too, but recovery from the
     /// loss of that DC does not, as upstream.
