@@ -303,7 +303,9 @@ fn an_upstream_dc_does_not_notice_a_crash_of_the_controller() {
         return;
     }
     let Some(c) = cluster_with_agent("upstream-dc", 2) else { return };
-    c.ok("nodo1", "pcs property set dc-deadtime=1s; pcs cluster stop --all");
+    // Only the copy of the CIB on nodo2 gets the short dc-deadtime.
+    c.ok("nodo1", "pcs cluster stop --force");
+    c.ok("nodo2", "pcs property set dc-deadtime=1s; pcs cluster stop --force");
     // With every configured node present, a joining node waits only briefly for a DC before it calls an election, which it
     // would win by its feature set. With a node absent, it waits for dc-deadtime.
     let absent = r"nodelist {\n node {\n ring0_addr: 172.31.0.13\n name: absent\n nodeid: 3\n }";
@@ -317,7 +319,7 @@ fn an_upstream_dc_does_not_notice_a_crash_of_the_controller() {
     c.ok("nodo1", "systemctl start pacemaker");
     c.all_online();
     c.promote_database();
-    assert_eq!(c.dc(), "nodo2");
+    assert_eq!(c.dc(), "nodo2", "{}", c.run("nodo2", "grep -i 'elect\\|replac' /var/log/pacemaker/*.log").1);
     let members = "corosync-cpgtool | sed -n '/^crmd/,/^[a-z]/p' | grep -c 172.31.0.11";
     c.until("the supervisor is in the process group", |c| c.run("nodo1", members).1.trim() == "2");
     for node in NODES {
