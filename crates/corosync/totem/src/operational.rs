@@ -33,6 +33,7 @@ impl Totem {
         let only_relevo_peers = self.are_relevo_peers(&self.nodes.memb);
         let hosts_up = left.iter().copied().filter(|id| self.is_host_up(*id)).collect();
         self.nodes.refusing.retain(|id| !self.nodes.new_memb.contains(id));
+        self.nodes.restarted.clear();
         self.install.set_retrans_flg = false;
         self.inbox.raw.push_back(Raw::Configuration(Configuration {
             transitional: true,
@@ -79,7 +80,9 @@ impl Totem {
     /// or received nothing from them for a while. They now come from that ring, so this node leaves the old ring alone.
     fn was_passed_over(&self, left: &[NodeId]) -> bool {
         let is_smaller_side = 2 * self.nodes.trans.len() <= self.nodes.memb.len();
-        let are_back = left.iter().any(|id| self.nodes.new_memb.contains(id));
+        let had_own_ring =
+            |id: &NodeId| self.nodes.new_memb.contains(id) && !self.nodes.restarted.contains(id);
+        let are_back = left.iter().any(had_own_ring);
         let has_paused = self.nodes.trans.len() <= 1 && self.has_just_stalled();
         !left.is_empty() && (has_paused || is_smaller_side && are_back)
     }

@@ -34,6 +34,8 @@ pub(crate) struct Membership {
     pub(crate) callers: BTreeSet<NodeId>,
     /// The members whose hosts have reported that their port is closed.
     pub(crate) refusing: BTreeSet<NodeId>,
+    /// Members of the old ring whose Corosync has restarted and comes straight into the new ring.
+    pub(crate) restarted: BTreeSet<NodeId>,
     /// This node has missed messages for too many rotations and must form a ring alone.
     pub(crate) failed_to_receive: bool,
 }

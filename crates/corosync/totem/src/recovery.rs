@@ -30,6 +30,12 @@ impl Totem {
             .filter(|(id, entry)| self.nodes.memb.contains(id) && entry.ring == self.old_ring)
             .copied()
             .collect();
+        // A node starts with the number after that of its last ring. Any ring that it forms has a higher one.
+        let first_seq = self.old_ring.seq.saturating_add(1);
+        let restarted = token.members.iter().filter(|(id, entry)| {
+            self.nodes.memb.contains(id) && entry.ring.rep == *id && entry.ring.seq == first_seq
+        });
+        self.nodes.restarted = restarted.map(|(id, _)| *id).collect();
         self.send_commit(token);
         self.nodes.trans = from_old_ring.iter().map(|(id, _)| *id).collect();
         if from_old_ring.iter().any(|(_, entry)| entry.received_flg == 0) {

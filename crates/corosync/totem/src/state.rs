@@ -410,7 +410,9 @@ impl Totem {
     }
 
     pub(crate) fn is_host_up(&self, node: NodeId) -> bool {
-        self.nodes.refusing.contains(&node) || self.nodes.leaving.contains(&node)
+        [&self.nodes.refusing, &self.nodes.leaving, &self.nodes.restarted]
+            .iter()
+            .any(|ids| ids.contains(&node))
     }
 
     /// Announces this node immediately when another node becomes reachable.

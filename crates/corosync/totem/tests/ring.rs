@@ -60,9 +60,15 @@ impl Net {
     }
 
     fn start(&mut self, id: NodeId, nodes: usize) {
+        self.start_with(id, nodes, &[]);
+    }
+
+    /// Starts a node that waits briefly for the `known` nodes before it forms its first ring.
+    fn start_with(&mut self, id: NodeId, nodes: usize, known: &[NodeId]) {
         let timing = Timing::derive(&TimingSettings::default(), nodes).unwrap();
         let stored = self.stored.get(&id).copied().unwrap_or(0);
-        let mut node = Totem::new(Config::new(id, timing), stored, self.now);
+        let config = Config { known_nodes: known.iter().copied().collect(), ..Config::new(id, timing) };
+        let mut node = Totem::new(config, stored, self.now);
         node.allow_short_timeouts(true);
         self.nodes.insert(id, node);
         self.logs.insert(id, Log::default());
@@ -327,6 +333,21 @@ fn a_host_whose_corosync_restarts_quickly_counts_as_up() {
         net.assert_members(&[NodeId(1), NodeId(2), NodeId(3)]);
         let told = [2, 3].map(|id| net.logs[&NodeId(id)].hosts_up.as_slice());
         assert!(told.contains(&[NodeId(1)].as_slice()), "back after {back_after_us} µs: {told:?}");
+    }
+}
+
+/// The peer is back before anything was sent to its closed port. It had no ring of its own, so it took nothing over.
+#[test]
+fn an_unnoticed_restart_of_the_peer_is_not_taken_for_a_local_stall() {
+    for (restarted, other) in [(NodeId(1), NodeId(2)), (NodeId(2), NodeId(1))] {
+        let mut net = Net::new(&[NodeId(1), NodeId(2)]);
+        net.run(Duration::from_millis(1500));
+        net.start_with(restarted, 2, &[NodeId(1), NodeId(2)]);
+        net.run(Duration::from_millis(1500));
+        net.assert_members(&[NodeId(1), NodeId(2)]);
+        assert_eq!(net.logs[&restarted].configurations, 1);
+        assert_eq!(net.logs[&other].hosts_up, [restarted]);
+        assert!(!net.logs[&other].after_pause);
     }
 }
 
