@@ -51,7 +51,7 @@ fn a_hundred_changes_at_once_are_made_and_survive_a_power_cut() {
     });
     assert_eq!(c.count("nodo2", "\"probe\""), 120);
     // No node can write anything after the reply.
-    c.ok("nodo1", "crm_attribute --name last --update probe && kill -9 $(pidof pacemakerd)");
+    c.ok("nodo1", "crm_attribute --name last --update probe && kill -9 $(pidof pacemakerd pacemaker-controld)");
     for node in c.names() {
         c.lab.kill(&node).unwrap();
     }
