@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_linked_counts() {
+    fn only_linked_crates_count() {
         let dependency =
             |name: &str, kind: Value| serde_json::json!({"pkg": name, "dep_kinds": [{"kind": kind}]});
         let metadata = serde_json::json!({
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn the_text_that_debian_has_is_left_out() {
+    fn common_licence_texts_are_omitted() {
         let licence = "  Apache License\nVersion 2.0\nTERMS AND CONDITIONS\nx\nEND OF TERMS AND CONDITIONS\n";
         assert_eq!(without_apache(licence), "");
         assert_eq!(without_apache(&format!("{licence}\nAPPENDIX: how to")), "");
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn same_notices_stand_once() {
+    fn identical_notices_are_merged() {
         let one = |name: &str, text: &str| Linked {
             name: name.into(),
             licence: "MIT".into(),

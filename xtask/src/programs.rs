@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_out_or_fails_is_counted() {
+    fn skipped_and_failed_tests_are_counted() {
         let run = |script: &str| {
             let mut command = Command::new("/bin/sh");
             command.args(["-c", script]);

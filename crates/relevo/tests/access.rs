@@ -228,7 +228,7 @@ fn permissions_hold_for_every_call() {
 }
 
 #[test]
-fn other_nodes_ask_for_the_rights_of_who_began_it() {
+fn other_nodes_check_the_permissions_of_the_original_user() {
     let Some(c) = cluster("behalf", 2) else { return };
     c.ok("nodo1", USERS);
     let settings = r#"{"format_version": 2, "data_version": 1, "clusters": [], "permissions": {"local_cluster":
@@ -318,7 +318,7 @@ time.sleep(12)
 
 /// Unauthenticated clients hold more half-sent requests than the daemon has slots; users and nodes can still connect.
 #[test]
-fn half_sent_requests_keep_nobody_out() {
+fn incomplete_requests_do_not_block_other_clients() {
     let Some(c) = cluster("half", 2) else { return };
     let wait = "for i in $(seq 100); do test -s /run/held && break; sleep 0.2; done; cat /run/held";
     let held = c.ok("host", &format!("python3 -c '{HOLD}' >/dev/null 2>&1 & {wait}"));
@@ -332,7 +332,7 @@ fn half_sent_requests_keep_nobody_out() {
 
 /// The user `nobody` may read everything and set one role, and `daemon` has no ACL; both may connect.
 #[test]
-fn access_rules_of_the_configuration_hold_on_every_way_into_it() {
+fn acls_apply_through_every_interface() {
     const RULES: &str = "<acls><acl_role id=\"watch\"><acl_permission id=\"w1\" kind=\"read\" xpath=\"/cib\"/>\
         <acl_permission id=\"w2\" kind=\"write\" xpath=\"//nvpair[@name='target-role']\"/></acl_role>\
         <acl_role id=\"keep\"><acl_permission id=\"k1\" kind=\"write\" object-type=\"resources\"/></acl_role>\

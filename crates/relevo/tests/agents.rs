@@ -172,7 +172,7 @@ fn addresses_of_ipv6() {
 }
 
 #[test]
-fn addresses_that_are_not_taken() {
+fn invalid_addresses_are_refused() {
     if !ADDRESS.is_installed() {
         return;
     }

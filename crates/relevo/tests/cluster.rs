@@ -49,7 +49,7 @@ fn basic_setup_on_upstream_corosync() {
 }
 
 #[test]
-fn nodes_that_are_cut_off_killed_frozen_or_disturbed() {
+fn partitions_power_cuts_stalls_and_packet_loss() {
     let Some(c) = cluster("faults", 2) else { return };
     c.ok("nodo1", "pcs property set no-quorum-policy=ignore");
 
@@ -163,7 +163,7 @@ fn a_replaced_cib_moves_nothing() {
 }
 
 #[test]
-fn who_was_away_hears_what_has_happened() {
+fn a_returning_node_receives_missed_events() {
     let Some(c) = cluster("missed", 2) else { return };
     c.ok("nodo2", "pcs cluster stop");
     c.ok("nodo1", "pcs property set batch-limit=17");

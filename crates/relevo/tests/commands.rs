@@ -25,7 +25,7 @@ use common::PROGRAM;
 
 /// As with `corosync-quorumtool -s | head -1`.
 #[test]
-fn a_closed_pipe_ends_a_program_without_a_word() {
+fn a_closed_pipe_ends_a_program_silently() {
     for words in [
         &["corosync-quorumtool", "-h"][..],
         &["pacemaker-schedulerd", "metadata"],

@@ -70,7 +70,7 @@ fn a_hundred_changes_at_once_are_made_and_survive_a_power_cut() {
 }
 
 #[test]
-fn the_side_with_quorum_goes_on_and_the_other_ones_changes_are_kept() {
+fn the_quorate_partition_wins_and_the_changes_of_the_other_are_saved() {
     let Some(c) = cluster("sides", 3) else { return };
     c.lab.cut("nodo3").unwrap();
     c.until("nodo3 is alone", |c| {
@@ -109,7 +109,7 @@ fn the_side_with_quorum_goes_on_and_the_other_ones_changes_are_kept() {
 
 /// One node runs Debian's Pacemaker on the files that Relevo left there.
 #[test]
-fn a_real_pacemaker_gets_every_change() {
+fn upstream_pacemaker_gets_every_change() {
     if !Path::new(THEIR_MANAGER).exists() {
         test_support::skip!("{THEIR_MANAGER} (Debian: pacemaker) is not here");
         return;

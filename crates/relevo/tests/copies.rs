@@ -104,7 +104,7 @@ fn every_tool_uses_only_the_shadow_cib() {
 }
 
 #[test]
-fn the_shell_keeps_changes_with_the_copy_that_they_were_made_to() {
+fn crm_keeps_changes_with_their_shadow_cib() {
     let desk = Desk::new("crm");
     let script = "cib new trial\nconfigure property stop-all-resources=true\ncib use live\nresource status\n";
     desk.run(None, &["crm"], script);
@@ -282,7 +282,7 @@ fn changed_options_are_found_by_upstream_digests() {
 }
 
 #[test]
-fn agents_are_run_past_the_cluster() {
+fn agents_are_run_outside_the_cluster() {
     let desk = Desk::new("direct");
     let state = desk.0.join("state");
     let cib = CIB.replace(
@@ -390,7 +390,7 @@ fn the_crm_shell_has_the_common_commands() {
 
 /// An option either has an effect or is reported to the user.
 #[test]
-fn no_option_is_taken_in_silence() {
+fn no_option_is_silently_ignored() {
     let desk = Desk::new("silence");
     let agent = "<resources><primitive id='A' class='ocf' provider='pacemaker' type='Dummy'><operations>\
                  <op id='s' name='start' interval='0' timeout='100ms'/></operations></primitive></resources>";

@@ -5,7 +5,7 @@ mod common;
 use common::cluster;
 
 #[test]
-fn one_node_tells_what_the_others_lack() {
+fn one_node_reports_the_problems_of_the_others() {
     let Some(c) = cluster("doctor", 2) else { return };
     let other = |words: &str| {
         let (status, text) = c.run("nodo1", "relevo doctor");
@@ -132,7 +132,7 @@ fn a_wrong_option_is_named_in_one_line() {
 }
 
 #[test]
-fn what_a_configuration_needs_in_vain_is_named() {
+fn missing_agents_and_features_are_reported() {
     let with = |section: &str, text: &str| {
         format!("<cib><configuration><{section}>{text}</{section}></configuration></cib>")
     };

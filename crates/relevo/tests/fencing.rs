@@ -190,7 +190,7 @@ fn the_upstream_client_fences_confirms_and_registers() {
 /// Before DLM releases a failed node's locks, it requests fencing by node id, unless the node has been fenced since it
 /// failed.
 #[test]
-fn the_lock_managers_client_has_a_node_fenced_once() {
+fn dlm_stonith_fences_a_node_once() {
     const DLM: &str = "/usr/sbin/dlm_stonith";
     if !std::path::Path::new(DLM).exists() {
         test_support::skip!("{DLM} (Debian: dlm-controld) is not here");
@@ -212,7 +212,7 @@ fn the_lock_managers_client_has_a_node_fenced_once() {
 
 /// Debian's `crm_resource --wait`, which pcs calls, asks upstream's scheduler whether there is anything left to do.
 #[test]
-fn a_device_that_was_changed_leaves_nothing_to_do() {
+fn a_changed_device_leaves_no_pending_action() {
     const PROGRAM: &str = "/usr/sbin/crm_resource";
     if !std::path::Path::new(PROGRAM).exists() {
         test_support::skip!("{PROGRAM} (Debian: pacemaker-cli-utils) is not here");
@@ -227,7 +227,7 @@ fn a_device_that_was_changed_leaves_nothing_to_do() {
 
 /// Upstream's fencer runs on one node and Relevo's on the other; each needs the other's device.
 #[test]
-fn fencers_of_both_kinds_work_for_each_other() {
+fn relevo_and_upstream_fencers_interoperate() {
     const DAEMONS: &str = "/usr/lib/pacemaker";
     let needed = [
         format!("{DAEMONS}/pacemaker-fenced"),
@@ -389,7 +389,7 @@ fn wrong_devices_are_explained() {
 
 /// Changes the disks of a storage fence device: nothing restarts, and the nodes are unfenced on the new disk.
 #[test]
-fn disks_change_while_everything_runs() {
+fn scsi_devices_change_without_a_restart() {
     let Some(c) = cluster("fencing-disks", 2) else { return };
     let agent = "#!/bin/sh\\nif [ $# = 0 ]; then i=$(cat); else i=\"$*\"; fi\\necho $i >>/run/disks.log\\n\
                  case $i in *metadata*) fence_lab -o metadata | sed \"s/automatic=.0./automatic=\\\\\"1\\\\\" on_target=\\\\\"1\\\\\"/; \

@@ -78,7 +78,7 @@ fn clone_instances_receive_notifications() {
 
 /// Debian's Pacemaker exits when it meets a newer version, and leaves its resources to its next start.
 #[test]
-fn a_configuration_of_a_newer_pacemaker_drives_no_older_one_out() {
+fn a_newer_cib_does_not_eject_an_older_pacemaker() {
     const THEIR_MANAGER: &str = "/usr/sbin/pacemakerd";
     if !std::path::Path::new(THEIR_MANAGER).exists() {
         test_support::skip!("{THEIR_MANAGER} (Debian: pacemaker) is not here");
@@ -136,7 +136,7 @@ fn a_configuration_of_a_newer_pacemaker_drives_no_older_one_out() {
 
 /// The Linux Standard Base, "Init Script Actions"; 150 and 151 are Pacemaker's.
 #[test]
-fn what_an_init_script_answers() {
+fn exit_statuses_of_lsb_scripts() {
     let Some(c) = cluster("script", 2) else { return };
     // Lab hosts share the init script directory, so a private one is mounted over it.
     let script = "#!/bin/sh\ncase $1 in status) cat /run/answer >/dev/null 2>&1 && exit $(cat /run/answer); \

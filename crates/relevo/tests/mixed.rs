@@ -137,14 +137,14 @@ impl Cluster {
 }
 
 #[test]
-fn our_pcs_leads_hosts_with_the_references_daemon() {
+fn our_pcs_manages_hosts_with_upstream_pcsd() {
     let Some(c) = hosts("theirs") else { return };
     c.ok("nodo2", THEIR_DAEMON);
     c.live_through("pcs");
 }
 
 #[test]
-fn the_references_pcs_leads_hosts_with_our_daemon() {
+fn upstream_pcs_manages_hosts_with_our_pcsd() {
     let Some(c) = hosts("ours") else { return };
     c.live_through(&format!("PATH=/usr/sbin:/usr/bin:/sbin:/bin {REFERENCE}"));
 }

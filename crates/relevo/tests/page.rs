@@ -24,7 +24,7 @@ fn the_browser_scripts_pass_the_type_checker() {
 }
 
 #[test]
-fn everybody_can_use_it() {
+fn the_web_ui_is_accessible() {
     let Some(scripts) = scripts() else { return };
     let Some(c) = cluster("page-reach", 2) else { return };
     c.browse(&scripts, "reach.mjs");
@@ -286,7 +286,7 @@ fn metrics_are_those_of_the_exporter() {
 }
 
 #[test]
-fn a_power_cut_a_stopped_cluster_and_a_new_daemon_are_seen_at_once() {
+fn a_power_cut_a_stopped_cluster_and_a_pcsd_restart_are_shown_live() {
     let Some(scripts) = scripts() else { return };
     let Some(c) = cluster("page-live", 2) else { return };
     let (active, other) = c.active_and_other();
@@ -451,7 +451,7 @@ fn make_one(c: &Cluster, ask: &impl Fn(&str, &str, &str) -> String) {
 
 /// Two nodes form one cluster and the third forms another; the first two show both.
 #[test]
-fn another_cluster_stands_on_the_same_page() {
+fn another_cluster_is_listed() {
     let Some(c) = common::machines("clusters", 4) else { return };
     for (nodes, name) in [(&[1, 2][..], "uno"), (&[3][..], "dos")] {
         let list: Vec<String> = nodes.iter().map(|n| format!("nodo{n}.example.com")).collect();
@@ -520,7 +520,7 @@ const REHEARSED: [(&str, &str); 7] = [
 ];
 
 #[test]
-fn what_is_foreseen_happens_and_has_its_reason() {
+fn a_preview_matches_the_result_and_has_a_reason() {
     let Some(c) = cluster("page-foreseen", 2) else { return };
     let is_on = |node: &str| {
         c.until(node, |c| c.run("nodo1", "crm_resource -W -r CLUSTER_IP").1.contains(node));

@@ -12,7 +12,7 @@ use common::{Cluster, PASSWORD, cluster, machines};
 const LONG: std::time::Duration = std::time::Duration::from_secs(300);
 
 #[test]
-fn a_newcomer_makes_a_cluster_with_the_page_alone() {
+fn a_cluster_is_created_in_the_web_ui_alone() {
     let Some(scripts) = scripts() else { return };
     let Some(c) = machines("page-new", 2) else { return };
     for node in ["nodo1", "nodo2"] {
@@ -84,7 +84,7 @@ fn nodes_and_the_whole_cluster() {
 
 /// Closing the page does not cancel an action, and a page opened later shows its progress.
 #[test]
-fn what_was_begun_goes_on_without_its_page() {
+fn a_job_continues_after_its_page_is_closed() {
     let Some(c) = cluster("page-works", 2) else { return };
     const LOOK: &str = "curl -skL -c /run/jar -b /run/jar";
     let root = "https://nodo1.example.com:2224";
@@ -122,7 +122,7 @@ fn what_was_begun_goes_on_without_its_page() {
 
 /// One node is slow to start with the cluster; every viewer sees the progress of each node.
 #[test]
-fn what_takes_a_while_is_seen() {
+fn a_long_job_shows_its_progress() {
     let Some(scripts) = scripts() else { return };
     let Some(c) = cluster("page-progress", 2) else { return };
     c.ok("nodo1", "pcs cluster stop --all");
@@ -161,7 +161,7 @@ fn sbd_is_set_up_and_switched_off() {
 }
 
 #[test]
-fn a_form_that_is_not_read_stands_in_the_log() {
+fn an_invalid_form_is_logged() {
     let Some(c) = machines("page-refused", 1) else { return };
     const LOOK: &str = "curl -sk https://nodo1.example.com:2224";
     c.until("pcsd answers", |c| c.run("host", &format!("{LOOK}/login")).0 == 0);

@@ -77,7 +77,7 @@ fn a_remote_node_runs_resources_and_is_fenced_when_it_is_lost() {
 }
 
 #[test]
-fn strangers_and_broken_hosts_do_not_disturb_a_remote_node() {
+fn unauthenticated_and_broken_peers_do_not_disturb_a_remote_node() {
     let Some(c) = with_remote_node("remote-strangers", 2) else { return };
     // Idle connections, and some that send junk.
     let flood = "import socket\nopened = [socket.create_connection(('remote1', 3121)) for _ in range(300)]\n\

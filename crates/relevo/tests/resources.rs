@@ -57,7 +57,7 @@ fn is_installed(agent: &str) -> bool {
 /// An address that is changed or deleted in the configuration is removed from the interface, even if Pacemaker has restarted
 /// meanwhile or the resource is no longer configured.
 #[test]
-fn a_resource_is_stopped_with_what_it_was_started_with() {
+fn a_stop_uses_the_parameters_of_the_start() {
     let Some(c) = cluster("stopped", 2) else { return };
     c.ok("nodo1", "pcs resource update CLUSTER_IP ip=172.31.0.101");
     c.until("the new address is there and the old one gone", |c| {
@@ -86,7 +86,7 @@ fn a_resource_is_stopped_with_what_it_was_started_with() {
 
 /// A mount point that is left behind would let two nodes mount one disk.
 #[test]
-fn a_changed_mount_point_is_left() {
+fn the_old_mount_point_is_unmounted_after_a_change() {
     if !is_installed("heartbeat/Filesystem") {
         return;
     }
@@ -121,7 +121,7 @@ fn any_option_name_is_handled() {
 
 /// A monitor that is running when its resource stops does not count as failed and does not delay the stop.
 #[test]
-fn a_resource_is_stopped_under_its_monitor() {
+fn a_resource_stops_while_its_monitor_runs() {
     if !is_installed("heartbeat/Delay") {
         return;
     }
@@ -220,7 +220,7 @@ fn a_reloadable_parameter_restarts_nothing() {
 
 /// `crm_resource --cleanup` clears only the named operation of the named resource; `--refresh` reprobes on all nodes.
 #[test]
-fn only_the_failures_that_are_named_are_forgotten() {
+fn only_the_named_failures_are_cleaned_up() {
     let Some(c) = cluster("forgotten", 2) else { return };
     c.ok("nodo1", "pcs resource create A ocf:heartbeat:Dummy --group all");
     c.ok("nodo1", "pcs resource create B ocf:heartbeat:Dummy --group all");
@@ -292,7 +292,7 @@ fn only_the_failures_that_are_named_are_forgotten() {
 
 /// `crm_simulate` replays the cluster's scheduler input.
 #[test]
-fn inputs_of_decisions_are_kept() {
+fn scheduler_inputs_are_saved() {
     const INPUTS: &str = "/var/lib/pacemaker/pengine";
     let Some(c) = cluster("inputs", 2) else { return };
     c.ok("nodo1", "pcs property set pe-input-series-max=3");
@@ -313,7 +313,7 @@ fn inputs_of_decisions_are_kept() {
 
 /// An unsupported resource fails to start, with a reason. It never fails to stop, which would get the node fenced.
 #[test]
-fn what_cannot_be_run_is_refused_with_a_reason() {
+fn an_impossible_start_fails_with_a_reason() {
     let Some(c) = cluster("refused", 2) else { return };
     for (name, create, reason) in [
         (

@@ -495,7 +495,7 @@ fn the_same_keys_in_cmap() {
 
 /// Garbage from an unknown host and from a configured node has no effect.
 #[test]
-fn rubbish_on_the_wire_changes_nothing() {
+fn invalid_packets_change_nothing() {
     let Some(ring) = Ring::up("rubbish", &[OURS, THEIRS], "transport: udpu") else { return };
     let id = |ring: &Ring| ring.ok(1, "/usr/sbin/corosync-quorumtool -s | grep 'Ring ID'");
     let before = id(&ring);

@@ -63,7 +63,7 @@ fn an_edit_that_the_signature_shows_is_not_used(c: &Cluster) {
 }
 
 #[test]
-fn a_stored_configuration_that_does_not_conform_is_lived_with() {
+fn an_invalid_stored_cib_is_tolerated() {
     let Some(c) = cluster("stored", 2) else { return };
     an_edit_that_the_signature_shows_is_not_used(&c);
 
@@ -126,7 +126,7 @@ const REFERENCE_CONF: &str = "totem {\\n version: 2\\n cluster_name: one\\n tran
 
 /// With such a file, Debian's Pacemaker exits and stays down (see `docs/reference/differences.md` for Relevo's behaviour).
 #[test]
-fn upstream_does_not_run_with_it() {
+fn upstream_refuses_an_invalid_stored_cib() {
     if !Path::new("/usr/sbin/pacemakerd").exists() {
         test_support::skip!("/usr/sbin/pacemakerd (Debian: pacemaker) is not here");
         return;

@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn options_stand_anywhere() {
+    fn options_may_appear_anywhere() {
         let (options, words) = parse("-f cib.xml resource --force create A Dummy --wait=10").unwrap();
         assert_eq!(words, ["resource", "create", "A", "Dummy"]);
         assert!(options.force());
@@ -313,14 +313,14 @@ mod tests {
     }
 
     #[test]
-    fn negative_scores_are_words() {
+    fn negative_scores_are_not_options() {
         let (_, words) = parse("constraint colocation add A with B -INFINITY -5").unwrap();
         assert_eq!(words.last().map(String::as_str), Some("-5"));
         assert_eq!(words.len(), 8);
     }
 
     #[test]
-    fn twice_is_refused() {
+    fn a_repeated_option_is_refused() {
         assert_eq!(parse("--force --force").unwrap_err(), "--force can only be used once");
     }
 }

@@ -40,7 +40,7 @@ proptest! {
     }
 
     #[test]
-    fn engine_settings(at: usize, len: usize, by in "[a-z{}: \n#]{0,12}", text in "[a-z{}: \n#]{0,200}") {
+    fn corosync_settings(at: usize, len: usize, by in "[a-z{}: \n#]{0,12}", text in "[a-z{}: \n#]{0,200}") {
         for text in [text, damaged(CONF, at, len, &by)] {
             if let Ok(conf) = Section::parse(&text) {
                 prop_assert_eq!(Section::parse(&conf.text()), Ok(conf));

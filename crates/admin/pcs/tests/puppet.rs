@@ -92,7 +92,7 @@ fn filled(name: &str) -> Copy {
 }
 
 #[test]
-fn what_was_made_is_found() {
+fn created_objects_are_found() {
     let copy = filled("found");
     for (list, wanted) in [
         ("constraint list", "location-vip"),
@@ -114,7 +114,7 @@ fn what_was_made_is_found() {
 
 /// The provider compares the result of a second run with the current CIB.
 #[test]
-fn the_same_again_changes_nothing() {
+fn a_second_run_changes_nothing() {
     let copy = filled("again");
     let before = copy.content();
     copy.does(&format!(
@@ -128,7 +128,7 @@ fn the_same_again_changes_nothing() {
 
 /// Complete listings, as pcs 0.11 prints them.
 #[test]
-fn lists_are_those_of_the_reference() {
+fn lists_match_upstream() {
     let version = Command::new(REFERENCE).arg("--version").output();
     if !version.is_ok_and(|output| output.stdout.starts_with(b"0.11.")) {
         test_support::skip!("comparison with the reference's pcs 0.11, which is not installed here");

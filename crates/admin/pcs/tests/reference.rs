@@ -215,7 +215,7 @@ fn differences(case: &Case) -> Vec<String> {
 }
 
 #[test]
-fn the_reference_says_and_does_the_same() {
+fn output_and_cib_match_upstream() {
     if let Some(missing) = std::iter::once(REFERENCE).chain(AGENTS).find(|path| !Path::new(path).exists()) {
         test_support::skip!("comparison with the reference's pcs: {missing} is not installed here");
         return;

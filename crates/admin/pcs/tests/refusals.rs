@@ -60,7 +60,7 @@ fn a_change_does_what_it_says_and_no_more() {
 }
 
 #[test]
-fn nothing_is_changed_by_what_is_refused() {
+fn a_refused_command_changes_nothing() {
     let path = std::env::temp_dir().join(format!("relevo-refusals-{}", std::process::id()));
     let strange = CONF.replace("knet", "iba");
     let of_ipv4 = CONF.replace("knet", "knet\nip_version: ipv4");

@@ -107,7 +107,7 @@ fn sealed(kinds: &str) {
 }
 
 #[test]
-fn nothing_gets_in_without_the_key() {
+fn packets_without_the_key_are_rejected() {
     for kinds in ["oo", "ooo", "ood"] {
         sealed(kinds);
     }
@@ -132,7 +132,7 @@ fn open(kinds: &str, transport: &str) {
 }
 
 #[test]
-fn without_a_key_no_daemon_ends() {
+fn forged_packets_crash_no_daemon_on_an_unencrypted_ring() {
     open("oo", "udpu");
     open("od", "udpu");
     open("oo", "knet");

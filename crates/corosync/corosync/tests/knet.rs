@@ -27,7 +27,7 @@ fn flows(kinds: &str, links: usize, totem: &str, largest: usize) {
 const MEGABYTE: usize = 1 << 20;
 
 #[test]
-fn rings_of_any_mix() {
+fn mixed_rings_form() {
     for kinds in ["oo", "od", "do", "ood", "ddo", "odo", "ododo", "ddddo"] {
         flows(kinds, 1, "", MEGABYTE);
     }
@@ -240,7 +240,7 @@ fn a_second_link_waits_for_another_transport() {
 }
 
 #[test]
-fn a_wrong_key_gets_nothing_in() {
+fn a_node_with_a_wrong_key_is_rejected() {
     let Some(mut ring) = Ring::new("ooo", 1, " secauth: on") else { return };
     ring.start(1);
     ring.start(2);

@@ -85,7 +85,7 @@ fn answers(ring: &Ring) -> Option<String> {
 }
 
 #[test]
-fn tools_and_engines_answer_the_same() {
+fn tools_and_daemons_match_upstream() {
     let mut expected: Option<(Vec<String>, Option<String>)> = None;
     for kind in ["d", "o"] {
         let Some(mut ring) = Ring::new(kind, 1, " token: 1000") else { return };

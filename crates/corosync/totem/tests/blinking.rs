@@ -67,7 +67,7 @@ fn worst(seed: u64, blinks: &Blinks) -> (Duration, String) {
 }
 
 #[test]
-fn nobody_else_is_left_behind() {
+fn a_flapping_node_ejects_no_other_member() {
     for blinks in [
         Blinks { cut_ms: (600, 200), up_ms: (300, 400), lost_percent: 0 },
         Blinks { cut_ms: (100, 1200), up_ms: (50, 900), lost_percent: 5 },

@@ -165,7 +165,7 @@ fn drain(node: &mut Node, outgoing: &mut Vec<(Destination, Bytes)>) -> usize {
 
 /// Without backoff, a ring of 32 nodes on two processors would break as soon as it had formed.
 #[test]
-fn a_crowded_machine_is_slow_but_gets_there() {
+fn a_ring_forms_on_an_overloaded_machine() {
     for (size, gap_us, received_us, sent_us) in
         [(16, 1_000, 15, 10), (32, 300_000, 200, 100), (32, 300_000, 400, 200)]
     {

@@ -17,7 +17,7 @@ fn begin(seed: u64) -> Instant {
 }
 
 #[test]
-fn a_ring_is_formed_in_a_moment() {
+fn a_ring_forms_despite_packet_loss() {
     const SEEDS: u32 = 40;
     let all: Vec<NodeId> = (1..=8).map(NodeId).collect();
     let mut total = Duration::ZERO;

@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn the_file_keeps_the_standing_until_somebody_else_writes_it() {
+    fn the_file_keeps_its_generation_until_another_program_writes_it() {
         let cib = crate::empty_cib();
         let standing = Generation { is_known: true, term: 7, promised: 8, is_minor: true, made: (1, 31) };
         let text = to_file(&cib, standing);

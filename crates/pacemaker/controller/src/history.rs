@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn where_results_are_kept() {
+    fn results_have_upstreams_entry_ids() {
         assert_eq!(ids(&record()), ["vip_last_0"]);
         let found = Record { rc: 0, ..record() };
         assert_eq!(ids(&found), ["vip_last_failure_0", "vip_last_0"]);
@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reason_in_colours_arrives() {
+    fn an_exit_reason_may_contain_escape_sequences() {
         let failed =
             Record { exit_reason: "\u{1b}[31mno disk\u{1b}[0m\nnor paper\0".into(), rc: 1, ..record() };
         let text = failed.to_xml("n1", "test").to_text();

@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn what_changed_something_or_failed_is_told_once() {
+    fn changes_and_failures_are_logged_once() {
         let mut observer = Observer::default();
         let probe = operation("vip_last_0", "monitor", 0, 5, [0, 7, 7]);
         let begun = operation("vip_last_0", "start", 0, 6, [-1, 193, 0]);
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_ran_before_it_joined_is_no_news() {
+    fn history_from_before_a_join_is_not_logged() {
         let start = operation("vip_last_0", "start", 0, 6, [0, 0, 0]);
         assert!(
             Observer::default().operations(&message(JOIN_ORIGIN, &start), &Document::new("cib")).is_empty()

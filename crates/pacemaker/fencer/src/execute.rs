@@ -668,7 +668,7 @@ mod tests {
 
     /// Output of `fence-agents` 4.12 agents for a missing address, a missing program, and a device fault.
     #[test]
-    fn the_cause_is_what_an_agent_says_before_its_help() {
+    fn the_cause_is_the_output_before_the_usage_text() {
         for (errors, expected) in [
             (
                 "  from pipes import quote\n2026-12-21 02:50:31,729 ERROR: Failed: You have to enter fence address\n\n\

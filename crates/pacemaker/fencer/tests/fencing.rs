@@ -17,7 +17,7 @@ fn target(run: &Run) -> &str {
 }
 
 #[test]
-fn a_lost_node_is_fenced_at_once_and_all_hear_it() {
+fn a_lost_node_is_fenced_at_once_and_all_nodes_are_notified() {
     let mut c = Cluster::new(3, ends(0, 300));
     c.configure(&[("f", HOSTS)], "");
     c.lose(NodeId(1));
@@ -72,7 +72,7 @@ fn an_action_that_switches_nothing_off_confirms_nothing() {
 }
 
 #[test]
-fn a_device_that_is_too_slow_is_named_with_what_helps() {
+fn a_device_timeout_is_reported_with_a_remedy() {
     let mut c = Cluster::new(2, Box::new(|_, _| None));
     c.configure(&[("f", &[("pcmk_host_list", "n1 n2"), ("pcmk_reboot_timeout", "4s")])], "");
     c.lose(NodeId(1));
@@ -85,7 +85,7 @@ fn a_device_that_is_too_slow_is_named_with_what_helps() {
 
 /// As Pacemaker 2.1 does for agents that have the option.
 #[test]
-fn an_agent_that_takes_the_number_of_the_node_gets_it() {
+fn an_agent_that_accepts_nodeid_gets_it() {
     let mut c = Cluster::new(3, ends(0, 100));
     c.configure(&[("f", &[("pcmk_host_list", "n1 remote")])], "");
     c.lose(NodeId(1));
@@ -252,7 +252,7 @@ fn the_port_check_blocks_neither_start_nor_fencing() {
 }
 
 #[test]
-fn what_agents_print_spoils_no_message() {
+fn agent_output_cannot_corrupt_a_message() {
     let mut c = Cluster::new(2, ends(1, 50));
     c.printed = (0..40_000u32).filter_map(|code| char::from_u32(code % 300)).collect();
     c.configure(&[("f", HOSTS)], "");
@@ -309,7 +309,7 @@ fn a_level_of_which_one_device_fails_confirms_nothing() {
 }
 
 #[test]
-fn equal_requests_are_one_fencing() {
+fn duplicate_requests_are_merged() {
     let mut c = Cluster::new(3, ends(0, 500));
     c.configure(&[("f", HOSTS)], "");
     c.lose(NodeId(3));
@@ -403,7 +403,7 @@ fn a_node_that_is_back_before_its_fencing_is_over_is_left_alone() {
 }
 
 #[test]
-fn what_a_lost_node_was_to_do_is_done_by_another() {
+fn another_node_replaces_a_lost_delegate() {
     let play = |node: &str, _: &Run| Some((End::Exited(0), if node == "n1" { 50_000 } else { 100 }));
     let mut c = Cluster::new(3, Box::new(play));
     c.configure(&[("f", HOSTS)], "");
@@ -418,7 +418,7 @@ fn what_a_lost_node_was_to_do_is_done_by_another() {
 }
 
 #[test]
-fn without_a_device_the_answer_is_no_at_once() {
+fn fencing_without_a_device_fails_at_once() {
     let mut c = Cluster::new(2, ends(0, 0));
     c.configure(&[("f", &[("pcmk_host_map", "n2:1;nx:2;n1")])], "");
     assert!(
@@ -433,7 +433,7 @@ fn without_a_device_the_answer_is_no_at_once() {
 }
 
 #[test]
-fn a_human_may_confirm() {
+fn fencing_can_be_confirmed_manually() {
     let mut c = Cluster::new(2, ends(1, 0));
     c.lose(NodeId(1));
     let text = "<stonith_command st_op='st_fence' st_callid='1' st_callopt='8' st_timeout='60'><st_calldata>\

@@ -176,7 +176,7 @@ fn replay_finds_differences() {
 const POWER_CUT: &str = include_str!("recordings/power-cut");
 
 #[test]
-fn what_ran_on_a_lost_node_starts_only_after_its_fencing() {
+fn resources_of_a_lost_node_start_only_after_its_fencing() {
     let agents = OwnAgents { is_instant: |operation| operation.agent.kind == "IPaddr2", metadata: |_| None };
     let mut replay = Replay::new(POWER_CUT, agents).unwrap().in_spite_of_differences();
     let mut told = Vec::new();

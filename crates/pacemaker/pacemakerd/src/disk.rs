@@ -333,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_earlier_state_is_found_however_often_the_numbers_went_round() {
+    fn the_newest_backup_is_found_after_the_counter_wraps() {
         for saved in [99, 100, 101, 102, 150, 201] {
             let store = store("round");
             fs::create_dir_all(&store.directory).unwrap();

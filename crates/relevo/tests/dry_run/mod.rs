@@ -105,7 +105,7 @@ fn has_secret(text: &str) -> bool {
 }
 
 #[test]
-fn dry_runs_tell_what_would_happen_and_touch_nothing() {
+fn dry_runs_show_their_effects_and_change_nothing() {
     if let Some(missing) =
         ["/usr/bin/corosync-qnetd", "/usr/sbin/booth"].iter().find(|p| !Path::new(p).exists())
     {

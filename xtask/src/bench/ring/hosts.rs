@@ -315,7 +315,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn logs_tell_when_all_are_listed() {
+    fn the_time_of_full_membership_is_read_from_logs() {
         let log = "Dec 18 23:59:59.979 [9] nodo1 corosync notice  [QUORUM] Sync members[2]: 1 2\n\
                    Dec 18 23:59:59.980 [9] nodo1 corosync notice  [QUORUM] Members[2]: 1 2\n";
         assert_eq!(listed_at_ms(log, 2), Some(DAY_MS - 20));

@@ -445,7 +445,7 @@ esac
     }
 
     #[test]
-    fn a_hostile_name_leaves_the_directories_alone() {
+    fn an_agent_name_cannot_escape_its_directory() {
         let library = Library::new(&AgentDirs::default());
         let name =
             AgentName { class: "ocf".into(), provider: Some("..".into()), kind: "../../bin/sh".into() };

@@ -334,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_that_nobody_has_listed_is_not_made() {
+    fn an_unlisted_call_is_not_sent() {
         let body = Body::Form(vec![("password".into(), "hush".into())]);
         let (made, _, steps) = tried("remote/of_tomorrow", body, Ok("{}".into()));
         let made: Vec<_> = made.iter().map(|call| (call.path.as_str(), &call.body)).collect();
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn who_does_not_take_the_token_fails_the_call() {
+    fn a_rejected_token_fails_the_call() {
         let refused = Err(ReplyError::Unauthorized("n1".into()));
         let (_, replies, steps) = tried("remote/cluster_start", Body::None, refused.clone());
         assert_eq!((replies, steps), (vec![refused; 2], Vec::new()));

@@ -129,7 +129,7 @@ mod tests {
     use crate::testing::{cib, dummy};
 
     #[test]
-    fn an_earlier_configuration_is_shown_compared_and_brought_back() {
+    fn a_checkpoint_is_shown_compared_and_restored() {
         let folder = std::env::temp_dir().join(format!("relevo-checkpoints-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         std::fs::write(folder.join("cib-7.raw"), cib(&dummy("A")).to_text()).unwrap();

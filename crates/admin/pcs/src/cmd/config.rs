@@ -117,7 +117,7 @@ mod tests {
 
     /// As pcs 0.12.3 does it.
     #[test]
-    fn nodes_that_resources_connect_are_no_members() {
+    fn remote_nodes_are_not_listed_as_members() {
         let doc = cib("<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>").to_text();
         let doc = doc.replace("</nodes>", "<node id='far' uname='far' type='remote'/></nodes>");
         let (_, said) = run(&xml::Document::parse(&doc).unwrap(), "config").unwrap();
@@ -127,7 +127,7 @@ mod tests {
 
     /// As in pcs 0.12.3, only the listings of constraints and of defaults evaluate dates.
     #[test]
-    fn what_has_expired_is_shown_as_it_is_written() {
+    fn expired_rules_are_shown_as_configured() {
         let text = cib("<primitive id='A' class='ocf' provider='pacemaker' type='Dummy'/>").to_text();
         let rule = "<rule id='r' score='1'><date_expression id='e' operation='lt' end='2010-01-01'/></rule>";
         let constraint =
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn the_engines_files_are_part_of_it() {
+    fn corosync_files_are_included() {
         let folder = std::env::temp_dir().join(format!("relevo-config-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         let conf = folder.join("corosync.conf");

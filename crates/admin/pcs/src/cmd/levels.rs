@@ -183,7 +183,7 @@ mod tests {
     use crate::testing::{cib, run};
 
     #[test]
-    fn levels_come_and_go() {
+    fn levels_are_added_and_removed() {
         let doc = cib("<primitive id='F' class='stonith' type='fence_x'/>");
         let (doc, _) = run(&doc, "stonith level add 1 nodo1.example.com F").unwrap();
         assert_eq!(level_lines(&doc), ["Target (node): nodo1.example.com", "  Level 1: F"]);
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_named() {
+    fn missing_objects_are_reported() {
         let doc = cib("<primitive id='F' class='stonith' type='fence_x'/>");
         let hint = |doc: &xml::Document, words: &str| {
             let mut sink = crate::report::Kept::default();
@@ -222,14 +222,14 @@ mod tests {
 
     /// As pcs 0.12.3 does it.
     #[test]
-    fn the_section_stays_when_all_levels_go() {
+    fn the_topology_section_stays_without_levels() {
         let (doc, _) = run(&cib(""), "stonith level clear").unwrap();
         assert!(doc.to_text().contains("<fencing-topology/>"), "{}", doc.to_text());
     }
 
     /// As pcs 0.11.5 does it.
     #[test]
-    fn only_what_is_named_is_removed() {
+    fn only_the_named_levels_are_removed() {
         let devices =
             "<primitive id='F' class='stonith' type='x'/><primitive id='G' class='stonith' type='x'/>";
         let mut doc = cib(devices);

@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn a_property_that_is_there_twice_goes_altogether() {
+    fn all_copies_of_a_property_are_removed() {
         let pair = |id: &str| format!("<nvpair id='{id}' name='maintenance-mode' value='true'/>");
         let set = format!("options\">{}{}</cluster_property_set>", pair("a"), pair("b"));
         let doc = Document::parse(&cib("").to_text().replace("options\"/>", &set)).unwrap();
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_no_switches_fencing_off() {
+    fn only_a_false_value_disables_fencing() {
         let warns = |value: &str| {
             let (_, said) = run(&cib(""), &format!("property set fencing-enabled={value} --force")).unwrap();
             format!("{said:?}").contains("no enabled means to fence")

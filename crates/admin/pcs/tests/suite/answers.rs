@@ -49,7 +49,7 @@ fn answer(machine: &Machine, configuration: &str, command: &str) -> String {
 }
 
 #[test]
-fn answers_are_those_of_the_reference() {
+fn output_matches_upstream() {
     let Some(suite) = crate::suite() else { return };
     let machine = Machine::new(&suite, "answers");
     let mut wrong = Vec::new();

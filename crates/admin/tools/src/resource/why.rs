@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_keeps_a_resource_from_running() {
+    fn reasons_for_a_stopped_resource() {
         let nodes: String = (1..=2)
             .map(|n| {
                 format!(

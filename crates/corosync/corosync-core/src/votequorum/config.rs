@@ -339,7 +339,7 @@ mod tests {
 
         /// Every rejection is reported, and a list contains only ids that occur in the text.
         #[test]
-        fn anything(text in "\\PC{0,24}") {
+        fn arbitrary_input_never_panics(text in "\\PC{0,24}") {
             match read(&text) {
                 (TieBreaker::None, warnings) => prop_assert_eq!(warnings, 1),
                 (TieBreaker::List(ids), warnings) => {

@@ -265,7 +265,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(64))]
         /// A key file is used as it is, up to the maximum key length. One that is too short is refused with its size.
         #[test]
-        fn any_key_file(len in 0..knet::KEY_MAX_BYTES + 100, seed: u8) {
+        fn arbitrary_key_files_never_panic(len in 0..knet::KEY_MAX_BYTES + 100, seed: u8) {
             let path = std::env::temp_dir().join(format!("relevo-any-key-{}", std::process::id()));
             let bytes: Vec<u8> = (0..len).map(|n| seed.wrapping_mul(31).wrapping_add(n.to_le_bytes()[0])).collect();
             std::fs::write(&path, &bytes).expect("writable");

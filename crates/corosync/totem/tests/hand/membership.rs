@@ -129,7 +129,7 @@ fn a_commit_token_that_does_not_fit_is_not_taken() {
 }
 
 #[test]
-fn only_the_own_ring_and_only_when_all_have_written_leads_to_recovery() {
+fn recovery_needs_a_complete_commit_token_of_this_ring() {
     let pair = [(NodeId(1), old(0)), (ME, old(0))];
     let mut hand = agreed();
     hand.first_round(NEXT, &pair);
@@ -194,7 +194,7 @@ fn agreement_holds_only_while_it_is_repeated() {
 }
 
 #[test]
-fn joins_that_lay_about_during_a_pause_are_not_believed() {
+fn joins_queued_during_a_stall_are_ignored() {
     let mut hand = Hand::in_ring();
     hand.now = hand.now.after(Duration::from_secs(2));
     assert!(hand.node.handle_wakeup(hand.now).is_some());
@@ -218,7 +218,7 @@ fn a_closed_port_must_be_reported_twice() {
 }
 
 #[test]
-fn joins_that_name_nodes_of_no_list_change_nothing() {
+fn joins_with_unconfigured_nodes_are_ignored() {
     let mut hand = Hand::in_ring();
     hand.node.set_known_nodes((1..=4).map(NodeId).collect());
     for (proc, failed) in [

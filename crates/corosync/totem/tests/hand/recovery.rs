@@ -27,7 +27,7 @@ fn quiet() -> Hand {
 }
 
 #[test]
-fn a_ring_is_installed_at_the_second_visit_that_finds_everything_everywhere() {
+fn a_ring_is_installed_after_two_rotations_without_gaps() {
     let mut hand = quiet();
     for visit in 1..=4 {
         assert_eq!(hand.node.state(), State::Recovery, "before visit {visit}");
@@ -146,7 +146,7 @@ fn a_node_without_gaps_reports_that_after_a_failed_recovery_too() {
 }
 
 #[test]
-fn what_we_lack_is_taken_from_the_recovery_and_delivered_in_its_place() {
+fn recovered_messages_are_delivered_in_order() {
     let mut hand = recovering(with_a_hole(), hole(), old(5));
     let sent = hand.visit(&hand.token(NEXT, 0, 0)).unwrap();
     // Messages 4 and 5 may be missing elsewhere; this node has 5.
@@ -164,7 +164,7 @@ fn what_we_lack_is_taken_from_the_recovery_and_delivered_in_its_place() {
 }
 
 #[test]
-fn messages_of_another_ring_in_a_recovery_are_left_out() {
+fn recovery_skips_messages_of_another_ring() {
     let mut hand = recovering(with_a_hole(), hole(), old(5));
     hand.recovered(NEXT, NodeId(1), 1, (RingId { rep: NodeId(7), seq: 8 }, 1, 4));
     hand.recovered(NEXT, NodeId(1), 2, (OLD, 1, 5));
@@ -195,7 +195,7 @@ fn the_end_of_the_old_messages_is_fixed_at_the_second_quiet_visit() {
 }
 
 #[test]
-fn only_who_was_in_the_same_ring_can_have_more_than_we() {
+fn only_members_of_the_same_old_ring_can_have_missing_messages() {
     let other = CommitEntry { ring: RingId { rep: NodeId(1), seq: 4 }, ..old(9) };
     recovering(Hand::in_ring(), old(0), other);
     // A node from the same ring can have more messages.
@@ -215,7 +215,7 @@ fn a_node_without_gaps_still_delivers_past_the_gaps_of_others() {
 }
 
 #[test]
-fn what_waited_in_a_broken_recovery_is_not_sent_in_the_next_one() {
+fn the_queue_of_an_aborted_recovery_is_discarded() {
     let mut hand = recovering(with_a_hole(), hole(), old(3));
     hand.wait(TOKEN_LOST);
     hand.agree(NEXT.seq, &[NodeId(1), ME], &[NodeId(3)]);
@@ -255,7 +255,7 @@ fn a_node_reports_messages_left_over_after_a_visit() {
 }
 
 #[test]
-fn a_ring_that_is_not_there_yet_has_no_messages() {
+fn messages_of_an_uninstalled_ring_are_ignored() {
     // Before the second round of the commit token.
     let mut hand = with_a_hole();
     hand.agree(OLD.seq, &[NodeId(1), ME], &[NodeId(3)]);
@@ -277,7 +277,7 @@ fn a_ring_that_is_not_there_yet_has_no_messages() {
 }
 
 #[test]
-fn a_late_packet_of_the_recovery_is_no_message_of_the_ring() {
+fn a_late_recovery_packet_is_not_delivered() {
     let earlier = RingId { rep: NodeId(1), seq: 4 };
     for gathers in [false, true] {
         let mut hand = Hand::in_ring();
@@ -296,7 +296,7 @@ fn a_late_packet_of_the_recovery_is_no_message_of_the_ring() {
 }
 
 #[test]
-fn what_was_recovered_is_not_read_again_as_messages_of_the_new_ring() {
+fn recovered_messages_are_not_delivered_twice() {
     for own_last in [false, true] {
         let mut hand = recovering(with_a_hole(), hole(), old(5));
         let (own, theirs) = if own_last { (3, 1) } else { (1, 2) };

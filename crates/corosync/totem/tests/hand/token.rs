@@ -35,7 +35,7 @@ impl Hand {
 }
 
 #[test]
-fn a_visit_sends_what_the_window_leaves() {
+fn sending_is_limited_by_the_window() {
     for (fcc, most) in [(0, MAX_MESSAGES), (WINDOW_SIZE - 10, 10), (WINDOW_SIZE, 0)] {
         let mut hand = Hand::in_ring();
         let room = hand.node.room();
@@ -60,7 +60,7 @@ fn a_smaller_backlog_gets_a_smaller_share() {
 }
 
 #[test]
-fn what_was_asked_for_is_repeated_within_the_window() {
+fn retransmissions_are_limited_by_the_window() {
     let other = RingId { rep: NodeId(1), seq: 4 };
     let rtr = vec![(OLD, 2), (other, 1), (OLD, 9), (OLD, 3)];
     let ring = || {
@@ -79,7 +79,7 @@ fn what_was_asked_for_is_repeated_within_the_window() {
 }
 
 #[test]
-fn a_hole_is_asked_for_once_when_it_was_found_twice() {
+fn a_gap_seen_twice_is_requested_once() {
     let mut hand = Hand::in_ring();
     hand.mcast(OLD, NodeId(1), 1);
     hand.mcast(OLD, NodeId(1), 3);
@@ -101,7 +101,7 @@ fn a_full_queue_lets_nobody_send() {
 }
 
 #[test]
-fn what_everybody_has_makes_room() {
+fn messages_received_by_all_are_released() {
     let mut hand = Hand::in_ring();
     let mut last = hand.token(OLD, 0, 0);
     while last.seq < 2 * KEPT_MAX {
@@ -128,7 +128,7 @@ fn progress_resets_the_count_of_visits_without_it() {
 }
 
 #[test]
-fn a_message_without_content_is_none() {
+fn an_empty_message_is_ignored() {
     let mut hand = Hand::in_ring();
     let empty =
         Mcast { system_from: NodeId(1), seq: 1, this_seqno: 0, ring: OLD, node_id: NodeId(0), guarantee: 0 };

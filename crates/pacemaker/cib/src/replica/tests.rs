@@ -258,7 +258,7 @@ fn a_difference_is_found_and_healed() {
 /// Random partitions, reboots and changes: every change that was on a majority of disks when it was acknowledged survives,
 /// and all copies end up equal.
 #[test]
-fn what_a_majority_keeps_is_never_lost() {
+fn a_change_stored_by_a_majority_is_never_lost() {
     for seed in 1..60u64 {
         let mut random = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
         let mut below = |limit: u64| {

@@ -159,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn devices_keep_their_templates_and_borrowed_options() {
+    fn devices_keep_templates_and_referenced_options() {
         let cib = "<cib crm_feature_set='3.16.0'><configuration><crm_config/><nodes><node id='1' uname='n1'/></nodes>\
             <resources><template id='t' class='stonith' type='fence_x'/>\
             <primitive id='other' class='ocf' provider='heartbeat' type='Dummy'/>\

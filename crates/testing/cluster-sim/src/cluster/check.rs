@@ -330,7 +330,7 @@ mod tests {
 
     /// Without fencing, resources in the other partition are unknown until the nodes have rejoined.
     #[test]
-    fn what_runs_twice_after_a_reunion_is_noticed() {
+    fn a_resource_active_twice_after_a_merge_is_detected() {
         let text =
             "nodes 3\nresource vip Dummy\nprefer vip n1 n2 n3\nat rest\ncut n1\nat rest\njoin\nat rest\n";
         let mut cluster = scenario::played(text, 0).unwrap();

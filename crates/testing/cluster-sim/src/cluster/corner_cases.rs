@@ -151,7 +151,7 @@ impl Cluster {
 }
 
 #[test]
-fn an_old_cib_in_the_place_of_this_one_moves_nothing() {
+fn restoring_an_old_cib_moves_nothing() {
     for seed in 0..12 {
         let nodes = 2 + u32::try_from(seed % 4).unwrap();
         let mut cluster = formed(seed, nodes);
@@ -300,7 +300,7 @@ fn copies_that_differ_are_made_equal() {
 
 /// Without fencing, only timing keeps a resource from running in both partitions.
 #[test]
-fn what_may_not_run_without_quorum_is_stopped_before_others_start_it() {
+fn an_inquorate_node_stops_resources_before_others_start_them() {
     for seed in 0..12 {
         let nodes = 3 + u32::try_from(seed % 3).unwrap();
         let mut cluster = formed(seed, nodes);

@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn the_life_of_constraints() {
+    fn constraints_are_created_listed_and_deleted() {
         let mut doc = three();
         for line in [
             "constraint location A prefers nodo1.example.com",
@@ -354,7 +354,7 @@ Order Constraints:
     }
 
     #[test]
-    fn doubles_need_force() {
+    fn duplicates_need_force() {
         let (doc, _) = run(&three(), "constraint order A then B").unwrap();
         assert!(run(&doc, "constraint order A then B").is_err());
         let (doc, _) = run(&doc, "constraint order A then B --force").unwrap();
@@ -388,7 +388,7 @@ Order Constraints:
     }
 
     #[test]
-    fn an_empty_option_of_a_rule_is_none() {
+    fn an_empty_rule_option_is_ignored() {
         let line = "constraint location A rule score-attribute= resource-discovery= defined x --force";
         let text = run(&three(), line).unwrap().0.to_text();
         assert!(text.contains("score=\"INFINITY\"") && !text.contains("=\"\""), "{text}");

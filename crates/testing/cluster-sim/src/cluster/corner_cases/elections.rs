@@ -12,7 +12,7 @@ fn crowd(seed: u64, nodes: u32, reading: Duration) -> Cluster {
 /// Every node answers each vote, so the work is quadratic in the number of nodes; more than a few votes per node would make
 /// it cubic, and 24 nodes would never finish.
 #[test]
-fn many_that_start_together_find_their_dc() {
+fn many_nodes_that_start_together_elect_a_dc() {
     for (seed, nodes, reading_us) in [(0, 8, 200), (1, 8, 200), (2, 24, 200), (3, 32, 1_000)] {
         let mut cluster = crowd(seed, nodes, Duration::from_micros(reading_us));
         let outcome = cluster.until_well(FORMING);

@@ -166,7 +166,7 @@ fn without_corosync_a_node_stops_everything_before_others_start_it() {
 
 /// An isolated node retries failed stops, also in a group, and then exits regardless.
 #[test]
-fn alone_a_node_tries_again_what_did_not_stop() {
+fn an_isolated_node_retries_a_failed_stop() {
     for (fails, left) in [(3, vec![]), (99, vec!["disk", "ip", "web"])] {
         let (mut cluster, holder) = site(1, 3, None);
         cluster.script = Some(Script::default());

@@ -90,7 +90,7 @@ fn a_node_that_shuts_down_before_joining_stops_its_resources() {
 /// A node that has just started may be asked to join before it knows anything about the other CIB copies. It must describe
 /// its own copy correctly, or an old copy with many changes would replace what a quorate partition has written since.
 #[test]
-fn a_node_knows_from_the_start_what_its_copy_is_worth() {
+fn a_node_knows_the_generation_of_its_cib_at_start() {
     let mut cluster = formed(5, 3);
     let leader = cluster.leader();
     let member = successor(leader, 3);
