@@ -1,12 +1,8 @@
 //! Authentication and authorisation in the node daemon, tested over HTTPS as nodes and browsers use it.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-
-mod common;
-
 use std::time::{Duration, Instant};
 
-use common::{Cluster, PASSWORD, cluster};
+use crate::common::{Cluster, PASSWORD, cluster};
 use privileges::{Entrance, Permission, Requirement, TABLE};
 
 /// Creates `alice`, who is in haclient, and `bob`, who is not, and gives root a password.

@@ -4,24 +4,17 @@
 //! `commands/` has the command line of each named case (from upstream's `cts-cli`). Expected output comes from the shared
 //! transcripts, never from Relevo's own output.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-#[path = "commands/cases.rs"]
 mod cases;
-mod common;
-#[path = "commands/dates.rs"]
 mod dates;
-#[path = "commands/transcript.rs"]
 mod transcript;
-#[path = "commands/upstream_calls.rs"]
 mod upstream_calls;
 
 use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use crate::common::PROGRAM;
 use cases::{Case, Format, Group};
-use common::PROGRAM;
 
 /// As with `corosync-quorumtool -s | head -1`.
 #[test]
@@ -207,11 +200,11 @@ fn daemons_describe_the_upstream_options() {
         all.map(line).collect::<Vec<_>>()
     };
     for daemon in ["pacemaker-controld", "pacemaker-based", "pacemaker-schedulerd"] {
-        let reference = Path::new("/usr/lib/pacemaker").join(daemon);
-        let Ok(output) = Command::new(reference).arg("metadata").output() else {
-            test_support::skip!("no {daemon} of the reference is here");
+        let upstream = format!("/usr/lib/pacemaker/{daemon}");
+        if !test_support::has_upstream(&[&upstream]) {
             continue;
-        };
+        }
+        let output = Command::new(upstream).arg("metadata").output().unwrap();
         let expected = describe(&String::from_utf8(output.stdout).unwrap());
         assert_eq!(describe(&printed(&[daemon, "metadata"])), expected, "{daemon}");
     }

@@ -1,12 +1,6 @@
 //! Configuration changes under concurrency, power loss, partitions, upstream Pacemaker and other versions.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use std::path::Path;
-
-use common::{Cluster, cluster};
+use crate::common::{Cluster, cluster};
 
 const THEIR_MANAGER: &str = "/usr/sbin/pacemakerd";
 const CIB: &str = "/var/lib/pacemaker/cib";
@@ -51,7 +45,10 @@ fn a_hundred_changes_at_once_are_made_and_survive_a_power_cut() {
     });
     assert_eq!(c.count("nodo2", "\"probe\""), 120);
     // No node can write anything after the reply.
-    c.ok("nodo1", "crm_attribute --name last --update probe && kill -9 $(pidof pacemakerd pacemaker-controld)");
+    c.ok(
+        "nodo1",
+        "crm_attribute --name last --update probe && kill -9 $(pidof pacemakerd pacemaker-controld)",
+    );
     for node in c.names() {
         c.lab.kill(&node).unwrap();
     }
@@ -110,8 +107,7 @@ fn the_quorate_partition_wins_and_the_changes_of_the_other_are_saved() {
 /// One node runs Debian's Pacemaker on the files that Relevo left there.
 #[test]
 fn upstream_pacemaker_gets_every_change() {
-    if !Path::new(THEIR_MANAGER).exists() {
-        test_support::skip!("{THEIR_MANAGER} (Debian: pacemaker) is not here");
+    if !test_support::has_upstream(&[THEIR_MANAGER]) {
         return;
     }
     let Some(c) = cluster("mixed", 2) else { return };

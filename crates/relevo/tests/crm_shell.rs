@@ -1,14 +1,10 @@
 //! The crm shell on a CIB file: its prompt in a terminal, its help, and the levels that need no cluster.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
 use std::path::PathBuf;
 use std::process::Command;
 
-use common::PROGRAM;
-use common::terminal::{IN_SESSION, Session};
+use crate::common::PROGRAM;
+use crate::common::terminal::{IN_SESSION, Session};
 
 const CIB: &str = r#"<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0" have-quorum="1" dc-uuid="1">
 <configuration>
@@ -39,7 +35,7 @@ impl Drop for Home {
 
 impl Home {
     fn new(name: &str) -> Home {
-        let home = Home(common::directory(&format!("crm-{name}")));
+        let home = Home(crate::common::directory(&format!("crm-{name}")));
         std::fs::create_dir_all(&home.0).unwrap();
         std::fs::write(home.0.join("cib.xml"), CIB).unwrap();
         std::os::unix::fs::symlink(PROGRAM, home.0.join("crm")).unwrap();

@@ -1,13 +1,9 @@
 //! Failure detection on live nodes, and faults of the host's network and disk that must not cause an outage.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
 use std::thread::sleep;
 use std::time::Duration;
 
-use common::{Cluster, cluster_over, machines};
+use crate::common::{Cluster, cluster_over, machines};
 
 const NODES: [&str; 2] = ["nodo1", "nodo2"];
 

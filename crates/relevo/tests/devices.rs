@@ -1,18 +1,11 @@
 //! Quorum devices, SBD and booth, and the pcs commands that need a running two-node cluster. The daemons are Debian's,
 //! except that SBD is mocked because the real one resets the whole machine.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use std::path::Path;
-
-use common::{Cluster, PASSWORD, machines};
+use crate::common::{Cluster, PASSWORD, machines};
 
 /// A running two-node cluster, plus further known hosts. `None` if namespaces or one of the programs are unavailable.
 fn pair(name: &str, hosts: u8, programs: &[&str]) -> Option<Cluster> {
-    if let Some(missing) = programs.iter().find(|program| !Path::new(program).exists()) {
-        test_support::skip!("{missing} is not installed");
+    if !test_support::has_upstream(programs) {
         return None;
     }
     let c = machines(name, hosts)?;

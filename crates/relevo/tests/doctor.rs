@@ -1,8 +1,6 @@
 //! `relevo doctor`, run on one node, reports the problems of all nodes.
 
-mod common;
-
-use common::cluster;
+use crate::common::cluster;
 
 #[test]
 fn one_node_reports_the_problems_of_the_others() {
@@ -94,7 +92,7 @@ fn an_address_that_the_network_manager_will_take_is_named_on_every_node() {
     let Some(c) = cluster("network", 2) else { return };
     let (active, other) = c.active_and_other();
     let words = format!("systemd-networkd on {active}.example.com removes virtual IPs");
-    let said = |c: &common::Cluster| -> Option<String> {
+    let said = |c: &crate::common::Cluster| -> Option<String> {
         c.run(&other, "pcs status").1.lines().find(|line| line.contains(&words)).map(str::to_string)
     };
     assert_eq!(said(&c), None);
@@ -123,7 +121,7 @@ fn of_configuration(cib: &str) -> (Option<i32>, String) {
 
 #[test]
 fn a_wrong_option_is_named_in_one_line() {
-    let ended = std::process::Command::new(common::PROGRAM).args(["doctor", "--jsn"]).output();
+    let ended = std::process::Command::new(crate::common::PROGRAM).args(["doctor", "--jsn"]).output();
     let told = ended.map(|it| (it.status.code(), String::from_utf8_lossy(&it.stderr).into_owned())).ok();
     assert_eq!(
         told,

@@ -2,15 +2,11 @@
 //! address is never up twice, only affected nodes are fenced, no change is lost, and the cluster recovers without
 //! intervention.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
 use std::collections::BTreeSet;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
-use common::{Cluster, cluster_over};
+use crate::common::{Cluster, cluster_over};
 use lab::Lab;
 
 /// Polling interval for the addresses of all hosts.

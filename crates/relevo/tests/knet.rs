@@ -1,10 +1,6 @@
 //! A basic cluster with the default transport of pcs: knet, encrypted.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use common::cluster_over;
+use crate::common::cluster_over;
 
 #[test]
 fn the_default_transport_is_knet() {

@@ -1,13 +1,7 @@
 //! Mixed clusters: Relevo's pcs manages hosts that run upstream's pcsd, and upstream's pcs manages hosts that run Relevo's.
 //! Also covers hosts that are not full members.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use std::path::Path;
-
-use common::{Cluster, PASSWORD, machines, machines_with};
+use crate::common::{Cluster, PASSWORD, machines, machines_with};
 
 /// Upstream's pcs and its daemon.
 const REFERENCE: &str = "/usr/sbin/pcs";
@@ -23,8 +17,7 @@ const THEIR_DAEMON: &str = "systemctl stop pcsd; rm /run/relevo/bin/crm_mon; \
 
 /// Three hosts without a cluster; `None`, with a skip notice, if a prerequisite is missing.
 fn hosts(name: &str) -> Option<Cluster> {
-    if !Path::new(REFERENCE).exists() || !Path::new("/usr/share/pcsd/pcsd").exists() {
-        test_support::skip!("the reference's pcs and pcsd are not installed here");
+    if !test_support::has_upstream(&[REFERENCE, "/usr/share/pcsd/pcsd"]) {
         return None;
     }
     let c = machines(name, 3)?;
@@ -116,9 +109,7 @@ impl Cluster {
         self.ok("nodo1", &format!("{pcs} cluster start --all --wait=120"));
         self.ok("nodo1", &format!("{pcs} cluster sync"));
 
-        if !Path::new("/usr/bin/corosync-qnetd").exists() || !Path::new("/usr/sbin/corosync-qdevice").exists()
-        {
-            test_support::skip!("the reference's quorum device is not installed here");
+        if !test_support::has_upstream(&["/usr/bin/corosync-qnetd", "/usr/sbin/corosync-qdevice"]) {
             return;
         }
         self.ok("nodo3", "pcs qdevice setup model net --enable --start");
@@ -152,8 +143,7 @@ fn upstream_pcs_manages_hosts_with_our_pcsd() {
 /// Debian's Pacemaker executes the requests of Relevo's tools, which understand its replies.
 #[test]
 fn our_tools_work_with_upstream_pacemaker() {
-    if !Path::new("/usr/sbin/pacemakerd").exists() || !Path::new(REFERENCE).exists() {
-        test_support::skip!("the reference's pacemaker and pcs are not installed here");
+    if !test_support::has_upstream(&["/usr/sbin/pacemakerd", REFERENCE]) {
         return;
     }
     let Some(c) = machines_with("managers", 2, lab::Stack::Reference) else { return };

@@ -1,10 +1,6 @@
 //! Manual moves and bans in a running cluster, and their exit statuses.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use common::{Cluster, cluster};
+use crate::common::{Cluster, cluster};
 
 /// The node on which the clone `s-clone` is promoted.
 fn promoted(c: &Cluster) -> Option<String> {
@@ -176,7 +172,7 @@ fn a_locked_resource_waits_for_its_node() {
 
 #[test]
 fn dry_runs_and_cib_files_leave_corosync_conf_unchanged() {
-    let Some(c) = common::cluster_over("dry-conf", 2, "") else { return };
+    let Some(c) = crate::common::cluster_over("dry-conf", 2, "") else { return };
     let state =
         || ["nodo1", "nodo2"].map(|node| c.ok(node, "cat /etc/corosync/corosync.conf") + &c.ring(node));
     let before = state();

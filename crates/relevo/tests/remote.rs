@@ -1,10 +1,6 @@
 //! Remote nodes in a lab, as an administrator sees them. `remote_suite` has the whole acceptance suite.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use common::{Cluster, PASSWORD, cluster_with_remotes, remote_suite};
+use crate::common::{Cluster, PASSWORD, cluster_with_remotes, remote_suite};
 
 /// A cluster in which the resource `app` runs on the remote node `remote1`.
 fn with_remote_node(name: &str, remotes: u8) -> Option<Cluster> {

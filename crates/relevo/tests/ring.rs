@@ -1,8 +1,6 @@
 //! Rings of Relevo's and upstream's `corosync` in any mix, and upstream's client libraries against both. Tests are skipped
 //! without namespaces, upstream or a C compiler.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -80,8 +78,7 @@ impl Ring {
     /// Hosts with their configuration; nothing runs yet.
     fn prepare(name: &str, engines: &[&'static str], totem: &str, quorum: &str) -> Option<Ring> {
         let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-        if engines.contains(&THEIRS) && !Path::new(THEIRS).exists() {
-            test_support::skip!("{THEIRS} is not installed (package corosync)");
+        if engines.contains(&THEIRS) && !test_support::has_upstream(&[THEIRS]) {
             return None;
         }
         let client = client(name)?;
@@ -353,44 +350,36 @@ impl Ring {
     }
 }
 
-/// Among Relevo peers, a failed node leaves within the token timeout plus at most 250 ms; with one upstream node, upstream's
-/// timing applies. This includes the time that the lab needs to cut the power.
+/// With an upstream member, upstream's timing applies. The upper limits are checked in virtual time, by the crate `totem`.
 #[test]
-fn a_lost_node_leaves_soon() {
-    const LAB_MS: u64 = 400;
+fn a_mixed_ring_waits_for_the_consensus_timeout() {
     // token 1000 plus the coefficient for the third node; upstream then waits another 1.2 times that.
     const TOKEN_MS: u64 = 1650;
-    let Some(ring) = Ring::up("ours", &[OURS, OURS, OURS], "transport: udpu") else { return };
-    let took_ms = ring.time_to_notice_ms();
-    println!("among our own nodes, token {TOKEN_MS} ms: {took_ms} ms");
-    assert!(took_ms < TOKEN_MS + 250 + LAB_MS, "{took_ms} ms");
-    drop(ring);
     let Some(ring) = Ring::up("theirs", &[OURS, THEIRS, OURS], "transport: udpu") else { return };
     let took_ms = ring.time_to_notice_ms();
     println!("with a real Corosync node, token {TOKEN_MS} ms: {took_ms} ms");
     assert!(took_ms > 2 * TOKEN_MS, "{took_ms} ms: the reference's consensus was not awaited");
 }
 
-/// The documented fast profile (45 ms); the bound leaves room for a busy machine and the lab's own time.
+/// The shortest documented token timeout.
 #[test]
-fn the_fast_profile() {
+fn a_ring_forms_and_detects_a_loss_with_a_token_of_30_ms() {
     let Some(mut ring) = Ring::prepare("fast", &[OURS, OURS], "transport: udpu", "") else { return };
     ring.configure(&config("transport: udpu", 2, "").replace("token: 1000", "token: 30"));
     for node in [1, 2] {
         ring.start(node);
     }
     ring.agree(&[1, 2]);
-    let took_ms = ring.time_to_notice_ms();
-    println!("fast profile: {took_ms} ms");
-    assert!(took_ms < 45 + 250, "{took_ms} ms");
+    assert!(ring.ok(1, "corosync-cmapctl -g runtime.config.totem.token").trim_end().ends_with("= 30"));
+    ring.lab.kill("nodo2").unwrap();
+    ring.agree(&[1]);
 }
 
 /// Debian's corosync-qdevice and corosync-qnetd give their vote to a Relevo ring, and to only one partition.
 #[test]
 fn a_quorum_device_breaks_the_tie() {
     for program in ["/usr/sbin/corosync-qdevice", "/usr/bin/corosync-qnetd"] {
-        if !Path::new(program).exists() {
-            test_support::skip!("{program} is not installed");
+        if !test_support::has_upstream(&[program]) {
             return;
         }
     }
@@ -425,8 +414,7 @@ fn a_quorum_device_breaks_the_tie() {
 #[test]
 fn upstream_pacemaker_on_our_corosync() {
     const MANAGER: &str = "/usr/sbin/pacemakerd";
-    if !Path::new(MANAGER).exists() {
-        test_support::skip!("{MANAGER} is not installed (package pacemaker)");
+    if !test_support::has_upstream(&[MANAGER]) {
         return;
     }
     let Some(mut ring) = Ring::up("manager", &[OURS, OURS], "transport: udpu") else { return };

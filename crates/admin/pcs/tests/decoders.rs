@@ -1,6 +1,4 @@
 //! Arbitrary input is either parsed or refused, and never causes a panic: agent metadata, the known-hosts file and rules.
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-#![allow(clippy::disallowed_methods, reason = "tests make their own files")]
 
 use admin::agent::{AgentName, Metadata};
 use admin::remote::KnownHosts;

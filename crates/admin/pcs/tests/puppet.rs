@@ -1,8 +1,5 @@
 //! The commands that puppet-pacemaker runs on its copies of the CIB, and the output that it parses.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-#![allow(clippy::disallowed_methods, reason = "tests make their own files")]
-
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -129,9 +126,12 @@ fn a_second_run_changes_nothing() {
 /// Complete listings, as pcs 0.11 prints them.
 #[test]
 fn lists_match_upstream() {
+    if !test_support::has_upstream(&[REFERENCE]) {
+        return;
+    }
     let version = Command::new(REFERENCE).arg("--version").output();
     if !version.is_ok_and(|output| output.stdout.starts_with(b"0.11.")) {
-        test_support::skip!("comparison with the reference's pcs 0.11, which is not installed here");
+        test_support::skip!("the installed pcs is not version 0.11");
         return;
     }
     let copy = filled("lists");

@@ -1,8 +1,5 @@
 //! Input that pcs 0.12.3 refuses although its recorded calls do not cover it, and its handling of an unusual corosync.conf.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-#![allow(clippy::disallowed_methods, reason = "tests make their own files")]
-
 use std::path::Path;
 
 use admin::Paths;

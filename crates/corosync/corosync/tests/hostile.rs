@@ -1,15 +1,11 @@
 //! A hostile host on the network replays recorded packets, truncated, with flipped bits and forged, from the members'
 //! addresses. In the names of rings, `o` is Relevo's daemon and `d` is Debian's.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-
-mod ring;
-
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 
-use ring::Ring;
+use crate::ring::Ring;
 
 /// How much a daemon's memory may grow during the attack, in KiB.
 const GROWTH_MAX_KIB: u64 = 20 * 1024;

@@ -3,13 +3,9 @@
 //!
 //! In the names of rings, `o` is Relevo's daemon and `d` is Debian's. Tests with `d` print SKIPPED if it is not installed.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-
-mod ring;
-
 use std::time::Duration;
 
-use ring::Ring;
+use crate::ring::Ring;
 
 const SETTLED: Duration = Duration::from_secs(9);
 /// Upstream's timeout, for rings that must tolerate its slower detection of dead links.

@@ -1,13 +1,9 @@
 //! Debian's tools and Relevo's give the same output and exit status for the same arguments, on both daemons.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-
-mod ring;
-
 use std::path::Path;
 use std::process::Command;
 
-use ring::Ring;
+use crate::ring::Ring;
 
 const DEBIAN: &str = "/usr/sbin";
 

@@ -2,13 +2,9 @@
 //! the order of quorum and CPG events. In the names of rings, `o` is Relevo's daemon and `d` is Debian's. Every ring must give
 //! the same results, so the expectations are those of Debian's daemon.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-
-mod ring;
-
 use std::time::{Duration, Instant};
 
-use ring::Ring;
+use crate::ring::Ring;
 
 /// Puts lines into section `quorum` of a node's configuration.
 fn set_quorum(ring: &Ring, node: usize, lines: &str) {

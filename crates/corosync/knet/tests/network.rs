@@ -1,8 +1,6 @@
 //! Hosts on a simulated network with loss, delay, duplication, reordering and cut links, and a hostile host that replays,
 //! truncates and forges packets.
 
-#![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;

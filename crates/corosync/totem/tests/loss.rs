@@ -1,14 +1,11 @@
 //! Rings on a network that loses every fifth packet.
-#![allow(clippy::unwrap_used)]
 
 use std::time::Duration;
 
 use base::NodeId;
 use totem::{Instant, TimingSettings};
 
-mod net;
-
-use net::{Net, START};
+use crate::net::{Net, START};
 
 const LOST_PERCENT: u64 = 20;
 /// A different start time gives different losses.

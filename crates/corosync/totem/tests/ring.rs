@@ -1,5 +1,4 @@
 //! Rings of several members over a network in memory and in virtual time.
-#![allow(clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

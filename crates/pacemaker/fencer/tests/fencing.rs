@@ -1,14 +1,12 @@
 //! Multi-node fencing: choice of executor, fallback, and absence of false success.
 
-mod common;
-
+use crate::common::{Cluster, name};
 use base::{NodeId, OpStatus};
-use common::{Cluster, name};
 use fencer::{End, Run, Trust};
 
 const HOSTS: &[(&str, &str)] = &[("pcmk_host_list", "n1 n2 n3")];
 
-fn ends(code: i32, after_ms: u64) -> common::Play {
+fn ends(code: i32, after_ms: u64) -> crate::common::Play {
     Box::new(move |_, _| Some((End::Exited(code), after_ms)))
 }
 

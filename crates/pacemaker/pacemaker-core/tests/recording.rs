@@ -1,7 +1,5 @@
 //! Tests that feed the core its inputs directly: redaction in recordings, corrupt recordings, and the loss of Corosync.
 
-#![allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
-
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;

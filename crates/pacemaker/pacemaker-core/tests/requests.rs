@@ -1,7 +1,5 @@
 //! One daemon whose messages come back to itself, and the requests of its clients and peers.
 
-#![allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
-
 use std::collections::{BTreeMap, VecDeque};
 
 use base::NodeId;

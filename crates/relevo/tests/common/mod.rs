@@ -1,6 +1,5 @@
 //! A cluster in a lab of its own, for tests.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 #![allow(dead_code, reason = "each test program uses only some helpers")]
 
 pub mod ssh;
@@ -79,14 +78,17 @@ pub fn cluster_with_remotes(name: &str, remotes: u8) -> Option<Cluster> {
 
 /// Runs scenarios of the acceptance suite for remote nodes, and checks that this many pass.
 pub fn remote_suite(name: &str, arguments: &[&str], count: usize) {
-    let Some(runner) = test_support::upstream_data("tools/remotesuite.py") else { return };
-    if !test_support::has_namespaces() {
+    if !test_support::has_upstream(&["python3", "/usr/sbin/pacemakerd"])
+        || !test_support::has_root()
+        || !test_support::has_namespaces()
+    {
         return;
     }
     let _turn = turn();
     let mut command = std::process::Command::new("python3");
     let output = command
-        .arg(runner)
+        .arg("-B")
+        .arg(test_support::suites("remotesuite.py"))
         .arg(PROGRAM)
         .args(arguments)
         .env("RELEVO_LAB_DIR", directory(name))
@@ -134,6 +136,15 @@ impl Cluster {
         let (status, text) = self.run(host, line);
         assert_eq!(status, 0, "{host}: {line}\n{text}");
         text
+    }
+
+    /// Runs a command on each node, and joins the output.
+    pub fn everywhere(&self, line: &str) -> String {
+        (1..=self.nodes).map(|n| self.run(&format!("nodo{n}"), line).1).collect()
+    }
+
+    pub fn status(&self) -> String {
+        self.run("nodo1", "crm_mon -1rf").1
     }
 
     /// Runs a command that must fail with this message and change nothing.

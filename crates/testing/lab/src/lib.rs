@@ -17,12 +17,12 @@ mod inside;
 mod keeper;
 mod layout;
 mod ping;
-mod reference;
 mod services;
 mod strip;
 mod supervisor;
 mod systemctl;
 mod tour;
+mod upstream;
 mod watch;
 mod web;
 

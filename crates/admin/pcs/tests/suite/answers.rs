@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use xml::{Document, Element};
 
-use crate::machine::Machine;
+use super::machine::Machine;
 
 /// The recordings, each with its configuration.
 const ANSWERS: [(&str, &str); 2] = [
@@ -50,7 +50,7 @@ fn answer(machine: &Machine, configuration: &str, command: &str) -> String {
 
 #[test]
 fn output_matches_upstream() {
-    let Some(suite) = crate::suite() else { return };
+    let Some(suite) = super::suite() else { return };
     let machine = Machine::new(&suite, "answers");
     let mut wrong = Vec::new();
     let calls = ANSWERS.map(|(answers, about)| answers.split("$ ").skip(1).map(move |call| (call, about)));

@@ -7,8 +7,8 @@ use admin::{AgentDirs, Paths};
 use pcs::report::{Kept, Stream};
 use serde_json::Value;
 
-use crate::Call;
-use crate::compare::{same_file, same_text};
+use super::Call;
+use super::compare::{same_file, same_text};
 
 /// The placeholder for a call's directory in the recordings.
 const FOLDER: &str = "{DIR}";

@@ -1,7 +1,5 @@
 //! Rings of Relevo's and Debian's daemons in network namespaces, with links that can be cut.
 
-#![allow(dead_code, reason = "each test program uses its part")]
-
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
@@ -46,10 +44,7 @@ fn sh(line: &str) -> Result<(), String> {
 }
 
 /// Why rings cannot be created on this machine, if that is the case.
-fn obstacle(kinds: &str) -> Option<String> {
-    if kinds.contains('d') && !Path::new(REFERENCE).exists() {
-        return Some("Debian's corosync is not installed".to_owned());
-    }
+fn obstacle() -> Option<String> {
     let probe = format!("kt{}p", std::process::id());
     let made = sh(&format!(
         "ip netns add {probe} && ip -n {probe} link add v0 type veth peer name v1 && unshare -m true"
@@ -62,8 +57,11 @@ impl Ring {
     /// Creates the hosts with their links and configuration, without starting a daemon. `None` if that is impossible here.
     pub fn new(kinds: &str, links: usize, totem: &str) -> Option<Self> {
         let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(obstacle) = obstacle(kinds) {
-            test_support::skip!("ring {kinds}: {obstacle}");
+        if kinds.contains('d') && !test_support::has_upstream(&[REFERENCE]) || !test_support::has_root() {
+            return None;
+        }
+        if let Some(obstacle) = obstacle() {
+            test_support::skip!("cannot create network namespaces: {obstacle}");
             return None;
         }
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);

@@ -6,10 +6,10 @@ use std::time::Duration;
 use totem::wire::{self, Packet};
 use totem::{Config, Event as RingEvent, Instant, State, Timing, TimingSettings, Totem};
 
-use crate::input::{self, Inputs};
-use crate::packet::Sent;
-use crate::story::{Event, Story};
-use crate::{boot, standing};
+use super::input::{self, Inputs};
+use super::packet::Sent;
+use super::story::{Event, Story};
+use super::{boot, standing};
 
 /// How much earlier than Relevo's a recorded timer may have fired; its clock has a resolution of one ms.
 const EARLY: Duration = Duration::from_millis(5);

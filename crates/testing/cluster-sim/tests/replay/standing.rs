@@ -7,8 +7,8 @@ use base::NodeId;
 use totem::wire::{self, Packet};
 use totem::{Instant, RingId, Timing};
 
-use crate::boot::Generation;
-use crate::story::{Event, Story};
+use super::boot::Generation;
+use super::story::{Event, Story};
 
 /// A packet with its time, sender and, for tokens, receiver.
 type Line = (Instant, NodeId, Option<NodeId>, Packet);

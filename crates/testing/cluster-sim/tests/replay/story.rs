@@ -8,8 +8,8 @@ use cluster_sim::node_ids;
 use totem::wire::{self, CommitToken, Packet};
 use totem::{Instant, RingId};
 
-use crate::capture::{Capture, Datagram, Deed};
-use crate::packet::{Sent, sent_by};
+use super::capture::{Capture, Datagram, Deed};
+use super::packet::{Sent, sent_by};
 
 /// An event at the node.
 #[derive(Clone)]
