@@ -42,7 +42,7 @@ cargo xtask COMMAND
                               minimal Debian and on nodes with systemd)
   fuzz [NAME…] [--seconds N]  look for inputs that crash a decoder or a core
   starve [--minutes N]        rings on a starved machine keep their members (10 minutes; needs root)
-  soak [--minutes N] [--nodes N] [--seed N] [--transport T] [--engine relevo|reference] [--load N]
+  soak [--minutes N] [--nodes N] [--seed N] [--transport T] [--corosync relevo|upstream] [--load N]
                               clusters recover from each of many random faults (needs root)
   split [--rounds N]          two nodes with fencing lose each other: one survives, each time (50 rounds; needs root)
   bench failover|cli|memory|page|quorum-device|remotes|ring|scheduler|all

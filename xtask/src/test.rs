@@ -15,7 +15,7 @@ const SIMULATIONS: [&str; 2] = ["1000", "5000"];
 const SOAKS: &[&str] = &[
     "--seconds 40 --nodes 2 --transport knet --seed 1",
     "--seconds 40 --nodes 3 --transport udpu --seed 2",
-    "--seconds 40 --nodes 2 --transport knet --seed 3 --engine reference",
+    "--seconds 40 --nodes 2 --transport knet --seed 3 --corosync upstream",
 ];
 
 const PACKAGES_STEP: &str = "packages";

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::common::{Cluster, PROGRAM, VIP, cluster, directory, turn};
 
-const REFERENCE_ENGINE: &str = "/usr/sbin/corosync";
+const UPSTREAM_COROSYNC: &str = "/usr/sbin/corosync";
 
 /// Runs the basic setup steps with these options; they pass, or the missing prerequisite is reported.
 fn tour(name: &str, options: &[&str]) {
@@ -47,10 +47,10 @@ fn the_tutorial_as_it_is_typed() {
 /// Relevo's Pacemaker and tools on Debian's corosync.
 #[test]
 fn basic_setup_on_upstream_corosync() {
-    if !test_support::has_upstream(&[REFERENCE_ENGINE]) {
+    if !test_support::has_upstream(&[UPSTREAM_COROSYNC]) {
         return;
     }
-    tour("tour-engine", &["--engine", "reference"]);
+    tour("tour-upstream", &["--corosync", "upstream"]);
 }
 
 #[test]

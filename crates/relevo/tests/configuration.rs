@@ -2,7 +2,7 @@
 
 use crate::common::{Cluster, cluster};
 
-const THEIR_MANAGER: &str = "/usr/sbin/pacemakerd";
+const UPSTREAM_PACEMAKERD: &str = "/usr/sbin/pacemakerd";
 const CIB: &str = "/var/lib/pacemaker/cib";
 
 impl Cluster {
@@ -107,7 +107,7 @@ fn the_quorate_partition_wins_and_the_changes_of_the_other_are_saved() {
 /// One node runs Debian's Pacemaker on the files that Relevo left there.
 #[test]
 fn upstream_pacemaker_gets_every_change() {
-    if !test_support::has_upstream(&[THEIR_MANAGER]) {
+    if !test_support::has_upstream(&[UPSTREAM_PACEMAKERD]) {
         return;
     }
     let Some(c) = cluster("mixed", 2) else { return };
@@ -125,7 +125,7 @@ fn upstream_pacemaker_gets_every_change() {
         &format!("stat -c '%U:%G %a %n' {CIB} {CIB}/* | grep -v '^hacluster:haclient [67][05]0 '; true"),
     );
     assert_eq!(owners, "");
-    c.ok("nodo2", &format!("(setsid {THEIR_MANAGER} -f > /run/pacemakerd.out 2>&1 &)"));
+    c.ok("nodo2", &format!("(setsid {UPSTREAM_PACEMAKERD} -f > /run/pacemakerd.out 2>&1 &)"));
     c.all_online();
     for n in 0..10 {
         c.ok("nodo1", &format!("crm_attribute --name ours-{n} --update 1"));

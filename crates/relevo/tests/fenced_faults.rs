@@ -38,8 +38,8 @@ const FAULTS: &[Fault] = &[
     Fault { name: "answer-after-time-out", strip: "late", happen: power_cut, fencing: Fencing::Always },
     Fault { name: "power-cut-full-disks", strip: "works", happen: full_disks, fencing: Fencing::Always },
     Fault { name: "packet-loss", strip: "works", happen: loss, fencing: Fencing::Maybe },
-    Fault { name: "manager-killed", strip: "works", happen: kill_manager, fencing: Fencing::Maybe },
-    Fault { name: "engine-killed", strip: "works", happen: kill_engine, fencing: Fencing::Maybe },
+    Fault { name: "manager-killed", strip: "works", happen: kill_pacemaker, fencing: Fencing::Maybe },
+    Fault { name: "engine-killed", strip: "works", happen: kill_corosync, fencing: Fencing::Maybe },
     Fault { name: "all-power-gone", strip: "works", happen: all_power_gone, fencing: Fencing::Maybe },
 ];
 
@@ -117,11 +117,11 @@ fn kill_daemon(c: &Cluster, node: &str, daemon: &str) -> Vec<String> {
     vec![node.into()]
 }
 
-fn kill_manager(c: &Cluster, node: &str) -> Vec<String> {
+fn kill_pacemaker(c: &Cluster, node: &str) -> Vec<String> {
     kill_daemon(c, node, "pacemaker-controld")
 }
 
-fn kill_engine(c: &Cluster, node: &str) -> Vec<String> {
+fn kill_corosync(c: &Cluster, node: &str) -> Vec<String> {
     kill_daemon(c, node, "corosync")
 }
 

@@ -4,7 +4,7 @@
 use crate::common::{Cluster, PASSWORD, machines, machines_with};
 
 /// Upstream's pcs and its daemon.
-const REFERENCE: &str = "/usr/sbin/pcs";
+const UPSTREAM: &str = "/usr/sbin/pcs";
 
 /// Replaces Relevo's node daemon with upstream's, which consists of two programs. Upstream's `crm_mon` is used too, because
 /// the daemon validates the status against the installed Pacemaker's schema, which is older than Relevo's output.
@@ -17,7 +17,7 @@ const THEIR_DAEMON: &str = "systemctl stop pcsd; rm /run/relevo/bin/crm_mon; \
 
 /// Three hosts without a cluster; `None`, with a skip notice, if a prerequisite is missing.
 fn hosts(name: &str) -> Option<Cluster> {
-    if !test_support::has_upstream(&[REFERENCE, "/usr/share/pcsd/pcsd"]) {
+    if !test_support::has_upstream(&[UPSTREAM, "/usr/share/pcsd/pcsd"]) {
         return None;
     }
     let c = machines(name, 3)?;
@@ -137,16 +137,16 @@ fn our_pcs_manages_hosts_with_upstream_pcsd() {
 #[test]
 fn upstream_pcs_manages_hosts_with_our_pcsd() {
     let Some(c) = hosts("ours") else { return };
-    c.live_through(&format!("PATH=/usr/sbin:/usr/bin:/sbin:/bin {REFERENCE}"));
+    c.live_through(&format!("PATH=/usr/sbin:/usr/bin:/sbin:/bin {UPSTREAM}"));
 }
 
 /// Debian's Pacemaker executes the requests of Relevo's tools, which understand its replies.
 #[test]
 fn our_tools_work_with_upstream_pacemaker() {
-    if !test_support::has_upstream(&["/usr/sbin/pacemakerd", REFERENCE]) {
+    if !test_support::has_upstream(&["/usr/sbin/pacemakerd", UPSTREAM]) {
         return;
     }
-    let Some(c) = machines_with("managers", 2, lab::Stack::Reference) else { return };
+    let Some(c) = machines_with("managers", 2, lab::Stack::Upstream) else { return };
     for node in ["nodo1", "nodo2"] {
         c.ok(node, &format!("echo hacluster:{PASSWORD} | chpasswd"));
     }

@@ -64,8 +64,8 @@ fn clone_instances_receive_notifications() {
 /// Debian's Pacemaker exits when it meets a newer version, and leaves its resources to its next start.
 #[test]
 fn a_newer_cib_does_not_eject_an_older_pacemaker() {
-    const THEIR_MANAGER: &str = "/usr/sbin/pacemakerd";
-    if !test_support::has_upstream(&[THEIR_MANAGER]) {
+    const UPSTREAM_PACEMAKERD: &str = "/usr/sbin/pacemakerd";
+    if !test_support::has_upstream(&[UPSTREAM_PACEMAKERD]) {
         return;
     }
     let Some(c) = cluster("older", 3) else { return };
@@ -81,7 +81,7 @@ fn a_newer_cib_does_not_eject_an_older_pacemaker() {
     };
     c.ok("nodo2", "systemctl stop pacemaker; rm -f /var/lib/pacemaker/cib/*");
     push(5);
-    c.ok("nodo2", &format!("(setsid {THEIR_MANAGER} -f > /run/pacemakerd.out 2>&1 &)"));
+    c.ok("nodo2", &format!("(setsid {UPSTREAM_PACEMAKERD} -f > /run/pacemakerd.out 2>&1 &)"));
     c.all_online();
     push(6);
     c.ok("nodo1", "pcs resource create d ocf:heartbeat:Dummy");
@@ -109,7 +109,7 @@ fn a_newer_cib_does_not_eject_an_older_pacemaker() {
     c.all_online();
     c.ok("nodo3", "cibadmin -M -X '<cib validate-with=\"pacemaker-4.0\"/>'");
     c.ok("nodo2", "systemctl stop pacemaker");
-    c.ok("nodo2", &format!("(setsid {THEIR_MANAGER} -f > /run/pacemakerd.out 2>&1 &)"));
+    c.ok("nodo2", &format!("(setsid {UPSTREAM_PACEMAKERD} -f > /run/pacemakerd.out 2>&1 &)"));
     c.until("it is told why", |c| {
         c.everywhere("cat /var/log/pacemaker/pacemaker.log")
             .contains("join request from nodo2.example.com: its Pacemaker")

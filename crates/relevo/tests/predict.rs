@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use crate::common::{Cluster, PATIENCE, cluster};
+use crate::common::{Cluster, WAIT_TIMEOUT, cluster};
 use xml::{Document, NodeId};
 
 /// Changes as shell commands, which also work with `CIB_file`. `FILE` selects the CIB that pcs works on.
@@ -82,7 +82,7 @@ fn the_cluster_does_what_crm_simulate_predicts() {
         c.ok("nodo1", &change.replace("FILE ", ""));
         let start = Instant::now();
         let mut actual = now(&c);
-        while actual != expected && start.elapsed() < PATIENCE {
+        while actual != expected && start.elapsed() < WAIT_TIMEOUT {
             std::thread::sleep(Duration::from_millis(50));
             actual = now(&c);
         }

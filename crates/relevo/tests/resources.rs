@@ -310,7 +310,10 @@ fn an_impossible_start_fails_with_a_reason() {
         c.until("it is stopped", |c| {
             c.status().lines().any(|line| line.contains(name) && line.contains("Stopped"))
         });
-        c.ok("nodo1", &format!("timeout {} pcs resource delete {name}", crate::common::PATIENCE.as_secs()));
+        c.ok(
+            "nodo1",
+            &format!("timeout {} pcs resource delete {name}", crate::common::WAIT_TIMEOUT.as_secs()),
+        );
     }
     assert!(c.has("172.31.0.11"), "the node keeps its own address");
     c.all_online();

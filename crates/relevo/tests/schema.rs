@@ -126,7 +126,7 @@ fn upstream_refuses_an_invalid_stored_cib() {
     }
     let _turn = turn();
     let mut options = LabOptions::new(PROGRAM);
-    (options.nodes, options.stack, options.dir) = (1, Stack::Reference, Some(directory("stored-theirs")));
+    (options.nodes, options.stack, options.dir) = (1, Stack::Upstream, Some(directory("stored-theirs")));
     let Some(lab) = crate::common::lab_up(&options) else { return };
     let run = |line: &str| {
         let output = lab.shell("nodo1", &format!("{line} 2>&1")).unwrap();

@@ -25,17 +25,17 @@ const PAGE: &str = "docs/reference/benchmarks.md";
 pub fn bench(arguments: &[String]) -> Result<(), String> {
     let wanted = arguments.first().map_or("all", String::as_str);
     if !is_root() && wanted != "scheduler" {
-        return Err("the reference's programs need root: run it as root".into());
+        return Err("upstream's programs need root: run it as root".into());
     }
     command("cargo", &["build", "--release", "--quiet", "--package", "relevo"])?;
     let program = install("relevo")?;
     if matches!(wanted, "scheduler" | "all") {
-        eprintln!("\n▸ bench scheduler (some minutes, most of them the reference's)");
+        eprintln!("\n▸ bench scheduler (some minutes, most of them upstream's)");
         scheduler::run(&program, &root().join(PAGE))?;
     }
     if matches!(wanted, "ring" | "all") {
         eprintln!(
-            "\n▸ bench ring: Relevo and the reference take turns (ten to eleven minutes on a quiet machine)"
+            "\n▸ bench ring: Relevo and upstream take turns (ten to eleven minutes on a quiet machine)"
         );
         let rest = if wanted == "ring" { arguments.get(1..).unwrap_or_default() } else { &[] };
         let (table, is_all) = ring::run(&program, rest)?;
@@ -66,7 +66,7 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         );
     }
     for (name, bench) in chosen {
-        eprintln!("\n▸ bench {name}: first Relevo, then the reference (some minutes)");
+        eprintln!("\n▸ bench {name}: first Relevo, then upstream (some minutes)");
         let table = bench(&program)?;
         println!("{}", table.text());
         keep(&table, name)?;

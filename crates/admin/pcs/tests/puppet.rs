@@ -6,7 +6,7 @@ use std::process::Command;
 use admin::Paths;
 use pcs::report::{Kept, Message};
 
-const REFERENCE: &str = "/usr/sbin/pcs";
+const UPSTREAM: &str = "/usr/sbin/pcs";
 
 /// A CIB copy, named as the provider names it.
 struct Copy(PathBuf);
@@ -126,10 +126,10 @@ fn a_second_run_changes_nothing() {
 /// Complete listings, as pcs 0.11 prints them.
 #[test]
 fn lists_match_upstream() {
-    if !test_support::has_upstream(&[REFERENCE]) {
+    if !test_support::has_upstream(&[UPSTREAM]) {
         return;
     }
-    let version = Command::new(REFERENCE).arg("--version").output();
+    let version = Command::new(UPSTREAM).arg("--version").output();
     if !version.is_ok_and(|output| output.stdout.starts_with(b"0.11.")) {
         test_support::skip!("the installed pcs is not version 0.11");
         return;
@@ -157,7 +157,7 @@ fn lists_match_upstream() {
         "stonith level",
     ];
     let theirs = |path: &Path, line: &str| {
-        let output = Command::new(REFERENCE).arg("-f").arg(path).args(line.split(' ')).output().unwrap();
+        let output = Command::new(UPSTREAM).arg("-f").arg(path).args(line.split(' ')).output().unwrap();
         String::from_utf8(output.stdout).unwrap()
     };
     for list in lists {

@@ -9,7 +9,7 @@ use admin::Paths;
 use pcs::report::{Kept, Message};
 use xml::{Document, Element};
 
-const REFERENCE: &str = "/usr/sbin/pcs";
+const UPSTREAM: &str = "/usr/sbin/pcs";
 /// The agents that the commands use. If one is missing, both programs refuse it and later commands differ.
 const AGENTS: [&str; 2] = ["/usr/lib/ocf/resource.d/heartbeat/IPaddr2", "/usr/sbin/fence_virsh"];
 
@@ -153,7 +153,7 @@ fn ours(file: &Path, words: &[&str]) -> (i32, Vec<String>) {
 }
 
 fn theirs(file: &Path, words: &[&str]) -> (i32, Vec<String>) {
-    let output = Command::new(REFERENCE).arg("-f").arg(file).args(words).output().unwrap();
+    let output = Command::new(UPSTREAM).arg("-f").arg(file).args(words).output().unwrap();
     let mut text = String::from_utf8_lossy(&output.stdout).into_owned();
     text.push_str(&String::from_utf8_lossy(&output.stderr));
     (output.status.code().unwrap_or(-1), text.lines().map(str::to_string).collect())
@@ -188,8 +188,8 @@ fn differences(case: &Case) -> Vec<String> {
     let file = before.with_extension("theirs");
     std::fs::copy(before, &file).unwrap();
     let words: Vec<&str> = line.split(' ').collect();
-    let (mine, reference) = (said.0, theirs(&file, &words));
-    let (mut mine_lines, mut reference_lines) = (said.1.clone(), reference.1);
+    let (mine, upstream) = (said.0, theirs(&file, &words));
+    let (mut mine_lines, mut reference_lines) = (said.1.clone(), upstream.1);
     // Standard output and standard error are compared together, in any order.
     mine_lines.sort();
     reference_lines.sort();
@@ -199,10 +199,10 @@ fn differences(case: &Case) -> Vec<String> {
     }
     let is_compared = !LAYOUTS.iter().any(|(list, _)| list == line);
     let mut wrong = Vec::new();
-    if mine != reference.0 || (is_compared && mine_lines != reference_lines) {
+    if mine != upstream.0 || (is_compared && mine_lines != reference_lines) {
         wrong.push(format!(
             "{line}\n  ours {mine}: {mine_lines:#?}\n  reference {}: {reference_lines:#?}",
-            reference.0
+            upstream.0
         ));
     }
     if configuration(after) != configuration(&file) {
@@ -213,7 +213,7 @@ fn differences(case: &Case) -> Vec<String> {
 
 #[test]
 fn output_and_cib_match_upstream() {
-    if !test_support::has_upstream(&[REFERENCE]) || !test_support::has_upstream(&AGENTS) {
+    if !test_support::has_upstream(&[UPSTREAM]) || !test_support::has_upstream(&AGENTS) {
         return;
     }
     let dir = std::env::temp_dir().join(format!("relevo-pcs-reference-{}", std::process::id()));

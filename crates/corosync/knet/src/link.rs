@@ -343,8 +343,8 @@ impl Link {
         if self.is_up {
             return None;
         }
-        let patience = self.config.ping_interval * 2 + FAST_FOR;
-        let is_heard = self.last_ping_heard.is_some_and(|at| now.since(at) < patience);
+        let wait_timeout = self.config.ping_interval * 2 + FAST_FOR;
+        let is_heard = self.last_ping_heard.is_some_and(|at| now.since(at) < wait_timeout);
         Some(match (is_heard, host_is_reachable) {
             (true, _) => Fault::Outgoing,
             (false, true) => Fault::Incoming,

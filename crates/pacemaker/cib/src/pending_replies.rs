@@ -181,7 +181,7 @@ mod tests {
     }
 
     fn replica() -> Replica {
-        let state = State { cib: crate::empty_cib(), standing: Generation::default(), base: None };
+        let state = State { cib: crate::empty_cib(), generation: Generation::default(), base: None };
         Replica::new(NodeId(1), "n1", &[(NodeId(1), "n1".into()), (NodeId(2), "n2".into())], "life", state)
     }
 
@@ -253,7 +253,7 @@ mod tests {
                     _ => {}
                 }
             }
-            messages.extend(replica.ask_for_term(false).map(|wish| (1, wish)));
+            messages.extend(replica.ask_for_term(false).map(|effect| (1, effect)));
         }
         assert!(replica.is_in_term());
         answers.made(0, change(), (0, 9), 1);

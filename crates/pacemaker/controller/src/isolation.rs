@@ -35,7 +35,7 @@ const STOP_ALL: [(&str, &str); 5] = [
 /// The resources that a node must stop.
 #[derive(Debug)]
 pub(crate) struct Eviction {
-    decision: u32,
+    scheduler_run: u32,
     node: NodeId,
     resources: BTreeSet<String>,
 }
@@ -69,11 +69,11 @@ impl Controller {
 
     /// The input CIB for a scheduler run.
     #[must_use]
-    pub fn to_decide_on(&self, decision: u32, cib: &Document) -> Document {
-        if let Some(view) = self.quorum_loss_input(decision, cib) {
+    pub fn scheduler_input(&self, scheduler_run: u32, cib: &Document) -> Document {
+        if let Some(view) = self.quorum_loss_input(scheduler_run, cib) {
             return view;
         }
-        let evicted = self.eviction.as_ref().filter(|eviction| eviction.decision == decision);
+        let evicted = self.eviction.as_ref().filter(|eviction| eviction.scheduler_run == scheduler_run);
         match evicted.map(|eviction| eviction.node) {
             Some(node) => with_everything_stopped(cib.clone(), node),
             None if self.is_alone => {
@@ -110,9 +110,9 @@ impl Controller {
             "{name} was considered lost but still runs {}: stopping them there",
             list.join(" ")
         ));
-        let decision = self.next_scheduler_run();
-        self.eviction = Some(Eviction { decision, node, resources });
-        self.outputs.push_back(Output::Schedule(decision));
+        let scheduler_run = self.next_scheduler_run();
+        self.eviction = Some(Eviction { scheduler_run, node, resources });
+        self.outputs.push_back(Output::Schedule(scheduler_run));
     }
 
     /// Whether a node has to stop resources before it may join.
@@ -121,8 +121,8 @@ impl Controller {
     }
 
     /// Consumes the scheduler's result if it is for an eviction.
-    pub(crate) fn take_eviction(&mut self, decision: u32, graph: &Document) -> bool {
-        let Some(eviction) = self.eviction.take_if(|eviction| eviction.decision == decision) else {
+    pub(crate) fn take_eviction(&mut self, scheduler_run: u32, graph: &Document) -> bool {
+        let Some(eviction) = self.eviction.take_if(|eviction| eviction.scheduler_run == scheduler_run) else {
             return false;
         };
         let ends_it = |action: &Action| {
@@ -130,7 +130,7 @@ impl Controller {
                 || action.resource().is_some_and(|id| eviction.resources.contains(instance_of(id)));
             action.gives_up() && (action.kind == Kind::Pseudo || is_meant())
         };
-        let mut graph = Graph::read_some(graph, decision as i32, ends_it);
+        let mut graph = Graph::read_some(graph, scheduler_run as i32, ends_it);
         graph.purpose = Purpose::Eviction;
         self.begin_graph(graph);
         true

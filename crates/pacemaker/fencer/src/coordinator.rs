@@ -133,7 +133,7 @@ impl Fencer {
         target: &str,
     ) {
         let mut op = self.new_operation(now, message, part, target);
-        op.id = self.dice.uuid();
+        op.id = self.rng.uuid();
         op.originator = self.config.name.clone();
         op.is_ours = true;
         let id = op.id.clone();
@@ -181,7 +181,7 @@ impl Fencer {
         target: &str,
     ) {
         let mut op = self.new_operation(now, message, part, target);
-        op.id = self.dice.uuid();
+        op.id = self.rng.uuid();
         (op.originator, op.is_ours) = (self.config.name.clone(), true);
         op.delegate = Some(MANUAL_DELEGATE.into());
         self.end(&mut op, Outcome::success());

@@ -232,7 +232,7 @@ impl Fencer {
                 );
                 (warning, base_s) = (Some(text), max_s);
             }
-            let delay_s = requested_s.saturating_add(base_s).saturating_add(self.dice.up_to(max_s - base_s));
+            let delay_s = requested_s.saturating_add(base_s).saturating_add(self.rng.up_to(max_s - base_s));
             // The client's requested delay applies only to the first device.
             command.delay_s = 0;
             if delay_s > 0 {

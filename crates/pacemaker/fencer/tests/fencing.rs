@@ -450,13 +450,13 @@ fn fencing_can_be_confirmed_manually() {
 fn success_is_never_reported_falsely() {
     for seed in 0..200u64 {
         let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
-        let mut dice = move |sides: u64| {
+        let mut rng = move |sides: u64| {
             state ^= state << 13;
             state ^= state >> 7;
             state ^= state << 17;
             state % sides
         };
-        let mut play = dice;
+        let mut play = rng;
         let mut c = Cluster::new(
             4,
             Box::new(move |_, _| match play(6) {
@@ -470,20 +470,20 @@ fn success_is_never_reported_falsely() {
         let all: &[(&str, &str)] = &[("pcmk_host_list", "n1 n2 n3 n4")];
         let level = "<fencing-level id='l' target='n1' index='1' devices='a,b'/>\
                      <fencing-level id='m' target='n1' index='2' devices='b'/>";
-        c.configure(&[("a", all), ("b", all)], if dice(2) == 0 { level } else { "" });
+        c.configure(&[("a", all), ("b", all)], if rng(2) == 0 { level } else { "" });
         c.lose(NodeId(1));
         let begin_ms = c.now_ms;
         for step in 0..8 {
-            let on = 2 + dice(3) as u32;
-            match dice(5) {
+            let on = 2 + rng(3) as u32;
+            match rng(5) {
                 0 if c.alive.len() > 2 && c.alive.contains(&NodeId(on)) => c.lose(NodeId(on)),
                 1..=3 if c.alive.contains(&NodeId(on)) => {
-                    let action = if dice(2) == 0 { "off" } else { "reboot" };
-                    c.fence(NodeId(on), &format!("c{step}"), "n1", action, 1 + dice(8));
+                    let action = if rng(2) == 0 { "off" } else { "reboot" };
+                    c.fence(NodeId(on), &format!("c{step}"), "n1", action, 1 + rng(8));
                 }
                 _ => {}
             }
-            c.run(dice(4_000));
+            c.run(rng(4_000));
         }
         c.run(600_000);
         for id in c.alive.clone() {
@@ -532,7 +532,7 @@ fn damaged_messages_are_survived() {
     const VALUES: [&str; 8] = ["", "0", "-1", "9223372036854775807", "n1", "st_fence", "1:2:3", "\u{e9};="];
     for seed in 0..100u64 {
         let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
-        let mut dice = move |sides: usize| {
+        let mut rng = move |sides: usize| {
             state ^= state << 13;
             state ^= state >> 7;
             state ^= state << 17;
@@ -541,29 +541,29 @@ fn damaged_messages_are_survived() {
         let mut c = Cluster::new(3, ends((seed % 2) as i32, 40));
         c.configure(&[("f", HOSTS)], "");
         for _ in 0..30 {
-            let mut message = xml::Document::parse(SEEDS[dice(SEEDS.len())]).unwrap();
-            for _ in 0..dice(4) {
+            let mut message = xml::Document::parse(SEEDS[rng(SEEDS.len())]).unwrap();
+            for _ in 0..rng(4) {
                 let all: Vec<xml::NodeId> = message.root_element().descendants().map(|e| e.id()).collect();
-                let place = all[dice(all.len())];
+                let place = all[rng(all.len())];
                 let names: Vec<String> = message.attrs(place).map(|(name, _)| name.to_string()).collect();
                 if names.is_empty() {
                     continue;
                 }
-                let name = &names[dice(names.len())];
-                match dice(2) {
+                let name = &names[rng(names.len())];
+                match rng(2) {
                     0 => drop(message.remove_attr(place, name)),
-                    _ => message.set_attr(place, name, VALUES[dice(VALUES.len())]),
+                    _ => message.set_attr(place, name, VALUES[rng(VALUES.len())]),
                 }
             }
-            let (on, now) = (1 + dice(3) as u32, c.now());
+            let (on, now) = (1 + rng(3) as u32, c.now());
             let core = &mut c.nodes.get_mut(&NodeId(on)).unwrap().core;
-            if dice(2) == 0 {
-                let trust = [Trust::Asks(Default::default()), Trust::Fences, Trust::Full][dice(3)].clone();
+            if rng(2) == 0 {
+                let trust = [Trust::Asks(Default::default()), Trust::Fences, Trust::Full][rng(3)].clone();
                 core.handle_client(now, "c", "x.1", trust, message);
             } else {
                 core.handle_peer(now, NodeId(3), "n3", message);
             }
-            c.run(dice(3_000) as u64);
+            c.run(rng(3_000) as u64);
         }
         c.run(10_000_000);
     }

@@ -190,7 +190,7 @@ impl Pacemaker {
             let Some(last) = result_of(history, recurrence.call_id) else { continue };
             let rc = last.attr("rc-code").and_then(|rc| rc.parse().ok()).unwrap_or(0);
             let status = FinishStatus::of(status_of(last).unwrap_or(OpStatus::Error));
-            self.floating.note(&recurrence.operation, rc);
+            self.virtual_ips.note(&recurrence.operation, rc);
             self.executor.restore(recurrence, (status, rc), number(last, "last-rc-change").unwrap_or(0));
         }
         if let Some(start) = self.local.started.get(&id).filter(|start| start.agent.class == "stonith") {

@@ -37,13 +37,13 @@ fn parts(resources: &str) -> (Identity, Config, cib::State) {
          <configuration><crm_config/><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes>\
          <resources>{resources}</resources><constraints/></configuration><status/></cib>"
     );
-    let standing = cib::Generation::default();
-    (identity, config, cib::State { cib: Document::parse(&cib).unwrap(), standing, base: None })
+    let generation = cib::Generation::default();
+    (identity, config, cib::State { cib: Document::parse(&cib).unwrap(), generation, base: None })
 }
 
 /// A daemon whose configuration has secrets, and its recording up to now.
 struct Played {
-    manager: Pacemaker,
+    pacemaker: Pacemaker,
     recorder: Recorder,
     text: String,
 }
@@ -61,8 +61,8 @@ impl Played {
         let origin =
             Origin { now: now(1), identity: &identity, config: &config, state: &state, started: &started };
         let (recorder, text) = Recorder::start(&origin, BTreeSet::from(["door".to_string()]));
-        let manager = Pacemaker::new(now(1), identity, config, state, started);
-        let mut played = Played { manager, recorder, text };
+        let pacemaker = Pacemaker::new(now(1), identity, config, state, started);
+        let mut played = Played { pacemaker, recorder, text };
         played.hear(2, Input::Start);
         let (name, user) = ("9".into(), "root".into());
         played.hear(3, Input::Connected { service: Service::CibReadWrite, conn: 1, name, uid: 0, user });
@@ -71,9 +71,9 @@ impl Played {
 
     fn hear(&mut self, ms: u64, input: Input) {
         self.text.push_str(&self.recorder.input(now(ms), &input));
-        self.manager.handle(now(ms), input);
+        self.pacemaker.handle(now(ms), input);
         loop {
-            let output = self.manager.poll_output();
+            let output = self.pacemaker.poll_output();
             self.text.push_str(&self.recorder.output(output.as_ref()).unwrap_or_default());
             if output.is_none() {
                 return;
@@ -181,7 +181,7 @@ fn resources_of_a_lost_node_start_only_after_its_fencing() {
     while let Some(step) = replay.step().unwrap() {
         match step {
             Step::Input { text, .. } => told.extend(text),
-            Step::Wish(text) => told.push(text),
+            Step::Effect(text) => told.push(text),
             Step::Log(_) => {}
             Step::End(ending) => assert_eq!(ending, Ending::Open),
         }
@@ -238,9 +238,9 @@ fn a_damaged_recording_is_played_or_refused() {
 fn losing_corosync_before_joining_probes_local_resources() {
     let (identity, config, state) =
         parts("<primitive id='vip' class='ocf' provider='pacemaker' type='Dummy'/>");
-    let mut manager = Pacemaker::new(now(1), identity, config, state, BTreeMap::new());
-    manager.handle(now(1), Input::CorosyncLost);
-    let mut outputs = std::iter::from_fn(|| manager.poll_output());
+    let mut pacemaker = Pacemaker::new(now(1), identity, config, state, BTreeMap::new());
+    pacemaker.handle(now(1), Input::CorosyncLost);
+    let mut outputs = std::iter::from_fn(|| pacemaker.poll_output());
     let cib = outputs.find_map(|output| match output {
         Output::Schedule { cib, .. } => Some(cib),
         _ => None,

@@ -172,7 +172,7 @@ fn machine(cib: Option<&Document>, silenced: &Silenced, uses_pcs: bool) -> Vec<F
     findings.extend([agents().into(), silenceable(Topic::FenceAgents, fence_agents())]);
     findings.extend(uses_pcs.then(|| log_in().into()));
     findings.extend(directories().into_iter().chain(configuration()).map(Found::from));
-    if resources::is_manager_ours() {
+    if resources::is_pacemaker_ours() {
         findings.extend(resources::look(false).into_iter().map(Found::from));
     }
     findings.extend(services(cib.is_some_and(cluster::has_promotable_clone), uses_pcs, silenceable));

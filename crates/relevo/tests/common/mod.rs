@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use lab::{Lab, LabOptions};
 
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_relevo");
-pub const PATIENCE: Duration = Duration::from_secs(30);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 pub const VIP: &str = " 172.31.0.100/";
 /// Password of hacluster on all nodes.
 pub const PASSWORD: &str = "hapass";
@@ -159,7 +159,7 @@ impl Cluster {
     pub fn until(&self, what: &str, holds: impl Fn(&Cluster) -> bool) {
         let start = Instant::now();
         while !holds(self) {
-            assert!(start.elapsed() < PATIENCE, "not in time: {what}\n{}", self.state());
+            assert!(start.elapsed() < WAIT_TIMEOUT, "not in time: {what}\n{}", self.state());
             std::thread::sleep(Duration::from_millis(50));
         }
     }

@@ -83,7 +83,7 @@ impl Node {
         let nodes = usize::try_from(options.nodes).unwrap_or(1);
         let timing = totem::Timing::derive(&options.timing_settings(id), nodes).map_err(|e| e.to_string())?;
         let config = corosync_core::Config { nodeid: id, ..corosync_core::Config::default() };
-        let engine = Services::new(config, map_of(id, options), now).map_err(|error| error.to_string())?;
+        let corosync = Services::new(config, map_of(id, options), now).map_err(|error| error.to_string())?;
         let mut rules = totem::Config::new(id, timing);
         rules.announce = !options.strangers.contains(&id);
         rules.known_nodes = node_ids(options.nodes).collect();
@@ -91,19 +91,19 @@ impl Node {
         ring.allow_short_timeouts(options.short_timeouts);
         let mut node = Self {
             id,
-            core: corosync_core::Node::new(ring, engine),
+            core: corosync_core::Node::new(ring, corosync),
             group: Vec::new(),
             joined: false,
             stopped: false,
             told: Vec::new(),
         };
-        node.core.engine.handle_connect(APP);
+        node.core.corosync.handle_connect(APP);
         Ok(node)
     }
 
     /// Joins the application to its group as soon as the services allow it.
     pub(crate) fn try_join(&mut self, now: Instant) {
-        if self.joined || self.core.engine.is_synchronising() {
+        if self.joined || self.core.corosync.is_synchronising() {
             return;
         }
         self.joined = true;
@@ -111,7 +111,7 @@ impl Node {
         put(&mut request, 16, &3u32.to_ne_bytes());
         put(&mut request, 24, GROUP);
         put(&mut request, 152, &self.id.0.to_ne_bytes());
-        self.core.engine.handle_request(now, APP, &request.into());
+        self.core.corosync.handle_request(now, APP, &request.into());
     }
 
     /// Sends an application message that contains its sender and number.
@@ -123,11 +123,11 @@ impl Node {
         put(&mut request, 44, &number.to_ne_bytes());
         put(&mut request, 52, &u32::try_from(body).unwrap_or(0).to_ne_bytes());
         put(&mut request, 40 + BODY_MIN_BYTES, &filling(number, body));
-        self.core.engine.handle_request(now, APP, &request.into());
+        self.core.corosync.handle_request(now, APP, &request.into());
     }
 
     pub(crate) fn is_settled(&self) -> bool {
-        self.core.ring.state() == State::Operational && !self.core.engine.is_synchronising()
+        self.core.ring.state() == State::Operational && !self.core.corosync.is_synchronising()
     }
 
     pub(crate) fn ring_id(&self) -> RingId {
@@ -156,7 +156,7 @@ impl Node {
             }
             let Some(event) = self.core.ring.poll_event() else { return outgoing };
             note_event(&event, seen);
-            self.core.engine.handle_event(now, event);
+            self.core.corosync.handle_event(now, event);
         }
     }
 

@@ -1,6 +1,6 @@
 //! The lab's name server, for example.com and its reverse zone.
 
-use crate::layout::{DOMAIN, FLOATING_ADDRESS, Plan};
+use crate::layout::{DOMAIN, Plan, VIRTUAL_IP};
 use simple_dns::rdata::{NS, PTR, RData, SOA};
 use simple_dns::{CLASS, Name, OPCODE, Packet, PacketFlag, QCLASS, RCODE, ResourceRecord};
 use std::io::{Read, Write};
@@ -42,7 +42,7 @@ impl Zone {
             records.push((zone.into(), RData::NS(NS(start_of_authority().mname))));
         }
         let hosts = plan.hosts().into_iter().map(|host| (host.full_name(), host.address()));
-        for (host, address) in hosts.chain([(format!("www.{DOMAIN}"), FLOATING_ADDRESS)]) {
+        for (host, address) in hosts.chain([(format!("www.{DOMAIN}"), VIRTUAL_IP)]) {
             let [_, _, third, fourth] = address.octets();
             records.push((format!("{fourth}.{third}.{REVERSE_ZONE}"), RData::PTR(PTR(name(&host)))));
             records.push((host, RData::A(address.into())));
@@ -163,7 +163,7 @@ mod tests {
     #[test]
     fn forward_and_reverse_lookups_agree() {
         let reply = ask("www.example.com.", TYPE::A);
-        assert_eq!(reply.answers[0].rdata, RData::A(FLOATING_ADDRESS.into()));
+        assert_eq!(reply.answers[0].rdata, RData::A(VIRTUAL_IP.into()));
         assert!(reply.has_flags(PacketFlag::AUTHORITATIVE_ANSWER));
         let reply = ask("12.0.31.172.in-addr.arpa.", TYPE::PTR);
         assert_eq!(reply.answers[0].rdata, RData::PTR(PTR(name("nodo2.example.com"))));

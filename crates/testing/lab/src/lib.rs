@@ -30,7 +30,7 @@ pub use api::{Lab, LabOptions};
 pub use cli::main;
 pub use error::Error;
 pub use fence_agent::fence_lab_main;
-pub use layout::{DOMAIN, FLOATING_ADDRESS, Host, Layout, Plan, Role, Stack};
+pub use layout::{DOMAIN, Host, Layout, Plan, Role, Stack, VIRTUAL_IP};
 pub use ping::ping_main;
 pub use systemctl::systemctl_main;
 pub use watch::{Answerer, Gap, WatchOptions, WatchReport};

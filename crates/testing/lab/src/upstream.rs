@@ -1,4 +1,4 @@
-//! The distribution's upstream programs, for `--stack reference`.
+//! The distribution's upstream programs, for `--stack upstream`.
 
 use crate::error::{Error, Result};
 use crate::layout::Stack;
@@ -18,8 +18,8 @@ const NEEDED: [(&str, &str, bool); 6] = [
 pub(crate) fn ensure(stack: Stack) -> Result<()> {
     let missing: Vec<&str> = match stack {
         Stack::Relevo => return Ok(()),
-        Stack::Reference => missing(|_| true),
-        Stack::ReferenceEngine => missing(|engine| engine),
+        Stack::Upstream => missing(|_| true),
+        Stack::UpstreamCorosync => missing(|engine| engine),
     };
     if missing.is_empty() {
         return Ok(());
@@ -32,7 +32,7 @@ pub(crate) fn ensure(stack: Stack) -> Result<()> {
 
 /// Debian's package `pacemaker-remote` conflicts with `pacemaker`, so its daemon is rarely installed beside the stack.
 pub(crate) fn ensure_remoted(stack: Stack) -> Result<()> {
-    if stack != Stack::Reference || Path::new("/usr/sbin/pacemaker-remoted").exists() {
+    if stack != Stack::Upstream || Path::new("/usr/sbin/pacemaker-remoted").exists() {
         return Ok(());
     }
     Err(Error::Failed(

@@ -42,7 +42,7 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
         // A user who cannot read these files still sees the rest.
         lines.extend(super::cluster::uidgid::lines(&context.paths).unwrap_or_default());
     }
-    if has_engine_conf(context) {
+    if has_corosync_conf(context) {
         let text = admin::files::read_text(&context.paths.corosync_conf).unwrap_or_default();
         let quorum: Vec<String> =
             corosync_conf::Section::parse(&text).iter().flat_map(quorum::lines).collect();
@@ -56,7 +56,7 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 /// Whether corosync.conf belongs to the CIB that is shown. A CIB file may come from another cluster.
-fn has_engine_conf(context: &Context<'_>) -> bool {
+fn has_corosync_conf(context: &Context<'_>) -> bool {
     context.store.is_live() || context.options.has("--corosync_conf")
 }
 
@@ -64,7 +64,7 @@ fn has_engine_conf(context: &Context<'_>) -> bool {
 pub(super) fn cluster_name(context: &Context<'_>, doc: &Document) -> String {
     let engine = conf::read_lossy(&context.paths).and_then(|conf| conf.cluster_name().map(str::to_string));
     let copy = cib_model::properties::configured(doc, "cluster-name").map(str::to_string);
-    if has_engine_conf(context) { engine.or(copy) } else { copy.or(engine) }.unwrap_or_default()
+    if has_corosync_conf(context) { engine.or(copy) } else { copy.or(engine) }.unwrap_or_default()
 }
 
 /// The whole configuration in a CIB.

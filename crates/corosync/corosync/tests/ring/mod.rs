@@ -10,7 +10,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 pub const OURS: &str = env!("CARGO_BIN_EXE_corosync");
-const REFERENCE: &str = "/usr/sbin/corosync";
+const UPSTREAM: &str = "/usr/sbin/corosync";
 /// Sends and receives messages: `tests/programs/cpg_load.rs`.
 const LOAD: &str = env!("CARGO_BIN_EXE_cpg_load");
 /// The size of each node's initial key file.
@@ -57,7 +57,7 @@ impl Ring {
     /// Creates the hosts with their links and configuration, without starting a daemon. `None` if that is impossible here.
     pub fn new(kinds: &str, links: usize, totem: &str) -> Option<Self> {
         let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-        if kinds.contains('d') && !test_support::has_upstream(&[REFERENCE]) || !test_support::has_root() {
+        if kinds.contains('d') && !test_support::has_upstream(&[UPSTREAM]) || !test_support::has_root() {
             return None;
         }
         if let Some(obstacle) = obstacle() {
@@ -248,7 +248,7 @@ impl Ring {
     }
 
     pub fn start(&mut self, node: usize) {
-        let program = if self.kinds.as_bytes()[node - 1] == b'd' { REFERENCE } else { OURS };
+        let program = if self.kinds.as_bytes()[node - 1] == b'd' { UPSTREAM } else { OURS };
         let out = File::create(self.host_dir(node).join("out")).unwrap();
         let mut command = self.command(node, Path::new(program));
         let child = command.arg("-f").stdout(out.try_clone().unwrap()).stderr(out).spawn().unwrap();

@@ -23,8 +23,8 @@ fn names(size: u32) -> Vec<(NodeId, String)> {
 
 impl Cluster {
     fn new(size: u32) -> Cluster {
-        let standing = Generation { is_known: true, ..Generation::default() };
-        let fresh = State { cib: crate::empty_cib(), standing, base: None };
+        let generation = Generation { is_known: true, ..Generation::default() };
+        let fresh = State { cib: crate::empty_cib(), generation, base: None };
         let nodes = (1..=size)
             .map(NodeId)
             .map(|id| (id, Replica::new(id, &format!("n{id}"), &names(size), "life", fresh.clone())))
@@ -52,7 +52,7 @@ impl Cluster {
         for part in self.parts.clone() {
             let claim = |id: &NodeId| Claim {
                 version: Version::of(self.nodes[id].root_element()),
-                standing: Some(self.nodes[id].standing()),
+                generation: Some(self.nodes[id].generation()),
             };
             let claims: Vec<Claim> = part.iter().map(claim).collect();
             let best = part[crate::choose(&claims).unwrap()];
@@ -66,9 +66,9 @@ impl Cluster {
     /// The first node of a quorate partition starts a new term.
     fn begin_term(&mut self, leader: NodeId) {
         for _ in 0..3 {
-            let wish = self.nodes.get_mut(&leader).unwrap().ask_for_term(false);
-            if let Some(wish) = wish {
-                self.send(leader, &wish);
+            let effect = self.nodes.get_mut(&leader).unwrap().ask_for_term(false);
+            if let Some(effect) = effect {
+                self.send(leader, &effect);
             }
         }
     }

@@ -12,7 +12,7 @@ use totem::RingId;
 use totem::wire::{self, Packet};
 
 use super::packet::Sent;
-use super::story::Event;
+use super::timeline::Event;
 
 /// A message as an application submitted it.
 pub struct Message {

@@ -24,11 +24,11 @@ use totem::wire::{OrfToken, Packet};
 mod boot;
 mod capture;
 mod envelope;
+mod initial_state;
 mod input;
 mod life;
 mod packet;
-mod standing;
-mod story;
+mod timeline;
 
 /// Where the comparison ends early, and why.
 const KNOWN: &[(&str, NodeId, &str)] = &[
@@ -68,8 +68,8 @@ fn play(start: &str, least: usize) {
     let (mut compared, mut read_late) = (0, 0);
     for capture in capture::load(&dir, start) {
         for node in node_ids(capture.nodes) {
-            let Some(mut story) = story::story(&capture, node) else { continue };
-            let outcome = life::replay(&mut story, capture.nodes, mtu(start), None);
+            let Some(mut timeline) = timeline::timeline(&capture, node) else { continue };
+            let outcome = life::replay(&mut timeline, capture.nodes, mtu(start), None);
             compared += outcome.compared;
             read_late += outcome.read_late;
             println!(
@@ -155,8 +155,10 @@ fn a_wrong_field_is_noticed() {
             let captures = capture::load(&dir, start);
             captures.iter().flat_map(|capture| node_ids(capture.nodes).map(move |node| (capture, node))).any(
                 |(capture, node)| {
-                    let mut story = story::story(capture, node).unwrap();
-                    life::replay(&mut story, capture.nodes, mtu(start), Some(mutation)).difference.is_some()
+                    let mut timeline = timeline::timeline(capture, node).unwrap();
+                    life::replay(&mut timeline, capture.nodes, mtu(start), Some(mutation))
+                        .difference
+                        .is_some()
                 },
             )
         });

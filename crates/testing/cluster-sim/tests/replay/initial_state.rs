@@ -7,27 +7,27 @@ use base::NodeId;
 use totem::wire::{self, Packet};
 use totem::{Instant, RingId, Timing};
 
-use super::boot::Generation;
-use super::story::{Event, Story};
+use super::boot::InitialState;
+use super::timeline::{Event, Timeline};
 
 /// A packet with its time, sender and, for tokens, receiver.
 type Line = (Instant, NodeId, Option<NodeId>, Packet);
 
-fn lines(story: &Story) -> Vec<Line> {
+fn lines(timeline: &Timeline) -> Vec<Line> {
     let line = |event: &Event| match event {
         Event::Received { datagram, .. } => {
             let (_, packet) = wire::decode(&datagram.bytes).ok()?;
-            Some((datagram.at, datagram.from, Some(story.node), packet))
+            Some((datagram.at, datagram.from, Some(timeline.node), packet))
         }
-        Event::Sent(sent) => Some((sent.at, story.node, sent.to, sent.packet.clone())),
+        Event::Sent(sent) => Some((sent.at, timeline.node, sent.to, sent.packet.clone())),
     };
-    story.events.iter().filter_map(line).collect()
+    timeline.events.iter().filter_map(line).collect()
 }
 
 /// Infers the state from the first packets; `None` if they do not determine it.
-pub fn standing(story: &Story, timing: &Timing) -> Option<Generation> {
-    let me = story.node;
-    let lines = lines(story);
+pub fn initial_state(timeline: &Timeline, timing: &Timing) -> Option<InitialState> {
+    let me = timeline.node;
+    let lines = lines(timeline);
     let ring = lines.iter().find_map(|(_, from, _, packet)| match packet {
         Packet::OrfToken(token) => Some(token.ring),
         Packet::MergeDetect(merge) if *from == me => Some(merge.ring),
@@ -69,7 +69,7 @@ pub fn standing(story: &Story, timing: &Timing) -> Option<Generation> {
     let by_merge = by_merge.filter(|_| by_token.is_none() || merge < by_token);
     let released_at = by_token.into_iter().chain(by_merge).min().or(tokens.first().map(|(at, ..)| *at));
     let released_at = released_at.or(lines.first().map(|(at, ..)| *at))?;
-    let alone = story.unseen_ring().map_or(0, |ring| story.sent_unseen(ring));
+    let alone = timeline.unseen_ring().map_or(0, |ring| timeline.sent_unseen(ring));
     let own_messages = own_messages.unwrap_or(0).saturating_sub(alone);
-    Some(Generation { ring, members, seq, own_messages, released_at })
+    Some(InitialState { ring, members, seq, own_messages, released_at })
 }

@@ -32,7 +32,7 @@ impl Event {
 }
 
 /// One run of the node in a capture.
-pub struct Story {
+pub struct Timeline {
     pub node: NodeId,
     /// False if the node was already running when the capture began.
     pub starts: bool,
@@ -49,7 +49,7 @@ pub struct Story {
     pub drops: bool,
 }
 
-impl Story {
+impl Timeline {
     /// True if this event is a packet that the node sent.
     pub fn is_sent(&self, index: usize) -> bool {
         matches!(self.events.get(index), Some(Event::Sent(_)))
@@ -127,7 +127,7 @@ const TRIMMED_FROM: Duration = Duration::from_millis(150);
 const BOUND_BEFORE_NS: u64 = 20_000_000;
 
 /// Extracts the part of `node`; `None` if it is not running.
-pub fn story(capture: &Capture, node: NodeId) -> Option<Story> {
+pub fn timeline(capture: &Capture, node: NodeId) -> Option<Timeline> {
     let when = |deed: Deed| capture.deeds.iter().find(|(_, done)| *done == deed).map(|(at, _)| *at);
     let away = capture.deeds.iter().find_map(|(_, deed)| match deed {
         Deed::PortDown(away) => Some(*away),
@@ -187,7 +187,7 @@ pub fn story(capture: &Capture, node: NodeId) -> Option<Story> {
         }
         _ => None,
     };
-    Some(Story { node, starts, events, links, cut, alone_until, gap_before, drops })
+    Some(Timeline { node, starts, events, links, cut, alone_until, gap_before, drops })
 }
 
 /// Pongs that bring a link up.
