@@ -152,3 +152,15 @@ fn missing_agents_and_features_are_reported() {
         assert_eq!(of_configuration(&cib).0, Some(0), "{cib}");
     }
 }
+
+#[test]
+fn a_node_without_pacemaker_gets_the_checks_of_corosync() {
+    let Some(c) = crate::common::cluster("doctor-corosync", 1) else { return };
+    c.ok("nodo1", "systemctl stop pacemaker pcsd; rm /var/lib/pacemaker/cib/* /run/relevo/bin/pacemakerd");
+    c.ok("nodo1", "! test -e /usr/sbin/pacemakerd || mount --bind /dev/null /usr/sbin/pacemakerd");
+    let text = c.ok("nodo1", "relevo doctor");
+    assert!(text.contains("only Corosync is checked") && text.contains("has quorum"), "{text}");
+    c.ok("nodo1", "systemctl stop corosync");
+    let (status, text) = c.run("nodo1", "relevo doctor");
+    assert!(status == 1 && text.contains("systemctl start corosync") && !text.contains("pcs "), "{text}");
+}
