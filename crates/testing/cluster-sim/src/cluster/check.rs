@@ -274,11 +274,11 @@ impl Cluster {
         let leads = |host: &&super::Host| {
             host.pacemaker.as_ref().is_some_and(|pacemaker| pacemaker.controller().is_dc())
         };
-        let dc = self.hosts.values().find(leads).map(|host| host.id.to_string());
+        let elected = self.hosts.values().find(leads).map(|host| host.id.to_string());
         let root = cib.root_element();
         let (dc, quorum) = (root.attr("dc-uuid"), root.attr("have-quorum"));
-        if dc != dc.as_deref() || quorum != Some("1") {
-            return Some(format!("the CIB names {dc:?} as DC, with quorum {quorum:?}; it is {dc:?}"));
+        if dc != elected.as_deref() || quorum != Some("1") {
+            return Some(format!("the CIB names {dc:?} as DC, with quorum {quorum:?}; it is {elected:?}"));
         }
         let states: Vec<Element<'_>> =
             root.child("status").into_iter().flat_map(|status| status.children_named("node_state")).collect();
