@@ -46,8 +46,8 @@ pub fn part(seed: u64, nodes: u32) -> Result<Parting, String> {
         for node in world.nodes.values().filter(|node| node.is_settled()) {
             match (
                 node.id == victim,
-                node.core.corosync.members().contains(&victim),
-                node.core.corosync.is_quorate(),
+                node.core.engine.members().contains(&victim),
+                node.core.engine.is_quorate(),
             ) {
                 (true, _, false) => note(&alone, world.now),
                 (false, false, true) => note(&others, world.now),

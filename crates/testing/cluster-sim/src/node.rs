@@ -97,13 +97,13 @@ impl Node {
             stopped: false,
             told: Vec::new(),
         };
-        node.core.corosync.handle_connect(APP);
+        node.core.engine.handle_connect(APP);
         Ok(node)
     }
 
     /// Joins the application to its group as soon as the services allow it.
     pub(crate) fn try_join(&mut self, now: Instant) {
-        if self.joined || self.core.corosync.is_synchronising() {
+        if self.joined || self.core.engine.is_synchronising() {
             return;
         }
         self.joined = true;
@@ -111,7 +111,7 @@ impl Node {
         put(&mut request, 16, &3u32.to_ne_bytes());
         put(&mut request, 24, GROUP);
         put(&mut request, 152, &self.id.0.to_ne_bytes());
-        self.core.corosync.handle_request(now, APP, &request.into());
+        self.core.engine.handle_request(now, APP, &request.into());
     }
 
     /// Sends an application message that contains its sender and number.
@@ -123,11 +123,11 @@ impl Node {
         put(&mut request, 44, &number.to_ne_bytes());
         put(&mut request, 52, &u32::try_from(body).unwrap_or(0).to_ne_bytes());
         put(&mut request, 40 + BODY_MIN_BYTES, &filling(number, body));
-        self.core.corosync.handle_request(now, APP, &request.into());
+        self.core.engine.handle_request(now, APP, &request.into());
     }
 
     pub(crate) fn is_settled(&self) -> bool {
-        self.core.ring.state() == State::Operational && !self.core.corosync.is_synchronising()
+        self.core.ring.state() == State::Operational && !self.core.engine.is_synchronising()
     }
 
     pub(crate) fn ring_id(&self) -> RingId {
@@ -156,7 +156,7 @@ impl Node {
             }
             let Some(event) = self.core.ring.poll_event() else { return outgoing };
             note_event(&event, seen);
-            self.core.corosync.handle_event(now, event);
+            self.core.engine.handle_event(now, event);
         }
     }
 

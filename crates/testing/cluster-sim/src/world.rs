@@ -206,7 +206,7 @@ impl World {
         let Some(node) = self.nodes.get_mut(&id) else { return Ok(()) };
         node.try_join(now);
         if node.joined
-            && !node.core.corosync.is_synchronising()
+            && !node.core.engine.is_synchronising()
             && node.core.ring.state() == totem::State::Operational
         {
             let number = self.numbers.entry(id).or_insert(0);
@@ -286,8 +286,8 @@ impl World {
         if node.stopped {
             return Err(format!("node {id} stopped by itself"));
         }
-        if !node.core.corosync.is_synchronising() {
-            check_quorum(&self.options, id, node.core.corosync.members(), node.core.corosync.is_quorate())?;
+        if !node.core.engine.is_synchronising() {
+            check_quorum(&self.options, id, node.core.engine.members(), node.core.engine.is_quorate())?;
         }
         self.formed |= self.options.steady && self.is_together();
         self.transmit(id, outgoing);
@@ -387,7 +387,7 @@ impl World {
         let now = self.now;
         let all = self.all();
         if let Some(mut node) = self.nodes.remove(&id) {
-            node.core.corosync.announce_leave(now);
+            node.core.engine.announce_leave(now);
             node.core.ring.leave(now);
             let stored = self.stored.entry(id).or_insert(0);
             let outgoing = node.settle(now, &all, stored, &mut |_| {});
@@ -426,7 +426,7 @@ impl World {
             && self.nodes.values().all(|node| {
                 node.is_settled()
                     && node.ring_id() == ring
-                    && node.core.corosync.members().len() == self.nodes.len()
+                    && node.core.engine.members().len() == self.nodes.len()
             })
     }
 
@@ -441,7 +441,7 @@ impl World {
         let joined: BTreeSet<NodeId> =
             self.nodes.values().filter(|node| node.joined).map(|node| node.id).collect();
         for node in self.nodes.values() {
-            if !node.core.corosync.is_quorate() {
+            if !node.core.engine.is_quorate() {
                 return Err(format!("node {} is not quorate although all nodes are there", node.id));
             }
             let group: BTreeSet<NodeId> = node.group.iter().copied().collect();

@@ -104,7 +104,7 @@ impl Cluster {
         self.tell(format!("{}: its manager starts", name(id)));
         for client in connections(life) {
             if let Some(node) = self.ring.nodes.get_mut(&id) {
-                node.core.corosync.handle_connect(client);
+                node.core.engine.handle_connect(client);
             }
             self.request(id, client, &first_request(client, life as u32));
         }
@@ -126,7 +126,7 @@ impl Cluster {
     fn request(&mut self, id: NodeId, client: corosync_core::Client, bytes: &bytes::Bytes) {
         let now = self.ring.now;
         let Some(node) = self.ring.nodes.get_mut(&id) else { return };
-        node.core.corosync.handle_request(now, client, bytes);
+        node.core.engine.handle_request(now, client, bytes);
         if let Err(problem) = self.ring.settle(id) {
             self.fail(problem);
         }
@@ -353,7 +353,7 @@ impl Cluster {
         let (now, life) = (self.ring.now, self.hosts.get(&id).map_or(0, |host| host.life));
         let Some(node) = self.ring.nodes.get_mut(&id) else { return };
         for client in connections(life) {
-            node.core.corosync.handle_disconnect(now, client);
+            node.core.engine.handle_disconnect(now, client);
         }
         if let Err(problem) = self.ring.settle(id) {
             self.fail(problem);

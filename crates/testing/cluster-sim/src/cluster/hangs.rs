@@ -47,7 +47,7 @@ impl Cluster {
     }
 
     pub(super) fn check_hung_is_fenced(&mut self, id: NodeId) {
-        let has_quorum = self.ring.nodes.get(&id).is_some_and(|node| node.core.corosync.is_quorate());
+        let has_quorum = self.ring.nodes.get(&id).is_some_and(|node| node.core.engine.is_quorate());
         if self.is_hung(id) && has_quorum {
             self.fail(format!("the manager of {} hangs with a pending stop, and is not fenced", name(id)));
         }

@@ -167,7 +167,7 @@ impl Cluster {
         let dc = self.orderer(operation)?;
         let ring_ms = self.ring.ring_since.get(&dc)?.0 / 1_000_000;
         let is_known = self.incarnations(fencing.executor, fencing.life)
-            && self.ring.nodes.get(&dc)?.core.corosync.members().contains(&fencing.executor)
+            && self.ring.nodes.get(&dc)?.core.engine.members().contains(&fencing.executor)
             && fencing.since_ms + IN_TRANSIT_MS < self.now_ms()
             && ring_ms + 10 < self.now_ms();
         is_known.then(|| "begins while the node is being fenced".to_string())

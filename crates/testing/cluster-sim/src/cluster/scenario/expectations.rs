@@ -73,7 +73,7 @@ impl Cluster {
             }
             Fact::Quorum => {
                 let nodes = self.ring.nodes.values().filter(|node| !self.ring.paused.contains_key(&node.id));
-                let quorate = nodes.filter(|node| node.is_settled() && node.core.corosync.is_quorate());
+                let quorate = nodes.filter(|node| node.is_settled() && node.core.engine.is_quorate());
                 list("quorum", quorate.map(|node| name(node.id)), "nobody")
             }
             Fact::Clocks => {

@@ -256,7 +256,7 @@ impl Cluster {
         let is_awake = |id: &NodeId| !self.ring.paused.contains_key(id);
         let engines: BTreeMap<NodeId, BTreeSet<NodeId>> = (self.ring.nodes.values())
             .filter(|node| is_awake(&node.id))
-            .map(|node| (node.id, node.core.corosync.members().iter().copied().collect()))
+            .map(|node| (node.id, node.core.engine.members().iter().copied().collect()))
             .collect();
         if let Some(id) =
             engines.keys().find(|id| !self.ring.nodes.get(id).is_some_and(|node| node.is_settled()))
