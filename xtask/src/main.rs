@@ -9,6 +9,7 @@ mod notices;
 mod package;
 mod prerequisites;
 mod programs;
+mod release;
 mod report;
 mod run;
 mod scripts;
@@ -40,12 +41,13 @@ cargo xtask COMMAND
   package [--program PATH] [--check [--suite bookworm|trixie]]
                               packages for Debian with an apt repository of them, and for rpm (--check: tested in a
                               minimal Debian and on nodes with systemd)
+  release [--tag vVERSION]    packages, apt repository, tarball, checksums and licence list, in target/publish
   fuzz [NAME…] [--seconds N]  look for inputs that crash a decoder or a core
   starve [--minutes N]        rings on a starved machine keep their members (10 minutes; needs root)
   soak [--minutes N] [--nodes N] [--seed N] [--transport T] [--corosync relevo|upstream] [--load N]
                               clusters recover from each of many random faults (needs root)
   split [--rounds N]          two nodes with fencing lose each other: one survives, each time (50 rounds; needs root)
-  bench failover|cli|memory|page|quorum-device|remotes|ring|scheduler|all
+  bench failover|cli|memory|page|quorum-device|remotes|ring|scheduler|all [--program PATH]
                               compare with upstream, side by side (all but scheduler need root)
 ";
 
@@ -65,6 +67,7 @@ fn main() -> ExitCode {
         Some("sim") => run::cargo_run("cluster-sim", "cluster-sim", rest),
         Some("fuzz") => fuzz::fuzz(rest),
         Some("package") => package::package(rest),
+        Some("release") => release::release(rest),
         Some("soak") => soak::soak(rest),
         Some("split") => split::split(rest),
         Some("starve") => starve::starve(rest),
