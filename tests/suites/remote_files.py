@@ -1,4 +1,5 @@
 """The agents, scripts and settings that remotesuite.py installs on its hosts."""
+
 CACHE, IMAGE = "/var/cache/remotesuite", "localhost/remotesuite"
 NODES, HOSTS = ("nodo1", "nodo2"), ("nodo1", "nodo2", "nodo3")
 
@@ -107,9 +108,9 @@ fi
 # podman without systemd, without cgroups, and within the limits that it inherits.
 CONTAINERS = {
     "containers.conf": '[containers]\ncgroups = "disabled"\ndefault_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]\nlog_driver = "k8s-file"\n'
-                       '[engine]\ncgroup_manager = "cgroupfs"\nevents_logger = "none"\nruntime = "crun"\n',
+    '[engine]\ncgroup_manager = "cgroupfs"\nevents_logger = "none"\nruntime = "crun"\n',
     "storage.conf": '[storage]\ndriver = "overlay"\nrunroot = "/run/containers/run"\ngraphroot = "/run/containers/store"\n'
-                    f'[storage.options]\nadditionalimagestores = ["{CACHE}/images"]\n',
+    f'[storage.options]\nadditionalimagestores = ["{CACHE}/images"]\n',
     "policy.json": '{"default": [{"type": "insecureAcceptAnything"}]}\n',
     "registries.conf": "",
 }
@@ -130,6 +131,7 @@ logging {
     to_logfile: yes
     logfile: /var/log/corosync/corosync.log
 }
-""" % "".join(f"    node {{\n        ring0_addr: 172.31.0.1{i}\n        name: nodo{i}\n        nodeid: {i}\n    }}\n" for i in (1, 2))
-
-
+""" % "".join(
+    f"    node {{\n        ring0_addr: 172.31.0.1{i}\n        name: nodo{i}\n        nodeid: {i}\n    }}\n"
+    for i in (1, 2)
+)

@@ -52,7 +52,7 @@ pub fn advisories() -> Result<(), String> {
         skipped(NO_ADVISORIES);
         return Ok(());
     }
-    command("cargo", &["audit", "--no-fetch", "--no-yanked", "--stale"])
+    command("cargo", &["audit", "--no-fetch", "--stale"])
 }
 
 /// Crates that get more features from a dev-dependency. The tests would rebuild them and everything that depends on them.

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::run::{command, is_installed, is_root, target};
+use crate::run::{command, is_installed, is_root, stdout, target};
 
 /// Debian packages for the standard tests. Most are upstream's programs, which the tests compare with.
 const FOR_TESTS: &[&str] = &[
@@ -59,6 +59,9 @@ const FOR_TESTS: &[&str] = &[
 /// its sshd only inside the hosts of a lab.
 const UNPACKED: &str = "openssh-server";
 
+/// The major version of Node.js that the packages in `tests/tools` need.
+const OLDEST_NODE: u32 = 20;
+
 /// Further packages for `--full`: to build and test Relevo's packages, for the fuzzer, and for bundles.
 pub const FOR_FULL: &[&str] = &[
     "ansible-core",
@@ -89,11 +92,14 @@ pub fn install(is_full: bool) -> Result<(), String> {
                     'cargo xtask test' runs the other tests anywhere"
             .into());
     }
-    let mut packages = [FOR_TESTS, if is_full { FOR_FULL } else { &[] }].concat();
-    // Node.js from another source conflicts with Debian's npm.
-    if !test_support::is_installed("npm") {
-        packages.push("npm");
+    let node = stdout("node", &["--print", "parseInt(process.versions.node)"])
+        .and_then(|text| text.trim().parse().ok());
+    if node < Some(OLDEST_NODE) {
+        return Err(format!(
+            "first install Node.js {OLDEST_NODE} or later with npm; Debian 12's is too old for the browser tests"
+        ));
     }
+    let mut packages = [FOR_TESTS, if is_full { FOR_FULL } else { &[] }].concat();
     packages.retain(|name| !is_installed(name));
     if !packages.is_empty() {
         command("apt-get", &["update", "-q"])?;
