@@ -65,6 +65,7 @@ pub(crate) enum Line {
         input: Box<Input>,
     },
     /// An output.
+    #[serde(rename = "wish")]
     Effect(String),
     /// A log message. Nothing depends on it, so another version may word it differently.
     Log(String),
