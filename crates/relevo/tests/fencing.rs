@@ -227,7 +227,7 @@ fn relevo_and_upstream_fencers_interoperate() {
         format!("{DAEMONS}/pacemaker-based"),
         INSTALLED_CLIENT.into(),
     ];
-    if !test_support::has_upstream(&needed) {
+    if !test_support::has_upstream(&needed.each_ref().map(String::as_str)) {
         return;
     }
     let Some(c) = cluster("fencing-mixed", 2) else { return };

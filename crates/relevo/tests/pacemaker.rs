@@ -1,7 +1,7 @@
 //! Alerts, init scripts with unusual exit statuses, and nodes that join later. Each test has its own lab, and is skipped if
 //! namespaces cannot be created.
 
-use crate::common::{Cluster, cluster};
+use crate::common::cluster;
 
 /// Like upstream's sample alert agents: writes one line per event to the recipient.
 const TELLER: &str = "#!/bin/sh\necho \"$CRM_alert_kind|$CRM_alert_node|$CRM_alert_rsc|$CRM_alert_task|$CRM_alert_desc|\
