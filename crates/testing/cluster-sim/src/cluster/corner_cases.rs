@@ -63,7 +63,7 @@ impl Cluster {
         outcome.unwrap_or_else(|problem| panic!("{problem}\n{}", self.told()));
     }
 
-    fn dc(&self) -> NodeId {
+    fn elected_dc(&self) -> NodeId {
         let leads = |id: &NodeId| {
             let pacemaker = self.hosts.get(id).and_then(|host| host.pacemaker.as_ref());
             pacemaker.is_some_and(|pacemaker| pacemaker.controller().is_dc())
@@ -224,7 +224,7 @@ fn a_lost_candidate_is_not_waited_for() {
 fn an_older_copy_overtakes_a_newer_one() {
     for (seed, counter) in (0..8).zip(["epoch", "num_updates"].into_iter().cycle()) {
         let mut cluster = formed(seed, 3);
-        let dc = cluster.dc();
+        let dc = cluster.elected_dc();
         let other = successor(dc, 3);
         cluster.lose_power(other);
         cluster.pass(Duration::from_secs(5));

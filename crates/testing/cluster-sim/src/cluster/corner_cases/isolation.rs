@@ -184,7 +184,7 @@ fn an_isolated_node_retries_a_failed_stop() {
 #[test]
 fn a_stale_quorum_update_of_another_dc_is_corrected() {
     let (mut cluster, holder) = site(1, 3, None);
-    let dc = cluster.dc();
+    let dc = cluster.elected_dc();
     let claim = Document::parse("<cib dc-uuid='9' have-quorum='0'/>").unwrap();
     let said = |cluster: &Cluster| {
         let copy = cluster.copy_of(dc);
@@ -214,7 +214,7 @@ fn a_node_without_power_is_not_waited_for() {
     cluster.lose_power(holder);
     cluster.until("the others have a ring", |cluster| {
         let mut nodes = cluster.ring.nodes.values();
-        nodes.all(|node| node.is_settled() && node.core.corosync.members().len() == 2)
+        nodes.all(|node| node.is_settled() && node.core.engine.members().len() == 2)
     });
     cluster.pass(Duration::from_millis(400));
     assert_eq!(cluster.holders("web").len(), 1, "{}", cluster.told());

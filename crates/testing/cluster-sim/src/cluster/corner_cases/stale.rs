@@ -18,7 +18,7 @@ fn state_of(cib: &Document, id: NodeId) -> Element<'_> {
 #[test]
 fn attributes_that_somebody_else_deletes_are_written_again() {
     let mut cluster = formed(7, 3);
-    let dc = cluster.dc();
+    let dc = cluster.elected_dc();
     for (at, whose) in [(successor(dc, 3), dc), (dc, successor(dc, 3))] {
         let has_attributes =
             |cluster: &Cluster| state_of(&cluster.copy_of(dc), whose).child("transient_attributes").is_some();
@@ -36,7 +36,7 @@ fn attributes_that_somebody_else_deletes_are_written_again() {
 #[test]
 fn a_result_survives_an_older_join_report() {
     let mut cluster = formed(3, 3);
-    let dc = cluster.dc();
+    let dc = cluster.elected_dc();
     let member = successor(dc, 3);
     let resource = cluster.places()[&member].first().unwrap().clone();
     let key = format!("{resource}_last_0");
@@ -91,7 +91,7 @@ fn a_node_that_shuts_down_before_joining_stops_its_resources() {
 #[test]
 fn a_node_knows_the_generation_of_its_cib_at_start() {
     let mut cluster = formed(5, 3);
-    let dc = cluster.dc();
+    let dc = cluster.elected_dc();
     let member = successor(dc, 3);
     assert!(cluster.kill_pacemaker(member));
     cluster.pass(Duration::from_secs(2));
