@@ -228,7 +228,8 @@ impl AccountFiles {
             Accounts::All => (CLUSTER_UID, CLUSTER_GID),
             Accounts::OneUser => {
                 files.passwd = without(&files.passwd, CLUSTER_USER);
-                files.group = without(&files.group, CLUSTER_GROUP);
+                // A lookup by ID finds the first entry, and pcsd admits only users whose groups have this name.
+                files.group = format!("{CLUSTER_GROUP}:x:0:\n{}", without(&files.group, CLUSTER_GROUP));
                 (0, 0)
             }
         };
