@@ -143,6 +143,9 @@ fn the_web_ui_cannot_do_what_the_acls_of_its_user_forbid() {
 
 #[test]
 fn secrets_inside_values_and_private_parameters_are_not_shown() {
+    if !test_support::has_upstream(&["/usr/lib/ocf/resource.d/heartbeat/Dummy"]) {
+        return;
+    }
     let Some(c) = cluster("secrets", 1) else { return };
     let parameters = r#"<parameter name="licence" private="1"><content type="string"/></parameter>\n&"#;
     c.ok(
@@ -169,6 +172,9 @@ fn secrets_inside_values_and_private_parameters_are_not_shown() {
 
 #[test]
 fn permissions_hold_for_every_call() {
+    if !test_support::has_root() {
+        return;
+    }
     let Some(c) = cluster("rights", 2) else { return };
     c.ok("nodo1", USERS);
 
@@ -225,6 +231,9 @@ fn permissions_hold_for_every_call() {
 
 #[test]
 fn other_nodes_check_the_permissions_of_the_original_user() {
+    if !test_support::has_root() {
+        return;
+    }
     let Some(c) = cluster("behalf", 2) else { return };
     c.ok("nodo1", USERS);
     let settings = r#"{"format_version": 2, "data_version": 1, "clusters": [], "permissions": {"local_cluster":
@@ -315,6 +324,9 @@ time.sleep(12)
 /// Unauthenticated clients hold more half-sent requests than the daemon has slots; users and nodes can still connect.
 #[test]
 fn incomplete_requests_do_not_block_other_clients() {
+    if !test_support::has_tools(&["python3"]) {
+        return;
+    }
     let Some(c) = cluster("half", 2) else { return };
     let wait = "for i in $(seq 100); do test -s /run/held && break; sleep 0.2; done; cat /run/held";
     let held = c.ok("host", &format!("python3 -c '{HOLD}' >/dev/null 2>&1 & {wait}"));
@@ -329,6 +341,9 @@ fn incomplete_requests_do_not_block_other_clients() {
 /// The user `nobody` may read everything and set one role, and `daemon` has no ACL; both may connect.
 #[test]
 fn acls_apply_through_every_interface() {
+    if !test_support::has_root() {
+        return;
+    }
     const RULES: &str = "<acls><acl_role id=\"watch\"><acl_permission id=\"w1\" kind=\"read\" xpath=\"/cib\"/>\
         <acl_permission id=\"w2\" kind=\"write\" xpath=\"//nvpair[@name='target-role']\"/></acl_role>\
         <acl_role id=\"keep\"><acl_permission id=\"k1\" kind=\"write\" object-type=\"resources\"/></acl_role>\

@@ -389,6 +389,9 @@ fn the_crm_shell_has_the_common_commands() {
 /// An option either has an effect or is reported to the user.
 #[test]
 fn no_option_is_silently_ignored() {
+    if !test_support::has_upstream(&["/usr/lib/ocf/resource.d/pacemaker/Dummy"]) {
+        return;
+    }
     let desk = Desk::new("silence");
     let agent = "<resources><primitive id='A' class='ocf' provider='pacemaker' type='Dummy'><operations>\
                  <op id='s' name='start' interval='0' timeout='100ms'/></operations></primitive></resources>";

@@ -297,7 +297,9 @@ fn corosync_conf_is_changed_only_to_a_valid_file() {
     let conf = "totem {\n version: 2\n cluster_name: c\n crypto_cipher: none\n crypto_hash: none\n}\n\
                 nodelist {\n node {\n ring0_addr: 127.0.0.1\n name: ash\n nodeid: 1\n }\n}\nquorum {\n provider: corosync_votequorum\n}\n";
     std::fs::write(home.0.join("corosync.conf"), conf).unwrap();
-    let crm = |words: &str| format!("COROSYNC_MAIN_CONFIG_FILE=corosync.conf crm corosync {words}");
+    let crm = |words: &str| {
+        format!("STATE_DIRECTORY=$PWD COROSYNC_MAIN_CONFIG_FILE=corosync.conf crm corosync {words}")
+    };
     home.refuses(&crm("set totem.tokn 1"), "tokn");
     home.refuses(&format!("EDITOR='sed -i s/}}//' {}", crm("edit")), "would be invalid");
     assert_eq!(home.ok("cat corosync.conf"), conf);

@@ -4,6 +4,9 @@ use crate::common::cluster;
 
 #[test]
 fn one_node_reports_the_problems_of_the_others() {
+    if !test_support::has_upstream(&["/usr/lib/ocf/resource.d/heartbeat", "/etc/pam.d/pcsd"]) {
+        return;
+    }
     let Some(c) = cluster("doctor", 2) else { return };
     let other = |words: &str| {
         let (status, text) = c.run("nodo1", "relevo doctor");

@@ -204,11 +204,10 @@ fn suffer(c: &Cluster, fault: &Fault) {
 }
 
 fn all_faults(nodes: u8) {
-    let Some(c) = cluster_over(&format!("fenced-faults-{nodes}"), nodes, "") else { return };
-    if c.run("nodo1", "nft list tables").0 != 0 {
-        test_support::skip!("nft (Debian: nftables) does not work here");
+    if !test_support::has_tools(&["nft"]) {
         return;
     }
+    let Some(c) = cluster_over(&format!("fenced-faults-{nodes}"), nodes, "") else { return };
     let hosts = names(&c).iter().map(|node| format!("{node}.example.com")).collect::<Vec<_>>().join(" ");
     for (level, strip) in [(1, "strip-a"), (2, "strip-b")] {
         c.lab.strip(strip, "pause=1000").unwrap();

@@ -74,6 +74,9 @@ fn a_remote_node_runs_resources_and_is_fenced_when_it_is_lost() {
 
 #[test]
 fn unauthenticated_and_broken_peers_do_not_disturb_a_remote_node() {
+    if !test_support::has_tools(&["python3"]) {
+        return;
+    }
     let Some(c) = with_remote_node("remote-strangers", 2) else { return };
     // Idle connections, and some that send junk.
     let flood = "import socket\nopened = [socket.create_connection(('remote1', 3121)) for _ in range(300)]\n\

@@ -343,6 +343,9 @@ fn a_live_migration_without_a_stop() {
 /// The cluster controls a unit while it runs: systemd neither restarts it nor stops it before the cluster does.
 #[test]
 fn a_unit_of_systemd() {
+    if !test_support::has_upstream(&["/lib/systemd/system/pcsd.service"]) {
+        return;
+    }
     const DROP_IN: &str = "/run/systemd/system/pcsd.service.d/50-pacemaker.conf";
     let Some(c) = cluster("unit", 2) else { return };
     // Make the host look booted with systemd; the cluster starts its units itself.

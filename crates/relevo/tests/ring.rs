@@ -35,8 +35,11 @@ impl Drop for Ring {
     }
 }
 
-/// The compiled C client; `None`, with a skip notice, if it cannot be built.
+/// The compiled C client; `None`, with a skip notice, without upstream's libraries.
 fn client(name: &str) -> Option<PathBuf> {
+    if !test_support::has_upstream(&["cc", "/usr/include/corosync/cfg.h"]) {
+        return None;
+    }
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corosync/corosync/tests/c/ring.c");
     let target = std::env::temp_dir().join(format!("relevo-ring-client-{name}-{}", std::process::id()));
     let compiled = Command::new("cc")
@@ -44,18 +47,10 @@ fn client(name: &str) -> Option<PathBuf> {
         .arg(&target)
         .arg(&source)
         .args(["-lcpg", "-lquorum", "-lvotequorum", "-lcmap", "-lcfg"])
-        .output();
-    match compiled {
-        Ok(output) if output.status.success() => Some(target),
-        Ok(output) => {
-            test_support::skip!("the C client does not compile: {}", String::from_utf8_lossy(&output.stderr));
-            None
-        }
-        Err(error) => {
-            test_support::skip!("no C compiler: {error}");
-            None
-        }
-    }
+        .output()
+        .unwrap();
+    assert!(compiled.status.success(), "{}", String::from_utf8_lossy(&compiled.stderr));
+    Some(target)
 }
 
 fn config(totem: &str, nodes: usize, quorum: &str) -> String {
