@@ -41,6 +41,13 @@ pub struct Now {
     pub wall: (i64, u32),
 }
 
+impl Now {
+    /// The monotonic time after this many seconds, in ms.
+    pub(crate) fn after_s(self, seconds: i64) -> u64 {
+        self.ms.saturating_add(seconds.unsigned_abs().saturating_mul(1000))
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Level {
     Error,
