@@ -60,6 +60,12 @@ const LINES: [&str; 46] = [
 /// Output and exit status of a line with the tools of a directory.
 fn typed(ring: &Ring, line: &str, tools: &Path) -> String {
     let line = line.replace('T', &tools.to_string_lossy());
+    // The help texts are Relevo's own, so only the options that they describe are compared.
+    let is_help = line.ends_with(" -h")
+        || ["quorumtool -x", "quorumtool --help", "cfgtool --nothing"].iter().any(|end| line.ends_with(end));
+    let options =
+        r"> /run/help; status=$?; sed -En 's/^\s*(-[-a-zA-Z]+).*/\1/p' /run/help | sort; exit $status";
+    let line = if is_help { format!("{line} {options}") } else { line };
     let text = ring.shell(1, &format!("({line}) 2> /run/errors; echo \"exit status $?\"; cat /run/errors"));
     // A program prints its name with its path.
     text.replace(&format!("{}/", tools.display()), "").trim_end().replace("\n\n", "\n")

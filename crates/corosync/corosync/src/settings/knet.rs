@@ -114,7 +114,8 @@ impl KnetSettings {
             let port = port.map(|before| format!("port changed from {before} to {after}"));
             if let Some(what) = moved.or(port) {
                 return Some(format!(
-                    "new config has different address for link {number} ({what}). To reconfigure an interface it must be deleted and recreated. A working interface needs to be available to corosync at all times"
+                    "new config has different address for link {number} ({what}). Remove the link and add it again, while another \
+             link keeps the nodes connected"
                 ));
             }
         }
