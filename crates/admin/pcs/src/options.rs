@@ -181,8 +181,7 @@ pub fn split(arguments: &[String], sink: &mut dyn Sink) -> Result<(Options, Vec<
     if !numbers.is_empty() {
         let list = numbers.iter().map(|n| format!("'{n}'")).collect::<Vec<_>>().join(", ");
         sink.take(Message::Deprecation(format!(
-            "Using {list} without '--' is deprecated, those parameters will be considered \
-             position independent options in future pcs versions"
+            "Using {list} without '--' is deprecated; put '--' before arguments that begin with a dash"
         )));
     }
     check_timeout(&options)?;

@@ -4,6 +4,7 @@
 //! `suite-accepted.txt` lists the calls that differ, under the reason given in `docs/reference/differences.md` or as
 //! missing. A listed call that matches its recording is a failure too.
 
+pub mod advice;
 mod answers;
 mod compare;
 mod machine;

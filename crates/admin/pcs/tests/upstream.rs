@@ -191,6 +191,9 @@ fn differences(case: &Case) -> Vec<String> {
     let (mine, upstream) = (said.0, theirs(&file, &words));
     let (mut mine_lines, mut reference_lines) = (said.1.clone(), upstream.1);
     // Standard output and standard error are compared together, in any order.
+    for line in mine_lines.iter_mut().chain(&mut reference_lines) {
+        *line = crate::suite::advice::without_advice(line);
+    }
     mine_lines.sort();
     reference_lines.sort();
     if let Some((_, older, newer)) = NEWER.iter().find(|(start, ..)| line.starts_with(start)) {

@@ -28,13 +28,12 @@ use cib_model::secrets::{Secrets, private_parameters};
 reports! {
     pub enum AgentReport {
         InvalidName { name: String } = InvalidResourceAgentName(
-            "Invalid resource agent name '{name}'. Use standard:provider:type when standard is 'ocf' or standard:type \
-             otherwise. List of standards and providers can be obtained by using commands 'pcs resource standards' and \
-             'pcs resource providers'."
+            "Invalid resource agent name '{name}'. Use ocf:PROVIDER:TYPE or STANDARD:TYPE. For the choices, run 'pcs \
+             resource standards' and 'pcs resource providers'."
         ),
         InvalidFenceAgentName { name: String } = InvalidStonithAgentName(
-            "Invalid stonith agent name '{name}'. Agent name cannot contain the ':' character, do not use the 'stonith:' \
-             prefix. List of agents can be obtained by using command 'pcs stonith list'."
+            "Invalid stonith agent name '{name}'. Agent name cannot contain a colon, so omit any 'stonith:'. To see the \
+             installed agents, run 'pcs stonith list'."
         ),
         NotFound { agent: String } = AgentNameGuessFoundNone("Unable to find agent '{agent}', try specifying its full name"),
         Ambiguous { agent: String, possible_agents: Vec<String> } = AgentNameGuessFoundMoreThanOne(

@@ -26,9 +26,9 @@ reports! {
         ScopeMissing { scope: &'static str } = CibLoadErrorScopeMissing("unable to get cib, scope '{scope}' not present in cib"),
         ScopeMissingInNew { scope: &'static str } = CibPushError("unable to push cib, scope '{scope}' not present in new cib"),
         Outdated = CibPushError(
-            "Unable to push to the CIB because pushed configuration is older than existing one. If you are sure you want to push \
-             this configuration, try to use --config to replace only configuration part instead of whole CIB. Otherwise get \
-             current configuration by running command 'pcs cluster cib' and update that."
+            "Unable to push to the CIB because pushed configuration is older than existing one. Repeat the change on a \
+             new copy from 'pcs cluster cib'. Pushing with --config also works, but discards what has changed in the \
+             cluster since."
         ),
         DifferenceFailed { reason: String } = CibPushError("unable to push the difference: {reason}"),
         NoDifference = Other("The new CIB is the same as the original CIB, nothing to push."),

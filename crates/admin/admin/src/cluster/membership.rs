@@ -53,8 +53,7 @@ reports! {
             NodeRemoveInPacemakerFailed("Unable to remove node(s) {} from pacemaker: {reason}", quoted_list(node_list_to_remove)),
         StoredCibRefused { reason: String } = Other("Unable to remove nodes from the CIB: {reason}"),
         StillInCluster { node: String } = NodeToClearIsStillInCluster(
-            "node '{node}' seems to be still in the cluster; this command should be used only with nodes that have been removed \
-             from the cluster"
+            "node '{node}' seems to be still in the cluster; remove it with 'pcs cluster node remove' first"
         ),
     }
 }

@@ -19,8 +19,8 @@ reports! {
             ResourceRefreshError("Unable to delete history of resource: {resource}\n{}", not_found("Resource", resource)),
         UnknownNode { node: String } = Other("{}", not_found("Node", node)),
         TooManyProbes { threshold: usize } = Other(
-            "Cleaning up all resources on all nodes will execute more than {threshold} operations in the cluster, which may \
-             negatively impact the responsiveness of the cluster. Consider specifying resource and/or node"
+            "Cleaning up all resources on all nodes will execute more than {threshold} operations in the cluster, and \
+             recovery may have to wait for them. Name a resource or a node to probe less"
         ),
         /// `details` is `reason` with any further explanation; `exit_status` is what Pacemaker's tools exit with.
         RequestFailed { reason: String, details: String, exit_status: i32 } =

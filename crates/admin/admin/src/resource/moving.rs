@@ -83,8 +83,8 @@ reports! {
     }
 }
 
-const CONSTRAINT_LEFT: &str = " The constraint to move the resource has not been removed from configuration. Consider \
-    removing it manually. Be aware that removing the constraint may cause resources to move to other nodes.";
+const CONSTRAINT_LEFT: &str = " The constraint to move the resource has not been removed from configuration. When you delete it, resources \
+             may move again.";
 
 /// The time at which a move or ban ends.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -147,8 +147,8 @@ fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     context.deprecated(
-        "Syntax 'pcs stonith level delete | remove <level> [<target>] [<stonith id>...]' is deprecated and will be \
-         removed. Please use 'pcs stonith level delete | remove <level> [target <target>] [stonith <stonith id>...]'.",
+        "Syntax 'pcs stonith level delete | remove <level> [<target>] [<stonith id>...]' is deprecated. Write 'target' \
+         before the node and 'stonith' before the devices.",
     );
     let level = Some(level.clone());
     let by_target =
@@ -162,8 +162,8 @@ fn clear(context: &mut Context<'_>, words: &[String]) -> Outcome {
         && !is_keyword(word)
     {
         context.deprecated(
-            "Syntax 'pcs stonith level clear [<target> | <stonith id(s)>] is deprecated and will be removed. Please use \
-             'pcs stonith level clear [target <target>] | [stonith <stonith id>...]'.",
+            "Syntax 'pcs stonith level clear [<target> | <stonith id(s)>] is deprecated. Write 'target' before a node \
+         and 'stonith' before devices.",
         );
         let by_target = Selector { target: Some(parse_target(word)?), ..Selector::default() };
         let by_devices = Selector { devices: parse_devices(words), ..Selector::default() };

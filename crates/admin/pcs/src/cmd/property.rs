@@ -80,9 +80,7 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     let format = Format::of(context)?;
     if context.options.has("--defaults") {
-        context.deprecated(
-            "Option --defaults is deprecated and will be removed. Please use command 'pcs property defaults' instead.",
-        );
+        context.deprecated("Option --defaults is deprecated. Run 'pcs property defaults'.");
         return defaults(context, words);
     }
     let doc = context.load()?;

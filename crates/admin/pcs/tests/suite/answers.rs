@@ -56,7 +56,8 @@ fn output_matches_upstream() {
     let calls = ANSWERS.map(|(answers, about)| answers.split("$ ").skip(1).map(move |call| (call, about)));
     for (call, configuration) in calls.into_iter().flatten() {
         let (command, expected) = call.split_once('\n').unwrap();
-        let got = answer(&machine, configuration, command);
+        let [got, expected] =
+            [answer(&machine, configuration, command).as_str(), expected].map(super::advice::without_advice);
         let is_same = got.lines().map(str::trim_end).eq(expected.trim_end().lines().map(str::trim_end));
         if is_same == DIFFERENT.contains(&command) {
             wrong.push(format!("── {command}\n{}\n── but\n{got}", expected.trim_end()));

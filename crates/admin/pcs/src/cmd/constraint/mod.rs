@@ -194,8 +194,7 @@ const DELETE: Command = Command {
     run: delete,
 };
 
-const STANDALONE_SCORE: &str = "Specifying score as a standalone value is deprecated and might be removed in a future \
-                                release, use score=value instead";
+const STANDALONE_SCORE: &str = "Specifying score as a standalone value is deprecated; write score=VALUE";
 
 /// Parses `name=value`, where the value must not be empty.
 fn option(word: &str) -> Result<(&str, &str), Failure> {
