@@ -20,6 +20,7 @@ pub mod role;
 pub mod rules;
 pub mod secrets;
 pub mod state;
+pub mod status;
 pub mod text;
 
 pub use cluster_options::{ClusterOptions, FIRST_SET};

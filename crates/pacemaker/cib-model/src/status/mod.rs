@@ -1,0 +1,34 @@
+//! Typed views of the status section: node states, operation history, transient attributes and tickets.
+
+mod activity;
+mod attributes;
+mod history;
+mod node;
+mod ticket;
+
+use xml::{Document, Element};
+
+pub use activity::Activity;
+pub use attributes::{FailureAttribute, FailureValue};
+pub use history::{EmptyProbes, Record, ResourceHistory};
+pub use node::{Join, NodeState, Presence};
+pub use ticket::TicketState;
+
+/// All node states, in document order.
+pub fn nodes(cib: &Document) -> impl Iterator<Item = NodeState<'_>> {
+    children(cib, "node_state").map(NodeState::new)
+}
+
+/// The first state of the node with exactly this name.
+pub fn node_named<'a>(cib: &'a Document, name: &str) -> Option<NodeState<'a>> {
+    nodes(cib).find(|node| node.name() == Some(name))
+}
+
+/// All ticket states, in document order.
+pub fn tickets(cib: &Document) -> impl Iterator<Item = TicketState<'_>> {
+    children(cib, "tickets").flat_map(|all| all.children_named("ticket_state")).map(TicketState::new)
+}
+
+fn children<'a>(cib: &'a Document, name: &'static str) -> impl Iterator<Item = Element<'a>> {
+    cib.root_element().child("status").into_iter().flat_map(move |status| status.children_named(name))
+}
