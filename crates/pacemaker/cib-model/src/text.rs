@@ -105,7 +105,25 @@ pub struct Table {
     items: Vec<(Str, Str)>,
 }
 
+/// The first value for a name applies.
+impl<N: Into<Str>, V: Into<Str>> FromIterator<(N, V)> for Table {
+    fn from_iter<Pairs: IntoIterator<Item = (N, V)>>(pairs: Pairs) -> Table {
+        let mut table = Table::default();
+        for (name, value) in pairs {
+            table.add(name, value);
+        }
+        table
+    }
+}
+
 impl Table {
+    /// Adds the values of another table for the names that have none.
+    pub fn fill_from(&mut self, other: &Table) {
+        for (name, value) in other.iter() {
+            self.add(name.clone(), value.clone());
+        }
+    }
+
     pub fn get(&self, name: &str) -> Option<&str> {
         self.items.iter().find(|(key, _)| &**key == name).map(|(_, value)| &**value)
     }

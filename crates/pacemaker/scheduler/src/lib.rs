@@ -1,1 +1,72 @@
-//! The scheduler.
+//! The scheduler: a function from a CIB and a time to a transition graph.
+//!
+//! Each stage is a module with one entry function, which takes the results of the earlier stages and returns its own.
+//! [`ClusterState::read`] runs the first two stages, which is all that status tools need.
+//! Comments cite the rules of `docs/internals/scheduler` by number, such as H4.3.
+
+pub mod config;
+pub mod digest;
+pub mod ids;
+mod messages;
+pub mod observed;
+mod recheck;
+mod role;
+mod state;
+
+use base::iso8601::{Moment, Zone};
+use cib_model::text::parse_int;
+use xml::Document;
+
+pub use ids::{NodeIdx, ResourceIdx};
+pub use messages::{Level, Message, Messages, Topic};
+pub use recheck::Recheck;
+pub use role::Role;
+pub use state::ClusterState;
+
+/// The newest major version of the feature set that the scheduler understands.
+const FEATURE_SET_MAJOR_MAX: i64 = 3;
+
+/// The inputs other than the CIB.
+#[derive(Debug, Clone, Default)]
+pub struct Settings {
+    /// Seconds since 1970.
+    pub now_s: i64,
+    /// The time zone of dates that name none.
+    pub zone: Zone,
+    /// Secret parameters were removed from the CIB (DG3.3).
+    pub sanitized: bool,
+    /// Configured IDs of resources that, with their descendants, are taken to have stickiness 0.
+    pub without_stickiness: Vec<String>,
+}
+
+impl Settings {
+    pub fn now(&self) -> Moment {
+        Moment { epoch_s: self.now_s, zone: self.zone }
+    }
+}
+
+/// Why the scheduler refuses a document.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Error {
+    #[error("the input is not a CIB: its root element is <{0}>")]
+    NotACib(String),
+    #[error("the CIB has feature set {0}, which is too new; upgrade this node")]
+    FeatureSetTooNew(String),
+}
+
+/// Checks that the scheduler can work with a document.
+///
+/// # Errors
+/// If it is not a CIB, or its feature set is too new.
+pub fn check_input(cib: &Document) -> Result<(), Error> {
+    let root = cib.root_element();
+    if root.name() != "cib" {
+        return Err(Error::NotACib(root.name().to_string()));
+    }
+    match root.attr("crm_feature_set") {
+        Some(version) if parse_int(version) > Some(FEATURE_SET_MAJOR_MAX) => {
+            Err(Error::FeatureSetTooNew(version.to_string()))
+        }
+        _ => Ok(()),
+    }
+}
