@@ -1,7 +1,8 @@
 //! Schedules random clusters and compares the results with Pacemaker's `crm_simulate`.
 
+use scheduler_tests::meaning::Meaning;
 use scheduler_tests::random::{
-    Answer, Pool, REFUSED, Reference, Start, Step, Verdict, history, inputs, installed, minimise, own_history,
+    Pool, REFUSED, Reference, Start, Step, Verdict, history, inputs, installed, minimise, own_history,
 };
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -11,8 +12,8 @@ const USAGE: &str = "\
 scheduler-random [--seeds N] [--first SEED] [--steps N] [--reference PROGRAM] [--keep DIR] [--small]
                  [--rules | --inputs DIR [--mutate]]
 
-  --seeds N       so many histories (100)
-  --first SEED    the first one's number (1)
+  --seeds N       number of histories (100)
+  --first SEED    seed of the first history (1)
   --steps N       decisions of each history (4)
   --reference P   crm_simulate to compare with (RELEVO_REFERENCE_CRM_SIMULATE, /usr/sbin/crm_simulate)
   --keep DIR      write inputs whose answers differ, and the differences, to this directory
@@ -173,7 +174,7 @@ fn record(args: &Args, starts: &Starts, reference: &Reference) -> String {
                     Err(_) => return,
                 };
                 out += &format!("{seed}-{number} {theirs}\n");
-                if ours.map_or_else(|_| REFUSED.to_string(), Answer::digests) != theirs {
+                if ours.map_or_else(|_| REFUSED.to_string(), Meaning::digests) != theirs {
                     println!("DIFFERENT {seed}-{number}");
                 }
             });
