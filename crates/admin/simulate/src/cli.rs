@@ -14,7 +14,7 @@ use xml::Document;
 
 use crate::record::{self, Part};
 use crate::sim::{self, Request, Run};
-use crate::{profile, render};
+use crate::profile;
 
 /// Fetches the CIB of the running cluster.
 pub type Live<'a> = &'a dyn Fn() -> Result<Document, String>;
@@ -488,7 +488,7 @@ fn run(args: &Args, command: &str, live: Live<'_>) -> Result<ExitCode, Failure> 
 
 /// The scheduler's configuration errors, such as that no resource can start without fence devices.
 fn config_errors(run: &sim::Run) -> Vec<String> {
-    let messages = run.decided.iter().flat_map(|(cluster, _)| &cluster.messages);
+    let messages = run.decided.iter().flat_map(|schedule| schedule.messages());
     let line = |message: &scheduler::Message| match message.level {
         Level::Error => Some(format!("error: {}", message.text)),
         Level::Warning => Some(format!("warning: {}", message.text)),
@@ -518,11 +518,11 @@ fn save_all(args: &Args, cib: &Arc<Document>, run: &Run) -> Result<(), (Failure,
     let save_output = args.save_output.as_ref().filter(|_| !args.in_place);
     save(save_output, None, || output.to_pretty()).map_err(|f| (f, &ALL[..]))?;
     save(args.save_input.as_ref(), None, || input.to_pretty()).map_err(|f| (f, &AFTER_INPUT[..]))?;
-    if let Some((cluster, graph)) = &run.decided {
+    if let Some(schedule) = &run.decided {
         let code = Some(ExitCode::IOERR);
-        save(args.save_graph.as_ref(), code, || cluster.graph_xml(graph).to_pretty())
+        save(args.save_graph.as_ref(), code, || schedule.graph_xml().to_pretty())
             .and_then(|()| {
-                save(args.save_dot.as_ref(), code, || render::dot(cluster, args.all_actions, args.verbose))
+                save(args.save_dot.as_ref(), code, || schedule.dot(args.all_actions, args.verbose))
             })
             .map_err(|f| (f, &AFTER_DECISION[..]))?;
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use base::leading_int;
 use cib_model::nvset::{self, NvPair, SetKind};
-use cib_model::text::{Str, op_key, parse_int};
+use cib_model::text::{Table, op_key, parse_int};
 use scheduler::digest;
 use xml::{Document, Element, NodeId};
 
@@ -46,7 +46,7 @@ pub struct Outcome {
     pub reason: &'static str,
     /// Seconds since 1970.
     pub when_s: i64,
-    pub params: BTreeMap<Str, Str>,
+    pub params: Table,
 }
 
 /// The CIB.
@@ -362,9 +362,7 @@ impl Fake {
             }
         }
         if !outcome.params.is_empty() {
-            let mut params = outcome.params.clone();
-            digest::filter_params(&mut params);
-            self.doc.set_attr(op, "op-digest", &digest::params_digest(&params));
+            self.doc.set_attr(op, "op-digest", &digest::of_action(&outcome.params));
         }
     }
 

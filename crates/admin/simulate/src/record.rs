@@ -21,6 +21,11 @@ impl Record {
         Record { text: text.into(), element, attrs, inside: Vec::new() }
     }
 
+    /// A line that only the text has.
+    pub fn notice(text: impl Into<String>) -> Record {
+        Record { text: text.into(), ..Record::default() }
+    }
+
     pub fn with(mut self, name: &'static str, value: impl Into<String>) -> Record {
         self.attrs.push((name, value.into()));
         self

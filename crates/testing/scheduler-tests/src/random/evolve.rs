@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, HashSet};
 
 use cib_model::text::Str;
-use scheduler::digest::params_digest;
 use simulate::inject::Injections;
 use simulate::sim::Request;
 use xml::{Document, NodeId};
@@ -514,4 +513,8 @@ fn record_digests(doc: &mut Document, dice: &mut Dice) {
     if dice.chance(30) {
         doc.set_attr(op, "op-digest", &params_digest(&secret));
     }
+}
+
+pub(super) fn params_digest(params: &BTreeMap<Str, Str>) -> String {
+ xml::digest_of_pairs(params.iter().map(|(name, value)| (name.as_str(), value.as_str())))
 }
