@@ -12,9 +12,9 @@ use scheduler::Level;
 use status::tree;
 use xml::Document;
 
+use crate::profile;
 use crate::record::{self, Part};
 use crate::sim::{self, Request, Run};
-use crate::profile;
 
 /// Fetches the CIB of the running cluster.
 pub type Live<'a> = &'a dyn Fn() -> Result<Document, String>;

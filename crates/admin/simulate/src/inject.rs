@@ -114,7 +114,12 @@ impl Injections {
 }
 
 /// Writes the result of an operation, `RSC_TASK_INTERVAL@NODE=EXITCODE`, into the history.
-fn inject_op(spec: &str, cib: &mut Fake, cluster: &ClusterState, when_s: i64) -> Result<Vec<Record>, InjectError> {
+fn inject_op(
+    spec: &str,
+    cib: &mut Fake,
+    cluster: &ClusterState,
+    when_s: i64,
+) -> Result<Vec<Record>, InjectError> {
     let (key, rest) = spec.split_once('@').ok_or_else(|| bad_spec(spec, 1))?;
     let (node, code) = rest.split_once('=').ok_or_else(|| bad_spec(spec, 2))?;
     let (exit, _) = leading_int(code).ok_or_else(|| bad_spec(spec, 2))?;

@@ -68,8 +68,8 @@ fn decide(file: &Path, repeat: u32, request: &Request) -> Result<Vec<Record>, St
     let mut records = Vec::new();
     for _ in 0..repeat {
         let decision = scheduler::schedule(cib.clone(), &settings).map_err(|e| e.to_string())?;
-records.extend(date.clone());
-records.extend(render::details(&decision, request));
+        records.extend(date.clone());
+        records.extend(render::details(&decision, request));
     }
     Ok(records)
 }

@@ -32,9 +32,9 @@ impl Record {
     }
 }
 
-impl From<scheduler::SummaryLine> for Record {
-    fn from(line: scheduler::SummaryLine) -> Record {
-        let element = if line.is_node_action { "node_action" } else { "rsc_action" };
+impl From<scheduler::graph::SummaryLine> for Record {
+    fn from(line: scheduler::graph::SummaryLine) -> Record {
+        let element = if line.is_node_action() { "node_action" } else { "rsc_action" };
         Record { text: line.text, element, attrs: line.attrs, inside: Vec::new() }
     }
 }

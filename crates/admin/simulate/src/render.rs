@@ -13,9 +13,11 @@ const UTILIZATION_LABEL: &str = "pcmk__assign_resource";
 pub fn details(schedule: &Schedule, request: &Request) -> Vec<Record> {
     let Schedule { state, placement, .. } = schedule;
     let nodes = || state.config.node_order.iter().copied().filter(|_| request.utilization);
-    let notes = schedule.transition.notes.iter().filter(|_| !request.quiet);
+    let notes = schedule.notes().iter().filter(|_| !request.quiet);
     let mut records: Vec<Record> = notes.map(Record::notice).collect();
-    records.extend(nodes().map(|node| capacity("Original", state.node_name(node), &Amounts::of(&state.node(node).utilization))));
+    records.extend(nodes().map(|node| {
+        capacity("Original", state.node_name(node), &Amounts::of(&state.node(node).utilization))
+    }));
     for &index in placement.decision_order() {
         if request.scores {
             add_scores(schedule, index, &mut records);
@@ -24,14 +26,23 @@ pub fn details(schedule: &Schedule, request: &Request) -> Vec<Record> {
             let (resource, node) = (state.resource(index), state.node_name(node));
             let text = format!("{UTILIZATION_LABEL}: {} utilization on {node}:", resource.id);
             let attrs = [("resource", &*resource.id), ("node", node), ("function", UTILIZATION_LABEL)];
-            records.push(with_amounts(Record::new("utilization", text, &attrs), &Amounts::of(&resource.utilization)));
+            records.push(with_amounts(
+                Record::new("utilization", text, &attrs),
+                &Amounts::of(&resource.utilization),
+            ));
         }
     }
-    records.extend(nodes().map(|node| capacity("Remaining", state.node_name(node), placement.remaining_capacity(node))));
+    records.extend(
+        nodes().map(|node| capacity("Remaining", state.node_name(node), placement.remaining_capacity(node))),
+    );
     records
 }
 
-fn add_scores(Schedule { state, placement, .. }: &Schedule, resource: ResourceIdx, records: &mut Vec<Record>) {
+fn add_scores(
+    Schedule { state, placement, .. }: &Schedule,
+    resource: ResourceIdx,
+    records: &mut Vec<Record>,
+) {
     let (id, table) = (&*state.resource(resource).id, placement.scores(resource).scores());
     let (label, scores) = match state.resource(resource).kind() {
         Kind::Primitive => ("pcmk__primitive_assign", &placement.decision(resource).final_scores),
@@ -43,7 +54,11 @@ fn add_scores(Schedule { state, placement, .. }: &Schedule, resource: ResourceId
         let Some(score) = scores.get(node) else { continue };
         let (node, score) = (state.node_name(node), score.to_string());
         let text = format!("{label}: {id} allocation score on {node}: {score}");
-        records.push(Record::new("node_weight", text, &[("function", label), ("node", node), ("score", &score), ("id", id)]));
+        records.push(Record::new(
+            "node_weight",
+            text,
+            &[("function", label), ("node", node), ("score", &score), ("id", id)],
+        ));
     }
     for &instance in placement.children(resource) {
         let Some(promotion) = &placement.decision(instance).promotion else { continue };
@@ -57,7 +72,10 @@ fn add_scores(Schedule { state, placement, .. }: &Schedule, resource: ResourceId
 }
 
 fn capacity(label: &str, node: &str, amounts: &Amounts) -> Record {
-    with_amounts(Record::new("capacity", format!("{label}: {node} capacity:"), &[("node", node), ("comment", label)]), amounts)
+    with_amounts(
+        Record::new("capacity", format!("{label}: {node} capacity:"), &[("node", node), ("comment", label)]),
+        amounts,
+    )
 }
 
 fn with_amounts(mut record: Record, amounts: &Amounts) -> Record {

@@ -146,8 +146,8 @@ pub fn run_shared(mut cib: Arc<Document>, request: &Request) -> Result<Run, sche
     }
     run.announce(request, date.as_ref());
     if !request.quiet {
- run.current_status(&cluster, request);
-}
+        run.current_status(&cluster, request);
+    }
     let mut adds_nodes = false;
     if request.injections.any() {
         let mut fake = Fake::new(&cib);
@@ -211,7 +211,7 @@ impl Run {
             (false, false) => None,
         };
         if let Some((title, element)) = list {
-let records = render::details(schedule, request);
+            let records = render::details(schedule, request);
             // As in upstream, a quiet list omits its title only when scores are shown.
             self.parts.push(match request.quiet && request.scores {
                 true => Part::Bare(records),
@@ -219,8 +219,7 @@ let records = render::details(schedule, request);
             });
         }
         if !request.quiet {
-            let records =
-                schedule.summary().into_iter().map(crate::record::Record::from).collect::<Vec<_>>();
+            let records = schedule.summary().into_iter().map(crate::record::Record::from).collect::<Vec<_>>();
             self.parts.push(Part::List { title: "Transition Summary", element: "actions", records });
         }
     }

@@ -5,10 +5,13 @@
 //! Comments cite the rules of `docs/internals/scheduler` by number, such as H4.3.
 
 pub mod config;
+pub mod constraints;
 pub mod digest;
 pub mod ids;
 mod messages;
+pub mod node_map;
 pub mod observed;
+pub mod placement;
 mod recheck;
 mod role;
 mod state;

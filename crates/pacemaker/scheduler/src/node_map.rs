@@ -72,7 +72,8 @@ impl<T: Copy + Default + PartialEq> NodeMap<T> {
 
     pub(crate) fn set(&mut self, node: NodeIdx, value: T) {
         if self.get(node) != value {
-            *self = self.combine(&NodeMask::single(node, true), |old, is_node| if is_node { value } else { old });
+            *self =
+                self.combine(&NodeMask::single(node, true), |old, is_node| if is_node { value } else { old });
         }
     }
 
@@ -81,7 +82,10 @@ impl<T: Copy + Default + PartialEq> NodeMap<T> {
     }
 
     /// The runs within which both maps are constant.
-    pub(crate) fn zip<U: Copy + Default>(&self, other: &NodeMap<U>) -> impl Iterator<Item = (Range<u32>, T, U)> {
+    pub(crate) fn zip<U: Copy + Default>(
+        &self,
+        other: &NodeMap<U>,
+    ) -> impl Iterator<Item = (Range<u32>, T, U)> {
         let (mut left, mut right, mut start) = (&self.runs[..], &other.runs[..], 0);
         std::iter::from_fn(move || {
             let (end, own, theirs) = match (left, right) {
@@ -90,10 +94,14 @@ impl<T: Copy + Default + PartialEq> NodeMap<T> {
                 ([], [theirs, ..]) => (theirs.0, T::default(), theirs.1),
                 ([own, ..], [theirs, ..]) => (own.0.min(theirs.0), own.1, theirs.1),
             };
-            if let [first, rest @ ..] = left && first.0 == end {
+            if let [first, rest @ ..] = left
+                && first.0 == end
+            {
                 left = rest;
             }
-            if let [first, rest @ ..] = right && first.0 == end {
+            if let [first, rest @ ..] = right
+                && first.0 == end
+            {
                 right = rest;
             }
             Some((std::mem::replace(&mut start, end)..end, own, theirs))
@@ -142,7 +150,9 @@ mod tests {
 
     #[test]
     fn combining_agrees_with_bitwise_arithmetic() {
-        let set = |bits: u32| -> NodeMask { (0..32 - bits.leading_zeros()).map(|bit| bits >> bit & 1 == 1).collect() };
+        let set = |bits: u32| -> NodeMask {
+            (0..32 - bits.leading_zeros()).map(|bit| bits >> bit & 1 == 1).collect()
+        };
         for (left, right) in (0..32).flat_map(|left| (0..32).map(move |right| (left, right))) {
             let combined = set(left).combine(&set(right), |a, b| a ^ b);
             for bit in 0..7 {
@@ -162,7 +172,8 @@ mod tests {
 
     #[test]
     fn the_last_pair_for_a_node_applies() {
-        let map = NodeMap::from_pairs([(3, 1), (1, 2), (3, 4)].map(|(node, value)| (NodeIdx::new(node), value)));
+        let map =
+            NodeMap::from_pairs([(3, 1), (1, 2), (3, 4)].map(|(node, value)| (NodeIdx::new(node), value)));
         assert_eq!([0, 1, 2, 3, 4].map(|node| map.get(NodeIdx::new(node))), [0, 2, 0, 4, 0]);
     }
 }

@@ -52,7 +52,8 @@ impl Meaning {
     fn score_difference(&self, expected: &Meaning) -> String {
         let mut text = String::new();
         for subject in expected.scores.keys().chain(self.scores.keys()).collect::<BTreeSet<_>>() {
-            let [right, found] = [expected, self].map(|side| side.scores.get(subject).map_or(&[][..], Vec::as_slice));
+            let [right, found] =
+                [expected, self].map(|side| side.scores.get(subject).map_or(&[][..], Vec::as_slice));
             if found.is_empty() || found.iter().any(|value| !right.contains(value)) {
                 let _ = writeln!(text, "{subject}: expected {right:?}, found {found:?}");
             }
@@ -62,7 +63,8 @@ impl Meaning {
 
     /// A short digest of each aspect. A digest cannot express alternatives, so it has the last value of each score.
     pub fn digests(&self) -> String {
-        let scores = self.scores.iter().map(|(subject, values)| format!("{subject} {:?}", values.last())).collect();
+        let scores =
+            self.scores.iter().map(|(subject, values)| format!("{subject} {:?}", values.last())).collect();
         let digest = |lines: &Vec<String>| xml::md5_hex(lines.join("\n").as_bytes())[..8].to_string();
         [&self.status, &self.summary, &self.graph, &scores].map(digest).join(" ")
     }
@@ -121,7 +123,11 @@ fn final_score(line: &str) -> Option<(String, &str)> {
         return Some((subject.to_string(), amounts));
     }
     let (subject, rest) = line.split_once(" score on ")?;
-    let subject = if subject.ends_with(" promotion") { subject } else { subject.strip_prefix("pcmk__primitive_assign: ")? };
+    let subject = if subject.ends_with(" promotion") {
+        subject
+    } else {
+        subject.strip_prefix("pcmk__primitive_assign: ")?
+    };
     let (node, value) = rest.rsplit_once(": ")?;
     Some((format!("{subject} on {}", node.split(' ').next()?), value))
 }
@@ -129,7 +135,8 @@ fn final_score(line: &str) -> Option<(String, &str)> {
 fn attributes(element: Element<'_>, ignored: &str) -> String {
     let mut pairs = Vec::new();
     for (name, value) in element.attrs().filter(|(name, _)| *name != ignored) {
-        let mut words = if NODE_SETS.contains(&name) { value.split_whitespace().collect() } else { vec![value] };
+        let mut words =
+            if NODE_SETS.contains(&name) { value.split_whitespace().collect() } else { vec![value] };
         words.sort_unstable();
         pairs.push(format!("{name}=\"{}\"", without_real_times(&words.join(" "))));
     }
@@ -138,15 +145,19 @@ fn attributes(element: Element<'_>, ignored: &str) -> String {
 }
 
 fn canonical(element: Element<'_>, ignored: &str) -> String {
-    let mut children: Vec<String> = element.children().map(|child| canonical(child, "crm_feature_set")).collect();
+    let mut children: Vec<String> =
+        element.children().map(|child| canonical(child, "crm_feature_set")).collect();
     children.sort();
     format!("<{} {}{}>", element.name(), attributes(element, ignored), children.concat())
 }
 
 /// The name of an action that has an effect.
 fn effective_name(action: Element<'_>) -> Option<String> {
-    let has_effect = action.name() != "pseudo_event" || action.child("downed").or(action.child("maintenance")).is_some();
-    has_effect.then(|| ["operation", "operation_key", "on_node"].map(|name| action.attr(name).unwrap_or("-")).join(" "))
+    let has_effect =
+        action.name() != "pseudo_event" || action.child("downed").or(action.child("maintenance")).is_some();
+    has_effect.then(|| {
+        ["operation", "operation_key", "on_node"].map(|name| action.attr(name).unwrap_or("-")).join(" ")
+    })
 }
 
 fn actions(graph: &Document) -> Vec<String> {
@@ -155,11 +166,13 @@ fn actions(graph: &Document) -> Vec<String> {
         let members = synapse.children_named("action_set").flat_map(Element::children);
         actions.extend(members.map(|action| (synapse, action)));
     }
-    let mut positions: HashMap<_, usize> = actions.iter().map(|(_, action)| action.attr("id")).zip(0..).collect();
+    let mut positions: HashMap<_, usize> =
+        actions.iter().map(|(_, action)| action.attr("id")).zip(0..).collect();
     let mut names: Vec<Option<String>> = actions.iter().map(|(_, action)| effective_name(*action)).collect();
     let mut inputs = vec![Vec::new(); actions.len()];
     for ((synapse, _), inputs) in actions.iter().zip(&mut inputs) {
-        for input in synapse.children_named("inputs").flat_map(Element::children).flat_map(Element::children) {
+        for input in synapse.children_named("inputs").flat_map(Element::children).flat_map(Element::children)
+        {
             inputs.push(*positions.entry(input.attr("id")).or_insert_with(|| {
                 // An input that is not in the graph never completes.
                 names.push(Some("never".to_string()));
@@ -168,8 +181,11 @@ fn actions(graph: &Document) -> Vec<String> {
         }
     }
     let mut lines = vec![attributes(graph.root_element(), "batch-limit")];
-    for (position, (_, action)) in actions.iter().enumerate().filter(|(position, _)| names[*position].is_some()) {
-        let (mut seen, mut queue, mut awaited) = (vec![false; names.len()], inputs[position].clone(), Vec::new());
+    for (position, (_, action)) in
+        actions.iter().enumerate().filter(|(position, _)| names[*position].is_some())
+    {
+        let (mut seen, mut queue, mut awaited) =
+            (vec![false; names.len()], inputs[position].clone(), Vec::new());
         while let Some(first) = queue.pop() {
             if !std::mem::replace(&mut seen[first], true) {
                 awaited.extend(names[first].as_deref());
@@ -203,7 +219,11 @@ mod tests {
     fn graphs_differ_in_orderings_but_not_in_numbers_or_pseudo_actions() {
         let direct = graph(&[("rsc_op", 1, "stop", None), ("rsc_op", 2, "start", Some(1))]);
         let indirect = |input| {
-            graph(&[("rsc_op", 7, "start", Some(8)), ("pseudo_event", 8, "stopped", input), ("rsc_op", 9, "stop", None)])
+            graph(&[
+                ("rsc_op", 7, "start", Some(8)),
+                ("pseudo_event", 8, "stopped", input),
+                ("rsc_op", 9, "stop", None),
+            ])
         };
         assert_eq!(indirect(Some(9)).differences_from(&direct), []);
         assert_ne!(indirect(None).differences_from(&direct), []);
@@ -213,7 +233,9 @@ mod tests {
     #[test]
     fn any_expected_value_of_a_score_is_correct() {
         let scores = |values: &[i32]| {
-            let lines = values.iter().map(|value| format!("pcmk__primitive_assign: r allocation score on n: {value}\n"));
+            let lines = values
+                .iter()
+                .map(|value| format!("pcmk__primitive_assign: r allocation score on n: {value}\n"));
             Meaning::new("", &lines.collect::<String>(), &Document::new("transition_graph"))
         };
         assert_eq!(scores(&[1]).differences_from(&scores(&[1, 2])), []);
@@ -224,7 +246,9 @@ mod tests {
 
     #[test]
     fn a_summary_line_loses_its_reason_but_stays_blocked() {
-        let (_, summary) = sections("Transition Summary:\n * Stop b ( n )  due to x (blocked)\n * Start a ( n )  due to y\n");
+        let (_, summary) = sections(
+            "Transition Summary:\n * Stop b ( n )  due to x (blocked)\n * Start a ( n )  due to y\n",
+        );
         assert_eq!(summary, ["*Starta(n)", "*Stopb(n)(blocked)"]);
     }
 }

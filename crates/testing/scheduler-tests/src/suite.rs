@@ -47,7 +47,8 @@ pub fn run(dir: &Path, names: &[String], show_differences: bool) -> (bool, Strin
     let (mut report, mut failures) = (String::new(), Vec::new());
     for name in names {
         let result = std::panic::catch_unwind(|| run_case(dir, name)).unwrap_or_else(|_| Err("panic".into()));
-        let differences = result.unwrap_or_else(|error| ASPECTS.map(|aspect| (aspect, error.to_string())).into());
+        let differences =
+            result.unwrap_or_else(|error| ASPECTS.map(|aspect| (aspect, error.to_string())).into());
         if differences.is_empty() {
             continue;
         }
@@ -71,9 +72,11 @@ fn run_case(dir: &Path, name: &str) -> Result<Differences, Box<dyn Error>> {
     let mut input = Document::parse(&read("xml")?)?;
     cib::upgrade::for_decision(&mut input)?;
     let date = DATES.iter().find(|(case, _)| *case == name).map(|(_, date)| *date);
-    let run = sim::run_shared(Arc::new(input), &sim::Request { scores: true, ..sim::Request::full(NOW_S, date) })?;
+    let run =
+        sim::run_shared(Arc::new(input), &sim::Request { scores: true, ..sim::Request::full(NOW_S, date) })?;
     let graph = run.decided.ok_or("the scheduler did not run")?.graph_xml();
-    let (scores, rest): (Vec<_>, Vec<_>) = run.parts.into_iter().partition(|part| part.element() == "allocations");
+    let (scores, rest): (Vec<_>, Vec<_>) =
+        run.parts.into_iter().partition(|part| part.element() == "allocations");
     let [scores, rest] = [scores, rest].map(|parts| status::tree::text(&record::text(&parts)));
     let report = [run.warnings, run.errors, vec![rest]].concat().join("\n");
     Ok(Meaning::new(&report, &scores, &graph).differences_from(&expected))

@@ -14,7 +14,7 @@ use cib_model::nvset::{self, NvPair};
 use corosync_client::Detection;
 use event_log::seconds;
 use lexopt::{Arg, Parser, ValueExt};
-use scheduler::{ClusterState, Settings, Role};
+use scheduler::{ClusterState, Role, Settings};
 use serde_json::json;
 use xml::{Document, Element};
 
@@ -140,11 +140,16 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
     let cib = query::load(args.file.as_deref(), facts.live)?;
     let cib = Arc::new(at_rest(cib, now_s, zone).map_err(wrong)?);
     let cluster = ClusterState::read(cib.clone(), &Settings { now_s, zone, ..Settings::default() });
-    let online = || cluster.config.nodes.enumerate().filter(|(index, _)| cluster.node_state(*index).online).map(|(_, node)| node);
+    let online = || {
+        cluster
+            .config
+            .nodes
+            .enumerate()
+            .filter(|(index, _)| cluster.node_state(*index).online)
+            .map(|(_, node)| node)
+    };
     let nodes: Result<Vec<String>, Error> = match args.nodes.as_slice() {
-        [] => Ok(online().filter(|node| node.is_cluster_node())
-            .map(|node| node.name.to_string())
-            .collect()),
+        [] => Ok(online().filter(|node| node.is_cluster_node()).map(|node| node.name.to_string()).collect()),
         named => named.iter().map(|name| node_named(&cluster, name).map(str::to_string)).collect(),
     };
     let is_live = args.file.is_none();
@@ -155,7 +160,8 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
     let before = places(&cluster);
     let all = services(&cluster, &before);
     // A quorum device lets only one side fence, as a third node does.
-    let voters = cluster.config.nodes.iter().filter(|node| node.is_cluster_node()).count() + usize::from(vote_ms > 0);
+    let voters =
+        cluster.config.nodes.iter().filter(|node| node.is_cluster_node()).count() + usize::from(vote_ms > 0);
     let mut cases = Vec::new();
     for node in nodes.map_err(wrong)? {
         let is_remote = remote::is_remote(&cluster, &node);

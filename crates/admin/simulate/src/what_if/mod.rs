@@ -21,7 +21,9 @@ use cib_model::text::op_key;
 pub use command::{Programs, main};
 pub use error::Error;
 pub use quorum::{LiveQuorum, keeps_quorum, live_quorum};
+use scheduler::actions::Operation;
 use scheduler::config::{QuorumPolicy, Resource};
+use scheduler::graph::{self, Subject};
 use scheduler::observed::ResourceState;
 use scheduler::{ClusterState, ResourceIdx, Role, Schedule, Settings, schedule};
 pub use text::list;
@@ -111,7 +113,7 @@ pub fn predict(
     let mut places_before = places(&cluster);
     let is_away = |name: &String| {
         let node = node_named(&cluster, name).ok()?;
-(!cluster.node_state(cluster.config.node_named(node)?).online).then(|| node.to_string())
+        (!cluster.node_state(cluster.config.node_named(node)?).online).then(|| node.to_string())
     };
     let away: Vec<String> = scenario.lost.iter().filter_map(is_away).collect();
     places_before.values_mut().for_each(|on| on.retain(|node, _| !away.contains(node)));
@@ -169,7 +171,9 @@ fn stop_without_quorum(schedule: &Schedule, places: &mut Places) {
     for (index, resource) in state.config.resources.enumerate() {
         let stops = schedule.placement.is_managed(index) && target_node(schedule, index).is_none();
         if let Some(on) = places.get_mut(resource.configured_id().as_str()).filter(|_| stops) {
-            on.retain(|name, _| state.resource_state(index).active_on.iter().all(|node| state.node_name(*node) != name));
+            on.retain(|name, _| {
+                state.resource_state(index).active_on.iter().all(|node| state.node_name(*node) != name)
+            });
         }
     }
 }
@@ -213,8 +217,9 @@ fn injections(cluster: &ClusterState, scenario: &Scenario) -> Result<Injections,
         lost?.into_iter().partition(|name| remote::is_remote(cluster, name));
     let quorum = (!node_fail.is_empty()).then(|| u8::from(scenario.keeps_quorum).to_string());
     // The cluster notices the loss of a remote node as a failure of its connection, which has the name of the node.
-    let connected =
-        remotes.iter().filter(|name| cluster.config.node_named(name).is_some_and(|node| cluster.node_state(node).online));
+    let connected = remotes
+        .iter()
+        .filter(|name| cluster.config.node_named(name).is_some_and(|node| cluster.node_state(node).online));
     let failures: Result<Vec<String>, Error> =
         scenario.failed.iter().chain(connected).map(|resource| failure(cluster, resource)).collect();
     Ok(Injections { quorum, node_fail, op_inject: failures?, ..Injections::default() })
@@ -246,7 +251,8 @@ fn resource_named(cluster: &ClusterState, name: &str) -> Result<ResourceIdx, Err
 fn failure(cluster: &ClusterState, name: &str) -> Result<String, Error> {
     let rsc = resource_named(cluster, name)?;
     let parts: Vec<_> = cluster.config.primitives(rsc).collect();
-    let active = parts.iter().find_map(|part| Some((*part, *cluster.resource_state(*part).active_on.first()?)));
+    let active =
+        parts.iter().find_map(|part| Some((*part, *cluster.resource_state(*part).active_on.first()?)));
     let Some((part, node)) = active else { return Err(Error::NotRunning { id: name.into() }) };
     if cluster.resource(rsc).as_group().is_some() && parts.len() > 1 {
         let members = parts.iter().map(|part| cluster.resource(*part).id.to_string()).collect();
@@ -256,19 +262,34 @@ fn failure(cluster: &ClusterState, name: &str) -> Result<String, Error> {
         return Err(Error::Unmanaged { id: name.into() });
     }
     let Some(interval_ms) = monitor_intervals_ms(cluster.resource(part)).next() else {
-        return Err(Error::NoMonitor { id: name.into(), primitive: cluster.resource(part).configured_id().to_string() });
+        return Err(Error::NoMonitor {
+            id: name.into(),
+            primitive: cluster.resource(part).configured_id().to_string(),
+        });
     };
-    Ok(format!("{}@{}=1", op_key(cluster.history_name(part), "monitor", interval_ms), cluster.node_name(node)))
+    Ok(format!(
+        "{}@{}=1",
+        op_key(cluster.history_name(part), "monitor", interval_ms),
+        cluster.node_name(node)
+    ))
 }
 
 /// The intervals of the enabled recurring monitors.
 fn monitor_intervals_ms(resource: &Resource) -> impl Iterator<Item = u32> {
-    let monitors = resource.operations().iter().filter(|operation| operation.enabled && operation.task == base::Task::Monitor);
+    let monitors = resource
+        .operations()
+        .iter()
+        .filter(|operation| operation.enabled && operation.task == base::Task::Monitor);
     monitors.map(|monitor| monitor.interval_ms).filter(|interval_ms| *interval_ms > 0)
 }
 
 fn primitive_states(cluster: &ClusterState) -> impl Iterator<Item = (&Resource, &ResourceState)> {
-    cluster.config.resources.iter().zip(cluster.observed.resources.iter()).filter(|(resource, _)| resource.is_primitive())
+    cluster
+        .config
+        .resources
+        .iter()
+        .zip(cluster.observed.resources.iter())
+        .filter(|(resource, _)| resource.is_primitive())
 }
 
 fn places(cluster: &ClusterState) -> Places {
@@ -289,20 +310,27 @@ type Restarts = BTreeMap<String, BTreeSet<String>>;
 /// Records the fenced nodes and restarted resources. Returns false if the transition is empty.
 fn note_actions(schedule: &Schedule, fenced: &mut Vec<String>, restarted: &mut Restarts) -> bool {
     let (cluster, mut any) = (&schedule.state, false);
-    for record in schedule.summary() {
-        let attr = |name: &str| record.attrs.iter().find(|(known, _)| *known == name).map(|(_, value)| value);
-        if attr("blocked").is_some() {
-            continue;
+    for line in schedule.summary() {
+        match line.subject {
+            Subject::Fencing(action) => {
+                let action = &schedule.actions()[action];
+                // The attribute names a guest together with its launcher.
+                let node = line.attrs.into_iter().find(|(name, _)| *name == "node").map(|(_, node)| node);
+                fenced.extend(
+                    node.filter(|node| action.operation != Operation::Unfence && !fenced.contains(node)),
+                );
+            }
+            Subject::Resource(change) if !schedule.actions()[change.action].is_runnable() => continue,
+            Subject::Resource(change) => {
+                if let (graph::Change::Restart | graph::Change::Recover, Some(node)) =
+                    (change.change, change.source)
+                {
+                    let id = cluster.resource(change.resource).configured_id();
+                    restarted.entry(id.to_string()).or_default().insert(cluster.node_name(node).to_string());
+                }
+            }
         }
         any = true;
-        let is_fencing = attr("task").is_some_and(|task| task.starts_with("Fence"));
-        fenced.extend(attr("node").filter(|node| is_fencing && !fenced.contains(node)).cloned());
-        let is_restart =
-            attr("action").is_some_and(|action| matches!(action.as_str(), "restart" | "recover"));
-        let rsc = attr("resource").filter(|_| is_restart).and_then(|resource| cluster.find(resource));
-        if let (Some(rsc), Some(node)) = (rsc, attr("source").or(attr("node"))) {
-            restarted.entry(cluster.resource(rsc).configured_id().to_string()).or_default().insert(node.clone());
-        }
     }
     any
 }

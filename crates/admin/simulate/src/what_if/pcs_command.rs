@@ -78,7 +78,9 @@ impl PcsSimulation<'_> {
 /// The nodes that a command is about: all, those that it names, or this one.
 fn nodes(cluster: &ClusterState, names: &[&str], is_for_all: bool) -> Result<Vec<String>, Error> {
     match names {
-        [] if is_for_all => Ok(cluster.config.nodes
+        [] if is_for_all => Ok(cluster
+            .config
+            .nodes
             .iter()
             .filter(|node| node.is_cluster_node())
             .map(|node| node.name.to_string())

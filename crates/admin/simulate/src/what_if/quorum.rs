@@ -26,11 +26,17 @@ pub fn live_quorum(lost: &[u32]) -> Option<bool> {
 pub fn keeps_quorum(cluster: &ClusterState, lost: &[String], live: Option<LiveQuorum<'_>>) -> bool {
     let members = || cluster.config.nodes.enumerate().filter(|(_, node)| node.is_cluster_node());
     let is_lost = |name: &str| lost.iter().any(|lost| lost.eq_ignore_ascii_case(name));
-    let ids: Vec<u32> =
-        members().filter(|(_, node)| is_lost(&node.name)).filter_map(|(_, node)| node.id.parse().ok()).collect();
+    let ids: Vec<u32> = members()
+        .filter(|(_, node)| is_lost(&node.name))
+        .filter_map(|(_, node)| node.id.parse().ok())
+        .collect();
     live.and_then(|live| live(&ids)).unwrap_or_else(|| {
-        let (all, left) =
-            (members().count(), members().filter(|(index, node)| cluster.node_state(*index).online && !is_lost(&node.name)).count());
+        let (all, left) = (
+            members().count(),
+            members()
+                .filter(|(index, node)| cluster.node_state(*index).online && !is_lost(&node.name))
+                .count(),
+        );
         left * 2 > all || (all == 2 && left == 1)
     })
 }

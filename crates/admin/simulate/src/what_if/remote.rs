@@ -17,7 +17,8 @@ pub(super) fn detection_ms(cluster: &ClusterState, name: &str) -> Result<u64, Er
     let found = connection.and_then(|connection| {
         let mut recheck = cluster.observed.recheck;
         let until_timeout_ms = |interval_ms| {
-            let settings = cluster.operation_settings(connection, &base::Task::Monitor, interval_ms, None, &mut recheck);
+            let settings =
+                cluster.operation_settings(connection, &base::Task::Monitor, interval_ms, None, &mut recheck);
             u64::from(interval_ms) + u64::from(settings.timeout_ms)
         };
         monitor_intervals_ms(cluster.resource(connection)).map(until_timeout_ms).min()

@@ -118,10 +118,11 @@ impl Trial {
         }
         self.settle(Injections::default())?;
         let cluster = self.cluster();
-for (rsc, observed) in primitive_states(&cluster).filter(|(_, observed)| !observed.managed) {
-let on = observed.active_on.iter().map(|node| cluster.node_name(*node).to_string());
-            self.left_running
-                .extend(on.filter(|node| nodes.contains(node)).map(|node| (rsc.configured_id().to_string(), node)));
+        for (rsc, observed) in primitive_states(&cluster).filter(|(_, observed)| !observed.managed) {
+            let on = observed.active_on.iter().map(|node| cluster.node_name(*node).to_string());
+            self.left_running.extend(
+                on.filter(|node| nodes.contains(node)).map(|node| (rsc.configured_id().to_string(), node)),
+            );
         }
         let quorum = (!has_quorum).then(|| "0".to_string());
         self.settle(Injections { quorum, node_down: nodes, ..Injections::default() }).map(drop)
@@ -134,8 +135,11 @@ let on = observed.active_on.iter().map(|node| cluster.node_name(*node).to_string
     pub fn join(&mut self, nodes: Vec<String>) -> Result<(), Error> {
         let cluster = self.cluster();
         let full = || cluster.config.nodes.enumerate().filter(|(_, node)| node.is_cluster_node());
-        let there =
-            full().filter(|(index, node)| cluster.node_state(*index).online || nodes.iter().any(|name| **name == *node.name)).count();
+        let there = full()
+            .filter(|(index, node)| {
+                cluster.node_state(*index).online || nodes.iter().any(|name| **name == *node.name)
+            })
+            .count();
         let quorum = (there * 2 > full().count()).then(|| "1".to_string());
         self.settle(Injections { quorum, node_up: nodes, ..Injections::default() }).map(drop)
     }
@@ -144,9 +148,11 @@ let on = observed.active_on.iter().map(|node| cluster.node_name(*node).to_string
     /// and all others stopped.
     pub fn clear_failures(&mut self, is_meant: impl Fn(&str, &str) -> bool) {
         let cluster = self.cluster();
-let healthy = primitive_states(&cluster).filter(|(_, observed)| !observed.failed);
+        let healthy = primitive_states(&cluster).filter(|(_, observed)| !observed.failed);
         let running: BTreeSet<(&str, &str)> = healthy
-            .flat_map(|(rsc, observed)| observed.active_on.iter().map(|node| (rsc.configured_id().as_str(), cluster.node_name(*node))))
+            .flat_map(|(rsc, observed)| {
+                observed.active_on.iter().map(|node| (rsc.configured_id().as_str(), cluster.node_name(*node)))
+            })
             .collect();
         let mut forgotten = Vec::new();
         for state in self.state.root_element().child("status").into_iter().flat_map(|all| all.children()) {
@@ -238,7 +244,8 @@ let healthy = primitive_states(&cluster).filter(|(_, observed)| !observed.failed
     /// Also if a node or resource does not exist.
     pub fn finish(self, scenario: Scenario) -> Result<Outlook, Error> {
         scheduler::check_input(&self.state)?;
-        let lacking = |cluster: &ClusterState| status::protection(cluster).filter(|found| found.remedy.is_some());
+        let lacking =
+            |cluster: &ClusterState| status::protection(cluster).filter(|found| found.remedy.is_some());
         let was_lacking = lacking(&ClusterState::read(self.before.clone(), &self.options));
         // A fencing problem is relevant if a node is lost, or if the change has introduced it.
         let protection = lacking(&self.cluster())

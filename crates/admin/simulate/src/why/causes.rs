@@ -17,36 +17,59 @@ use super::reason::{self, ColocationOrigin, Fact, FactEffect, Failure, MissingPr
 const NO_ROOM: &str = "no room for this instance";
 
 /// Why a resource's score on a node has changed.
-pub(super) fn of_score(schedule: &Schedule, resource: ResourceIdx, node: NodeIdx, reason: ScoreReason) -> Reason {
+pub(super) fn of_score(
+    schedule: &Schedule,
+    resource: ResourceIdx,
+    node: NodeIdx,
+    reason: ScoreReason,
+) -> Reason {
     let Schedule { state, constraints, placement, .. } = schedule;
     let plain = |cause, kind| Reason::new(cause, kind, None);
     let id = |resource| state.resource(resource).configured_id().to_string();
     match reason {
-        ScoreReason::Base if state.config.options.symmetric => plain("symmetric_default", ReasonKind::DefaultScore),
+        ScoreReason::Base if state.config.options.symmetric => {
+            plain("symmetric_default", ReasonKind::DefaultScore)
+        }
         ScoreReason::Base => plain("remote_connection_default", ReasonKind::DefaultScore),
         ScoreReason::BundleNode => plain("bundle", ReasonKind::BundleNode),
         ScoreReason::History(reason) => of_history(state, resource, reason),
         ScoreReason::Ticket(index) => of_ticket(state, resource, &constraints.tickets[index]),
-        ScoreReason::PromotionTicket(index) if constraints.tickets[index].granted => plain("__stateful_without_ticket__", ReasonKind::TicketInStandby),
-        ScoreReason::PromotionTicket(_) => plain("__stateful_without_ticket__", ReasonKind::PromotionTicketNotGranted),
+        ScoreReason::PromotionTicket(index) if constraints.tickets[index].granted => {
+            plain("__stateful_without_ticket__", ReasonKind::TicketInStandby)
+        }
+        ScoreReason::PromotionTicket(_) => {
+            plain("__stateful_without_ticket__", ReasonKind::PromotionTicketNotGranted)
+        }
         ScoreReason::ShutdownLock => plain("shutdown-lock", ReasonKind::ShutdownLock),
         ScoreReason::Location(index) => of_location(state, &constraints.locations[index], node),
         ScoreReason::Health => of_health(state, node),
         ScoreReason::Stickiness => plain("stickiness", ReasonKind::Stickiness),
         ScoreReason::Threshold(primitive) => of_threshold(state, primitive, node),
-        ScoreReason::ExclusiveDiscovery => Reason::new("resource-discovery", ReasonKind::ExclusiveDiscovery, Some(Remedy::ShowConstraints)),
+        ScoreReason::ExclusiveDiscovery => {
+            Reason::new("resource-discovery", ReasonKind::ExclusiveDiscovery, Some(Remedy::ShowConstraints))
+        }
         ScoreReason::NeedsClusterNode => plain("remote node", ReasonKind::NeedsClusterNode),
-        ScoreReason::InsideNode(connection) => plain("container", ReasonKind::InsideNode { node: id(connection) }),
+        ScoreReason::InsideNode(connection) => {
+            plain("container", ReasonKind::InsideNode { node: id(connection) })
+        }
         ScoreReason::Primary(index) => {
             let colocation = placement.colocation(index);
             of_colocation(state, colocation, missing_primary(schedule, colocation))
         }
         ScoreReason::Dependent(index) => of_colocation(state, placement.colocation(index), None),
-        ScoreReason::NextRole if is_disabled(state, resource) => Reason::new("target-role", ReasonKind::Disabled, Some(enable(state, resource))),
+        ScoreReason::NextRole if is_disabled(state, resource) => {
+            Reason::new("target-role", ReasonKind::Disabled, Some(enable(state, resource)))
+        }
         ScoreReason::NextRole => plain("target-role", ReasonKind::RoleFixed),
-        ScoreReason::Capacity => Reason::new("__limit_utilization__", ReasonKind::NoCapacity, Some(Remedy::ShowUtilization(id(resource)))),
+        ScoreReason::Capacity => Reason::new(
+            "__limit_utilization__",
+            ReasonKind::NoCapacity,
+            Some(Remedy::ShowUtilization(id(resource))),
+        ),
         ScoreReason::NodeUnavailable => plain(NO_ROOM, ReasonKind::NodeUnavailable),
-        ScoreReason::ParentExcluded(parent) => plain(NO_ROOM, ReasonKind::ParentExcluded { resource: id(parent) }),
+        ScoreReason::ParentExcluded(parent) => {
+            plain(NO_ROOM, ReasonKind::ParentExcluded { resource: id(parent) })
+        }
         ScoreReason::NodeLimit => plain(NO_ROOM, ReasonKind::NoRoomForInstance),
         ScoreReason::TotalLimit => plain("collective_limit_reached", ReasonKind::CloneMaxReached),
         ScoreReason::AgentScore | ScoreReason::Bid(_) => plain("promotion score", ReasonKind::PromotionScore),
@@ -58,29 +81,44 @@ fn of_history(state: &ClusterState, resource: ResourceIdx, reason: HistoryReason
     let (cause, failure, failed) = match reason {
         HistoryReason::Orphan => return Reason::new("__removed_do_not_run__", ReasonKind::Removed, None),
         HistoryReason::Unmanaged => {
-            return Reason::new("not_managed_default", ReasonKind::UnmanagedOnNode, conditions::unmanaged(state, resource).remedy);
+            return Reason::new(
+                "not_managed_default",
+                ReasonKind::UnmanagedOnNode,
+                conditions::unmanaged(state, resource).remedy,
+            );
         }
-        HistoryReason::MultiplyActive => return Reason::new("multiple-active", ReasonKind::MultipleActiveStop, None),
+        HistoryReason::MultiplyActive => {
+            return Reason::new("multiple-active", ReasonKind::MultipleActiveStop, None);
+        }
         HistoryReason::MaskedProbe(failed) => ("masked-probe-failure", Failure::Probe, failed),
         HistoryReason::HardFailure(failed) => ("hard-error", Failure::Hard, failed),
         HistoryReason::FatalFailure(failed) => ("fatal-error", Failure::Fatal, failed),
         HistoryReason::FailedStop(failed) => ("__stop_fail__", Failure::Stop, failed),
-        HistoryReason::StopPolicy(failed) if state.resource(failed.resource).reconnect_interval_ms > 0 => ("on-fail=stop", Failure::Connection, failed),
+        HistoryReason::StopPolicy(failed) if state.resource(failed.resource).reconnect_interval_ms > 0 => {
+            ("on-fail=stop", Failure::Connection, failed)
+        }
         HistoryReason::StopPolicy(failed) => ("on-fail=stop", Failure::OnFailBan, failed),
         HistoryReason::MigratePolicy(failed) => ("__action_migration_auto__", Failure::OnFailBan, failed),
     };
     let bans_everywhere = matches!(reason, HistoryReason::FatalFailure(_) | HistoryReason::StopPolicy(_));
     let nodes = bans_everywhere.then(|| state.node_name(failed.node).to_string()).into_iter().collect();
     let kind = ReasonKind::Failure { failure, nodes, exit_reason: exit_reason(state.record(failed)) };
-    Reason::new(cause, kind, Some(Remedy::CleanUpResource(state.resource(failed.resource).configured_id().to_string())))
+    Reason::new(
+        cause,
+        kind,
+        Some(Remedy::CleanUpResource(state.resource(failed.resource).configured_id().to_string())),
+    )
 }
 
 fn of_threshold(state: &ClusterState, primitive: ResourceIdx, node: NodeIdx) -> Reason {
     // The instances of an anonymous clone share their fail count.
     let resource = state.resource(primitive);
-    let is_counted = |failed: &observed::Failure| failed.node == node && state.resource(failed.resource).display_id() == resource.display_id();
+    let is_counted = |failed: &observed::Failure| {
+        failed.node == node && state.resource(failed.resource).display_id() == resource.display_id()
+    };
     let latest = state.observed.failures.iter().copied().rfind(is_counted).map(|failed| state.record(failed));
-    let is_fatal_start = state.config.options.start_failure_is_fatal && latest.and_then(Record::task) == Some(Task::Start);
+    let is_fatal_start =
+        state.config.options.start_failure_is_fatal && latest.and_then(Record::task) == Some(Task::Start);
     let failure = if is_fatal_start { Failure::Start } else { Failure::MigrationThreshold };
     let kind = ReasonKind::Failure { failure, nodes: Vec::new(), exit_reason: latest.and_then(exit_reason) };
     Reason::new("__fail_limit__", kind, Some(Remedy::CleanUpResource(resource.configured_id().to_string())))
@@ -112,16 +150,23 @@ fn of_location(state: &ClusterState, location: &Location, node: NodeIdx) -> Reas
     let constraint = element.attr("id").unwrap_or_default().to_string();
     if is_left_over(&constraint) {
         let moved = element.attr("rsc").unwrap_or(state.resource(location.resource).configured_id());
-        return Reason::new(&location.id, ReasonKind::LeftOver { constraint }, Some(Remedy::ClearResource(moved.into())));
+        return Reason::new(
+            &location.id,
+            ReasonKind::LeftOver { constraint },
+            Some(Remedy::ClearResource(moved.into())),
+        );
     }
-    let facts = location.rule.map(|rule| rule_facts(state, rule, location.resource, node)).unwrap_or_default();
+    let facts =
+        location.rule.map(|rule| rule_facts(state, rule, location.resource, node)).unwrap_or_default();
     let remedy = if facts.is_empty() { Remedy::ShowConstraints } else { Remedy::ShowAttributes };
-    let kind = ReasonKind::Location { constraint, rule: location.rule.map(|_| location.id.to_string()), facts };
+    let kind =
+        ReasonKind::Location { constraint, rule: location.rule.map(|_| location.id.to_string()), facts };
     Reason::new(&location.id, kind, Some(remedy))
 }
 
 fn attribute_fact(state: &ClusterState, node: NodeIdx, name: &str, effect: FactEffect) -> Fact {
-    let value = state.node_state(node).attribute(name).map(|value| base::shown_value(name, value).to_string());
+    let value =
+        state.node_state(node).attribute(name).map(|value| base::shown_value(name, value).to_string());
     Fact { name: name.into(), value, node: state.node_name(node).to_string(), effect }
 }
 
@@ -152,10 +197,13 @@ fn rule_facts(state: &ClusterState, rule: NodeId, rsc: ResourceIdx, node: NodeId
 
 /// The health attributes that change a node's score.
 fn of_health(state: &ClusterState, node: NodeIdx) -> Reason {
-let strategy = state.config.options.text("node-health-strategy").unwrap_or_default();
+    let strategy = state.config.options.text("node-health-strategy").unwrap_or_default();
     let counts = |value: &str| state.config.options.score(value).is_some_and(|score| score != Score::ZERO);
-    let health =
-        state.node_state(node).attributes.iter().filter(|(name, value)| name.starts_with("#health") && counts(value));
+    let health = state
+        .node_state(node)
+        .attributes
+        .iter()
+        .filter(|(name, value)| name.starts_with("#health") && counts(value));
     let mut facts: Vec<Fact> =
         health.map(|(name, _)| attribute_fact(state, node, name, FactEffect::Health)).collect();
     facts.sort();
@@ -167,7 +215,10 @@ let strategy = state.config.options.text("node-health-strategy").unwrap_or_defau
 }
 
 /// Why the dependent of a colocation has nothing to follow.
-fn missing_primary(Schedule { state, placement, .. }: &Schedule, colocation: &Colocation) -> Option<MissingPrimary> {
+fn missing_primary(
+    Schedule { state, placement, .. }: &Schedule,
+    colocation: &Colocation,
+) -> Option<MissingPrimary> {
     let primary = state.resource(colocation.primary);
     // A mandatory colocation needs the whole of a group.
     let last_member = primary.as_group().and(primary.children.last()).filter(|_| colocation.is_mandatory());
@@ -175,8 +226,14 @@ fn missing_primary(Schedule { state, placement, .. }: &Schedule, colocation: &Co
     if colocation.score < Score::ZERO {
         None
     } else if parts().all(|part| placement.node(part).is_none()) {
-        Some(if is_disabled(state, colocation.primary) { MissingPrimary::Disabled } else { MissingPrimary::Stopped })
-    } else if colocation.primary_role == Some(Role::Promoted) && parts().all(|part| placement.next_role(part) != Role::Promoted) {
+        Some(if is_disabled(state, colocation.primary) {
+            MissingPrimary::Disabled
+        } else {
+            MissingPrimary::Stopped
+        })
+    } else if colocation.primary_role == Some(Role::Promoted)
+        && parts().all(|part| placement.next_role(part) != Role::Promoted)
+    {
         Some(MissingPrimary::NotPromoted)
     } else {
         None
@@ -184,7 +241,8 @@ fn missing_primary(Schedule { state, placement, .. }: &Schedule, colocation: &Co
 }
 
 fn of_colocation(state: &ClusterState, colocation: &Colocation, missing: Option<MissingPrimary>) -> Reason {
-    let [dependent, primary] = [colocation.dependent, colocation.primary].map(|side| state.resource(side).id.to_string());
+    let [dependent, primary] =
+        [colocation.dependent, colocation.primary].map(|side| state.resource(side).id.to_string());
     let (cause, origin) = match colocation.origin {
         constraints::ColocationOrigin::Group => ("#group-members", ColocationOrigin::Group),
         constraints::ColocationOrigin::Launcher => ("#resource-with-container", ColocationOrigin::Container),
@@ -201,5 +259,9 @@ fn of_colocation(state: &ClusterState, colocation: &Colocation, missing: Option<
         None => colocation.is_explicit().then_some(Remedy::ShowConstraints),
     };
     let primary_role = colocation.primary_role.unwrap_or(Role::Started);
-    Reason::new(cause, ReasonKind::Colocation(reason::Colocation { origin, dependent, primary, primary_role, missing }), remedy)
+    Reason::new(
+        cause,
+        ReasonKind::Colocation(reason::Colocation { origin, dependent, primary, primary_role, missing }),
+        remedy,
+    )
 }

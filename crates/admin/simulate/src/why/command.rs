@@ -75,9 +75,11 @@ fn run(args: &Args, live: Live<'_>) -> Result<String, Failure> {
         sanitized: args.file.is_some(),
         ..Settings::default()
     };
-    let schedule = scheduler::schedule(cib, &options).map_err(|error| Failure(ExitCode::DATAERR, error.to_string()))?;
+    let schedule =
+        scheduler::schedule(cib, &options).map_err(|error| Failure(ExitCode::DATAERR, error.to_string()))?;
     let has_no_dc = args.file.is_none() && schedule.state.config.cib.root_element().attr("dc-uuid").is_none();
-    let note = if has_no_dc && schedule.state.observed.nodes.iter().all(|node| !node.online) { NO_DC } else { "" };
+    let note =
+        if has_no_dc && schedule.state.observed.nodes.iter().all(|node| !node.online) { NO_DC } else { "" };
     match &args.resource {
         Some(id) => {
             let answers = explain(&schedule, id).ok_or_else(|| unknown(&schedule, id))?;

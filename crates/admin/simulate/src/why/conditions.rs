@@ -16,7 +16,8 @@ pub(super) fn of_node(schedule: &Schedule, node: NodeIdx) -> Option<Reason> {
     let (status, observed) = (schedule.placement.node_state(node), state.node_state(node));
     let name = state.node_name(node).to_string();
     let (cause, condition, remedy) = if status.unclean {
-        let remedy = if status::may_be_off(state, node) { Remedy::ConfirmUnclean(name) } else { Remedy::ShowMembers };
+        let remedy =
+            if status::may_be_off(state, node) { Remedy::ConfirmUnclean(name) } else { Remedy::ShowMembers };
         ("unclean", NodeCondition::Unclean, Some(remedy))
     } else if !state.node(node).is_cluster_node() && !status.online {
         ("offline", NodeCondition::Offline, None)
@@ -75,14 +76,20 @@ pub(super) fn enable(state: &ClusterState, resource: ResourceIdx) -> Remedy {
 /// The ID of the resource on which a meta attribute of this one is set: itself or an ancestor.
 fn owner_of(state: &ClusterState, resource: ResourceIdx, name: &str) -> String {
     let config = &state.config;
-    let sets_it = |element| nvset::own_pairs(config.cib.element(element), SetKind::Meta).any(|pair| pair.is_named(name));
-    let owner = config.lineage(resource).find(|owner| state.resource(*owner).definition.element.is_some_and(sets_it));
+    let sets_it = |element| {
+        nvset::own_pairs(config.cib.element(element), SetKind::Meta).any(|pair| pair.is_named(name))
+    };
+    let owner =
+        config.lineage(resource).find(|owner| state.resource(*owner).definition.element.is_some_and(sets_it));
     state.resource(owner.unwrap_or(config.top(resource))).configured_id().to_string()
 }
 
 fn blocked(state: &ClusterState, primitive: ResourceIdx) -> Reason {
     let (kind, remedy) = match state.resource_state(primitive).blocked {
-        Some(BlockReason::Failure(_)) => (ReasonKind::Blocked, Some(Remedy::CleanUpResource(state.resource(primitive).configured_id().to_string()))),
+        Some(BlockReason::Failure(_)) => (
+            ReasonKind::Blocked,
+            Some(Remedy::CleanUpResource(state.resource(primitive).configured_id().to_string())),
+        ),
         Some(BlockReason::MultiplyActive(_)) => (ReasonKind::MultipleActive, None),
         // Placement itself blocks a resource only for a ticket with `loss-policy=freeze`.
         None => (ReasonKind::TicketLost, None),
@@ -99,7 +106,11 @@ pub(super) fn unmanaged(state: &ClusterState, primitive: ResourceIdx) -> Reason 
     if let Some(node) = observed.active_on.iter().find(|node| state.node_state(**node).maintenance) {
         let node = state.node_name(*node).to_string();
         let remedy = Remedy::EndMaintenance(node.clone());
-        return Reason::new("maintenance", ReasonKind::NamedNode { node, condition: NodeCondition::Maintenance }, Some(remedy));
+        return Reason::new(
+            "maintenance",
+            ReasonKind::NamedNode { node, condition: NodeCondition::Maintenance },
+            Some(remedy),
+        );
     }
     if observed.maintenance {
         let remedy = Remedy::EndResourceMaintenance(owner_of(state, primitive, "maintenance"));
@@ -110,5 +121,9 @@ pub(super) fn unmanaged(state: &ClusterState, primitive: ResourceIdx) -> Reason 
 }
 
 pub(super) fn no_quorum(freeze: bool) -> Reason {
-    Reason::new(if freeze { "quorum freeze" } else { "no quorum" }, ReasonKind::NoQuorum { freeze }, Some(Remedy::ShowMissingNodes))
+    Reason::new(
+        if freeze { "quorum freeze" } else { "no quorum" },
+        ReasonKind::NoQuorum { freeze },
+        Some(Remedy::ShowMissingNodes),
+    )
 }

@@ -90,7 +90,7 @@ type Placed = (ResourceIdx, NodeIdx);
 
 /// `None` while any instance is starting or moving.
 fn placed(schedule: &Schedule, top: ResourceIdx) -> Option<Vec<Placed>> {
-let cluster = &schedule.state;
+    let cluster = &schedule.state;
     let instances = match cluster.resource(top).kind() {
         Kind::Primitive | Kind::Group => vec![top],
         Kind::Clone => cluster.resource(top).children.clone(),
@@ -98,7 +98,7 @@ let cluster = &schedule.state;
     };
     let mut found = Vec::new();
     for instance in instances {
-let Some(first) = cluster.config.primitives(instance).next() else { continue };
+        let Some(first) = cluster.config.primitives(instance).next() else { continue };
         if let Some(node) = schedule.placement.node(first) {
             found.push(cluster.resource_state(first).active_on.contains(&node).then_some((instance, node))?);
         }
@@ -117,15 +117,17 @@ fn passed_over(preferences: &Preferences, having: &[Placed]) -> Option<(NodeIdx,
 }
 
 fn one(schedule: &Schedule, top: ResourceIdx, preferences: &ByRole) -> Option<Displaced> {
-let cluster = &schedule.state;
+    let cluster = &schedule.state;
     let running = placed(schedule, top)?;
     let name = |node: NodeIdx| cluster.node_name(node).to_string();
     let names = |all: &[Placed]| all.iter().map(|(_, node)| name(*node)).collect();
     let not_running = |best, here| cause(schedule, top, here, best);
-    let will_be_promoted = |(instance, _): &&Placed| schedule.placement.next_role(*instance) == Role::Promoted;
-    let promoted: Vec<Placed> = running.iter().filter(|(instance, _)| cluster.role(*instance) == Role::Promoted).copied().collect();
-    let has_roles = cluster.resource(top).is_promotable
-        && running.iter().filter(will_be_promoted).eq(&promoted);
+    let will_be_promoted =
+        |(instance, _): &&Placed| schedule.placement.next_role(*instance) == Role::Promoted;
+    let promoted: Vec<Placed> =
+        running.iter().filter(|(instance, _)| cluster.role(*instance) == Role::Promoted).copied().collect();
+    let has_roles =
+        cluster.resource(top).is_promotable && running.iter().filter(will_be_promoted).eq(&promoted);
     let (displacement, why) = if has_roles && promoted.is_empty() {
         let best = running.iter().rev().max_by_key(|(_, node)| preferences.promoted.get(node))?;
         (Displacement::NotPromoted { best: name(best.1) }, promotion::cause(schedule, best.0, None))
@@ -146,11 +148,18 @@ let cluster = &schedule.state;
 }
 
 /// The amount of a step, and its description as the cause of a displacement; `None` if it would explain nothing.
-pub(super) fn weighed(schedule: &Schedule, resource: ResourceIdx, node: NodeIdx, step: ScoreStep) -> Option<(i64, Reason)> {
+pub(super) fn weighed(
+    schedule: &Schedule,
+    resource: ResourceIdx,
+    node: NodeIdx,
+    step: ScoreStep,
+) -> Option<(i64, Reason)> {
     let mut reason = causes::of_score(schedule, resource, node, step.reason);
     let colocation = |index| schedule.placement.colocation(index);
     match step.reason {
-        ScoreReason::Primary(index) | ScoreReason::Dependent(index) if !colocation(index).is_explicit() => return None,
+        ScoreReason::Primary(index) | ScoreReason::Dependent(index) if !colocation(index).is_explicit() => {
+            return None;
+        }
         // If a colocation holds its primary in place, the cause is whatever holds the dependent.
         ScoreReason::Dependent(index) if colocation(index).score > Score::ZERO => {
             let dependent = schedule.state.resource(colocation(index).dependent).id.to_string();
@@ -166,7 +175,9 @@ pub(super) fn weighed(schedule: &Schedule, resource: ResourceIdx, node: NodeIdx,
 
 /// Why the preferred node is unusable, or else the largest score against it or for the current node.
 fn cause(schedule: &Schedule, top: ResourceIdx, here: NodeIdx, best: NodeIdx) -> Option<Reason> {
-    if let Some(reason @ Reason { kind: ReasonKind::Node(condition), .. }) = conditions::of_node(schedule, best) {
+    if let Some(reason @ Reason { kind: ReasonKind::Node(condition), .. }) =
+        conditions::of_node(schedule, best)
+    {
         return Some(Reason { kind: ReasonKind::PreferredNode(condition), ..reason });
     }
     let members = primitives(&schedule.state, top);
@@ -174,7 +185,13 @@ fn cause(schedule: &Schedule, top: ResourceIdx, here: NodeIdx, best: NodeIdx) ->
         return Some(general);
     }
     let weights = |node| {
-        members.iter().flat_map(move |&member| schedule.placement.scores(member).steps(node).filter_map(move |step| weighed(schedule, member, node, step)))
+        members.iter().flat_map(move |&member| {
+            schedule
+                .placement
+                .scores(member)
+                .steps(node)
+                .filter_map(move |step| weighed(schedule, member, node, step))
+        })
     };
     let all = weights(here).chain(weights(best).map(|(weight, reason)| (-weight, reason)));
     all.filter(|(weight, _)| *weight > 0).max_by_key(|(weight, _)| *weight).map(|(_, reason)| reason)

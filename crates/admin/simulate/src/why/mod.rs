@@ -15,9 +15,9 @@ mod waits;
 
 use base::{Score, Task};
 pub use causes::is_left_over;
-pub use obstacles::{obstacle, obstacle_now};
 pub use command::main;
 pub use displacement::{Displaced, Displacement, displaced};
+pub use obstacles::{obstacle, obstacle_now};
 pub use reason::{NodeCondition, Reason, ReasonKind};
 pub use roots::{Root, Roots};
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Schedule};
@@ -142,7 +142,10 @@ fn answers(schedule: &Schedule, resources: &[ResourceIdx]) -> impl Iterator<Item
 /// The primitives in a resource, in the order in which they start.
 fn primitives(state: &ClusterState, resource: ResourceIdx) -> Vec<ResourceIdx> {
     if let Some(bundle) = state.resource(resource).as_bundle() {
-        let parts = bundle.replicas.iter().flat_map(|replica| [replica.ip, Some(replica.container), replica.connection, replica.instance]);
+        let parts = bundle
+            .replicas
+            .iter()
+            .flat_map(|replica| [replica.ip, Some(replica.container), replica.connection, replica.instance]);
         return parts.flatten().collect();
     }
     // The scheduler creates an instance for a node on which the clone was only probed.
@@ -152,7 +155,8 @@ fn primitives(state: &ClusterState, resource: ResourceIdx) -> Vec<ResourceIdx> {
 
 fn answer(schedule: &Schedule, primitive: ResourceIdx) -> Answer {
     let Schedule { state, placement, .. } = schedule;
-    let (resource, observed, table) = (state.resource(primitive), state.resource_state(primitive), placement.scores(primitive));
+    let (resource, observed, table) =
+        (state.resource(primitive), state.resource_state(primitive), placement.scores(primitive));
     let agent = [&resource.agent().class, &resource.agent().provider, &resource.agent().kind];
     let name = |node| state.node_name(node).to_string();
     let place = |node: NodeIdx| {
@@ -176,7 +180,7 @@ fn answer(schedule: &Schedule, primitive: ResourceIdx) -> Answer {
         role: placement.role(primitive).as_str(),
         pending: observed.pending.as_ref().map(|pending| pending.task.clone()),
         wanted_on: target_node(schedule, primitive).map(name),
-        wanted_role: waits::next_role(schedule, primitive).as_str(),
+        wanted_role: schedule.order.next_role(primitive).as_str(),
         outlook: outlook(schedule, primitive),
         reasons: conditions::of_resource(schedule, primitive),
         nodes: state.config.node_order.iter().copied().map(place).collect(),

@@ -81,7 +81,9 @@ pub(super) fn of_answer(schedule: &Schedule, answer: &Answer) -> Option<Reason> 
 
 /// The first primitive of a resource that is to run nowhere.
 pub(super) fn idle(schedule: &Schedule, resource: ResourceIdx) -> Option<Answer> {
-    let found = primitives(&schedule.state, resource).into_iter().find(|part| target_node(schedule, *part).is_none())?;
+    let found = primitives(&schedule.state, resource)
+        .into_iter()
+        .find(|part| target_node(schedule, *part).is_none())?;
     Some(answer(schedule, found))
 }
 
@@ -113,4 +115,3 @@ fn ban<'a>(answer: &'a Answer) -> Option<Reason> {
     }
     Some(reason)
 }
-

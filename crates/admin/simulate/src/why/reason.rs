@@ -53,10 +53,14 @@ pub enum ReasonKind {
         exit_reason: Option<String>,
     },
     NodeUnavailable,
-    ParentExcluded { resource: String },
+    ParentExcluded {
+        resource: String,
+    },
     BundleNode,
     NeedsClusterNode,
-    InsideNode { node: String },
+    InsideNode {
+        node: String,
+    },
     ExclusiveDiscovery,
     MultipleActiveStop,
     RoleFixed,
@@ -105,10 +109,17 @@ pub enum ReasonKind {
     },
     NoAllowedNode,
     PromotedMaxReached,
-    OrderedAfterPromotion { resource: String },
-    ColocatedWithBlocked { resource: String },
+    OrderedAfterPromotion {
+        resource: String,
+    },
+    ColocatedWithBlocked {
+        resource: String,
+    },
     /// `through` is the resource for which it waits directly.
- WaitsForFencing { node: String, through: Option<String> },
+    WaitsForFencing {
+        node: String,
+        through: Option<String>,
+    },
     WaitsFor {
         action: String,
     },
@@ -149,7 +160,10 @@ pub enum ReasonKind {
 impl ReasonKind {
     /// Whether healthy resources have this ban too, so that it is rarely why one is stopped.
     pub(super) fn is_routine(&self) -> bool {
-        matches!(self, Self::CloneMaxReached | Self::NoRoomForInstance | Self::BundleNode | Self::NeedsClusterNode)
+        matches!(
+            self,
+            Self::CloneMaxReached | Self::NoRoomForInstance | Self::BundleNode | Self::NeedsClusterNode
+        )
     }
 }
 
@@ -190,7 +204,7 @@ impl fmt::Display for ReasonKind {
                     Failure::Start => write!(f, "failed to start {place}"),
                     Failure::OnFailBan => write!(f, "an operation with on-fail=stop or ban failed {place}"),
                     Failure::Connection => write!(f, "failed {place} and waits for its reconnect_interval"),
-Failure::Hard => write!(f, "failed {place} with a hard error"),
+                    Failure::Hard => write!(f, "failed {place} with a hard error"),
                     Failure::Fatal => {
                         write!(f, "failed {place} with a fatal error, which rules out all nodes")
                     }
@@ -207,12 +221,22 @@ Failure::Hard => write!(f, "failed {place} with a hard error"),
             Self::ExclusiveDiscovery => write!(f, "confined to other nodes (resource-discovery=exclusive)"),
             Self::MultipleActiveStop => write!(f, "active on several nodes (multiple-active=stop_only)"),
             Self::RoleFixed => write!(f, "its next role was already decided, for example by a failure"),
-            Self::NoAllowedNode => write!(f, "no location constraint allows any node (symmetric-cluster=false)"),
-            Self::PromotedMaxReached => write!(f, "promoted-max or promoted-node-max allows no further promotion"),
-            Self::OrderedAfterPromotion { resource } => write!(f, "ordered after the promotion of {resource}, which cannot be promoted"),
-            Self::ColocatedWithBlocked { resource } => write!(f, "colocated with {resource}, which cannot start"),
-Self::WaitsForFencing { node, through: None } => write!(f, "waiting for the fencing of {node}"),
-Self::WaitsForFencing { node, through: Some(resource) } => write!(f, "waiting for {resource}, which waits for the fencing of {node}"),
+            Self::NoAllowedNode => {
+                write!(f, "no location constraint allows any node (symmetric-cluster=false)")
+            }
+            Self::PromotedMaxReached => {
+                write!(f, "promoted-max or promoted-node-max allows no further promotion")
+            }
+            Self::OrderedAfterPromotion { resource } => {
+                write!(f, "ordered after the promotion of {resource}, which cannot be promoted")
+            }
+            Self::ColocatedWithBlocked { resource } => {
+                write!(f, "colocated with {resource}, which cannot start")
+            }
+            Self::WaitsForFencing { node, through: None } => write!(f, "waiting for the fencing of {node}"),
+            Self::WaitsForFencing { node, through: Some(resource) } => {
+                write!(f, "waiting for {resource}, which waits for the fencing of {node}")
+            }
             Self::LeftOver { constraint } => {
                 write!(f, "location constraint {constraint}, left by a manual move or ban")
             }
@@ -312,7 +336,7 @@ impl fmt::Display for NodeCondition {
         f.write_str(match self {
             Self::Unclean => "unclean (waiting to be fenced)",
             Self::Pending => "still joining the cluster",
-Self::Offline => "offline",
+            Self::Offline => "offline",
             Self::ShuttingDown => "shutting down",
             Self::StandbyOnFail => "in standby after a failure (on-fail=standby)",
             Self::Standby => "in standby",

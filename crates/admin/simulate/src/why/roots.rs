@@ -67,9 +67,17 @@ impl<'a> Roots<'a> {
 
     fn dependency(&self, reason: &Reason) -> Option<Dependency> {
         let (id, needs_promotion) = match &reason.kind {
-            ReasonKind::Colocation(Colocation { primary, missing: Some(MissingPrimary::Stopped), .. }) => (primary, false),
-            ReasonKind::Colocation(Colocation { primary, missing: Some(MissingPrimary::NotPromoted), .. }) => (primary, true),
-            ReasonKind::OrderedAfter { resource } | ReasonKind::ColocatedWithBlocked { resource } => (resource, false),
+            ReasonKind::Colocation(Colocation {
+                primary, missing: Some(MissingPrimary::Stopped), ..
+            }) => (primary, false),
+            ReasonKind::Colocation(Colocation {
+                primary,
+                missing: Some(MissingPrimary::NotPromoted),
+                ..
+            }) => (primary, true),
+            ReasonKind::OrderedAfter { resource } | ReasonKind::ColocatedWithBlocked { resource } => {
+                (resource, false)
+            }
             ReasonKind::OrderedAfterPromotion { resource } => (resource, true),
             _ => return None,
         };
@@ -87,11 +95,19 @@ impl<'a> Roots<'a> {
             });
         }
         // While one instance can run, another that is stopped may be meant to be, and is not the cause.
-        let runs = |instance: &ResourceIdx| state.config.primitives(*instance).all(|part| target_node(schedule, part).is_some());
-        if state.resource(resource).kind() == Kind::Clone && state.resource(resource).children.iter().any(runs) {
+        let runs = |instance: &ResourceIdx| {
+            state.config.primitives(*instance).all(|part| target_node(schedule, part).is_some())
+        };
+        if state.resource(resource).kind() == Kind::Clone
+            && state.resource(resource).children.iter().any(runs)
+        {
             return None;
         }
         let answer = obstacles::idle(schedule, resource)?;
-        Some(Root { reason: obstacles::of_answer(schedule, &answer)?, unpromoted_on: None, resource: answer.resource })
+        Some(Root {
+            reason: obstacles::of_answer(schedule, &answer)?,
+            unpromoted_on: None,
+            resource: answer.resource,
+        })
     }
 }

@@ -13,7 +13,7 @@ impl Translate for NodeCondition {
         let text = match self {
             Self::Unclean => "en estado desconocido (unclean), pendiente de fencing",
             Self::Pending => "uniéndose al clúster",
-Self::Offline => "fuera de línea",
+            Self::Offline => "fuera de línea",
             Self::ShuttingDown => "deteniéndose",
             Self::StandbyOnFail => "en standby tras un fallo (on-fail=standby)",
             Self::Standby => "en standby",
@@ -47,7 +47,7 @@ fn failure(failure: Failure, nodes: &[String]) -> String {
         Failure::MigrationThreshold => format!("su contador de fallos alcanzó migration-threshold {place}"),
         Failure::OnFailBan => format!("una operación con on-fail=stop o ban falló {place}"),
         Failure::Connection => format!("falló {place} y espera a su reconnect_interval"),
-Failure::Hard => format!("falló {place} con un error permanente"),
+        Failure::Hard => format!("falló {place} con un error permanente"),
         Failure::Fatal => format!("falló {place} con un error fatal, que se repetiría en todos los nodos"),
         Failure::Start => format!("su inicio falló {place}"),
         Failure::Stop => format!("su parada falló {place}"),

@@ -6,7 +6,7 @@ use cib_model::text::Str;
 use xml::Element;
 
 use super::references::{Reference, References, ResourceSet};
-use super::{Constraints, Defect, invalid, required};
+use super::{Constraints, Defect, required};
 use crate::ids::index_type;
 use crate::{ResourceIdx, Role};
 
@@ -84,12 +84,18 @@ struct Reader<'a, 'b> {
     out: &'b mut Constraints,
 }
 
-pub(super) fn read<'a>(references: &References<'a>, constraint: Element<'a>, out: &mut Constraints) -> Result<(), Defect> {
+pub(super) fn read<'a>(
+    references: &References<'a>,
+    constraint: Element<'a>,
+    out: &mut Constraints,
+) -> Result<(), Defect> {
     let score = super::score(references.state, constraint.attr("score").unwrap_or("0"))?;
     let influence = bool_attr(constraint.document(), constraint.id(), "influence");
     if let (None, Some(text)) = (influence, constraint.attr("influence")) {
         let id = required(constraint, "id")?;
-        out.messages.error(format!("Constraint '{id}' uses the default influence because {}", invalid("boolean", text)));
+        out.messages.error(format!(
+            "Constraint '{id}' has invalid value for influence ('{text}'), so the default applies"
+        ));
     }
     let mut reader = Reader { references, constraint, score, influence, out };
     let mut sets = references.sets(constraint).ok_or(Defect::BrokenReference)?;
@@ -104,7 +110,11 @@ pub(super) fn read<'a>(references: &References<'a>, constraint: Element<'a>, out
         let (count, role) = (set.members.len(), set.element.attr("role"));
         let linked = if is_sequential(set) { count.min(1) } else { count };
         if let Some(dependents) = previous.replace(Side { names: &set.members[..linked], role }) {
-            result = result.and(reader.between(dependents, Side { names: &set.members[count - linked..], role }, NODE_NAME));
+            result = result.and(reader.between(
+                dependents,
+                Side { names: &set.members[count - linked..], role },
+                NODE_NAME,
+            ));
         }
     }
     result
@@ -119,7 +129,9 @@ impl Reader<'_, '_> {
     fn without_sets(&mut self) -> Result<(), Defect> {
         let (constraint, references) = (self.constraint, self.references);
         let (dependent, primary) = (required(constraint, "rsc")?, required(constraint, "with-rsc")?);
-        let attribute = match [dependent, primary].map(|name| matches!(references.resolve(name), Some(Reference::Several(_)))) {
+        let attribute = match [dependent, primary]
+            .map(|name| matches!(references.resolve(name), Some(Reference::Several(_))))
+        {
             [true, true] => return Err(Defect::TwoTags),
             [false, false] => constraint.attr("node-attribute").map_or(NODE_NAME, Str::from),
             _ => NODE_NAME,
@@ -137,17 +149,26 @@ impl Reader<'_, '_> {
             return Ok(());
         }
         let role = super::role(set.element.attr("role"))?;
-        let is_reversed = set.element.attr("ordering").is_some_and(|text| !text.eq_ignore_ascii_case("group"));
+        let is_reversed =
+            set.element.attr("ordering").is_some_and(|text| !text.eq_ignore_ascii_case("group"));
         let (origin, mut previous) = (ColocationOrigin::Constraint(self.constraint.id()), None);
         for name in &set.members {
             let member = self.references.known_resource(name)?;
             let influence = self.influence.unwrap_or(state.resource(member).critical);
             let mut add = |dependent, primary| {
                 let plain = Colocation::new(origin, dependent, primary);
-                self.out.colocations.push(Colocation { score, dependent_role: role, primary_role: role, influence, ..plain });
+                self.out.colocations.push(Colocation {
+                    score,
+                    dependent_role: role,
+                    primary_role: role,
+                    influence,
+                    ..plain
+                });
             };
             if score < Score::ZERO {
-                for other in set.members.iter().take_while(|other| **other != state.resource(member).id.as_str()) {
+                for other in
+                    set.members.iter().take_while(|other| **other != state.resource(member).id.as_str())
+                {
                     add(member, self.references.known_resource(other)?);
                 }
             } else if let Some(previous) = previous.replace(member) {
@@ -178,6 +199,10 @@ impl Reader<'_, '_> {
                 });
             }
         }
-        dependents.names.iter().chain(primaries.names).try_for_each(|name| references.known_resource(name).map(drop))
+        dependents
+            .names
+            .iter()
+            .chain(primaries.names)
+            .try_for_each(|name| references.known_resource(name).map(drop))
     }
 }

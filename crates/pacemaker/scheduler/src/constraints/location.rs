@@ -48,7 +48,11 @@ struct Target<'a> {
     submatches: Vec<Option<(usize, usize)>>,
 }
 
-pub(super) fn read<'a>(references: &References<'a>, constraint: Element<'a>, out: &mut Constraints) -> Result<(), Defect> {
+pub(super) fn read<'a>(
+    references: &References<'a>,
+    constraint: Element<'a>,
+    out: &mut Constraints,
+) -> Result<(), Defect> {
     let state = references.state;
     let mut targets = Vec::new();
     let mut result = Ok(());
@@ -60,6 +64,12 @@ pub(super) fn read<'a>(references: &References<'a>, constraint: Element<'a>, out
             });
         }
     }
+    if let Err(defect) = discovery(constraint) {
+        out.messages.error(format!(
+            "Invalid resource-discovery value in location constraint '{}': {defect}",
+            required(constraint, "id")?
+        ));
+    }
     for target in targets {
         match location(state, constraint, &target, &mut out.recheck) {
             Ok(Some(location)) => _ = out.locations.push(location),
@@ -68,6 +78,13 @@ pub(super) fn read<'a>(references: &References<'a>, constraint: Element<'a>, out
         }
     }
     result
+}
+
+fn discovery(constraint: Element<'_>) -> Result<Discovery, Defect> {
+    let modes =
+        [("always", Discovery::Always), ("never", Discovery::Never), ("exclusive", Discovery::Exclusive)];
+    let text = constraint.attr("resource-discovery").unwrap_or("always");
+    keyword(text, &modes).ok_or_else(|| invalid("discovery mode", text))
 }
 
 fn matching(state: &ClusterState, pattern: &str) -> Result<Vec<Target<'static>>, Defect> {
@@ -93,29 +110,35 @@ fn location(
     recheck: &mut Recheck,
 ) -> Result<Option<Location>, Defect> {
     let setting = |name| target.set.and_then(|set| set.attr(name)).or(constraint.attr(name));
-    let (rule, role, scores) = if let (Some(node), Some(score)) = (constraint.attr("node"), setting("score")) {
+    let (rule, role, scores) = if let (Some(node), Some(score)) = (constraint.attr("node"), setting("score"))
+    {
         let Some(node) = state.config.node_named(node) else { return Ok(None) };
         (None, super::role(setting("role"))?, Scores::single(node, Some(super::score(state, score)?)))
     } else {
-        let missing = || Defect::Missing { element: constraint.name().into(), attribute: "rule, or node and score" };
+        let missing =
+            || Defect::Missing { element: constraint.name().into(), attribute: "rule, or node and score" };
         let (cib, written) = (constraint.document(), constraint.child("rule").ok_or_else(missing)?);
         let rule = cib.element(rules::resolve(cib, written.id()).ok_or(Defect::BrokenReference)?);
         (Some(rule), super::role(rule.attr("role"))?, rule_scores(state, rule, target, recheck)?)
     };
-    let modes = [("never", Discovery::Never), ("exclusive", Discovery::Exclusive)];
     Ok(Some(Location {
         id: required(rule.unwrap_or(constraint), "id")?.into(),
         constraint: constraint.id(),
         rule: rule.map(Element::id),
         resource: target.resource,
         role: role.filter(|role| *role != Role::Unpromoted),
-        discovery: constraint.attr("resource-discovery").and_then(|text| keyword(text, &modes)).unwrap_or_default(),
+        discovery: discovery(constraint).unwrap_or_default(),
         scores,
     }))
 }
 
 /// S3.3.
-fn rule_scores(state: &ClusterState, rule: Element<'_>, target: &Target<'_>, recheck: &mut Recheck) -> Result<Scores, Defect> {
+fn rule_scores(
+    state: &ClusterState,
+    rule: Element<'_>,
+    target: &Target<'_>,
+    recheck: &mut Recheck,
+) -> Result<Scores, Defect> {
     if let Some(operator) = rule.attr("boolean-op") {
         rules::parse_combine(Some(operator)).ok_or_else(|| invalid("boolean-op", operator))?;
     }
@@ -137,9 +160,13 @@ fn rule_scores(state: &ClusterState, rule: Element<'_>, target: &Target<'_>, rec
     };
     let score_on = |node: NodeIdx| {
         let parameters = state.parameters(target.resource, Some(node), recheck);
-        let input = RuleInput { node_attrs: Some(&state.node_state(node).attributes), rsc_params: Some(&parameters), ..input };
+        let input = RuleInput {
+            node_attrs: Some(&state.node_state(node).attributes),
+            rsc_params: Some(&parameters),
+            ..input
+        };
         let verdict = recheck.with_rules(|next| rules::evaluate(rule.document(), rule.id(), &input, next));
-        if verdict == Verdict::Yes { fixed.or_else(|| from_attribute(node)) } else { None }
+        if verdict == Verdict::Satisfied { fixed.or_else(|| from_attribute(node)) } else { None }
     };
     Ok(state.config.nodes.indices().map(score_on).collect())
 }

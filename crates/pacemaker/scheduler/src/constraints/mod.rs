@@ -59,7 +59,8 @@ pub fn read(state: &ClusterState) -> Constraints {
             "rsc_location" => location::read(&references, element, &mut constraints),
             "rsc_colocation" => colocation::read(&references, element, &mut constraints),
             "rsc_ticket" => ticket::read(&references, element, &mut constraints),
-            _ => Ok(()),
+            "rsc_order" => Ok(()),
+            other => Err(invalid("constraint type", other)),
         };
         if let Err(defect) = result {
             constraints.messages.error(format!("Ignoring constraint '{id}' because {defect}"));

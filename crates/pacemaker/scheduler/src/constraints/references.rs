@@ -47,7 +47,11 @@ impl<'a> References<'a> {
     /// C7.2.
     pub fn resource(&self, name: &str) -> Option<ResourceIdx> {
         let found = self.state.find(name)?;
-        Some(if self.state.resource(found).id.as_str() == name { found } else { self.state.config.outermost(found) })
+        Some(if self.state.resource(found).id.as_str() == name {
+            found
+        } else {
+            self.state.config.outermost(found)
+        })
     }
 
     pub fn known_resource(&self, name: &str) -> Result<ResourceIdx, Defect> {
@@ -56,7 +60,9 @@ impl<'a> References<'a> {
 
     /// C7.3.
     pub fn resolve(&self, name: &str) -> Option<Reference<'a>> {
-        self.resource(name).map(Reference::Resource).or_else(|| self.lists.get(name).cloned().map(Reference::Several))
+        self.resource(name)
+            .map(Reference::Resource)
+            .or_else(|| self.lists.get(name).cloned().map(Reference::Several))
     }
 
     /// The names for which a name stands: itself, unless it is a template or tag.
@@ -78,14 +84,16 @@ impl<'a> References<'a> {
             if !seen.insert(element.id()) {
                 break;
             }
-            let members = element.children_named("resource_ref").map(|member| member.attr("id").unwrap_or_default());
+            let members =
+                element.children_named("resource_ref").map(|member| member.attr("id").unwrap_or_default());
             sets.push(ResourceSet { element, members: members.collect() });
             let mut later = std::iter::successors(cib.next_sibling(element.id()), |id| cib.next_sibling(*id));
             next = later.find(|id| cib.name(*id) == "resource_set");
         }
         if sets.iter().flat_map(|set| &set.members).all(|name| self.resolve(name).is_some()) {
             for set in &mut sets {
-                set.members = set.members.iter().flat_map(|name| self.expand(name).unwrap_or_default()).collect();
+                set.members =
+                    set.members.iter().flat_map(|name| self.expand(name).unwrap_or_default()).collect();
             }
         }
         Some(sets)

@@ -22,8 +22,12 @@ pub enum LossPolicy {
     Freeze,
 }
 
-const POLICIES: [(&str, LossPolicy); 4] =
-    [("stop", LossPolicy::Stop), ("demote", LossPolicy::Demote), ("fence", LossPolicy::Fence), ("freeze", LossPolicy::Freeze)];
+const POLICIES: [(&str, LossPolicy); 4] = [
+    ("stop", LossPolicy::Stop),
+    ("demote", LossPolicy::Demote),
+    ("fence", LossPolicy::Fence),
+    ("freeze", LossPolicy::Freeze),
+];
 
 /// The dependency of one resource on a ticket.
 #[derive(Debug, Clone)]
@@ -42,22 +46,36 @@ impl TicketConstraint {
     }
 }
 
-pub(super) fn read<'a>(references: &References<'a>, constraint: Element<'a>, out: &mut Constraints) -> Result<(), Defect> {
+pub(super) fn read<'a>(
+    references: &References<'a>,
+    constraint: Element<'a>,
+    out: &mut Constraints,
+) -> Result<(), Defect> {
     let ticket = required(constraint, "ticket")?;
     let found = references.state.observed.tickets.iter().find(|known| known.id.as_str() == ticket);
     let (granted, standby) = found.map_or((false, false), |found| (found.granted, found.standby));
     let mut policy = constraint.attr("loss-policy").and_then(|text| keyword(text, &POLICIES));
     if policy == Some(LossPolicy::Fence) && !references.state.config.options.fencing_enabled {
-        out.messages.error(format!("Resetting 'loss-policy' for ticket '{ticket}' to 'stop' because fencing is disabled"));
+        out.messages.error(format!(
+            "Resetting 'loss-policy' for ticket '{ticket}' to 'stop' because fencing is disabled"
+        ));
         policy = Some(LossPolicy::Stop);
     }
     let mut result = Ok(());
     references.for_each_resource(constraint, |resource, set| {
         match super::role(set.map_or(constraint.attr("rsc-role"), |set| set.attr("role"))) {
             Ok(role) => {
-                let default = if role == Some(Role::Promoted) { LossPolicy::Demote } else { LossPolicy::Stop };
+                let default =
+                    if role == Some(Role::Promoted) { LossPolicy::Demote } else { LossPolicy::Stop };
                 let loss_policy = policy.unwrap_or(default);
-                out.tickets.push(TicketConstraint { ticket: ticket.into(), resource, role, loss_policy, granted, standby });
+                out.tickets.push(TicketConstraint {
+                    ticket: ticket.into(),
+                    resource,
+                    role,
+                    loss_policy,
+                    granted,
+                    standby,
+                });
             }
             Err(defect) => result = Err(defect),
         }

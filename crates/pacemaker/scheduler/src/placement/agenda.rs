@@ -51,12 +51,14 @@ enum Item<'a> {
 /// Decides all resources (P1.4). Returns the resource order.
 pub(super) fn decide_all(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
     let (state, order) = (draft.state, resource_order(draft));
-    let (connections, others): (Vec<_>, Vec<_>) = order.iter().partition(|resource| state.resource(**resource).is_connection);
+    let (connections, others): (Vec<_>, Vec<_>) =
+        order.iter().partition(|resource| state.resource(**resource).is_connection);
     let connections = connections.into_iter().map(|connection| Need {
         preferred: state.resource_state(connection).partial_migration.map(|migration| migration.target),
         ..Need::of(connection)
     });
-    let mut agenda: Vec<_> = connections.chain(others.into_iter().map(Need::of)).rev().map(Item::Need).collect();
+    let mut agenda: Vec<_> =
+        connections.chain(others.into_iter().map(Need::of)).rev().map(Item::Need).collect();
     let mut open_jobs = IndexVec::filled(0, state.config.resources.len());
     while let Some(item) = agenda.pop() {
         match item {
@@ -64,7 +66,10 @@ pub(super) fn decide_all(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
                 let resource = state.resource(need.resource);
                 let parent = resource.parent.filter(|_| need.parent_first && resource.is_primitive());
                 if let Some(parent) = parent.filter(|parent| !draft.decisions[*parent].in_progress) {
-                    agenda.extend([Need { parent_first: false, ..need }, Need { resource: parent, ..need }].map(Item::Need));
+                    agenda.extend(
+                        [Need { parent_first: false, ..need }, Need { resource: parent, ..need }]
+                            .map(Item::Need),
+                    );
                 } else if let Some(job) = begin(draft, need, open_jobs[need.resource]) {
                     draft.decisions[need.resource].in_progress = true;
                     open_jobs[need.resource] += 1;
@@ -106,7 +111,8 @@ fn resource_order(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
     let mut entries = Vec::new();
     for &resource in &config.top_level {
         // An absent node ranks like one with `-INFINITY`.
-        let outlook = outlook(draft, resource).map(|score| score.filter(|score| *score > Score::MINUS_INFINITY));
+        let outlook =
+            outlook(draft, resource).map(|score| score.filter(|score| *score > Score::MINUS_INFINITY));
         let on_current = state.current_node(resource).and_then(|node| outlook.get(node));
         entries.push((Reverse((state.resource(resource).priority, on_current)), outlook, resource));
     }
@@ -126,7 +132,12 @@ fn outlook(draft: &mut Draft<'_>, index: ResourceIdx) -> Scores {
     let owner = resource.as_group().and(resource.children.last().copied()).unwrap_or(index);
     let mut scores = draft.tables[owner].scores().clone();
     if draft.nodes.any_eligible(&scores) {
-        let mode = Mode { first: Direction::Outgoing, followers: Direction::Outgoing, owner_on_chain: true, ..Mode::PLAIN };
+        let mode = Mode {
+            first: Direction::Outgoing,
+            followers: Direction::Outgoing,
+            owner_on_chain: true,
+            ..Mode::PLAIN
+        };
         for colocation in followers(draft, owner, Direction::Outgoing) {
             scores = blend(draft, owner, scores, colocation, mode);
         }

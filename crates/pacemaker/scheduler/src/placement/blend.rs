@@ -27,7 +27,8 @@ pub(super) struct Blender {
 impl Blender {
     pub fn new(state: &ClusterState) -> Blender {
         let (resources, nodes) = (state.config.resources.len(), state.config.nodes.len());
-        let steps_left = resources.saturating_mul(nodes).saturating_mul(STEPS_PER_PAIR).clamp(STEPS_MIN, STEPS_MAX);
+        let steps_left =
+            resources.saturating_mul(nodes).saturating_mul(STEPS_PER_PAIR).clamp(STEPS_MIN, STEPS_MAX);
         Blender { on_chain: IndexVec::filled(false, resources), steps_left }
     }
 }
@@ -47,8 +48,13 @@ pub(super) struct Mode {
 }
 
 impl Mode {
-    pub const PLAIN: Mode =
-        Mode { first: Direction::Incoming, followers: Direction::Incoming, protective: false, keeps_first: false, owner_on_chain: false };
+    pub const PLAIN: Mode = Mode {
+        first: Direction::Incoming,
+        followers: Direction::Incoming,
+        protective: false,
+        keeps_first: false,
+        owner_on_chain: false,
+    };
     pub const PROTECTIVE: Mode = Mode { protective: true, ..Mode::PLAIN };
 }
 
@@ -58,7 +64,12 @@ enum Visit {
 }
 
 /// Blends the dependent of a colocation into the table of `owner`, if the colocation has influence.
-pub(super) fn add_dependent(draft: &mut Draft<'_>, owner: ResourceIdx, colocation: ColocationIdx, mode: Mode) {
+pub(super) fn add_dependent(
+    draft: &mut Draft<'_>,
+    owner: ResourceIdx,
+    colocation: ColocationIdx,
+    mode: Mode,
+) {
     if is_influential(draft, &draft.colocations[colocation]) {
         let scores = blend(draft, owner, draft.tables[owner].scores().clone(), colocation, mode);
         draft.tables[owner].replace(&scores, ScoreReason::Dependent(colocation));
@@ -66,7 +77,13 @@ pub(super) fn add_dependent(draft: &mut Draft<'_>, owner: ResourceIdx, colocatio
 }
 
 /// L5.1.
-pub(super) fn blend(draft: &mut Draft<'_>, owner: ResourceIdx, mut scores: Scores, colocation: ColocationIdx, mode: Mode) -> Scores {
+pub(super) fn blend(
+    draft: &mut Draft<'_>,
+    owner: ResourceIdx,
+    mut scores: Scores,
+    colocation: ColocationIdx,
+    mode: Mode,
+) -> Scores {
     let may_use_sums = mode == Mode::PLAIN && !may_use_host(draft.state, owner);
     let mut suspended = NodeMask::default();
     let mut visits = vec![Visit::Enter { colocation, weight: 1.0, is_first: true }];
@@ -77,7 +94,9 @@ pub(super) fn blend(draft: &mut Draft<'_>, owner: ResourceIdx, mut scores: Score
             Visit::Leave(resource) => {
                 draft.blender.on_chain[resource] = false;
                 if mode.protective {
-                    scores = scores.combine(&std::mem::take(&mut suspended), |score, suspended| if suspended { Some(Score::new(1)) } else { score });
+                    scores = scores.combine(&std::mem::take(&mut suspended), |score, suspended| {
+                        if suspended { Some(Score::new(1)) } else { score }
+                    });
                 }
                 continue;
             }
@@ -88,14 +107,24 @@ pub(super) fn blend(draft: &mut Draft<'_>, owner: ResourceIdx, mut scores: Score
             continue;
         }
         let may_continue = spend(draft, resource);
-        if may_use_sums && weight == 1.0 && let Some(total) = sums::add(draft, owner, &scores, index) {
+        if may_use_sums
+            && weight == 1.0
+            && let Some(total) = sums::add(draft, owner, &scores, index)
+        {
             scores = total;
             continue;
         }
         let colocation = &draft.colocations[index];
         let weight = weight * colocation.score.value() as f32 / INFINITY as f32;
-        let mut result = add_weighted(draft, colocation, &scores, &preferences(draft, owner, colocation, resource), weight);
-        let newly_suspended = if mode.protective { protect(&scores, &mut result) } else { NodeMask::default() };
+        let mut result = add_weighted(
+            draft,
+            colocation,
+            &scores,
+            &preferences(draft, owner, colocation, resource),
+            weight,
+        );
+        let newly_suspended =
+            if mode.protective { protect(&scores, &mut result) } else { NodeMask::default() };
         if !draft.nodes.any_eligible(&result) {
             // L5.5.
             if is_first && mode.keeps_first {
@@ -118,7 +147,9 @@ pub(super) fn blend(draft: &mut Draft<'_>, owner: ResourceIdx, mut scores: Score
 
 /// Counts one blend against the bound of L5.7. Returns whether followers may still be blended.
 fn spend(draft: &mut Draft<'_>, resource: ResourceIdx) -> bool {
-    let cost = draft.state.config.nodes.len() + draft.colocations.own(resource, Direction::Incoming).len() + STEPS_PER_BLEND;
+    let cost = draft.state.config.nodes.len()
+        + draft.colocations.own(resource, Direction::Incoming).len()
+        + STEPS_PER_BLEND;
     if (1..=cost).contains(&draft.blender.steps_left) {
         draft.messages.warning(
             "There are too many chains of colocations to follow, so some resources consider only their direct dependents. \
@@ -139,16 +170,31 @@ fn is_influential(draft: &Draft<'_>, colocation: &Colocation) -> bool {
     has_influence(draft.state, &draft.decisions, colocation, colocation.primary)
 }
 
-pub(super) fn followers(draft: &Draft<'_>, resource: ResourceIdx, direction: Direction) -> Vec<ColocationIdx> {
+pub(super) fn followers(
+    draft: &Draft<'_>,
+    resource: ResourceIdx,
+    direction: Direction,
+) -> Vec<ColocationIdx> {
     let mut list = draft.colocations_of(resource, direction).into_owned();
-    list.retain(|index| direction == Direction::Outgoing || is_influential(draft, &draft.colocations[*index]));
+    list.retain(|index| {
+        direction == Direction::Outgoing || is_influential(draft, &draft.colocations[*index])
+    });
     list
 }
 
 /// L5.2. A missing value stands for `-INFINITY`.
-pub(super) fn preferences(draft: &Draft<'_>, owner: ResourceIdx, colocation: &Colocation, resource: ResourceIdx) -> Scores {
+pub(super) fn preferences(
+    draft: &Draft<'_>,
+    owner: ResourceIdx,
+    colocation: &Colocation,
+    resource: ResourceIdx,
+) -> Scores {
     let is_named = colocation.is_explicit() && colocation.dependent == resource;
-    let group = draft.state.resource(resource).parent.filter(|group| is_named && representative(draft.state, *group) != resource);
+    let group = draft
+        .state
+        .resource(resource)
+        .parent
+        .filter(|group| is_named && representative(draft.state, *group) != resource);
     let scores = match group.and_then(|group| draft.locations.of_groups.get(&group)) {
         Some(of_group) => &draft.tables[resource].scores().combine(of_group, sum),
         None => draft.tables[resource].scores(),
@@ -158,8 +204,15 @@ pub(super) fn preferences(draft: &Draft<'_>, owner: ResourceIdx, colocation: &Co
 }
 
 /// L5.3 and L5.4.
-fn add_weighted(draft: &Draft<'_>, colocation: &Colocation, scores: &Scores, preferences: &Scores, weight: f32) -> Scores {
-    let permitted = draft.tables[colocation.dependent].scores().entries().filter(|(_, score)| permits(Some(*score)));
+fn add_weighted(
+    draft: &Draft<'_>,
+    colocation: &Colocation,
+    scores: &Scores,
+    preferences: &Scores,
+    weight: f32,
+) -> Scores {
+    let permitted =
+        draft.tables[colocation.dependent].scores().entries().filter(|(_, score)| permits(Some(*score)));
     let may_attract = weight < 0.0 && is_influential(draft, colocation) && permitted.take(2).count() == 1;
     let stickiness = draft.state.resource(colocation.primary).stickiness;
     scores.combine(preferences, |score, preference| {

@@ -92,10 +92,16 @@ impl<'a> BundleJob<'a> {
     pub fn new(draft: &mut Draft<'_>, need: Need, bundle: &'a Bundle) -> BundleJob<'a> {
         let containers: Vec<_> = bundle.replicas.iter().map(|replica| replica.container).collect();
         let order = instances::sorted(draft, need.resource, &containers, |_, _| ());
-        let containers = Distribution::new(draft, need.resource, order, bundle.replicas_max, bundle.replicas_per_host);
+        let containers =
+            Distribution::new(draft, need.resource, order, bundle.replicas_max, bundle.replicas_per_host);
         let mut parts = Vec::new();
         for replica in &bundle.replicas {
-            parts.extend([replica.ip, replica.connection, replica.instance].into_iter().flatten().map(|part| (part, replica)));
+            parts.extend(
+                [replica.ip, replica.connection, replica.instance]
+                    .into_iter()
+                    .flatten()
+                    .map(|part| (part, replica)),
+            );
         }
         BundleJob { bundle, containers, parts: parts.into_iter() }
     }
@@ -117,26 +123,40 @@ impl Job for BundleJob<'_> {
         }
         // I6.3.
         let clone = self.bundle.inner_clone.filter(|clone| draft.decisions[*clone].is_waiting())?;
-        let own = NodeMask::from_pairs(self.bundle.replicas.iter().filter_map(|replica| Some((replica.node?, true))));
-        draft.tables[clone].update(&own, ScoreReason::BundleNode, |_, own| if own { Score::ZERO } else { Score::MINUS_INFINITY });
+        let own = NodeMask::from_pairs(
+            self.bundle.replicas.iter().filter_map(|replica| Some((replica.node?, true))),
+        );
+        draft.tables[clone].update(&own, ScoreReason::BundleNode, |_, own| {
+            if own { Score::ZERO } else { Score::MINUS_INFINITY }
+        });
         Some(Need::of(clone))
     }
 }
 
 /// I6.2, step 2.
 fn follow_host_connection(draft: &mut Draft<'_>, connection: ResourceIdx, container: ResourceIdx) {
-    if let Some(of_host) = draft.decisions[container].node.and_then(|host| draft.state.node(host).connection) {
-        draft.colocations.add(draft.state, Colocation::new(ColocationOrigin::HostConnection, connection, of_host));
+    if let Some(of_host) = draft.decisions[container].node.and_then(|host| draft.state.node(host).connection)
+    {
+        draft
+            .colocations
+            .add(draft.state, Colocation::new(ColocationOrigin::HostConnection, connection, of_host));
         draft.sums = Sums::default();
     }
 }
 
 /// I6.2, step 3.
 fn bind_to_node(draft: &mut Draft<'_>, instance: ResourceIdx, node: NodeIdx) {
-    let has_failed = draft.state.observed.reached_thresholds.iter().any(|reached| (reached.resource, reached.node) == (instance, node));
-    draft.tables[instance].update(&NodeMask::single(node, true), ScoreReason::BundleNode, |score, own| match own {
-        true if has_failed => score,
-        true => Score::INFINITY,
-        false => Score::MINUS_INFINITY,
+    let has_failed = draft
+        .state
+        .observed
+        .reached_thresholds
+        .iter()
+        .any(|reached| (reached.resource, reached.node) == (instance, node));
+    draft.tables[instance].update(&NodeMask::single(node, true), ScoreReason::BundleNode, |score, own| {
+        match own {
+            true if has_failed => score,
+            true => Score::INFINITY,
+            false => Score::MINUS_INFINITY,
+        }
     });
 }

@@ -52,7 +52,8 @@ impl Colocations {
         }
         for resource in lists.indices() {
             for direction in [Direction::Outgoing, Direction::Incoming] {
-                lists[resource][direction as usize].sort_by_key(|index| sort_key(state, direction.far_end(&all[*index])));
+                lists[resource][direction as usize]
+                    .sort_by_key(|index| sort_key(state, direction.far_end(&all[*index])));
             }
         }
         Colocations { all, lists }
@@ -81,7 +82,13 @@ impl Colocations {
     }
 
     /// L2.3 and L2.4.
-    pub fn effective(&self, state: &ClusterState, decisions: &Decisions, index: ResourceIdx, direction: Direction) -> Cow<'_, [ColocationIdx]> {
+    pub fn effective(
+        &self,
+        state: &ClusterState,
+        decisions: &Decisions,
+        index: ResourceIdx,
+        direction: Direction,
+    ) -> Cow<'_, [ColocationIdx]> {
         let (resource, mut list) = (state.resource(index), self.list(state, index, direction));
         if resource.kind() == Kind::Group {
             list.add_surroundings(index, None);
@@ -94,7 +101,9 @@ impl Colocations {
             (Kind::Group, Direction::Outgoing) if parent.children.first() != Some(&index) => {
                 let earlier = || parent.children.iter().take_while(|member| **member != index);
                 for &colocation in self.own(parent_index, direction) {
-                    if self[colocation].score == Score::INFINITY && earlier().any(|member| !decisions[*member].managed) {
+                    if self[colocation].score == Score::INFINITY
+                        && earlier().any(|member| !decisions[*member].managed)
+                    {
                         list.insert(colocation, 1);
                     }
                 }
@@ -105,7 +114,9 @@ impl Colocations {
             }
             (Kind::Clone, _) => {
                 list.merge(parent_index);
-                if let Some(bundle) = parent.parent.filter(|_| parent.is_promotable && decisions[index].is_decided) {
+                if let Some(bundle) =
+                    parent.parent.filter(|_| parent.is_promotable && decisions[index].is_decided)
+                {
                     list.merge(bundle);
                 }
             }
@@ -158,7 +169,11 @@ impl List<'_, '_> {
         }
         if group.as_group().is_some_and(|group| group.colocated) {
             for &member in group.children.iter().filter(|member| Some(**member) != except) {
-                for &index in colocations.own(member, self.direction).iter().filter(|index| colocations[**index].is_explicit()) {
+                for &index in colocations
+                    .own(member, self.direction)
+                    .iter()
+                    .filter(|index| colocations[**index].is_explicit())
+                {
                     self.insert(index, 1);
                 }
             }
@@ -186,7 +201,10 @@ fn add_implicit(state: &ClusterState, decisions: &Decisions, all: &mut IndexVec<
             (Details::Group(group), _) if group.colocated => {
                 for (&previous, &member) in resource.children.iter().zip(resource.children.iter().skip(1)) {
                     let influence = state.resource(member).critical;
-                    all.push(Colocation { influence, ..Colocation::new(ColocationOrigin::Group, member, previous) });
+                    all.push(Colocation {
+                        influence,
+                        ..Colocation::new(ColocationOrigin::Group, member, previous)
+                    });
                 }
             }
             (Details::Bundle(bundle), _) => {
@@ -196,9 +214,18 @@ fn add_implicit(state: &ClusterState, decisions: &Decisions, all: &mut IndexVec<
                     }
                 }
             }
-            (Details::Primitive, Some(launcher)) if decisions[index].managed && enclosing_connection(state, index).is_none() => {
-                let score = if is_replica_connection(state, index) { CONNECTION_WITH_CONTAINER } else { Score::INFINITY };
-                all.push(Colocation { score, ..Colocation::new(ColocationOrigin::Launcher, index, launcher) });
+            (Details::Primitive, Some(launcher))
+                if decisions[index].managed && enclosing_connection(state, index).is_none() =>
+            {
+                let score = if is_replica_connection(state, index) {
+                    CONNECTION_WITH_CONTAINER
+                } else {
+                    Score::INFINITY
+                };
+                all.push(Colocation {
+                    score,
+                    ..Colocation::new(ColocationOrigin::Launcher, index, launcher)
+                });
             }
             _ => {}
         }
@@ -216,7 +243,12 @@ pub(super) fn replica_of(state: &ClusterState, container: ResourceIdx) -> Option
 }
 
 /// L2.5. `primary` is the colocation's own, except in I2.3.
-pub(super) fn has_influence(state: &ClusterState, decisions: &Decisions, colocation: &Colocation, primary: ResourceIdx) -> bool {
+pub(super) fn has_influence(
+    state: &ClusterState,
+    decisions: &Decisions,
+    colocation: &Colocation,
+    primary: ResourceIdx,
+) -> bool {
     match state.resource_state(primary).active_on.len() {
         0 => true,
         1 if !decisions[primary].failed && is_replica_connection(state, colocation.dependent) => false,

@@ -69,17 +69,20 @@ pub(super) struct Decisions {
 
 impl Decisions {
     pub fn new(state: &ClusterState) -> Decisions {
-        let all = state.config.resources.iter().zip(state.observed.resources.iter()).map(|(resource, observed)| Decision {
-            role: observed.role,
-            next_role: observed.next_role,
-            managed: observed.managed,
-            blocked: observed.blocked.is_some(),
-            failed: observed.failed,
-            lock: observed.lock,
-            priority: resource.priority.value().into(),
-            children: resource.children.clone(),
-            ..Decision::default()
-        });
+        let all =
+            state.config.resources.iter().zip(state.observed.resources.iter()).map(|(resource, observed)| {
+                Decision {
+                    role: observed.role,
+                    next_role: observed.next_role,
+                    managed: observed.managed,
+                    blocked: observed.blocked.is_some(),
+                    failed: observed.failed,
+                    lock: observed.lock,
+                    priority: resource.priority.value().into(),
+                    children: resource.children.clone(),
+                    ..Decision::default()
+                }
+            });
         Decisions { all: all.collect(), order: Vec::new() }
     }
 
@@ -92,7 +95,13 @@ impl Decisions {
     }
 
     /// Moves a primitive, with its load and utilization, to a node or to none.
-    pub fn set_node(&mut self, state: &ClusterState, nodes: &mut Nodes, primitive: ResourceIdx, node: Option<NodeIdx>) {
+    pub fn set_node(
+        &mut self,
+        state: &ClusterState,
+        nodes: &mut Nodes,
+        primitive: ResourceIdx,
+        node: Option<NodeIdx>,
+    ) {
         let utilization = &state.resource(primitive).utilization;
         if let Some(previous) = std::mem::replace(&mut self[primitive].node, node) {
             nodes.release(previous, utilization);
@@ -103,7 +112,13 @@ impl Decisions {
     }
 
     /// Decides for good that a primitive runs nowhere.
-    pub fn stop(&mut self, state: &ClusterState, nodes: &mut Nodes, primitive: ResourceIdx, verdict: Verdict) {
+    pub fn stop(
+        &mut self,
+        state: &ClusterState,
+        nodes: &mut Nodes,
+        primitive: ResourceIdx,
+        verdict: Verdict,
+    ) {
         self.set_node(state, nodes, primitive, None);
         let decision = &mut self[primitive];
         decision.verdict = verdict;
@@ -116,7 +131,8 @@ impl Decisions {
     pub fn finish(&mut self, state: &ClusterState) {
         for (index, resource) in state.config.resources.enumerate() {
             if resource.is_primitive() && self[index].next_role == Role::Unknown {
-                self[index].next_role = if self[index].node.is_some() { Role::Started } else { Role::Stopped };
+                self[index].next_role =
+                    if self[index].node.is_some() { Role::Started } else { Role::Stopped };
             }
         }
     }

@@ -41,7 +41,10 @@ fn role_holder(state: &ClusterState, resource: ResourceIdx) -> ResourceIdx {
 
 /// The node limit of a clone or bundle.
 fn instances_per_node(resource: &Resource) -> Option<u32> {
-    resource.as_clone().map(|clone| clone.node_max).or(resource.as_bundle().map(|bundle| bundle.replicas_per_host))
+    resource
+        .as_clone()
+        .map(|clone| clone.node_max)
+        .or(resource.as_bundle().map(|bundle| bundle.replicas_per_host))
 }
 
 /// One colocation, as it applies to one primitive.
@@ -107,9 +110,12 @@ impl Link<'_, '_> {
             Some(_) => (amount, Score::ZERO),
             None => (Score::ZERO, -amount.max(Score::ZERO)),
         };
-        let matching = node.map(|node| self.side(self.dependent).matches(&self.side(primary), node)).unwrap_or_default();
+        let matching =
+            node.map(|node| self.side(self.dependent).matches(&self.side(primary), node)).unwrap_or_default();
         let table = &mut self.draft.tables[self.dependent];
-        let scores = table.scores().combine(&matching, |score, matches| Some(score? + if matches { if_matching } else { otherwise }));
+        let scores = table.scores().combine(&matching, |score, matches| {
+            Some(score? + if matches { if_matching } else { otherwise })
+        });
         if self.colocation.is_mandatory() || self.draft.nodes.any_eligible(&scores) {
             table.replace(&scores, ScoreReason::Primary(self.index));
         }
@@ -135,7 +141,8 @@ impl Link<'_, '_> {
     }
 
     fn follow_clone(&mut self, index: ResourceIdx) {
-        let (clone, named) = (self.draft.state.resource(index), self.draft.state.resource(self.colocation.dependent));
+        let (clone, named) =
+            (self.draft.state.resource(index), self.draft.state.resource(self.colocation.dependent));
         let mut instances = self.draft.decisions[index].children.clone();
         let is_decided = self.draft.decisions[self.dependent].is_decided;
         if let Some(role) = self.colocation.primary_role
@@ -149,7 +156,9 @@ impl Link<'_, '_> {
         } else {
             if named.interleave && instances_per_node(named).is_some() {
                 let problem = "they allow different numbers of instances per node";
-                self.draft.messages.error(format!("Cannot interleave {} and {} because {problem}", named.id, clone.id));
+                self.draft
+                    .messages
+                    .error(format!("Cannot interleave {} and {} because {problem}", named.id, clone.id));
             }
             self.follow_all(&instances);
         }
@@ -170,16 +179,29 @@ impl Link<'_, '_> {
     /// L4.2.
     fn run_with_role(&mut self, instances: &[ResourceIdx]) {
         let (decisions, reason) = (&self.draft.decisions, ScoreReason::Primary(self.index));
-        let placed: Vec<_> = instances.iter().filter_map(|instance| Some((decisions.sole_node(*instance)?, *instance))).collect();
+        let placed: Vec<_> = instances
+            .iter()
+            .filter_map(|instance| Some((decisions.sole_node(*instance)?, *instance)))
+            .collect();
         if !self.is_required() {
             for (node, instance) in placed {
-                let (matching, amount) = (self.side(self.dependent).matches(&self.side(instance), node), self.colocation.score);
-                self.draft.tables[self.dependent].update(&matching, reason, |score, matches| if matches { score + amount } else { score });
+                let (matching, amount) =
+                    (self.side(self.dependent).matches(&self.side(instance), node), self.colocation.score);
+                self.draft.tables[self.dependent]
+                    .update(&matching, reason, |score, matches| if matches { score + amount } else { score });
             }
-        } else if [self.colocation.dependent_role, self.colocation.primary_role] != [Some(Role::Promoted); 2] {
-            let score = |instance| decisions.members(instance).find(|member| member.node.is_some()).map(|member| member.placement_score);
-            let amounts = Scores::from_pairs(placed.into_iter().map(|(node, instance)| (node, score(instance))));
-            self.draft.tables[self.dependent].update(&amounts, reason, |score, amount| score + amount.unwrap_or(Score::MINUS_INFINITY));
+        } else if [self.colocation.dependent_role, self.colocation.primary_role] != [Some(Role::Promoted); 2]
+        {
+            let score = |instance| {
+                decisions
+                    .members(instance)
+                    .find(|member| member.node.is_some())
+                    .map(|member| member.placement_score)
+            };
+            let amounts =
+                Scores::from_pairs(placed.into_iter().map(|(node, instance)| (node, score(instance))));
+            self.draft.tables[self.dependent]
+                .update(&amounts, reason, |score, amount| score + amount.unwrap_or(Score::MINUS_INFINITY));
         }
     }
 
@@ -198,13 +220,20 @@ impl Link<'_, '_> {
         let state = self.draft.state;
         let partners: FastMap<NodeIdx, ResourceIdx> = self.usable(instances).rev().collect();
         let host = |node| match state.config.node_launcher(node) {
-            Some(container) if are_containers && state.node(node).replica.is_some() => self.draft.decisions[container].node,
+            Some(container) if are_containers && state.node(node).replica.is_some() => {
+                self.draft.decisions[container].node
+            }
             _ => Some(node),
         };
         if let Some(partner) = self.nodes_to_try().into_iter().find_map(|node| partners.get(&host(node)?)) {
             self.follow(*partner);
         } else if self.is_required() {
-            self.draft.decisions.stop(state, &mut self.draft.nodes, self.dependent, Verdict::NoPartner(self.index));
+            self.draft.decisions.stop(
+                state,
+                &mut self.draft.nodes,
+                self.dependent,
+                Verdict::NoPartner(self.index),
+            );
         }
     }
 
@@ -221,7 +250,8 @@ impl Link<'_, '_> {
     /// The instances that are placed on one node and have no blocked part.
     fn usable(&self, instances: &[ResourceIdx]) -> impl DoubleEndedIterator<Item = (NodeIdx, ResourceIdx)> {
         let decisions = &self.draft.decisions;
-        let unblocked = instances.iter().filter(|instance| !decisions.members(**instance).any(|member| member.blocked));
+        let unblocked =
+            instances.iter().filter(|instance| !decisions.members(**instance).any(|member| member.blocked));
         unblocked.filter_map(|instance| Some((decisions.sole_node(*instance)?, *instance)))
     }
 
@@ -229,7 +259,9 @@ impl Link<'_, '_> {
     fn nodes_to_try(&self) -> Vec<NodeIdx> {
         match self.draft.decisions[self.dependent].node {
             Some(node) => vec![node],
-            None => self.draft.nodes.ranked(self.draft.state, self.draft.tables[self.dependent].scores(), None),
+            None => {
+                self.draft.nodes.ranked(self.draft.state, self.draft.tables[self.dependent].scores(), None)
+            }
         }
     }
 }

@@ -22,7 +22,9 @@ pub fn hash_order<'a, T: Copy>(items: impl IntoIterator<Item = (&'a str, T)>) ->
 
 /// T3.1.
 fn hash(key: &str) -> u32 {
-    key.bytes().fold(0_u32, |hash, byte| hash.wrapping_mul(31).wrapping_add_signed((byte as i8).into())).max(2)
+    key.bytes()
+        .fold(0_u32, |hash, byte| hash.wrapping_mul(31).wrapping_add_signed((byte as i8).into()))
+        .max(2)
 }
 
 /// T3.2.

@@ -17,14 +17,18 @@ const OWN_BUNDLE_NODE: Score = Score::new(500);
 fn empty_table(state: &ClusterState) -> ScoreTable {
     let bundle_nodes = state.config.nodes.enumerate().filter(|(_, node)| node.replica.is_some());
     let mut table = ScoreTable::default();
-    table.discovery = crate::node_map::NodeMap::from_pairs(bundle_nodes.map(|(node, _)| (node, Discovery::Never)));
+    table.discovery =
+        crate::node_map::NodeMap::from_pairs(bundle_nodes.map(|(node, _)| (node, Discovery::Never)));
     table
 }
 
 /// The base scores of the selected nodes, before the status section is read.
 fn configured_scores(state: &ClusterState, select: impl Fn(&Node) -> bool) -> Scores {
-    let is_orphan = |node: &Node| !node.is_listed && node.connection.is_some_and(|connection| state.resource(connection).is_orphan);
-    let score = |node: &Node| if node.replica.is_some() { Score::MINUS_INFINITY } else { node.configured_score };
+    let is_orphan = |node: &Node| {
+        !node.is_listed && node.connection.is_some_and(|connection| state.resource(connection).is_orphan)
+    };
+    let score =
+        |node: &Node| if node.replica.is_some() { Score::MINUS_INFINITY } else { node.configured_score };
     state.config.nodes.iter().map(|node| (select(node) && !is_orphan(node)).then(|| score(node))).collect()
 }
 
@@ -44,7 +48,11 @@ pub(super) fn tables(state: &ClusterState) -> ScoreTables {
         }
     } else {
         let all = configured_scores(state, |_| true);
-        for (index, resource) in config.resources.enumerate().filter(|(_, resource)| resource.is_connection && resource.launcher.is_some()) {
+        for (index, resource) in config
+            .resources
+            .enumerate()
+            .filter(|(_, resource)| resource.is_connection && resource.launcher.is_some())
+        {
             let scores = match resource.remote_node.and_then(|node| state.node(node).replica) {
                 Some(own) => &configured_scores(state, |node| node.is_listed || node.replica <= Some(own)),
                 None => &all,
@@ -63,7 +71,11 @@ pub(super) fn tables(state: &ClusterState) -> ScoreTables {
 fn add_bundle(tables: &mut ScoreTables, bundle: &Bundle, empty: &ScoreTable, remote_nodes: &NodeMask) {
     let Some(clone) = bundle.inner_clone else { return };
     for replica in &bundle.replicas {
-        let (Some(instance), Some(connection), Some(node)) = (replica.instance, replica.connection, replica.node) else { continue };
+        let (Some(instance), Some(connection), Some(node)) =
+            (replica.instance, replica.connection, replica.node)
+        else {
+            continue;
+        };
         tables[instance] = empty.clone();
         tables[instance].has_exclusive_discovery = true;
         for (resource, score) in [(instance, OWN_BUNDLE_NODE), (clone, Score::MINUS_INFINITY)] {
@@ -75,7 +87,13 @@ fn add_bundle(tables: &mut ScoreTables, bundle: &Bundle, empty: &ScoreTable, rem
 }
 
 /// The quirk of S2.3.
-fn add_listed_bundle_node(state: &ClusterState, tables: &mut ScoreTables, node: NodeIdx, bundle: ResourceIdx, number: usize) {
+fn add_listed_bundle_node(
+    state: &ClusterState,
+    tables: &mut ScoreTables,
+    node: NodeIdx,
+    bundle: ResourceIdx,
+    number: usize,
+) {
     for &earlier in state.config.top_level.iter().filter(|resource| **resource < bundle) {
         tables.ban(state, earlier, &NodeMask::single(node, true), ScoreReason::BundleNode);
     }
@@ -83,7 +101,8 @@ fn add_listed_bundle_node(state: &ClusterState, tables: &mut ScoreTables, node: 
     for replica in replicas.take(number + 1) {
         let connection = replica.connection.filter(|_| replica.node != Some(node));
         for part in [Some(replica.container), replica.ip, connection].into_iter().flatten() {
-            tables[part].add(&Scores::single(node, Some(state.node(node).configured_score)), ScoreReason::Base);
+            tables[part]
+                .add(&Scores::single(node, Some(state.node(node).configured_score)), ScoreReason::Base);
             tables[part].discovery.set(node, Discovery::Always);
         }
     }
@@ -93,7 +112,8 @@ fn add_listed_bundle_node(state: &ClusterState, tables: &mut ScoreTables, node: 
 pub(super) fn apply_history(state: &ClusterState, tables: &mut ScoreTables) {
     let (config, empty) = (&state.config, empty_table(state));
     let is_open = |node| config.options.symmetric && state.node(node).replica.is_none();
-    let for_orphans: Scores = config.nodes.indices().map(|node| is_open(node).then(|| state.node_state(node).base_score)).collect();
+    let for_orphans: Scores =
+        config.nodes.indices().map(|node| is_open(node).then(|| state.node_state(node).base_score)).collect();
     for &ScoreEffect { resource, change, reason, node_count } in &state.observed.score_effects {
         let (reason, existing) = (ScoreReason::History(reason), NodeMask::uniform(node_count, true));
         match change {

@@ -60,7 +60,9 @@ fn attachment(draft: &mut Draft<'_>, instance: ResourceIdx, node: NodeIdx) -> Op
         let mode = Mode { first, protective: first == Direction::Incoming, keeps_first: true, ..Mode::PLAIN };
         let colocations = draft.colocations_of(instance, first).into_owned();
         for index in colocations {
-            if first == Direction::Outgoing || has_influence(draft.state, &draft.decisions, &draft.colocations[index], instance) {
+            if first == Direction::Outgoing
+                || has_influence(draft.state, &draft.decisions, &draft.colocations[index], instance)
+            {
                 scores = blend(draft, instance, scores, index, mode);
             }
         }
@@ -75,13 +77,17 @@ pub(super) fn sorted<K: Ord>(
     instances: &[ResourceIdx],
     key: impl Fn(&Draft<'_>, ResourceIdx) -> K,
 ) -> Vec<ResourceIdx> {
-    let entries: Vec<_> = instances.iter().map(|&instance| (instance, key(draft, instance), claim(draft, parent, instance))).collect();
+    let entries: Vec<_> = instances
+        .iter()
+        .map(|&instance| (instance, key(draft, instance), claim(draft, parent, instance)))
+        .collect();
     let mut order: Vec<_> = entries.iter().collect();
     merge_sort(&mut order, &mut |(a, a_key, a_claim), (b, b_key, b_claim)| {
-        let by_active_nodes = match [a, b].map(|instance| draft.state.resource_state(*instance).active_on.len()) {
-            [0, _] | [_, 0] => Ordering::Equal,
-            [a, b] => a.cmp(&b),
-        };
+        let by_active_nodes =
+            match [a, b].map(|instance| draft.state.resource_state(*instance).active_on.len()) {
+                [0, _] | [_, 0] => Ordering::Equal,
+                [a, b] => a.cmp(&b),
+            };
         a_key.cmp(b_key).then(by_active_nodes).then_with(|| a_claim.cmp(b_claim))
     });
     order.into_iter().map(|(instance, _, _)| *instance).collect()
@@ -132,12 +138,18 @@ impl Job for Distribution {
         }
         while let Some(instance) = self.first_round.next() {
             if let Some(current) = self.node_to_keep(draft, instance) {
-                let tables = draft.state.config.subtree(instance).map(|part| (part, draft.tables[part].clone())).collect();
+                let tables = draft
+                    .state
+                    .config
+                    .subtree(instance)
+                    .map(|part| (part, draft.tables[part].clone()))
+                    .collect();
                 return Some(self.attempt(draft, Trial { instance, current, tables, reserved: Vec::new() }));
             }
         }
         // I3.5.
-        while let Some(instance) = self.second_round.find(|instance| draft.decisions[*instance].is_waiting()) {
+        while let Some(instance) = self.second_round.find(|instance| draft.decisions[*instance].is_waiting())
+        {
             if self.remaining > 0 {
                 self.close_nodes(draft, instance);
                 self.awaited = Some(Awaited::Final(instance));
@@ -150,10 +162,19 @@ impl Job for Distribution {
 }
 
 impl Distribution {
-    pub fn new(draft: &mut Draft<'_>, parent: ResourceIdx, order: Vec<ResourceIdx>, total_limit: u32, node_limit: u32) -> Distribution {
+    pub fn new(
+        draft: &mut Draft<'_>,
+        parent: ResourceIdx,
+        order: Vec<ResourceIdx>,
+        total_limit: u32,
+        node_limit: u32,
+    ) -> Distribution {
         draft.decisions[parent].counts = NodeMap::default();
         let runs = draft.tables[parent].scores().zip(draft.nodes.available());
-        let available = runs.filter(|(_, score, available)| score.is_some() && *available).map(|(run, _, _)| run.end - run.start).sum();
+        let available = runs
+            .filter(|(_, score, available)| score.is_some() && *available)
+            .map(|(run, _, _)| run.end - run.start)
+            .sum();
         Distribution {
             parent,
             node_limit,
@@ -221,7 +242,9 @@ impl Distribution {
     /// Excludes the nodes that are not open (I3.1).
     fn close_nodes(&self, draft: &mut Draft<'_>, instance: ResourceIdx) {
         let is_orphan = draft.state.resource(instance).is_orphan;
-        let usable = draft.tables[self.parent].scores().combine(draft.nodes.available(), |score, available| (permits(score), available));
+        let usable = draft.tables[self.parent]
+            .scores()
+            .combine(draft.nodes.available(), |score, available| (permits(score), available));
         let facts = usable.combine(&draft.decisions[self.parent].counts, |usable, count| (usable, count));
         for part in draft.state.config.subtree(instance) {
             draft.tables[part].revise(&facts, |score, ((parent_permits, available), count)| {

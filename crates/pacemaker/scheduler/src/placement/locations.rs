@@ -38,7 +38,8 @@ pub(super) fn apply(state: &ClusterState, constraints: &Constraints, tables: &mu
             let inner_clone = state.resource(resource).as_bundle().and_then(|bundle| bundle.inner_clone);
             deferred.for_promotion.entry(inner_clone.unwrap_or(resource)).or_default().push(index);
         } else {
-            let source = Source { scores: &location.scores, role, discovery, reason: ScoreReason::Location(index) };
+            let source =
+                Source { scores: &location.scores, role, discovery, reason: ScoreReason::Location(index) };
             source.apply(state, resource, tables, &mut deferred);
         }
     }
@@ -50,12 +51,15 @@ pub(super) fn apply_health(state: &ClusterState, tables: &mut ScoreTables, defer
     let options = &state.config.options;
     let base = match options.health_strategy {
         HealthStrategy::None => return,
-        HealthStrategy::Progressive => options.score(options.value("node-health-base")).unwrap_or_default(),
+        HealthStrategy::Progressive => {
+            options.text("node-health-base").and_then(|text| options.score(text)).unwrap_or_default()
+        }
         _ => Score::ZERO,
     };
     let health = |node: &NodeState| {
         let attributes = node.attributes.iter().filter(|(name, _)| name.starts_with("#health"));
-        let health = attributes.filter_map(|(_, value)| options.score(value)).fold(base, |sum, score| sum + score);
+        let health =
+            attributes.filter_map(|(_, value)| options.score(value)).fold(base, |sum, score| sum + score);
         (health != Score::ZERO).then_some(health)
     };
     let all: Scores = state.observed.nodes.iter().map(health).collect();
@@ -68,7 +72,13 @@ pub(super) fn apply_health(state: &ClusterState, tables: &mut ScoreTables, defer
 }
 
 impl Source<'_> {
-    fn apply(self, state: &ClusterState, resource: ResourceIdx, tables: &mut ScoreTables, deferred: &mut Deferred) {
+    fn apply(
+        self,
+        state: &ClusterState,
+        resource: ResourceIdx,
+        tables: &mut ScoreTables,
+        deferred: &mut Deferred,
+    ) {
         self.add_to(state, resource, tables);
         if state.resource(resource).as_group().is_some() && self.fits(state, resource) {
             let total = deferred.of_groups.entry(resource).or_default();
@@ -97,7 +107,9 @@ impl Source<'_> {
         let resource = state.resource(resource);
         match (&resource.details, &resource.children[..]) {
             (Details::Bundle(bundle), _) => {
-                for part in bundle.replicas.iter().flat_map(|replica| [Some(replica.container), replica.ip]).flatten() {
+                for part in
+                    bundle.replicas.iter().flat_map(|replica| [Some(replica.container), replica.ip]).flatten()
+                {
                     self.add_to(state, part, tables);
                 }
             }

@@ -27,14 +27,21 @@ impl Matcher {
     pub fn new(state: &ClusterState, colocations: &Colocations) -> Matcher {
         let mut all = FastMap::default();
         // I6.2 adds colocations by node name later.
-        for name in colocations.iter().map(|colocation| colocation.node_attribute.clone()).chain([Str::lit("#uname")]) {
+        for name in
+            colocations.iter().map(|colocation| colocation.node_attribute.clone()).chain([Str::lit("#uname")])
+        {
             all.entry(name).or_insert_with_key(|name| {
                 let mut numbers = FastMap::default();
                 let mut number = |value: &str| {
                     let next = numbers.len() + 1;
                     *numbers.entry(value.to_ascii_lowercase()).or_insert(next)
                 };
-                let of_nodes = state.observed.nodes.iter().map(|node| node.attribute(name).map_or(UNDEFINED, &mut number)).collect();
+                let of_nodes = state
+                    .observed
+                    .nodes
+                    .iter()
+                    .map(|node| node.attribute(name).map_or(UNDEFINED, &mut number))
+                    .collect();
                 Classes { of_nodes, count: numbers.len() }
             });
         }

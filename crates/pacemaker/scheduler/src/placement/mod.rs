@@ -32,8 +32,8 @@ use colocations::{Colocations, Direction};
 use decision::Decisions;
 pub use decision::{Decision, Verdict};
 pub use hash_order::hash_order;
-use nodes::Nodes;
 pub use nodes::NodeStatus;
+use nodes::Nodes;
 pub use promotion::{Promotion, Refusal};
 pub use table::{ScoreReason, ScoreStep, ScoreTable, ScoreTables};
 pub use utilization::Amounts;
@@ -75,7 +75,9 @@ struct Draft<'a> {
 }
 
 pub fn place(state: &ClusterState, constraints: &Constraints) -> Placement {
-    let (mut decisions, mut nodes, mut recheck) = (Decisions::new(state), Nodes::new(state), constraints.recheck);
+    let (mut decisions, mut nodes, mut recheck) =
+        (Decisions::new(state), Nodes::new(state), constraints.recheck);
+    let mut messages = Messages::default();
 
     // The order of S1.4.
     let mut tables = scores_from_history(state);
@@ -87,7 +89,7 @@ pub fn place(state: &ClusterState, constraints: &Constraints) -> Placement {
     let mut locations = locations::apply(state, constraints, &mut tables);
     locations::apply_health(state, &mut tables, &mut locations);
     initial::add_stickiness(state, &decisions, &mut tables);
-    restrictions::apply_thresholds(state, &mut tables);
+    restrictions::apply_thresholds(state, &mut messages, &mut tables);
     restrictions::apply_exclusive_discovery(state, &mut tables);
     restrictions::apply_remote_rules(state, &decisions, &mut tables);
     tables.begin_placement();
@@ -104,12 +106,22 @@ pub fn place(state: &ClusterState, constraints: &Constraints) -> Placement {
         locations,
         blender: blend::Blender::new(state),
         sums: sums::Sums::default(),
-        messages: Messages::default(),
+        messages,
     };
     let resource_order = agenda::decide_all(&mut draft);
     let Draft { tables, mut decisions, nodes, colocations, messages, .. } = draft;
     decisions.finish(state);
-    Placement { resource_order, tables, decisions, nodes, colocations, ticket_fencing, released_locks, messages, recheck }
+    Placement {
+        resource_order,
+        tables,
+        decisions,
+        nodes,
+        colocations,
+        ticket_fencing,
+        released_locks,
+        messages,
+        recheck,
+    }
 }
 
 /// The tables before any constraint applies (S1.4, steps 1 and 2).
@@ -203,7 +215,11 @@ impl Placement {
     }
 
     /// The effective incoming list (L2.3).
-    pub fn incoming(&self, state: &ClusterState, resource: ResourceIdx) -> impl Iterator<Item = &Colocation> + use<'_> {
+    pub fn incoming(
+        &self,
+        state: &ClusterState,
+        resource: ResourceIdx,
+    ) -> impl Iterator<Item = &Colocation> + use<'_> {
         let list = self.colocations.effective(state, &self.decisions, resource, Direction::Incoming);
         list.into_owned().into_iter().map(|colocation| self.colocation(colocation))
     }

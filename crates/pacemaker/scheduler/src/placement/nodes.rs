@@ -39,8 +39,13 @@ pub(super) struct Nodes {
 impl Nodes {
     pub fn new(state: &ClusterState) -> Nodes {
         let observed = state.observed.nodes.iter();
-        let status: IndexVec<_, _> =
-            observed.map(|node| NodeStatus { online: node.online, unclean: node.unclean, shutting_down: node.shutting_down }).collect();
+        let status: IndexVec<_, _> = observed
+            .map(|node| NodeStatus {
+                online: node.online,
+                unclean: node.unclean,
+                shutting_down: node.shutting_down,
+            })
+            .collect();
         let mut by_name = state.config.node_order.clone();
         by_name.sort_by_key(|node| state.node_name(*node));
         let mut name_ranks = IndexVec::filled(0, status.len());
@@ -97,9 +102,12 @@ impl Nodes {
         if strategy == PlacementStrategy::Balanced {
             return self.ranked(state, scores, current).first().copied();
         }
-        let runs = || scores.zip(&self.available).map(|(run, score, available)| (run, ranking_score(score, available)));
+        let runs = || {
+            scores.zip(&self.available).map(|(run, score, available)| (run, ranking_score(score, available)))
+        };
         let highest = runs().filter_map(|(_, score)| score).max()?;
-        let candidates = runs().filter(|(_, score)| *score == Some(highest)).flat_map(|(run, _)| nodes_in(run));
+        let candidates =
+            runs().filter(|(_, score)| *score == Some(highest)).flat_map(|(run, _)| nodes_in(run));
         candidates.min_by_key(|node| self.tie_break(strategy, *node, current))
     }
 
@@ -112,7 +120,13 @@ impl Nodes {
         self.sorted(state, nodes, scores, current)
     }
 
-    pub fn sorted(&self, state: &ClusterState, nodes: Vec<NodeIdx>, scores: &Scores, current: Option<NodeIdx>) -> Vec<NodeIdx> {
+    pub fn sorted(
+        &self,
+        state: &ClusterState,
+        nodes: Vec<NodeIdx>,
+        scores: &Scores,
+        current: Option<NodeIdx>,
+    ) -> Vec<NodeIdx> {
         let strategy = state.config.options.placement_strategy;
         let with_score = |node| (Reverse(ranking_score(scores.get(node), self.available.get(node))), node);
         let mut nodes: Vec<_> = nodes.into_iter().map(with_score).collect();
@@ -127,7 +141,12 @@ impl Nodes {
         nodes.into_iter().map(|(_, node)| node).collect()
     }
 
-    fn tie_break(&self, strategy: PlacementStrategy, node: NodeIdx, current: Option<NodeIdx>) -> (u32, bool, u32) {
+    fn tie_break(
+        &self,
+        strategy: PlacementStrategy,
+        node: NodeIdx,
+        current: Option<NodeIdx>,
+    ) -> (u32, bool, u32) {
         match strategy {
             PlacementStrategy::Minimal => (0, false, self.name_ranks[node]),
             _ => (self.loads[node], Some(node) != current, self.name_ranks[node]),

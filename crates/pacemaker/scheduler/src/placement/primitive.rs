@@ -23,7 +23,9 @@ impl PrimitiveJob {
     pub fn new(draft: &Draft<'_>, need: Need) -> PrimitiveJob {
         let mut colocations = Vec::new();
         for direction in [Direction::Outgoing, Direction::Incoming] {
-            colocations.extend(draft.colocations_of(need.resource, direction).iter().map(|index| (*index, direction)));
+            colocations.extend(
+                draft.colocations_of(need.resource, direction).iter().map(|index| (*index, direction)),
+            );
         }
         colocations.sort_by_key(|(index, _)| !draft.colocations[*index].is_mandatory());
         PrimitiveJob { need, colocations: colocations.into_iter(), waiting: None }
@@ -36,15 +38,20 @@ impl Job for PrimitiveJob {
         loop {
             if let Some((index, fallback)) = self.waiting.take() {
                 follow::apply(draft, primitive, index);
-                if let Some(table) = fallback.filter(|_| !draft.nodes.any_eligible(draft.tables[primitive].scores())) {
+                if let Some(table) =
+                    fallback.filter(|_| !draft.nodes.any_eligible(draft.tables[primitive].scores()))
+                {
                     draft.tables[primitive] = table;
                 }
             }
             match self.colocations.next() {
-                Some((index, Direction::Incoming)) => blend::add_dependent(draft, primitive, index, Mode::PLAIN),
+                Some((index, Direction::Incoming)) => {
+                    blend::add_dependent(draft, primitive, index, Mode::PLAIN)
+                }
                 Some((index, Direction::Outgoing)) => {
                     let colocation = &draft.colocations[index];
-                    let may_yield = colocation.dependent_role == Some(Role::Promoted) || colocation.score < Score::ZERO && !colocation.is_mandatory();
+                    let may_yield = colocation.dependent_role == Some(Role::Promoted)
+                        || colocation.score < Score::ZERO && !colocation.is_mandatory();
                     self.waiting = Some((index, may_yield.then(|| draft.tables[primitive].clone())));
                     if !draft.decisions[colocation.primary].is_decided {
                         return Some(Need::of(colocation.primary));
@@ -88,7 +95,10 @@ fn decide(draft: &mut Draft<'_>, need: Need) {
     }
     let (verdict, choice) = if !decision.managed {
         decision.next_role = decision.role;
-        (Verdict::Unmanaged, state.current_node(primitive).map(|node| (node, state.node_state(node).base_score)))
+        (
+            Verdict::Unmanaged,
+            state.current_node(primitive).map(|node| (node, state.node_state(node).base_score)),
+        )
     } else if state.config.options.stop_all_resources {
         (Verdict::StopAllResources, None)
     } else if decision.is_decided {
@@ -100,7 +110,8 @@ fn decide(draft: &mut Draft<'_>, need: Need) {
     match choice {
         Some((node, score)) => {
             draft.decisions.set_node(state, &mut draft.nodes, primitive, Some(node));
-            (draft.decisions[primitive].verdict, draft.decisions[primitive].placement_score) = (verdict, score);
+            (draft.decisions[primitive].verdict, draft.decisions[primitive].placement_score) =
+                (verdict, score);
         }
         // I3.4.
         None if need.on_trial && verdict == Verdict::Scores => {}
@@ -116,17 +127,23 @@ fn choose(draft: &Draft<'_>, primitive: ResourceIdx, preferred: Option<NodeIdx>)
     let score = scores.get(best)?;
     let is_as_good = |node: &NodeIdx| nodes.is_eligible(scores, *node) && scores.get(*node) == Some(score);
     let parent = state.resource(primitive).parent.map(|parent| state.resource(parent));
-    let may_stay = score > Score::ZERO && !parent.is_some_and(|parent| parent.as_clone().is_some() && parent.is_unique);
+    let may_stay =
+        score > Score::ZERO && !parent.is_some_and(|parent| parent.as_clone().is_some() && parent.is_unique);
     let current = current.filter(|node| may_stay && state.node_state(*node).base_score >= Score::ZERO);
     let node = preferred.filter(is_as_good).or(current.filter(is_as_good)).unwrap_or(best);
-    (permits(Some(score)) && (nodes.available().get(node) || state.node(node).is_guest())).then_some((node, score))
+    (permits(Some(score)) && (nodes.available().get(node) || state.node(node).is_guest()))
+        .then_some((node, score))
 }
 
 /// P3.7.
 fn update_remote_node(draft: &mut Draft<'_>, connection: ResourceIdx, node: NodeIdx) {
     let (decision, before) = (&draft.decisions[connection], draft.nodes.status(node));
     let after = if decision.node.is_some() && decision.next_role != Role::Stopped {
-        NodeStatus { online: true, unclean: before.unclean && !draft.state.node_state(node).unconfirmed, ..before }
+        NodeStatus {
+            online: true,
+            unclean: before.unclean && !draft.state.node_state(node).unconfirmed,
+            ..before
+        }
     } else {
         NodeStatus { shutting_down: true, ..before }
     };

@@ -65,7 +65,11 @@ impl<'a> AgentScores<'a> {
     }
 
     fn of_instance(&mut self, draft: &Draft<'_>, instance: ResourceIdx, node: NodeIdx) -> Option<i64> {
-        let scores = draft.state.config.primitives(instance).filter_map(|member| self.of_primitive(draft, member, node));
+        let scores = draft
+            .state
+            .config
+            .primitives(instance)
+            .filter_map(|member| self.of_primitive(draft, member, node));
         scores.map(|score| i64::from(score.value())).reduce(|sum, score| sum + score)
     }
 
@@ -80,23 +84,32 @@ impl<'a> AgentScores<'a> {
             None => node,
         };
         let attribute = |name: &str| state.node_state(source).attribute(&["master-", name].concat());
-        let value = attribute(state.history_name(primitive)).or_else(|| attribute(resource.configured_id()).filter(|_| !resource.is_unique))?;
+        let value = attribute(state.history_name(primitive))
+            .or_else(|| attribute(resource.configured_id()).filter(|_| !resource.is_unique))?;
         Some(state.config.options.score(value).unwrap_or_default())
     }
 
     /// Whether the attribute can be trusted not to be left over from earlier.
     fn is_current(&mut self, primitive: ResourceIdx, node: NodeIdx) -> bool {
         let (state, observed) = (self.state, self.state.resource_state(primitive));
-        if observed.active_on.contains(&node) || observed.known_on.contains(node) || observed.active_on.is_empty() && observed.known_on.is_empty() {
+        if observed.active_on.contains(&node)
+            || observed.known_on.contains(node)
+            || observed.active_on.is_empty() && observed.known_on.is_empty()
+        {
             return true;
         }
         let id = state.resource(primitive).configured_id();
         let is_known_stopped = || {
-            let alike = state.config.primitives(self.clone).filter(|other| state.resource(*other).configured_id() == id);
+            let alike = state
+                .config
+                .primitives(self.clone)
+                .filter(|other| state.resource(*other).configured_id() == id);
             let alike: Vec<_> = alike.map(|other| state.resource_state(other)).collect();
-            alike.iter().any(|other| other.known_on.contains(node)) && !alike.iter().any(|other| other.active_on.contains(&node))
+            alike.iter().any(|other| other.known_on.contains(node))
+                && !alike.iter().any(|other| other.active_on.contains(&node))
         };
-        !state.resource(primitive).is_unique && *self.known_stopped.entry((id, node)).or_insert_with(is_known_stopped)
+        !state.resource(primitive).is_unique
+            && *self.known_stopped.entry((id, node)).or_insert_with(is_known_stopped)
     }
 }
 
@@ -105,10 +118,15 @@ pub(super) fn add_agent_scores(draft: &mut Draft<'_>, clone: ResourceIdx) {
     let mut agent = AgentScores::new(draft.state, clone);
     for &instance in &draft.state.resource(clone).children {
         let nodes = draft.tables[instance].nodes().filter(|node| draft.nodes.available().get(*node));
-        let scores: Vec<_> = nodes.map(|node| (node, agent.of_instance(draft, instance, node).unwrap_or(0))).collect();
+        let scores: Vec<_> =
+            nodes.map(|node| (node, agent.of_instance(draft, instance, node).unwrap_or(0))).collect();
         let priority = &mut draft.decisions[instance].priority;
         *priority = scores.iter().map(|(_, score)| *score).fold(*priority, i64::max);
-        draft.tables[instance].update(&NodeMap::from_pairs(scores), ScoreReason::AgentScore, |score, amount| score + Score::new(amount.max(0)));
+        draft.tables[instance].update(
+            &NodeMap::from_pairs(scores),
+            ScoreReason::AgentScore,
+            |score, amount| score + Score::new(amount.max(0)),
+        );
     }
 }
 
@@ -116,14 +134,17 @@ pub(super) fn add_agent_scores(draft: &mut Draft<'_>, clone: ResourceIdx) {
 pub(super) fn choose_roles(draft: &mut Draft<'_>, clone: ResourceIdx, settings: CloneSettings) {
     let (state, instances) = (draft.state, draft.decisions[clone].children.clone());
     let mut agent = AgentScores::new(state, clone);
-    let bids: Vec<_> = instances.iter().map(|&instance| (instance, bid(draft, &mut agent, instance))).collect();
+    let bids: Vec<_> =
+        instances.iter().map(|&instance| (instance, bid(draft, &mut agent, instance))).collect();
     add_bids(draft, clone, &bids);
     for (instance, mut promotion) in bids {
         // I5.4.
         let decision = &mut draft.decisions[instance];
         promotion.score = match promotion.node.zip(promotion.current_bid()) {
             _ if !decision.managed && decision.next_role == Role::Promoted => Score::INFINITY,
-            Some((node, bid)) => draft.tables[clone].score(node).filter(|_| bid >= Score::ZERO).unwrap_or(bid),
+            Some((node, bid)) => {
+                draft.tables[clone].score(node).filter(|_| bid >= Score::ZERO).unwrap_or(bid)
+            }
             None => Score::MINUS_INFINITY,
         };
         decision.promotion = Some(Box::new(promotion));
@@ -177,7 +198,9 @@ fn bid(draft: &mut Draft<'_>, agent: &mut AgentScores<'_>, instance: ResourceIdx
     };
     draft.decisions[instance].priority = start;
     promotion.record(reason, start);
-    for &index in [instance, agent.clone].iter().filter_map(|named| draft.locations.for_promotion.get(named)).flatten() {
+    for &index in
+        [instance, agent.clone].iter().filter_map(|named| draft.locations.for_promotion.get(named)).flatten()
+    {
         let priority = &mut draft.decisions[instance].priority;
         raise(priority, draft.constraints.locations[index].scores.get(node).unwrap_or_default());
         promotion.record(ScoreReason::Location(index), *priority);
@@ -206,7 +229,9 @@ fn apply_colocation(draft: &mut Draft<'_>, target: ResourceIdx, index: Colocatio
         None => follow::apply(draft, target, index),
         Some(group) if !group.colocated && draft.colocations[index].score == Score::INFINITY => {
             let id = &resource.id;
-            draft.messages.error(format!("Cannot perform mandatory colocation of group {id}, because its members are not colocated"));
+            draft.messages.error(format!(
+                "Cannot perform mandatory colocation of group {id}, because its members are not colocated"
+            ));
             Score::ZERO
         }
         Some(group) => {
@@ -222,8 +247,14 @@ fn apply_colocation(draft: &mut Draft<'_>, target: ResourceIdx, index: Colocatio
 fn add_bids(draft: &mut Draft<'_>, clone: ResourceIdx, bids: &[(ResourceIdx, Promotion)]) {
     draft.decisions[clone].has_bids = true;
     for (instance, promotion) in bids {
-        if let Some((node, bid)) = promotion.node.zip(promotion.current_bid()).filter(|(_, bid)| *bid >= Score::ZERO) {
-            draft.tables[clone].update(&NodeMap::single(node, bid), ScoreReason::Bid(*instance), |score, bid| score + bid);
+        if let Some((node, bid)) =
+            promotion.node.zip(promotion.current_bid()).filter(|(_, bid)| *bid >= Score::ZERO)
+        {
+            draft.tables[clone].update(
+                &NodeMap::single(node, bid),
+                ScoreReason::Bid(*instance),
+                |score, bid| score + bid,
+            );
         }
     }
     for index in blend::followers(draft, clone, Direction::Incoming) {
@@ -239,12 +270,24 @@ fn add_bids(draft: &mut Draft<'_>, clone: ResourceIdx, bids: &[(ResourceIdx, Pro
 }
 
 /// I5.5. Returns the node on which the instance may be promoted.
-fn check(draft: &Draft<'_>, clone: ResourceIdx, settings: CloneSettings, instance: ResourceIdx, promoted_on: &[NodeIdx]) -> Result<NodeIdx, Refusal> {
+fn check(
+    draft: &Draft<'_>,
+    clone: ResourceIdx,
+    settings: CloneSettings,
+    instance: ResourceIdx,
+    promoted_on: &[NodeIdx],
+) -> Result<NodeIdx, Refusal> {
     let (config, decisions) = (&draft.state.config, &draft.decisions);
     let require = |condition: bool, refusal| if condition { Ok(()) } else { Err(refusal) };
     let node = decisions.sole_node(instance).ok_or(Refusal::NotPlaced)?;
-    require(permits(score_of(draft, instance)) && draft.tables[clone].score(node).is_some(), Refusal::NegativeScore)?;
-    require(promoted_on.len() < settings.promoted_max as usize || !decisions[clone].managed, Refusal::PromotedMax)?;
+    require(
+        permits(score_of(draft, instance)) && draft.tables[clone].score(node).is_some(),
+        Refusal::NegativeScore,
+    )?;
+    require(
+        promoted_on.len() < settings.promoted_max as usize || !decisions[clone].managed,
+        Refusal::PromotedMax,
+    )?;
     let is_frozen = !config.options.has_quorum && config.options.no_quorum_policy == QuorumPolicy::Freeze;
     require(!is_frozen || decisions[instance].role == Role::Promoted, Refusal::NoQuorum)?;
     let is_hosted = config.node_launcher(node).is_none_or(|launcher| decisions[launcher].node.is_some());

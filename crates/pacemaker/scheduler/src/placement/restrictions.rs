@@ -10,12 +10,18 @@ use crate::config::Kind;
 use crate::constraints::{Constraints, Discovery, LossPolicy};
 use crate::node_map::NodeMask;
 use crate::observed::ShutdownLock;
-use crate::{ClusterState, NodeIdx, Recheck, ResourceIdx, Role};
+use crate::{ClusterState, Messages, NodeIdx, Recheck, ResourceIdx, Role};
 
 /// S6.2. Returns the nodes that are to be fenced.
-pub(super) fn apply_tickets(state: &ClusterState, constraints: &Constraints, tables: &mut ScoreTables, decisions: &mut Decisions) -> Vec<NodeIdx> {
+pub(super) fn apply_tickets(
+    state: &ClusterState,
+    constraints: &Constraints,
+    tables: &mut ScoreTables,
+    decisions: &mut Decisions,
+) -> Vec<NodeIdx> {
     let mut to_fence = Vec::new();
-    for (index, constraint) in constraints.tickets.enumerate().filter(|(_, constraint)| !constraint.permits()) {
+    for (index, constraint) in constraints.tickets.enumerate().filter(|(_, constraint)| !constraint.permits())
+    {
         for primitive in state.config.primitives(constraint.resource) {
             let observed = state.resource_state(primitive);
             let is_lost = !constraint.granted && !observed.active_on.is_empty();
@@ -42,7 +48,12 @@ pub(super) fn apply_tickets(state: &ClusterState, constraints: &Constraints, tab
 }
 
 /// The effects of N5.2 that matter for placement.
-pub(super) fn expect_fencing(state: &ClusterState, node: NodeIdx, nodes: &mut Nodes, decisions: &mut Decisions) {
+pub(super) fn expect_fencing(
+    state: &ClusterState,
+    node: NodeIdx,
+    nodes: &mut Nodes,
+    decisions: &mut Decisions,
+) {
     match state.config.node_launcher(node) {
         Some(launcher) => decisions[launcher].failed |= decisions[launcher].managed,
         None => nodes.set_status(state, node, NodeStatus { unclean: true, ..nodes.status(node) }),
@@ -61,7 +72,10 @@ pub(super) fn apply_locks(
     if !config.options.shutdown_lock {
         return released;
     }
-    let uncloned = config.top_level.iter().filter(|top| matches!(state.resource(**top).kind(), Kind::Primitive | Kind::Group));
+    let uncloned = config
+        .top_level
+        .iter()
+        .filter(|top| matches!(state.resource(**top).kind(), Kind::Primitive | Kind::Group));
     for primitive in uncloned.flat_map(|top| config.primitives(*top)) {
         if state.resource(primitive).is_fence_device || state.resource(primitive).is_connection {
             continue;
@@ -73,7 +87,11 @@ pub(super) fn apply_locks(
                 *lock = None;
             }
             (None, &[node]) if nodes.status(node).shutting_down && !nodes.status(node).unclean => {
-                let requested_s = state.node_state(node).attribute("shutdown").and_then(parse_int).filter(|time_s| *time_s != 0);
+                let requested_s = state
+                    .node_state(node)
+                    .attribute("shutdown")
+                    .and_then(parse_int)
+                    .filter(|time_s| *time_s != 0);
                 *lock = Some(ShutdownLock { node, since_s: requested_s.unwrap_or(config.settings.now_s) });
             }
             _ => {}
@@ -83,20 +101,30 @@ pub(super) fn apply_locks(
         others.set(lock.node, false);
         tables.ban(state, primitive, &others, ScoreReason::ShutdownLock);
         if config.options.shutdown_lock_limit_ms > 0 {
-            recheck.propose(lock.since_s.saturating_add(i64::from(ms_to_s(config.options.shutdown_lock_limit_ms)) + 1));
+            recheck.propose(
+                lock.since_s.saturating_add(i64::from(ms_to_s(config.options.shutdown_lock_limit_ms)) + 1),
+            );
         }
     }
     released
 }
 
 /// F3.2.
-pub(super) fn apply_thresholds(state: &ClusterState, tables: &mut ScoreTables) {
+pub(super) fn apply_thresholds(state: &ClusterState, messages: &mut Messages, tables: &mut ScoreTables) {
     let mut previous = None;
     for reached in state.observed.reached_thresholds.iter().filter(|reached| !reached.is_cleared) {
         let target = state.config.ban_target(reached.resource);
         // All instances of an anonymous clone reach their threshold together.
         if previous.replace((target, reached.node)) != Some((target, reached.node)) {
-            tables.give(state, target, reached.node, Score::MINUS_INFINITY, ScoreReason::Threshold(reached.resource));
+            tables.give(
+                state,
+                target,
+                reached.node,
+                Score::MINUS_INFINITY,
+                ScoreReason::Threshold(reached.resource),
+            );
+            let (id, node) = (&state.resource(target).id, state.node_name(reached.node));
+            messages.situation(format!("{id} cannot run on {node} due to reaching migration threshold (clean up resource to allow again)"));
         }
     }
 }
@@ -104,7 +132,9 @@ pub(super) fn apply_thresholds(state: &ClusterState, tables: &mut ScoreTables) {
 /// S8.2.
 pub(super) fn apply_exclusive_discovery(state: &ClusterState, tables: &mut ScoreTables) {
     for resource in state.config.resources.indices() {
-        if tables[state.config.top(resource)].has_exclusive_discovery && tables[state.config.outermost(resource)].has_exclusive_discovery {
+        if tables[state.config.top(resource)].has_exclusive_discovery
+            && tables[state.config.outermost(resource)].has_exclusive_discovery
+        {
             let exclusive = tables[resource].discovery.map(|mode| mode == Discovery::Exclusive);
             tables[resource].confine(&exclusive, ScoreReason::ExclusiveDiscovery);
         }
@@ -121,7 +151,9 @@ pub(super) fn apply_remote_rules(state: &ClusterState, decisions: &Decisions, ta
         if resource.is_connection || resource.is_fence_device {
             tables[index].exclude(&connected, ScoreReason::NeedsClusterNode);
         }
-        if let Some(launcher) = resource.launcher.filter(|_| resource.is_connection && !state.config.is_in_bundle(index)) {
+        if let Some(launcher) =
+            resource.launcher.filter(|_| resource.is_connection && !state.config.is_in_bundle(index))
+        {
             tables[launcher].exclude(&connected, ScoreReason::NeedsClusterNode);
         }
         if let Some(connection) = enclosing_connection(state, index) {

@@ -37,7 +37,12 @@ impl Sums {
 }
 
 /// The result of blending a colocation's dependent into `scores` at full weight, if a sum is known to give it.
-pub(super) fn add(draft: &mut Draft<'_>, owner: ResourceIdx, scores: &Scores, colocation: ColocationIdx) -> Option<Scores> {
+pub(super) fn add(
+    draft: &mut Draft<'_>,
+    owner: ResourceIdx,
+    scores: &Scores,
+    colocation: ColocationIdx,
+) -> Option<Scores> {
     let dependent = representative(draft.state, draft.colocations[colocation].dependent);
     if draft.colocations_of(dependent, Direction::Incoming).is_empty() {
         return None;
@@ -50,7 +55,9 @@ pub(super) fn add(draft: &mut Draft<'_>, owner: ResourceIdx, scores: &Scores, co
     // A node that is eligible before and after is eligible at every step, so L5.5 drops nothing.
     let keeps_a_node = draft.nodes.any_eligible(&scores.combine(total, Option::min));
     // A total that has reached `INFINITY` might not have done so from a negative start.
-    let is_exact = !scores.zip(total).any(|(_, score, total)| is_finite_negative(score) && total == Some(Score::INFINITY));
+    let is_exact = !scores
+        .zip(total)
+        .any(|(_, score, total)| is_finite_negative(score) && total == Some(Score::INFINITY));
     (keeps_a_node && is_exact).then(|| scores.combine(total, plus))
 }
 
@@ -72,7 +79,8 @@ fn compute(draft: &mut Draft<'_>, owner: ResourceIdx, first: ColocationIdx) {
             let own = Some(preferences(draft, owner, colocation, resource));
             let mut total = own.filter(|own| !own.runs().any(|(_, score)| is_finite_negative(score)));
             for follower in followers {
-                total = total.and_then(|total| Some(total.combine(draft.sums.totals.get(&follower)?.as_ref()?, plus)));
+                total = total
+                    .and_then(|total| Some(total.combine(draft.sums.totals.get(&follower)?.as_ref()?, plus)));
                 if total.is_some() {
                     draft.sums.users.entry(follower).or_default().push(index);
                 }

@@ -104,7 +104,9 @@ impl ScoreTable {
 
     /// Whether the node had an entry before the first decision.
     pub fn was_allowed(&self, node: NodeIdx) -> bool {
-        self.changes[..self.initial_changes].iter().any(|change| change.nodes.contains(&(node.index() as u32)))
+        self.changes[..self.initial_changes]
+            .iter()
+            .any(|change| change.nodes.contains(&(node.index() as u32)))
     }
 
     pub fn discovery(&self, node: NodeIdx) -> Discovery {
@@ -114,7 +116,9 @@ impl ScoreTable {
     /// The steps that lead to the node's score.
     pub fn steps(&self, node: NodeIdx) -> impl Iterator<Item = ScoreStep> {
         let changes = self.changes.iter().filter(move |change| change.nodes.contains(&(node.index() as u32)));
-        changes.scan(None, |score, &Change { to, reason, .. }| Some(ScoreStep { reason, from: std::mem::replace(score, to), to }))
+        changes.scan(None, |score, &Change { to, reason, .. }| {
+            Some(ScoreStep { reason, from: std::mem::replace(score, to), to })
+        })
     }
 
     /// Computes each score, and the reason for it, from the present score and the node's value in `values`.
@@ -136,7 +140,12 @@ impl ScoreTable {
     }
 
     /// Changes the existing entries.
-    pub(super) fn update<T: Copy + Default>(&mut self, values: &NodeMap<T>, reason: ScoreReason, update: impl Fn(Score, T) -> Score) {
+    pub(super) fn update<T: Copy + Default>(
+        &mut self,
+        values: &NodeMap<T>,
+        reason: ScoreReason,
+        update: impl Fn(Score, T) -> Score,
+    ) {
         self.revise(values, |score, value| (score.map(|score| update(score, value)), reason));
     }
 
@@ -179,23 +188,42 @@ impl ScoreTables {
     }
 
     /// S1.3.
-    pub(super) fn give(&mut self, state: &ClusterState, resource: ResourceIdx, node: NodeIdx, score: Score, reason: ScoreReason) {
+    pub(super) fn give(
+        &mut self,
+        state: &ClusterState,
+        resource: ResourceIdx,
+        node: NodeIdx,
+        score: Score,
+        reason: ScoreReason,
+    ) {
         for part in state.config.subtree(resource) {
             if self[part].score(node).is_none() && score != Score::MINUS_INFINITY {
-                self[part].add(&Scores::single(node, Some(state.node_state(node).base_score)), ScoreReason::Base);
+                self[part]
+                    .add(&Scores::single(node, Some(state.node_state(node).base_score)), ScoreReason::Base);
             }
             self[part].add(&Scores::single(node, Some(score)), reason);
         }
     }
 
-    pub(super) fn ban(&mut self, state: &ClusterState, resource: ResourceIdx, nodes: &NodeMask, reason: ScoreReason) {
+    pub(super) fn ban(
+        &mut self,
+        state: &ClusterState,
+        resource: ResourceIdx,
+        nodes: &NodeMask,
+        reason: ScoreReason,
+    ) {
         let bans = nodes.map(|banned| banned.then_some(Score::MINUS_INFINITY));
         for part in state.config.subtree(resource) {
             self[part].add(&bans, reason);
         }
     }
 
-    pub(super) fn ban_everywhere(&mut self, state: &ClusterState, resource: ResourceIdx, reason: ScoreReason) {
+    pub(super) fn ban_everywhere(
+        &mut self,
+        state: &ClusterState,
+        resource: ResourceIdx,
+        reason: ScoreReason,
+    ) {
         self.ban(state, resource, &NodeMask::uniform(state.config.nodes.len(), true), reason);
     }
 

@@ -58,7 +58,8 @@ impl Amounts {
     /// `Greater` if this is more free capacity (P4.2).
     pub(super) fn compare(&self, other: &Amounts) -> Ordering {
         let own = self.iter().map(|(name, value)| value.cmp(&other.get(name).unwrap_or(0)));
-        let missing = other.iter().filter(|(name, _)| self.get(name).is_none()).map(|(_, value)| 0.cmp(&value));
+        let missing =
+            other.iter().filter(|(name, _)| self.get(name).is_none()).map(|(_, value)| 0.cmp(&value));
         own.chain(missing).map(|ordering| ordering as i32).sum::<i32>().cmp(&0)
     }
 }
@@ -79,8 +80,12 @@ pub(super) fn restrict(draft: &mut Draft<'_>, primitive: ResourceIdx) -> Option<
         if eligible().any(|node| joint.fits(nodes.capacity(node))) {
             demand = joint;
         } else {
-            let candidates = in_hash_order(draft.state, scores).into_iter().filter(|node| nodes.is_eligible(scores, *node));
-            roomiest = candidates.reduce(|best, node| if nodes.capacity(node).compare(nodes.capacity(best)).is_gt() { node } else { best });
+            let candidates = in_hash_order(draft.state, scores)
+                .into_iter()
+                .filter(|node| nodes.is_eligible(scores, *node));
+            roomiest = candidates.reduce(|best, node| {
+                if nodes.capacity(node).compare(nodes.capacity(best)).is_gt() { node } else { best }
+            });
         }
     }
     let full = NodeMask::from_pairs(eligible().map(|node| (node, !demand.fits(nodes.capacity(node)))));
@@ -106,9 +111,12 @@ fn companions(draft: &Draft<'_>, primitive: ResourceIdx) -> BTreeSet<ResourceIdx
             continue;
         }
         for direction in [Direction::Outgoing, Direction::Incoming] {
-            for colocation in draft.colocations_of(resource, direction).iter().map(|index| &draft.colocations[*index]) {
+            for colocation in
+                draft.colocations_of(resource, direction).iter().map(|index| &draft.colocations[*index])
+            {
                 let other = direction.far_end(colocation);
-                let (dependent, primary) = if direction == Direction::Outgoing { (resource, other) } else { (other, resource) };
+                let (dependent, primary) =
+                    if direction == Direction::Outgoing { (resource, other) } else { (other, resource) };
                 if colocation.score == Score::INFINITY
                     && (direction == Direction::Outgoing || !is_clone(resource) || is_clone(other))
                     && has_role(draft, dependent, colocation.dependent_role)
@@ -128,19 +136,26 @@ fn joint_demand(draft: &Draft<'_>, companions: &BTreeSet<ResourceIdx>) -> Amount
     let config = &draft.state.config;
     let is_undecided = |resource: &ResourceIdx| !draft.decisions[*resource].is_decided;
     let is_other = |resource: &ResourceIdx| !companions.contains(resource);
-    let contains_companion = |resource: &ResourceIdx| config.subtree(*resource).skip(1).any(|part| companions.contains(&part));
+    let contains_companion =
+        |resource: &ResourceIdx| config.subtree(*resource).skip(1).any(|part| companions.contains(&part));
     let mut primitives = Vec::new();
     for companion in companions.iter().copied().filter(is_undecided) {
-        let (resource, children) = (&config.resources[companion], draft.decisions[companion].children.iter().copied());
+        let (resource, children) =
+            (&config.resources[companion], draft.decisions[companion].children.iter().copied());
         match &resource.details {
             Details::Primitive => primitives.push(companion),
             Details::Group(_) => primitives.extend(children.take(1).filter(is_other)),
             Details::Clone(_) if contains_companion(&companion) => {
                 let instances = children.filter(is_undecided).filter(is_other).filter(contains_companion);
-                primitives.extend(instances.flat_map(|instance| config.primitives(instance)).filter(is_other));
+                primitives
+                    .extend(instances.flat_map(|instance| config.primitives(instance)).filter(is_other));
             }
-            Details::Clone(_) => primitives.extend(children.take(1).flat_map(|instance| config.primitives(instance))),
-            Details::Bundle(bundle) => primitives.extend(bundle.replicas.first().map(|replica| replica.container)),
+            Details::Clone(_) => {
+                primitives.extend(children.take(1).flat_map(|instance| config.primitives(instance)))
+            }
+            Details::Bundle(bundle) => {
+                primitives.extend(bundle.replicas.first().map(|replica| replica.container))
+            }
         }
     }
     let mut demand = Amounts::default();

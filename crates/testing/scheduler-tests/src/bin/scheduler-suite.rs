@@ -6,7 +6,8 @@ use std::process::ExitCode;
 use scheduler_tests::suite;
 
 fn main() -> ExitCode {
-    let (diff, mut names): (Vec<String>, Vec<String>) = std::env::args().skip(1).partition(|word| word == "--diff");
+    let (diff, mut names): (Vec<String>, Vec<String>) =
+        std::env::args().skip(1).partition(|word| word == "--diff");
     let has_directory = names.first().is_some_and(|word| Path::new(word).is_dir());
     let dir = if has_directory { names.remove(0).into() } else { suite::directory() };
     match if names.is_empty() { suite::names(&dir) } else { Ok(names) } {

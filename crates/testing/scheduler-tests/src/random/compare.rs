@@ -3,8 +3,8 @@
 use super::config::NOW_S;
 use super::evolve::Events;
 use crate::meaning::{Differences, Meaning};
-use simulate::sim::{self, Request};
 use simulate::record;
+use simulate::sim::{self, Request};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
@@ -67,7 +67,6 @@ impl Reference {
             .arg(&self.program)
             .args(["-S", "-s", "-U", "-x"])
             .arg(file("in.xml"))
-            
             .arg("-G")
             .arg(file("exp"))
             .arg("-O")
@@ -89,7 +88,10 @@ impl Reference {
                 Box::new(Verdict::Broken(format!("{}: {errors}", output.status)))
             });
         };
-        Ok((meaning(&String::from_utf8_lossy(&output.stdout), &graph, events), Document::parse(&text("out.xml")).ok()))
+        Ok((
+            meaning(&String::from_utf8_lossy(&output.stdout), &graph, events),
+            Document::parse(&text("out.xml")).ok(),
+        ))
     }
 }
 

@@ -137,7 +137,8 @@ fn planned(doc: &Document, injections: &Injections) -> Vec<String> {
         return Vec::new();
     };
     let graph = schedule.graph_xml();
-    let actions = graph.root_element().children().filter_map(|synapse| synapse.path(&["action_set", "rsc_op"]));
+    let actions =
+        graph.root_element().children().filter_map(|synapse| synapse.path(&["action_set", "rsc_op"]));
     let specification = |action: xml::Element<'_>| {
         let interval = action.child("attributes")?.attr("CRM_meta_interval").unwrap_or("0");
         let resource = action.child("primitive")?.attr("id")?;
@@ -516,5 +517,5 @@ fn record_digests(doc: &mut Document, dice: &mut Dice) {
 }
 
 pub(super) fn params_digest(params: &BTreeMap<Str, Str>) -> String {
- xml::digest_of_pairs(params.iter().map(|(name, value)| (name.as_str(), value.as_str())))
+    xml::digest_of_pairs(params.iter().map(|(name, value)| (name.as_str(), value.as_str())))
 }

@@ -8,7 +8,7 @@ use xml::{Document, NodeId};
 
 use super::config::NOW_S;
 use super::dice::Dice;
-use super::evolve::{params_digest, elements, one, remotes, set_pair, values};
+use super::evolve::{elements, one, params_digest, remotes, set_pair, values};
 use super::themes::{ROLES, SCORES, configuration, ids, option, resources};
 
 /// Moves primitives into groups, and resources into new groups and clones, including the resources that run remote and guest
