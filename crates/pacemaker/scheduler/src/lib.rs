@@ -4,16 +4,20 @@
 //! [`ClusterState::read`] runs the first two stages, which is all that status tools need.
 //! Comments cite the rules of `docs/internals/scheduler` by number, such as H4.3.
 
+pub mod actions;
 pub mod config;
 pub mod constraints;
 pub mod digest;
+pub mod graph;
 pub mod ids;
 mod messages;
 pub mod node_map;
 pub mod observed;
+pub mod order;
 pub mod placement;
 mod recheck;
 mod role;
+mod schedule;
 mod state;
 
 use base::iso8601::{Moment, Zone};
@@ -24,6 +28,7 @@ pub use ids::{NodeIdx, ResourceIdx};
 pub use messages::{Level, Message, Messages, Topic};
 pub use recheck::Recheck;
 pub use role::Role;
+pub use schedule::{AgentCall, Schedule, schedule};
 pub use state::ClusterState;
 
 /// The newest major version of the feature set that the scheduler understands.

@@ -61,7 +61,9 @@ pub(super) fn add(
     let addresses = source.addresses(count);
     let index = insert(config, Draft { resource: bundle.clone(), parts: Vec::new() }, None, None);
     for number in 0..addresses.len() {
-        details.replicas.push(add_replica(config, &source, (index, &bundle), &addresses, number));
+        let replica = add_replica(config, &source, (index, &bundle), &addresses, number);
+        details.containers.push(replica.container);
+        details.replicas.push(replica);
     }
     if let Some(inner) = inner {
         let clone = insert(config, inner, Some(index), None);
@@ -195,6 +197,7 @@ impl<'a> Source<'a> {
             promoted_max,
             inner_clone: None,
             replicas: Vec::new(),
+            containers: Vec::new(),
         }
     }
 

@@ -65,6 +65,8 @@ pub struct Bundle {
     pub promoted_max: u32,
     pub inner_clone: Option<ResourceIdx>,
     pub replicas: Vec<Replica>,
+    /// The container of each replica, in ascending order.
+    pub containers: Vec<ResourceIdx>,
 }
 
 /// E2.4.

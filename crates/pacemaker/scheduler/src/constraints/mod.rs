@@ -2,6 +2,7 @@
 
 mod colocation;
 mod location;
+pub(crate) mod ordering;
 pub(crate) mod references;
 mod ticket;
 
@@ -21,6 +22,7 @@ pub struct Constraints {
     pub locations: IndexVec<LocationIdx, Location>,
     pub colocations: IndexVec<ColocationIdx, Colocation>,
     pub tickets: IndexVec<TicketConstraintIdx, TicketConstraint>,
+    pub(crate) orderings: ordering::Orderings,
     pub messages: Messages,
     /// Includes the times that the earlier stages propose.
     pub recheck: Recheck,
@@ -46,6 +48,7 @@ pub fn read(state: &ClusterState) -> Constraints {
         locations: IndexVec::default(),
         colocations: IndexVec::default(),
         tickets: IndexVec::default(),
+        orderings: ordering::Orderings::default(),
         messages: Messages::default(),
         recheck: state.observed.recheck,
     };
@@ -55,13 +58,17 @@ pub fn read(state: &ClusterState) -> Constraints {
             constraints.messages.error(format!("Ignoring <{}> constraint without id", element.name()));
             continue;
         };
+        let earlier_colocations = constraints.colocations.len();
         let result = match element.name() {
             "rsc_location" => location::read(&references, element, &mut constraints),
             "rsc_colocation" => colocation::read(&references, element, &mut constraints),
+            "rsc_order" => ordering::read(&references, element, &mut constraints),
             "rsc_ticket" => ticket::read(&references, element, &mut constraints),
-            "rsc_order" => Ok(()),
             other => Err(invalid("constraint type", other)),
         };
+        for colocation in constraints.colocations.iter().skip(earlier_colocations) {
+            constraints.orderings.add_implied_by(colocation);
+        }
         if let Err(defect) = result {
             constraints.messages.error(format!("Ignoring constraint '{id}' because {defect}"));
         }

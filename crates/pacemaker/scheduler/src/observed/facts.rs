@@ -247,6 +247,23 @@ pub enum FenceReason {
     ResourceFailed(Str),
     ConnectionFailed,
     StopUnrunnable,
+    /// S6.2.
+    TicketLost,
+    /// PR1.2.
+    ConnectionLost,
+    /// RM2.1.
+    ConnectionLostWhileActive,
+    ConnectionLostWhileUnknown,
+    /// FN2.1.
+    Unclean,
+    GuestUnclean,
+    /// This and the following are reasons for unfencing (FN4).
+    DeviceAgentChanged,
+    DeviceRestarts,
+    DeviceReloads,
+    DeviceMonitorChanged,
+    /// The resource with this ID is to be started or probed on the node.
+    RequiredBy(Str, Task),
 }
 
 impl fmt::Display for FenceReason {
@@ -269,6 +286,21 @@ impl fmt::Display for FenceReason {
             FenceReason::ResourceFailed(id) => write!(f, "{id} failed there"),
             FenceReason::ConnectionFailed => f.write_str("remote connection is unrecoverable"),
             FenceReason::StopUnrunnable => f.write_str("stop is unrunnable"),
+            FenceReason::TicketLost => f.write_str("deadman ticket was lost"),
+            FenceReason::ConnectionLost => f.write_str("the connection is unrecoverable"),
+            FenceReason::ConnectionLostWhileActive => {
+                f.write_str("resources are active but connection is unrecoverable")
+            }
+            FenceReason::ConnectionLostWhileUnknown => {
+                f.write_str("resources are in unknown state and connection is unrecoverable")
+            }
+            FenceReason::Unclean => f.write_str("node is unclean"),
+            FenceReason::GuestUnclean => f.write_str("guest is unclean"),
+            FenceReason::DeviceAgentChanged => f.write_str("Device definition changed"),
+            FenceReason::DeviceRestarts => f.write_str("Device parameters changed"),
+            FenceReason::DeviceReloads => f.write_str("Device parameters changed (reload)"),
+            FenceReason::DeviceMonitorChanged => f.write_str("Device parameters changed (reschedule)"),
+            FenceReason::RequiredBy(id, task) => write!(f, "required by {id} {task}"),
         }
     }
 }

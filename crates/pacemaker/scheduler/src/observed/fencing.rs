@@ -57,49 +57,86 @@ pub(crate) fn can_be_fenced_as_observed(state: &ClusterState, node: NodeIdx) -> 
     })
 }
 
-/// Makes a node one that is to be fenced (N5.2, FN1.1, FN1.2).
-pub(super) fn request(state: &mut ClusterState, node: NodeIdx, reason: FenceReason) {
-    let connection = state.node(node).connection;
-    let label = match state.node(node).kind {
-        NodeKind::Guest => return recover_launcher(state, node, reason),
-        NodeKind::Cluster if state.node_state(node).unclean => return,
-        NodeKind::Cluster => Some("Cluster"),
-        NodeKind::Remote => {
-            if let Some(connection) = connection
-                && state.resource(connection).is_orphan
-                && state.resource(connection).definition.attributes.contains("container")
-            {
-                return resources::fail(state, connection);
+/// The facts that decide the effect of a request for fencing. Each stage has its own revision of them.
+pub(crate) struct Standing<'a> {
+    pub unclean: bool,
+    pub needs_reset: bool,
+    pub can_be_fenced: &'a dyn Fn() -> bool,
+    pub is_managed: &'a dyn Fn(ResourceIdx) -> bool,
+    pub has_failed: &'a dyn Fn(ResourceIdx) -> bool,
+}
+
+/// What a request for fencing changes (N5.2, FN1.1, FN1.2).
+#[derive(Default)]
+pub(crate) struct Effect {
+    /// The node is unclean, and its fencing action is given the reason.
+    pub unclean: bool,
+    pub needs_reset: bool,
+    /// This resource has failed and must stop.
+    pub fails: Option<ResourceIdx>,
+    pub warning: Option<String>,
+}
+
+impl Effect {
+    pub fn of(state: &ClusterState, node: NodeIdx, standing: &Standing<'_>, reason: &FenceReason) -> Effect {
+        let (name, connection) = (state.node_name(node), state.node(node).connection);
+        let warning = |label: &str| {
+            let outlook = if (standing.can_be_fenced)() { "will be fenced" } else { "is unclean" };
+            format!("{label} node {name} {outlook}: {reason}")
+        };
+        let has_lost_launcher = |connection| {
+            let connection = state.resource(connection);
+            connection.is_orphan && connection.definition.attributes.contains("container")
+        };
+        let none = Effect::default();
+        match (state.node(node).kind, state.config.node_launcher(node)) {
+            (NodeKind::Cluster, _) if !standing.unclean => {
+                Effect { unclean: true, warning: Some(warning("Cluster")), ..none }
             }
-            let is_managed = connection.is_none_or(|connection| state.resource_state(connection).managed);
-            let is_new = is_managed && !state.node_state(node).needs_reset;
-            state.observed.nodes[node].needs_reset |= is_managed;
-            is_new.then_some("Remote")
+            (NodeKind::Remote, _) if connection.is_some_and(has_lost_launcher) => {
+                Effect { fails: connection, ..none }
+            }
+            (NodeKind::Remote, _) => {
+                let needs_reset = connection.is_none_or(standing.is_managed) && !standing.needs_reset;
+                Effect { unclean: true, needs_reset, warning: needs_reset.then(|| warning("Remote")), ..none }
+            }
+            (NodeKind::Guest, Some(launcher))
+                if (standing.is_managed)(launcher) && !(standing.has_failed)(launcher) =>
+            {
+                let id = &state.resource(launcher).id;
+                let text = format!(
+                    "Guest node {name} will be fenced (by recovering its guest resource {id}): {reason}"
+                );
+                Effect { needs_reset: true, fails: Some(launcher), warning: Some(text), ..none }
+            }
+            _ => none,
         }
-    };
-    if let Some(label) = label {
-        let outlook = if state.can_be_fenced(node) { "will be fenced" } else { "is unclean" };
-        let text = format!("{label} node {} {outlook}: {reason}", state.node_name(node));
-        state.observed.messages.situation(text);
-    }
-    let target = &mut state.observed.nodes[node];
-    target.unclean = true;
-    if target.fence_reason.is_none() {
-        target.fence_reason = Some(reason.clone());
-        state.observed.demands.push(Demand::Fence { node, reason });
     }
 }
 
-fn recover_launcher(state: &mut ClusterState, guest: NodeIdx, reason: FenceReason) {
-    let Some(launcher) = state.config.node_launcher(guest) else { return };
-    if state.resource_state(launcher).failed || !state.resource_state(launcher).managed {
-        return;
+/// Makes a node one that is to be fenced.
+pub(super) fn request(state: &mut ClusterState, node: NodeIdx, reason: FenceReason) {
+    let standing = Standing {
+        unclean: state.node_state(node).unclean,
+        needs_reset: state.node_state(node).needs_reset,
+        can_be_fenced: &|| state.can_be_fenced(node),
+        is_managed: &|resource| state.resource_state(resource).managed,
+        has_failed: &|resource| state.resource_state(resource).failed,
+    };
+    let effect = Effect::of(state, node, &standing, &reason);
+    if let Some(warning) = effect.warning {
+        state.observed.messages.situation(warning);
     }
-    let (name, id) = (&state.config.nodes[guest].name, &state.config.resources[launcher].id);
-    state.observed.messages.situation(format!(
-        "Guest node {name} will be fenced (by recovering its guest resource {id}): {reason}"
-    ));
-    state.observed.nodes[guest].needs_reset = true;
-    state.observed.nodes[guest].fence_reason.get_or_insert(reason);
-    resources::fail(state, launcher);
+    if let Some(resource) = effect.fails {
+        resources::fail(state, resource);
+    }
+    let target = &mut state.observed.nodes[node];
+    target.unclean |= effect.unclean;
+    target.needs_reset |= effect.needs_reset;
+    if (effect.unclean || effect.needs_reset) && target.fence_reason.is_none() {
+        target.fence_reason = Some(reason.clone());
+        if effect.unclean {
+            state.observed.demands.push(Demand::Fence { node, reason });
+        }
+    }
 }

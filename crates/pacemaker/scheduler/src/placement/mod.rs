@@ -200,6 +200,20 @@ impl Placement {
         &self.tables[resource]
     }
 
+    /// The resource's priority as placement left it (I4.3, I5.2).
+    pub fn priority(&self, resource: ResourceIdx) -> Score {
+        Score::new(self.decisions[resource].priority)
+    }
+
+    /// The nodes whose discovery mode is `exclusive` for the resource.
+    pub fn exclusive_nodes(&self, resource: ResourceIdx) -> impl Iterator<Item = NodeIdx> {
+        let runs = self.tables[resource]
+            .discovery
+            .runs()
+            .filter(|(_, mode)| *mode == crate::constraints::Discovery::Exclusive);
+        runs.flat_map(|(run, _)| crate::node_map::nodes_in(run))
+    }
+
     /// S8.1.
     pub fn has_exclusive_discovery(&self, resource: ResourceIdx) -> bool {
         self.tables[resource].has_exclusive_discovery
