@@ -167,7 +167,7 @@ mod tests {
 
     /// `web` was on n1, which is unclean; the colocated `db` bans it from there.
     #[test]
-    fn a_resource_on_an_unclean_node_waits_for_fencing() {
+    fn a_recovery_is_shown_as_waiting_for_fencing_and_then_as_starting() {
         let colocation = Colocation {
             origin: ColocationOrigin::Constraint { id: "c1".into(), is_negative: false },
             dependent: "db".into(),
@@ -205,5 +205,8 @@ mod tests {
             "web (ocf:x:y) was active on n1, which is unclean, and will start on n2 once n1 has been fenced.";
         assert_eq!(headline(&found), said);
         assert_eq!(fixes(&found), [confirm]);
+
+        let starting = Answer { active_on: vec!["n2".into()], pending: Some(Task::Start), ..found };
+        assert_eq!(headline(&starting), "web (ocf:x:y) is starting on n2.");
     }
 }

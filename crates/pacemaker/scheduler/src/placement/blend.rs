@@ -152,7 +152,7 @@ fn spend(draft: &mut Draft<'_>, resource: ResourceIdx) -> bool {
         + STEPS_PER_BLEND;
     if (1..=cost).contains(&draft.blender.steps_left) {
         draft.messages.warning(
-            "There are too many chains of colocations to follow, so some resources consider only their direct dependents. \
+            "Too many interdependent colocations: some resources consider only their direct dependents. \
              Check the colocation constraints for loops",
         );
     }

@@ -21,6 +21,7 @@ scheduler-random [--seeds N] [--first SEED] [--steps N] [--reference PROGRAM] [-
   --inputs DIR    start from each .xml of this directory instead, once for each seed
   --mutate        start from a changed copy of one of these inputs, another one for each seed
   --record FILE   write digests of the reference's answers, by our own histories, to this file
+  --source TEXT   with --record: a description of the reference, for the head of the file
   --only NAME     keep this one only (as printed, SEED-STEP)
   --small         make these inputs as small as they can be (slow)
 ";
@@ -32,6 +33,7 @@ struct Args {
     reference: Option<PathBuf>,
     keep: Option<PathBuf>,
     small: bool,
+    source: String,
     only: Option<String>,
     inputs: Option<PathBuf>,
     mutate: bool,
@@ -56,6 +58,7 @@ fn parse() -> Result<Args, lexopt::Error> {
         reference: installed(),
         keep: None,
         small: false,
+        source: "unknown".to_string(),
         only: None,
         inputs: None,
         mutate: false,
@@ -70,6 +73,7 @@ fn parse() -> Result<Args, lexopt::Error> {
             Long("steps") => args.steps = parser.value()?.parse()?,
             Long("reference") => args.reference = Some(parser.value()?.into()),
             Long("keep") => args.keep = Some(parser.value()?.into()),
+            Long("source") => args.source = parser.value()?.string()?,
             Long("only") => args.only = Some(parser.value()?.string()?),
             Long("record") => args.record = Some(parser.value()?.into()),
             Long("inputs") => args.inputs = Some(parser.value()?.into()),
@@ -164,7 +168,10 @@ impl Starts {
 /// Digests of Pacemaker's results, one per line, after the number of steps. Steps for which Pacemaker gives no result are
 /// skipped.
 fn record(args: &Args, starts: &Starts, reference: &Reference) -> String {
-    let mut out = String::new();
+    let mut out = format!(
+        "# SEED-STEP, then digests of the status, summary, graph and scores.\n# Source: {}\n",
+        args.source
+    );
     for seed in args.first..args.first.saturating_add(args.seeds) {
         for (_, start) in starts.of(seed) {
             own_history(seed, start, args.steps, |number, cib, events, ours| {

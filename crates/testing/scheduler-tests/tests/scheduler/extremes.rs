@@ -135,8 +135,8 @@ fn clone_instance_count_is_limited() {
         );
         let doc = Document::parse(&text).unwrap_or_else(|e| panic!("{e}"));
         let run = sim::run(&doc, &Request::full(1_577_880_000, None)).unwrap_or_else(|e| panic!("{e}"));
-        let (cluster, _) = run.decided.unwrap_or_else(|| panic!("no decision"));
-        assert!((1_000..2_000).contains(&cluster.rscs.len()), "{}", cluster.rscs.len());
+        let count = run.decided.expect("a decision").state.config.resources.len();
+        assert!((1_000..2_000).contains(&count), "{count}");
     }
 }
 
@@ -170,9 +170,12 @@ fn huge_sets_are_scheduled() {
             )
         });
         let run = sim::run(&doc, &Request::full(1_785_000_000, None)).unwrap_or_else(|e| panic!("{e}"));
-        let Some((cluster, graph)) = run.decided else { panic!("no decision") };
-        let starts =
-            graph.actions.iter().filter(|at| cluster.actions[**at].task == base::Task::Start).count();
+        let starts = run
+            .decided
+            .expect("a decision")
+            .agent_calls()
+            .filter(|call| call.task == base::Task::Start)
+            .count();
         assert_eq!(starts, MEMBERS, "{constraint}");
     }
 }

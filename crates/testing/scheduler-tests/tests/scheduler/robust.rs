@@ -144,12 +144,10 @@ fn constrained(constraints: &str) -> Document {
 /// Where resources are started, `RESOURCE@NODE`, sorted.
 fn starts(doc: &Document) -> Vec<String> {
     let run = sim::run(doc, &Request::full(1_785_000_000, None)).unwrap_or_else(|e| panic!("{e}"));
-    let Some((cluster, graph)) = run.decided else { panic!("no decision") };
-    let actions =
-        graph.actions.iter().map(|at| &cluster.actions[*at]).filter(|a| a.task == base::Task::Start);
-    let place =
-        |a: &scheduler::Action| Some(format!("{}@{}", cluster.rscs[a.rsc?].id, cluster.node_name(a.node?)));
-    let mut all: Vec<String> = actions.filter_map(place).collect();
+    let schedule = run.decided.expect("a decision");
+    let starts = schedule.agent_calls().filter(|call| call.task == base::Task::Start);
+    let mut all: Vec<String> =
+        starts.map(|call| format!("{}@{}", call.long_id.unwrap_or(call.resource), call.node)).collect();
     all.sort();
     all
 }

@@ -1,6 +1,6 @@
 //! `relevo why` names the deciding cause, and the command that removes it.
 
-use scheduler::{Decision, Options, schedule};
+use scheduler::{Schedule, Settings, schedule};
 use scheduler_tests::suite;
 use simulate::why::{Answer, explain, explain_all, obstacle_now};
 use xml::Document;
@@ -27,7 +27,7 @@ const PLAIN: Setup<'static> = Setup {
     failures: "",
 };
 
-fn decide(setup: &Setup<'_>) -> Decision {
+fn decide(setup: &Setup<'_>) -> Schedule {
     let transient = |id: u32| match setup.failures {
         "" => String::new(),
         _ if id != 1 => String::new(),
@@ -61,8 +61,8 @@ fn decide(setup: &Setup<'_>) -> Decision {
         state(2, "beta", ""),
     );
     let document = Document::parse(&text).expect("well-formed");
-    let options = Options { now_s: 1_785_000_000, trail: true, ..Options::default() };
-    schedule(&document, &options).expect("a decision")
+    let options = Settings { now_s: 1_785_000_000, ..Settings::default() };
+    schedule(document, &options).expect("a decision")
 }
 
 fn web(setup: &Setup<'_>) -> Answer {
@@ -134,7 +134,7 @@ fn an_unhealthy_node_is_explained_by_its_health_attribute() {
 }
 
 #[test]
-fn an_address_without_a_promoted_instance_says_so() {
+fn a_virtual_ip_without_a_promoted_instance_says_so() {
     let cib = "<cib validate-with='pacemaker-3.9' epoch='1' have-quorum='1' dc-uuid='1'><configuration><crm_config>\
         <cluster_property_set id='o'><nvpair id='o-s' name='stonith-enabled' value='false'/></cluster_property_set>\
         </crm_config><nodes><node id='1' uname='alpha'/></nodes><resources><clone id='c'><meta_attributes id='m'>\
@@ -145,8 +145,8 @@ fn an_address_without_a_promoted_instance_says_so() {
         <rsc_colocation id='x' rsc='ip' with-rsc='c' with-rsc-role='Promoted' score='INFINITY'/>\
         <rsc_colocation id='y' rsc='g' with-rsc='c' with-rsc-role='Promoted' score='INFINITY'/></constraints></configuration>\
         <status><node_state id='1' uname='alpha' in_ccm='true' crmd='online' join='member' expected='member'/></status></cib>";
-    let options = Options { now_s: 1_785_000_000, trail: true, ..Options::default() };
-    let decision = schedule(&Document::parse(cib).expect("well-formed"), &options).expect("a decision");
+    let options = Settings { now_s: 1_785_000_000, ..Settings::default() };
+    let decision = schedule(Document::parse(cib).expect("well-formed"), &options).expect("a decision");
     for id in ["ip", "member"] {
         let reason = obstacle_now(&decision, id).expect("a reason");
         assert!(
@@ -178,8 +178,8 @@ fn a_stopped_instance_of_a_clone_names_what_is_wrong_with_its_node() {
             state("a"),
             state("b")
         );
-        let options = Options { now_s: 1_785_000_000, trail: true, ..Options::default() };
-        let decision = schedule(&Document::parse(&cib).expect("well-formed"), &options).expect("a decision");
+        let options = Settings { now_s: 1_785_000_000, ..Settings::default() };
+        let decision = schedule(Document::parse(&cib).expect("well-formed"), &options).expect("a decision");
         obstacle_now(&decision, "c").expect("a reason").to_string()
     };
     assert_eq!(reason("standby", "on"), "b is in standby");
@@ -187,7 +187,7 @@ fn a_stopped_instance_of_a_clone_names_what_is_wrong_with_its_node() {
 }
 
 #[test]
-fn a_colocation_with_something_stopped_is_told() {
+fn a_colocation_with_a_stopped_primary_is_named() {
     let answer = web(&Setup {
         constraints: r#"<rsc_colocation id="c1" rsc="web" with-rsc="db" score="INFINITY"/>
             <rsc_location id="l1" rsc="db" node="alpha" score="-INFINITY"/>
@@ -218,7 +218,7 @@ fn nodes_that_cannot_be_used_say_why() {
 
 /// A fence device is banned from its own target. When the other node is down, that constraint is not the problem.
 #[test]
-fn a_node_that_is_away_is_the_reason_not_the_rule_that_needs_it() {
+fn an_unavailable_node_is_the_reason_rather_than_a_permanent_ban() {
     let standby =
         r#"<instance_attributes id="a"><nvpair id="a-s" name="standby" value="on"/></instance_attributes>"#;
     let bound = |id: &str| {
@@ -239,7 +239,7 @@ fn a_node_that_is_away_is_the_reason_not_the_rule_that_needs_it() {
 }
 
 #[test]
-fn what_stops_the_whole_resource_comes_first() {
+fn reasons_for_all_nodes_come_first() {
     let disabled =
         r#"<meta_attributes id="m"><nvpair id="m-t" name="target-role" value="Stopped"/></meta_attributes>"#;
     let answer = web(&Setup { meta: disabled, ..PLAIN });
@@ -259,7 +259,7 @@ fn what_stops_the_whole_resource_comes_first() {
 }
 
 #[test]
-fn an_ordering_that_holds_it_back_points_to_the_other() {
+fn a_blocking_ordering_names_the_first_resource() {
     let disabled_db = r#"<rsc_order id="o1" first="db" then="web"/>
         <rsc_location id="l1" rsc="db" node="alpha" score="-INFINITY"/>
         <rsc_location id="l2" rsc="db" node="beta" score="-INFINITY"/>"#;
@@ -288,7 +288,7 @@ fn failures_point_to_cleanup() {
 }
 
 #[test]
-fn a_line_that_stands_alone_names_the_node_of_a_failure() {
+fn a_one_line_reason_names_the_node_of_a_failure() {
     let constraints = r#"<rsc_location id="l" rsc="web" node="beta" score="-5"/>"#;
     let decision = decide(&Setup { failures: "INFINITY", constraints, ..PLAIN });
     let reason = obstacle_now(&decision, "web").expect("a reason");
@@ -296,17 +296,17 @@ fn a_line_that_stands_alone_names_the_node_of_a_failure() {
 }
 
 #[test]
-fn when_no_node_can_be_used_all_of_them_are_meant() {
+fn a_condition_of_all_nodes_is_reported_once() {
     let standby = |id: &str| {
         format!(
             r#"<instance_attributes id="s{id}"><nvpair id="s{id}-1" name="standby" value="on"/></instance_attributes>"#
         )
     };
-    let text = decide(&Setup { node_attributes: &standby("1"), ..PLAIN }).cluster.doc.to_text();
+    let text = decide(&Setup { node_attributes: &standby("1"), ..PLAIN }).state.config.cib.to_text();
     let both = format!(r#"<node id="2" uname="beta">{}</node>"#, standby("2"));
     let text = text.replace(r#"<node id="2" uname="beta"/>"#, &both);
-    let options = Options { now_s: 1_785_000_000, trail: true, ..Options::default() };
-    let decision = schedule(&Document::parse(&text).expect("well-formed"), &options).expect("a decision");
+    let options = Settings { now_s: 1_785_000_000, ..Settings::default() };
+    let decision = schedule(Document::parse(&text).expect("well-formed"), &options).expect("a decision");
     let reason = obstacle_now(&decision, "web").expect("a reason");
     assert_eq!(
         (reason.to_string().as_str(), reason.remedy.as_ref().map(ToString::to_string).as_deref()),
@@ -315,7 +315,7 @@ fn when_no_node_can_be_used_all_of_them_are_meant() {
 }
 
 #[test]
-fn in_a_group_each_names_the_one_before_it_and_who_is_switched_off() {
+fn a_group_member_names_its_disabled_predecessor() {
     let member = |id: &str, meta: &str| {
         format!(r#"<primitive id="{id}" class="ocf" provider="pacemaker" type="Dummy">{meta}</primitive>"#)
     };
@@ -327,9 +327,9 @@ fn in_a_group_each_names_the_one_before_it_and_who_is_switched_off() {
         member("b", off),
         member("c", "")
     );
-    let text = decide(&PLAIN).cluster.doc.to_text().replace("</resources>", &group);
-    let options = Options { now_s: 1_785_000_000, trail: true, ..Options::default() };
-    let decision = schedule(&Document::parse(&text).expect("well-formed"), &options).expect("a decision");
+    let text = decide(&PLAIN).state.config.cib.to_text().replace("</resources>", &group);
+    let options = Settings { now_s: 1_785_000_000, ..Settings::default() };
+    let decision = schedule(Document::parse(&text).expect("well-formed"), &options).expect("a decision");
     let of = |id: &str| obstacle_now(&decision, id).expect("a reason");
     assert_eq!(of("b").remedy.as_ref().map(ToString::to_string).as_deref(), Some("pcs resource enable b"));
     assert_eq!(of("c").to_string(), "c follows group member b, which is disabled");
@@ -338,17 +338,17 @@ fn in_a_group_each_names_the_one_before_it_and_who_is_switched_off() {
 
 /// The agent ran on beta only. Its exit reason also applies to alpha, which is listed first.
 #[test]
-fn what_is_wrong_everywhere_is_told_in_the_agents_words() {
+fn a_fatal_failure_shows_the_exit_reason() {
     let operation = r#"<lrm_resource id="web" type="Dummy" class="ocf" provider="pacemaker"><lrm_rsc_op id="web_last_0"
         operation_key="web_start_0" operation="start" interval="0" call-id="5" rc-code="6" op-status="0" exit-reason="no eth9"
         transition-key="1:1:0:x" transition-magic="0:6;1:1:0:x" last-rc-change="1784999000"/></lrm_resource>"#;
-    let mut text = decide(&PLAIN).cluster.doc.to_text();
+    let mut text = decide(&PLAIN).state.config.cib.to_text();
     let at = text.rfind("<lrm_resources").expect("the history of beta");
     let end = at + text[at..].find('>').expect("its end") + 1;
     text.replace_range(at..end, &format!("<lrm_resources>{operation}</lrm_resources>"));
     let document = Document::parse(&text).expect("well-formed");
-    let options = Options { now_s: 1_785_000_000, trail: true, ..Options::default() };
-    let reason = obstacle_now(&schedule(&document, &options).expect("a decision"), "web").expect("a reason");
+    let options = Settings { now_s: 1_785_000_000, ..Settings::default() };
+    let reason = obstacle_now(&schedule(document, &options).expect("a decision"), "web").expect("a reason");
     assert_eq!(
         (reason.cause.as_str(), reason.to_string().contains("no eth9")),
         ("fatal-error", true),
@@ -362,23 +362,31 @@ fn an_unknown_resource_has_no_answer() {
 }
 
 #[test]
-fn answers_agree_with_the_decision_over_the_suite() {
+fn reasons_account_for_every_score_in_the_suite() {
     let Some(dir) = test_support::upstream_data(test_support::SCHEDULER_SUITE) else { return };
     let names = suite::names(&dir).expect("the suite is readable");
-    let options = Options { now_s: 1_785_000_000, trail: true, ..Options::default() };
+    let options = Settings { now_s: 1_785_000_000, ..Settings::default() };
     for name in names {
         let path = dir.join("xml").join(format!("{name}.xml"));
-        let Ok(document) =
-            std::fs::read(&path).map_err(drop).and_then(|b| Document::parse_bytes(&b).map_err(drop))
-        else {
-            continue;
-        };
-        let Ok(decision) = schedule(&document, &options) else { continue };
+        let document = Document::parse_bytes(&std::fs::read(&path).expect("readable")).expect("well-formed");
+        let decision = schedule(document, &options).expect("a CIB");
         for answer in explain_all(&decision) {
-            let last = |p: &simulate::why::Place| p.steps.last().and_then(|s| s.to);
             for place in &answer.nodes {
-                assert_eq!(place.score, last(place), "{name}: {} on {}", answer.resource, place.node);
+                let mut score = None;
+                for step in &place.steps {
+                    assert_eq!(
+                        std::mem::replace(&mut score, step.to),
+                        step.from,
+                        "{name}: {}",
+                        answer.resource
+                    );
+                }
+                assert_eq!(place.score, score, "{name}: {} on {}", answer.resource, place.node);
             }
+            let is_explained = answer.wanted_on.is_some()
+                || answer.nodes.is_empty()
+                || obstacle_now(&decision, &answer.resource).is_some();
+            assert!(is_explained, "{name}: {} is stopped without a reason", answer.resource);
             let chosen = answer.nodes.iter().find(|place| place.chosen).map(|place| &place.node);
             assert!(answer.wanted_on.is_none() || answer.wanted_on.as_ref() == chosen, "{name}");
         }
@@ -429,50 +437,58 @@ fn about_clone(meta: &[(&str, &str)], states: [(&str, &str); 3], constraints: &s
         status.collect::<String>(),
     );
     let decision = schedule(
-        &Document::parse(&text).expect("well-formed"),
-        &Options { now_s: 1_785_000_000, trail: true, ..Options::default() },
+        Document::parse(&text).expect("well-formed"),
+        &Settings { now_s: 1_785_000_000, ..Settings::default() },
     );
     let decision = decision.expect("a decision");
-    let is_placeholder = |answer: &Answer| answer.reasons.iter().any(|reason| reason.cause == "removed");
-    assert!(!explain_all(&decision).iter().any(is_placeholder), "all of it is configured");
+    let is_placeholder = |answer: Answer| answer.reasons.iter().any(|reason| reason.cause == "removed");
+    assert!(!explain_all(&decision).any(is_placeholder), "all of it is configured");
     simulate::why::displaced(&decision).map(|one| format!("{one}; {}", one.remedy.command())).collect()
 }
 
 #[test]
 fn a_clone_that_is_promoted_elsewhere_says_why() {
     const PROMOTABLE: &[(&str, &str)] = &[("promotable", "true")];
-    let wish =
-        |node: &str| format!("<rsc_location id='wish' rsc='c' role='Promoted' node='{node}' score='50'/>");
-    let told = |beta, more: &str| {
-        about_clone(PROMOTABLE, [("promoted", "1000"), beta, ("started", "5")], &(wish("beta") + more))
+    let preference = |node: &str| {
+        format!("<rsc_location id='preference' rsc='c' role='Promoted' node='{node}' score='50'/>")
+    };
+    let lines = |beta, more: &str| {
+        about_clone(PROMOTABLE, [("promoted", "1000"), beta, ("started", "5")], &(preference("beta") + more))
     };
     let because = |rest: &str| [format!("c is promoted on alpha, not on its preferred node beta: {rest}")];
     let lower = "its promotion score is lower there (10 versus 1000); crm_mon -1A";
-    assert_eq!(told(("started", "10"), ""), because(lower));
-    assert_eq!(told(("started", ""), ""), because("its agent has set no promotion score there; crm_mon -1A"));
-    assert_eq!(told(("standby", ""), ""), because("that node is in standby; pcs node unstandby beta"));
+    assert_eq!(lines(("started", "10"), ""), because(lower));
+    assert_eq!(
+        lines(("started", ""), ""),
+        because("its agent has set no promotion score there; crm_mon -1A")
+    );
+    assert_eq!(lines(("standby", ""), ""), because("that node is in standby; pcs node unstandby beta"));
     let equal = ("started", "1000");
-    assert!(told(equal, "").is_empty(), "it is about to be promoted there");
+    assert!(lines(equal, "").is_empty(), "it is about to be promoted there");
     let ban = "<rsc_location id='cli-ban-c' rsc='c' role='Promoted' node='beta' score='-INFINITY'/>";
     assert_eq!(
-        told(equal, ban),
+        lines(equal, ban),
         because("location constraint cli-ban-c, left by a manual move or ban; pcs resource clear c")
     );
     let ban = "<rsc_location id='no' rsc='c' node='beta' score='-INFINITY'/>";
-    assert_eq!(told(("stopped", ""), ban), because("location constraint no; pcs constraint config --full"));
+    assert_eq!(lines(("stopped", ""), ban), because("location constraint no; pcs constraint config --full"));
     let follows = "<rsc_colocation id='x' rsc='c' rsc-role='Promoted' with-rsc='ip' score='INFINITY'/>";
     assert_eq!(
-        told(equal, follows),
+        lines(equal, follows),
         because("colocation constraint x: c with ip; pcs constraint config --full")
     );
     let leads = "<rsc_colocation id='x' rsc='ip' with-rsc='c' with-rsc-role='Promoted' score='INFINITY'/>";
     assert_eq!(
-        told(equal, leads),
+        lines(equal, leads),
         because("ip is colocated with it (x) and prefers its current node; relevo why ip")
     );
     assert!(
-        about_clone(PROMOTABLE, [("promoted", "10"), ("started", "5"), ("started", "5")], &wish("alpha"))
-            .is_empty()
+        about_clone(
+            PROMOTABLE,
+            [("promoted", "10"), ("started", "5"), ("started", "5")],
+            &preference("alpha")
+        )
+        .is_empty()
     );
 
     let nowhere = |rest: &str| [format!("c has no promoted instance, not even on alpha: {rest}")];
@@ -484,26 +500,26 @@ fn a_clone_that_is_promoted_elsewhere_says_why() {
 
 #[test]
 fn a_small_clone_that_runs_elsewhere_says_why() {
-    let told = |stickiness, node: &str, gamma, more: &str| {
-        let rules = format!("<rsc_location id='wish' rsc='c' node='{node}' score='50'/>{more}");
+    let lines = |stickiness, node: &str, gamma, more: &str| {
+        let rules = format!("<rsc_location id='preference' rsc='c' node='{node}' score='50'/>{more}");
         let meta = [("clone-max", "2"), ("resource-stickiness", stickiness)];
         about_clone(&meta, [("started", ""), ("started", ""), (gamma, "")], &rules)
     };
     let because =
         |rest: &str| [format!("c is running on alpha and beta, not on its preferred node gamma: {rest}")];
-    assert!(told("100", "beta", "stopped", "").is_empty());
-    assert!(told("0", "gamma", "stopped", "").is_empty(), "one is on its way there");
+    assert!(lines("100", "beta", "stopped", "").is_empty());
+    assert!(lines("0", "gamma", "stopped", "").is_empty(), "one is on its way there");
     assert_eq!(
-        told("100", "gamma", "stopped", ""),
+        lines("100", "gamma", "stopped", ""),
         because("resource-stickiness keeps it on its current node; relevo why c")
     );
     assert_eq!(
-        told("0", "gamma", "standby", ""),
+        lines("0", "gamma", "standby", ""),
         because("that node is in standby; pcs node unstandby gamma")
     );
     let ban = "<rsc_location id='no' rsc='c' node='gamma' score='-INFINITY'/>";
     assert_eq!(
-        told("0", "gamma", "stopped", ban),
+        lines("0", "gamma", "stopped", ban),
         because("location constraint no; pcs constraint config --full")
     );
 }

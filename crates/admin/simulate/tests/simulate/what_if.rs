@@ -137,7 +137,7 @@ fn without_quorum_nothing_starts() {
 
 /// The stop of `db` waits for that of `web`, whose node cannot be fenced.
 #[test]
-fn without_quorum_also_that_stops_which_waits_for_the_lost_node() {
+fn without_quorum_a_stop_does_not_wait_for_the_lost_node() {
     let rules =
         r#"<rsc_location id="l" rsc="db" node="beta" score="50"/><rsc_order id="o1" first="db" then="g"/>"#;
     let text = cluster("", "", FENCED, rules, true).to_text();
@@ -150,7 +150,7 @@ fn without_quorum_also_that_stops_which_waits_for_the_lost_node() {
 }
 
 #[test]
-fn what_is_not_managed_is_neither_stopped_nor_recovered() {
+fn an_unmanaged_resource_is_neither_stopped_nor_recovered() {
     let unmanaged =
         r#"<meta_attributes id="m"><nvpair id="m-m" name="is-managed" value="false"/></meta_attributes>"#;
     let cib = cluster(UNFENCED, unmanaged, "", "", false);
@@ -162,7 +162,7 @@ fn what_is_not_managed_is_neither_stopped_nor_recovered() {
 }
 
 #[test]
-fn a_failure_restarts_a_resource_until_its_threshold_sends_it_away() {
+fn a_failure_restarts_a_resource_until_its_threshold_is_reached() {
     let found = ask(cluster(UNFENCED, "", "", "", false), &fails("web")).unwrap();
     assert_eq!(of(&found, "web"), [(Kind::Restart, String::new(), "alpha".into())]);
     assert!(of(&found, "db").is_empty());
@@ -172,7 +172,7 @@ fn a_failure_restarts_a_resource_until_its_threshold_sends_it_away() {
 }
 
 #[test]
-fn what_is_not_there_is_named_with_the_nearest() {
+fn an_unknown_name_gets_a_suggestion() {
     let error = ask(cluster("", "", "", "", false), &fails("wbe")).unwrap_err();
     assert!(error.to_string().contains("resource 'wbe' does not exist (did you mean 'web'?)"), "{error}");
     let scenario = Scenario { lost: vec!["alpa".into()], ..Scenario::default() };
@@ -191,7 +191,7 @@ fn a_node_may_be_named_without_its_domain() {
 }
 
 #[test]
-fn a_new_resource_that_cannot_start_is_told() {
+fn a_new_resource_that_cannot_start_is_reported() {
     let before = at_rest(cluster("", "", "", "", false), NOW_S, Zone::Fixed(0)).unwrap();
     let more = resource("new", "");
     let after = at_rest(cluster("", "", &more, "", false), NOW_S, Zone::Fixed(0)).unwrap();
@@ -204,7 +204,7 @@ fn a_new_resource_that_cannot_start_is_told() {
 
 /// alpha cannot be fenced, so the other nodes still consider the resource active there.
 #[test]
-fn what_is_lost_with_its_node_and_the_quorum_runs_nowhere() {
+fn resources_of_a_lost_node_are_not_recovered_without_quorum() {
     let found = ask(cluster("", "", FENCED, "", true), &lost(false)).expect("an answer");
     let web = found.changes.iter().find(|change| change.resource == "web").expect("something happens to it");
     assert_eq!((web.kind, web.from.as_slice(), web.to.len()), (Kind::Stop, &["alpha".to_string()][..], 0));

@@ -38,14 +38,10 @@ fn starts(text: &str) -> String {
     let doc = Document::parse(text).unwrap_or_else(|e| panic!("{e}"));
     let request = Request { process: true, quiet: true, now_s: 1_785_000_000, ..Request::default() };
     let run = sim::run(&doc, &request).unwrap_or_else(|e| panic!("{e}"));
-    let (cluster, graph) = run.decided.unwrap_or_else(|| panic!("no decision"));
-    let actions = graph.actions.iter().map(|action| &cluster.actions[*action]);
-    let mut out: Vec<String> = actions
-        .filter(|action| action.task == base::Task::Start)
-        .filter_map(|action| {
-            Some(format!("{}@{}", cluster.rscs[action.rsc?].id, cluster.node_name(action.node?)))
-        })
-        .collect();
+    let schedule = run.decided.expect("a decision");
+    let starts = schedule.agent_calls().filter(|call| call.task == base::Task::Start);
+    let mut out: Vec<String> =
+        starts.map(|call| format!("{}@{}", call.long_id.unwrap_or(call.resource), call.node)).collect();
     out.sort();
     out.join(" ")
 }
@@ -55,7 +51,7 @@ const FREE: &str = "r0@n1 r1@n2 r2@n1 r3@n2";
 
 /// A fencing request is a boolean or a timestamp; a number that overflows is neither.
 #[test]
-fn a_node_is_fenced_for_a_number_that_fits() {
+fn an_overflowing_number_does_not_request_fencing() {
     for (value, expected) in [("1", true), ("yes", true), ("0", false), ("99999999999999999999", false)] {
         let pair = format!("<instance_attributes id='i'><nvpair id='t' name='terminate' value='{value}'/>");
         let text = cib(&primitive("r0"), "", "").replace("value='false'", "value='true'").replace(
@@ -64,9 +60,9 @@ fn a_node_is_fenced_for_a_number_that_fits() {
         );
         let doc = Document::parse(&text).unwrap_or_else(|e| panic!("{e}"));
         let run = sim::run(&doc, &Request::full(1_785_000_000, None)).unwrap_or_else(|e| panic!("{e}"));
-        let (cluster, _) = run.decided.unwrap_or_else(|| panic!("no decision"));
+        let schedule = run.decided.unwrap_or_else(|| panic!("no decision"));
         assert_eq!(
-            cluster.actions.iter().any(|action| action.task == base::Task::Fence),
+            schedule.actions().ids().any(|action| schedule.actions().task(action) == base::Task::Fence),
             expected,
             "{value}"
         );
@@ -74,7 +70,7 @@ fn a_node_is_fenced_for_a_number_that_fits() {
 }
 
 #[test]
-fn constraints_on_nothing_are_passed_over() {
+fn constraints_with_unknown_names_are_skipped() {
     for constraints in [
         "<rsc_location id='a' rsc='no' node='n1' score='INFINITY'/>",
         "<rsc_location id='a' rsc='r0' node='no' score='INFINITY'/>",
@@ -93,7 +89,7 @@ fn constraints_on_nothing_are_passed_over() {
 }
 
 #[test]
-fn resources_without_sense_are_passed_over() {
+fn invalid_resources_are_skipped() {
     for odd in [
         "<primitive class='ocf' provider='pacemaker' type='Dummy'/>".to_string(),
         "<primitive id='x' template='no'/>".to_string(),
@@ -109,7 +105,7 @@ fn resources_without_sense_are_passed_over() {
 }
 
 #[test]
-fn references_in_circles_end() {
+fn circular_references_terminate() {
     let pairs = |one: fn(usize, usize) -> String| (0..4).map(|at| one(at, (at + 1) % 4)).collect::<String>();
     let order = pairs(|a, b| format!("<rsc_order id='k{a}' first='r{a}' then='r{b}'/>"));
     assert_eq!(starts(&cib(&four(), &order, "")), FREE);
@@ -125,14 +121,14 @@ fn references_in_circles_end() {
 }
 
 #[test]
-fn what_contradicts_itself_does_not_run() {
+fn contradictory_constraints_stop_a_resource() {
     let both = "<rsc_colocation id='a' rsc='r0' with-rsc='r1' score='INFINITY'/>\
                 <rsc_colocation id='b' rsc='r0' with-rsc='r1' score='-INFINITY'/>";
     assert_eq!(starts(&cib(&four(), both, "")), "r1@n1 r2@n2 r3@n1");
 }
 
 #[test]
-fn absurd_scores_are_numbers_or_nothing() {
+fn extreme_scores_are_limited_or_ignored() {
     for (score, expected) in [
         ("99999999999999999999", "r0@n2 r1@n2 r2@n1 r3@n1"),
         ("-99999999999999999999", FREE),
@@ -149,7 +145,7 @@ fn absurd_scores_are_numbers_or_nothing() {
 
 /// The addresses of three replicas: an invalid address has no successor, and the third replica starts over.
 #[test]
-fn ranges_that_are_no_addresses_are_counted_on_as_c_does() {
+fn invalid_address_ranges_are_expanded_as_upstream_does() {
     for (start, addresses) in [
         ("10.0.253.254", "b-ip-.null.@n1 b-ip-10.0.253.254@n1 b-ip-10.0.254.1@n2"),
         ("10.0.254.1", "b-ip-.null.@n2 b-ip-10.0.254.1@n1 b-ip-10.0.254.1@n1"),
@@ -180,7 +176,7 @@ fn rules_may_be_nested_deep() {
 }
 
 #[test]
-fn a_hundred_thousand_resources_are_decided_on() {
+fn a_hundred_thousand_resources_are_scheduled() {
     let all: String = (0..MANY).map(|at| primitive(&format!("r{at}"))).collect();
     let found = starts(&cib(&all, "", ""));
     assert_eq!(found.split(' ').filter(|start| start.ends_with("@n1")).count(), MANY / 2);
@@ -188,7 +184,7 @@ fn a_hundred_thousand_resources_are_decided_on() {
 }
 
 #[test]
-fn what_is_no_xml_or_grows_when_read_is_refused() {
+fn malformed_xml_and_entity_expansion_are_refused() {
     let entities: String =
         (1..10).map(|at| format!("<!ENTITY e{at} \"{}\">", format!("&e{};", at - 1).repeat(10))).collect();
     let bomb = format!("<!DOCTYPE cib [<!ENTITY e0 \"aaaaaaaaaa\">{entities}]>{}", cib(&four(), "", ""));
@@ -205,7 +201,7 @@ fn what_is_no_xml_or_grows_when_read_is_refused() {
 
 /// The history of a clone member names an instance that is created only later, when a removed resource has that name too.
 #[test]
-fn a_clone_comes_before_what_only_the_history_knows() {
+fn a_history_entry_prefers_a_clone_to_an_orphan() {
     let state = |node: usize, entries: &[(&str, &str)]| {
         let entry = |(id, op): &(&str, &str)| {
             format!("<lrm_resource id='{id}'><lrm_rsc_op id='{id}-{node}' {op}/></lrm_resource>")
@@ -234,11 +230,18 @@ fn a_clone_comes_before_what_only_the_history_knows() {
     let doc = Document::parse(&text).unwrap_or_else(|e| panic!("{e}"));
     let request = Request { process: true, quiet: true, now_s: 1_785_000_000, ..Request::default() };
     let run = sim::run(&doc, &request).unwrap_or_else(|e| panic!("{e}"));
-    let (cluster, _) = run.decided.unwrap_or_else(|| panic!("no decision"));
-    let is_there =
-        |rsc: &&scheduler::Resource| rsc.active_nodes.iter().any(|n| cluster.node_name(*n) == "n4");
+    let schedule = run.decided.unwrap_or_else(|| panic!("no decision"));
+    let is_there = |rsc| {
+        schedule.state.resource_state(rsc).active_on.iter().any(|n| schedule.state.node_name(*n) == "n4")
+    };
     // Each id, and whether the resource has a parent.
-    let there: Vec<(&str, bool)> =
-        cluster.rscs.iter().filter(is_there).map(|rsc| (&*rsc.id, rsc.parent.is_some())).collect();
+    let there: Vec<(&str, bool)> = schedule
+        .state
+        .config
+        .resources
+        .enumerate()
+        .filter(|(index, _)| is_there(*index))
+        .map(|(_, rsc)| (&*rsc.id, rsc.parent.is_some()))
+        .collect();
     assert_eq!(there, [("c", false), ("g:3", true), ("b:3", true)]);
 }
