@@ -7,6 +7,7 @@
 pub mod actions;
 pub mod config;
 pub mod constraints;
+mod devices;
 pub mod digest;
 pub mod graph;
 pub mod ids;
@@ -24,6 +25,7 @@ use base::iso8601::{Moment, Zone};
 use cib_model::text::parse_int;
 use xml::Document;
 
+pub use devices::{FenceDevice, fence_devices};
 pub use ids::{NodeIdx, ResourceIdx};
 pub use messages::{Level, Message, Messages, Topic};
 pub use recheck::Recheck;

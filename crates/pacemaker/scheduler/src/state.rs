@@ -132,6 +132,11 @@ impl ClusterState {
         self.config.parameters(resource, self.attributes(node), recheck)
     }
 
+    /// As [`ClusterState::parameters`], for a caller that needs no recheck time.
+    pub fn parameters_on(&self, resource: ResourceIdx, node: Option<NodeIdx>) -> Arc<Table> {
+        self.parameters(resource, node, &mut Recheck::new(self.config.settings.now_s))
+    }
+
     /// C6.2 to C6.5. The node matters only for a fence device's start or probe.
     pub fn operation_settings(
         &self,

@@ -2,7 +2,7 @@
 
 use base::Task;
 use cib_model::fast_hash::FastMap;
-use cib_model::nvset::{NvPair, SetKind, own_pairs, visit_merged};
+use cib_model::nvset::{self, NvPair, SetKind, own_pairs, visit_merged};
 use cib_model::rules::RuleInput;
 use cib_model::text::{Str, Table};
 use xml::{Document, Element};
@@ -139,6 +139,44 @@ impl Definition {
         let timeout = written("remote-connect-timeout").unwrap_or("60s");
         connection.operations.push(Operation::implied(id, Task::Start, "0", Some(timeout)));
         Some(connection)
+    }
+
+    /// The definition as one element, with its template merged in (C2.2).
+    pub fn to_xml(&self, cib: &Document) -> Document {
+        if let (Some(element), None) = (self.element, self.template) {
+            return cib.extract(element);
+        }
+        let mut doc = Document::new(if self.agent.class.is_some() { "primitive" } else { "clone" });
+        let root = doc.root();
+        for (name, value) in self.attributes.iter() {
+            doc.set_attr(root, name, value);
+        }
+        let children =
+            self.template.iter().chain(&self.element).flat_map(|owner| cib.element(*owner).children());
+        for child in children.filter(|child| child.name() != "operations") {
+            doc.import(root, cib, child.id());
+        }
+        for (kind, values) in
+            [(SetKind::Meta, &self.implied_meta), (SetKind::Instance, &self.implied_parameters)]
+        {
+            let pairs: Vec<_> = values.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
+            if !pairs.is_empty() {
+                nvset::append(&mut doc, root, kind, &pairs);
+            }
+        }
+        let mut list = None;
+        for operation in &self.operations {
+            let list = *list.get_or_insert_with(|| doc.append(root, "operations"));
+            if let Some(element) = operation.element {
+                doc.import(list, cib, element);
+            } else {
+                let op = doc.append_with(list, "op", &[("id", operation.id.as_deref().unwrap_or_default())]);
+                for (name, value) in operation.attributes.iter() {
+                    doc.set_attr(op, name, value);
+                }
+            }
+        }
+        doc
     }
 
     /// The definition of an operation (C6.1).

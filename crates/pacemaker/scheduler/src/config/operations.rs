@@ -24,7 +24,7 @@ pub struct Operation {
     pub attributes: Table,
     /// Whether it has instance attributes.
     pub has_parameters: bool,
-    element: Option<xml::NodeId>,
+    pub(super) element: Option<xml::NodeId>,
 }
 
 impl Operation {
