@@ -2,7 +2,6 @@
 
 use xml::Document;
 
-
 use crate::{ClusterState, Role, Settings, constraints, placement};
 
 /// A fence device of the configuration.
@@ -17,25 +16,42 @@ pub struct FenceDevice {
 
 /// Reads a node's fence devices from a CIB, skipping those that are disabled or banned from the node.
 pub fn fence_devices(cib: &Document, node: &str, settings: &Settings) -> Vec<FenceDevice> {
-let state = ClusterState::read(cib.clone(), settings);
-let Some(node) = state.config.nodes.indices().find(|index| state.node_name(*index) == node) else { return Vec::new() };
-let scores = placement::scores_from_constraints(&state, &constraints::read(&state));
-// FN7.1
-let is_usable = |part| scores[part].score(node).is_some_and(|score| score.value() >= 0) && state.resource(part).role_limit != Some(Role::Stopped);
-let mut found = Vec::new();
-for index in state.config.top_level.iter().flat_map(|top| state.config.primitives(*top)) {
-let device = state.resource(index);
-// The instances of a clone are one device.
-let Some(agent) = device.agent().kind.as_ref().filter(|_| device.is_fence_device && device.instance <= Some(0)) else { continue };
-if state.config.lineage(index).all(is_usable) {
-let parameters = state.parameters_on(index, Some(node));
-found.push(FenceDevice {
-id: device.configured_id().to_string(), agent: agent.to_string(),
-unfences: device.meta.get("provides").is_some_and(|text| text.eq_ignore_ascii_case("unfencing")),
-parameters: parameters.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
-});
-}}
-found
+    let state = ClusterState::read(cib.clone(), settings);
+    let Some(node) = state.config.nodes.indices().find(|index| state.node_name(*index) == node) else {
+        return Vec::new();
+    };
+    let scores = placement::scores_from_constraints(&state, &constraints::read(&state));
+    // FN7.1
+    let is_usable = |part| {
+        scores[part].score(node).is_some_and(|score| score.value() >= 0)
+            && state.resource(part).role_limit != Some(Role::Stopped)
+    };
+    let mut found = Vec::new();
+    for index in state.config.top_level.iter().flat_map(|top| state.config.primitives(*top)) {
+        let device = state.resource(index);
+        // The instances of a clone are one device.
+        let Some(agent) =
+            device.agent().kind.as_ref().filter(|_| device.is_fence_device && device.instance <= Some(0))
+        else {
+            continue;
+        };
+        if state.config.lineage(index).all(is_usable) {
+            let parameters = state.parameters_on(index, Some(node));
+            found.push(FenceDevice {
+                id: device.configured_id().to_string(),
+                agent: agent.to_string(),
+                unfences: device
+                    .meta
+                    .get("provides")
+                    .is_some_and(|text| text.eq_ignore_ascii_case("unfencing")),
+                parameters: parameters
+                    .iter()
+                    .map(|(name, value)| (name.to_string(), value.to_string()))
+                    .collect(),
+            });
+        }
+    }
+    found
 }
 
 #[cfg(test)]

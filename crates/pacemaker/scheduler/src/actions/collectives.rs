@@ -3,8 +3,7 @@
 use cib_model::text::is_true;
 
 use super::{
-    Action, ActionIdx, Actions, Blocker, Cause, Flags, Inputs, Kind, Operation, Phase, notifications,
-    primitives,
+    Action, ActionIdx, Actions, Blocker, Cause, Flags, Inputs, Operation, Phase, notifications, primitives,
 };
 use crate::ResourceIdx;
 use crate::config::{Bundle, Details};
@@ -34,13 +33,15 @@ fn group(inputs: Inputs<'_>, plan: &mut Actions, group: ResourceIdx) {
     let is_promotable = is_true(inputs.resource(group).meta.get("promotable"));
     for phase in [Phase::Start, Phase::Stop, Phase::Demote, Phase::Promote] {
         if is_promotable || !phase.concerns_promotion() {
-            pair(inputs, plan, group, phase, false, true);
+            pair(plan, group, phase, false, true);
         }
     }
 }
 
 fn clone(inputs: Inputs<'_>, plan: &mut Actions, clone: ResourceIdx) {
     start_and_stop(inputs, plan, clone);
+    notifications::add_frame(inputs, plan, clone, Phase::Start);
+    notifications::add_frame(inputs, plan, clone, Phase::Stop);
     if inputs.resource(clone).is_promotable {
         request_for_instances(inputs, plan, clone);
         // AC5.3
@@ -48,7 +49,8 @@ fn clone(inputs: Inputs<'_>, plan: &mut Actions, clone: ResourceIdx) {
             let is_required = inputs.state.config.primitives(clone).any(|primitive| {
                 plan.table.matching(primitive, phase.opening()).any(|id| plan.table[id].is_required())
             });
-            pair(inputs, plan, clone, phase, is_required, true);
+            pair(plan, clone, phase, is_required, true);
+            notifications::add_frame(inputs, plan, clone, phase);
         }
     }
     notifications::order_frames(plan, clone);
@@ -65,8 +67,8 @@ fn bundle(inputs: Inputs<'_>, plan: &mut Actions, bundle: ResourceIdx, settings:
     let Some(inner) = settings.inner_clone else { return };
     clone(inputs, plan, inner);
     if inputs.resource(inner).is_promotable {
-        pair(inputs, plan, bundle, Phase::Promote, false, true);
-        pair(inputs, plan, bundle, Phase::Demote, false, true);
+        pair(plan, bundle, Phase::Promote, false, true);
+        pair(plan, bundle, Phase::Demote, false, true);
     }
 }
 
@@ -90,14 +92,13 @@ fn start_and_stop(inputs: Inputs<'_>, plan: &mut Actions, collective: ResourceId
         restarting |= starts && stops;
         active |= inputs.is_active(primitive);
     }
-    pair(inputs, plan, collective, Phase::Start, starting, starting || active);
-    let stop = pair(inputs, plan, collective, Phase::Stop, stopping, true);
+    pair(plan, collective, Phase::Start, starting, starting || active);
+    let stop = pair(plan, collective, Phase::Stop, stopping, true);
     plan.table[stop].flags.set(Flags::MIGRATING, !restarting);
 }
 
 /// Adds the opening and the closing action of a phase, and returns the former.
 fn pair(
-    inputs: Inputs<'_>,
     plan: &mut Actions,
     collective: ResourceIdx,
     phase: Phase,
@@ -107,10 +108,6 @@ fn pair(
     let cause = is_required.then_some(Cause::Parts);
     let blocker = (!can_close).then_some(Blocker::Parts);
     let opening = plan.table.add(Action { cause, ..Action::pseudo(Some(collective), phase.opening()) });
-    let closing =
-        plan.table.add(Action { cause, blocker, ..Action::pseudo(Some(collective), phase.closing()) });
-    if inputs.kind(collective) == Kind::Clone && inputs.resource(collective).notify {
-        notifications::add_frame(plan, collective, phase, opening, closing);
-    }
+    plan.table.add(Action { cause, blocker, ..Action::pseudo(Some(collective), phase.closing()) });
     opening
 }

@@ -126,6 +126,12 @@ impl Edges {
         ids.map(|id| (id, &self[id])).filter(|(_, edge)| !edge.is_removed())
     }
 
+    /// The thens of all edges out of an action, newest first. Removed edges count (PG7.2).
+    pub fn successors(&self, action: ActionIdx) -> impl Iterator<Item = ActionIdx> {
+        std::iter::successors(self.newest(action).outgoing, |id| self[*id].older.outgoing)
+            .map(|id| self[id].then)
+    }
+
     /// The edges out of an action that have not been removed, newest first.
     pub fn outgoing(&self, action: ActionIdx) -> impl Iterator<Item = &Edge> {
         let ids = std::iter::successors(self.newest(action).outgoing, |id| self[*id].older.outgoing);

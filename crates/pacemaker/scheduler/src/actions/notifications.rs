@@ -18,14 +18,10 @@ struct Bracket {
     confirmation: ActionIdx,
 }
 
-/// Adds the steps around a clone's opening and closing action (NT1.1, NT1.2).
-pub(super) fn add_frame(
-    plan: &mut Actions,
-    clone: ResourceIdx,
-    phase: Phase,
-    opening: ActionIdx,
-    closing: ActionIdx,
-) {
+/// Adds the steps around a clone's opening and closing action, if it has notifications (NT1.1, NT1.2).
+pub(super) fn add_frame(inputs: Inputs<'_>, plan: &mut Actions, clone: ResourceIdx, phase: Phase) {
+    let ends = plan.table.newest(clone, phase.opening()).zip(plan.table.newest(clone, phase.closing()));
+    let Some((opening, closing)) = ends.filter(|_| inputs.resource(clone).notify) else { return };
     let [pre, confirmed_pre, post, confirmed_post] = NotifyStep::ALL.map(|step| {
         add_step(plan, clone, Operation::Frame(step, phase), if step.is_after() { closing } else { opening })
     });

@@ -79,8 +79,13 @@ pub(crate) fn label(state: &ClusterState, table: &ActionTable, id: ActionIdx) ->
         label += &format!("{} '{fence_action}'", table.task(id));
     } else if action.resource.is_none() {
         label += &operation(state, table, id);
-    } else if let (Operation::FencingFrame(step), Some(resource)) = (action.operation, action.resource) {
-        label += &notify_key(state.history_name(resource), step.name(), base::Task::Fence.as_str());
+    } else if let Some((step, _)) = action.operation.notification()
+        && let Some(name) =
+            action.resource.and_then(|resource| state.resource_state(resource).history_name.as_ref())
+    {
+        let frame =
+            if let Some(Detail::Notified { step: Some(frame), .. }) = table.detail(id) { *frame } else { id };
+        label += &notify_key(name, step.name(), notified_task(table, table[frame].operation).as_str());
     } else {
         label += &history_key(state, table, id).unwrap_or_else(|| key(state, table, id));
     }

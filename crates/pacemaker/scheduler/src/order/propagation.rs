@@ -109,7 +109,7 @@ impl<'a> Propagation<'a> {
             match step {
                 Step::Visit(action) => self.begin_visit(plan, action),
                 Step::VisitSuccessors(action) => {
-                    self.push_all(plan.edges.outgoing(action).map(|edge| Step::Visit(edge.then)));
+                    self.push_all(plan.edges.successors(action).map(Step::Visit));
                 }
                 Step::Examine(edge) => self.examine(plan, edge),
                 Step::Continue { edge, pair, then_required, left } => {
