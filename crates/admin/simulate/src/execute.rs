@@ -71,7 +71,7 @@ fn plan(graph: &Document) -> Plan<'_> {
 }
 
 struct Run<'a> {
-    cluster: &'a Cluster,
+    cluster: &'a ClusterState,
     cib: &'a mut Fake,
     fail: &'a [String],
     when_s: i64,

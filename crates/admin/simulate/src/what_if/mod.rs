@@ -229,7 +229,7 @@ fn injections(cluster: &ClusterState, scenario: &Scenario) -> Result<Injections,
 ///
 /// # Errors
 /// If there is no such node.
-pub fn node_named<'a>(cluster: &'a Cluster, name: &str) -> Result<&'a str, Error> {
+pub fn node_named<'a>(cluster: &'a ClusterState, name: &str) -> Result<&'a str, Error> {
     let names = || cluster.config.nodes.iter().map(|node| &*node.name);
     let host = |known: &str| known.split_once('.').is_some_and(|(host, _)| host.eq_ignore_ascii_case(name));
     let mut hosts = names().filter(|known| host(known));
