@@ -1,6 +1,6 @@
 //! A private CIB into which simulated events are written.
 
-use std::collections::{HashMap};
+use std::collections::HashMap;
 
 use base::leading_int;
 use cib_model::nvset::{self, NvPair, SetKind};
