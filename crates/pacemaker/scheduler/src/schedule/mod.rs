@@ -1,5 +1,8 @@
 //! Runs all stages, and presents their results.
 
+#[cfg(test)]
+mod tests;
+
 use std::sync::Arc;
 
 use base::Task;
