@@ -270,7 +270,7 @@ impl Fake {
             "reload" | "reload-agent" => "start",
             task => task,
         };
-        let param = |name: &str| outcome.params.get(name).map_or("", |v| v);
+        let param = |name: &str| outcome.params.get(name).unwrap_or_default();
         let failed = outcome.exit != outcome.target && task != "notify";
         // As in upstream, migrations and successful operations have none.
         let key = op_key(&outcome.rsc, task, outcome.interval_ms);
