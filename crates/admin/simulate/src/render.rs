@@ -1,7 +1,7 @@
 //! Scores and utilization in upstream's layout. The labels that begin the lines are part of that format.
 
 use scheduler::config::Kind;
-use scheduler::placement::{Amounts, hash_order};
+use scheduler::placement::Amounts;
 use scheduler::{ResourceIdx, Schedule};
 
 use crate::record::Record;
@@ -12,11 +12,16 @@ const UTILIZATION_LABEL: &str = "pcmk__assign_resource";
 /// The scores and utilization that the request asks for, in the order of the decisions.
 pub fn details(schedule: &Schedule, request: &Request) -> Vec<Record> {
     let Schedule { state, placement, .. } = schedule;
-    let nodes = || state.config.node_order.iter().copied().filter(|_| request.utilization);
+    let nodes = || {
+        state.config.node_order.iter().copied().filter(|node| {
+            request.utilization
+                && (state.node(*node).replica.is_none() || state.node(*node).is_cluster_node())
+        })
+    };
     let notes = schedule.notes().iter().filter(|_| !request.quiet);
     let mut records: Vec<Record> = notes.map(Record::notice).collect();
     records.extend(nodes().map(|node| {
-        capacity("Original", state.node_name(node), &Amounts::of(&state.node(node).utilization))
+        capacity("Original", state.node_name(node), &Amounts::of(&state.node_state(node).capacity))
     }));
     for &index in placement.decision_order() {
         if request.scores {
@@ -79,12 +84,12 @@ fn capacity(label: &str, node: &str, amounts: &Amounts) -> Record {
 }
 
 fn with_amounts(mut record: Record, amounts: &Amounts) -> Record {
-    for (name, value) in hash_order(amounts.iter().map(|amount| (amount.0, amount))) {
+    for (name, value) in amounts.listed() {
         record.text += &format!(" {name}={value}");
         let is_element_name = name.starts_with(|c: char| c.is_alphabetic() || c == '_')
             && name.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '-' | '.'));
         if is_element_name {
-            record.inside.push((name.to_string(), value.to_string()));
+            record.inside.push((name.to_string(), value));
         }
     }
     record

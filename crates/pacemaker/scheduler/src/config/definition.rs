@@ -210,7 +210,7 @@ impl Definition {
 }
 
 /// Adds the values in the owners' sets for the names that have none yet (V2). Returns whether any set has a rule.
-pub(super) fn add_values<'a>(
+pub(crate) fn add_values<'a>(
     cib: &Document,
     owners: impl IntoIterator<Item = &'a xml::NodeId>,
     kind: SetKind,

@@ -20,6 +20,7 @@ use cib_model::text::{Str, Table};
 use xml::{Document, Element};
 
 pub use cib_model::resource::Kind;
+pub(crate) use definition::add_values;
 pub use definition::{Agent, Definition};
 pub use nodes::{Attributes, Node, NodeKind};
 pub use operations::{Operation, OperationSettings};

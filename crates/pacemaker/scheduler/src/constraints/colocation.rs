@@ -5,7 +5,7 @@ use cib_model::rules::bool_attr;
 use cib_model::text::Str;
 use xml::Element;
 
-use super::references::{Reference, References, ResourceSet};
+use super::references::{References, ResourceSet};
 use super::{Constraints, Defect, required};
 use crate::ids::index_type;
 use crate::{ResourceIdx, Role};
@@ -129,9 +129,7 @@ impl Reader<'_, '_> {
     fn without_sets(&mut self) -> Result<(), Defect> {
         let (constraint, references) = (self.constraint, self.references);
         let (dependent, primary) = (required(constraint, "rsc")?, required(constraint, "with-rsc")?);
-        let attribute = match [dependent, primary]
-            .map(|name| matches!(references.resolve(name), Some(Reference::Several(_))))
-        {
+        let attribute = match [dependent, primary].map(|name| references.is_list(name)) {
             [true, true] => return Err(Defect::TwoTags),
             [false, false] => constraint.attr("node-attribute").map_or(NODE_NAME, Str::from),
             _ => NODE_NAME,

@@ -4,7 +4,7 @@ use base::{Score, Task};
 use cib_model::text::{Str, is_true, min_int};
 use xml::Element;
 
-use super::references::{Reference, References};
+use super::references::References;
 use super::{Colocation, Constraints, Defect, required};
 use crate::actions::Marks;
 use crate::config::keyword;
@@ -275,12 +275,7 @@ impl<'a> Reader<'a, '_> {
                 strength: Strength { kind, symmetric: self.is_symmetric(element, own_kind) },
             });
         }
-        let is_tag = |side| {
-            matches!(
-                constraint.attr(side).and_then(|name| references.resolve(name)),
-                Some(Reference::Several(_))
-            )
-        };
+        let is_tag = |side| constraint.attr(side).is_some_and(|name| references.is_list(name));
         if sets.is_empty() && (is_tag("first") || is_tag("then")) {
             for (side, action) in [("first", "first-action"), ("then", "then-action")] {
                 let (id, action) =

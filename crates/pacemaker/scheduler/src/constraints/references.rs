@@ -9,12 +9,6 @@ use xml::Element;
 use super::{Defect, required};
 use crate::{ClusterState, ResourceIdx};
 
-pub(crate) enum Reference<'a> {
-    Resource(ResourceIdx),
-    /// The names for which a template or tag stands.
-    Several(Vec<&'a str>),
-}
-
 pub(crate) struct ResourceSet<'a> {
     pub element: Element<'a>,
     /// Templates and tags are replaced, as far as C7.4 allows.
@@ -58,20 +52,16 @@ impl<'a> References<'a> {
         self.resource(name).ok_or_else(|| Defect::UnknownName(name.into()))
     }
 
-    /// C7.3.
-    pub fn resolve(&self, name: &str) -> Option<Reference<'a>> {
-        self.resource(name)
-            .map(Reference::Resource)
-            .or_else(|| self.lists.get(name).cloned().map(Reference::Several))
+    /// Whether a name is that of a template or tag (C7.3).
+    pub fn is_list(&self, name: &str) -> bool {
+        self.lists.contains_key(name) && self.resource(name).is_none()
     }
 
     /// The names for which a name stands: itself, unless it is a template or tag.
     pub fn expand(&self, name: &'a str) -> Result<Vec<&'a str>, Defect> {
-        match self.resolve(name) {
-            Some(Reference::Resource(_)) => Ok(vec![name]),
-            Some(Reference::Several(names)) => Ok(names),
-            None => Err(Defect::UnknownName(name.into())),
-        }
+        self.known_resource(name)
+            .map(|_| vec![name])
+            .or_else(|unknown| self.lists.get(name).cloned().ok_or(unknown))
     }
 
     /// The sets of a constraint (C7.4, C7.6); `None` if an `id-ref` has no target.
@@ -90,7 +80,11 @@ impl<'a> References<'a> {
             let mut later = std::iter::successors(cib.next_sibling(element.id()), |id| cib.next_sibling(*id));
             next = later.find(|id| cib.name(*id) == "resource_set");
         }
-        if sets.iter().flat_map(|set| &set.members).all(|name| self.resolve(name).is_some()) {
+        if sets
+            .iter()
+            .flat_map(|set| &set.members)
+            .all(|name| self.resource(name).is_some() || self.is_list(name))
+        {
             for set in &mut sets {
                 set.members =
                     set.members.iter().flat_map(|name| self.expand(name).unwrap_or_default()).collect();

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use base::{Score, Task};
-use cib_model::text::Str;
+use cib_model::text::{Str, Table};
 
 use super::fail_counts::FailCounts;
 use crate::config::Attributes;
@@ -41,6 +41,8 @@ pub struct NodeState {
     pub priority: i64,
     /// N1.4.
     pub attributes: Attributes,
+    /// N1.6.
+    pub capacity: Table,
     /// The primitives that are active here, in the order in which they were found.
     pub active: Vec<ResourceIdx>,
     pub(crate) fail_counts: FailCounts,

@@ -94,9 +94,7 @@ pub(super) fn blend(
             Visit::Leave(resource) => {
                 draft.blender.on_chain[resource] = false;
                 if mode.protective {
-                    scores = scores.combine(&std::mem::take(&mut suspended), |score, suspended| {
-                        if suspended { Some(Score::new(1)) } else { score }
-                    });
+                    scores = resume(&scores, &std::mem::take(&mut suspended));
                 }
                 continue;
             }
@@ -128,7 +126,7 @@ pub(super) fn blend(
         if !draft.nodes.any_eligible(&result) {
             // L5.5.
             if is_first && mode.keeps_first {
-                scores = result;
+                scores = resume(&result, &newly_suspended);
             }
             continue;
         }
@@ -237,4 +235,9 @@ fn protect(before: &Scores, after: &mut Scores) -> NodeMask {
         _ => Some(Score::MINUS_INFINITY),
     });
     suspended
+}
+
+/// Ends the suspension of entries (L5.6).
+fn resume(scores: &Scores, suspended: &NodeMask) -> Scores {
+    scores.combine(suspended, |score, suspended| if suspended { Some(Score::new(1)) } else { score })
 }

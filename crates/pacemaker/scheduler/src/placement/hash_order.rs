@@ -4,7 +4,7 @@ const SLOTS_MIN: usize = 8;
 const SLOTS_MAX: usize = 32_768;
 
 /// Puts items, given in the order of their insertion, into the hash order of their keys.
-pub fn hash_order<'a, T: Copy>(items: impl IntoIterator<Item = (&'a str, T)>) -> Vec<T> {
+pub(super) fn hash_order<'a, T: Copy>(items: impl IntoIterator<Item = (&'a str, T)>) -> Vec<T> {
     let mut items = items.into_iter();
     let mut slots = Slots::new(SLOTS_MIN);
     for (count, (key, item)) in (1..=SLOTS_MAX).zip(&mut items) {

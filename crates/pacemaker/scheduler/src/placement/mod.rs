@@ -31,7 +31,7 @@ use base::Score;
 use colocations::{Colocations, Direction};
 use decision::Decisions;
 pub use decision::{Decision, Verdict};
-pub use hash_order::hash_order;
+use hash_order::hash_order;
 pub use nodes::NodeStatus;
 use nodes::Nodes;
 pub use promotion::{Promotion, Refusal};

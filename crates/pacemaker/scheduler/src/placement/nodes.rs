@@ -55,7 +55,7 @@ impl Nodes {
         Nodes {
             available: status.enumerate().map(|(node, status)| status.is_available(state, node)).collect(),
             loads: IndexVec::filled(0, status.len()),
-            capacities: state.config.nodes.iter().map(|node| Amounts::of(&node.utilization)).collect(),
+            capacities: state.observed.nodes.iter().map(|node| Amounts::of(&node.capacity)).collect(),
             name_ranks,
             status,
         }

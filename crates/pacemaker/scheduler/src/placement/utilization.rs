@@ -9,14 +9,22 @@ use cib_model::text::{Str, Table, parse_int};
 use super::colocations::Direction;
 use super::follow::{affects_promotion, has_role};
 use super::nodes::in_hash_order;
-use super::{Draft, ScoreReason};
+use super::{Draft, ScoreReason, hash_order};
 use crate::config::{Details, PlacementStrategy, Resource};
 use crate::node_map::NodeMask;
 use crate::{NodeIdx, ResourceIdx};
 
 /// Utilization values by name, in the order in which they were first set.
 #[derive(Debug, Clone, Default)]
-pub struct Amounts(Vec<(Str, i32)>);
+pub struct Amounts(Vec<Amount>);
+
+#[derive(Debug, Clone)]
+struct Amount {
+    name: Str,
+    value: i32,
+    /// The value as configured, until it changes.
+    text: Option<Str>,
+}
 
 /// P5.1.
 fn amount(text: &str) -> i32 {
@@ -25,11 +33,28 @@ fn amount(text: &str) -> i32 {
 
 impl Amounts {
     pub fn of(values: &Table) -> Amounts {
-        Amounts(values.iter().map(|(name, text)| (name.clone(), amount(text))).collect())
+        Amounts(
+            values
+                .iter()
+                .map(|(name, text)| Amount {
+                    name: name.clone(),
+                    value: amount(text),
+                    text: Some(text.clone()),
+                })
+                .collect(),
+        )
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = (&str, i32)> {
-        self.0.iter().map(|(name, value)| (name.as_str(), *value))
+    /// The names and values as `crm_simulate -U` lists them (T3.5).
+    pub fn listed(&self) -> impl Iterator<Item = (&str, String)> {
+        let amounts = hash_order(self.0.iter().map(|amount| (amount.name.as_str(), amount))).into_iter();
+        amounts.map(|Amount { name, value, text }| {
+            (name.as_str(), text.as_ref().map_or_else(|| value.to_string(), Str::to_string))
+        })
+    }
+
+    fn iter(&self) -> impl Iterator<Item = (&str, i32)> {
+        self.0.iter().map(|amount| (amount.name.as_str(), amount.value))
     }
 
     fn get(&self, name: &str) -> Option<i32> {
@@ -37,17 +62,21 @@ impl Amounts {
     }
 
     pub(super) fn add(&mut self, values: &Table) {
-        for (name, text) in values.iter() {
-            match self.0.iter_mut().find(|(own, _)| own == name) {
-                Some((_, value)) => *value = value.saturating_add(amount(text)),
-                None => self.0.push((name.clone(), amount(text))),
-            }
-        }
+        self.combine(values, i32::saturating_add);
     }
 
     pub(super) fn subtract(&mut self, values: &Table) {
-        for (name, value) in &mut self.0 {
-            *value = value.saturating_sub(values.get(name).map_or(0, amount));
+        self.combine(values, i32::saturating_sub);
+    }
+
+    fn combine(&mut self, values: &Table, operation: fn(i32, i32) -> i32) {
+        for (name, text) in values.iter() {
+            let value = operation(self.get(name).unwrap_or(0), amount(text));
+            let changed = Amount { name: name.clone(), value, text: None };
+            match self.0.iter_mut().find(|own| own.name == *name) {
+                Some(own) => *own = changed,
+                None => self.0.push(changed),
+            }
         }
     }
 

@@ -13,6 +13,9 @@ use xml::Document;
 /// Heading of the list of scores.
 const SCORES: &str = "Assignment Scores and Utilization Information:";
 
+/// Notices about digests. Where they appear depends on the stage that compares the digests.
+const NOTICES: [&str; 3] = ["Parameters to ", "Only 'private' parameters ", "notice: Unfencing "];
+
 /// The real time is at least this much later than the simulated time.
 const REAL_S: i64 = 100_000_000;
 
@@ -39,7 +42,7 @@ pub enum Verdict {
 /// Reads the output of a run with scores.
 fn meaning(output: &str, graph: &Document, events: &Events) -> Meaning {
     let (mut report, mut scores, mut in_scores) = (String::new(), String::new(), false);
-    for line in output.lines() {
+    for line in output.lines().filter(|line| !NOTICES.iter().any(|start| line.starts_with(start))) {
         // A failure aborts the transition. Which independent actions have run by then depends on their numbers.
         if !events.op_fail.is_empty() && line.starts_with("Revised Cluster Status") {
             break;
