@@ -155,6 +155,11 @@ pub struct Sections {
 }
 
 impl Sections {
+    /// As upstream, a display shows the effects of lost tickets only if one of its sections needs the constraints.
+    fn revised_state(&self, cluster: &ClusterState) -> Option<ClusterState> {
+        if self.bans || self.tickets { scheduler::placement::state_with_tickets(cluster) } else { None }
+    }
+
     /// Nodes and resources only.
     pub const SHORT: Sections = Sections {
         stack: false,

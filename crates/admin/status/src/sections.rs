@@ -13,6 +13,8 @@ use crate::{Outside, Sections, Show, fencing, filter, nodes, resources, time_tex
 
 /// The selected sections as a tree, separated by empty lines.
 pub fn sections(cluster: &ClusterState, show: &Show, wanted: &Sections, outside: &Outside) -> Vec<Item> {
+    let revised = wanted.revised_state(cluster);
+    let cluster = revised.as_ref().unwrap_or(cluster);
     let show = &show.without_tags(cluster);
     let mut parts = Vec::new();
     let when = |on: bool, part: &mut dyn FnMut() -> Option<Item>| if on { part() } else { None };
@@ -44,7 +46,7 @@ pub fn sections(cluster: &ClusterState, show: &Show, wanted: &Sections, outside:
 /// Numbers of resource instances: all, disabled, blocked.
 pub fn counts(cluster: &ClusterState) -> (usize, usize, usize) {
     let (mut all, mut disabled, mut blocked) = (0, 0, 0);
-    for (resource, state) in cluster.config.resources.iter().zip(cluster.observed.resources.iter()) {
+    for (resource, state) in cluster.resources() {
         if resource.is_primitive() && (!resource.is_orphan || state.role > Role::Stopped) {
             all += 1;
             disabled += usize::from(resource.role_limit.is_some());

@@ -18,6 +18,8 @@ pub fn xml(
     wanted: &Sections,
     outside: &Outside,
 ) {
+    let revised = wanted.revised_state(cluster);
+    let cluster = revised.as_ref().unwrap_or(cluster);
     let show = &show.without_tags(cluster);
     let histories = match wanted.operations || wanted.failcounts {
         true => sections::histories(cluster, show, wanted.operations),

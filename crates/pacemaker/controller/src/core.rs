@@ -96,8 +96,8 @@ impl Env<'_> {
         self.duration_ms(&["transition-delay", "crmd-transition-delay"])
     }
 
-    pub fn scheduler_options(&self) -> scheduler::Options {
-        scheduler::Options { now_s: self.wall_s, zone: self.zone, ..scheduler::Options::default() }
+    pub fn scheduler_options(&self) -> scheduler::Settings {
+        scheduler::Settings { now_s: self.wall_s, zone: self.zone, ..scheduler::Settings::default() }
     }
 }
 

@@ -249,10 +249,11 @@ fn delays_anybody(value: &str) -> bool {
 /// Whether the scheduler delays the fencing of one of the nodes. With equal priorities it delays neither, and both would be
 /// fenced.
 fn has_priority_delay(env: &Env<'_>) -> bool {
-    let cluster = scheduler::Cluster::unpack(env.cib, &env.scheduler_options());
-    let mut priorities = cluster.nodes.iter().filter(|node| !node.is_remote).map(|node| node.priority);
+    let cluster = scheduler::ClusterState::read(env.cib.clone(), &env.scheduler_options());
+    let mut priorities =
+        cluster.nodes().filter(|(node, _)| node.is_cluster_node()).map(|(_, state)| state.priority);
     let first = priorities.next();
-    cluster.config.priority_fencing_ms > 0 && priorities.any(|priority| Some(priority) != first)
+    cluster.config.options.priority_fencing_delay_ms > 0 && priorities.any(|priority| Some(priority) != first)
 }
 
 #[cfg(test)]

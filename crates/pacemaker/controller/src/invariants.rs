@@ -10,7 +10,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use base::{OpStatus, Task, is_true};
 use cib_model::nvset::NvPair;
 use cib_model::resource::Resource;
-use scheduler::{Cluster, ResourceFlags};
+use scheduler::ClusterState;
 use xml::{Document, Element};
 
 use crate::core::{Controller, Env};
@@ -126,9 +126,9 @@ impl ActiveNodes {
     /// With `requires=quorum` or `nothing`, a resource is allowed to start while it may still be active on a lost node.
     fn waits_for_fencing(&self, env: &Env<'_>, resource: &str) -> bool {
         let not_requiring_fencing = || {
-            let cluster = Cluster::unpack(env.cib, &env.scheduler_options());
-            let found = cluster.rscs.iter().filter(|known| !known.is(ResourceFlags::NEEDS_FENCING));
-            found.map(|known| known.xml_id.to_string()).collect()
+            let cluster = ClusterState::read(env.cib.clone(), &env.scheduler_options());
+            let found = cluster.config.resources.iter().filter(|known| !known.requires_fencing());
+            found.map(|known| known.configured_id().to_string()).collect()
         };
         has_fencing(&env.options())
             && !self.not_requiring_fencing.get_or_init(not_requiring_fencing).contains(instance_of(resource))
@@ -388,11 +388,12 @@ mod tests {
             if cib.root_element().child("status").is_none() {
                 continue;
             }
-            let options = scheduler::Options { now_s: NOW_S, ..scheduler::Options::default() };
-            let Ok(decision) = scheduler::schedule(&cib, &options) else { continue };
+            let options = scheduler::Settings { now_s: NOW_S, ..scheduler::Settings::default() };
+            let Ok(decision) = scheduler::schedule(cib.clone(), &options) else { continue };
             let name = path.file_stem().unwrap().to_string_lossy().to_string();
-            refused
-                .extend(objections(&cib, &decision.to_xml()).into_iter().map(|why| format!("{name}: {why}")));
+            refused.extend(
+                objections(&cib, &decision.graph_xml()).into_iter().map(|why| format!("{name}: {why}")),
+            );
             cases += 1;
         }
         assert!(cases > 100, "{cases}");

@@ -247,8 +247,8 @@ fn losing_corosync_before_joining_probes_local_resources() {
         Output::Schedule { cib, .. } => Some(cib),
         _ => None,
     });
-    let options = scheduler::Options { now_s: 1_800_000_000, ..scheduler::Options::default() };
-    let decision = scheduler::schedule(&cib.unwrap(), &options).unwrap();
-    let graph = decision.to_xml().to_text();
+    let options = scheduler::Settings { now_s: 1_800_000_000, ..scheduler::Settings::default() };
+    let decision = scheduler::schedule(cib.unwrap(), &options).unwrap();
+    let graph = decision.graph_xml().to_text();
     assert!(graph.contains("operation_key=\"vip_monitor_0\""), "{graph}");
 }

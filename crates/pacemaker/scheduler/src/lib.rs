@@ -58,9 +58,11 @@ impl Settings {
 /// Why the scheduler refuses a document.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    #[error("the input is not a CIB: its root element is <{0}>")]
+    #[error("the document is <{0}>, not <cib>: the scheduler requires a complete CIB")]
     NotACib(String),
-    #[error("the CIB has feature set {0}, which is too new; upgrade this node")]
+    #[error(
+        "the CIB has feature set {0}, newer than {FEATURE_SET_MAJOR_MAX}.x: upgrade Relevo on this node first"
+    )]
     FeatureSetTooNew(String),
 }
 

@@ -2,7 +2,6 @@
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Level {
-    Notice,
     /// A warning about the state of the cluster. It does not count against the configuration.
     Situation,
     /// A warning about the configuration.
@@ -44,10 +43,6 @@ impl Messages {
 
     pub(crate) fn situation(&mut self, text: impl Into<String>) {
         self.push(Level::Situation, Topic::General, text);
-    }
-
-    pub(crate) fn notice(&mut self, text: impl Into<String>) {
-        self.push(Level::Notice, Topic::General, text);
     }
 
     pub fn iter(&self) -> std::slice::Iter<'_, Message> {

@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
-use base::Task;
+use base::{Score, Task};
 use cib_model::status::Record;
 use cib_model::text::{Str, Table};
 use xml::Document;
 
-use crate::config::{self, Attributes, Configuration, Kind, Node, OperationSettings, Resource};
+use crate::config::{
+    self, Attributes, Configuration, HealthStrategy, Kind, Node, OperationSettings, Resource,
+};
 use crate::observed::{self, FailCount, Failure, NodeState, Observed, ResourceState};
 use crate::{Message, NodeIdx, Recheck, ResourceIdx, Role, Settings};
 
@@ -30,6 +32,33 @@ impl ClusterState {
 
     pub fn node(&self, node: NodeIdx) -> &Node {
         &self.config.nodes[node]
+    }
+
+    /// All nodes with their states, in node order.
+    pub fn nodes(&self) -> impl Iterator<Item = (&Node, &NodeState)> {
+        self.config.node_order.iter().map(|node| (self.node(*node), self.node_state(*node)))
+    }
+
+    /// All resources with their states.
+    pub fn resources(&self) -> impl Iterator<Item = (&Resource, &ResourceState)> {
+        self.config.resources.iter().zip(self.observed.resources.iter())
+    }
+
+    /// S5.2.
+    pub fn health(&self, node: NodeIdx) -> Score {
+        let options = &self.config.options;
+        let base = match options.health_strategy {
+            HealthStrategy::None => return Score::ZERO,
+            HealthStrategy::Progressive => {
+                options.text("node-health-base").and_then(|text| options.score(text))
+            }
+            _ => None,
+        };
+        let attributes =
+            self.node_state(node).attributes.iter().filter(|(name, _)| name.starts_with("#health"));
+        attributes
+            .filter_map(|(_, value)| options.score(value))
+            .fold(base.unwrap_or_default(), |sum, score| sum + score)
     }
 
     pub fn node_name(&self, node: NodeIdx) -> &str {

@@ -128,11 +128,11 @@ fn commit(env: &mut Env<'_>, before: &Document, after: &Document, wait: Wait) ->
     env.info(CibReport::Updated);
     // A user whom ACLs restrict gets a partial CIB without a version, which cannot be checked.
     if let Some(doc) = env.load().ok().filter(|doc| doc.attr(doc.root(), "epoch").is_some()) {
-        let cluster = scheduler::Cluster::unpack(
-            &doc,
-            &scheduler::Options { now_s: sys::clock::now_s(), ..Default::default() },
+        let cluster = scheduler::ClusterState::read(
+            doc,
+            &scheduler::Settings { now_s: sys::clock::now_s(), ..Default::default() },
         );
-        let errors = cluster.messages.iter().filter(|message| message.level == scheduler::Level::Error);
+        let errors = cluster.messages().filter(|message| message.level == scheduler::Level::Error);
         let errors: Vec<String> = errors.map(|message| message.text.to_string()).collect();
         if !errors.is_empty() {
             env.info(CibReport::Invalid { errors });

@@ -86,8 +86,7 @@ fn why_not_running(doc: &Document, state: &State, resource: Resource<'_>) -> Opt
     if let Some(reason) = cib_model::state::failure(doc, id) {
         return Some(WaitReport::Failed { member, reason: reason.into() });
     }
-    let decision =
-        scheduler::schedule(doc, &scheduler::Options { trail: true, ..scheduler_options() }).ok()?;
+    let decision = scheduler::schedule(doc.clone(), &scheduler_options()).ok()?;
     let obstacle = simulate::why::obstacle_now(&decision, id)?;
     Some(WaitReport::Prevented {
         member,

@@ -92,7 +92,7 @@ fn blocked(state: &ClusterState, primitive: ResourceIdx) -> Reason {
         ),
         Some(BlockReason::MultiplyActive(_)) => (ReasonKind::MultipleActive, None),
         // Placement itself blocks a resource only for a ticket with `loss-policy=freeze`.
-        None => (ReasonKind::TicketLost, None),
+        Some(BlockReason::Ticket) | None => (ReasonKind::TicketLost, None),
     };
     Reason::new("blocked", kind, remedy)
 }

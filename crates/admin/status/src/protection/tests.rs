@@ -294,10 +294,10 @@ fn confirming_is_not_suggested_for_a_node_that_may_be_running() {
         cluster("", &device("a", &[], ""), "", &state)
     };
     let member = with(true);
-    let node = member.find_node("n2").unwrap();
-    assert!(member.nodes[node].unclean && !may_be_off(&member, node));
+    let node = member.config.node_named("n2").unwrap();
+    assert!(member.node_state(node).unclean && !may_be_off(&member, node));
     let mut minority = with(false);
-    minority.config.quorate = false;
+    minority.config.options.has_quorum = false;
     let lines = notice_lines(&minority, || None);
     assert!(lines[0].ends_with("It may still be running") && !lines[0].contains("confirm"), "{lines:?}");
 }

@@ -17,6 +17,11 @@ impl<'a> TicketState<'a> {
         self.0.attr("id")
     }
 
+    /// All attributes, including those of the ticket manager.
+    pub fn attributes(self) -> impl Iterator<Item = (&'a str, &'a str)> {
+        self.0.attrs()
+    }
+
     pub fn is_granted(self) -> bool {
         is_true(self.0.attr("granted"))
     }

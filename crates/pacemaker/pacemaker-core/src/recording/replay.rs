@@ -242,9 +242,9 @@ impl<'a> Replay<'a> {
         let (mut cib, now_s) = self.asked.remove(&id)?;
         forget_hidden_digests(&mut cib);
         let zone = Zone::Fixed(self.utc_offset_s);
-        let options = scheduler::Options { now_s, zone, ..scheduler::Options::default() };
-        let now = match scheduler::schedule(&cib, &options) {
-            Ok(decision) => actions(&decision.to_xml()),
+        let options = scheduler::Settings { now_s, zone, ..scheduler::Settings::default() };
+        let now = match scheduler::schedule(cib, &options) {
+            Ok(decision) => actions(&decision.graph_xml()),
             Err(error) => BTreeSet::from([format!("scheduler error: {error}")]),
         };
         let then = actions(graph);

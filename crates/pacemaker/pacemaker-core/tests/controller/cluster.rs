@@ -285,8 +285,8 @@ impl Cluster {
         match output {
             Output::Send { group, to, text } => self.send(node, group, to.as_deref(), &text),
             Output::Schedule { id, cib, now_s } => {
-                let options = scheduler::Options { now_s, ..scheduler::Options::default() };
-                let graph = scheduler::schedule(&cib, &options).unwrap().to_xml();
+                let options = scheduler::Settings { now_s, ..scheduler::Settings::default() };
+                let graph = scheduler::schedule(cib, &options).unwrap().graph_xml();
                 self.inputs.push_back((node, Input::Decision { id, recheck_ms: None, graph }));
             }
             Output::StatAgent(agent) => {

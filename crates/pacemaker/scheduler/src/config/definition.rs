@@ -72,7 +72,7 @@ impl Definition {
         messages: &mut Messages,
     ) -> Option<Definition> {
         let Some(id) = element.attr("id") else {
-            messages.error(format!("Ignoring <{}> configuration without id", element.name()));
+            messages.error(format!("Ignoring <{}> resource without ID", element.name()));
             return None;
         };
         let mut operations = Operation::read_all(element);

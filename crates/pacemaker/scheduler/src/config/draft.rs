@@ -29,12 +29,18 @@ impl Draft {
         Draft { resource: meta::resolve(config, definition, Kind::Primitive, ancestors), parts: Vec::new() }
     }
 
-    fn make_anonymous(&mut self) {
-        self.resource.is_unique = false;
-        Arc::make_mut(&mut self.resource.meta).set("globally-unique", "false");
-        for part in &mut self.parts {
-            part.make_anonymous();
+    /// Makes the primitives anonymous whose agents cannot tell instances apart (C4.3). Returns whether there were any.
+    fn force_anonymous(&mut self) -> bool {
+        let resource = &mut self.resource;
+        let mut any = resource.is_primitive()
+            && resource.is_unique
+            && !resource.is_fence_device
+            && !resource.agent().has_class("ocf");
+        resource.is_unique &= !any;
+        for member in &mut self.parts {
+            any |= member.force_anonymous();
         }
+        any
     }
 }
 
@@ -95,7 +101,7 @@ pub(super) fn clone(
     ancestors: &[&Resource],
 ) -> Option<Draft> {
     let Some(content) = element.children().find(|child| matches!(child.name(), "primitive" | "group")) else {
-        config.messages.error(format!("{} has nothing to clone", definition.id));
+        config.messages.error(format!("Clone {} has no resource to clone", definition.id));
         return None;
     };
     let mut resource = meta::resolve(config, definition, Kind::Clone, ancestors);
@@ -119,7 +125,9 @@ pub(super) fn clone(
     }
     let most = INSTANCES_MAX.max(node_count);
     if settings.max > most {
-        config.messages.warning(format!("Limiting clone-max of {id} from {} to {most}", settings.max));
+        config
+            .messages
+            .warning(format!("Limiting {id} to {most} instances: clone-max {} is too large", settings.max));
         settings.max = most;
     }
     // C5.3
@@ -130,17 +138,11 @@ pub(super) fn clone(
     let mut instance = read(config, content, templates, &[&[&resource], ancestors].concat())?;
     Arc::make_mut(&mut instance.resource.meta).add("clone-max", settings.max.to_string());
 
-    // C4.3
-    let mut parts = std::iter::once(&instance).chain(&instance.parts).map(|part| &part.resource);
-    let cannot_be_unique = parts.any(|part| {
-        part.is_primitive() && part.is_unique && !part.is_fence_device && !part.agent().has_class("ocf")
-    });
-    let mut draft = Draft { resource, parts: vec![instance] };
-    if cannot_be_unique {
+    if instance.force_anonymous() {
         config.messages.warning(format!("Ignoring globally-unique for {id} because only OCF and fence agents can tell their instances apart"));
-        draft.make_anonymous();
-        draft.resource.details =
+        resource.is_unique = false;
+        resource.details =
             Details::Clone(CloneSettings { max: settings.max.min(node_count), node_max: 1, ..settings });
     }
-    Some(draft)
+    Some(Draft { resource, parts: vec![instance] })
 }

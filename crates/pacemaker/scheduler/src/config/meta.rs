@@ -46,12 +46,16 @@ pub(super) fn resolve(
     }
     let reconnect_interval = parameters.get("reconnect_interval").filter(|_| connects_remote_node);
 
+    for operation in &definition.operations {
+        operation.check_on_fail(config, id);
+    }
+
     let mut score = |name| {
         let text = explicit(name)?;
         let score = config.options.score(text);
         if score.is_none() {
             config.messages.warning(format!(
-                "Using the default for resource {id} {name} because '{text}' is not a valid score"
+                "Using default for resource {id} {name} because '{text}' is not a valid value"
             ));
         }
         score
@@ -62,7 +66,7 @@ pub(super) fn resolve(
         migration_threshold: score("migration-threshold")
             .filter(|score| *score >= Score::ZERO)
             .unwrap_or(Score::INFINITY),
-        multiple_active: multiple_active(config, meta.get("multiple-active")),
+        multiple_active: multiple_active(meta.get("multiple-active")),
         role_limit: role_limit(config, id, explicit("target-role"), can_be_promoted),
         requires: requires(config, id, meta.get("requires"), is_fence_device, is_connection),
         critical: meta.get("critical").is_none_or(base::is_true),
@@ -119,20 +123,14 @@ fn effective_meta(config: &mut Configuration, definition: &Definition, ancestors
     meta
 }
 
-fn multiple_active(config: &mut Configuration, text: Option<&str>) -> MultipleActive {
+fn multiple_active(text: Option<&str>) -> MultipleActive {
     let words = [
         ("stop_start", MultipleActive::StopStart),
         ("stop_only", MultipleActive::StopOnly),
         ("block", MultipleActive::Block),
         ("stop_unexpected", MultipleActive::StopUnexpected),
     ];
-    let Some(text) = text else { return MultipleActive::StopStart };
-    keyword(text, &words).unwrap_or_else(|| {
-        config.messages.warning(format!(
-            "{text} is not a valid value for multiple-active, using default of \"stop_start\""
-        ));
-        MultipleActive::StopStart
-    })
+    text.and_then(|text| keyword(text, &words)).unwrap_or(MultipleActive::StopStart)
 }
 
 /// C3.5.
@@ -144,7 +142,7 @@ fn role_limit(
 ) -> Option<Role> {
     let text = text?;
     let problem = match Role::parse(text) {
-        None => "is not a valid role",
+        None => "is not valid",
         Some(Role::Unpromoted | Role::Promoted) if !can_be_promoted => {
             "only makes sense for promotable clones"
         }
@@ -183,7 +181,7 @@ fn requires(
     };
     let configured = text.and_then(|text| keyword(text, &words));
     if let (Some(text), None) = (text, configured) {
-        messages.error(format!("Resetting 'requires' for {id} to its default because '{text}' is not valid"));
+        messages.error(format!("Resetting 'requires' for {id} because '{text}' is not valid"));
     }
     match configured.unwrap_or(default) {
         Requires::Unfencing if is_fence_device || !options.fencing_enabled => {

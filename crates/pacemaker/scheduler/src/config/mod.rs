@@ -7,12 +7,13 @@ mod meta;
 mod nodes;
 mod operations;
 mod options;
+mod policy;
 mod resource;
 mod tree;
 
 use std::sync::Arc;
 
-use cib::upgrade::{self, Goal};
+use cib::upgrade::{self, Goal, Note};
 use cib_model::fast_hash::FastMap;
 use cib_model::nvset::SetKind;
 use cib_model::rules::RuleInput;
@@ -25,6 +26,7 @@ pub use definition::{Agent, Definition};
 pub use nodes::{Attributes, Node, NodeKind};
 pub use operations::{Operation, OperationSettings};
 pub use options::{HealthStrategy, Options, PlacementStrategy, QuorumPolicy};
+pub(crate) use policy::Policy;
 pub use resource::{
     Bundle, CloneSettings, Details, GroupSettings, MultipleActive, Replica, Requires, Resource,
 };
@@ -61,8 +63,13 @@ pub struct Configuration {
 
 /// Reads the configuration. The CIB is copied only if it is shared and needs an upgrade.
 pub fn read(mut cib: Arc<Document>, settings: &Settings) -> Configuration {
+    let (mut messages, mut recheck) = (Messages::default(), Recheck::new(settings.now_s));
     if upgrade::is_needed(&cib, Goal::V4) {
-        upgrade::transform(Arc::make_mut(&mut cib), Goal::V4);
+        for note in upgrade::transform(Arc::make_mut(&mut cib), Goal::V4) {
+            if let Note::Changed(text) = note {
+                messages.warning(text);
+            }
+        }
     }
     // A CIB without a schema is not upgraded, but its `<master>` elements still count.
     if let Some(resources) =
@@ -70,7 +77,7 @@ pub fn read(mut cib: Arc<Document>, settings: &Settings) -> Configuration {
     {
         upgrade::promotable(Arc::make_mut(&mut cib), resources);
     }
-    let (mut messages, mut recheck) = (Messages::default(), Recheck::new(settings.now_s));
+
     let mut config = Configuration {
         options: Options::read(&cib, settings, &mut recheck, &mut messages),
         settings: settings.clone(),

@@ -8,7 +8,7 @@ use cib_model::text::{self, Str, Table, ms_to_s};
 use xml::Element;
 
 use super::definition::{add_values, present};
-use super::{Attributes, Configuration, Definition};
+use super::{Attributes, Configuration, Definition, Policy};
 use crate::{Recheck, ResourceIdx, Role};
 
 const DEFAULT_TIMEOUT_MS: u32 = 20_000;
@@ -73,6 +73,23 @@ impl Operation {
     pub(super) fn overrides(&self, other: &Operation) -> bool {
         let is_special = |role: &&str| !matches!(Role::parse(role), Some(Role::Started | Role::Unpromoted));
         self.task == other.task && self.role_text().filter(is_special) == other.role_text().filter(is_special)
+    }
+
+    /// Reports an `on-fail` attribute that C6.5 or F4.1 replaces.
+    pub(super) fn check_on_fail(&self, config: &mut Configuration, id: &str) {
+        let (Some(policy), task, true) = (self.attributes.get("on-fail"), &self.task, self.enabled) else {
+            return;
+        };
+        config.messages.error(match Policy::parse(policy) {
+            None => format!("Using default 'on-fail' for {task} of {id} because '{policy}' is not valid"),
+            Some(Policy::Fence) if !config.options.fencing_enabled => {
+                format!("Resetting 'on-fail' for {task} of {id} to 'stop' because fencing is disabled")
+            }
+            Some(_) if allows_policy(task, Some(self), policy) => return,
+            Some(_) => format!(
+                "Resetting 'on-fail' for {id} {task} action to default value: it cannot be '{policy}'"
+            ),
+        });
     }
 
     fn is_recurring_monitor(&self) -> bool {
@@ -201,10 +218,11 @@ fn correct_on_fail(meta: &mut Table, definition: &Definition, operation: Option<
 }
 
 fn allows_policy(task: &Task, operation: Option<&Operation>, policy: &str) -> bool {
-    let is = |word| policy.eq_ignore_ascii_case(word);
-    if is("demote") {
-        operation.is_some_and(|op| op.task == Task::Promote || op.monitors_promoted_role())
-    } else {
-        *task != Task::Stop || !(is("standby") || is("stop"))
+    match Policy::parse(policy) {
+        Some(Policy::Demote) => {
+            operation.is_some_and(|op| op.task == Task::Promote || op.monitors_promoted_role())
+        }
+        Some(Policy::Standby | Policy::Stop) => *task != Task::Stop,
+        _ => true,
     }
 }

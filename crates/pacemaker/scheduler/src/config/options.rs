@@ -39,7 +39,7 @@ pub enum HealthStrategy {
 /// The options of C1.1, and the facts of C1.3 and C1.5.
 #[derive(Debug, Clone)]
 pub struct Options {
-    values: ClusterOptions,
+    pub values: ClusterOptions,
     pub has_quorum: bool,
     /// The policy in effect (C1.3).
     pub no_quorum_policy: QuorumPolicy,
@@ -78,10 +78,14 @@ impl Options {
         let values = recheck.with_rules(|next| ClusterOptions::unpack(cib, properties, settings.now(), next));
         for (name, value) in values.invalid() {
             messages.error(format!(
-                "Using default value for cluster option '{name}' because '{value}' is invalid"
+                "Using default value for cluster option {name} because '{value}' is not valid"
             ));
         }
         let has_quorum = is_true(cib.root_element().attr("have-quorum"));
+        let no_quorum_policy = quorum_policy(cib, &values, has_quorum, messages);
+        if !has_quorum && no_quorum_policy != QuorumPolicy::Ignore {
+            messages.situation("Fencing and resource management disabled due to lack of quorum");
+        }
         let (health_strategy, health) = health(&values);
         let strategies = [
             ("utilization", PlacementStrategy::Utilization),
@@ -90,7 +94,7 @@ impl Options {
         ];
         Options {
             has_quorum,
-            no_quorum_policy: quorum_policy(cib, &values, has_quorum, messages),
+            no_quorum_policy,
             symmetric: values.is_on("symmetric-cluster"),
             maintenance_mode: values.is_on("maintenance-mode"),
             stop_all_resources: values.is_on("stop-all-resources"),

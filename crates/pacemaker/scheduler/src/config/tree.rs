@@ -53,7 +53,9 @@ pub(super) fn read(config: &mut Configuration, cib: &Document) {
     }
 }
 
-const NO_FENCE_DEVICES: &str = "Resource start-up disabled since no fencing resources have been defined";
+const NO_FENCE_DEVICES: &str = "Resource start-up disabled since no fencing resources have been defined. \
+    Create a fence device, or run 'relevo protect' to choose one. Set fencing-enabled=false only if a resource can safely \
+    run on two nodes at once.";
 
 /// Adds the remote and guest nodes (N1.2), and returns the connections of the guest nodes (E1).
 fn imply_nodes(config: &mut Configuration, resources: Element<'_>) -> Vec<Definition> {

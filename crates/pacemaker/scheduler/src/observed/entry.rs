@@ -3,11 +3,11 @@
 use base::{OcfExit, OpStatus, Task};
 use cib_model::status::{Record, ResourceHistory};
 
-use super::policy::{self, Policy};
 use super::{
-    BlockReason, Failure, HistoryReason, PendingOperation, ScoreChange, expiry, migration, resources,
+    BlockReason, Failure, HistoryReason, PendingOperation, ScoreChange, expiry, migration, policy, resources,
 };
-use crate::{ClusterState, Level, NodeIdx, ResourceIdx, Role, Topic};
+use crate::config::Policy;
+use crate::{ClusterState, Level, Messages, NodeIdx, ResourceIdx, Role, Topic};
 
 /// A record that counts (H4.1).
 pub(super) struct Report<'a> {
@@ -33,19 +33,30 @@ enum Outcome {
 }
 
 impl<'a> Report<'a> {
-    fn of(resource: ResourceIdx, node: NodeIdx, record: Record<'a>) -> Option<Report<'a>> {
+    fn of(
+        resource: ResourceIdx,
+        node: NodeIdx,
+        record: Record<'a>,
+        messages: &mut Messages,
+    ) -> Option<Report<'a>> {
         const TASKS: [&str; 8] =
             ["monitor", "start", "stop", "promote", "demote", "migrate_to", "migrate_from", "asyncmon"];
-        record.id()?;
-        Some(Report {
+        let id = record.id()?;
+        let task = record.task().filter(|task| TASKS.contains(&task.as_str()))?;
+        let exit = record.exit().filter(|exit| (0..=255).contains(&exit.0));
+        let (Some(exit), Some(status)) = (exit, record.status_code().and_then(OpStatus::from_code)) else {
+            let attribute = if exit.is_none() { "rc-code" } else { "op-status" };
+            messages.error(format!("Ignoring resource history entry {id} with invalid {attribute}"));
+            return None;
+        };
+        (status != OpStatus::Cancelled).then(|| Report {
             resource,
             node,
             record,
-            task: record.task().filter(|task| TASKS.contains(&task.as_str()))?,
+            task,
             interval_ms: record.interval_ms(),
-            status: OpStatus::from_code(record.status_code()?)
-                .filter(|status| *status != OpStatus::Cancelled)?,
-            exit: record.exit().filter(|exit| (0..=255).contains(&exit.0))?,
+            status,
+            exit,
             expected: record.expected_exit(),
         })
     }
@@ -89,6 +100,27 @@ impl<'a> Report<'a> {
         }
     }
 
+    /// `OPERATION of RESOURCE on NODE`.
+    fn subject(&self, state: &ClusterState) -> String {
+        let task = if self.is_probe() { "probe" } else { self.task.as_str() };
+        format!("{task} of {} on {}", state.resource(self.resource).id, state.node_name(self.node))
+    }
+
+    /// Log analysis tools search for this message.
+    fn unexpected_result(&self, state: &ClusterState) -> String {
+        let reason = self.record.exit_reason().map(|reason| format!(": {reason}")).unwrap_or_default();
+        let time = self
+            .record
+            .changed_s()
+            .map(|time_s| format!(" at {}", state.config.settings.zone.time(time_s).zoned_text()));
+        format!(
+            "Unexpected result ({}{reason}) was recorded for {}{}",
+            self.exit.text(),
+            self.subject(state),
+            time.unwrap_or_default()
+        )
+    }
+
     fn list(&self, state: &mut ClusterState) {
         resources::list_failure(state, self.failure(), self.record);
     }
@@ -117,7 +149,10 @@ impl<'a> Entry<'a> {
     }
 
     pub(super) fn apply(&mut self, state: &mut ClusterState, record: Record<'a>) {
-        let Some(mut report) = Report::of(self.resource, self.node, record) else { return };
+        let Some(mut report) = Report::of(self.resource, self.node, record, &mut state.observed.messages)
+        else {
+            return;
+        };
         let has_expired = expiry::check(state, &report);
 
         // H4.2
@@ -266,6 +301,7 @@ impl<'a> Entry<'a> {
         if is_ignored && outcome != Outcome::MissingAgent {
             self.apply_success(state, report, report.expected);
             state.observed.resources[self.resource].failure_ignored = true;
+            state.observed.messages.warning(format!("Pretending failed {} succeeded", report.subject(state)));
             report.list(state);
             if policy == Policy::RestartContainer && self.policy() <= Policy::Restart {
                 self.recovery = Some((policy, report.failure()));
@@ -276,6 +312,7 @@ impl<'a> Entry<'a> {
         self.latest_failure = Some(report.record);
         // F6.1
         if state.config.options.symmetric || report.exit != OcfExit::NOT_INSTALLED {
+            state.observed.messages.situation(report.unexpected_result(state));
             report.list(state);
         }
         if policy == Policy::Ignore {

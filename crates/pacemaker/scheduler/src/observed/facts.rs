@@ -104,6 +104,8 @@ pub enum BlockReason {
     Failure(NodeIdx),
     /// This primitive is multiply active, with `multiple-active=block` (H6.5).
     MultiplyActive(ResourceIdx),
+    /// A ticket with `loss-policy=freeze` was lost (S6.2).
+    Ticket,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -19,14 +19,24 @@ struct Peer<'a> {
 
 impl<'a> Peer<'a> {
     /// Returns `None` if the record does not name its own node and another one. Only a counterpart that `counts` is considered.
-    fn of(state: &ClusterState, report: &Report<'a>, counts: fn(Record<'_>) -> bool) -> Option<Peer<'a>> {
+    fn of(state: &mut ClusterState, report: &Report<'a>, counts: fn(Record<'_>) -> bool) -> Option<Peer<'a>> {
         let is_source = report.task == Task::MigrateTo;
         let sides = |record: Record<'a>| {
             let (source, target) = (record.migration_source(), record.migration_target());
             if is_source { (source, target) } else { (target, source) }
         };
-        let (Some(own_name), Some(name)) = sides(report.record) else { return None };
+        let id = report.record.id()?;
+        let (Some(own_name), Some(name)) = sides(report.record) else {
+            state.observed.messages.error(format!(
+                "Ignoring resource history entry {id} without migrate_source and migrate_target"
+            ));
+            return None;
+        };
         if !own_name.eq_ignore_ascii_case(state.node_name(report.node)) {
+            state
+                .observed
+                .messages
+                .error(format!("Ignoring resource history entry {id} that does not match its node"));
             return None;
         }
         let node = status::node_named(report.record.element().document(), name);

@@ -20,7 +20,7 @@ use cib_model::text::Str;
 pub use facts::*;
 pub use fail_counts::FailCount;
 pub use reading::observe;
-pub use records::{EntryToCheck, entries_to_check};
+pub use records::{EntryToCheck, entries_to_check, oldest_first, since_start};
 
 use crate::digest::Comparer;
 use crate::ids::IndexVec;

@@ -124,6 +124,9 @@ pub(super) fn read_membership(state: &mut ClusterState, index: NodeIdx, recorded
     if !online || node.shutting_down {
         node.base_score = Score::MINUS_INFINITY;
     }
+    if node.unclean {
+        state.observed.messages.situation(format!("{} is unclean", state.config.nodes[index].name));
+    }
     if node.online && !options.has_quorum && options.no_quorum_policy == QuorumPolicy::Fence {
         fencing::request(state, index, FenceReason::NoQuorum);
     }
@@ -229,7 +232,10 @@ pub(super) fn read_remote(state: &mut ClusterState, index: NodeIdx, recorded: st
         node.unconfirmed = false;
     }
     node.maintenance |= is_unmanaged;
-    node.allows_probes =
-        !may_skip_probes || node.attribute("resource-discovery-enabled").is_none_or(base::is_true);
+    node.allows_probes = node.attribute("resource-discovery-enabled").is_none_or(base::is_true);
+    if !node.allows_probes && !may_skip_probes {
+        node.allows_probes = true;
+        state.observed.messages.warning("Ignoring resource-discovery-enabled because fencing is disabled");
+    }
     node.recorded_maintenance = recorded.is_in_maintenance();
 }

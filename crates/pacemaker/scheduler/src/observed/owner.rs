@@ -13,7 +13,11 @@ pub(super) fn find(
     node: NodeIdx,
     history: ResourceHistory<'_>,
 ) -> Option<ResourceIdx> {
-    let (name, has_records) = (history.id()?, history.records().next().is_some());
+    let Some(name) = history.id() else {
+        state.observed.messages.error("Ignoring invalid lrm_resource entry: No id");
+        return None;
+    };
+    let has_records = history.records().next().is_some();
     if !has_records && !state.config.options.shutdown_lock {
         return None;
     }

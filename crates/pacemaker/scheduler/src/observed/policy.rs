@@ -4,35 +4,7 @@ use base::Task;
 
 use super::entry::Report;
 use crate::ClusterState;
-use crate::config::keyword;
-
-/// From the mildest to the most severe.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Policy {
-    Ignore,
-    Demote,
-    Restart,
-    ResetConnection,
-    RestartContainer,
-    Migrate,
-    Block,
-    Stop,
-    Standby,
-    Fence,
-}
-
-const WORDS: [(&str, Policy); 10] = [
-    ("ignore", Policy::Ignore),
-    ("nothing", Policy::Ignore),
-    ("demote", Policy::Demote),
-    ("restart", Policy::Restart),
-    ("restart-container", Policy::RestartContainer),
-    ("migrate", Policy::Migrate),
-    ("block", Policy::Block),
-    ("stop", Policy::Stop),
-    ("standby", Policy::Standby),
-    ("fence", Policy::Fence),
-];
+use crate::config::Policy;
 
 pub(super) fn of(state: &mut ClusterState, report: &Report<'_>) -> Policy {
     let mut recheck = state.observed.recheck;
@@ -49,7 +21,7 @@ pub(super) fn of(state: &mut ClusterState, report: &Report<'_>) -> Policy {
     let (has_launcher, can_fence) = (resource.launcher.is_some(), state.config.options.fencing_enabled);
     let loses_remote_node =
         resource.remote_node.is_some() && !has_launcher && report.task != Task::Start && !report.is_probe();
-    let configured = settings.meta.get("on-fail").and_then(|text| keyword(text, &WORDS));
+    let configured = settings.meta.get("on-fail").and_then(Policy::parse);
     match configured.filter(|policy| *policy != Policy::RestartContainer) {
         _ if loses_remote_node && !state.resource_state(report.resource).managed => Policy::Stop,
         Some(Policy::Fence) if !can_fence => Policy::Stop,

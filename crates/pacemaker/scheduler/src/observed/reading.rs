@@ -36,6 +36,8 @@ pub fn observe(config: Configuration) -> ClusterState {
     for recorded in status::nodes(&cib) {
         if let Some(node) = nodes::identify(&state.config, recorded) {
             nodes::read_membership(&mut state, node, recorded);
+        } else if recorded.id().is_none() {
+            state.observed.messages.error("Ignoring invalid node_state entry without id");
         }
     }
     let mut reader = Reader {

@@ -9,7 +9,7 @@ use cib_model::text::{merge_sort, parse_transition_magic};
 use crate::{ClusterState, NodeIdx, ResourceIdx};
 
 /// H3.1.
-pub(super) fn oldest_first(history: ResourceHistory<'_>) -> Vec<Record<'_>> {
+pub fn oldest_first(history: ResourceHistory<'_>) -> Vec<Record<'_>> {
     let mut records: Vec<Record<'_>> = history.records().collect();
     records.reverse();
     merge_sort(&mut records, &mut compare_age);
@@ -68,6 +68,13 @@ pub(super) fn current<'r, 'a>(oldest_first: &'r [Record<'a>]) -> Current<'r, 'a>
     }
 }
 
+/// The current records (H6.8), or none if the resource was stopped after its last start.
+pub fn since_start(history: ResourceHistory<'_>) -> Vec<Record<'_>> {
+    let all = oldest_first(history);
+    let current = current(&all);
+    if current.is_stopped { Vec::new() } else { current.records.to_vec() }
+}
+
 /// A primitive whose history on a node may not match its definition.
 #[derive(Debug, Clone)]
 pub struct EntryToCheck<'a> {
@@ -98,11 +105,8 @@ pub fn entries_to_check(state: &ClusterState, node: NodeIdx) -> Vec<EntryToCheck
             if !(agent_changed || is_active || state.resource(resource).is_orphan) {
                 continue;
             }
-            let all = oldest_first(history);
-            let current = current(&all);
-            let records =
-                if is_active && !current.is_stopped { current.records.to_vec() } else { Vec::new() };
-            if !all.is_empty() {
+            if history.records().next().is_some() {
+                let records = if is_active { since_start(history) } else { Vec::new() };
                 entries.push(EntryToCheck { resource, agent_changed, records });
             }
         }

@@ -1,10 +1,10 @@
 //! The result of an entry, and the recovery that it demands (H6, F5).
 
 use super::entry::Entry;
-use super::policy::Policy;
 use super::{
     BlockReason, Demand, Failure, FenceReason, HistoryReason, ScoreChange, fencing, owner, resources,
 };
+use crate::config::Policy;
 use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
 
 /// Applies an entry whose records have all been read. Adds to `failed_containers` a bundle's container that must be stopped.

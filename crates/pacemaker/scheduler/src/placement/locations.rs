@@ -8,7 +8,7 @@ use super::{ScoreReason, ScoreTables};
 use crate::config::{Details, HealthStrategy};
 use crate::constraints::{Constraints, Discovery, LocationIdx};
 use crate::node_map::Scores;
-use crate::observed::NodeState;
+
 use crate::{ClusterState, ResourceIdx, Role};
 
 /// The location scores that are needed again while resources are decided.
@@ -49,20 +49,15 @@ pub(super) fn apply(state: &ClusterState, constraints: &Constraints, tables: &mu
 /// S5.2.
 pub(super) fn apply_health(state: &ClusterState, tables: &mut ScoreTables, deferred: &mut Deferred) {
     let options = &state.config.options;
-    let base = match options.health_strategy {
-        HealthStrategy::None => return,
-        HealthStrategy::Progressive => {
-            options.text("node-health-base").and_then(|text| options.score(text)).unwrap_or_default()
-        }
-        _ => Score::ZERO,
-    };
-    let health = |node: &NodeState| {
-        let attributes = node.attributes.iter().filter(|(name, _)| name.starts_with("#health"));
-        let health =
-            attributes.filter_map(|(_, value)| options.score(value)).fold(base, |sum, score| sum + score);
-        (health != Score::ZERO).then_some(health)
-    };
-    let all: Scores = state.observed.nodes.iter().map(health).collect();
+    if options.health_strategy == HealthStrategy::None {
+        return;
+    }
+    let all: Scores = state
+        .config
+        .nodes
+        .indices()
+        .map(|node| Some(state.health(node)).filter(|health| *health != Score::ZERO))
+        .collect();
     let positive = all.map(|health| health.filter(|health| *health > Score::ZERO));
     for &resource in &state.config.top_level {
         let scores = if state.resource(resource).allow_unhealthy_nodes { &positive } else { &all };

@@ -139,6 +139,27 @@ pub fn scores_from_constraints(state: &ClusterState, constraints: &Constraints) 
     tables
 }
 
+/// The state with the resources that lost tickets block and the nodes that they make unclean (S6.2), for status tools. Returns
+/// `None` if no ticket restricts anything.
+pub fn state_with_tickets(state: &ClusterState) -> Option<ClusterState> {
+    state.config.section("constraints")?.child("rsc_ticket")?;
+    let constraints = crate::constraints::read(state);
+    constraints.tickets.iter().find(|constraint| !constraint.permits())?;
+    let (mut revised, mut decisions) = (state.clone(), Decisions::new(state));
+    for node in restrictions::apply_tickets(state, &constraints, &mut initial::tables(state), &mut decisions)
+    {
+        match state.config.node_launcher(node) {
+            Some(launcher) => revised.observed.resources[launcher].failed |= decisions[launcher].managed,
+            None => revised.observed.nodes[node].unclean = true,
+        }
+    }
+    for resource in state.config.resources.indices().filter(|resource| decisions[*resource].blocked) {
+        revised.observed.resources[resource].managed = false;
+        revised.observed.resources[resource].blocked.get_or_insert(crate::observed::BlockReason::Ticket);
+    }
+    Some(revised)
+}
+
 impl Placement {
     /// The top-level resources (P1.2).
     pub fn resource_order(&self) -> &[ResourceIdx] {

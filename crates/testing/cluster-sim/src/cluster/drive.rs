@@ -387,11 +387,11 @@ impl Cluster {
     }
 
     pub(super) fn decide(&mut self, host: NodeId, id: u32, cib: &Document, now_s: i64) {
-        let options = scheduler::Options { now_s, ..scheduler::Options::default() };
+        let options = scheduler::Settings { now_s, ..scheduler::Settings::default() };
         let cib = self.spoil_input(cib);
-        let decision = scheduler::schedule(&cib, &options).map(|decision| {
+        let decision = scheduler::schedule(cib.into_owned(), &options).map(|decision| {
             let wait_s = decision.recheck_by().and_then(|by_s| u64::try_from(by_s - now_s).ok());
-            (decision.to_xml(), wait_s.map(|wait_s| wait_s.saturating_mul(1_000)))
+            (decision.graph_xml(), wait_s.map(|wait_s| wait_s.saturating_mul(1_000)))
         });
         match decision {
             Ok((mut graph, recheck_ms)) => {

@@ -58,11 +58,11 @@ impl Cluster {
             // sbd unpacks the CIB itself, and so resets a node that is to be fenced after a failed stop.
             let is_clean = || {
                 let now_s = self.wall_s(id);
-                let cluster = scheduler::Cluster::unpack(
-                    manager.copy(),
-                    &scheduler::Options { now_s, ..Default::default() },
+                let cluster = scheduler::ClusterState::read(
+                    xml::Document::clone(manager.copy()),
+                    &scheduler::Settings { now_s, ..Default::default() },
                 );
-                cluster.find_node(&name(id)).is_some_and(|node| !cluster.nodes[node].unclean)
+                cluster.config.node_named(&name(id)).is_some_and(|node| !cluster.node_state(node).unclean)
             };
             manager.controller().is_quorate() && manager.controller().dc_name().is_some() && is_clean()
         })
