@@ -168,8 +168,8 @@ fn unfencing_devices(inputs: Inputs<'_>, plan: &mut Actions) -> Vec<ResourceIdx>
     }
     let unfences = |device: &ResourceIdx| {
         let device = inputs.resource(*device);
-        let says = |name| device.meta.get(name).is_some_and(|value| value.eq_ignore_ascii_case("unfencing"));
-        device.is_fence_device && (says("provides") || says("requires"))
+        device.is_fence_device
+            && device.meta.get("provides").is_some_and(|value| value.eq_ignore_ascii_case("unfencing"))
     };
     let (goals, cached) = (&plan.goals, &mut plan.fencing.devices);
     cached.take_if(|(_, is_placed)| *is_placed != goals.is_placed);

@@ -3,11 +3,11 @@
 use base::{Score, parse_bool};
 use cib_model::nvset::{SetKind, visit_effective};
 use cib_model::status::{self, Join, Presence};
-use cib_model::text::{Table, Str, is_true, ms_to_s, parse_int};
+use cib_model::text::{Str, Table, is_true, ms_to_s, parse_int};
 
 use super::fail_counts::FailCounts;
 use super::{FenceReason, NodeState, fencing};
-use crate::config::{add_values, Attributes, Configuration, NodeKind, QuorumPolicy};
+use crate::config::{Attributes, Configuration, NodeKind, QuorumPolicy, add_values};
 use crate::{ClusterState, NodeIdx, Role};
 
 /// The state of a node about which the status section says nothing (N1.5, N2.1, N3.1).
@@ -31,7 +31,7 @@ pub(super) fn initial(config: &Configuration, index: NodeIdx) -> NodeState {
         unclean: may_run_resources && config.options.fencing_enabled && config.options.startup_fencing,
         unconfirmed: !node.is_cluster_node(),
         allows_probes: true,
-capacity: node.utilization.clone(),
+        capacity: node.utilization.clone(),
         base_score: if node.replica.is_some() { Score::MINUS_INFINITY } else { node.configured_score },
         fail_counts: FailCounts::read(&attributes, &config.options),
         attributes,
@@ -60,7 +60,14 @@ fn read_attributes(state: &mut ClusterState, index: NodeIdx, recorded: status::N
     add_identity(config, index, &mut node.attributes);
     if let Some(owner) = recorded.attribute_owner() {
         let (input, mut capacity) = (config.rule_input(), Table::default());
-        add_values(&config.cib, &[owner.id()], SetKind::Utilization, &input, &mut state.observed.recheck, &mut capacity);
+        add_values(
+            &config.cib,
+            &[owner.id()],
+            SetKind::Utilization,
+            &input,
+            &mut state.observed.recheck,
+            &mut capacity,
+        );
         for (name, value) in capacity.iter() {
             node.capacity.add(name.clone(), value.clone());
         }
