@@ -53,10 +53,8 @@ pub(super) fn decide_all(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
     let (state, order) = (draft.state, resource_order(draft));
     let (connections, others): (Vec<_>, Vec<_>) =
         order.iter().partition(|resource| state.resource(**resource).is_connection);
-    let has_node = |connection: &ResourceIdx| {
-        state.resource(*connection).remote_node.is_some_and(|node| !state.node(node).is_cluster_node())
-    };
-    let connections = connections.into_iter().filter(has_node).map(|connection| Need {
+    let has_remote_nodes = state.config.nodes.iter().any(|node| !node.is_cluster_node());
+    let connections = connections.into_iter().filter(|_| has_remote_nodes).map(|connection| Need {
         preferred: state.resource_state(connection).partial_migration.map(|migration| migration.target),
         ..Need::of(connection)
     });
