@@ -143,7 +143,9 @@ pub(super) fn apply_exclusive_discovery(state: &ClusterState, tables: &mut Score
 
 /// S9.1 and S9.2.
 pub(super) fn apply_remote_rules(state: &ClusterState, decisions: &Decisions, tables: &mut ScoreTables) {
-    let connected: NodeMask = state.config.nodes.iter().map(|node| node.connection.is_some()).collect();
+    let connected = NodeMask::from_pairs(
+        state.config.resources.iter().filter_map(|resource| Some((resource.remote_node?, true))),
+    );
     for (index, resource) in state.config.resources.enumerate() {
         if !resource.is_primitive() || !decisions[index].managed {
             continue;
