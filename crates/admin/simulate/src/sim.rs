@@ -98,7 +98,16 @@ fn effective_time(cib: &Document, request: &Request) -> (Moment, Option<String>)
 pub fn settings(cib: &Document, request: &Request) -> (Settings, Option<String>) {
     let (Moment { epoch_s: now_s, zone }, line) = effective_time(cib, request);
     let without_stickiness = request.without_stickiness.clone();
-    (Settings { now_s, zone, sanitized: request.sanitized, without_stickiness }, line)
+    (
+        Settings {
+            now_s,
+            zone: request.zone,
+            rule_zone: Some(zone),
+            sanitized: request.sanitized,
+            without_stickiness,
+        },
+        line,
+    )
 }
 
 fn status(cluster: &ClusterState, revised: bool, request: &Request) -> Part {

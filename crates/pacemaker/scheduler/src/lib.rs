@@ -43,6 +43,8 @@ pub struct Settings {
     pub now_s: i64,
     /// The time zone of dates that name none.
     pub zone: Zone,
+    /// Replaces `zone` in rules but not in displays, for a simulated time that names its own zone.
+    pub rule_zone: Option<Zone>,
     /// Secret parameters were removed from the CIB (DG3.3).
     pub sanitized: bool,
     /// Configured IDs of resources that, with their descendants, are taken to have stickiness 0.
@@ -51,7 +53,7 @@ pub struct Settings {
 
 impl Settings {
     pub fn now(&self) -> Moment {
-        Moment { epoch_s: self.now_s, zone: self.zone }
+        Moment { epoch_s: self.now_s, zone: self.rule_zone.unwrap_or(self.zone) }
     }
 }
 

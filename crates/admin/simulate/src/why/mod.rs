@@ -122,7 +122,7 @@ impl Place {
 
 /// One answer for each primitive in the resource; `None` if it does not exist.
 pub fn explain(schedule: &Schedule, id: &str) -> Option<Vec<Answer>> {
-    Some(answers(schedule, &[schedule.state.find(id)?]).collect())
+    Some(answers(schedule, &[find(schedule, id)?]).collect())
 }
 
 /// Answers for everything that is configured.
@@ -137,6 +137,11 @@ fn answers(schedule: &Schedule, resources: &[ResourceIdx]) -> impl Iterator<Item
         answer.reasons.extend(waits.reason(schedule, primitive));
         answer
     })
+}
+
+/// An ID takes precedence over a history name, which may be the ID of another instance.
+fn find(schedule: &Schedule, id: &str) -> Option<ResourceIdx> {
+    schedule.state.config.resource_with_id(id).or_else(|| schedule.state.find(id))
 }
 
 /// The primitives in a resource, in the order in which they start.

@@ -5,12 +5,12 @@ use scheduler::{ResourceIdx, Schedule};
 use status::Remedy;
 
 use super::waits::FencingWaits;
-use super::{Answer, Place, Reason, ReasonKind, answer, conditions, primitives, target_node};
+use super::{Answer, Place, Reason, ReasonKind, answer, conditions, find, primitives, target_node};
 
 /// Why a resource cannot run anywhere: a reason that applies on all nodes, or else a ban from a usable node, or else the
 /// state of the nodes.
 pub fn obstacle(schedule: &Schedule, id: &str) -> Option<Reason> {
-    first_obstacle(schedule, &idle(schedule, schedule.state.find(id)?)?)
+    first_obstacle(schedule, &idle(schedule, find(schedule, id)?)?)
 }
 
 fn first_obstacle(schedule: &Schedule, answer: &Answer) -> Option<Reason> {
@@ -41,7 +41,7 @@ fn unusable_all(places: &[Place]) -> Option<Reason> {
 /// Like [`obstacle`], for the current state. If the constraints leave only an unusable node, that node is the reason: the
 /// constraints are the user's intent. A start that waits for fencing counts too.
 pub fn obstacle_now(schedule: &Schedule, id: &str) -> Option<Reason> {
-    let resource = schedule.state.find(id)?;
+    let resource = find(schedule, id)?;
     if let Some(answer) = idle(schedule, resource) {
         return of_answer(schedule, &answer);
     }

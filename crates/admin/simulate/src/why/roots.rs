@@ -81,7 +81,7 @@ impl<'a> Roots<'a> {
             ReasonKind::OrderedAfterPromotion { resource } => (resource, true),
             _ => return None,
         };
-        Some(Dependency { resource: self.schedule.state.find(id)?, needs_promotion })
+        Some(Dependency { resource: self.schedule.state.config.resource_with_id(id)?, needs_promotion })
     }
 
     fn examine(&self, Dependency { resource, needs_promotion }: Dependency) -> Option<Root> {

@@ -13,15 +13,15 @@ fn primitives(ids: &str) -> String {
         .collect()
 }
 
-/// Three nodes with fencing. The third has this state, and these resources are active on it.
-fn cluster(resources: &str, constraints: &str, third: &str, active: &[&str]) -> Schedule {
-    let started = |id| {
+/// Three nodes with fencing. The third has this state, and these results of probes.
+fn cluster(resources: &str, constraints: &str, third: &str, probes: &[(&str, u8)]) -> Schedule {
+    let entry = |(id, exit): &(&str, u8)| {
         format!(
             "<lrm_resource id='{id}' class='ocf' provider='pacemaker' type='Stateful'><lrm_rsc_op id='{id}_last_0' \
-             operation='start' interval='0' call-id='1' rc-code='0' op-status='0' transition-key='1:1:0:x'/></lrm_resource>"
+             operation='monitor' interval='0' call-id='1' rc-code='{exit}' op-status='0' transition-key='1:1:7:x'/></lrm_resource>"
         )
     };
-    let history: String = active.iter().map(started).collect();
+    let history: String = probes.iter().map(entry).collect();
     let text = format!(
         "<cib validate-with='pacemaker-4.0' have-quorum='1'><configuration><nodes><node id='1' uname='n1'/>\
          <node id='2' uname='n2'/><node id='3' uname='n3'/></nodes><resources>{resources}\
@@ -70,15 +70,12 @@ fn a_group_member_is_explained_by_its_own_group() {
 
 #[test]
 fn a_start_that_waits_for_fencing_names_the_node() {
+    let resources = primitives("db app other").replace("/>", " requires='quorum'/>");
     let schedule =
-        cluster(&primitives("db app other"), "<rsc_order id='o' first='db' then='app'/>", LOST, &["db"]);
+        cluster(&resources, "<rsc_order id='o' first='db' then='app'/>", LOST, &[("app", 7), ("other", 7)]);
     let reason = |id| obstacle_now(&schedule, id).map(|reason| reason.to_string());
+    // Only db could be active on the lost node.
     assert_eq!(reason("db").as_deref(), Some("waiting for the fencing of n3"));
-    assert_eq!(reason("power"), None);
-    // A resource whose state on the lost node is unknown waits for the fencing itself.
-    assert_eq!(reason("other"), reason("db"));
-    let resources = primitives("db") + &primitives("app").replace("/>", " requires='quorum'/>");
-    let schedule = cluster(&resources, "<rsc_order id='o' first='db' then='app'/>", LOST, &["db"]);
-    let reason = obstacle_now(&schedule, "app").expect("a reason");
-    assert_eq!(reason.to_string(), "waiting for db, which waits for the fencing of n3");
+    assert_eq!(reason("app").as_deref(), Some("waiting for db, which waits for the fencing of n3"));
+    assert_eq!(reason("other"), None);
 }

@@ -114,7 +114,7 @@ fn decide(draft: &mut Draft<'_>, need: Need) {
                 (verdict, score);
         }
         // I3.4.
-        None if need.on_trial && verdict == Verdict::Scores => {}
+        None if need.on_trial && verdict != Verdict::Unmanaged => {}
         None => draft.decisions.stop(state, &mut draft.nodes, primitive, verdict),
     }
 }
