@@ -97,6 +97,16 @@ fn clean_up(inputs: Inputs<'_>, plan: &mut Actions, resource: ResourceIdx, node:
         request(inputs, plan, resource, Operation::Delete, node, CHANGED);
         declare(inputs, plan, (resource, Operation::Stop), (resource, Operation::Delete), Marks::PLAIN);
         declare(inputs, plan, (resource, Operation::Delete), (resource, Operation::Start), Marks::PLAIN);
+        // OR5.1
+        if plan.goals[resource].managed {
+            declare(
+                inputs,
+                plan,
+                (resource, Operation::Delete),
+                (resource, Operation::Monitor),
+                Marks::SAME_NODE | Marks::SUPERSEDE,
+            );
+        }
     }
 }
 

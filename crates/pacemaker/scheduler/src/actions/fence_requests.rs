@@ -4,6 +4,7 @@ use cib_model::fast_hash::FastMap;
 
 use super::{Action, ActionIdx, Actions, Cause, Detail, Inputs, Marks, Operation};
 use crate::config::Requires;
+use crate::ids::Idx;
 use crate::observed::FenceReason;
 use crate::observed::fencing::{Effect, Standing};
 use crate::{NodeIdx, ResourceIdx, digest};
@@ -33,13 +34,25 @@ pub(super) fn action(
     node: NodeIdx,
     operation: Operation,
 ) -> ActionIdx {
+    find_or_add(inputs, plan, node, operation, inputs.resource_count())
+}
+
+/// A new action has the digests of the devices among the first `resource_count` resources.
+fn find_or_add(
+    inputs: Inputs<'_>,
+    plan: &mut Actions,
+    node: NodeIdx,
+    operation: Operation,
+    resource_count: usize,
+) -> ActionIdx {
     if let Some(id) = plan.fencing.actions.get(&(node, operation)) {
         return *id;
     }
     let id = plan.table.add(Action::new(None, operation, Some(node)));
     plan.fencing.actions.insert((node, operation), id);
     let mut fencing = Fencing::default();
-    for device in unfencing_devices(inputs, plan) {
+    for device in unfencing_devices(inputs, plan).into_iter().filter(|device| device.index() < resource_count)
+    {
         if add_digests(inputs, plan, device, node, &mut fencing) && plan.goals.can_be_fenced(inputs, node) {
             plan.table[id].require(Cause::DefinitionChange);
         }
@@ -50,8 +63,12 @@ pub(super) fn action(
 
 /// A node's action for the cluster's `fencing-action`.
 pub(super) fn fencing(inputs: Inputs<'_>, plan: &mut Actions, node: NodeIdx) -> ActionIdx {
+    action(inputs, plan, node, fencing_operation(inputs))
+}
+
+fn fencing_operation(inputs: Inputs<'_>) -> Operation {
     let is_off = inputs.options().text("fencing-action").is_some_and(|text| text.eq_ignore_ascii_case("off"));
-    action(inputs, plan, node, if is_off { Operation::PowerOff } else { Operation::Reboot })
+    if is_off { Operation::PowerOff } else { Operation::Reboot }
 }
 
 fn give_reason(plan: &mut Actions, id: ActionIdx, reason: FenceReason) {
@@ -61,8 +78,14 @@ fn give_reason(plan: &mut Actions, id: ActionIdx, reason: FenceReason) {
 }
 
 /// Gives a node's fencing a reason, without making it required yet.
-pub(super) fn propose(inputs: Inputs<'_>, plan: &mut Actions, node: NodeIdx, reason: FenceReason) {
-    let id = fencing(inputs, plan, node);
+pub(super) fn propose(
+    inputs: Inputs<'_>,
+    plan: &mut Actions,
+    node: NodeIdx,
+    reason: FenceReason,
+    resource_count: usize,
+) {
+    let id = find_or_add(inputs, plan, node, fencing_operation(inputs), resource_count);
     give_reason(plan, id, reason);
 }
 
@@ -95,7 +118,7 @@ pub(super) fn request(inputs: Inputs<'_>, plan: &mut Actions, node: NodeIdx, rea
         plan.messages.situation(warning);
     }
     if effect.unclean {
-        propose(inputs, plan, node, reason);
+        propose(inputs, plan, node, reason, inputs.resource_count());
     }
 }
 

@@ -39,7 +39,9 @@ pub(super) fn request_demanded(inputs: Inputs<'_>, plan: &mut Actions) {
                 let action = find_or_add(plan, key, Some(node));
                 assess(inputs, plan, action);
             }
-            Demand::Fence { node, ref reason } => fence_requests::propose(inputs, plan, node, reason.clone()),
+            Demand::Fence { node, ref reason, resource_count } => {
+                fence_requests::propose(inputs, plan, node, reason.clone(), resource_count)
+            }
         }
     }
     for &node in &inputs.placement.ticket_fencing {

@@ -3,7 +3,7 @@
 use cib_model::fast_hash::FastMap;
 
 use super::Operation::{
-    Demote, Demoted, LrmDelete, MigrateTo, Monitor, Promote, Promoted, Running, Start, Stop, Stopped,
+    Demote, Demoted, MigrateTo, Monitor, Promote, Promoted, Running, Start, Stop, Stopped,
 };
 use super::{
     Action, ActionIdx, Actions, Cause, End, Inputs, Marks, Operation, Phase, declared, fence_requests,
@@ -52,9 +52,6 @@ impl Implied<'_> {
         if inputs.state.config.can_be_promoted(primitive) || goal.role == Role::Promoted {
             self.order((primitive, Demote), (primitive, Stop), Marks::DEMOTE_FIRST);
             self.order((primitive, Start), (primitive, Promote), Marks::GATE);
-        }
-        if inputs.options().shutdown_lock {
-            self.order((primitive, LrmDelete), (primitive, Monitor), Marks::SAME_NODE | Marks::SUPERSEDE);
         }
         // OR5.2
         if resource.requires == Requires::Unfencing && inputs.options().uses_unfencing {

@@ -151,7 +151,7 @@ impl Round<'_> {
             }
         } else if let Some(node) = goal.node.filter(|_| goal.next_role != Role::Stopped) {
             let start = newest(primitive, Operation::Start);
-            let connection = start.and_then(|start| inputs.state.node(start.node?).connection);
+            let connection = start.and_then(|start| inputs.connection_named_after(start.node?));
             if connection
                 .and_then(|connection| newest(connection, Operation::Start))
                 .is_some_and(|start| !start.is_runnable())

@@ -145,9 +145,19 @@ impl Prober<'_> {
         let inputs = self.inputs;
         let instances = inputs.children(clone);
         let first = *instances.first()?;
-        if inputs.is_known(clone, node) {
-            let groups = if inputs.is_primitive(first) { &[] } else { instances };
-            return groups.iter().copied().find(|group| inputs.is_known(*group, node));
+        // The clone knows what its anonymous primitives know (H6.6), but C4.3 can leave unique ones in it.
+        let has_unique =
+            inputs.members_or_self(&first).iter().any(|member| inputs.resource(*member).is_unique);
+        if has_unique || inputs.is_known(clone, node) {
+            if !has_unique && inputs.is_primitive(first) {
+                return None;
+            }
+            let is_known = |instance: &&ResourceIdx| {
+                inputs.members_or_self(instance).iter().any(|member| inputs.is_known(*member, node))
+            };
+            if let Some(instance) = instances.iter().find(is_known) {
+                return Some(*instance);
+            }
         }
         let assigned = self.assigned.entry(clone).or_insert_with(|| {
             let with_node =

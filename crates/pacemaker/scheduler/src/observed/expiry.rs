@@ -28,9 +28,11 @@ pub(super) fn check(state: &mut ClusterState, report: &Report<'_>) -> bool {
             && report.interval_ms > 0
             && node_to_fence.is_some_and(|remote| !state.node_state(remote).was_fenced);
         is_old = !awaits_fencing && state.config.settings.now_s >= changed_s.saturating_add(timeout_s(state));
+        // The proposal uses the timeout as it is before F1.4 can reset it.
+        let lifetime_s = timeout_s(state) + 1;
         count = fail_counts::consult(state, resource, node, std::iter::once(record));
         if count.effective != Score::ZERO && count.last_failure_s > 0 {
-            let expiry_s = count.last_failure_s.saturating_add(timeout_s(state) + 1);
+            let expiry_s = count.last_failure_s.saturating_add(lifetime_s);
             state.observed.recheck.propose(expiry_s);
         }
     }

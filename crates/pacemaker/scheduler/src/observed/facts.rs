@@ -224,10 +224,11 @@ pub enum Demand {
         task: Task,
         interval_ms: u32,
     },
-    /// The node's fencing action exists from here on (FN1.1).
+    /// The node's fencing action exists from here on (FN1.1). `resource_count` leaves out later orphans (FN5.1).
     Fence {
         node: NodeIdx,
         reason: FenceReason,
+        resource_count: usize,
     },
 }
 

@@ -136,7 +136,11 @@ pub(super) fn request(state: &mut ClusterState, node: NodeIdx, reason: FenceReas
     if (effect.unclean || effect.needs_reset) && target.fence_reason.is_none() {
         target.fence_reason = Some(reason.clone());
         if effect.unclean {
-            state.observed.demands.push(Demand::Fence { node, reason });
+            state.observed.demands.push(Demand::Fence {
+                node,
+                reason,
+                resource_count: state.config.resources.len(),
+            });
         }
     }
 }

@@ -40,8 +40,8 @@ pub(crate) fn is_input(
 
 /// RM3.2.
 pub(super) fn free_launchers(inputs: Inputs<'_>, plan: &mut Actions) {
-    for &guest in inputs.nodes() {
-        let Some(launcher) = inputs.state.config.node_launcher(guest) else { continue };
+    for connection in inputs.state.config.resources.iter() {
+        let (Some(guest), Some(launcher)) = (connection.remote_node, connection.launcher) else { continue };
         let mut removed = Vec::new();
         for &action in plan.table.of(launcher).iter().chain(plan.table.probes(launcher)) {
             for (id, edge) in plan.edges.incoming(action) {
