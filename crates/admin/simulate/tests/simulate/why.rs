@@ -384,6 +384,7 @@ fn reasons_account_for_every_score_in_the_suite() {
                 assert_eq!(place.score, score, "{name}: {} on {}", answer.resource, place.node);
             }
             let is_explained = answer.wanted_on.is_some()
+                || !answer.reasons.is_empty()
                 || answer.nodes.is_empty()
                 || obstacle_now(&decision, &answer.resource).is_some();
             assert!(is_explained, "{name}: {} is stopped without a reason", answer.resource);

@@ -4,6 +4,7 @@ use scheduler_tests::meaning::Meaning;
 use scheduler_tests::random::{
     Pool, REFUSED, Reference, Start, Step, Verdict, history, inputs, installed, minimise, own_history,
 };
+use std::collections::HashSet;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use xml::Document;
@@ -21,6 +22,7 @@ scheduler-random [--seeds N] [--first SEED] [--steps N] [--reference PROGRAM] [-
   --inputs DIR    start from each .xml of this directory instead, once for each seed
   --mutate        start from a changed copy of one of these inputs, another one for each seed
   --record FILE   write digests of the reference's answers, by our own histories, to this file
+  --reuse FILE    with --record: run the reference only where our answer differs from this earlier record
   --source TEXT   with --record: a description of the reference, for the head of the file
   --only NAME     keep this one only (as printed, SEED-STEP)
   --small         make these inputs as small as they can be (slow)
@@ -33,6 +35,8 @@ struct Args {
     reference: Option<PathBuf>,
     keep: Option<PathBuf>,
     small: bool,
+    /// The content of an earlier record.
+    earlier: String,
     source: String,
     only: Option<String>,
     inputs: Option<PathBuf>,
@@ -58,6 +62,7 @@ fn parse() -> Result<Args, lexopt::Error> {
         reference: installed(),
         keep: None,
         small: false,
+        earlier: String::new(),
         source: "unknown".to_string(),
         only: None,
         inputs: None,
@@ -74,6 +79,9 @@ fn parse() -> Result<Args, lexopt::Error> {
             Long("reference") => args.reference = Some(parser.value()?.into()),
             Long("keep") => args.keep = Some(parser.value()?.into()),
             Long("source") => args.source = parser.value()?.string()?,
+            Long("reuse") => {
+                args.earlier = parser.value()?.parse_with(|path| std::fs::read_to_string(path))?
+            }
             Long("only") => args.only = Some(parser.value()?.string()?),
             Long("record") => args.record = Some(parser.value()?.into()),
             Long("inputs") => args.inputs = Some(parser.value()?.into()),
@@ -168,6 +176,7 @@ impl Starts {
 /// Digests of Pacemaker's results, one per line, after the number of steps. Steps for which Pacemaker gives no result are
 /// skipped.
 fn record(args: &Args, starts: &Starts, reference: &Reference) -> String {
+    let earlier: HashSet<&str> = args.earlier.lines().collect();
     let mut out = format!(
         "# SEED-STEP, then digests of the status, summary, graph and scores.\n# Source: {}\n",
         args.source
@@ -175,13 +184,18 @@ fn record(args: &Args, starts: &Starts, reference: &Reference) -> String {
     for seed in args.first..args.first.saturating_add(args.seeds) {
         for (_, start) in starts.of(seed) {
             own_history(seed, start, args.steps, |number, cib, events, ours| {
+                let ours = ours.map_or_else(|_| REFUSED.to_string(), Meaning::digests);
+                if let Some(line) = earlier.get(format!("{seed}-{number} {ours}").as_str()) {
+                    out.extend([line, "\n"]);
+                    return;
+                }
                 let theirs = match reference.run(cib, events).map_err(|verdict| *verdict) {
                     Ok((theirs, _)) => theirs.digests(),
                     Err(Verdict::Refused(_)) => REFUSED.to_string(),
                     Err(_) => return,
                 };
                 out += &format!("{seed}-{number} {theirs}\n");
-                if ours.map_or_else(|_| REFUSED.to_string(), Meaning::digests) != theirs {
+                if ours != theirs {
                     println!("DIFFERENT {seed}-{number}");
                 }
             });
