@@ -2,7 +2,8 @@
 
 use scheduler_tests::meaning::Meaning;
 use scheduler_tests::random::{
-    Pool, REFUSED, Reference, Start, Step, Verdict, history, inputs, installed, minimise, own_history,
+    Pool, REFUSED, Reference, Start, Step, Verdict, has_conflicting_options, history, inputs, installed,
+    minimise, own_history,
 };
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -174,7 +175,7 @@ impl Starts {
 }
 
 /// Digests of Pacemaker's results, one per line, after the number of steps. Steps for which Pacemaker gives no result are
-/// skipped.
+/// skipped, and so are those with a deliberate difference.
 fn record(args: &Args, starts: &Starts, reference: &Reference) -> String {
     let earlier: HashSet<&str> = args.earlier.lines().collect();
     let mut out = format!(
@@ -184,6 +185,9 @@ fn record(args: &Args, starts: &Starts, reference: &Reference) -> String {
     for seed in args.first..args.first.saturating_add(args.seeds) {
         for (_, start) in starts.of(seed) {
             own_history(seed, start, args.steps, |number, cib, events, ours| {
+                if has_conflicting_options(cib, events) {
+                    return;
+                }
                 let ours = ours.map_or_else(|_| REFUSED.to_string(), Meaning::digests);
                 if let Some(line) = earlier.get(format!("{seed}-{number} {ours}").as_str()) {
                     out.extend([line, "\n"]);

@@ -98,6 +98,12 @@ impl Reference {
     }
 }
 
+/// Whether the two names of a renamed option disagree. Relevo then deliberately takes the safer value (C1.2).
+pub fn has_conflicting_options(cib: &Document, events: &Events) -> bool {
+    let (settings, _) = sim::settings(cib, &Request::full(NOW_S, Some(events.date)));
+    !cib_model::ClusterOptions::of(cib, settings.now()).conflicts().is_empty()
+}
+
 /// The value recorded for a rejected input.
 pub const REFUSED: &str = "refused";
 

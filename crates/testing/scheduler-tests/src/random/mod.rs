@@ -19,7 +19,7 @@ mod status;
 mod themes;
 mod words;
 
-pub use compare::{REFUSED, Reference, Verdict, compare, installed};
+pub use compare::{REFUSED, Reference, Verdict, compare, has_conflicting_options, installed};
 pub use config::cib;
 pub use evolve::Events;
 pub use minimise::minimise;
