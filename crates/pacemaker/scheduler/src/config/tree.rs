@@ -113,9 +113,19 @@ pub(super) fn insert(
         resource.id = format!("{}:{number}", resource.configured_id()).into();
     }
     config.has_fence_device |= resource.is_fence_device;
+    // C4.3: in a clone that had to become anonymous, only the newest instance has unique parts.
+    let anonymous_clone = parent.map(|parent| &config.resources[parent]).filter(|parent| parent.as_clone().is_some() && !parent.is_unique);
+    if let Some(&previous) = anonymous_clone.and_then(|clone| clone.children.last()).filter(|_| resource.is_unique) {
+        for part in config.subtree(previous).collect::<Vec<_>>() {
+            config.resources[part].is_unique = false;
+        }
+    }
     let id = resource.id.clone();
     let index = config.resources.push(resource);
-    config.resource_ids.entry(id).or_insert(index);
+    // C7.1: a clone precedes all top-level orphans, even with an instance that is added later.
+    if config.resource_with_id(&id).is_none_or(|other| config.top(index) < config.top(other)) {
+        config.resource_ids.insert(id, index);
+    }
     match parent {
         Some(parent) => config.resources[parent].children.push(index),
         None => config.top_level.push(index),
@@ -180,7 +190,7 @@ pub(crate) fn add_orphan(config: &mut Configuration, history: ResourceHistory<'_
 /// Adds an instance beyond `clone-max` (H2.2).
 pub(crate) fn add_orphan_instance(config: &mut Configuration, clone: ResourceIdx) -> ResourceIdx {
     let instances = &config.resources[clone].children;
-    let (mut draft, number) = (unlinked_copy(config, instances[0]), instances.len() as u32);
+    let (mut draft, number) = (unlinked_copy(config, instances[instances.len() - 1]), instances.len() as u32);
     draft.resource.is_orphan = true;
     insert(config, draft, Some(clone), Some(number))
 }

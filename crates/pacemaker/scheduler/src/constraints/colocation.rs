@@ -129,13 +129,21 @@ impl Reader<'_, '_> {
     fn without_sets(&mut self) -> Result<(), Defect> {
         let (constraint, references) = (self.constraint, self.references);
         let (dependent, primary) = (required(constraint, "rsc")?, required(constraint, "with-rsc")?);
-        let attribute = match [dependent, primary].map(|name| references.is_list(name)) {
+        let are_lists = [dependent, primary].map(|name| references.is_list(name));
+        let attribute = match are_lists {
             [true, true] => return Err(Defect::TwoTags),
             [false, false] => constraint.attr("node-attribute").map_or(NODE_NAME, Str::from),
             _ => NODE_NAME,
         };
         let dependents = Side { names: &references.expand(dependent)?, role: constraint.attr("rsc-role") };
         let primaries = Side { names: &references.expand(primary)?, role: constraint.attr("with-rsc-role") };
+        if are_lists.contains(&true) && self.score < Score::ZERO {
+            // The other side is read as a set of one, to which the quirk of L1.3 applies.
+            let (name, side) = if are_lists[0] { (primary, primaries) } else { (dependent, dependents) };
+            if references.state.resource(references.known_resource(name)?).id.as_str() != name {
+                self.between(side, side, NODE_NAME)?;
+            }
+        }
         self.between(dependents, primaries, attribute)
     }
 

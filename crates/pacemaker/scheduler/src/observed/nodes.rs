@@ -3,7 +3,7 @@
 use base::{Score, parse_bool};
 use cib_model::nvset::{SetKind, visit_effective};
 use cib_model::status::{self, Join, Presence};
-use cib_model::text::{Str, Table, is_true, ms_to_s, parse_int};
+use cib_model::text::{Str, Table, is_true, ms_to_s, fitting_int};
 
 use super::fail_counts::FailCounts;
 use super::{FenceReason, NodeState, fencing};
@@ -159,7 +159,7 @@ fn condition_with_fencing(
     }
     let requested = node
         .attribute("terminate")
-        .is_some_and(|value| parse_bool(value).unwrap_or(parse_int(value) > Some(0)));
+        .is_some_and(|value| parse_bool(value).unwrap_or(fitting_int(value) > Some(0)));
     let condition = match recorded.join() {
         _ if membership == Presence::Unknown => Condition::Unclean(FenceReason::NeverSeen),
         Some(Join::Banned) => Condition::Unclean(FenceReason::FailedMembership),

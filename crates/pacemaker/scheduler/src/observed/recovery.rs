@@ -27,7 +27,7 @@ pub(super) fn conclude(
         recover(state, policy, failure, is_active, failed_containers);
     }
     // F5.3
-    if state.resource_state(resource).failed
+    if (state.resource_state(resource).failed || is_active && matches!(recovery, Some((Policy::Restart, _))))
         && let Some(remote) = state.resource(resource).remote_node
         && state.node_state(remote).unclean
     {
