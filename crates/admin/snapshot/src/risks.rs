@@ -179,14 +179,14 @@ fn times(snapshot: &Snapshot, cib: Element<'_>) -> Vec<Warning> {
         let is_recurring = base::configured_interval_ms(&interval).is_some_and(|interval_ms| interval_ms > 0);
         let remedy = Remedy::RaiseTimeout {
             resource: id.into(),
-            operation: name.into(),
+            operation: name.clone(),
             interval: is_recurring.then_some(interval),
             timeout_s: (took_ms * 3).div_ceil(1_000),
         };
         Warning::notice(
             WarningKind::ShortTimeout {
                 resource: id.into(),
-                operation: name.into(),
+                operation: name,
                 took_ms,
                 timeout_ms: limit_ms,
             },

@@ -91,7 +91,7 @@ pub(crate) fn clone(
 fn appearance(cluster: &ClusterState, instance: ResourceIdx, is_unique: bool, show: &Show) -> Appearance {
     let (is_orphan, is_up) = (cluster.resource(instance).is_orphan, filter::is_partly_up(cluster, instance));
     let is_pending = resources::pending_task(cluster, instance, show).is_some();
-    if show.clone_detail || (is_unique && !is_orphan) || (!is_unique && is_pending) {
+    if show.clone_detail || is_unique || is_pending {
         return Appearance::InFull;
     }
     if !is_up {

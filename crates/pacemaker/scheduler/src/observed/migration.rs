@@ -77,6 +77,11 @@ fn has_moved_on(history: ResourceHistory<'_>, reference: Record<'_>) -> bool {
     })
 }
 
+/// An entry that does not have the resource's ID is not found, even on the record's own node (H5.1).
+fn own_node_has_moved_on(state: &ClusterState, report: &Report<'_>, history: ResourceHistory<'_>) -> bool {
+history.id() == Some(&state.resource(report.resource).id) && has_moved_on(history, report.record)
+}
+
 /// Applies a successful `migrate_to` (H5.2). Returns the role on the source, unless that is unchanged.
 pub(super) fn after_success(
     state: &mut ClusterState,
@@ -85,7 +90,7 @@ pub(super) fn after_success(
 ) -> Option<Role> {
     let Report { resource, node: source, .. } = *report;
     let peer = Peer::of(state, report, |_| true)?;
-    let source_moved_on = has_moved_on(history, report.record);
+    let source_moved_on = own_node_has_moved_on(state, report, history);
     if source_moved_on && (peer.counterpart.is_some() || peer.has_newer_state) {
         return None;
     }
@@ -125,7 +130,7 @@ pub(super) fn after_failure(
         if let Some(other) = peer.online {
             resources::activate(state, report.resource, other, is_source.then_some(Role::Started));
         }
-    } else if is_source && !has_moved_on(history, report.record) {
+    } else if is_source && !own_node_has_moved_on(state, report, history) {
         state.observed.resources[report.resource].dangling_sources.push(report.node);
     }
     Some(Role::Started)
