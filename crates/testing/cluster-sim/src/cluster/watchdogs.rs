@@ -59,11 +59,11 @@ impl Cluster {
             // sbd unpacks the CIB itself, and so resets a node that is to be fenced after a failed stop.
             let is_clean = || {
                 let now_s = self.wall_s(id);
-                let cluster = scheduler::Cluster::unpack(
-                    pacemaker.copy(),
-                    &scheduler::Options { now_s, ..Default::default() },
+                let cluster = scheduler::ClusterState::read(
+                    xml::Document::clone(pacemaker.copy()),
+                    &scheduler::Settings { now_s, ..Default::default() },
                 );
-                cluster.find_node(&name(id)).is_some_and(|node| !cluster.nodes[node].unclean)
+                cluster.config.node_named(&name(id)).is_some_and(|node| !cluster.node_state(node).unclean)
             };
             pacemaker.controller().is_quorate() && pacemaker.controller().dc_name().is_some() && is_clean()
         })
