@@ -5,7 +5,7 @@ use admin::remote::ssh::host_name;
 use admin::store::Store;
 use admin::{Env, EnvReport, Force, ForceFlag, Report, Severity};
 use pacemaker_client::{Cib, Place};
-use scheduler::{ClusterState, Settings};
+use scheduler::ClusterState;
 use xml::Document;
 
 use crate::command::{Action, Command, Level};
@@ -338,10 +338,7 @@ impl Shell {
     }
 }
 
-pub(crate) fn scheduler_options() -> Settings {
-    let zone = base::iso8601::Zone::Local(sys::clock::utc_offset_s);
-    Settings { now_s: sys::clock::now_s(), zone, ..Settings::default() }
-}
+pub(crate) use admin::verify::scheduler_options;
 
 pub(crate) fn unpack(doc: &Document) -> ClusterState {
     ClusterState::read(doc.clone(), &scheduler_options())

@@ -189,7 +189,7 @@ fn complaints(shape: &Shape, overview: &Overview) {
     if shape.verbose == 0 {
         return;
     }
-    for message in session::cluster(&overview.cib).messages {
+    for message in session::cluster(&overview.cib).messages() {
         let word = match message.level {
             Level::Error => "error",
             Level::Warning | Level::Situation if shape.verbose > 1 => "warning",
