@@ -11,7 +11,6 @@ use super::Draft;
 use super::blend::{Mode, blend, followers};
 use super::collective::{BundleJob, CloneJob, GroupJob};
 use super::colocations::Direction;
-use super::initial::is_configured;
 use super::primitive::PrimitiveJob;
 use crate::config::{Details, PlacementStrategy};
 use crate::ids::IndexVec;
@@ -54,8 +53,7 @@ pub(super) fn decide_all(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
     let (state, order) = (draft.state, resource_order(draft));
     let (connections, others): (Vec<_>, Vec<_>) =
         order.iter().partition(|resource| state.resource(**resource).is_connection);
-    let has_remote_nodes =
-        state.config.nodes.iter().any(|node| !node.is_cluster_node() && is_configured(state, node));
+    let has_remote_nodes = state.config.nodes.iter().any(|node| !node.is_cluster_node());
     let connections = connections.into_iter().filter(|_| has_remote_nodes).map(|connection| Need {
         preferred: state.resource_state(connection).partial_migration.map(|migration| migration.target),
         ..Need::of(connection)

@@ -22,21 +22,14 @@ fn empty_table(state: &ClusterState) -> ScoreTable {
     table
 }
 
-/// Whether a node exists for another reason than an orphaned connection.
-pub(super) fn is_configured(state: &ClusterState, node: &Node) -> bool {
-    node.is_listed || node.connection.is_none_or(|connection| !state.resource(connection).is_orphan)
-}
-
 /// The base scores of the selected nodes, before the status section is read.
 fn configured_scores(state: &ClusterState, select: impl Fn(&Node) -> bool) -> Scores {
+    let is_orphan = |node: &Node| {
+        !node.is_listed && node.connection.is_some_and(|connection| state.resource(connection).is_orphan)
+    };
     let score =
         |node: &Node| if node.replica.is_some() { Score::MINUS_INFINITY } else { node.configured_score };
-    state
-        .config
-        .nodes
-        .iter()
-        .map(|node| (select(node) && is_configured(state, node)).then(|| score(node)))
-        .collect()
+    state.config.nodes.iter().map(|node| (select(node) && !is_orphan(node)).then(|| score(node))).collect()
 }
 
 /// S2.
