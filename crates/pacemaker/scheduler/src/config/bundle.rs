@@ -369,7 +369,8 @@ fn monitored_part(name: &str, agent: &str, implied_parameters: Table) -> Definit
 }
 
 fn next_address(address: &str) -> Option<Str> {
-    let octets: Vec<u32> = address.splitn(4, '.').map(|octet| Some(parse_int(octet)? as u32)).collect::<Option<_>>()?;
+    let octets: Vec<u32> =
+        address.splitn(4, '.').map(|octet| Some(parse_int(octet)? as u32)).collect::<Option<_>>()?;
     match octets[..] {
         [a, b, c @ ..=253, d @ ..=253] => Some(format!("{a}.{b}.{c}.{}", d + 1).into()),
         [a, b, c @ ..=253, _] => Some(format!("{a}.{b}.{}.1", c + 1).into()),

@@ -114,6 +114,7 @@ pub(super) fn clone(
         promoted_max: limit("promoted-max").or(limit("master-max")).unwrap_or(1),
         promoted_node_max: limit("promoted-node-max").or(limit("master-node-max")).unwrap_or(1),
         ordered: meta.get("ordered").is_some_and(is_true),
+        uniqueness_is_configured: meta.contains("globally-unique"),
     };
     resource.is_unique = meta.get("globally-unique").map_or(settings.node_max > 1, is_true);
     if !resource.is_unique && settings.node_max > 1 {

@@ -186,7 +186,10 @@ fn duration_ms(text: &str) -> u32 {
 }
 
 fn timeout_of_most_frequent_monitor(definition: &Definition) -> Option<Str> {
-    let monitors = definition.operations.iter().filter(|op| op.enabled && op.is_recurring_monitor() && op.interval_ms < u32::MAX);
+    let monitors = definition
+        .operations
+        .iter()
+        .filter(|op| op.enabled && op.is_recurring_monitor() && op.interval_ms < u32::MAX);
     monitors.min_by_key(|op| op.interval_ms)?.attributes.get_str("timeout")
 }
 

@@ -50,6 +50,8 @@ pub struct CloneSettings {
     pub node_max: u32,
     pub promoted_max: u32,
     pub promoted_node_max: u32,
+    /// Whether `globally-unique` is set, rather than implied (C4.2).
+    pub uniqueness_is_configured: bool,
     pub ordered: bool,
 }
 

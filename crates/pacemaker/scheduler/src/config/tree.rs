@@ -113,13 +113,6 @@ pub(super) fn insert(
         resource.id = format!("{}:{number}", resource.configured_id()).into();
     }
     config.has_fence_device |= resource.is_fence_device;
-    // C4.3: in a clone that had to become anonymous, only the newest instance has unique parts.
-    let anonymous_clone = parent.map(|parent| &config.resources[parent]).filter(|parent| parent.as_clone().is_some() && !parent.is_unique);
-    if let Some(&previous) = anonymous_clone.and_then(|clone| clone.children.last()).filter(|_| resource.is_unique) {
-        for part in config.subtree(previous).collect::<Vec<_>>() {
-            config.resources[part].is_unique = false;
-        }
-    }
     let id = resource.id.clone();
     let index = config.resources.push(resource);
     // C7.1: a clone precedes all top-level orphans, even with an instance that is added later.
@@ -146,7 +139,23 @@ pub(super) fn insert(
             insert(config, part.clone(), Some(index), Some(number));
         }
     }
+    if let Some(parent) =
+        parent.filter(|parent| config.resources[index].is_unique && !config.resources[*parent].is_unique)
+    {
+        keep_one_unique_instance(config, parent);
+    }
     index
+}
+
+/// In a clone that had to become anonymous, only one instance keeps its unique parts (C4.3).
+fn keep_one_unique_instance(config: &mut Configuration, parent: ResourceIdx) {
+    let parent = &config.resources[parent];
+    if let (Some(clone), &[.., previous, newest]) = (parent.as_clone(), &parent.children[..]) {
+        let instance = if clone.uniqueness_is_configured { previous } else { newest };
+        for part in config.subtree(instance).collect::<Vec<_>>() {
+            config.resources[part].is_unique = false;
+        }
+    }
 }
 
 /// Links a connection with the node that has its name.

@@ -79,7 +79,7 @@ fn has_moved_on(history: ResourceHistory<'_>, reference: Record<'_>) -> bool {
 
 /// An entry that does not have the resource's ID is not found, even on the record's own node (H5.1).
 fn own_node_has_moved_on(state: &ClusterState, report: &Report<'_>, history: ResourceHistory<'_>) -> bool {
-history.id() == Some(&state.resource(report.resource).id) && has_moved_on(history, report.record)
+    history.id() == Some(&state.resource(report.resource).id) && has_moved_on(history, report.record)
 }
 
 /// Applies a successful `migrate_to` (H5.2). Returns the role on the source, unless that is unchanged.

@@ -3,7 +3,7 @@
 use base::{Score, parse_bool};
 use cib_model::nvset::{SetKind, visit_effective};
 use cib_model::status::{self, Join, Presence};
-use cib_model::text::{Str, Table, is_true, ms_to_s, fitting_int};
+use cib_model::text::{Str, Table, fitting_int, is_true, ms_to_s};
 
 use super::fail_counts::FailCounts;
 use super::{FenceReason, NodeState, fencing};

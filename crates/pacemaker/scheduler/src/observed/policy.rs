@@ -19,8 +19,10 @@ pub(super) fn of(state: &mut ClusterState, report: &Report<'_>) -> Policy {
 
     let resource = state.resource(report.resource);
     let (has_launcher, can_fence) = (resource.launcher.is_some(), state.config.options.fencing_enabled);
-    let loses_remote_node =
-        resource.remote_node.is_some_and(|node| !state.node(node).is_cluster_node()) && !has_launcher && report.task != Task::Start && !report.is_probe();
+    let loses_remote_node = resource.remote_node.is_some_and(|node| !state.node(node).is_cluster_node())
+        && !has_launcher
+        && report.task != Task::Start
+        && !report.is_probe();
     let configured = settings.meta.get("on-fail").and_then(Policy::parse);
     match configured.filter(|policy| *policy != Policy::RestartContainer) {
         _ if loses_remote_node && !state.resource_state(report.resource).managed => Policy::Stop,
