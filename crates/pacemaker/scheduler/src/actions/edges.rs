@@ -30,7 +30,7 @@ bitflags::bitflags! {
         const VACATE = 1 << 17;
         const UNLESS_MIGRATING = 1 << 18;
         const CROSS_GUEST = 1 << 19;
-        /// The edge has no effect any more. It stays stored so that it is never added again.
+        /// The edge no longer affects its ends. It stays stored so that it is never added again.
         const REMOVED = 1 << 20;
     }
 }
@@ -122,20 +122,18 @@ impl Edges {
 
     /// The edges into an action that have not been removed, newest first.
     pub fn incoming(&self, action: ActionIdx) -> impl Iterator<Item = (EdgeIdx, &Edge)> {
-        let ids = std::iter::successors(self.newest(action).incoming, |id| self[*id].older.incoming);
-        ids.map(|id| (id, &self[id])).filter(|(_, edge)| !edge.is_removed())
+        self.all_incoming(action).filter(|(_, edge)| !edge.is_removed())
     }
 
-    /// The thens of all edges out of an action, newest first. Removed edges count (PG7.2).
-    pub fn successors(&self, action: ActionIdx) -> impl Iterator<Item = ActionIdx> {
-        std::iter::successors(self.newest(action).outgoing, |id| self[*id].older.outgoing)
-            .map(|id| self[id].then)
+    /// The same, including removed edges.
+    pub fn all_incoming(&self, action: ActionIdx) -> impl Iterator<Item = (EdgeIdx, &Edge)> {
+        std::iter::successors(self.newest(action).incoming, |id| self[*id].older.incoming)
+            .map(|id| (id, &self[id]))
     }
 
-    /// The edges out of an action that have not been removed, newest first.
+    /// The edges out of an action, newest first. Removed ones count in this direction (PG7.2, PR3.3).
     pub fn outgoing(&self, action: ActionIdx) -> impl Iterator<Item = &Edge> {
-        let ids = std::iter::successors(self.newest(action).outgoing, |id| self[*id].older.outgoing);
-        ids.map(|id| &self[id]).filter(|edge| !edge.is_removed())
+        std::iter::successors(self.newest(action).outgoing, |id| self[*id].older.outgoing).map(|id| &self[id])
     }
 }
 
@@ -171,6 +169,6 @@ mod tests {
         edges.add(a, b, Marks::TRIGGER);
         edges.remove(edges.newest(b).incoming.unwrap());
         assert!(!edges.add(a, b, Marks::TRIGGER));
-        assert_eq!(edges.outgoing(a).count(), 0);
+        assert_eq!(edges.incoming(b).count(), 0);
     }
 }

@@ -53,6 +53,14 @@ impl Implied<'_> {
             self.order((primitive, Demote), (primitive, Stop), Marks::DEMOTE_FIRST);
             self.order((primitive, Start), (primitive, Promote), Marks::GATE);
         }
+        // `changes` declares the same for each `delete` that it requests.
+        if inputs.options().shutdown_lock {
+            self.order(
+                (primitive, Operation::LrmDelete),
+                (primitive, Monitor),
+                Marks::SAME_NODE | Marks::SUPERSEDE,
+            );
+        }
         // OR5.2
         if resource.requires == Requires::Unfencing && inputs.options().uses_unfencing {
             for &node in inputs.nodes() {

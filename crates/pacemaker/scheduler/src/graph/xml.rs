@@ -201,7 +201,10 @@ fn downed_nodes<'a>(inputs: Inputs<'a>, plan: &Actions, action: &Action) -> Vec<
             let guests = active
                 .filter(|resource| resource.launcher.is_some())
                 .filter_map(|resource| resource.remote_node);
-            std::iter::once(node).chain(guests).map(id).collect()
+            std::iter::once(node)
+                .chain(guests.filter(|guest| inputs.state.node(*guest).is_guest()))
+                .map(id)
+                .collect()
         }
         (Operation::Stop, Some(resource), _)
             if inputs.resource(resource).is_connection && !action.is_pseudo() =>

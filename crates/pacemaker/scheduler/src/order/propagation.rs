@@ -109,7 +109,7 @@ impl<'a> Propagation<'a> {
             match step {
                 Step::Visit(action) => self.begin_visit(plan, action),
                 Step::VisitSuccessors(action) => {
-                    self.push_all(plan.edges.successors(action).map(Step::Visit));
+                    self.push_all(plan.edges.outgoing(action).map(|edge| Step::Visit(edge.then)));
                 }
                 Step::Examine(edge) => self.examine(plan, edge),
                 Step::Continue { edge, pair, then_required, left } => {
@@ -226,7 +226,12 @@ impl<'a> Propagation<'a> {
             match mark {
                 Marks::OPENS if then_required => first.flags |= Flags::KEPT,
                 Marks::CLOSES if first.is_runnable() && pair.view.required => {
-                    plan.table[pair.then].flags |= Flags::KEPT
+                    let then = &mut plan.table[pair.then];
+                    // Becoming kept counts as a change only for a threshold (PG7.2).
+                    if then.operation == Operation::Threshold && !then.flags.contains(Flags::KEPT) {
+                        self.current().changes += 1;
+                    }
+                    then.flags |= Flags::KEPT;
                 }
                 Marks::VOTE => self.current().votes += usize::from(pair.view.runnable),
                 Marks::NESTED if !first.is_runnable() => {
