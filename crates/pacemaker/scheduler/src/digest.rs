@@ -104,6 +104,8 @@ impl Subject {
         if let Some(host) = host.filter(|_| state.resource(resource).uses_host_address) {
             all.add("addr", state.node_name(host));
         }
+        // Without a node, a rule can reach dates that it does not reach on this one (GR6.2).
+        state.parameters(resource, None, recheck);
         all.fill_from(&state.parameters(resource, Some(node), recheck));
         all.fill_from(&state.operation_parameters(resource, task, interval_ms, node, recheck));
         let settings = state.operation_settings(resource, task, interval_ms, Some(node), recheck);

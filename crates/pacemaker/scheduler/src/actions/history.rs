@@ -4,15 +4,19 @@ use base::Score;
 
 use super::declared::declare;
 use super::request::{Key, assess, find_or_add, request};
-use super::{ActionIdx, Actions, Cause, Inputs, Marks, Operation, fence_requests};
+use super::{ActionIdx, Actions, Blocker, Cause, Inputs, Marks, Operation, fence_requests};
 use crate::observed::{Demand, FenceReason};
 use crate::{NodeIdx, ResourceIdx};
 
 pub(super) fn request_demanded(inputs: Inputs<'_>, plan: &mut Actions) {
     for demand in &inputs.state.observed.demands {
         match *demand {
-            Demand::Stop { resource, node, managed } => {
-                replay(inputs, plan, resource, Operation::Stop, node, managed.then_some(Cause::Failure));
+            Demand::Stop { resource, node, managed, offline } => {
+                let stop =
+                    replay(inputs, plan, resource, Operation::Stop, node, managed.then_some(Cause::Failure));
+                if offline {
+                    plan.table[stop].block(Blocker::NodeOffline);
+                }
             }
             Demand::WithdrawStop { resource, node } => {
                 if let Some(stop) = plan.table.on(resource, Operation::Stop, node) {

@@ -2,7 +2,7 @@
 
 use super::Operation::{Demote, MigrateFrom, MigrateTo, Monitor, Promote, Start, Stop};
 use super::declared::declare;
-use super::request::request;
+use super::request::{Key, request, request_key};
 use super::{
     ActionIdx, Actions, Blocker, Cause, Detail, Flags, Inputs, Marks, Operation, Phase, Remark,
     fence_requests, recurring,
@@ -37,8 +37,9 @@ pub(super) fn request_for(inputs: Inputs<'_>, plan: &mut Actions, id: ResourceId
         primitive.plan.goals[id].partial_migration = None;
         (migration, restart) = (None, Some(Cause::UnfinishedMigration));
     }
-    if let Some(node) = goal.node.filter(|_| goal.has_pending_start) {
-        let start = primitive.request(Start, node, None);
+    if goal.has_pending_start {
+        let key = Key { resource: id, operation: Start, interval_ms: 0 };
+        let start = request_key(inputs, primitive.plan, key, goal.node, None);
         primitive.plan.table[start].flags |= Flags::KEPT;
     }
     let restart = restart.or(primitive.restart_cause(route.is_some()));

@@ -56,6 +56,8 @@ pub(super) fn read(
         return group(config, definition, element, templates, ancestors);
     }
     if ancestors.iter().any(|ancestor| ancestor.is_promotable) && !definition.agent.has_class("ocf") {
+        // C1.4
+        config.has_fence_device |= definition.agent.has_class("stonith");
         let (id, class) = (&definition.id, definition.agent.class.as_deref().unwrap_or("unknown"));
         config.messages.error(format!(
             "Resource {id} is of type {class} and therefore cannot be used as a promotable clone resource"

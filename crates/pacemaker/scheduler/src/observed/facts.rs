@@ -189,11 +189,12 @@ pub struct ReachedThreshold {
 /// What the history asks of the actions (AC3).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Demand {
-    /// `managed` is the resource's state at that point (AC1.4).
+    /// `managed` is the resource's state at that point (AC1.4), and `offline` the node's (AC2.2).
     Stop {
         resource: ResourceIdx,
         node: NodeIdx,
         managed: bool,
+        offline: bool,
     },
     /// An earlier stop is no longer required (H6.7).
     WithdrawStop {

@@ -35,7 +35,7 @@ pub(super) fn conclude(
     }
 
     if is_active {
-        resources::activate(state, resource, node, recovery.is_none().then_some(role));
+        resources::activate(state, resource, node, entry.recovery.is_none().then_some(role));
         // F5.2
         if let Some((policy, _)) = recovery {
             state.observed.resources[resource].failed = true;

@@ -57,9 +57,10 @@ pub(super) fn list_failure(state: &mut ClusterState, failure: Failure, record: R
 pub(super) fn demand_stop(state: &mut ClusterState, resource: ResourceIdx, node: NodeIdx) {
     let managed = state.resource_state(resource).managed;
     state.observed.resources[resource].stops_demanded.push(node);
-    state.observed.demands.push(Demand::Stop { resource, node, managed });
     let target = state.node_state(node);
-    if managed && !target.online && !target.unclean && (!state.node(node).is_guest() || target.needs_reset) {
+    let offline = !target.online && (!state.node(node).is_guest() || target.needs_reset);
+    state.observed.demands.push(Demand::Stop { resource, node, managed, offline });
+    if managed && offline && !state.node_state(node).unclean {
         fencing::request(state, node, FenceReason::StopUnrunnable);
     }
 }
