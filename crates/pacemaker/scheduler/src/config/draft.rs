@@ -56,6 +56,8 @@ pub(super) fn read(
         return group(config, definition, element, templates, ancestors);
     }
     if ancestors.iter().any(|ancestor| ancestor.is_promotable) && !definition.agent.has_class("ocf") {
+        // C1.4
+        config.has_fence_device |= definition.agent.has_class("stonith");
         let (id, class) = (&definition.id, definition.agent.class.as_deref().unwrap_or("unknown"));
         config.messages.error(format!(
             "Resource {id} is of type {class} and therefore cannot be used as a promotable clone resource"
@@ -114,6 +116,7 @@ pub(super) fn clone(
         promoted_max: limit("promoted-max").or(limit("master-max")).unwrap_or(1),
         promoted_node_max: limit("promoted-node-max").or(limit("master-node-max")).unwrap_or(1),
         ordered: meta.get("ordered").is_some_and(is_true),
+        uniqueness_is_configured: meta.contains("globally-unique"),
     };
     resource.is_unique = meta.get("globally-unique").map_or(settings.node_max > 1, is_true);
     if !resource.is_unique && settings.node_max > 1 {
