@@ -16,6 +16,8 @@ mod scripts;
 mod soak;
 mod split;
 mod starve;
+#[cfg(test)]
+mod status_readers;
 mod test;
 mod twin;
 

@@ -7,7 +7,7 @@ use std::collections::{ BTreeSet};
 use std::process::Command;
 
 use cib_model::nvset::{self, SetKind};
-use cib_model::{find, nodes, state};
+use cib_model::{find, nodes, status};
 use pacemaker_client::Place;
 use scheduler::{ClusterState, Settings, digest};
 use serde_json::json;
@@ -173,7 +173,7 @@ fn replace(doc: &mut Document, device: NodeId, id: &str, disks: &Disks) -> Resul
     nvset::update_first(doc, device, SetKind::Instance, &[("devices", &strings(disks).join(","))]);
     let options = Settings { now_s: sys::clock::now_s(), sanitized: true, ..Settings::default() };
     let cluster = ClusterState::read(doc.clone(), &options);
-    let history = cib_model::status::node_named(doc, &location).and_then(|node| node.history(id));
+    let history = status::node_named(doc, &location).and_then(|node| node.history(id));
     let history = history
         .filter(|history| history.records().any(|record| record.id() == Some(&format!("{id}_last_0"))));
     let (Some(history), Some(resource), Some(host)) =
@@ -193,7 +193,7 @@ fn replace(doc: &mut Document, device: NodeId, id: &str, disks: &Disks) -> Resul
         }
     }
     let (mut changed, mut recheck) = (Changed::new(), cluster.observed.recheck);
-    for node in cib_model::status::nodes(doc) {
+    for node in status::nodes(doc) {
         let name = node.name().unwrap_or_default();
         let Some(target) = cluster.config.node_named(name) else { continue };
         let digests = digest::of_device(&cluster, resource, target, &mut recheck);
@@ -243,7 +243,7 @@ fn unfence_members(
 ) -> Result<(), Error> {
     let cib = device.document();
     let members: Vec<String> =
-        nodes::names(cib).into_iter().filter(|node| state::is_member(cib, node)).collect();
+        nodes::names(cib).into_iter().filter(|node| status::is_member(cib, node)).collect();
     let map = nvset::value(device, SetKind::Instance, "pcmk_host_map").unwrap_or_default();
     let keys = fencer::host_map(map).0;
     let key = |node: &str| keys.get(&node.to_ascii_lowercase());

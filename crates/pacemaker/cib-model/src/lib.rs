@@ -19,7 +19,6 @@ pub mod resource;
 pub mod role;
 pub mod rules;
 pub mod secrets;
-pub mod state;
 pub mod status;
 pub mod text;
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use base::{OpStatus, Task};
+use cib_model::status;
 use executor::Operation;
 use xml::{Document, Element};
 
@@ -11,10 +12,10 @@ const RC_UNKNOWN: i32 = 193;
 
 /// The status of an `<lrm_rsc_op>`.
 pub fn status_of(op: Element<'_>) -> Option<OpStatus> {
-    op.attr("op-status").and_then(OpStatus::parse)
+    status::Record::new(op).status()
 }
 
-/// The task of an `<lrm_rsc_op>` or of an action in a transition graph.
+/// The task of an action in a transition graph.
 pub fn task_of(op: Element<'_>) -> Option<Task> {
     op.attr("operation").map(Task::from)
 }

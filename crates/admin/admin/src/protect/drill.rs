@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use cib_model::state::is_member;
+use cib_model::status::is_member;
 use scheduler::{ClusterState, Role, Settings};
 use simulate::what_if::{keeps_quorum, live_quorum};
 use status::protection::protection;

@@ -234,7 +234,7 @@ impl Planner<'_> {
             return Err(Refusal::Unprotected(gap.verdict));
         }
         // Once fencing is enabled, a node that is missing would be fenced at once.
-        let is_missing = |name: &&String| !cib_model::state::is_member(&self.facts.cib, name);
+        let is_missing = |name: &&String| !cib_model::status::is_member(&self.facts.cib, name);
         if let Some(name) = self.names().find(is_missing).filter(|_| !plan.steps.is_empty()) {
             return Err(Refusal::Offline(name.clone()));
         }

@@ -49,7 +49,7 @@ impl Shell {
         if !nodes.is_empty() {
             let cib = self.load()?.1;
             nodes.retain(|node| {
-                cib_model::state::is_member(&cib, node.name()) && node.element.attr("type") != Some("remote")
+                cib_model::status::is_member(&cib, node.name()) && node.element.attr("type") != Some("remote")
             });
         }
         Ok(nodes)

@@ -22,11 +22,10 @@ pub enum Activity {
     StopFailed,
 }
 
-impl Record<'_> {
-    /// Returns `None` if the record says nothing about the state, as a notification or a pending monitor does.
-    pub fn activity(self) -> Option<Activity> {
-        let task = self.task()?;
-        let on_success = match &task {
+impl Activity {
+    /// The state after a result, without regard to what was expected: a monitor that finds nothing has failed.
+    pub fn after(task: &Task, status: OpStatus, exit: Option<OcfExit>) -> Option<Activity> {
+        let on_success = match task {
             Task::Stop | Task::MigrateTo => Activity::Stopped,
             Task::Start | Task::MigrateFrom | Task::Demote | Task::Monitor => Activity::Started,
             // `crm_resource --fail` records its failure under this name.
@@ -34,19 +33,30 @@ impl Record<'_> {
             Task::Promote => Activity::Promoted,
             _ => return None,
         };
-        let may_be_stopped = || self.is_probe() || self.expected_exit() == Some(OcfExit::NOT_RUNNING);
-        match (self.status()?, self.exit().map(OcfExit::effective)) {
+        match (status, exit.map(OcfExit::effective)) {
             (OpStatus::Cancelled, _) => None,
-            (OpStatus::Pending, _) => (task != Task::Monitor).then_some(Activity::Pending),
+            (OpStatus::Pending, _) => (*task != Task::Monitor).then_some(Activity::Pending),
             (OpStatus::Done, Some(OcfExit::OK)) => Some(on_success),
-            (OpStatus::Done, Some(OcfExit::RUNNING_PROMOTED)) if task == Task::Monitor => {
+            (OpStatus::Done, Some(OcfExit::RUNNING_PROMOTED)) if *task == Task::Monitor => {
                 Some(Activity::Promoted)
             }
-            (OpStatus::Done, Some(OcfExit::NOT_RUNNING)) if may_be_stopped() => Some(Activity::Stopped),
-            _ if self.is_unusable_probe() => Some(Activity::Stopped),
-            _ if task == Task::Stop => Some(Activity::StopFailed),
+            _ if *task == Task::Stop => Some(Activity::StopFailed),
             _ => Some(Activity::Failed),
         }
+    }
+}
+
+impl Record<'_> {
+    /// Returns `None` if the record says nothing about the state, as a notification or a pending monitor does.
+    pub fn activity(self) -> Option<Activity> {
+        let (status, exit) = (self.status()?, self.exit());
+        let found_nothing = status == OpStatus::Done && exit == Some(OcfExit::NOT_RUNNING);
+        let may_be_stopped = || self.is_probe() || self.expected_exit() == Some(OcfExit::NOT_RUNNING);
+        Some(match Activity::after(&self.task()?, status, exit)? {
+            Activity::Failed | Activity::StopFailed if found_nothing && may_be_stopped() => Activity::Stopped,
+            Activity::Failed if self.is_unusable_probe() => Activity::Stopped,
+            activity => activity,
+        })
     }
 }
 

@@ -24,6 +24,19 @@ pub fn node_named<'a>(cib: &'a Document, name: &str) -> Option<NodeState<'a>> {
     nodes(cib).find(|node| node.name() == Some(name))
 }
 
+/// Whether the node's controller has joined the cluster.
+pub fn is_member(cib: &Document, name: &str) -> bool {
+    node_named(cib, name).is_some_and(|node| node.is_online() && node.join() == Some(Join::Member))
+}
+
+/// The exit reason of the resource's most recent failed operation.
+pub fn failure_reason<'a>(cib: &'a Document, resource: &str) -> Option<&'a str> {
+    let histories =
+        nodes(cib).flat_map(NodeState::histories).filter(|history| history.id() == Some(resource));
+    let failures = histories.flat_map(ResourceHistory::records).filter(|record| record.is_last_failure());
+    failures.max_by_key(|record| record.changed_s())?.exit_reason()
+}
+
 /// All ticket states, in document order.
 pub fn tickets(cib: &Document) -> impl Iterator<Item = TicketState<'_>> {
     children(cib, "tickets").flat_map(|all| all.children_named("ticket_state")).map(TicketState::new)

@@ -125,6 +125,11 @@ impl<'a> NodeState<'a> {
         self.0.attr("node_in_maintenance").and_then(parse_int) > Some(0)
     }
 
+    /// Whether the state has a list of histories, even an empty one. An update of the membership alone has none.
+    pub fn has_history_list(self) -> bool {
+        self.0.path(&["lrm", "lrm_resources"]).is_some()
+    }
+
     /// The history of each resource, in document order.
     pub fn histories(self) -> impl Iterator<Item = ResourceHistory<'a>> {
         let cib = self.0.document();
