@@ -55,6 +55,10 @@ const ADVICE_STARTS: &[&str] = &[
     ". Add a 'name' to",
     ". Find elements with the ID",
     ". Rename or delete the element",
+    "\tThis will prevent ",
+    "\tThe ban keeps ",
+    "\tThis will be the case ",
+    "\tTo lift it, ",
 ];
 
 const OVERRIDE: &str = ", use --force to override";
