@@ -3,7 +3,7 @@
 //! A changed parameter restarts a resource, and for such a device everything that depends on its disks. Here the digests in
 //! the operation history are updated together with the parameter, so the scheduler sees no change.
 
-use std::collections::{ BTreeSet};
+use std::collections::BTreeSet;
 use std::process::Command;
 
 use cib_model::nvset::{self, SetKind};

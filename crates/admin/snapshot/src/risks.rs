@@ -184,12 +184,7 @@ fn times(snapshot: &Snapshot, cib: Element<'_>) -> Vec<Warning> {
             timeout_s: (took_ms * 3).div_ceil(1_000),
         };
         Warning::notice(
-            WarningKind::ShortTimeout {
-                resource: id.into(),
-                operation: name,
-                took_ms,
-                timeout_ms: limit_ms,
-            },
+            WarningKind::ShortTimeout { resource: id.into(), operation: name, took_ms, timeout_ms: limit_ms },
             remedy,
         )
     };

@@ -72,7 +72,8 @@ impl Meaning {
 
 fn difference(expected: &[String], found: &[String]) -> String {
     let mut text = String::new();
-    let [expected, found] = [expected, found].map(|lines| lines.iter().flat_map(|line| [line, "\n"]).collect::<String>());
+    let [expected, found] =
+        [expected, found].map(|lines| lines.iter().flat_map(|line| [line, "\n"]).collect::<String>());
     for line in base::diff::lines(&expected, &found) {
         if line.change != base::diff::Change::Same {
             let _ = write!(text, "{}{}", line.change.mark(), line.text);

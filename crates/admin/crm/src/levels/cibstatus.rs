@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use pacemaker_client::{Place, read_document, shadow, write_document};
-use xml::{Document};
+use xml::Document;
 
 use crate::Error;
 use crate::command::Skill::Expert;

@@ -3,7 +3,7 @@
 use cib_model::nodes;
 use cib_model::nvset::{self, NvPair, SetKind};
 use pacemaker_client::{Controller, Place};
-use xml::{Document};
+use xml::Document;
 
 use super::attributes::{self, NodeSet, actions};
 use super::node_fencing;

@@ -181,7 +181,9 @@ fn show(shell: &Shell, part: Option<&str>) -> Result<(), Error> {
     }
     if wants("property") {
         let cluster = unpack(&shell.load()?.1);
-        PROPERTIES.iter().for_each(|name| say(&format!("{name}={}", cluster.config.options.text(name).unwrap_or_default())));
+        PROPERTIES.iter().for_each(|name| {
+            say(&format!("{name}={}", cluster.config.options.text(name).unwrap_or_default()))
+        });
     }
     Ok(())
 }

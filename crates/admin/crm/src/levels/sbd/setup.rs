@@ -329,7 +329,8 @@ pub(crate) fn require_unused(shell: &Shell) -> Result<(), Error> {
         return Ok(());
     }
     let cib = shell.load()?.1;
-    let has_wait = !matches!(unpack(&cib).config.options.text(WAIT).unwrap_or_default().trim(), "" | "0" | "0s");
+    let has_wait =
+        !matches!(unpack(&cib).config.options.text(WAIT).unwrap_or_default().trim(), "" | "0" | "0s");
     if has_wait || fencing::devices(&cib).next().is_some() {
         return Err(SbdError::AlreadyConfigured.into());
     }
