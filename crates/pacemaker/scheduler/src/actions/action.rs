@@ -111,6 +111,8 @@ bitflags::bitflags! {
         const RUN_AGAIN = 1 << 4;
         /// Another action has made this one unnecessary, for good (PG3.1).
         const SUPERSEDED = 1 << 5;
+        /// The action was requested without a node, and has one only for display (GR7.2).
+        const LOCATED_LATE = 1 << 6;
     }
 }
 

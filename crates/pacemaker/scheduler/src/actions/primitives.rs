@@ -153,6 +153,14 @@ impl Primitive<'_> {
             if let Some(action) = action.filter(|_| spared.is_some()) {
                 self.plan.table[action].flags |= Flags::PSEUDO;
             }
+        } else if phase == Phase::Start {
+            request_key(
+                self.inputs,
+                self.plan,
+                Key { resource: self.id, operation: Start, interval_ms: 0 },
+                None,
+                None,
+            );
         }
     }
 

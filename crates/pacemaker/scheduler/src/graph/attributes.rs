@@ -133,7 +133,8 @@ fn from_action(inputs: Inputs<'_>, plan: &Actions, id: ActionIdx, all: &mut Attr
             all.meta("notify_operation", &table.operations.task(subject(action)));
         }
         Operation::MigrateTo
-            if !action.is_cancellation() && action.resource.is_some_and(|resource| !inputs.resource(resource).is_connection) =>
+            if !action.is_cancellation()
+                && action.resource.is_some_and(|resource| !inputs.resource(resource).is_connection) =>
         {
             all.meta("record-pending", "true");
         }

@@ -15,7 +15,13 @@ pub(super) fn initial(config: &Configuration, index: NodeIdx) -> NodeState {
     let node = &config.nodes[index];
     let (kind, may_run_resources) = match node.kind {
         // N1.2
-        NodeKind::Cluster if config.resource_with_id(&node.name).is_some_and(|connection| config.resources[connection].is_connection && config.resources[connection].launcher.is_some()) => ("container", true),
+        NodeKind::Cluster
+            if config.resource_with_id(&node.name).is_some_and(|connection| {
+                config.resources[connection].is_connection && config.resources[connection].launcher.is_some()
+            }) =>
+        {
+            ("container", true)
+        }
         NodeKind::Cluster => ("cluster", true),
         NodeKind::Remote => ("remote", node.connection.is_some()),
         NodeKind::Guest => ("container", false),

@@ -11,7 +11,7 @@ pub(crate) mod waiting;
 use cib_model::fast_hash::FastMap;
 
 use crate::actions::{
-    Action, ActionIdx, ActionTable, Actions, Blocker, Declared, End, Inputs, Kind, Marks, Operation,
+    Action, ActionIdx, ActionTable, Actions, Blocker, Declared, End, Flags, Inputs, Kind, Marks, Operation,
     notifications,
 };
 use crate::{NodeIdx, ResourceIdx, Role};
@@ -122,6 +122,7 @@ fn locate_placeholders(inputs: Inputs<'_>, plan: &mut Actions, primitive: Resour
     };
     for id in plan.table.of(primitive).to_vec() {
         let action = &mut plan.table[id];
+        action.flags.set(Flags::LOCATED_LATE, action.node.is_none());
         action.node = action.node.or(match action.operation {
             Operation::Start | Operation::Promote | Operation::Demote => goal.node,
             Operation::MigrateFrom if goal.role == goal.next_role => goal.node,
