@@ -145,9 +145,11 @@ impl Prober<'_> {
         let inputs = self.inputs;
         let instances = inputs.children(clone);
         let first = *instances.first()?;
-        // The clone knows what its anonymous primitives know (H6.6), but C4.3 can leave unique ones in it.
-        let has_unique =
-            inputs.members_or_self(&first).iter().any(|member| inputs.resource(*member).is_unique);
+        // The clone knows what its anonymous parts know (H6.6), but C4.3 can leave unique ones in it: either in the
+        // first instance, or in the others.
+        let mut parts =
+            instances.iter().take(2).flat_map(|instance| inputs.children(*instance).iter().chain([instance]));
+        let has_unique = parts.any(|part| inputs.resource(*part).is_unique);
         if has_unique || inputs.is_known(clone, node) {
             if !has_unique && inputs.is_primitive(first) {
                 return None;
