@@ -1,5 +1,6 @@
 //! What in the configuration keeps a resource from running, even after a cleanup.
 
+use scheduler::config::HealthStrategy;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role};
 
 /// The conditions that keep a resource from running or from moving.
@@ -23,8 +24,11 @@ impl Checks {
             is_not_promoted: limit == Some(Role::Unpromoted),
             is_unmanaged: !state.managed,
             locked_to: state.lock.map(|lock| cluster.node_name(lock.node).to_string()),
-            is_unhealthy: !cluster.config.nodes.is_empty()
-                && nodes.all(|node| cluster.health(node) == base::Score::MINUS_INFINITY),
+            is_unhealthy: matches!(
+                cluster.config.options.health_strategy,
+                HealthStrategy::MigrateOnRed | HealthStrategy::OnlyGreen
+            ) && !cluster.config.nodes.is_empty()
+                && nodes.all(|node| cluster.health(node) < base::Score::ZERO),
         }
     }
 
