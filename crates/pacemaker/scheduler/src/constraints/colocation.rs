@@ -175,7 +175,9 @@ impl Reader<'_, '_> {
                 for other in
                     set.members.iter().take_while(|other| **other != state.resource(member).id.as_str())
                 {
-                    add(member, self.references.known_resource(other)?);
+                    if let Some(other) = self.references.resource(other) {
+                        add(member, other);
+                    }
                 }
             } else if let Some(previous) = previous.replace(member) {
                 if is_reversed { add(previous, member) } else { add(member, previous) }

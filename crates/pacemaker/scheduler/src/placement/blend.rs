@@ -100,8 +100,12 @@ pub(super) fn blend(
             }
         };
         let direction = if is_first { mode.first } else { mode.followers };
-        let resource = representative(draft.state, direction.far_end(&draft.colocations[index]));
-        if draft.blender.on_chain[resource] {
+        let named = direction.far_end(&draft.colocations[index]);
+        let resource = representative(draft.state, named);
+        // The owner of a group's outlook is its last member (P1.3).
+        let is_own_group =
+            mode.owner_on_chain && named != resource && draft.state.resource(owner).parent == Some(named);
+        if draft.blender.on_chain[resource] || is_own_group {
             continue;
         }
         let may_continue = spend(draft, resource);

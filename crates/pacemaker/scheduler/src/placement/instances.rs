@@ -246,19 +246,24 @@ impl Distribution {
             .scores()
             .combine(draft.nodes.available(), |score, available| (permits(score), available));
         let facts = usable.combine(&draft.decisions[self.parent].counts, |usable, count| (usable, count));
+        let facts = facts.combine(draft.tables[instance].scores(), |facts, own| (facts, own.is_some()));
         for part in draft.state.config.subtree(instance) {
-            draft.tables[part].revise(&facts, |score, ((parent_permits, available), count)| {
-                let closed = score.and(Some(Score::MINUS_INFINITY));
-                if is_orphan {
-                    (closed, ScoreReason::History(HistoryReason::Orphan))
-                } else if !available {
-                    (closed, ScoreReason::NodeUnavailable)
-                } else if !parent_permits {
-                    (closed, ScoreReason::ParentExcluded(self.parent))
-                } else {
-                    (if count < self.node_limit { score } else { closed }, ScoreReason::NodeLimit)
-                }
-            });
+            draft.tables[part].revise(
+                &facts,
+                |score, (((parent_permits, available), count), instance_has_entry)| {
+                    let closed =
+                        if instance_has_entry { score.and(Some(Score::MINUS_INFINITY)) } else { score };
+                    if is_orphan {
+                        (closed, ScoreReason::History(HistoryReason::Orphan))
+                    } else if !available {
+                        (closed, ScoreReason::NodeUnavailable)
+                    } else if !parent_permits {
+                        (closed, ScoreReason::ParentExcluded(self.parent))
+                    } else {
+                        (if count < self.node_limit { score } else { closed }, ScoreReason::NodeLimit)
+                    }
+                },
+            );
         }
     }
 }
