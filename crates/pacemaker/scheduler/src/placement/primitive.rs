@@ -62,7 +62,10 @@ impl Job for PrimitiveJob {
         }
         finish_scores(draft, primitive);
         decide(draft, self.need);
-        if let Some(node) = draft.state.resource(primitive).remote_node {
+        let resource = draft.state.resource(primitive);
+        if resource.is_connection
+            && let Some(node) = draft.state.config.node_named(&resource.id)
+        {
             update_remote_node(draft, primitive, node);
         }
         None
@@ -110,6 +113,8 @@ fn decide(draft: &mut Draft<'_>, need: Need) {
     match choice {
         Some((node, score)) => {
             draft.decisions.set_node(state, &mut draft.nodes, primitive, Some(node));
+            // An unmanaged primitive keeps its node even after L4.4.
+            draft.decisions[primitive].is_forced_to_stop = false;
             (draft.decisions[primitive].verdict, draft.decisions[primitive].placement_score) =
                 (verdict, score);
         }
