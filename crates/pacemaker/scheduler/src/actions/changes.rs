@@ -98,7 +98,7 @@ fn clean_up(inputs: Inputs<'_>, plan: &mut Actions, resource: ResourceIdx, node:
         declare(inputs, plan, (resource, Operation::Stop), (resource, Operation::Delete), Marks::PLAIN);
         declare(inputs, plan, (resource, Operation::Delete), (resource, Operation::Start), Marks::PLAIN);
         // OR5.1
-        if plan.goals[resource].managed {
+        if plan.goals[resource].managed && plan.table.newest(resource, Operation::LrmDelete).is_none() {
             declare(
                 inputs,
                 plan,
@@ -138,6 +138,8 @@ fn check_record(
     let (Some(task), interval_ms) = (record.task(), record.interval_ms()) else { return };
     let mut defined = inputs.resource(resource).operations().iter();
     if interval_ms > 0 && !defined.any(|op| op.enabled && op.task == task && op.interval_ms == interval_ms) {
+        // GR6.2
+        inputs.state.parameters(resource, None, &mut plan.recheck);
         if inputs.options().cancel_removed_actions {
             cancel(inputs, plan, resource, node, record, Cause::DefinitionChange);
         }

@@ -17,7 +17,8 @@ pub(super) fn request_all(inputs: Inputs<'_>, plan: &mut Actions) {
         return;
     }
     let candidates = Candidates::new(inputs);
-    let mut prober = Prober { inputs, plan, assigned: FastMap::default() };
+    let mut prober =
+        Prober { inputs, plan, assigned: FastMap::default(), has_unique_parts: FastMap::default() };
     for &node in inputs.nodes() {
         let (condition, configured) = (prober.plan.goals.nodes[node], inputs.state.node(node));
         if !condition.online {
@@ -113,6 +114,7 @@ struct Prober<'a> {
     plan: &'a mut Actions,
     /// For each anonymous clone that needs probes, the first instance that is assigned to each node.
     assigned: FastMap<ResourceIdx, FastMap<NodeIdx, ResourceIdx>>,
+    has_unique_parts: FastMap<ResourceIdx, bool>,
 }
 
 impl Prober<'_> {
@@ -145,11 +147,10 @@ impl Prober<'_> {
         let inputs = self.inputs;
         let instances = inputs.children(clone);
         let first = *instances.first()?;
-        // The clone knows what its anonymous parts know (H6.6), but C4.3 can leave unique ones in it: either in the
-        // first instance, or in the others.
-        let mut parts =
-            instances.iter().take(2).flat_map(|instance| inputs.children(*instance).iter().chain([instance]));
-        let has_unique = parts.any(|part| inputs.resource(*part).is_unique);
+        // The clone knows what its anonymous parts know (H6.6), but C4.3 can leave unique ones in it.
+        let has_unique = *self.has_unique_parts.entry(clone).or_insert_with(|| {
+            inputs.state.config.subtree(clone).any(|part| inputs.resource(part).is_unique)
+        });
         if has_unique || inputs.is_known(clone, node) {
             if !has_unique && inputs.is_primitive(first) {
                 return None;

@@ -7,7 +7,7 @@
 use super::colocation::StuckResources;
 use super::effects::{self, Pair};
 use super::interleave::{self, Basis, Partners};
-use super::views::{Views, effective_node};
+use super::views::{View, Views, effective_node};
 use crate::ResourceIdx;
 use crate::actions::{
     self, ActionIdx, Actions, Blocker, Detail, Edge, EdgeIdx, Flags, Inputs, Kind, Marks, NotifyStep,
@@ -44,6 +44,8 @@ enum Step {
     },
     /// Applies a mark of an interleaved edge to one instance and its partner (PG4.3).
     Interleave(Pair, Marks, ResourceIdx),
+    /// Counts the first of the current edge as changed unless it still has this state.
+    CompareFirst(ActionIdx, View, Flags),
     EndVisit,
     /// Blocks whatever must run with the resource of this action, if the action cannot run (PG5.1).
     CheckColocations(ActionIdx),
@@ -129,6 +131,10 @@ impl<'a> Propagation<'a> {
                     }
                 }
                 Step::Interleave(pair, mark, instance) => self.interleave(plan, pair, mark, instance),
+                Step::CompareFirst(first, view, flags) => {
+                    let first = &plan.table[first];
+                    self.current().first_changed |= (View::own(first), first.flags) != (view, flags);
+                }
                 Step::EndVisit => self.end_visit(plan),
                 Step::CheckColocations(primary) => {
                     let blocked = self.stuck.dependent_actions(self.inputs, plan, primary);
@@ -290,7 +296,11 @@ impl<'a> Propagation<'a> {
             self.views.invalidate(resource);
             self.current().changes += 1;
             if resource.is_some_and(|resource| inputs.parent(resource).is_some()) {
-                self.work.push(Step::Visit(pair.then));
+                let first = &plan.table[pair.first];
+                self.push_all([
+                    Step::Visit(pair.then),
+                    Step::CompareFirst(pair.first, View::own(first), first.flags),
+                ]);
             }
         }
     }
