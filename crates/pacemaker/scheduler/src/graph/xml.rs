@@ -201,10 +201,8 @@ fn downed_nodes<'a>(inputs: Inputs<'a>, plan: &Actions, action: &Action) -> Vec<
             let guests = active
                 .filter(|resource| resource.launcher.is_some())
                 .filter_map(|resource| resource.remote_node);
-            std::iter::once(node)
-                .chain(guests.filter(|guest| inputs.state.node(*guest).is_guest()))
-                .map(id)
-                .collect()
+            let has_remote_nodes = inputs.state.config.nodes.iter().any(|node| !node.is_cluster_node());
+            std::iter::once(node).chain(guests.filter(|_| has_remote_nodes)).map(id).collect()
         }
         (Operation::Stop, Some(resource), _)
             if inputs.resource(resource).is_connection && !action.is_pseudo() =>
