@@ -72,20 +72,20 @@ struct WrittenDate {
 }
 
 enum WrittenDay {
-    OfMonth { month: u32, day: u32 },
-    OfYear(u32),
-    OfWeek { week: u32, day: u32 },
+    Calendar { month: u32, day: u32 },
+    Ordinal(u32),
+    Week { week: u32, day: u32 },
 }
 
 impl WrittenDate {
     fn read(text: &str) -> Option<WrittenDate> {
         if let [year, month, day] = fields(text, '-', 4)[..] {
-            return Some(WrittenDate { year, day: WrittenDay::OfMonth { month, day } });
+            return Some(WrittenDate { year, day: WrittenDay::Calendar { month, day } });
         }
         let (year, rest) = number(text)?;
         let day = match rest.strip_prefix("-W").map(|rest| separated(rest, '-')).as_deref() {
-            Some(&[week, day, ..]) => WrittenDay::OfWeek { week, day },
-            _ => WrittenDay::OfYear(number(rest.strip_prefix('-')?)?.0),
+            Some(&[week, day, ..]) => WrittenDay::Week { week, day },
+            _ => WrittenDay::Ordinal(number(rest.strip_prefix('-')?)?.0),
         };
         Some(WrittenDate { year, day })
     }
@@ -100,17 +100,17 @@ impl WrittenDate {
         };
         let year = up_to(YEAR_MAX, self.year, "year");
         match self.day {
-            WrittenDay::OfMonth { month, day } => {
+            WrittenDay::Calendar { month, day } => {
                 let (month, year) = (up_to(12, month, "month")?, year?);
                 let before: i64 = (1..month).map(|earlier| month_days(earlier, year)).sum();
                 Ok((year, before + up_to(month_days(month, year), day, "day of the month")?))
             }
-            WrittenDay::OfYear(day) => {
+            WrittenDay::Ordinal(day) => {
                 let year = year?;
                 let last = year_days(year);
                 Ok((year, up_to(last, day, &format!("day of year {year} (1-{last})"))?))
             }
-            WrittenDay::OfWeek { week, day } => {
+            WrittenDay::Week { week, day } => {
                 let year = year?;
                 let last = week::last_week(year);
                 let week = up_to(last, week, &format!("week of year {year} (1-{last})"))?;
