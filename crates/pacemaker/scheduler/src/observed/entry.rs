@@ -1,7 +1,7 @@
 //! The meaning of the records of one resource on one node (H4, F4).
 
 use base::{OcfExit, OpStatus, Task};
-use cib_model::status::{Record, ResourceHistory};
+use cib_model::status::Record;
 
 use super::{
     BlockReason, Failure, HistoryReason, PendingOperation, ScoreChange, expiry, migration, policy, resources,
@@ -136,7 +136,6 @@ impl<'a> Report<'a> {
 pub(super) struct Entry<'a> {
     pub resource: ResourceIdx,
     pub node: NodeIdx,
-    history: ResourceHistory<'a>,
     pub role: Role,
     /// The most severe policy since the recovery last ended, and the failure that has it.
     pub recovery: Option<(Policy, Failure)>,
@@ -144,8 +143,8 @@ pub(super) struct Entry<'a> {
 }
 
 impl<'a> Entry<'a> {
-    pub(super) fn new(resource: ResourceIdx, node: NodeIdx, history: ResourceHistory<'a>) -> Entry<'a> {
-        Entry { resource, node, history, role: Role::Unknown, recovery: None, latest_failure: None }
+    pub(super) fn new(resource: ResourceIdx, node: NodeIdx) -> Entry<'a> {
+        Entry { resource, node, role: Role::Unknown, recovery: None, latest_failure: None }
     }
 
     pub(super) fn apply(&mut self, state: &mut ClusterState, record: Record<'a>) {
@@ -270,9 +269,7 @@ impl<'a> Entry<'a> {
             Task::Stop => (Role::Stopped, true),
             Task::Promote => (Role::Promoted, true),
             Task::Demote => (Role::Unpromoted, self.policy() == Policy::Demote),
-            Task::MigrateTo => {
-                (migration::after_success(state, report, self.history).unwrap_or(self.role), false)
-            }
+            Task::MigrateTo => (migration::after_success(state, report).unwrap_or(self.role), false),
             Task::Monitor => (
                 self.at_least_active(state),
                 self.latest_failure.is_some_and(|failure| failure.key() == report.record.key()),
@@ -331,8 +328,9 @@ impl<'a> Entry<'a> {
             Task::Demote if policy == Policy::Block => Role::Promoted,
             Task::Demote if report.exit == OcfExit::NOT_RUNNING => self.active_role(state),
             Task::Demote => Role::Unpromoted,
-            Task::MigrateTo | Task::MigrateFrom => migration::after_failure(state, report, self.history)
-                .unwrap_or_else(|| self.at_least_active(state)),
+            Task::MigrateTo | Task::MigrateFrom => {
+                migration::after_failure(state, report).unwrap_or_else(|| self.at_least_active(state))
+            }
             _ => self.at_least_active(state),
         };
         let next_role = state.resource_state(self.resource).next_role;

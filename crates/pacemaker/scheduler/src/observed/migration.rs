@@ -77,20 +77,18 @@ fn has_moved_on(history: ResourceHistory<'_>, reference: Record<'_>) -> bool {
     })
 }
 
-/// An entry that does not have the resource's ID is not found, even on the record's own node (H5.1).
-fn own_node_has_moved_on(state: &ClusterState, report: &Report<'_>, history: ResourceHistory<'_>) -> bool {
-    history.id() == Some(&state.resource(report.resource).id) && has_moved_on(history, report.record)
+/// The entry is found by the resource's ID, so it need not be the one that holds the record (H5.1).
+fn own_node_has_moved_on(state: &ClusterState, report: &Report<'_>) -> bool {
+    status::node_named(report.record.element().document(), state.node_name(report.node))
+        .and_then(|node| node.history(&state.resource(report.resource).id))
+        .is_some_and(|history| has_moved_on(history, report.record))
 }
 
 /// Applies a successful `migrate_to` (H5.2). Returns the role on the source, unless that is unchanged.
-pub(super) fn after_success(
-    state: &mut ClusterState,
-    report: &Report<'_>,
-    history: ResourceHistory<'_>,
-) -> Option<Role> {
+pub(super) fn after_success(state: &mut ClusterState, report: &Report<'_>) -> Option<Role> {
     let Report { resource, node: source, .. } = *report;
     let peer = Peer::of(state, report, |_| true)?;
-    let source_moved_on = own_node_has_moved_on(state, report, history);
+    let source_moved_on = own_node_has_moved_on(state, report);
     if source_moved_on && (peer.counterpart.is_some() || peer.has_newer_state) {
         return None;
     }
@@ -119,18 +117,14 @@ pub(super) fn after_success(
 }
 
 /// Applies a failed `migrate_to` or `migrate_from` (H5.3, H5.4). Returns the role on its node, unless that is unchanged.
-pub(super) fn after_failure(
-    state: &mut ClusterState,
-    report: &Report<'_>,
-    history: ResourceHistory<'_>,
-) -> Option<Role> {
+pub(super) fn after_failure(state: &mut ClusterState, report: &Report<'_>) -> Option<Role> {
     let peer = Peer::of(state, report, |record| returned(record, OcfExit::OK))?;
     let is_source = report.task == Task::MigrateTo;
     if !peer.is_unknown && !peer.has_newer_state {
         if let Some(other) = peer.online {
             resources::activate(state, report.resource, other, is_source.then_some(Role::Started));
         }
-    } else if is_source && !own_node_has_moved_on(state, report, history) {
+    } else if is_source && !own_node_has_moved_on(state, report) {
         state.observed.resources[report.resource].dangling_sources.push(report.node);
     }
     Some(Role::Started)

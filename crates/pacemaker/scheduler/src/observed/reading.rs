@@ -138,7 +138,7 @@ impl<'a> Reader<'a> {
         if state.config.options.shutdown_lock {
             read_lock(state, resource, node, history);
         }
-        let mut entry = Entry::new(resource, node, history);
+        let mut entry = Entry::new(resource, node);
         // With a fail count, even such a probe takes part in expiry (F2.4, F2.5).
         if self.empty_probes.matches(history) && state.fail_count(resource, node).total == Score::ZERO {
             entry.find_stopped(state);

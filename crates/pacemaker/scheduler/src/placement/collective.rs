@@ -86,6 +86,8 @@ pub(super) struct BundleJob<'a> {
     containers: Distribution,
     /// The other parts of the replicas, in the order of I6.2.
     parts: std::vec::IntoIter<(ResourceIdx, &'a Replica)>,
+    /// The inner clone, while this pass keeps it in progress for an instance's decision (I6.2).
+    held_clone: Option<ResourceIdx>,
 }
 
 impl<'a> BundleJob<'a> {
@@ -103,12 +105,15 @@ impl<'a> BundleJob<'a> {
                     .map(|part| (part, replica)),
             );
         }
-        BundleJob { bundle, containers, parts: parts.into_iter() }
+        BundleJob { bundle, containers, parts: parts.into_iter(), held_clone: None }
     }
 }
 
 impl Job for BundleJob<'_> {
     fn resume(&mut self, draft: &mut Draft<'_>) -> Option<Need> {
+        if let Some(clone) = self.held_clone.take() {
+            draft.decisions[clone].in_progress = false;
+        }
         if let Some(need) = self.containers.resume(draft) {
             return Some(need);
         }
@@ -117,7 +122,12 @@ impl Job for BundleJob<'_> {
                 follow_host_connection(draft, part, replica.container);
             } else if let Some(node) = replica.node.filter(|_| Some(part) == replica.instance) {
                 bind_to_node(draft, part, node);
-                return Some(Need { preferred: Some(node), parent_first: false, ..Need::of(part) });
+                self.held_clone =
+                    self.bundle.inner_clone.filter(|clone| !draft.decisions[*clone].in_progress);
+                if let Some(clone) = self.held_clone {
+                    draft.decisions[clone].in_progress = true;
+                }
+                return Some(Need { preferred: Some(node), ..Need::of(part) });
             }
             return Some(Need::of(part));
         }
