@@ -68,7 +68,6 @@ const PURE: &[&str] = &[
     "md-5",
     "regex",
     "regex-lite",
-    "imara-diff",
     "jiff",
     "indexmap",
     "smallvec",

@@ -2,6 +2,9 @@
 //! and actions must give the same statuses, addresses and files. Relevo's may decline parameters at start, in which case
 //! Pacemaker uses the packaged agent.
 
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+
+use std::path::Path;
 use std::process::Command;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_relevo");
@@ -45,7 +48,11 @@ struct Agents {
 
 impl Agents {
     fn is_installed(&self) -> bool {
-        test_support::has_upstream(&[&format!("{AGENTS}/{}/{}", self.provider, self.name)])
+        let found = Path::new(AGENTS).join(self.provider).join(self.name).exists();
+        if !found {
+            test_support::skip!("ocf:{}:{} is not installed", self.provider, self.name);
+        }
+        found
     }
 
     /// `None` if namespaces cannot be created.
@@ -165,7 +172,7 @@ fn addresses_of_ipv6() {
 }
 
 #[test]
-fn invalid_addresses_are_refused() {
+fn addresses_that_are_not_taken() {
     if !ADDRESS.is_installed() {
         return;
     }

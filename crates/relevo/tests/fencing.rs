@@ -1,7 +1,11 @@
 //! Power loss with fencing enabled: a failed node's resources start elsewhere only after a fence agent confirms that it is
 //! off.
 
-use crate::common::{Cluster, PROGRAM, cluster};
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+
+mod common;
+
+use common::{Cluster, PROGRAM, cluster};
 
 fn log(c: &Cluster, node: &str) -> String {
     c.run(node, "cat /var/log/pacemaker/pacemaker.log").1
@@ -147,7 +151,8 @@ const INSTALLED_CLIENT: &str = "/usr/sbin/stonith_admin";
 
 #[test]
 fn the_upstream_client_fences_confirms_and_registers() {
-    if !test_support::has_upstream(&[INSTALLED_CLIENT]) {
+    if !std::path::Path::new(INSTALLED_CLIENT).exists() {
+        test_support::skip!("{INSTALLED_CLIENT} (Debian: pacemaker-cli-utils) is not here");
         return;
     }
     let Some(c) = fenced_cluster("fencing-client") else { return };
@@ -185,9 +190,10 @@ fn the_upstream_client_fences_confirms_and_registers() {
 /// Before DLM releases a failed node's locks, it requests fencing by node id, unless the node has been fenced since it
 /// failed.
 #[test]
-fn dlm_stonith_fences_a_node_once() {
+fn the_lock_managers_client_has_a_node_fenced_once() {
     const DLM: &str = "/usr/sbin/dlm_stonith";
-    if !test_support::has_upstream(&[DLM]) {
+    if !std::path::Path::new(DLM).exists() {
+        test_support::skip!("{DLM} (Debian: dlm-controld) is not here");
         return;
     }
     let Some(c) = fenced_cluster("fencing-dlm") else { return };
@@ -206,9 +212,10 @@ fn dlm_stonith_fences_a_node_once() {
 
 /// Debian's `crm_resource --wait`, which pcs calls, asks upstream's scheduler whether there is anything left to do.
 #[test]
-fn a_changed_device_leaves_no_pending_action() {
+fn a_device_that_was_changed_leaves_nothing_to_do() {
     const PROGRAM: &str = "/usr/sbin/crm_resource";
-    if !test_support::has_upstream(&[PROGRAM]) {
+    if !std::path::Path::new(PROGRAM).exists() {
+        test_support::skip!("{PROGRAM} (Debian: pacemaker-cli-utils) is not here");
         return;
     }
     let Some(c) = fenced_cluster("fencing-changed") else { return };
@@ -220,14 +227,15 @@ fn a_changed_device_leaves_no_pending_action() {
 
 /// Upstream's fencer runs on one node and Relevo's on the other; each needs the other's device.
 #[test]
-fn relevo_and_upstream_fencers_interoperate() {
+fn fencers_of_both_kinds_work_for_each_other() {
     const DAEMONS: &str = "/usr/lib/pacemaker";
     let needed = [
         format!("{DAEMONS}/pacemaker-fenced"),
         format!("{DAEMONS}/pacemaker-based"),
         INSTALLED_CLIENT.into(),
     ];
-    if !test_support::has_upstream(&needed.each_ref().map(String::as_str)) {
+    if let Some(missing) = needed.iter().find(|path| !std::path::Path::new(path).exists()) {
+        test_support::skip!("{missing} (Debian: pacemaker) is not here");
         return;
     }
     let Some(c) = cluster("fencing-mixed", 2) else { return };
@@ -381,7 +389,7 @@ fn wrong_devices_are_explained() {
 
 /// Changes the disks of a storage fence device: nothing restarts, and the nodes are unfenced on the new disk.
 #[test]
-fn scsi_devices_change_without_a_restart() {
+fn disks_change_while_everything_runs() {
     let Some(c) = cluster("fencing-disks", 2) else { return };
     let agent = "#!/bin/sh\\nif [ $# = 0 ]; then i=$(cat); else i=\"$*\"; fi\\necho $i >>/run/disks.log\\n\
                  case $i in *metadata*) fence_lab -o metadata | sed \"s/automatic=.0./automatic=\\\\\"1\\\\\" on_target=\\\\\"1\\\\\"/; \
@@ -417,10 +425,11 @@ fn scsi_devices_change_without_a_restart() {
 /// Every option of every installed agent is described.
 #[test]
 fn all_installed_agents_are_understood() {
-    if !test_support::has_upstream(&["/usr/sbin/fence_apc"]) {
+    if !std::path::Path::new("/usr/sbin/fence_apc").exists() {
+        test_support::skip!("the agents of Debian's package fence-agents are not here");
         return;
     }
-    let Some(c) = crate::common::machines("fencing-agents", 1) else { return };
+    let Some(c) = common::machines("fencing-agents", 1) else { return };
     const CHECK: &str = r#"a=$1; raw=$(timeout 20 $a -o metadata 2>/dev/null </dev/null)
 case $raw in *"<resource-agent"*) ;; *) echo "NONE $a"; exit;; esac
 text=$(pcs stonith describe $a --full 2>&1) || { echo "BAD $a: $text"; exit; }
@@ -452,11 +461,12 @@ fn real_agents_fence() {
         "/usr/bin/openssl",
         "/usr/bin/python3",
     ];
-    if !test_support::has_upstream(&NEEDED) {
+    if let Some(missing) = NEEDED.iter().find(|path| !std::path::Path::new(path).exists()) {
+        test_support::skip!("{missing} (Debian: fence-agents, snmp, openssl) is not here");
         return;
     }
     let Some(c) = cluster("fencing-agents-real", 2) else { return };
-    let folder = crate::common::directory("mocks");
+    let folder = common::directory("mocks");
     std::fs::create_dir_all(&folder).unwrap();
     MOCKS.iter().for_each(|(name, text)| std::fs::write(folder.join(name), text).unwrap());
     let folder = folder.display();
@@ -507,5 +517,5 @@ fn real_agents_fence() {
         pulls.contains(&format!("off {active} for host")) && !pulls.contains(&format!("off {other}")),
         "{pulls}"
     );
-    std::fs::remove_dir_all(crate::common::directory("mocks")).unwrap();
+    std::fs::remove_dir_all(common::directory("mocks")).unwrap();
 }

@@ -1,9 +1,13 @@
 //! A basic cluster with the default transport of pcs: knet, encrypted.
 
-use crate::common::cluster_over;
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+
+mod common;
+
+use common::cluster_over;
 
 #[test]
-fn the_default_transport_is_knet() {
+fn a_cluster_without_a_word_about_its_transport() {
     let Some(c) = cluster_over("knet", 2, "") else { return };
     let conf = c.ok("nodo2", "cat /etc/corosync/corosync.conf");
     for words in ["transport: knet", "crypto_cipher: aes256", "crypto_hash: sha256"] {

@@ -1,6 +1,8 @@
 //! The whole acceptance suite for remote nodes, guest nodes and bundles, also with upstream at either end. It needs podman.
 
-use crate::common::remote_suite;
+mod common;
+
+use common::remote_suite;
 
 const SCENARIOS: usize = 23;
 
@@ -11,10 +13,10 @@ fn with_relevo_at_both_ends() {
 
 #[test]
 fn with_upstream_on_the_remote_side() {
-    remote_suite("remote-suite", &["--remoted", "upstream"], SCENARIOS);
+    remote_suite("remote-suite", &["--remoted", "reference"], SCENARIOS);
 }
 
 #[test]
 fn with_upstream_on_the_cluster_nodes() {
-    remote_suite("remote-suite", &["--stack", "upstream"], SCENARIOS);
+    remote_suite("remote-suite", &["--manager", "reference"], SCENARIOS);
 }

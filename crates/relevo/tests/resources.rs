@@ -1,13 +1,29 @@
 //! Reconfiguring active resources and addresses, and the environment that agents receive. Each test has its own lab, and is
 //! skipped if namespaces cannot be created.
 
-use std::time::Duration;
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
-use crate::common::{Cluster, cluster};
+mod common;
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use common::{Cluster, cluster};
 
 const LOG: &str = "/var/log/pacemaker/pacemaker.log";
 
+/// The timeout for steps in which no transition has to wait.
+const SOON: Duration = Duration::from_secs(15);
+
 impl Cluster {
+    fn everywhere(&self, line: &str) -> String {
+        (1..=self.nodes).map(|n| self.run(&format!("nodo{n}"), line).1).collect()
+    }
+
+    fn status(&self) -> String {
+        self.run("nodo1", "crm_mon -1rf").1
+    }
+
     fn has_failures(&self) -> bool {
         let status = self.status();
         status.contains("Failed Resource Actions")
@@ -31,13 +47,17 @@ impl Cluster {
 
 /// Some tests need the packaged agent scripts.
 fn is_installed(agent: &str) -> bool {
-    test_support::has_upstream(&[&format!("/usr/lib/ocf/resource.d/{agent}")])
+    let found = Path::new("/usr/lib/ocf/resource.d").join(agent).exists();
+    if !found {
+        test_support::skip!("the agent {agent} is not installed");
+    }
+    found
 }
 
 /// An address that is changed or deleted in the configuration is removed from the interface, even if Pacemaker has restarted
 /// meanwhile or the resource is no longer configured.
 #[test]
-fn a_stop_uses_the_parameters_of_the_start() {
+fn a_resource_is_stopped_with_what_it_was_started_with() {
     let Some(c) = cluster("stopped", 2) else { return };
     c.ok("nodo1", "pcs resource update CLUSTER_IP ip=172.31.0.101");
     c.until("the new address is there and the old one gone", |c| {
@@ -66,7 +86,7 @@ fn a_stop_uses_the_parameters_of_the_start() {
 
 /// A mount point that is left behind would let two nodes mount one disk.
 #[test]
-fn the_old_mount_point_is_unmounted_after_a_change() {
+fn a_changed_mount_point_is_left() {
     if !is_installed("heartbeat/Filesystem") {
         return;
     }
@@ -89,18 +109,19 @@ fn the_old_mount_point_is_unmounted_after_a_change() {
 #[test]
 fn any_option_name_is_handled() {
     let Some(c) = cluster("odd", 2) else { return };
+    let start = Instant::now();
     c.ok("nodo1", "pcs resource create w1 ocf:pacemaker:Dummy 'my option=x' 'a/b=x' 'a@b=x' --force");
     c.ok("nodo1", "pcs resource op defaults update '$id=x'");
     c.ok("nodo1", "pcs resource create good ocf:pacemaker:Dummy");
     c.until("all run", |c| c.status().matches("Started").count() == 3);
     c.ok("nodo1", "pcs node standby nodo1.example.com");
     c.until("all have moved", |c| c.status().matches("Started nodo2").count() == 3);
-    assert!(!c.has_failures(), "{}", c.status());
+    assert!(start.elapsed() < SOON && !c.has_failures(), "{}", c.status());
 }
 
 /// A monitor that is running when its resource stops does not count as failed and does not delay the stop.
 #[test]
-fn a_resource_stops_while_its_monitor_runs() {
+fn a_resource_is_stopped_under_its_monitor() {
     if !is_installed("heartbeat/Delay") {
         return;
     }
@@ -113,12 +134,13 @@ fn a_resource_stops_while_its_monitor_runs() {
         c.until("it runs", |c| c.status().contains("slow\t(ocf:heartbeat:Delay):\t Started"));
         // The monitor is running for three seconds out of four.
         std::thread::sleep(Duration::from_millis(1_500));
+        let start = Instant::now();
         c.ok("nodo1", "pcs resource disable slow");
         c.until("it is stopped", |c| {
             c.status().contains("slow\t(ocf:heartbeat:Delay):\t Stopped (disabled)")
         });
         c.until("the cluster is at rest", Cluster::is_idle);
-        assert!(!c.has_failures(), "{}", c.status());
+        assert!(start.elapsed() < SOON && !c.has_failures(), "{}", c.status());
         c.ok("nodo1", "pcs resource enable slow");
     }
 }
@@ -198,7 +220,7 @@ fn a_reloadable_parameter_restarts_nothing() {
 
 /// `crm_resource --cleanup` clears only the named operation of the named resource; `--refresh` reprobes on all nodes.
 #[test]
-fn only_the_named_failures_are_cleaned_up() {
+fn only_the_failures_that_are_named_are_forgotten() {
     let Some(c) = cluster("forgotten", 2) else { return };
     c.ok("nodo1", "pcs resource create A ocf:heartbeat:Dummy --group all");
     c.ok("nodo1", "pcs resource create B ocf:heartbeat:Dummy --group all");
@@ -270,7 +292,7 @@ fn only_the_named_failures_are_cleaned_up() {
 
 /// `crm_simulate` replays the cluster's scheduler input.
 #[test]
-fn scheduler_inputs_are_saved() {
+fn inputs_of_decisions_are_kept() {
     const INPUTS: &str = "/var/lib/pacemaker/pengine";
     let Some(c) = cluster("inputs", 2) else { return };
     c.ok("nodo1", "pcs property set pe-input-series-max=3");
@@ -291,7 +313,7 @@ fn scheduler_inputs_are_saved() {
 
 /// An unsupported resource fails to start, with a reason. It never fails to stop, which would get the node fenced.
 #[test]
-fn an_impossible_start_fails_with_a_reason() {
+fn what_cannot_be_run_is_refused_with_a_reason() {
     let Some(c) = cluster("refused", 2) else { return };
     for (name, create, reason) in [
         (
@@ -310,10 +332,9 @@ fn an_impossible_start_fails_with_a_reason() {
         c.until("it is stopped", |c| {
             c.status().lines().any(|line| line.contains(name) && line.contains("Stopped"))
         });
-        c.ok(
-            "nodo1",
-            &format!("timeout {} pcs resource delete {name}", crate::common::WAIT_TIMEOUT.as_secs()),
-        );
+        let start = Instant::now();
+        c.ok("nodo1", &format!("pcs resource delete {name}"));
+        assert!(start.elapsed() < SOON, "{}", c.state());
     }
     assert!(c.has("172.31.0.11"), "the node keeps its own address");
     c.all_online();
@@ -343,9 +364,6 @@ fn a_live_migration_without_a_stop() {
 /// The cluster controls a unit while it runs: systemd neither restarts it nor stops it before the cluster does.
 #[test]
 fn a_unit_of_systemd() {
-    if !test_support::has_upstream(&["/lib/systemd/system/pcsd.service"]) {
-        return;
-    }
     const DROP_IN: &str = "/run/systemd/system/pcsd.service.d/50-pacemaker.conf";
     let Some(c) = cluster("unit", 2) else { return };
     // Make the host look booted with systemd; the cluster starts its units itself.
@@ -363,7 +381,8 @@ fn a_unit_of_systemd() {
 /// The file is mounted over the host's own, which other hosts share.
 #[test]
 fn pacemaker_settings_are_honoured() {
-    if !test_support::has_upstream(&["/etc/default/pacemaker"]) {
+    if !Path::new("/etc/default/pacemaker").exists() {
+        test_support::skip!("there is no /etc/default/pacemaker to put another file over");
         return;
     }
     let Some(c) = cluster("settings", 2) else { return };
@@ -399,7 +418,8 @@ fn pacemakerd_is_stopped_and_started_by_its_options() {
 #[test]
 fn a_start_that_outlives_pacemakerd_is_waited_for() {
     const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
-    if !test_support::has_upstream(&[AGENTS]) {
+    if !Path::new(AGENTS).exists() {
+        test_support::skip!("there is no {AGENTS} to put an agent in");
         return;
     }
     let Some(c) = cluster("outlived", 2) else { return };
@@ -481,7 +501,8 @@ fn not_every_bad_result_is_a_failure() {
 #[test]
 fn a_deleted_resource_with_a_broken_agent_lets_the_cluster_settle() {
     const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
-    if !test_support::has_upstream(&[AGENTS]) {
+    if !Path::new(AGENTS).exists() {
+        test_support::skip!("there is no {AGENTS} to put an agent in");
         return;
     }
     let Some(c) = cluster("broken", 2) else { return };

@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn invalid_options_are_reported() {
+    fn mistakes_are_named() {
         let pairs = pairs(&["a=", "b=x", "port=0", "c=1"]).unwrap();
         let mut issues = Reports::default();
         let mut check = Check::new(&pairs, "map", &mut issues);

@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn text_blocks_are_unchanged() {
+    fn blocks_stand_as_they_are() {
         let mut doc = Document::new("a");
         let root = doc.root();
         verbatim(&mut doc, root, "<x>]]></x>");

@@ -102,7 +102,7 @@ mod tests {
 
     /// The layout is that of upstream's transcript `access_render`.
     #[test]
-    fn elements_with_an_acl_are_marked() {
+    fn marks_stand_where_rules_do() {
         let cib = Document::parse(CIB).unwrap();
         let text = render(&cib, "tony", Style::Text).unwrap();
         assert!(

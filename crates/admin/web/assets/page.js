@@ -26,10 +26,10 @@ function morph(old, fresh) {
     if (old.nodeValue !== fresh.nodeValue) old.nodeValue = fresh.nodeValue;
     return;
   }
-  for (const { name, value } of fresh.attributes) {
+  for (const { name, value } of [...fresh.attributes]) {
     if (old.getAttribute(name) !== value) old.setAttribute(name, value);
   }
-  for (const name of old.getAttributeNames()) {
+  for (const { name } of [...old.attributes]) {
     if (!fresh.hasAttribute(name) && !(name === "open" && old.nodeName === "DETAILS")) old.removeAttribute(name);
   }
   const wanted = [...fresh.childNodes];
@@ -54,7 +54,7 @@ function show(markup) {
   morph(document.getElementById("live"), fresh);
   // When a job has finished, go to its result.
   const result = document.querySelector("[data-go]");
-  if (result instanceof HTMLAnchorElement) leave(result.href);
+  if (result) leave(result.href);
 }
 
 let source = null;
@@ -117,22 +117,21 @@ if (age) {
   }, 250);
   // On a phone, the navigation is wider than the screen.
   for (const here of document.querySelectorAll("nav [aria-current]")) {
-    if (here instanceof HTMLElement) here.parentElement.scrollLeft = here.offsetLeft - here.parentElement.clientWidth / 2;
+    here.parentElement.scrollLeft = here.offsetLeft - here.parentElement.clientWidth / 2;
   }
   // Move the focus to the form or the result, so that a screen reader announces it.
   const panel = document.querySelector("section#panel");
-  const first = panel ? panel.querySelector("label input, label select, button") : document.querySelector("#told .notice");
-  if (first instanceof HTMLElement) first.focus();
+  if (panel) panel.querySelector("label input, label select, button")?.focus();
+  else document.querySelector("#told .notice")?.focus();
 }
 
 // A filter is part of the view's address, so a new event stream delivers the filtered list.
 let filterTimer = 0;
-document.addEventListener("input", ({ target }) => {
-  const { form } = /** @type {HTMLInputElement} */ (target);
+document.addEventListener("input", ({ target: { form } }) => {
   if (form?.dataset.live === undefined) return;
   clearTimeout(filterTimer);
-  filterTimer = window.setTimeout(() => {
-    const query = String(new URLSearchParams([...new FormData(form)].filter(([, value]) => value).map((pair) => pair.map(String))));
+  filterTimer = setTimeout(() => {
+    const query = String(new URLSearchParams([...new FormData(form)].filter(([, value]) => value)));
     at = form.getAttribute("action") + (query && `?${query}`);
     history.replaceState(null, "", at);
     connect();
@@ -141,7 +140,7 @@ document.addEventListener("input", ({ target }) => {
 
 // A second click must not run an action twice.
 document.addEventListener("submit", (event) => {
-  const form = /** @type {HTMLFormElement} */ (event.target);
+  const form = event.target;
   if (form.method !== "post") return;
   if (form.dataset.sent) event.preventDefault();
   form.dataset.sent = "yes";

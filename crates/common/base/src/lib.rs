@@ -3,7 +3,6 @@
 //! Read [`Score`] and [`ExitCode`] first.
 
 mod boolean;
-pub mod diff;
 mod exit;
 mod integer;
 mod interval;

@@ -128,7 +128,8 @@ impl Services {
             if provider != "corosync_votequorum" {
                 return Err(ConfigError::QuorumProvider);
             }
-            let service = votequorum::VoteQuorum::new(&mut ctx!(engine), config.stored_ev_tracking)?;
+            let mut service = votequorum::VoteQuorum::new(&mut ctx!(engine), config.stored_ev_tracking)?;
+            service.announce(&mut ctx!(engine));
             engine.votequorum = Some(service);
         }
         while engine.map.take_change().is_some() {}
@@ -304,7 +305,7 @@ impl Services {
             Service::Cmap => self.cmap.deliver(&mut ctx!(self), function, sender, m),
             Service::Cfg => {
                 if let (cfg::RELOAD, Some(votequorum)) = (function, &mut self.votequorum) {
-                    votequorum.hold_settings();
+                    votequorum.reread_begins();
                 }
                 self.cfg.deliver(&mut ctx!(self), function, sender, m)
             }

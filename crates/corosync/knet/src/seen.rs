@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn duplicates_are_detected_for_one_sequence_cycle() {
+    fn a_copy_is_known_for_a_cycle_of_numbers() {
         let mut seen = Seen::default();
         let count = u64::try_from(REMEMBERED_MIN).expect("fits");
         for number in 1..=count {

@@ -362,7 +362,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn packed_messages_round_trip(
+        fn what_is_packed_comes_out_again(
             messages in proptest::collection::vec(
                 proptest::collection::vec(any::<u8>(), 0..6000), 1..12),
             flush_after in proptest::collection::vec(any::<bool>(), 12),
@@ -401,7 +401,7 @@ mod tests {
         }
 
         #[test]
-        fn separate_final_fragments_are_delivered(
+        fn ends_that_stand_apart_come_out_too(
             messages in proptest::collection::vec(
                 proptest::collection::vec(any::<u8>(), 0..6000), 1..12),
             lead in 0usize..300,

@@ -1,9 +1,12 @@
 //! Every Totem packet captured from upstream must decode and re-encode to the same bytes; its messages must parse without
 //! leftover bytes.
+#![allow(clippy::unwrap_used)]
 
 use totem::wire::{self, Packet};
 
-use crate::pcap::{captures, udp_payloads};
+mod pcap;
+
+use pcap::{captures, udp_payloads};
 
 #[test]
 fn recorded_packets_survive_a_round_trip() {

@@ -1,11 +1,14 @@
 //! Rings on a network that loses every fifth packet.
+#![allow(clippy::unwrap_used)]
 
 use std::time::Duration;
 
 use base::NodeId;
 use totem::{Instant, TimingSettings};
 
-use crate::net::{Net, START};
+mod net;
+
+use net::{Net, START};
 
 const LOST_PERCENT: u64 = 20;
 /// A different start time gives different losses.
@@ -14,7 +17,7 @@ fn begin(seed: u64) -> Instant {
 }
 
 #[test]
-fn a_ring_forms_despite_packet_loss() {
+fn a_ring_is_formed_in_a_moment() {
     const SEEDS: u32 = 40;
     let all: Vec<NodeId> = (1..=8).map(NodeId).collect();
     let mut total = Duration::ZERO;

@@ -1,10 +1,13 @@
 //! The token rotation rate on a network without latency.
+#![allow(clippy::unwrap_used)]
 
 use std::time::Duration;
 
 use base::NodeId;
 
-use crate::net::{Net, START};
+mod net;
+
+use net::{Net, START};
 
 /// Token visits per second at the first of two nodes, while both send a message every `every_us` µs.
 fn visits(every_us: u64) -> u64 {

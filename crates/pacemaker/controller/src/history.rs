@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use base::{OpStatus, Task};
-use cib_model::status;
 use executor::Operation;
 use xml::{Document, Element};
 
@@ -12,10 +11,10 @@ const RC_UNKNOWN: i32 = 193;
 
 /// The status of an `<lrm_rsc_op>`.
 pub fn status_of(op: Element<'_>) -> Option<OpStatus> {
-    status::Record::new(op).status()
+    op.attr("op-status").and_then(OpStatus::parse)
 }
 
-/// The task of an action in a transition graph.
+/// The task of an `<lrm_rsc_op>` or of an action in a transition graph.
 pub fn task_of(op: Element<'_>) -> Option<Task> {
     op.attr("operation").map(Task::from)
 }
@@ -245,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn results_have_upstreams_entry_ids() {
+    fn where_results_are_kept() {
         assert_eq!(ids(&record()), ["vip_last_0"]);
         let found = Record { rc: 0, ..record() };
         assert_eq!(ids(&found), ["vip_last_failure_0", "vip_last_0"]);
@@ -266,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn an_exit_reason_may_contain_escape_sequences() {
+    fn a_reason_in_colours_arrives() {
         let failed =
             Record { exit_reason: "\u{1b}[31mno disk\u{1b}[0m\nnor paper\0".into(), rc: 1, ..record() };
         let text = failed.to_xml("n1", "test").to_text();

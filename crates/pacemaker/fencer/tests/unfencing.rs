@@ -1,7 +1,11 @@
 //! A node counts as unfenced only when every device that provides unfencing has unfenced it.
 
-use crate::common::Cluster;
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+
+mod common;
+
 use base::NodeId;
+use common::Cluster;
 use fencer::{Configuration, End, Registration};
 
 /// Unfences n4 from three nodes with one device each. Devices named `disk…` provide unfencing, and `disk-bad` fails. Returns

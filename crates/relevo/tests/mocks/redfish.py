@@ -1,5 +1,4 @@
 """Plays a management controller with Redfish: redfish.py CERTIFICATE_AND_KEY. User fence, password secret, port 443."""
-
 import base64
 import json
 import ssl

@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn duplicate_missing_and_corrupt_messages_are_detected() {
+    fn messages_twice_missing_or_spoilt() {
         assert!(
             refused(&[(NodeId(2), message(NodeId(1), 1)), (NodeId(2), message(NodeId(1), 1))])
                 .contains("after its message")
@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn violations_of_order_and_virtual_synchrony_are_detected() {
+    fn orders_that_differ_and_synchrony_that_breaks() {
         let leave = |node| {
             [
                 (node, configuration(8, true, &[NodeId(1), NodeId(2)])),
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn inconsistent_ring_ids_are_detected() {
+    fn rings_that_are_not_what_their_number_says() {
         assert!(refused(&[(NodeId(1), configuration(8, false, &[NodeId(2)]))]).contains("without itself"));
         let two = [
             (NodeId(1), configuration(8, false, &[NodeId(1), NodeId(2)])),
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn undelivered_messages_are_detected() {
+    fn what_never_arrives() {
         let all = [
             message(NodeId(1), 1),
             message(NodeId(2), 1),

@@ -92,7 +92,7 @@ fn survive(first: u64, count: u64) {
 
 /// Timings that no scenario can express.
 #[test]
-fn regression_seeds() {
+fn clusters_that_once_failed() {
     for (seed, what) in [
         (
             cluster_sim::REMOTE_SEEDS + 19,

@@ -2,6 +2,5 @@
 //! [`generate`] makes large configurations for benchmarks.
 
 pub mod generate;
-pub mod meaning;
 pub mod random;
 pub mod suite;

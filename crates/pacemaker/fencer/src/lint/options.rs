@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_nodes_are_reported() {
+    fn nodes_that_there_are_not() {
         let fine = [
             ("pcmk_host_map", "nodo1.example.com:1;NODO2.example.com:2"),
             ("pcmk_host_list", "nodo1.example.com"),
@@ -402,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    fn ineffective_values_are_reported() {
+    fn values_that_count_for_nothing() {
         for (name, wrong, right) in [
             ("pcmk_host_check", "statik-list", "none"),
             ("pcmk_host_check", "static-list", "dynamic-list"),

@@ -43,8 +43,7 @@ pub(crate) struct Beginning {
     pub processors: usize,
     /// Built-in agents are used.
     pub own_agents: bool,
-    #[serde(rename = "standing")]
-    pub generation: String,
+    pub standing: String,
     #[serde(with = "text")]
     pub cib: Document,
     /// The configuration before the first change that was made without the others.
@@ -65,8 +64,7 @@ pub(crate) enum Line {
         input: Box<Input>,
     },
     /// An output.
-    #[serde(rename = "wish")]
-    Effect(String),
+    Wish(String),
     /// A log message. Nothing depends on it, so another version may word it differently.
     Log(String),
     /// Why the recording ends here.
@@ -117,7 +115,7 @@ impl Beginning {
     /// The stored CIB; `None` if its generation cannot be parsed.
     pub fn state(&self) -> Option<State> {
         let base = self.base.clone().map(std::sync::Arc::new);
-        Some(State { cib: self.cib.clone(), generation: Generation::parse(&self.generation)?, base })
+        Some(State { cib: self.cib.clone(), standing: Generation::parse(&self.standing)?, base })
     }
 }
 

@@ -61,7 +61,7 @@ impl Recorder {
             action_limit: config.action_limit.clone(),
             processors: config.processors,
             own_agents: config.agents.is_some(),
-            generation: state.generation.to_text(),
+            standing: state.standing.to_text(),
             cib,
             base,
             started,
@@ -87,7 +87,7 @@ impl Recorder {
         Some(line(&if matches!(output, Output::Log(_) | Output::Note(_)) {
             Line::Log(text)
         } else {
-            Line::Effect(text)
+            Line::Wish(text)
         }))
     }
 

@@ -53,19 +53,18 @@ impl Cluster {
     }
 
     fn is_healthy(&self, id: NodeId) -> bool {
-        let pacemaker =
-            self.hosts.get(&id).filter(|host| !host.is_hung).and_then(|host| host.pacemaker.as_ref());
-        pacemaker.filter(|pacemaker| pacemaker.has_corosync()).is_some_and(|pacemaker| {
+        let manager = self.hosts.get(&id).filter(|host| !host.is_hung).and_then(|host| host.manager.as_ref());
+        manager.filter(|manager| manager.has_corosync()).is_some_and(|manager| {
             // sbd unpacks the CIB itself, and so resets a node that is to be fenced after a failed stop.
             let is_clean = || {
                 let now_s = self.wall_s(id);
-                let cluster = scheduler::ClusterState::read(
-                    xml::Document::clone(pacemaker.copy()),
-                    &scheduler::Settings { now_s, ..Default::default() },
+                let cluster = scheduler::Cluster::unpack(
+                    manager.copy(),
+                    &scheduler::Options { now_s, ..Default::default() },
                 );
-                cluster.config.node_named(&name(id)).is_some_and(|node| !cluster.node_state(node).unclean)
+                cluster.find_node(&name(id)).is_some_and(|node| !cluster.nodes[node].unclean)
             };
-            pacemaker.controller().is_quorate() && pacemaker.controller().dc_name().is_some() && is_clean()
+            manager.controller().is_quorate() && manager.controller().dc_name().is_some() && is_clean()
         })
     }
 
@@ -76,7 +75,7 @@ impl Cluster {
             let (is_healthy, is_stalled) = (self.is_healthy(id), self.ring.paused.contains_key(&id));
             // Simulated agents are so fast that a node can start resources and fail between two checks.
             let has_started =
-                self.hosts.get(&id).is_some_and(|host| host.pacemaker.is_some() && !host.active.is_empty());
+                self.hosts.get(&id).is_some_and(|host| host.manager.is_some() && !host.active.is_empty());
             let Some(watchdog) = self.watchdogs.as_mut().and_then(|all| all.get_mut(&id)) else { continue };
             if (is_healthy && !is_stalled) || (has_started && watchdog.fed_ms.is_none()) {
                 *watchdog = Watchdog { healthy_ms: now_ms, fed_ms: Some(now_ms) };

@@ -6,7 +6,7 @@ use std::path::Path;
 use base::NodeId;
 use totem::Instant;
 
-use super::envelope;
+use crate::envelope;
 
 /// One UDP datagram between two nodes.
 #[derive(Clone, Debug)]

@@ -7,7 +7,7 @@ use base::NodeId;
 use knet::wire::{self, Packet};
 use knet::{CipherKind, Crypto, HashKind, Keys};
 
-use super::capture::{Datagram, Pong};
+use crate::capture::{Datagram, Pong};
 
 /// The key of the encrypted captures.
 pub fn crypto(dir: &Path) -> Crypto {

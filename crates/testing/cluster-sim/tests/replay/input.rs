@@ -11,8 +11,8 @@ use base::NodeId;
 use totem::RingId;
 use totem::wire::{self, Packet};
 
-use super::packet::Sent;
-use super::timeline::Event;
+use crate::packet::Sent;
+use crate::story::Event;
 
 /// A message as an application submitted it.
 pub struct Message {

@@ -4,7 +4,7 @@ use base::NodeId;
 use totem::Instant;
 use totem::wire::{self, Header, Packet};
 
-use super::capture::Datagram;
+use crate::capture::Datagram;
 
 /// A packet that a node sent, counted once regardless of the number of copies.
 #[derive(Clone, Debug)]

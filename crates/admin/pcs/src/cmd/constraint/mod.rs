@@ -194,7 +194,8 @@ const DELETE: Command = Command {
     run: delete,
 };
 
-const STANDALONE_SCORE: &str = "Specifying score as a standalone value is deprecated; write score=VALUE";
+const STANDALONE_SCORE: &str = "Specifying score as a standalone value is deprecated and might be removed in a future \
+                                release, use score=value instead";
 
 /// Parses `name=value`, where the value must not be empty.
 fn option(word: &str) -> Result<(&str, &str), Failure> {
@@ -276,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn constraints_are_created_listed_and_deleted() {
+    fn the_life_of_constraints() {
         let mut doc = three();
         for line in [
             "constraint location A prefers nodo1.example.com",
@@ -353,7 +354,7 @@ Order Constraints:
     }
 
     #[test]
-    fn duplicates_need_force() {
+    fn doubles_need_force() {
         let (doc, _) = run(&three(), "constraint order A then B").unwrap();
         assert!(run(&doc, "constraint order A then B").is_err());
         let (doc, _) = run(&doc, "constraint order A then B --force").unwrap();
@@ -387,7 +388,7 @@ Order Constraints:
     }
 
     #[test]
-    fn an_empty_rule_option_is_ignored() {
+    fn an_empty_option_of_a_rule_is_none() {
         let line = "constraint location A rule score-attribute= resource-discovery= defined x --force";
         let text = run(&three(), line).unwrap().0.to_text();
         assert!(text.contains("score=\"INFINITY\"") && !text.contains("=\"\""), "{text}");

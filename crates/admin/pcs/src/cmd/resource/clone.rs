@@ -53,7 +53,8 @@ fn parse<'a>(
     }
     if !first.is_empty() {
         context.deprecated(
-            "configuring meta attributes without specifying the 'meta' keyword is deprecated; write 'meta' before them",
+            "configuring meta attributes without specifying the 'meta' keyword is deprecated and will be removed in a \
+             future release",
         );
     }
     let all: Vec<&str> = first.into_iter().chain(found.into_iter().flat_map(|(_, g)| g)).collect();

@@ -1,18 +1,17 @@
-"""Converts between objects and the dictionaries of pcsd's API."""
+"""Objects as they go over the wire, and back."""
 
 import dataclasses
 import enum
 import typing
-from typing import Any
 
 from dacite import DaciteError
 
 
 class DataTransferObject:
-    """The base class of requests and responses."""
+    """What can be sent."""
 
 
-def _value(kind: Any, data: Any) -> Any:
+def _value(kind, data):
     inner = [part for part in typing.get_args(kind) if part is not type(None)]
     if typing.get_origin(kind) is typing.Union:
         return None if data is None else _value(inner[0], data)
@@ -25,7 +24,7 @@ def _value(kind: Any, data: Any) -> Any:
     return data
 
 
-def from_dict(cls: Any, data: Any, strict: bool = False) -> Any:
+def from_dict(cls, data, strict=False):
     """An object of this class. With `strict`, no members that the class does not have."""
     kinds = typing.get_type_hints(cls)
     try:
@@ -37,6 +36,6 @@ def from_dict(cls: Any, data: Any, strict: bool = False) -> Any:
         raise DaciteError(f"{cls.__name__}: {error}") from error
 
 
-def to_dict(obj: Any) -> typing.Dict[str, Any]:
+def to_dict(obj):
     """Its members as a dictionary."""
     return dataclasses.asdict(obj)
