@@ -414,6 +414,8 @@ impl Fencer {
 
     /// Asks a peer to execute the action.
     fn order(&mut self, now: Now, op: &mut Operation, host: &str) {
+        // After a failed watchdog level, the timeout of this attempt must not count as self-fencing.
+        op.awaits_watchdog = false;
         let device = op.devices.front().cloned().filter(|_| op.uses_levels());
         let (timeout_s, own_s) = match &device {
             Some(device) => {

@@ -724,3 +724,38 @@ fn a_late_answer_replaces_a_node_that_has_left() {
         assert_eq!(c.heard(NodeId(2), "n3"), [true], "{nodes} nodes: {:#?}", c.nodes[&NodeId(2)].log);
     }
 }
+
+/// FC7.5: the first level fails at once, because a watchdog cannot fence another node. The second one does not answer.
+#[test]
+fn a_later_timeout_is_not_taken_for_the_watchdog_timeout() {
+    let mut c = Cluster::new(3, Box::new(|_, _| None));
+    let device = |id: &str, agent: &str| fencer::Registration {
+        id: id.into(),
+        agent: agent.into(),
+        namespace: None,
+        unfences: false,
+        parameters: [("pcmk_host_check".to_string(), "none".to_string())].into(),
+    };
+    let levels = "<fencing-topology><fencing-level id='a' target='n3' index='1' devices='watchdog'/>\
+                  <fencing-level id='b' target='n3' index='2' devices='f'/></fencing-topology>";
+    for (id, devices) in
+        [(1, Vec::new()), (2, vec![device("watchdog", "fence_watchdog"), device("f", "fence_x")])]
+    {
+        let settings = fencer::Settings { watchdog_ms: 60_000, ..Default::default() };
+        let levels = Some(xml::Document::parse(levels).unwrap());
+        let now = c.now();
+        c.nodes
+            .get_mut(&NodeId(id))
+            .unwrap()
+            .core
+            .handle_configuration(now, fencer::Configuration { settings, devices, levels });
+    }
+    c.run(200);
+    c.lose(NodeId(3));
+    c.fence(NodeId(1), "admin", "n3", "off", 5);
+    assert!(c.logged(NodeId(1), "Waiting 60s for n3") && c.logged(NodeId(1), "targeting n3 using f"));
+    // The executor hangs without leaving.
+    c.alive.remove(&NodeId(2));
+    c.run(10_000);
+    assert_eq!(c.heard(NodeId(1), "n3"), [false]);
+}
