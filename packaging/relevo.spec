@@ -1,9 +1,8 @@
-# Packages for distributions with rpm, from the same files as Debian's. packaging/build runs this after those are made, with
-# `staged` (their trees) and `own_version`.
+# rpm packages with the files of the Debian packages. packaging/build defines `staged` (their trees) and `own_version`.
 %global debug_package %{nil}
 %global __os_install_post %{nil}
 %global _build_id_links none
-# Every rpm unpacks this; the default of newer ones is unknown to older systems.
+# Older systems cannot unpack the default compression of newer rpm versions.
 %global _binary_payload %{?quick:w1}%{!?quick:w9}.gzdio
 %global program %{staged}/relevo/usr/sbin/relevo
 %global corosync_version %(%{program} corosync -v | sed -n "s/.*version '\\(.*\\)'.*/\\1/p")+relevo%{own_version}
@@ -81,7 +80,7 @@ Requires: pacemaker-cli
 Displays and edits the cluster configuration in a compact syntax, interactively or from scripts.
 
 %install
-# Where these distributions have what Debian has elsewhere.
+# Maps Debian's paths to those of rpm distributions.
 place() {
     sed 's|^\./|/|; s|^/lib/systemd|/usr/lib/systemd|; s|^/etc/default|/etc/sysconfig|
         s|^/usr/lib/pacemaker|/usr/libexec/pacemaker|; s|^/usr/share/zsh/vendor-completions|/usr/share/zsh/site-functions|'
@@ -116,7 +115,7 @@ getent passwd hacluster >/dev/null ||
 %post -n corosync
 systemctl daemon-reload >/dev/null 2>&1 || :
 
-# An upgrade leaves the cluster alone; 'pcs cluster stop' and 'start' change over to the new program.
+# An upgrade restarts nothing; 'pcs cluster stop' and 'start' switch to the new program.
 %preun -n corosync
 [ "$1" != 0 ] || systemctl --no-reload disable --now corosync.service >/dev/null 2>&1 || :
 

@@ -2,7 +2,7 @@
 
 use base::iso8601;
 use cib::{Operation, Request};
-use scheduler::Options;
+use scheduler::Settings;
 use xml::{Document, XPath};
 
 /// Larger inputs find nothing that smaller ones do not.
@@ -80,9 +80,9 @@ pub fn cib(data: &[u8]) {
 /// Runs the scheduler on a CIB given as text.
 pub fn decision(data: &[u8]) {
     let Some(document) = text(data).and_then(|text| Document::parse(text).ok()) else { return };
-    let options = Options { now_s: NOW_S, scores: true, trail: true, ..Options::default() };
-    if let Ok(decision) = scheduler::schedule(&document, &options) {
-        let _ = decision.to_xml().to_text();
+    let options = Settings { now_s: NOW_S, ..Settings::default() };
+    if let Ok(decision) = scheduler::schedule(document, &options) {
+        let _ = decision.graph_xml().to_text();
     }
 }
 

@@ -33,7 +33,7 @@ const TARGETS: &[(&str, Target)] = &[
     ("cib", documents::cib),
     ("decision", documents::decision),
     ("dates", documents::dates),
-    ("manager", messages::manager),
+    ("manager", messages::pacemaker),
     ("fencer", messages::fencer),
     ("recording", messages::recording),
     ("crm", texts::crm),

@@ -25,7 +25,7 @@ pub fn frames(data: &[u8]) {
 }
 
 /// CIB operations as sent by peers.
-pub fn manager(data: &[u8]) {
+pub fn pacemaker(data: &[u8]) {
     let Ok(document) = xml::Document::parse_bytes(data) else { return };
     for element in document.root_element().descendants() {
         if let Ok(operation) = executor::Operation::read(element) {

@@ -1,4 +1,4 @@
-//! Checks that every declared dependency is used, and that every crate in the program has a compatible licence.
+//! Checks the dependencies: each is used, is built only once, and has a compatible licence and no known vulnerability.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -6,7 +6,8 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::notices::{linked, list, metadata, text};
-use crate::run::root;
+use crate::report::skipped;
+use crate::run::{command, root, stdout};
 
 /// Licences whose code may be distributed as part of a GPL-2.0-or-later program. Apache-2.0 is compatible through GPL
 /// version 3.
@@ -28,12 +29,43 @@ const COMPATIBLE: &[&str] = &[
 ];
 
 /// # Errors
-/// One line for each unused dependency and each incompatible licence.
+/// One line for each problem.
 pub fn check() -> Result<(), String> {
     let metadata = metadata()?;
     let manifest = std::fs::read_to_string(root().join("Cargo.toml")).map_err(|error| error.to_string())?;
-    let faults = [unused(&metadata), undeclared(&metadata, &manifest), licences(&metadata)].concat();
+    let faults =
+        [unused(&metadata), undeclared(&metadata, &manifest), licences(&metadata), rebuilt_for_tests()?]
+            .concat();
     if faults.is_empty() { Ok(()) } else { Err(faults.join("\n  ")) }
+}
+
+/// The reason for skipping [`advisories`].
+pub const NO_ADVISORIES: &str = "advisories: needs cargo-audit and its database (run 'cargo audit' once)";
+
+/// Checks `Cargo.lock` against the local copy of the RustSec database.
+///
+/// # Errors
+/// A dependency has a known vulnerability.
+pub fn advisories() -> Result<(), String> {
+    let database = Path::new(&std::env::var_os("CARGO_HOME").unwrap_or_default()).join("advisory-db");
+    if !database.exists() || stdout("cargo", &["audit", "--version"]).is_none() {
+        skipped(NO_ADVISORIES);
+        return Ok(());
+    }
+    command("cargo", &["audit", "--no-fetch", "--stale"])
+}
+
+/// Crates that get more features from a dev-dependency. The tests would rebuild them and everything that depends on them.
+fn rebuilt_for_tests() -> Result<Vec<String>, String> {
+    let tree = |edges| {
+        let words = ["tree", "--workspace", "--edges", edges, "--prefix=none", "--format={p} [{f}]"];
+        let text = stdout("cargo", &words).ok_or("cargo tree failed")?;
+        Ok::<BTreeSet<String>, String>(
+            text.lines().map(|line| line.trim_end_matches(" (*)").into()).collect(),
+        )
+    };
+    let (program, tests) = (tree("normal,build")?, tree("normal,build,dev")?);
+    Ok(program.difference(&tests).map(|name| format!("the tests enable more features of {name}")).collect())
 }
 
 fn members(metadata: &Value) -> impl Iterator<Item = &Value> {
@@ -114,6 +146,30 @@ fn fits(expression: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// With `autotests = false`, Cargo silently ignores a file that no test program names.
+    #[test]
+    fn every_test_file_is_part_of_a_program() {
+        for package in members(&metadata().unwrap()) {
+            let programs: Vec<&Path> =
+                list(&package["targets"]).iter().map(|target| Path::new(text(&target["src_path"]))).collect();
+            let directory = Path::new(text(&package["manifest_path"])).with_file_name("tests");
+            let roots: String = programs
+                .iter()
+                .filter(|path| path.starts_with(&directory))
+                .map(|path| std::fs::read_to_string(path).unwrap())
+                .collect();
+            for path in std::fs::read_dir(&directory).into_iter().flatten().map(|entry| entry.unwrap().path())
+            {
+                if path.extension().is_some_and(|extension| extension == "rs")
+                    && !programs.contains(&path.as_path())
+                {
+                    let module = format!("mod {};", path.file_stem().unwrap().display());
+                    assert!(roots.contains(&module), "{} is never run", path.display());
+                }
+            }
+        }
+    }
 
     #[test]
     fn one_alternative_must_fit_and_every_part_of_a_conjunction() {

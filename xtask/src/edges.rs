@@ -68,6 +68,7 @@ const PURE: &[&str] = &[
     "md-5",
     "regex",
     "regex-lite",
+    "imara-diff",
     "jiff",
     "indexmap",
     "smallvec",

@@ -4,16 +4,20 @@ mod bench;
 mod dependencies;
 mod edges;
 mod fuzz;
+mod lint;
 mod notices;
 mod package;
 mod prerequisites;
 mod programs;
+mod release;
 mod report;
 mod run;
 mod scripts;
 mod soak;
 mod split;
 mod starve;
+#[cfg(test)]
+mod status_readers;
 mod test;
 mod twin;
 
@@ -22,26 +26,31 @@ use std::process::ExitCode;
 const USAGE: &str = "\
 cargo xtask COMMAND
 
-  test [--quick | --full]     what CI runs (--quick: without labs and simulator; --full: with the long tests)
+  test [--install] [--quick | --full]
+                              the tests that need only Relevo. --install first installs upstream, a browser and the
+                              linters (root, Debian 12), and adds the comparisons; this is what CI runs.
+                              --quick omits labs and simulator; --full adds the long tests
+  lint                        check the Python, shell and JavaScript files
   labs [NAME…]                only lab tests, several at once: corosync/votes relevo/ring packages …
-  twin check [--on MODE] [NAME…] | record NAME… | generate DIRECTORY SEED [COUNT] | lint
+  twin check [--on MODE] [NAME…] | record NAME… | generate DIRECTORY SEED [COUNT]
                               play live scenarios and compare with Pacemaker's transcripts (needs root; tests/twin)
   vm [NAME…]                  SBD, DRBD and GFS2 on real kernels in virtual machines (needs root; tests/vm)
   edges                       check that dependencies point one way only
   dependencies                check for unused dependencies and unsuitable licences
   scheduler-suite [ARGS…]     run Pacemaker's scheduler cases: [DIR] [NAME…] [--diff]
-  scheduler-random [ARGS…]    decide random clusters beside the reference: [--seeds N] [--reference PATH]
+  scheduler-random [ARGS…]    compare the scheduling of random clusters with upstream: [--seeds N] [--reference PATH]
   sim [--seeds N]             simulate clusters with faults, one per seed
   package [--program PATH] [--check [--suite bookworm|trixie]]
-                              packages for Debian with an apt repository of them, and for rpm (--check: tried in a
+                              packages for Debian with an apt repository of them, and for rpm (--check: tested in a
                               minimal Debian and on nodes with systemd)
+  release [--tag vVERSION]    packages, apt repository, tarball, checksums and licence list, in target/publish
   fuzz [NAME…] [--seconds N]  look for inputs that crash a decoder or a core
   starve [--minutes N]        rings on a starved machine keep their members (10 minutes; needs root)
-  soak [--minutes N] [--nodes N] [--seed N] [--transport T] [--engine relevo|reference] [--load N]
-                              whole clusters under random faults are whole again after each (needs root)
+  soak [--minutes N] [--nodes N] [--seed N] [--transport T] [--corosync relevo|upstream] [--load N]
+                              clusters recover from each of many random faults (needs root)
   split [--rounds N]          two nodes with fencing lose each other: one survives, each time (50 rounds; needs root)
-  bench failover|cli|memory|page|quorum-device|remotes|ring|scheduler|all
-                              compare with the reference, side by side (all but scheduler need root)
+  bench failover|cli|memory|page|quorum-device|remotes|ring|scheduler|all [--program PATH]
+                              compare with upstream, side by side (all but scheduler need root)
 ";
 
 fn main() -> ExitCode {
@@ -53,12 +62,14 @@ fn main() -> ExitCode {
         Some("vm") => test::virtual_machines(rest),
         Some("twin") => twin::twin(rest),
         Some("dependencies") => dependencies::check(),
+        Some("lint") => lint::check(),
         Some("edges") => edges::check(),
         Some("scheduler-suite") => run::cargo_run("scheduler-tests", "scheduler-suite", rest),
         Some("scheduler-random") => run::cargo_run("scheduler-tests", "scheduler-random", rest),
         Some("sim") => run::cargo_run("cluster-sim", "cluster-sim", rest),
         Some("fuzz") => fuzz::fuzz(rest),
         Some("package") => package::package(rest),
+        Some("release") => release::release(rest),
         Some("soak") => soak::soak(rest),
         Some("split") => split::split(rest),
         Some("starve") => starve::starve(rest),

@@ -10,7 +10,6 @@ use crate::run::root;
 
 /// The program that is packaged.
 const PROGRAM: &str = "relevo";
-const PLATFORM: &str = "x86_64-unknown-linux-gnu";
 /// Name prefixes of licence notice files.
 const NAMES: [&str; 5] = ["LICENSE", "LICENCE", "COPYING", "COPYRIGHT", "NOTICE"];
 
@@ -28,20 +27,36 @@ struct Linked {
 /// # Errors
 /// Cargo's metadata is unavailable, or a crate is missing.
 pub fn collect() -> Result<String, String> {
+    Ok(paragraphs(&crates()?))
+}
+
+/// One line for each of those crates, with its version and licence.
+///
+/// # Errors
+/// As [`collect`].
+pub fn table() -> Result<String, String> {
+    Ok(crates()?.iter().map(|linked| format!("{}\t{}\n", linked.name, linked.licence)).collect())
+}
+
+/// The Rust target of this machine.
+pub fn platform() -> String {
+    format!("{}-unknown-linux-gnu", std::env::consts::ARCH)
+}
+
+fn crates() -> Result<Vec<Linked>, String> {
     let metadata = metadata()?;
     let linked = linked(&metadata);
     if linked.is_empty() {
         return Err("cargo metadata names no crate that is linked in".to_owned());
     }
     let packages = list(&metadata["packages"]).iter().filter(|package| !package["source"].is_null());
-    let crates: Result<Vec<Linked>, String> =
-        packages.filter(|package| linked.contains(text(&package["id"]))).map(read).collect();
-    Ok(paragraphs(&crates?))
+
+    packages.filter(|package| linked.contains(text(&package["id"]))).map(read).collect()
 }
 
 /// Cargo's description of the workspace and of all its dependencies.
 pub fn metadata() -> Result<Value, String> {
-    let words = ["metadata", "--format-version", "1", "--locked", "--filter-platform", PLATFORM];
+    let words = ["metadata", "--format-version", "1", "--locked", "--filter-platform", &platform()];
     let output = Command::new("cargo").args(words).current_dir(root()).output();
     let output = output.map_err(|error| format!("cargo metadata: {error}"))?;
     let complaint = |_| format!("cargo metadata: {}", String::from_utf8_lossy(&output.stderr));
@@ -146,7 +161,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_linked_counts() {
+    fn only_linked_crates_count() {
         let dependency =
             |name: &str, kind: Value| serde_json::json!({"pkg": name, "dep_kinds": [{"kind": kind}]});
         let metadata = serde_json::json!({
@@ -160,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn the_text_that_debian_has_is_left_out() {
+    fn common_licence_texts_are_omitted() {
         let licence = "  Apache License\nVersion 2.0\nTERMS AND CONDITIONS\nx\nEND OF TERMS AND CONDITIONS\n";
         assert_eq!(without_apache(licence), "");
         assert_eq!(without_apache(&format!("{licence}\nAPPENDIX: how to")), "");
@@ -170,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn same_notices_stand_once() {
+    fn identical_notices_are_merged() {
         let one = |name: &str, text: &str| Linked {
             name: name.into(),
             licence: "MIT".into(),

@@ -9,11 +9,11 @@ use crate::run::{command, is_installed, is_root, root, target};
 use crate::{notices, programs};
 
 /// The Cargo profile for packages: a smaller binary, at the cost of a longer build.
-const PROFILE: &str = "dist";
+pub const PROFILE: &str = "dist";
 
 /// Outputs in the target directory: the apt repository, the RPM packages, and the third-party notices.
-const REPOSITORY: &str = "apt";
-const RPMS: &str = "rpm";
+pub const REPOSITORY: &str = "apt";
+pub const RPMS: &str = "rpm";
 const NOTICES: &str = "notices";
 
 /// The directory for package tests, including their Debian base system.
@@ -54,7 +54,7 @@ pub fn package(arguments: &[String]) -> Result<(), String> {
         }
     };
     let repository = target().join(REPOSITORY);
-    script("build", &[&program, &collected_notices()?, &repository, &target().join(RPMS)])?;
+    build(&program)?;
     println!("\nOn a node: deb [trusted=yes] file:{} ./", repository.display());
     let index = repository.join("Packages");
     let index = std::fs::read_to_string(&index).map_err(|error| format!("{}: {error}", index.display()))?;
@@ -74,6 +74,14 @@ pub fn package(arguments: &[String]) -> Result<(), String> {
         }
     }
     Ok(())
+}
+
+/// Packages a program into [`REPOSITORY`] and [`RPMS`].
+///
+/// # Errors
+/// A tool is missing or fails.
+pub fn build(program: &Path) -> Result<(), String> {
+    script("build", &[program, &collected_notices()?, &target().join(REPOSITORY), &target().join(RPMS)])
 }
 
 /// The installed size of the main package, from a repository index, which gives it in KiB.

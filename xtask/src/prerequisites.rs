@@ -1,11 +1,11 @@
-//! The system packages that the tests need.
+//! What `cargo xtask test --install` installs: Debian packages, and tools in the target directory.
 
-use std::io::IsTerminal as _;
+use std::path::PathBuf;
 
-use crate::run::{command, is_installed, is_root, target};
+use crate::run::{command, is_installed, is_root, stdout, target};
 
-/// Debian packages for `cargo xtask test`. Most are upstream's programs, which the tests compare with.
-pub const FOR_TESTS: &[&str] = &[
+/// Debian packages for the standard tests. Most are upstream's programs, which the tests compare with.
+const FOR_TESTS: &[&str] = &[
     "corosync",
     "pacemaker",
     "pacemaker-cli-utils",
@@ -52,11 +52,15 @@ pub const FOR_TESTS: &[&str] = &[
     // Linters for scripts.
     "python3-venv",
     "shellcheck",
+    "git",
 ];
 
 /// This package is not installed, because that would create host keys and start an SSH server on the machine. The tests run
 /// its sshd only inside the hosts of a lab.
 const UNPACKED: &str = "openssh-server";
+
+/// The major version of Node.js that the packages in `tests/tools` need.
+const OLDEST_NODE: u32 = 20;
 
 /// Further packages for `--full`: to build and test Relevo's packages, for the fuzzer, and for bundles.
 pub const FOR_FULL: &[&str] = &[
@@ -77,50 +81,86 @@ pub const FOR_FULL: &[&str] = &[
     "tgt",
 ];
 
-/// Lists the missing packages and installs them; on a terminal only after asking. Tests that still lack one are skipped.
+/// Installs everything that the tests need.
 ///
 /// # Errors
-/// When the installation fails.
-pub fn install(packages: &[&str]) -> Result<(), String> {
-    let missing: Vec<&str> = packages.iter().copied().filter(|name| !is_installed(name)).collect();
-    if missing.is_empty() {
-        return Ok(());
+/// This is not root on Debian 12, or an installation fails.
+pub fn install(is_full: bool) -> Result<(), String> {
+    let release = std::fs::read_to_string("/etc/os-release").unwrap_or_default();
+    if !is_root() || !release.lines().any(|line| line == "VERSION_CODENAME=bookworm") {
+        return Err("--install needs root on Debian 12, whose programs the tests compare with; \
+                    'cargo xtask test' runs the other tests anywhere"
+            .into());
     }
-    let install = [&["apt-get", "install", "-y", "--no-install-recommends"], missing.as_slice()].concat();
-    eprintln!("\nThe tests use these Debian packages, which are not installed:\n  {}", missing.join(" "));
-    eprintln!("Debian starts the services of some of them, so prefer a machine that is meant for testing.");
-    let can_install = is_root() && std::path::Path::new("/usr/bin/apt-get").exists();
-    if !can_install || !is_confirmed() {
-        eprintln!(
-            "Tests that need them will be skipped. To install them, run as root:\n  {}",
-            install.join(" ")
-        );
-        return Ok(());
+    let node = stdout("node", &["--print", "parseInt(process.versions.node)"])
+        .and_then(|text| text.trim().parse().ok());
+    if node < Some(OLDEST_NODE) {
+        return Err(format!(
+            "first install Node.js {OLDEST_NODE} or later with npm; Debian 12's is too old for the browser tests"
+        ));
     }
-    command("apt-get", &["update", "-q"])?;
-    command("env", &[&["DEBIAN_FRONTEND=noninteractive"], install.as_slice()].concat())
+    let mut packages = [FOR_TESTS, if is_full { FOR_FULL } else { &[] }].concat();
+    packages.retain(|name| !is_installed(name));
+    if !packages.is_empty() {
+        command("apt-get", &["update", "-q"])?;
+        let install =
+            ["DEBIAN_FRONTEND=noninteractive", "apt-get", "install", "-y", "--no-install-recommends"];
+        command("env", &[&install, packages.as_slice()].concat())?;
+    }
+    unpack()?;
+    python_tools("tests/tools/requirements.txt")?;
+    npm_tools()
 }
 
-/// Unpacks the package [`UNPACKED`] into `unpacked` in the target directory. If that fails, its tests are skipped.
-pub fn unpack() {
+/// # Errors
+/// One of these Debian packages is missing.
+pub fn require(packages: &[&str]) -> Result<(), String> {
+    let missing: Vec<&str> = packages.iter().copied().filter(|name| !is_installed(name)).collect();
+    if missing.is_empty() { Ok(()) } else { Err(format!("first run: apt-get install {}", missing.join(" "))) }
+}
+
+/// Unpacks the package [`UNPACKED`] into `unpacked` in the target directory.
+fn unpack() -> Result<(), String> {
     let directory = target().join("unpacked");
     if is_installed(UNPACKED) || directory.join("usr").exists() {
-        return;
+        return Ok(());
     }
     let script = r#"mkdir -p "$1" && cd "$1" && apt-get download -q "$2" && dpkg-deb -x "$2"_*.deb ."#;
     let fetch = || command("sh", &["-c", script, "sh", &directory.to_string_lossy(), UNPACKED]);
     // The package lists may be missing or out of date.
-    if let Err(error) = fetch().or_else(|_| command("apt-get", &["update", "-q"]).and_then(|()| fetch())) {
-        eprintln!("Could not unpack {UNPACKED}, so the tests that need it will be skipped: {error}");
-    }
+    fetch().or_else(|_| command("apt-get", &["update", "-q"]).and_then(|()| fetch()))
 }
 
-fn is_confirmed() -> bool {
-    let input = std::io::stdin();
-    if !input.is_terminal() {
-        return true;
+/// The virtual environment with the tools from PyPI.
+pub fn venv() -> PathBuf {
+    target().join("venv")
+}
+
+/// The directory with `node_modules`. Scripts that import those packages are copied below it.
+pub fn npm() -> PathBuf {
+    target().join("npm")
+}
+
+/// Installs the pinned tools of a requirements file in [`venv`].
+///
+/// # Errors
+/// Python is missing, or the installation fails.
+pub fn python_tools(requirements: &str) -> Result<(), String> {
+    let pip = venv().join("bin/pip");
+    if !pip.exists() {
+        command("python3", &["-m", "venv", &venv().to_string_lossy()])?;
     }
-    eprint!("Install them now? [y/N] ");
-    let mut answer = String::new();
-    input.read_line(&mut answer).is_ok() && matches!(answer.trim(), "y" | "Y" | "yes")
+    command(
+        &pip.to_string_lossy(),
+        &["install", "--quiet", "--disable-pip-version-check", "--requirement", requirements],
+    )
+}
+
+/// Installs the locked npm packages in [`npm`].
+///
+/// # Errors
+/// npm is missing, or the installation fails.
+pub fn npm_tools() -> Result<(), String> {
+    let script = r#"mkdir -p "$1" && cp tests/tools/package*.json "$1" && cd "$1" && npm ci --no-audit --no-fund --ignore-scripts"#;
+    command("sh", &["-c", script, "sh", &npm().to_string_lossy()])
 }

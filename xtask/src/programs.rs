@@ -1,6 +1,6 @@
 //! Builds and runs the workspace's test programs, and parses their output.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
@@ -10,21 +10,23 @@ use std::time::Instant;
 use serde_json::Value;
 
 use crate::report::{Count, SKIPPED, note};
-use crate::run::{root, side_by_side, target, without_package};
+use crate::run::{BACKGROUND_NICENESS, root, side_by_side, target, without_package};
 
 /// The longest lab programs, which start first so that none of them runs alone at the end.
 const LONGEST: &[&str] = &[
     "relevo/remote_suite",
-    "relevo/page_actions",
+    "relevo/web_actions",
     "relevo/mixed",
     "corosync/knet",
-    "relevo/page",
+    "relevo/web_ui",
     "relevo/ring",
     "relevo/fenced_faults",
     "relevo/cluster",
     "relevo/fencing_suite",
     "corosync/hostile",
     "relevo/fencing",
+    "relevo/crm_cluster",
+    "relevo/crashes",
     "relevo/resources",
 ];
 
@@ -32,10 +34,13 @@ const LONGEST: &[&str] = &[
 /// capabilities.
 const FULL_ONLY: &[&str] = &["corosync/knet", "corosync/hostile", "relevo/remote_suite"];
 
-/// A test program, ready to run.
+/// A test program or one module of it, ready to run.
+#[derive(Clone)]
 pub struct Program {
-    /// Package and target: `relevo/ring`; `relevo/lib` has the unit tests.
+    /// Package and target, or for a lab test its module: `relevo/lib`, `relevo/integration`, `relevo/ring`.
     pub name: String,
+    /// The tests to run; all if empty.
+    tests: Vec<String>,
     path: PathBuf,
     /// The package's directory, in which the tests run.
     directory: PathBuf,
@@ -43,7 +48,14 @@ pub struct Program {
     is_lab: bool,
 }
 
-/// The programs that run alone, and the lab programs, longest first.
+/// Whether the tests use the upstream programs that are installed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    RelevoOnly,
+    WithUpstream,
+}
+
+/// The programs that run one at a time, and the lab programs, longest first.
 pub struct Programs {
     pub alone: Vec<Program>,
     pub labs: Vec<Program>,
@@ -67,7 +79,14 @@ pub fn build() -> Result<Programs, String> {
     }
     let text = String::from_utf8_lossy(&output.stdout);
     let all: Vec<Program> = text.lines().filter_map(program).collect();
-    let (mut labs, alone): (Vec<_>, Vec<_>) = all.into_iter().partition(|program| program.is_lab);
+    let (mut labs, mut alone) = (Vec::new(), Vec::new());
+    for program in all {
+        if program.is_lab {
+            labs.extend(program.modules()?);
+        } else {
+            alone.push(program);
+        }
+    }
     let mut named = LONGEST.iter().chain(FULL_ONLY);
     if let Some(unknown) = named.find(|name| !labs.iter().any(|program| program.name == **name)) {
         return Err(format!("there is no lab test program {unknown} (xtask/src/programs.rs)"));
@@ -92,6 +111,7 @@ fn program(line: &str) -> Option<Program> {
     }
     Some(Program {
         name: format!("{package}/{name}"),
+        tests: Vec::new(),
         path: path.into(),
         directory: directory.into(),
         is_lab,
@@ -104,8 +124,33 @@ impl Program {
         FULL_ONLY.contains(&self.name.as_str())
     }
 
-    fn command(&self) -> Command {
-        let mut command = Command::new(&self.path);
+    /// Splits a program with the standard harness into its modules, so that each can run in a process of its own.
+    fn modules(self) -> Result<Vec<Program>, String> {
+        let Some(package) = self.name.strip_suffix("/labs") else { return Ok(vec![self]) };
+        let list = Command::new(&self.path).args(["--list", "--format=terse"]).output();
+        let list = list.map_err(|error| format!("{}: {error}", self.name))?;
+        let mut modules: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for test in
+            String::from_utf8_lossy(&list.stdout).lines().filter_map(|line| line.strip_suffix(": test"))
+        {
+            let module = test.split_once("::").map_or(test, |(module, _)| module);
+            modules.entry(format!("{package}/{module}")).or_default().push(test.into());
+        }
+        Ok(modules.into_iter().map(|(name, tests)| Program { name, tests, ..self.clone() }).collect())
+    }
+
+    fn command(&self, scope: Scope) -> Command {
+        // The daemons in a lab have real timeouts, so they take precedence over tests that only compute.
+        let mut command = Command::new("nice");
+        command.args(["-n", if self.is_lab { "0" } else { BACKGROUND_NICENESS }]).arg(&self.path);
+        if !self.tests.is_empty() {
+            command.arg("--exact").args(&self.tests);
+        }
+        if scope == Scope::RelevoOnly {
+            command.env(test_support::RELEVO_ONLY, "1");
+        }
+        // The tests of an ordinary user need the system's programs too.
+        command.env("PATH", format!("{}:/usr/sbin:/sbin", std::env::var("PATH").unwrap_or_default()));
         without_package(&mut command);
         // Use the same environment and directory as Cargo.
         command.env("CARGO_MANIFEST_DIR", &self.directory).current_dir(&self.directory).arg("--show-output");
@@ -143,10 +188,10 @@ impl Outcome {
 }
 
 /// Runs each program once, `at_a_time` in parallel. Their output is saved in `target/tests`.
-pub fn run(programs: Vec<Program>, at_a_time: usize) -> (Count, Result<(), String>) {
+pub fn run(programs: Vec<Program>, at_a_time: usize, scope: Scope) -> (Count, Result<(), String>) {
     let outcome = Mutex::new(Outcome::default());
     side_by_side(programs, at_a_time, |program| {
-        let run = run_one(&program.name, program.command());
+        let run = run_one(&program.name, program.command(scope));
         outcome.lock().unwrap_or_else(PoisonError::into_inner).add(&run);
     });
     outcome.into_inner().unwrap_or_else(PoisonError::into_inner).finish()
@@ -224,16 +269,23 @@ fn show(text: &str, count: &mut Count, output: &mut impl Write) {
             continue;
         }
         if let Some(reason) = line.strip_prefix(SKIPPED) {
-            note(reason);
             // A test names itself in brackets and may skip several parts. A script counts its own results.
             match reason.trim_start().strip_prefix('[').and_then(|rest| rest.split_once(']')) {
-                Some((test, _)) => _ = skipping.insert(test),
-                None => count.skipped += 1,
+                Some((test, reason)) => {
+                    if skipping.insert(test) {
+                        note(reason);
+                    }
+                }
+                None => {
+                    note(reason);
+                    count.skipped += 1;
+                }
             }
         }
         // Omit the hundreds of lines that only say "ok".
-        let is_plain =
-            line.starts_with("running ") || (line.starts_with("test ") && line.ends_with(" ... ok"));
+        let is_plain = line.starts_with("running ")
+            || line.ends_with(" has been running for over 60 seconds")
+            || (line.starts_with("test ") && line.ends_with(" ... ok"));
         if (is_shown && !is_plain && !line.is_empty()) || line.starts_with(SKIPPED) {
             let _ = writeln!(output, "{line}");
         }
@@ -265,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_out_or_fails_is_counted() {
+    fn skipped_and_failed_tests_are_counted() {
         let run = |script: &str| {
             let mut command = Command::new("/bin/sh");
             command.args(["-c", script]);

@@ -1,5 +1,7 @@
 //! The test summary: each step with its time, and what was skipped.
 
+use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -7,14 +9,25 @@ use std::time::{Duration, Instant};
 pub use test_support::SKIPPED;
 
 /// Skip reasons that installing a package cannot fix.
-const LIMITS_OF_MACHINES: &[&str] =
-    &["this kernel does not", "no right to lock memory", "systemd-nspawn cannot run here"];
+const UNAVOIDABLE: &[&str] = &[
+    "this kernel does not",
+    "no right to lock memory",
+    "systemd-nspawn cannot run here",
+    test_support::SUITE_MISSING,
+    crate::dependencies::NO_ADVISORIES,
+];
 
-/// What was skipped so far, by this program or by tests.
-static MISSED: Mutex<Vec<String>> = Mutex::new(Vec::new());
+/// What was skipped so far, by this program or by tests: the number of tests for each reason.
+static MISSED: Mutex<BTreeMap<String, u64>> = Mutex::new(BTreeMap::new());
+
+thread_local! {
+    /// How many things this thread has skipped. Steps run concurrently, each on one thread.
+    static SKIPPED_HERE: Cell<u64> = const { Cell::new(0) };
+}
 
 /// Records and prints that something was skipped.
 pub fn skipped(reason: &str) {
+    SKIPPED_HERE.set(SKIPPED_HERE.get() + 1);
     eprintln!("{SKIPPED} {reason}");
     note(reason);
 }
@@ -22,11 +35,11 @@ pub fn skipped(reason: &str) {
 /// Records that something was skipped.
 pub fn note(reason: &str) {
     if let Ok(mut missed) = MISSED.lock() {
-        missed.push(reason.trim().to_string());
+        *missed.entry(reason.trim().to_string()).or_default() += 1;
     }
 }
 
-fn missed() -> Vec<String> {
+fn missed() -> BTreeMap<String, u64> {
     MISSED.lock().map(|missed| missed.clone()).unwrap_or_default()
 }
 
@@ -82,9 +95,9 @@ type Outcome = (Count, Result<(), String>);
 
 /// Runs a check that passes or fails as a whole, and counts it as one test.
 pub fn counted(run: impl FnOnce() -> Result<(), String>) -> Outcome {
-    let before = missed().len();
+    let before = SKIPPED_HERE.get();
     let result = run();
-    let skipped = u64::try_from(missed().len() - before).unwrap_or(0);
+    let skipped = SKIPPED_HERE.get() - before;
     let (passed, failed) = (u64::from(result.is_ok() && skipped == 0), u64::from(result.is_err()));
     (Count { passed, failed, skipped, ..Count::default() }, result)
 }
@@ -115,6 +128,21 @@ impl Report {
         self.add(name, start.elapsed(), outcome)
     }
 
+    /// Runs two sequences of steps concurrently.
+    pub fn beside(&mut self, first: impl FnOnce(&mut Report), second: impl FnOnce(&mut Report) + Send) {
+        let mut other = Report::default();
+        std::thread::scope(|scope| {
+            scope.spawn(|| second(&mut other));
+            first(self);
+        });
+        self.steps.append(&mut other.steps);
+        self.faults.append(&mut other.faults);
+    }
+
+    pub fn has_passed(&self) -> bool {
+        self.faults.is_empty()
+    }
+
     fn add(&mut self, name: &str, took: Duration, (count, result): Outcome) -> bool {
         self.steps.push(Step { name: name.to_string(), seconds: took.as_secs_f64(), count });
         let is_passed = result.is_ok();
@@ -129,12 +157,12 @@ impl Report {
     pub fn finish(mut self, is_strict: bool) -> Result<(), String> {
         let missed = missed();
         if is_strict {
-            let avoidable = |reason: &&String| !LIMITS_OF_MACHINES.iter().any(|limit| reason.contains(limit));
-            self.faults.extend(missed.iter().filter(avoidable).map(|reason| format!("skipped: {reason}")));
+            let avoidable = |reason: &&String| !UNAVOIDABLE.iter().any(|limit| reason.contains(limit));
+            self.faults.extend(missed.keys().filter(avoidable).map(|reason| format!("skipped: {reason}")));
         }
         println!("\n{}", self.table());
-        for reason in &missed {
-            println!("{SKIPPED} {reason}");
+        for (reason, count) in &missed {
+            println!("{SKIPPED} {count:>4}  {reason}");
         }
         for fault in &self.faults {
             println!("FAILED: {fault}");
@@ -143,7 +171,11 @@ impl Report {
         let (passed, failed) = (sum(|step| step.count.passed), sum(|step| step.count.failed));
         let skipped = sum(|step| step.count.not_run());
         println!("{passed} passed, {failed} failed, {skipped} skipped");
-        if self.faults.is_empty() { Ok(()) } else { Err(format!("{} faults, see above", self.faults.len())) }
+        if self.faults.is_empty() {
+            Ok(())
+        } else {
+            Err(format!("{} failures, see above", self.faults.len()))
+        }
     }
 
     fn table(&self) -> String {

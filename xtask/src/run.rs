@@ -6,6 +6,11 @@ use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
+pub use test_support::is_root;
+
+/// The niceness of the work that runs beside the labs.
+pub const BACKGROUND_NICENESS: &str = "10";
+
 /// The workspace's directory.
 pub fn root() -> PathBuf {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
@@ -33,6 +38,12 @@ pub fn command(program: &str, arguments: &[&str]) -> Result<(), String> {
     if status.success() { Ok(()) } else { Err(format!("{line} failed")) }
 }
 
+/// The standard output of a command that runs in the workspace; `None` if it is missing or fails.
+pub fn stdout(program: &str, arguments: &[&str]) -> Option<String> {
+    let output = Command::new(program).args(arguments).current_dir(root()).output().ok()?;
+    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
 /// Removes the package variables that Cargo set for this program. A build script would otherwise see them as changed, and
 /// everything that depends on it would be rebuilt.
 pub fn without_package(command: &mut Command) {
@@ -51,11 +62,6 @@ pub fn cargo_run(package: &str, binary: &str, arguments: &[String]) -> Result<()
     let mut all = vec!["run", "--quiet", "--release", "--package", package, "--bin", binary, "--"];
     all.extend(arguments.iter().map(String::as_str));
     command("cargo", &all)
-}
-
-pub fn is_root() -> bool {
-    let output = Command::new("id").arg("-u").output();
-    output.is_ok_and(|output| output.stdout.trim_ascii() == b"0")
 }
 
 /// Whether labs with upstream's daemons can run here; if not, `what` is reported as skipped.

@@ -15,7 +15,7 @@ use cluster::Cluster;
 use steps::Step;
 
 const USAGE: &str = "soak [--minutes N | --seconds N] [--nodes N] [--seed N] [--transport udp|udpu|knet] \
-    [--engine relevo|reference] [--load N] [--keep]";
+    [--corosync relevo|upstream] [--load N] [--keep]";
 const DEFAULT_MINUTES: u64 = 10;
 /// The recovery timeout. A node that starts alone waits 20 s for a DC (`dc-deadtime`).
 const WHOLE_WITHIN: Duration = Duration::from_secs(45);
@@ -67,8 +67,10 @@ impl Options {
                 "--transport" if matches!(value.as_str(), "udp" | "udpu" | "knet") => {
                     options.transport.clone_from(value);
                 }
-                "--engine" if value == "relevo" => options.stack = Stack::Relevo,
-                "--engine" if value == "reference" => options.stack = Stack::ReferenceEngine,
+                "--corosync" | "--engine" if value == "relevo" => options.stack = Stack::Relevo,
+                "--corosync" | "--engine" if value == "upstream" || value == "reference" => {
+                    options.stack = Stack::UpstreamCorosync
+                }
                 _ => return Err(USAGE.into()),
             }
         }

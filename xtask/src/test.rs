@@ -1,12 +1,12 @@
-//! `cargo xtask test`: everything that CI runs, in order of cost. `--full` adds the long tests.
+//! `cargo xtask test`: the tests that need only Relevo. `--install` adds the comparisons, and `--full` the long tests.
 
 use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 
-use crate::programs::{self, Program, Programs};
+use crate::programs::{self, Program, Programs, Scope};
 use crate::report::{Report, counted, skipped};
-use crate::run::{can_run_labs, command, processors, side_by_side, target};
-use crate::{package, prerequisites, scripts, twin};
+use crate::run::{BACKGROUND_NICENESS, can_run_labs, command, processors, side_by_side, stdout, target};
+use crate::{lint, package, prerequisites, scripts, twin};
 
 /// Simulated rings, one per seed; with `--full`, the second number.
 const SIMULATIONS: [&str; 2] = ["1000", "5000"];
@@ -15,7 +15,7 @@ const SIMULATIONS: [&str; 2] = ["1000", "5000"];
 const SOAKS: &[&str] = &[
     "--seconds 40 --nodes 2 --transport knet --seed 1",
     "--seconds 40 --nodes 3 --transport udpu --seed 2",
-    "--seconds 40 --nodes 2 --transport knet --seed 3 --engine reference",
+    "--seconds 40 --nodes 2 --transport knet --seed 3 --corosync upstream",
 ];
 
 const PACKAGES_STEP: &str = "packages";
@@ -29,33 +29,43 @@ const FUZZ_SECONDS: u64 = 10;
 /// The extent of a test run.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Tier {
-    /// Neither labs nor the simulator, and nothing is installed.
+    /// Neither labs nor the simulator.
     Quick,
     Standard,
     Full,
 }
 
-/// Runs the tests and prints a summary. With `CI` set, a test that is skipped for an avoidable reason fails.
+/// Runs the tests and prints a summary. Only `--install` changes anything outside the checkout, and with it a test that is
+/// skipped for a missing package fails.
 ///
 /// # Errors
 /// When any step fails.
 pub fn test(arguments: &[String]) -> Result<(), String> {
-    let tier = match arguments {
-        [] => Tier::Standard,
-        [word] if word == "--quick" => Tier::Quick,
-        [word] if word == "--full" => Tier::Full,
-        _ => return Err("usage: cargo xtask test [--quick | --full]".into()),
-    };
-    match tier {
-        Tier::Quick => {}
-        Tier::Standard => prerequisites::install(prerequisites::FOR_TESTS)?,
-        Tier::Full => prerequisites::install(&[prerequisites::FOR_TESTS, prerequisites::FOR_FULL].concat())?,
-    }
-    if tier != Tier::Quick {
-        prerequisites::unpack();
+    let (mut tier, mut installs) = (Tier::Standard, false);
+    for word in arguments {
+        match word.as_str() {
+            "--install" => installs = true,
+            "--quick" if tier == Tier::Standard => tier = Tier::Quick,
+            "--full" if tier == Tier::Standard => tier = Tier::Full,
+            _ => return Err("usage: cargo xtask test [--install] [--quick | --full]".into()),
+        }
     }
     let mut report = Report::default();
-    if run(&mut report, tier) && tier == Tier::Full {
+    if installs && !report.step("installation", || prerequisites::install(tier == Tier::Full)) {
+        return report.finish(true);
+    }
+    let scope = if installs || tier == Tier::Full { Scope::WithUpstream } else { Scope::RelevoOnly };
+    report.step("layers", crate::edges::check);
+    report.step("dependencies", crate::dependencies::check);
+    let mut built = None;
+    report.step("build", || programs::build().map(|programs| built = Some(programs)));
+    if let Some(Programs { alone, labs }) = built {
+        report.beside(
+            |report| without_labs(report, alone, tier, scope),
+            |report| with_labs(report, labs, tier, scope),
+        );
+    }
+    if tier == Tier::Full && report.has_passed() {
         packages(&mut report);
         report.tests("booth", scripts::booth);
         report.tests("virtual machines", || scripts::virtual_machines(&[]));
@@ -63,43 +73,63 @@ pub fn test(arguments: &[String]) -> Result<(), String> {
         report.step("fuzzing", fuzz);
         report.step("starved machine", starve);
     }
-    report.finish(tier != Tier::Quick && std::env::var_os("CI").is_some())
+    report.finish(installs)
 }
 
-/// Returns whether everything passed.
-fn run(report: &mut Report, tier: Tier) -> bool {
-    let mut is_sound = report.step("layers", crate::edges::check);
-    is_sound &= report.step("dependencies", crate::dependencies::check);
-    is_sound &= report.step("formatter", || command("cargo", &["fmt", "--all", "--check"]));
-    is_sound &= report.step("clippy", clippy);
+/// The steps that keep the processors busy.
+fn without_labs(report: &mut Report, alone: Vec<Program>, tier: Tier, scope: Scope) {
+    report.step("rustfmt and clippy", || rust_linters(scope));
     if tier != Tier::Quick {
-        is_sound &= report.step("script linters", scripts::lint);
+        let sim = target().join("debug/cluster-sim").to_string_lossy().into_owned();
+        report.step("simulator", || {
+            in_background(&[&sim, "--seeds", SIMULATIONS[usize::from(tier == Tier::Full)]])
+        });
     }
-    let mut built = None;
-    report.step("build", || programs::build().map(|programs| built = Some(programs)));
-    let Some(Programs { alone, mut labs }) = built else { return false };
-    is_sound &= report.tests("tests", || programs::run(alone, 1));
-    is_sound &= report.tests("examples", programs::run_examples);
-    if tier == Tier::Quick {
-        return is_sound;
+    report.tests("tests", || programs::run(alone, 1, scope));
+    report.tests("examples", programs::run_examples);
+    if scope == Scope::WithUpstream {
+        report.step("script linters", lint::check);
+        report.step("advisories", crate::dependencies::advisories);
+        report.tests("packaged agents", scripts::agents);
+    } else {
+        report.step("script checks", || {
+            skipped("script linters, advisories and packaged agents (cargo xtask test --install)");
+            Ok(())
+        });
     }
-    let is_full = tier == Tier::Full;
-    let sim = target().join("debug/cluster-sim").to_string_lossy().into_owned();
-    is_sound &= report.step("simulator", || command(&sim, &["--seeds", SIMULATIONS[usize::from(is_full)]]));
-    is_sound &= report.tests("packaged agents", scripts::agents);
-    labs.retain(|program| is_full || !program.is_long());
-    is_sound &= report.tests("labs", || programs::run(labs, labs_at_a_time()));
-    is_sound & report.tests("twin", || counted(|| twin::check(is_full)))
 }
 
-/// `--all-targets` leaves out the lab tests, which are marked `test = false`, and would override a pattern given with it.
-fn clippy() -> Result<(), String> {
-    [["--all-targets"].as_slice(), &["--test", "*"]].into_iter().try_for_each(|targets| {
-        command(
-            "cargo",
-            &[&["clippy", "--workspace", "--quiet"], targets, &["--", "-D", "warnings"]].concat(),
-        )
-    })
+/// The steps that mostly wait.
+fn with_labs(report: &mut Report, mut labs: Vec<Program>, tier: Tier, scope: Scope) {
+    if tier == Tier::Quick {
+        return;
+    }
+    labs.retain(|program| tier == Tier::Full || !program.is_long());
+    report.tests("labs", || programs::run(labs, labs_at_a_time(), scope));
+    report.tests("twin", || counted(|| twin::check(tier == Tier::Full, scope)));
+}
+
+fn in_background(words: &[&str]) -> Result<(), String> {
+    command("nice", &[&["-n", BACKGROUND_NICENESS], words].concat())
+}
+
+fn rust_linters(scope: Scope) -> Result<(), String> {
+    // Each release of clippy has new lints, which must not fail the tests of an unchanged checkout.
+    let version = env!("CARGO_PKG_RUST_VERSION");
+    let has_clippy = stdout("cargo", &["clippy", "--version"])
+        .is_some_and(|text| text.starts_with(&format!("clippy 0.{version} ")));
+    if scope == Scope::RelevoOnly && !(has_clippy && stdout("cargo", &["fmt", "--version"]).is_some()) {
+        skipped(&format!("needs rustfmt and clippy of Rust {version}"));
+        return Ok(());
+    }
+    let format = in_background(&["cargo", "fmt", "--all", "--check"]);
+    // `--all-targets` omits the lab tests, which are marked `test = false`, and would override a pattern given with it.
+    for targets in [["--all-targets"].as_slice(), &["--test", "*"]] {
+        in_background(
+            &[&["cargo", "clippy", "--workspace", "--quiet"], targets, &["--", "-D", "warnings"]].concat(),
+        )?;
+    }
+    format
 }
 
 /// Runs the named lab test programs, or all of them. `packages` names the package tests.
@@ -116,7 +146,7 @@ pub fn labs(names: &[String]) -> Result<(), String> {
     labs.retain(|program| names.is_empty() || names.contains(&program.name));
     let mut report = Report::default();
     if !labs.is_empty() {
-        report.tests("labs", || programs::run(labs, labs_at_a_time()));
+        report.tests("labs", || programs::run(labs, labs_at_a_time(), Scope::WithUpstream));
     }
     if names.iter().any(|name| name == PACKAGES_STEP) {
         packages(&mut report);
@@ -127,9 +157,9 @@ pub fn labs(names: &[String]) -> Result<(), String> {
 /// Runs the named scenarios in virtual machines, or all of them.
 ///
 /// # Errors
-/// A package cannot be installed, or a scenario fails.
+/// A package is missing, or a scenario fails.
 pub fn virtual_machines(names: &[String]) -> Result<(), String> {
-    prerequisites::install(prerequisites::FOR_FULL)?;
+    prerequisites::require(prerequisites::FOR_FULL)?;
     let mut report = Report::default();
     report.tests("virtual machines", || scripts::virtual_machines(names));
     report.finish(false)

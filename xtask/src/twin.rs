@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use crate::programs;
+use crate::programs::{self, Scope};
 use crate::run::{can_run_labs, command, root, target};
 
 /// The scenarios that `cargo xtask test` runs, about two minutes in total.
@@ -25,7 +25,7 @@ const SMOKE: &[&str] = &[
 /// A scenario differs from upstream, or cannot be run.
 pub fn twin(arguments: &[String]) -> Result<(), String> {
     match arguments.split_first() {
-        Some((verb, [])) if verb == "lint" => crate::scripts::lint(),
+        Some((verb, [])) if verb == "lint" => crate::lint::check(),
         Some((verb, rest)) if verb == "generate" => {
             let status =
                 Command::new("python3").arg("-B").arg(suite().join("generator.py")).args(rest).status();
@@ -58,7 +58,11 @@ fn runner(verb: &str) -> Command {
 ///
 /// # Errors
 /// As [`twin`].
-pub fn check(is_full: bool) -> Result<(), String> {
+pub fn check(is_full: bool, scope: Scope) -> Result<(), String> {
+    if scope == Scope::RelevoOnly {
+        crate::report::skipped("live comparisons with Pacemaker (cargo xtask test --install)");
+        return Ok(());
+    }
     if !can_run_labs("twin") {
         return Ok(());
     }

@@ -29,7 +29,7 @@ const TOOL: Tool = Tool {
 };
 
 /// The shutdown timeout; a resource may take a long time to stop.
-const PATIENCE: Duration = Duration::from_secs(30 * 60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 /// Equivalent to `--standby`; overrides the settings files.
 const START_STATE: &str = "PCMK_node_start_state";
 
@@ -60,7 +60,7 @@ fn run(parsed: &Parsed) -> i32 {
 }
 
 fn shut_down() -> i32 {
-    match Launcher::open(NAME).and_then(|launcher| launcher.shut_down(PATIENCE)) {
+    match Launcher::open(NAME).and_then(|launcher| launcher.shut_down(WAIT_TIMEOUT)) {
         Ok(()) => 0,
         Err(error) => {
             let reason = match error {

@@ -2,9 +2,6 @@
 //! and actions must give the same statuses, addresses and files. Relevo's may decline parameters at start, in which case
 //! Pacemaker uses the packaged agent.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-use std::path::Path;
 use std::process::Command;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_relevo");
@@ -48,11 +45,7 @@ struct Agents {
 
 impl Agents {
     fn is_installed(&self) -> bool {
-        let found = Path::new(AGENTS).join(self.provider).join(self.name).exists();
-        if !found {
-            test_support::skip!("ocf:{}:{} is not installed", self.provider, self.name);
-        }
-        found
+        test_support::has_upstream(&[&format!("{AGENTS}/{}/{}", self.provider, self.name)])
     }
 
     /// `None` if namespaces cannot be created.
@@ -172,7 +165,7 @@ fn addresses_of_ipv6() {
 }
 
 #[test]
-fn addresses_that_are_not_taken() {
+fn invalid_addresses_are_refused() {
     if !ADDRESS.is_installed() {
         return;
     }

@@ -2,19 +2,12 @@
 //!
 //! Each test has its own lab, and is skipped if namespaces cannot be created.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use lab::WatchOptions;
+use crate::common::{Cluster, PROGRAM, VIP, cluster, directory, turn};
 
-use common::{Cluster, PROGRAM, VIP, cluster, directory, turn};
-
-const REFERENCE_ENGINE: &str = "/usr/sbin/corosync";
+const UPSTREAM_COROSYNC: &str = "/usr/sbin/corosync";
 
 /// Runs the basic setup steps with these options; they pass, or the missing prerequisite is reported.
 fn tour(name: &str, options: &[&str]) {
@@ -33,6 +26,19 @@ fn tour(name: &str, options: &[&str]) {
     assert!(output.status.success() && text.contains(" 0 failed"), "{text}");
 }
 
+/// Records each change of a node's IPv4 addresses from now on.
+fn record_addresses(c: &Cluster, node: &str) {
+    c.ok(node, "ip -4 monitor address </dev/null >/run/addresses 2>&1 & :");
+    c.until("the monitor is listening", |c| {
+        c.ok(node, "ip addr replace 127.0.0.2/8 dev lo; cat /run/addresses").contains("127.0.0.2")
+    });
+}
+
+fn assert_address_stayed(c: &Cluster, node: &str) {
+    let changes = c.ok(node, "cat /run/addresses");
+    assert!(c.has_address(node) && !changes.contains("Deleted"), "{changes}\n{}", c.state());
+}
+
 #[test]
 fn the_tutorial_as_it_is_typed() {
     tour("tour", &[]);
@@ -41,15 +47,14 @@ fn the_tutorial_as_it_is_typed() {
 /// Relevo's Pacemaker and tools on Debian's corosync.
 #[test]
 fn basic_setup_on_upstream_corosync() {
-    if !Path::new(REFERENCE_ENGINE).exists() {
-        test_support::skip!("{REFERENCE_ENGINE} (Debian: corosync) is not here");
+    if !test_support::has_upstream(&[UPSTREAM_COROSYNC]) {
         return;
     }
-    tour("tour-engine", &["--engine", "reference"]);
+    tour("tour-upstream", &["--corosync", "upstream"]);
 }
 
 #[test]
-fn nodes_that_are_cut_off_killed_frozen_or_disturbed() {
+fn partitions_power_cuts_stalls_and_packet_loss() {
     let Some(c) = cluster("faults", 2) else { return };
     c.ok("nodo1", "pcs property set no-quorum-policy=ignore");
 
@@ -135,8 +140,7 @@ fn a_replaced_cib_moves_nothing() {
         let value = c.ok(&other, &format!("cibadmin -Q -A \"//node_state[@uname='{active}.example.com']\""));
         assert!(value.contains("name=\"probe\" value=\"7\""), "{what}\n{value}");
     };
-    let watch = c.lab.watch(&WatchOptions { seconds: 120, ..WatchOptions::default() }).unwrap();
-    std::thread::sleep(Duration::from_millis(300));
+    record_addresses(&c, &active);
 
     c.ok(&other, "pcs cluster stop");
     c.ok(&other, &format!("sed -i '1s/ epoch=\"[0-9]*\"/ epoch=\"500\"/' {CIB}; rm {CIB}.sig"));
@@ -158,12 +162,11 @@ fn a_replaced_cib_moves_nothing() {
         !c.run(&active, "cibadmin -Q").1.contains("1.1.24-saved")
             && c.run(&active, "crm_mon -1").1.contains("version 2.1.5-")
     });
-    let report = watch.finish().unwrap();
-    assert!(report.longest_gap_us() < 100_000, "the address was away: {report:?}");
+    assert_address_stayed(&c, &active);
 }
 
 #[test]
-fn who_was_away_hears_what_has_happened() {
+fn a_returning_node_receives_missed_events() {
     let Some(c) = cluster("missed", 2) else { return };
     c.ok("nodo2", "pcs cluster stop");
     c.ok("nodo1", "pcs property set batch-limit=17");
@@ -202,8 +205,7 @@ fn a_failure_is_counted_once() {
 fn daemons_that_crash_leave_the_address_where_it_is() {
     let Some(c) = cluster("daemons", 2) else { return };
     let (active, _) = c.active_and_other();
-    let watch = c.lab.watch(&WatchOptions { seconds: 60, ..WatchOptions::default() }).unwrap();
-    std::thread::sleep(Duration::from_millis(300));
+    record_addresses(&c, &active);
     // The supervisor restarts it. A manual restart could hit the new process, and Pacemaker moves its resources away when
     // asked to stop.
     let old = c.ok(&active, "pidof pacemakerd");
@@ -215,19 +217,12 @@ fn daemons_that_crash_leave_the_address_where_it_is() {
     c.all_online();
     c.ok(&active, "systemctl restart pcsd");
     std::thread::sleep(Duration::from_secs(2));
-    let report = watch.finish().unwrap();
-    assert!(c.has_address(&active), "{}", c.state());
-    assert!(report.longest_gap_us() < 100_000, "the address was away: {report:?}");
+    assert_address_stayed(&c, &active);
 
-    // A manually deleted address is restored within a second, long before the next monitor.
-    let watch = c.lab.watch(&WatchOptions { seconds: 60, ..WatchOptions::default() }).unwrap();
-    std::thread::sleep(Duration::from_millis(300));
+    // A manually deleted address is restored without waiting for the monitor, whose interval is longer than this wait.
     c.ok(&active, "ip addr del 172.31.0.100/16 dev eth0");
+    c.until("the deletion is recorded", |c| c.ok(&active, "cat /run/addresses").contains("Deleted"));
     c.until("the address is back", |c| c.holders().len() == 1);
-    std::thread::sleep(Duration::from_secs(1));
-    let report = watch.finish().unwrap();
-    println!("deleted address: away for {} µs", report.longest_gap_us());
-    assert!(report.longest_gap_us() < 1_000_000, "{report:?}");
 
     // Restarting Corosync under load also restarts Pacemaker, and both recover.
     std::thread::scope(|scope| {

@@ -1,7 +1,5 @@
 //! Tests the packaged bash, fish and zsh completions in the real shells.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
 use std::path::{Path, PathBuf};
 use std::process::Command;
 

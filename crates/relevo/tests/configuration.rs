@@ -1,14 +1,8 @@
 //! Configuration changes under concurrency, power loss, partitions, upstream Pacemaker and other versions.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+use crate::common::{Cluster, cluster};
 
-mod common;
-
-use std::path::Path;
-
-use common::{Cluster, cluster};
-
-const THEIR_MANAGER: &str = "/usr/sbin/pacemakerd";
+const UPSTREAM_PACEMAKERD: &str = "/usr/sbin/pacemakerd";
 const CIB: &str = "/var/lib/pacemaker/cib";
 
 impl Cluster {
@@ -73,7 +67,7 @@ fn a_hundred_changes_at_once_are_made_and_survive_a_power_cut() {
 }
 
 #[test]
-fn the_side_with_quorum_goes_on_and_the_other_ones_changes_are_kept() {
+fn the_quorate_partition_wins_and_the_changes_of_the_other_are_saved() {
     let Some(c) = cluster("sides", 3) else { return };
     c.lab.cut("nodo3").unwrap();
     c.until("nodo3 is alone", |c| {
@@ -112,9 +106,8 @@ fn the_side_with_quorum_goes_on_and_the_other_ones_changes_are_kept() {
 
 /// One node runs Debian's Pacemaker on the files that Relevo left there.
 #[test]
-fn a_real_pacemaker_gets_every_change() {
-    if !Path::new(THEIR_MANAGER).exists() {
-        test_support::skip!("{THEIR_MANAGER} (Debian: pacemaker) is not here");
+fn upstream_pacemaker_gets_every_change() {
+    if !test_support::has_upstream(&[UPSTREAM_PACEMAKERD]) {
         return;
     }
     let Some(c) = cluster("mixed", 2) else { return };
@@ -132,7 +125,7 @@ fn a_real_pacemaker_gets_every_change() {
         &format!("stat -c '%U:%G %a %n' {CIB} {CIB}/* | grep -v '^hacluster:haclient [67][05]0 '; true"),
     );
     assert_eq!(owners, "");
-    c.ok("nodo2", &format!("(setsid {THEIR_MANAGER} -f > /run/pacemakerd.out 2>&1 &)"));
+    c.ok("nodo2", &format!("(setsid {UPSTREAM_PACEMAKERD} -f > /run/pacemakerd.out 2>&1 &)"));
     c.all_online();
     for n in 0..10 {
         c.ok("nodo1", &format!("crm_attribute --name ours-{n} --update 1"));

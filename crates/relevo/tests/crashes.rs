@@ -1,13 +1,8 @@
 //! Crashes and hangs of the daemons while resources keep running. The tests judge by the calls that the agent gets.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use std::path::Path;
 use std::time::Duration;
 
-use common::{Cluster, cluster};
+use crate::common::{Cluster, cluster};
 
 /// Like the agents for SAP HANA, this one keeps its role in a transient attribute, and sets its score only when it starts.
 /// `/run/script.RESOURCE.ACTION` is run first if it exists.
@@ -41,8 +36,7 @@ const NODES: [&str; 2] = ["nodo1", "nodo2"];
 /// A cluster with the agent, which prefers to be promoted on nodo1.
 fn cluster_with_agent(name: &str, nodes: u8) -> Option<Cluster> {
     const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
-    if !Path::new(AGENTS).exists() {
-        test_support::skip!("there is no {AGENTS} to put an agent in");
+    if !test_support::has_upstream(&[AGENTS]) {
         return None;
     }
     let c = cluster(name, nodes)?;
@@ -298,8 +292,7 @@ fn without_corosync_and_fencing_resources_stop_only_if_another_node_can_take_ove
 #[test]
 fn an_upstream_dc_does_not_notice_a_crash_of_the_controller() {
     const UPSTREAM: &str = "/usr/sbin/pacemakerd";
-    if !Path::new(UPSTREAM).exists() {
-        test_support::skip!("{UPSTREAM} (Debian: pacemaker) is not installed");
+    if !test_support::has_upstream(&[UPSTREAM]) {
         return;
     }
     let Some(c) = cluster_with_agent("upstream-dc", 2) else { return };

@@ -1,12 +1,8 @@
 //! `crm cluster`, `crm corosync` and `crm sbd` over a real SSH server, on hosts that do not run pcsd.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use common::Cluster;
-use common::ssh::{ROOT_PASSWORD, WITH_PASSWORD, machines_with_ssh};
-use common::terminal::{IN_SESSION, Session};
+use crate::common::Cluster;
+use crate::common::ssh::{ROOT_PASSWORD, WITH_PASSWORD, machines_with_ssh};
+use crate::common::terminal::{IN_SESSION, Session};
 
 const SBD: &str = include_str!("mocks/sbd.sh");
 /// Adds the user alice with root's password. She has root's id too, so that a script can stand in for sudo.
@@ -240,8 +236,8 @@ fn a_cluster_is_set_up_in_stages_with_an_ssh_agent() {
 
 #[test]
 fn a_quorum_device_is_set_up() {
-    if !std::path::Path::new("/usr/bin/corosync-qnetd").exists() {
-        return test_support::skip!("corosync-qnetd is not installed");
+    if !test_support::has_upstream(&["/usr/bin/corosync-qnetd"]) {
+        return;
     }
     let Some(c) = machines_with_ssh("crm-qdevice", 3) else { return };
     let has_votes = |votes: &'static str| {
@@ -270,8 +266,8 @@ fn a_quorum_device_is_set_up() {
 /// qnetd tells clusters apart only by their names, and crmsh refuses a name that is in use.
 #[test]
 fn two_clusters_on_one_quorum_server_need_different_names() {
-    if !std::path::Path::new("/usr/bin/corosync-qnetd").exists() {
-        return test_support::skip!("corosync-qnetd is not installed");
+    if !test_support::has_upstream(&["/usr/bin/corosync-qnetd"]) {
+        return;
     }
     let Some(c) = machines_with_ssh("crm-qnetd-name", 3) else { return };
     let init = format!("{WITH_PASSWORD} crm cluster init -y --qnetd-hostname nodo3");
@@ -410,7 +406,7 @@ fn sbd_is_set_up_and_changed() {
 
 #[test]
 fn a_cluster_of_pcs_is_managed_through_pcsd() {
-    let Some(c) = common::cluster("crm-pcsd", 2) else { return };
+    let Some(c) = crate::common::cluster("crm-pcsd", 2) else { return };
     c.ok("nodo1", "crm cluster stop --all");
     assert!(!is_running(&c, "nodo2"));
     c.ok("nodo1", "crm cluster start --all --wait && crm corosync diff");

@@ -1,12 +1,8 @@
 //! The `configure` level of the crm shell on a running cluster.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use common::Cluster;
-use common::ssh::{WITH_PASSWORD, machines_with_ssh};
-use common::terminal::{IN_SESSION, Session};
+use crate::common::Cluster;
+use crate::common::ssh::{WITH_PASSWORD, machines_with_ssh};
+use crate::common::terminal::{IN_SESSION, Session};
 
 /// A promotable resource with an address, written as in PAF's guide for crmsh.
 const GUIDE: &str = r#"crm conf <<EOC

@@ -1,14 +1,10 @@
 //! The crm shell on a CIB file: its prompt in a terminal, its help, and the levels that need no cluster.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
 use std::path::PathBuf;
 use std::process::Command;
 
-use common::PROGRAM;
-use common::terminal::{IN_SESSION, Session};
+use crate::common::PROGRAM;
+use crate::common::terminal::{IN_SESSION, Session};
 
 const CIB: &str = r#"<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0" have-quorum="1" dc-uuid="1">
 <configuration>
@@ -39,7 +35,7 @@ impl Drop for Home {
 
 impl Home {
     fn new(name: &str) -> Home {
-        let home = Home(common::directory(&format!("crm-{name}")));
+        let home = Home(crate::common::directory(&format!("crm-{name}")));
         std::fs::create_dir_all(&home.0).unwrap();
         std::fs::write(home.0.join("cib.xml"), CIB).unwrap();
         std::os::unix::fs::symlink(PROGRAM, home.0.join("crm")).unwrap();
@@ -301,7 +297,9 @@ fn corosync_conf_is_changed_only_to_a_valid_file() {
     let conf = "totem {\n version: 2\n cluster_name: c\n crypto_cipher: none\n crypto_hash: none\n}\n\
                 nodelist {\n node {\n ring0_addr: 127.0.0.1\n name: ash\n nodeid: 1\n }\n}\nquorum {\n provider: corosync_votequorum\n}\n";
     std::fs::write(home.0.join("corosync.conf"), conf).unwrap();
-    let crm = |words: &str| format!("COROSYNC_MAIN_CONFIG_FILE=corosync.conf crm corosync {words}");
+    let crm = |words: &str| {
+        format!("STATE_DIRECTORY=$PWD COROSYNC_MAIN_CONFIG_FILE=corosync.conf crm corosync {words}")
+    };
     home.refuses(&crm("set totem.tokn 1"), "tokn");
     home.refuses(&format!("EDITOR='sed -i s/}}//' {}", crm("edit")), "would be invalid");
     assert_eq!(home.ok("cat corosync.conf"), conf);

@@ -1,13 +1,9 @@
 //! Failure detection on live nodes, and faults of the host's network and disk that must not cause an outage.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
 use std::thread::sleep;
 use std::time::Duration;
 
-use common::{Cluster, cluster_over, machines};
+use crate::common::{Cluster, cluster_over, machines};
 
 const NODES: [&str; 2] = ["nodo1", "nodo2"];
 
@@ -49,6 +45,9 @@ fn the_short_timeouts_end_with_the_first_resource_that_is_not_a_virtual_ip() {
 /// A router or a firewall may answer "host unreachable" for a moment; only a closed port proves that a node is gone.
 #[test]
 fn an_unreachable_host_gets_the_whole_token_timeout() {
+    if !test_support::has_tools(&["nft"]) {
+        return;
+    }
     let Some(c) = cluster_over("unreachable", 2, "totem token=10000") else { return };
     let ring = c.ring("nodo1");
     let rules = "add table inet t; add chain inet t c { type filter hook input priority 0; }; \

@@ -1,18 +1,11 @@
 //! Quorum devices, SBD and booth, and the pcs commands that need a running two-node cluster. The daemons are Debian's,
 //! except that SBD is mocked because the real one resets the whole machine.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use std::path::Path;
-
-use common::{Cluster, PASSWORD, machines};
+use crate::common::{Cluster, PASSWORD, machines};
 
 /// A running two-node cluster, plus further known hosts. `None` if namespaces or one of the programs are unavailable.
 fn pair(name: &str, hosts: u8, programs: &[&str]) -> Option<Cluster> {
-    if let Some(missing) = programs.iter().find(|program| !Path::new(program).exists()) {
-        test_support::skip!("{missing} is not installed");
+    if !test_support::has_upstream(programs) {
         return None;
     }
     let c = machines(name, hosts)?;
@@ -68,7 +61,7 @@ fn has_votes(c: &Cluster, nodes: &[&str], votes: u32) -> bool {
 const ADD: &str = "pcs quorum device add timeout=5000 model net host=nodo3 algorithm=ffsplit";
 
 #[test]
-fn a_third_host_votes_for_a_pair() {
+fn a_quorum_device_votes_for_two_nodes() {
     let programs = ["/usr/sbin/corosync-qdevice", "/usr/bin/corosync-qnetd", "/usr/bin/certutil"];
     let Some(c) = pair("device", 4, &programs) else { return };
     let both = ["nodo1", "nodo2"];
@@ -272,7 +265,7 @@ fn sbd_is_set_up_on_all_nodes() {
 const BOOTH: &str = include_str!("mocks/booth.sh");
 
 #[test]
-fn booth_is_served_and_asked() {
+fn booth_is_configured_and_queried() {
     let Some(c) = pair("booth", 3, &["/usr/sbin/boothd", "/usr/lib/ocf/resource.d/pacemaker/booth-site"])
     else {
         return;
@@ -372,7 +365,7 @@ fn booth_is_served_and_asked() {
 }
 
 #[test]
-fn restart_and_delete_tell_what_came_of_them() {
+fn restart_and_delete_report_their_results() {
     let Some(c) = pair("restart", 2, &[]) else { return };
     let fails = |line: &str, words: &str| {
         let (status, text) = c.run("nodo1", line);
@@ -412,7 +405,7 @@ fn restart_and_delete_tell_what_came_of_them() {
 }
 
 #[test]
-fn files_come_and_go_with_the_cluster() {
+fn files_are_created_and_removed_with_the_cluster() {
     let Some(c) = pair("files", 4, &[]) else { return };
     assert!(call(&c, "quorum.status_text", "{}").contains("Quorate:"));
     call(&c, "cluster.reload_corosync_conf", "{}");

@@ -1,11 +1,12 @@
 //! `relevo doctor`, run on one node, reports the problems of all nodes.
 
-mod common;
-
-use common::cluster;
+use crate::common::cluster;
 
 #[test]
-fn one_node_tells_what_the_others_lack() {
+fn one_node_reports_the_problems_of_the_others() {
+    if !test_support::has_upstream(&["/usr/lib/ocf/resource.d/heartbeat", "/etc/pam.d/pcsd"]) {
+        return;
+    }
     let Some(c) = cluster("doctor", 2) else { return };
     let other = |words: &str| {
         let (status, text) = c.run("nodo1", "relevo doctor");
@@ -94,7 +95,7 @@ fn an_address_that_the_network_manager_will_take_is_named_on_every_node() {
     let Some(c) = cluster("network", 2) else { return };
     let (active, other) = c.active_and_other();
     let words = format!("systemd-networkd on {active}.example.com removes virtual IPs");
-    let said = |c: &common::Cluster| -> Option<String> {
+    let said = |c: &crate::common::Cluster| -> Option<String> {
         c.run(&other, "pcs status").1.lines().find(|line| line.contains(&words)).map(str::to_string)
     };
     assert_eq!(said(&c), None);
@@ -123,7 +124,7 @@ fn of_configuration(cib: &str) -> (Option<i32>, String) {
 
 #[test]
 fn a_wrong_option_is_named_in_one_line() {
-    let ended = std::process::Command::new(common::PROGRAM).args(["doctor", "--jsn"]).output();
+    let ended = std::process::Command::new(crate::common::PROGRAM).args(["doctor", "--jsn"]).output();
     let told = ended.map(|it| (it.status.code(), String::from_utf8_lossy(&it.stderr).into_owned())).ok();
     assert_eq!(
         told,
@@ -132,7 +133,7 @@ fn a_wrong_option_is_named_in_one_line() {
 }
 
 #[test]
-fn what_a_configuration_needs_in_vain_is_named() {
+fn missing_agents_and_features_are_reported() {
     let with = |section: &str, text: &str| {
         format!("<cib><configuration><{section}>{text}</{section}></configuration></cib>")
     };
@@ -153,4 +154,16 @@ fn what_a_configuration_needs_in_vain_is_named() {
     {
         assert_eq!(of_configuration(&cib).0, Some(0), "{cib}");
     }
+}
+
+#[test]
+fn a_node_without_pacemaker_gets_the_checks_of_corosync() {
+    let Some(c) = crate::common::cluster("doctor-corosync", 1) else { return };
+    c.ok("nodo1", "systemctl stop pacemaker pcsd; rm /var/lib/pacemaker/cib/* /run/relevo/bin/pacemakerd");
+    c.ok("nodo1", "! test -e /usr/sbin/pacemakerd || mount --bind /dev/null /usr/sbin/pacemakerd");
+    let text = c.ok("nodo1", "relevo doctor");
+    assert!(text.contains("only Corosync is checked") && text.contains("has quorum"), "{text}");
+    c.ok("nodo1", "systemctl stop corosync");
+    let (status, text) = c.run("nodo1", "relevo doctor");
+    assert!(status == 1 && text.contains("systemctl start corosync") && !text.contains("pcs "), "{text}");
 }

@@ -1,10 +1,6 @@
 //! Corosync dies while its node's resources keep running: no resource is ever active twice.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use common::{Cluster, cluster};
+use crate::common::{Cluster, cluster};
 
 /// Records the time every few ms while the virtual IP is up.
 const NOTE_TIMES: &str = "(while :; do ip -4 -o addr | grep -q 172.31.0.100/ && date +%s%N; sleep 0.005; done) \

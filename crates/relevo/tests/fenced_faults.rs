@@ -2,15 +2,11 @@
 //! address is never up twice, only affected nodes are fenced, no change is lost, and the cluster recovers without
 //! intervention.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
 use std::collections::BTreeSet;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
-use common::{Cluster, cluster_over};
+use crate::common::{Cluster, cluster_over};
 use lab::Lab;
 
 /// Polling interval for the addresses of all hosts.
@@ -42,8 +38,8 @@ const FAULTS: &[Fault] = &[
     Fault { name: "answer-after-time-out", strip: "late", happen: power_cut, fencing: Fencing::Always },
     Fault { name: "power-cut-full-disks", strip: "works", happen: full_disks, fencing: Fencing::Always },
     Fault { name: "packet-loss", strip: "works", happen: loss, fencing: Fencing::Maybe },
-    Fault { name: "manager-killed", strip: "works", happen: kill_manager, fencing: Fencing::Maybe },
-    Fault { name: "engine-killed", strip: "works", happen: kill_engine, fencing: Fencing::Maybe },
+    Fault { name: "manager-killed", strip: "works", happen: kill_pacemaker, fencing: Fencing::Maybe },
+    Fault { name: "engine-killed", strip: "works", happen: kill_corosync, fencing: Fencing::Maybe },
     Fault { name: "all-power-gone", strip: "works", happen: all_power_gone, fencing: Fencing::Maybe },
 ];
 
@@ -121,11 +117,11 @@ fn kill_daemon(c: &Cluster, node: &str, daemon: &str) -> Vec<String> {
     vec![node.into()]
 }
 
-fn kill_manager(c: &Cluster, node: &str) -> Vec<String> {
+fn kill_pacemaker(c: &Cluster, node: &str) -> Vec<String> {
     kill_daemon(c, node, "pacemaker-controld")
 }
 
-fn kill_engine(c: &Cluster, node: &str) -> Vec<String> {
+fn kill_corosync(c: &Cluster, node: &str) -> Vec<String> {
     kill_daemon(c, node, "corosync")
 }
 
@@ -208,11 +204,10 @@ fn suffer(c: &Cluster, fault: &Fault) {
 }
 
 fn all_faults(nodes: u8) {
-    let Some(c) = cluster_over(&format!("fenced-faults-{nodes}"), nodes, "") else { return };
-    if c.run("nodo1", "nft list tables").0 != 0 {
-        test_support::skip!("nft (Debian: nftables) does not work here");
+    if !test_support::has_tools(&["nft"]) {
         return;
     }
+    let Some(c) = cluster_over(&format!("fenced-faults-{nodes}"), nodes, "") else { return };
     let hosts = names(&c).iter().map(|node| format!("{node}.example.com")).collect::<Vec<_>>().join(" ");
     for (level, strip) in [(1, "strip-a"), (2, "strip-b")] {
         c.lab.strip(strip, "pause=1000").unwrap();

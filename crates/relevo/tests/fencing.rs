@@ -1,11 +1,7 @@
 //! Power loss with fencing enabled: a failed node's resources start elsewhere only after a fence agent confirms that it is
 //! off.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use common::{Cluster, PROGRAM, cluster};
+use crate::common::{Cluster, PROGRAM, cluster};
 
 fn log(c: &Cluster, node: &str) -> String {
     c.run(node, "cat /var/log/pacemaker/pacemaker.log").1
@@ -151,8 +147,7 @@ const INSTALLED_CLIENT: &str = "/usr/sbin/stonith_admin";
 
 #[test]
 fn the_upstream_client_fences_confirms_and_registers() {
-    if !std::path::Path::new(INSTALLED_CLIENT).exists() {
-        test_support::skip!("{INSTALLED_CLIENT} (Debian: pacemaker-cli-utils) is not here");
+    if !test_support::has_upstream(&[INSTALLED_CLIENT]) {
         return;
     }
     let Some(c) = fenced_cluster("fencing-client") else { return };
@@ -190,10 +185,9 @@ fn the_upstream_client_fences_confirms_and_registers() {
 /// Before DLM releases a failed node's locks, it requests fencing by node id, unless the node has been fenced since it
 /// failed.
 #[test]
-fn the_lock_managers_client_has_a_node_fenced_once() {
+fn dlm_stonith_fences_a_node_once() {
     const DLM: &str = "/usr/sbin/dlm_stonith";
-    if !std::path::Path::new(DLM).exists() {
-        test_support::skip!("{DLM} (Debian: dlm-controld) is not here");
+    if !test_support::has_upstream(&[DLM]) {
         return;
     }
     let Some(c) = fenced_cluster("fencing-dlm") else { return };
@@ -212,10 +206,9 @@ fn the_lock_managers_client_has_a_node_fenced_once() {
 
 /// Debian's `crm_resource --wait`, which pcs calls, asks upstream's scheduler whether there is anything left to do.
 #[test]
-fn a_device_that_was_changed_leaves_nothing_to_do() {
+fn a_changed_device_leaves_no_pending_action() {
     const PROGRAM: &str = "/usr/sbin/crm_resource";
-    if !std::path::Path::new(PROGRAM).exists() {
-        test_support::skip!("{PROGRAM} (Debian: pacemaker-cli-utils) is not here");
+    if !test_support::has_upstream(&[PROGRAM]) {
         return;
     }
     let Some(c) = fenced_cluster("fencing-changed") else { return };
@@ -227,15 +220,14 @@ fn a_device_that_was_changed_leaves_nothing_to_do() {
 
 /// Upstream's fencer runs on one node and Relevo's on the other; each needs the other's device.
 #[test]
-fn fencers_of_both_kinds_work_for_each_other() {
+fn relevo_and_upstream_fencers_interoperate() {
     const DAEMONS: &str = "/usr/lib/pacemaker";
     let needed = [
         format!("{DAEMONS}/pacemaker-fenced"),
         format!("{DAEMONS}/pacemaker-based"),
         INSTALLED_CLIENT.into(),
     ];
-    if let Some(missing) = needed.iter().find(|path| !std::path::Path::new(path).exists()) {
-        test_support::skip!("{missing} (Debian: pacemaker) is not here");
+    if !test_support::has_upstream(&needed.each_ref().map(String::as_str)) {
         return;
     }
     let Some(c) = cluster("fencing-mixed", 2) else { return };
@@ -389,7 +381,7 @@ fn wrong_devices_are_explained() {
 
 /// Changes the disks of a storage fence device: nothing restarts, and the nodes are unfenced on the new disk.
 #[test]
-fn disks_change_while_everything_runs() {
+fn scsi_devices_change_without_a_restart() {
     let Some(c) = cluster("fencing-disks", 2) else { return };
     let agent = "#!/bin/sh\\nif [ $# = 0 ]; then i=$(cat); else i=\"$*\"; fi\\necho $i >>/run/disks.log\\n\
                  case $i in *metadata*) fence_lab -o metadata | sed \"s/automatic=.0./automatic=\\\\\"1\\\\\" on_target=\\\\\"1\\\\\"/; \
@@ -425,11 +417,10 @@ fn disks_change_while_everything_runs() {
 /// Every option of every installed agent is described.
 #[test]
 fn all_installed_agents_are_understood() {
-    if !std::path::Path::new("/usr/sbin/fence_apc").exists() {
-        test_support::skip!("the agents of Debian's package fence-agents are not here");
+    if !test_support::has_upstream(&["/usr/sbin/fence_apc"]) {
         return;
     }
-    let Some(c) = common::machines("fencing-agents", 1) else { return };
+    let Some(c) = crate::common::machines("fencing-agents", 1) else { return };
     const CHECK: &str = r#"a=$1; raw=$(timeout 20 $a -o metadata 2>/dev/null </dev/null)
 case $raw in *"<resource-agent"*) ;; *) echo "NONE $a"; exit;; esac
 text=$(pcs stonith describe $a --full 2>&1) || { echo "BAD $a: $text"; exit; }
@@ -461,12 +452,11 @@ fn real_agents_fence() {
         "/usr/bin/openssl",
         "/usr/bin/python3",
     ];
-    if let Some(missing) = NEEDED.iter().find(|path| !std::path::Path::new(path).exists()) {
-        test_support::skip!("{missing} (Debian: fence-agents, snmp, openssl) is not here");
+    if !test_support::has_upstream(&NEEDED) {
         return;
     }
     let Some(c) = cluster("fencing-agents-real", 2) else { return };
-    let folder = common::directory("mocks");
+    let folder = crate::common::directory("mocks");
     std::fs::create_dir_all(&folder).unwrap();
     MOCKS.iter().for_each(|(name, text)| std::fs::write(folder.join(name), text).unwrap());
     let folder = folder.display();
@@ -517,5 +507,5 @@ fn real_agents_fence() {
         pulls.contains(&format!("off {active} for host")) && !pulls.contains(&format!("off {other}")),
         "{pulls}"
     );
-    std::fs::remove_dir_all(common::directory("mocks")).unwrap();
+    std::fs::remove_dir_all(crate::common::directory("mocks")).unwrap();
 }

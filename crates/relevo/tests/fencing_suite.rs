@@ -1,9 +1,4 @@
-//! Runs upstream's fencing tests against Relevo's Corosync, fencer and `stonith_admin`. The shared directory holds them as
-//! data, with a runner that uses its own namespaces.
-
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
+//! Runs upstream's fencing tests against Relevo's Corosync, fencer and `stonith_admin`. The runner uses its own namespaces.
 
 use std::process::Command;
 
@@ -15,22 +10,31 @@ const HELPER: &str = "cts-fence-helper";
 #[test]
 fn all_tests_that_use_stonith_admin_pass() {
     let Some(suite) = test_support::upstream_data("pacemaker-fencing-suite/tests.json") else { return };
-    let Some(runner) = test_support::upstream_data("tools/daemonsuite.py") else { return };
-    let probe = Command::new("unshare").args(["--mount", "python3", "--version"]).output();
-    if !probe.is_ok_and(|output| output.status.success()) {
-        test_support::skip!("the runner of Pacemaker's fencing tests needs root and python3");
+    let Some(schema) = test_support::upstream_data("pacemaker-cli-suite/schemas/api/api-result.rng") else {
+        return;
+    };
+    let runner = test_support::suites("daemonsuite.py");
+    if !test_support::has_upstream(&["python3", "xmllint", "/etc/corosync"])
+        || !test_support::has_root()
+        || !test_support::has_namespaces()
+    {
         return;
     }
     let tests: Vec<Value> = serde_json::from_slice(&std::fs::read(&suite).unwrap()).unwrap();
     let tests = tests.iter().filter(|test| test["commands"][0]["argv"][0] != HELPER);
     let names: Vec<&str> = tests.map(|test| test["name"].as_str().unwrap()).collect();
 
-    let programs = common::directory("fencing-suite");
+    let programs = crate::common::directory("fencing-suite");
     std::fs::create_dir(&programs).unwrap();
     for name in ["corosync", "pacemaker-fenced", "stonith_admin"] {
-        std::os::unix::fs::symlink(common::PROGRAM, programs.join(name)).unwrap();
+        std::os::unix::fs::symlink(crate::common::PROGRAM, programs.join(name)).unwrap();
     }
-    let output = Command::new("python3").args([&runner, &suite, &programs]).arg("-v").args(&names).output();
+    let output = Command::new("python3")
+        .env("API_SCHEMA", schema)
+        .args([&runner, &suite, &programs])
+        .arg("-v")
+        .args(&names)
+        .output();
     std::fs::remove_dir_all(&programs).unwrap();
     let output = output.unwrap();
     let errors = String::from_utf8_lossy(&output.stderr);

@@ -3,15 +3,11 @@
 //! In a `console` block, a line that begins with a prompt is a command, and the lines after it must appear in its output.
 //! `…` matches any text.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
-use common::{Cluster, PROGRAM, directory, machines};
+use crate::common::{Cluster, PROGRAM, directory, machines};
 
 /// Prompts and their hosts; `None` is the machine that runs the lab.
 const PROMPTS: [(&str, Option<&str>); 5] = [
@@ -116,8 +112,8 @@ fn primeros_pasos() {
 
 #[test]
 fn web_server() {
-    if !Path::new("/usr/sbin/nginx").exists() {
-        return test_support::skip!("nginx is not installed (apt install nginx)");
+    if !test_support::has_upstream(&["/usr/sbin/nginx"]) {
+        return;
     }
     let Some(c) = fresh_nodes("web-server") else { return };
     let start = page("getting-started.md");
@@ -127,7 +123,7 @@ fn web_server() {
 
 #[test]
 fn remote_nodes() {
-    let Some(c) = common::cluster_with_remotes("remote-nodes", 1) else { return };
+    let Some(c) = crate::common::cluster_with_remotes("remote-nodes", 1) else { return };
     c.until("pcsd listens", |c| c.run("remote1", "curl -sk https://localhost:2224/healthz").0 == 0);
     // The virtual IP and the fence device of Getting started.
     c.ok(
@@ -140,9 +136,9 @@ fn remote_nodes() {
 
 #[test]
 fn crm() {
-    let Some(c) = common::ssh::machines_with_ssh("crm", 2) else { return };
+    let Some(c) = crate::common::ssh::machines_with_ssh("crm", 2) else { return };
     // The reader types the password of root here.
-    c.ok("nodo2", &format!("{} crm cluster join ssh -y -c nodo1", common::ssh::WITH_PASSWORD));
+    c.ok("nodo2", &format!("{} crm cluster join ssh -y -c nodo1", crate::common::ssh::WITH_PASSWORD));
     play(&c, "crm", &steps(&page("how-to/crm.md")));
 }
 

@@ -1,13 +1,9 @@
 //! A basic cluster with the default transport of pcs: knet, encrypted.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use common::cluster_over;
+use crate::common::cluster_over;
 
 #[test]
-fn a_cluster_without_a_word_about_its_transport() {
+fn the_default_transport_is_knet() {
     let Some(c) = cluster_over("knet", 2, "") else { return };
     let conf = c.ok("nodo2", "cat /etc/corosync/corosync.conf");
     for words in ["transport: knet", "crypto_cipher: aes256", "crypto_hash: sha256"] {

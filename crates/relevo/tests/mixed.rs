@@ -1,16 +1,10 @@
 //! Mixed clusters: Relevo's pcs manages hosts that run upstream's pcsd, and upstream's pcs manages hosts that run Relevo's.
 //! Also covers hosts that are not full members.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use std::path::Path;
-
-use common::{Cluster, PASSWORD, machines, machines_with};
+use crate::common::{Cluster, PASSWORD, machines, machines_with};
 
 /// Upstream's pcs and its daemon.
-const REFERENCE: &str = "/usr/sbin/pcs";
+const UPSTREAM: &str = "/usr/sbin/pcs";
 
 /// Replaces Relevo's node daemon with upstream's, which consists of two programs. Upstream's `crm_mon` is used too, because
 /// the daemon validates the status against the installed Pacemaker's schema, which is older than Relevo's output.
@@ -23,8 +17,7 @@ const THEIR_DAEMON: &str = "systemctl stop pcsd; rm /run/relevo/bin/crm_mon; \
 
 /// Three hosts without a cluster; `None`, with a skip notice, if a prerequisite is missing.
 fn hosts(name: &str) -> Option<Cluster> {
-    if !Path::new(REFERENCE).exists() || !Path::new("/usr/share/pcsd/pcsd").exists() {
-        test_support::skip!("the reference's pcs and pcsd are not installed here");
+    if !test_support::has_upstream(&[UPSTREAM, "/usr/share/pcsd/pcsd"]) {
         return None;
     }
     let c = machines(name, 3)?;
@@ -116,9 +109,7 @@ impl Cluster {
         self.ok("nodo1", &format!("{pcs} cluster start --all --wait=120"));
         self.ok("nodo1", &format!("{pcs} cluster sync"));
 
-        if !Path::new("/usr/bin/corosync-qnetd").exists() || !Path::new("/usr/sbin/corosync-qdevice").exists()
-        {
-            test_support::skip!("the reference's quorum device is not installed here");
+        if !test_support::has_upstream(&["/usr/bin/corosync-qnetd", "/usr/sbin/corosync-qdevice"]) {
             return;
         }
         self.ok("nodo3", "pcs qdevice setup model net --enable --start");
@@ -137,26 +128,25 @@ impl Cluster {
 }
 
 #[test]
-fn our_pcs_leads_hosts_with_the_references_daemon() {
+fn our_pcs_manages_hosts_with_upstream_pcsd() {
     let Some(c) = hosts("theirs") else { return };
     c.ok("nodo2", THEIR_DAEMON);
     c.live_through("pcs");
 }
 
 #[test]
-fn the_references_pcs_leads_hosts_with_our_daemon() {
+fn upstream_pcs_manages_hosts_with_our_pcsd() {
     let Some(c) = hosts("ours") else { return };
-    c.live_through(&format!("PATH=/usr/sbin:/usr/bin:/sbin:/bin {REFERENCE}"));
+    c.live_through(&format!("PATH=/usr/sbin:/usr/bin:/sbin:/bin {UPSTREAM}"));
 }
 
 /// Debian's Pacemaker executes the requests of Relevo's tools, which understand its replies.
 #[test]
 fn our_tools_work_with_upstream_pacemaker() {
-    if !Path::new("/usr/sbin/pacemakerd").exists() || !Path::new(REFERENCE).exists() {
-        test_support::skip!("the reference's pacemaker and pcs are not installed here");
+    if !test_support::has_upstream(&["/usr/sbin/pacemakerd", UPSTREAM]) {
         return;
     }
-    let Some(c) = machines_with("managers", 2, lab::Stack::Reference) else { return };
+    let Some(c) = machines_with("managers", 2, lab::Stack::Upstream) else { return };
     for node in ["nodo1", "nodo2"] {
         c.ok(node, &format!("echo hacluster:{PASSWORD} | chpasswd"));
     }

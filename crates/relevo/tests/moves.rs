@@ -1,10 +1,6 @@
 //! Manual moves and bans in a running cluster, and their exit statuses.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use common::{Cluster, cluster};
+use crate::common::{Cluster, cluster};
 
 /// The node on which the clone `s-clone` is promoted.
 fn promoted(c: &Cluster) -> Option<String> {
@@ -109,7 +105,7 @@ fn wait_is_accurate_and_moves_match_upstream() {
 }
 
 #[test]
-fn a_restart_is_of_what_was_named_and_tells_whether_it_worked() {
+fn a_restart_affects_the_named_resource_and_reports_its_result() {
     let Some(c) = cluster("restarts", 2) else { return };
     c.ok("nodo1", "pcs resource create i ocf:pacemaker:Dummy clone --wait=30");
     let stops = |node: &str| {
@@ -175,8 +171,8 @@ fn a_locked_resource_waits_for_its_node() {
 }
 
 #[test]
-fn dry_runs_and_trial_files_leave_corosync_conf_alone() {
-    let Some(c) = common::cluster_over("dry-conf", 2, "") else { return };
+fn dry_runs_and_cib_files_leave_corosync_conf_unchanged() {
+    let Some(c) = crate::common::cluster_over("dry-conf", 2, "") else { return };
     let state =
         || ["nodo1", "nodo2"].map(|node| c.ok(node, "cat /etc/corosync/corosync.conf") + &c.ring(node));
     let before = state();

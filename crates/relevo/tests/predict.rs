@@ -1,15 +1,10 @@
 //! Checks `crm_simulate` against the live cluster: each configuration change is first simulated on a copy and then applied,
 //! and the resulting placements must match.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-mod dry_run;
-
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use common::{Cluster, PATIENCE, cluster};
+use crate::common::{Cluster, WAIT_TIMEOUT, cluster};
 use xml::{Document, NodeId};
 
 /// Changes as shell commands, which also work with `CIB_file`. `FILE` selects the CIB that pcs works on.
@@ -87,7 +82,7 @@ fn the_cluster_does_what_crm_simulate_predicts() {
         c.ok("nodo1", &change.replace("FILE ", ""));
         let start = Instant::now();
         let mut actual = now(&c);
-        while actual != expected && start.elapsed() < PATIENCE {
+        while actual != expected && start.elapsed() < WAIT_TIMEOUT {
             std::thread::sleep(Duration::from_millis(50));
             actual = now(&c);
         }

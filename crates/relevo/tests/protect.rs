@@ -1,12 +1,6 @@
 //! `relevo protect` with Debian's quorum device. SBD is mocked; `tests/vm` has the same scenarios with real watchdogs.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use std::path::Path;
-
-use common::{Cluster, PASSWORD, cluster, machines};
+use crate::common::{Cluster, PASSWORD, cluster, machines};
 
 const SBD: &str = include_str!("mocks/sbd.sh");
 const NODES: [&str; 2] = ["nodo1", "nodo2"];
@@ -22,8 +16,7 @@ fn says(c: &Cluster, line: &str, status: i32, parts: &[&str]) {
 
 /// Two nodes without fencing that run a resource, and a third host.
 fn pair_and_witness() -> Option<Cluster> {
-    if !Path::new("/usr/bin/corosync-qnetd").exists() {
-        test_support::skip!("corosync-qnetd is not installed");
+    if !test_support::has_upstream(&["/usr/bin/corosync-qnetd"]) {
         return None;
     }
     let c = machines("protect", 3)?;
@@ -141,8 +134,7 @@ fn existing_devices_are_enabled_and_tested() {
 /// `null` is the plugin of cluster-glue that reports success without doing anything.
 #[test]
 fn a_plugin_of_cluster_glue_is_run_through_fence_legacy() {
-    if !Path::new("/usr/sbin/stonith").exists() {
-        test_support::skip!("cluster-glue is not installed");
+    if !test_support::has_upstream(&["/usr/sbin/stonith"]) {
         return;
     }
     let Some(c) = cluster("protect-glue", 2) else { return };

@@ -1,10 +1,6 @@
 //! Remote nodes in a lab, as an administrator sees them. `remote_suite` has the whole acceptance suite.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use common::{Cluster, PASSWORD, cluster_with_remotes, remote_suite};
+use crate::common::{Cluster, PASSWORD, cluster_with_remotes, remote_suite};
 
 /// A cluster in which the resource `app` runs on the remote node `remote1`.
 fn with_remote_node(name: &str, remotes: u8) -> Option<Cluster> {
@@ -77,7 +73,10 @@ fn a_remote_node_runs_resources_and_is_fenced_when_it_is_lost() {
 }
 
 #[test]
-fn strangers_and_broken_hosts_do_not_disturb_a_remote_node() {
+fn unauthenticated_and_broken_peers_do_not_disturb_a_remote_node() {
+    if !test_support::has_tools(&["python3"]) {
+        return;
+    }
     let Some(c) = with_remote_node("remote-strangers", 2) else { return };
     // Idle connections, and some that send junk.
     let flood = "import socket\nopened = [socket.create_connection(('remote1', 3121)) for _ in range(300)]\n\

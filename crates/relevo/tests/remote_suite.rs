@@ -1,8 +1,6 @@
 //! The whole acceptance suite for remote nodes, guest nodes and bundles, also with upstream at either end. It needs podman.
 
-mod common;
-
-use common::remote_suite;
+use crate::common::remote_suite;
 
 const SCENARIOS: usize = 23;
 
@@ -13,10 +11,10 @@ fn with_relevo_at_both_ends() {
 
 #[test]
 fn with_upstream_on_the_remote_side() {
-    remote_suite("remote-suite", &["--remoted", "reference"], SCENARIOS);
+    remote_suite("remote-suite", &["--remoted", "upstream"], SCENARIOS);
 }
 
 #[test]
 fn with_upstream_on_the_cluster_nodes() {
-    remote_suite("remote-suite", &["--manager", "reference"], SCENARIOS);
+    remote_suite("remote-suite", &["--stack", "upstream"], SCENARIOS);
 }

@@ -1,8 +1,6 @@
 //! Rings of Relevo's and upstream's `corosync` in any mix, and upstream's client libraries against both. Tests are skipped
 //! without namespaces, upstream or a C compiler.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -12,8 +10,8 @@ use lab::{Lab, LabOptions};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_relevo");
 const OURS: &str = "corosync";
-const THEIRS: &str = "/usr/sbin/corosync";
-const PATIENCE: Duration = Duration::from_secs(60);
+const UPSTREAM: &str = "/usr/sbin/corosync";
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Only one lab runs at a time, so that timings do not depend on other tests.
 static TURN: Mutex<()> = Mutex::new(());
@@ -37,8 +35,11 @@ impl Drop for Ring {
     }
 }
 
-/// The compiled C client; `None`, with a skip notice, if it cannot be built.
+/// The compiled C client; `None`, with a skip notice, without upstream's libraries.
 fn client(name: &str) -> Option<PathBuf> {
+    if !test_support::has_upstream(&["cc", "/usr/include/corosync/cfg.h"]) {
+        return None;
+    }
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corosync/corosync/tests/c/ring.c");
     let target = std::env::temp_dir().join(format!("relevo-ring-client-{name}-{}", std::process::id()));
     let compiled = Command::new("cc")
@@ -46,18 +47,10 @@ fn client(name: &str) -> Option<PathBuf> {
         .arg(&target)
         .arg(&source)
         .args(["-lcpg", "-lquorum", "-lvotequorum", "-lcmap", "-lcfg"])
-        .output();
-    match compiled {
-        Ok(output) if output.status.success() => Some(target),
-        Ok(output) => {
-            test_support::skip!("the C client does not compile: {}", String::from_utf8_lossy(&output.stderr));
-            None
-        }
-        Err(error) => {
-            test_support::skip!("no C compiler: {error}");
-            None
-        }
-    }
+        .output()
+        .unwrap();
+    assert!(compiled.status.success(), "{}", String::from_utf8_lossy(&compiled.stderr));
+    Some(target)
 }
 
 fn config(totem: &str, nodes: usize, quorum: &str) -> String {
@@ -80,8 +73,7 @@ impl Ring {
     /// Hosts with their configuration; nothing runs yet.
     fn prepare(name: &str, engines: &[&'static str], totem: &str, quorum: &str) -> Option<Ring> {
         let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-        if engines.contains(&THEIRS) && !Path::new(THEIRS).exists() {
-            test_support::skip!("{THEIRS} is not installed (package corosync)");
+        if engines.contains(&UPSTREAM) && !test_support::has_upstream(&[UPSTREAM]) {
             return None;
         }
         let client = client(name)?;
@@ -135,7 +127,7 @@ impl Ring {
     fn until(&self, what: &str, holds: impl Fn(&Ring) -> bool) {
         let start = Instant::now();
         while !holds(self) {
-            assert!(start.elapsed() < PATIENCE, "not in time: {what}\n{}", self.state());
+            assert!(start.elapsed() < WAIT_TIMEOUT, "not in time: {what}\n{}", self.state());
             std::thread::sleep(Duration::from_millis(50));
         }
     }
@@ -247,23 +239,23 @@ macro_rules! lives {
 }
 
 lives! {
-    udpu_ours_theirs: [OURS, THEIRS], "transport: udpu";
-    udpu_theirs_ours: [THEIRS, OURS], "transport: udpu";
-    udpu_three_mixed: [OURS, THEIRS, OURS], "transport: udpu";
-    udpu_five_mixed: [THEIRS, OURS, THEIRS, OURS, OURS], "transport: udpu";
+    udpu_ours_theirs: [OURS, UPSTREAM], "transport: udpu";
+    udpu_theirs_ours: [UPSTREAM, OURS], "transport: udpu";
+    udpu_three_mixed: [OURS, UPSTREAM, OURS], "transport: udpu";
+    udpu_five_mixed: [UPSTREAM, OURS, UPSTREAM, OURS, OURS], "transport: udpu";
     udpu_five_ours: [OURS, OURS, OURS, OURS, OURS], "transport: udpu";
-    udp_ours_theirs: [OURS, THEIRS], "transport: udp";
-    udp_theirs_ours: [THEIRS, OURS], "transport: udp";
-    udp_three_mixed: [THEIRS, OURS, OURS], "transport: udp";
-    knet_theirs_ours: [THEIRS, OURS], "transport: knet";
-    knet_three_mixed: [OURS, THEIRS, OURS], "transport: knet";
+    udp_ours_theirs: [OURS, UPSTREAM], "transport: udp";
+    udp_theirs_ours: [UPSTREAM, OURS], "transport: udp";
+    udp_three_mixed: [UPSTREAM, OURS, OURS], "transport: udp";
+    knet_theirs_ours: [UPSTREAM, OURS], "transport: knet";
+    knet_three_mixed: [OURS, UPSTREAM, OURS], "transport: knet";
 }
 
 /// One node loses one frame in five in both directions, yet no node leaves and no message is lost. The upstream node does
 /// not send the token to it: upstream retransmits only four times, which breaks one ring in twenty.
 #[test]
 fn twenty_percent_loss() {
-    let Some(ring) = Ring::up("loss", &[THEIRS, OURS, OURS], "transport: udpu") else { return };
+    let Some(ring) = Ring::up("loss", &[UPSTREAM, OURS, OURS], "transport: udpu") else { return };
     let rings = |ring: &Ring| -> Vec<String> {
         (1..=3).map(|node| ring.ok(node, "/usr/sbin/corosync-quorumtool -s | grep 'Ring ID'")).collect()
     };
@@ -277,7 +269,7 @@ fn twenty_percent_loss() {
 /// Messages of the old ring are missing at one node when their sender dies: they are recovered.
 #[test]
 fn recovery_with_messages_outstanding() {
-    for engines in [[OURS, THEIRS, OURS], [THEIRS, OURS, THEIRS]] {
+    for engines in [[OURS, UPSTREAM, OURS], [UPSTREAM, OURS, UPSTREAM]] {
         let Some(ring) = Ring::up("recovery", &engines, "transport: udpu") else { return };
         let nodes = [1, 2];
         let finish = ring.begin_exchange(&nodes, 400, &[500, 1_200]);
@@ -298,17 +290,17 @@ fn recovery_with_messages_outstanding() {
 #[test]
 fn the_same_answers_to_the_c_libraries() {
     let mut answers = Vec::new();
-    for engine in [OURS, THEIRS] {
+    for engine in [OURS, UPSTREAM] {
         let Some(ring) = Ring::up("api", &[engine, engine, engine], "transport: udpu") else { return };
         answers.push(ring.ok(1, &format!("{} api", ring.client.display())));
     }
-    assert_eq!(answers[0], answers[1], "left ours, right the reference's");
+    assert_eq!(answers[0], answers[1], "left ours, right upstream's");
 }
 
 /// A client that dies, one that never reads, and garbage on the socket do not affect other clients.
 #[test]
 fn misbehaving_clients_do_not_affect_others() {
-    let Some(ring) = Ring::up("rude", &[OURS, THEIRS], "transport: udpu") else { return };
+    let Some(ring) = Ring::up("rude", &[OURS, UPSTREAM], "transport: udpu") else { return };
     let _ = ring.spawn(1, &["die"]).wait();
     // Garbage instead of a handshake, and a handshake that never completes.
     let line = "python3 -c \"import socket,os,time\nfor name in ['cpg','cmap','cfg','quorum','votequorum']:\n \
@@ -353,44 +345,36 @@ impl Ring {
     }
 }
 
-/// Among Relevo peers, a failed node leaves within the token timeout plus at most 250 ms; with one upstream node, upstream's
-/// timing applies. This includes the time that the lab needs to cut the power.
+/// With an upstream member, upstream's timing applies. The upper limits are checked in virtual time, by the crate `totem`.
 #[test]
-fn a_lost_node_leaves_soon() {
-    const LAB_MS: u64 = 400;
+fn a_mixed_ring_waits_for_the_consensus_timeout() {
     // token 1000 plus the coefficient for the third node; upstream then waits another 1.2 times that.
     const TOKEN_MS: u64 = 1650;
-    let Some(ring) = Ring::up("ours", &[OURS, OURS, OURS], "transport: udpu") else { return };
-    let took_ms = ring.time_to_notice_ms();
-    println!("among our own nodes, token {TOKEN_MS} ms: {took_ms} ms");
-    assert!(took_ms < TOKEN_MS + 250 + LAB_MS, "{took_ms} ms");
-    drop(ring);
-    let Some(ring) = Ring::up("theirs", &[OURS, THEIRS, OURS], "transport: udpu") else { return };
+    let Some(ring) = Ring::up("theirs", &[OURS, UPSTREAM, OURS], "transport: udpu") else { return };
     let took_ms = ring.time_to_notice_ms();
     println!("with a real Corosync node, token {TOKEN_MS} ms: {took_ms} ms");
-    assert!(took_ms > 2 * TOKEN_MS, "{took_ms} ms: the reference's consensus was not awaited");
+    assert!(took_ms > 2 * TOKEN_MS, "{took_ms} ms: upstream's consensus was not awaited");
 }
 
-/// The documented fast profile (45 ms); the bound leaves room for a busy machine and the lab's own time.
+/// The shortest documented token timeout.
 #[test]
-fn the_fast_profile() {
+fn a_ring_forms_and_detects_a_loss_with_a_token_of_30_ms() {
     let Some(mut ring) = Ring::prepare("fast", &[OURS, OURS], "transport: udpu", "") else { return };
     ring.configure(&config("transport: udpu", 2, "").replace("token: 1000", "token: 30"));
     for node in [1, 2] {
         ring.start(node);
     }
     ring.agree(&[1, 2]);
-    let took_ms = ring.time_to_notice_ms();
-    println!("fast profile: {took_ms} ms");
-    assert!(took_ms < 45 + 250, "{took_ms} ms");
+    assert!(ring.ok(1, "corosync-cmapctl -g runtime.config.totem.token").trim_end().ends_with("= 30"));
+    ring.lab.kill("nodo2").unwrap();
+    ring.agree(&[1]);
 }
 
 /// Debian's corosync-qdevice and corosync-qnetd give their vote to a Relevo ring, and to only one partition.
 #[test]
 fn a_quorum_device_breaks_the_tie() {
     for program in ["/usr/sbin/corosync-qdevice", "/usr/bin/corosync-qnetd"] {
-        if !Path::new(program).exists() {
-            test_support::skip!("{program} is not installed");
+        if !test_support::has_upstream(&[program]) {
             return;
         }
     }
@@ -425,8 +409,7 @@ fn a_quorum_device_breaks_the_tie() {
 #[test]
 fn upstream_pacemaker_on_our_corosync() {
     const MANAGER: &str = "/usr/sbin/pacemakerd";
-    if !Path::new(MANAGER).exists() {
-        test_support::skip!("{MANAGER} is not installed (package pacemaker)");
+    if !test_support::has_upstream(&[MANAGER]) {
         return;
     }
     let Some(mut ring) = Ring::up("manager", &[OURS, OURS], "transport: udpu") else { return };
@@ -479,7 +462,7 @@ const KEYS_LACKING: &[&str] = &[
 /// Both implementations in one ring have the same cmap keys and types.
 #[test]
 fn the_same_keys_in_cmap() {
-    let Some(ring) = Ring::up("keys", &[OURS, THEIRS], "transport: udpu") else { return };
+    let Some(ring) = Ring::up("keys", &[OURS, UPSTREAM], "transport: udpu") else { return };
     for map in ["", "-m stats"] {
         let keys = |node: usize| -> Vec<String> {
             let text = ring.ok(node, &format!("/usr/sbin/corosync-cmapctl {map}"));
@@ -489,14 +472,14 @@ fn the_same_keys_in_cmap() {
             keys.sort();
             keys
         };
-        assert_eq!(keys(1), keys(2), "left ours, right the reference's");
+        assert_eq!(keys(1), keys(2), "left ours, right upstream's");
     }
 }
 
 /// Garbage from an unknown host and from a configured node has no effect.
 #[test]
-fn rubbish_on_the_wire_changes_nothing() {
-    let Some(ring) = Ring::up("rubbish", &[OURS, THEIRS], "transport: udpu") else { return };
+fn invalid_packets_change_nothing() {
+    let Some(ring) = Ring::up("rubbish", &[OURS, UPSTREAM], "transport: udpu") else { return };
     let id = |ring: &Ring| ring.ok(1, "/usr/sbin/corosync-quorumtool -s | grep 'Ring ID'");
     let before = id(&ring);
     let script = "import socket,os,random\nrandom.seed(7)\ns=socket.socket(socket.AF_INET,socket.SOCK_DGRAM)\n\

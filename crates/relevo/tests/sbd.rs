@@ -1,10 +1,6 @@
 //! The handshake with sbd. No real sbd runs: a sleeping process stands in for it, and `crmadmin` pings under its name.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use common::{Cluster, cluster};
+use crate::common::{Cluster, cluster};
 
 fn state(c: &Cluster, client: &str) -> String {
     c.run("nodo1", &format!("crmadmin --pacemakerd --quiet --ipc-name {client}")).1.trim().to_string()

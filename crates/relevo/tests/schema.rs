@@ -1,15 +1,10 @@
 //! Invalid configurations: every interface rejects them with the same message, and one written directly to the CIB file is
 //! tolerated.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
-use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use common::{Cluster, PROGRAM, cluster, directory, turn};
+use crate::common::{Cluster, PROGRAM, cluster, directory, turn};
 use lab::{LabOptions, Stack};
 
 const STORED: &str = "/var/lib/pacemaker/cib/cib.xml";
@@ -63,7 +58,7 @@ fn an_edit_that_the_signature_shows_is_not_used(c: &Cluster) {
 }
 
 #[test]
-fn a_stored_configuration_that_does_not_conform_is_lived_with() {
+fn an_invalid_stored_cib_is_tolerated() {
     let Some(c) = cluster("stored", 2) else { return };
     an_edit_that_the_signature_shows_is_not_used(&c);
 
@@ -110,8 +105,7 @@ fn the_reference_refuses_the_file(c: &Cluster) {
     let file = directory("stored-cib").with_extension("xml");
     std::fs::write(&file, c.ok("nodo1", "cibadmin -Q")).unwrap();
     for (program, option) in [("/usr/sbin/crm_verify", "-V"), ("/usr/sbin/crm_simulate", "-s")] {
-        if !Path::new(program).exists() {
-            test_support::skip!("{program} (Debian: pacemaker-cli-utils) is not here");
+        if !test_support::has_upstream(&[program]) {
             continue;
         }
         let output = Command::new(program).arg(option).arg("-x").arg(&file).output().unwrap();
@@ -126,15 +120,14 @@ const REFERENCE_CONF: &str = "totem {\\n version: 2\\n cluster_name: one\\n tran
 
 /// With such a file, Debian's Pacemaker exits and stays down (see `docs/reference/differences.md` for Relevo's behaviour).
 #[test]
-fn upstream_does_not_run_with_it() {
-    if !Path::new("/usr/sbin/pacemakerd").exists() {
-        test_support::skip!("/usr/sbin/pacemakerd (Debian: pacemaker) is not here");
+fn upstream_refuses_an_invalid_stored_cib() {
+    if !test_support::has_upstream(&["/usr/sbin/pacemakerd"]) {
         return;
     }
     let _turn = turn();
     let mut options = LabOptions::new(PROGRAM);
-    (options.nodes, options.stack, options.dir) = (1, Stack::Reference, Some(directory("stored-theirs")));
-    let Some(lab) = common::lab_up(&options) else { return };
+    (options.nodes, options.stack, options.dir) = (1, Stack::Upstream, Some(directory("stored-theirs")));
+    let Some(lab) = crate::common::lab_up(&options) else { return };
     let run = |line: &str| {
         let output = lab.shell("nodo1", &format!("{line} 2>&1")).unwrap();
         (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())

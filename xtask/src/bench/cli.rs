@@ -103,7 +103,7 @@ echo "</constraints></configuration><status/></cib>"
 /// Runs the commands on both stacks.
 pub fn run(program: &Path) -> Result<Table, String> {
     let ours = measure(program, Stack::Relevo)?;
-    let theirs = measure(program, Stack::Reference)?;
+    let theirs = measure(program, Stack::Upstream)?;
     let rows = cases().into_iter().zip(ours.into_iter().zip(theirs));
     let rows = rows
         .map(|(case, (ours, theirs))| Row { what: case.what, ours, theirs, more_is_better: false })

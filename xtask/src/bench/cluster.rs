@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use lab::{FLOATING_ADDRESS, Lab, LabOptions, Stack, WatchOptions};
+use lab::{Lab, LabOptions, Stack, VIRTUAL_IP, WatchOptions};
 
 /// The timeout of every wait; long enough for upstream's slow start.
-const PATIENCE: Duration = Duration::from_secs(60);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A lab that is taken down when it goes out of scope.
 pub struct Cluster {
@@ -37,7 +37,7 @@ impl Cluster {
         while let Err(reason) =
             cluster.must("nodo1", &format!("pcs host auth {nodes} -u hacluster -p hapass"))
         {
-            if start.elapsed() > PATIENCE {
+            if start.elapsed() > WAIT_TIMEOUT {
                 return Err(reason);
             }
             std::thread::sleep(Duration::from_millis(200));
@@ -84,7 +84,7 @@ impl Cluster {
         ["nodo1", "nodo2"].into_iter().find(|node| {
             let output = self.lab.shell(node, "ip -4 -o addr show");
             output.is_ok_and(|output| {
-                String::from_utf8_lossy(&output.stdout).contains(&format!(" {FLOATING_ADDRESS}/"))
+                String::from_utf8_lossy(&output.stdout).contains(&format!(" {VIRTUAL_IP}/"))
             })
         })
     }
@@ -93,8 +93,8 @@ impl Cluster {
     pub fn until(&self, what: &str, holds: impl Fn(&Cluster) -> bool) -> Result<Duration, String> {
         let start = Instant::now();
         while !holds(self) {
-            if start.elapsed() > PATIENCE {
-                return Err(format!("{what}: not after {} s", PATIENCE.as_secs()));
+            if start.elapsed() > WAIT_TIMEOUT {
+                return Err(format!("{what}: not after {} s", WAIT_TIMEOUT.as_secs()));
             }
             std::thread::sleep(Duration::from_millis(50));
         }

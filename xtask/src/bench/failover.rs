@@ -15,7 +15,7 @@ const CALM: Duration = Duration::from_secs(10);
 /// Runs the steps on both stacks.
 pub fn run(program: &Path) -> Result<Table, String> {
     let ours = measure(program, Stack::Relevo)?;
-    let theirs = measure(program, Stack::Reference)?;
+    let theirs = measure(program, Stack::Upstream)?;
     let rows = ours.into_iter().zip(theirs);
     let rows = rows
         .map(|((what, ours), (_, theirs))| Row {

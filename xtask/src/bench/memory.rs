@@ -13,7 +13,7 @@ const GROUPS: &[(&str, &[&str])] =
 /// Reads the resident memory on both stacks.
 pub fn run(program: &Path) -> Result<Table, String> {
     let ours = measure(program, Stack::Relevo)?;
-    let theirs = measure(program, Stack::Reference)?;
+    let theirs = measure(program, Stack::Upstream)?;
     let rows = GROUPS.iter().enumerate();
     let rows = rows.map(|(i, (what, _))| Row {
         what: (*what).into(),

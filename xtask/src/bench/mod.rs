@@ -23,19 +23,25 @@ const PAGE: &str = "docs/reference/benchmarks.md";
 /// # Errors
 /// The name is unknown, or the benchmark failed.
 pub fn bench(arguments: &[String]) -> Result<(), String> {
+    let (arguments, built) = match arguments {
+        [rest @ .., option, path] if option == "--program" => (rest, Some(PathBuf::from(path))),
+        _ => (arguments, None),
+    };
     let wanted = arguments.first().map_or("all", String::as_str);
     if !is_root() && wanted != "scheduler" {
-        return Err("the reference's programs need root: run it as root".into());
+        return Err("upstream's programs need root: run it as root".into());
     }
-    command("cargo", &["build", "--release", "--quiet", "--package", "relevo"])?;
-    let program = install("relevo")?;
+    if built.is_none() {
+        command("cargo", &["build", "--release", "--quiet", "--package", "relevo"])?;
+    }
+    let program = install(&built.unwrap_or_else(|| target().join("release/relevo")))?;
     if matches!(wanted, "scheduler" | "all") {
-        eprintln!("\n▸ bench scheduler (some minutes, most of them the reference's)");
+        eprintln!("\n▸ bench scheduler (some minutes, most of them upstream's)");
         scheduler::run(&program, &root().join(PAGE))?;
     }
     if matches!(wanted, "ring" | "all") {
         eprintln!(
-            "\n▸ bench ring: Relevo and the reference take turns (ten to eleven minutes on a quiet machine)"
+            "\n▸ bench ring: Relevo and upstream take turns (ten to eleven minutes on a quiet machine)"
         );
         let rest = if wanted == "ring" { arguments.get(1..).unwrap_or_default() } else { &[] };
         let (table, is_all) = ring::run(&program, rest)?;
@@ -66,7 +72,7 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         );
     }
     for (name, bench) in chosen {
-        eprintln!("\n▸ bench {name}: first Relevo, then the reference (some minutes)");
+        eprintln!("\n▸ bench {name}: first Relevo, then upstream (some minutes)");
         let table = bench(&program)?;
         println!("{}", table.text());
         keep(&table, name)?;
@@ -76,9 +82,9 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
 
 /// Copies a program, as `install` would. The page cache holds a file that the linker wrote in single pages, which costs a
 /// fifth of a short command's time until the file is read from disk again.
-fn install(name: &str) -> Result<PathBuf, String> {
-    let (from, dir) = (target().join("release").join(name), target().join("release/installed"));
-    let to = dir.join(name);
+fn install(from: &Path) -> Result<PathBuf, String> {
+    let dir = target().join("release/installed");
+    let to = dir.join(from.file_name().unwrap_or_default());
     let fault = |error: std::io::Error| format!("{}: {error}", to.display());
     std::fs::create_dir_all(&dir).map_err(fault)?;
     // A running program cannot be written to.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use lab::Stack;
 
 use super::cluster::Cluster;
-use crate::run::{command, root, target};
+use crate::run::command;
 
 const VIEWERS: usize = 200;
 /// Duration of the idle measurement.
@@ -32,14 +32,10 @@ fn used(cluster: &Cluster) -> Result<(f64, f64), String> {
 
 /// Copies the browser test scripts next to the packages that they need.
 fn scripts() -> Result<PathBuf, String> {
-    let place = target().join("bench-page");
-    let to = place.to_string_lossy();
-    command("cp", &["-rT", &root().join("crates/relevo/tests/browser").to_string_lossy(), &to])?;
-    let install =
-        ["install", "--no-audit", "--no-fund", "--no-package-lock", "--ignore-scripts", "--prefix", &to];
-    command("chromium", &["--version"])
-        .and_then(|()| command("npm", &install))
-        .map_err(|reason| format!("{reason}; it needs: apt install chromium nodejs npm"))?;
+    crate::prerequisites::require(&["chromium"])?;
+    crate::prerequisites::npm_tools()?;
+    let place = crate::prerequisites::npm().join("bench");
+    command("cp", &["-rT", "crates/relevo/tests/browser", &place.to_string_lossy()])?;
     Ok(place)
 }
 

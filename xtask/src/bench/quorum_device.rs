@@ -25,7 +25,7 @@ const ROWS: [&str; 2] = [
 
 /// Runs the steps on both stacks.
 pub fn run(program: &Path) -> Result<Table, String> {
-    let (ours, theirs) = (measure(program, Stack::Relevo)?, measure(program, Stack::Reference)?);
+    let (ours, theirs) = (measure(program, Stack::Relevo)?, measure(program, Stack::Upstream)?);
     let row =
         |(what, (ours, theirs)): (&str, _)| Row { what: what.into(), ours, theirs, more_is_better: false };
     Ok(Table {

@@ -31,7 +31,7 @@ pub fn run(program: &Path) -> Result<Table, String> {
     let ours = measure(LabOptions::new(program))?;
     eprintln!("Relevo: {ours:.1?}");
     let remoted = Some(upstream_remoted()?);
-    let theirs = measure(LabOptions { stack: Stack::Reference, remoted, ..LabOptions::new(program) })?;
+    let theirs = measure(LabOptions { stack: Stack::Upstream, remoted, ..LabOptions::new(program) })?;
     let row = |(at, what): (usize, &str)| Row {
         what: what.into(),
         ours: vec![ours[at]],

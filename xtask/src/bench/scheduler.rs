@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, PidfdFlags, pidfd_open};
-use scheduler_tests::generate::{Shape, cib};
+use scheduler_tests::generate::{Shape, cib, remote_cib};
 use sys::poll::Interest;
 
 use super::table::write_section;
@@ -41,27 +41,46 @@ const TIME: &str = "/usr/bin/time";
 /// Nodes and primitives; the first is a file of a hundred lines.
 const SIZES: [(usize, usize); 6] = [(2, 12), (8, 200), (16, 500), (16, 1_000), (32, 2_000), (64, 10_000)];
 
+/// Remote nodes and their primitives.
+const REMOTE_SIZES: [(usize, usize); 2] = [(100, 100), (1_000, 1_000)];
+
 /// The scenario that is run at each size.
 #[derive(Clone, Copy, PartialEq)]
 enum Kind {
     Scratch,
     Clones,
     Lost,
+    RemoteScratch,
+    RemoteLost,
 }
 
 impl Kind {
-    const ALL: [Kind; 3] = [Kind::Scratch, Kind::Clones, Kind::Lost];
+    const ALL: [Kind; 5] = [Kind::Scratch, Kind::Clones, Kind::Lost, Kind::RemoteScratch, Kind::RemoteLost];
+
+    fn is_remote(self) -> bool {
+        matches!(self, Kind::RemoteScratch | Kind::RemoteLost)
+    }
+
+    fn loses_node(self) -> bool {
+        matches!(self, Kind::Lost | Kind::RemoteLost)
+    }
+
+    fn sizes(self) -> &'static [(usize, usize)] {
+        if self.is_remote() { &REMOTE_SIZES } else { &SIZES }
+    }
 
     fn text(self) -> &'static str {
         match self {
-            Kind::Scratch => "from scratch",
-            Kind::Clones => "from scratch, a clone per ten",
+            Kind::Scratch => "initial start",
+            Kind::Clones => "initial start, one clone per ten",
             Kind::Lost => "running, one node lost",
+            Kind::RemoteScratch => "remote nodes, initial start",
+            Kind::RemoteLost => "remote nodes, one of three cluster nodes lost",
         }
     }
 
     fn arguments(self) -> &'static [&'static str] {
-        if self == Kind::Lost { &["-R", "-d", "node2"] } else { &["-R"] }
+        if self.loses_node() { &["-R", "-d", "node2"] } else { &["-R"] }
     }
 }
 
@@ -148,7 +167,7 @@ fn table(ours: &Path, dir: &Path) -> Result<String, String> {
     text.push('\n');
     for kind in Kind::ALL {
         let mut tired = vec![false; programs.len()];
-        for (nodes, primitives) in SIZES {
+        for &(nodes, primitives) in kind.sizes() {
             let file = dir.join("case").join("cib.xml");
             make(&programs, &file, kind, Shape { nodes, primitives, clones: kind == Kind::Clones })?;
             let _ = write!(text, "| {nodes} × {primitives}, {} |", kind.text());
@@ -202,8 +221,9 @@ fn cells(outcome: Outcome, own: Option<f64>) -> String {
 fn make(programs: &[Program], file: &Path, kind: Kind, shape: Shape) -> Result<(), String> {
     let fault = |error: std::io::Error| format!("{}: {error}", file.display());
     std::fs::create_dir_all(file.parent().unwrap_or(file)).map_err(fault)?;
-    std::fs::write(file, cib(shape).to_pretty()).map_err(fault)?;
-    let Some(ours) = programs.first().filter(|_| kind == Kind::Lost) else { return Ok(()) };
+    let input = if kind.is_remote() { remote_cib(shape.nodes) } else { cib(shape) };
+    std::fs::write(file, input.to_pretty()).map_err(fault)?;
+    let Some(ours) = programs.first().filter(|_| kind.loses_node()) else { return Ok(()) };
     let status = start(ours, file, &["-X"])?.wait().map_err(fault)?;
     if status.success() { Ok(()) } else { Err(format!("{}: the transition failed", file.display())) }
 }
@@ -280,7 +300,7 @@ fn peak_mb(program: &Program, file: &Path, kind: Kind) -> Option<f64> {
 /// Scheduling time alone, in ms, from `--profile`: a mean over at least half a second.
 fn alone(program: &Program, file: &Path, kind: Kind) -> Result<Option<f64>, String> {
     let dir = file.parent().unwrap_or(file);
-    if kind == Kind::Lost {
+    if kind.loses_node() {
         // `--profile` cannot inject events, so the node failure is written into the file.
         let status = start(program, file, &["-d", "node2", "-I", &file.display().to_string()])?.wait();
         status.map_err(|error| error.to_string())?;

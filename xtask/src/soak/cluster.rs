@@ -24,7 +24,7 @@ const SEEN: &str = "date; crm_mon -1; crmadmin -S $(hostname); ip -4 -o addr; co
 pub(super) struct Cluster {
     pub(super) lab: Lab,
     pub(super) nodes: Vec<String>,
-    pub(super) has_reference_engine: bool,
+    pub(super) has_upstream_corosync: bool,
     is_kept: bool,
 }
 
@@ -48,8 +48,8 @@ impl Cluster {
         };
         let lab = Lab::up(&options_of_lab).map_err(|error| error.to_string())?;
         let nodes: Vec<String> = (1..=options.nodes).map(|n| format!("nodo{n}")).collect();
-        let has_reference_engine = options.stack == Stack::ReferenceEngine;
-        let cluster = Cluster { lab, nodes, has_reference_engine, is_kept: false };
+        let has_upstream_corosync = options.stack == Stack::UpstreamCorosync;
+        let cluster = Cluster { lab, nodes, has_upstream_corosync, is_kept: false };
         cluster.set_up(options).map_err(|reason| format!("{reason}\n{}", cluster.state()))?;
         Ok(cluster)
     }
@@ -117,12 +117,12 @@ impl Cluster {
     }
 
     /// Waits until all invariants hold; on timeout, reports the violations.
-    pub(super) fn whole_within(&self, patience: Duration) -> Result<(), String> {
+    pub(super) fn whole_within(&self, wait_timeout: Duration) -> Result<(), String> {
         let start = Instant::now();
         loop {
             match self.faults() {
                 None => return Ok(()),
-                Some(faults) if start.elapsed() > patience => return Err(faults),
+                Some(faults) if start.elapsed() > wait_timeout => return Err(faults),
                 Some(_) => std::thread::sleep(POLL),
             }
         }
@@ -133,7 +133,7 @@ impl Cluster {
     fn faults(&self) -> Option<String> {
         let names: Vec<String> = self.nodes.iter().map(|node| format!("{node}.example.com")).collect();
         let online = format!("Online: [ {} ]", names.join(" "));
-        let mut leaders = BTreeSet::new();
+        let mut dcs = BTreeSet::new();
         for node in &self.nodes {
             let (_, text) = self.run(node, "crm_mon -1");
             if !text.contains(&online) {
@@ -142,11 +142,11 @@ impl Cluster {
             if text.contains("Failed ") {
                 return Some(format!("{node} shows failed actions"));
             }
-            let leader = text.lines().find_map(|line| line.split_once("Current DC: ")).map(|(_, rest)| rest);
-            leaders.insert(leader.unwrap_or("").split(' ').next().unwrap_or("").to_string());
+            let dc = text.lines().find_map(|line| line.split_once("Current DC: ")).map(|(_, rest)| rest);
+            dcs.insert(dc.unwrap_or("").split(' ').next().unwrap_or("").to_string());
         }
-        if leaders.len() != 1 || leaders.iter().any(|leader| !names.contains(leader)) {
-            return Some(format!("the nodes name these DCs: {leaders:?}"));
+        if dcs.len() != 1 || dcs.iter().any(|dc| !names.contains(dc)) {
+            return Some(format!("the nodes name these DCs: {dcs:?}"));
         }
         let places = self.places();
         if places.0.len() != 1 || places.1 != places.0 || places.2.len() != self.nodes.len() {

@@ -25,8 +25,8 @@ pub(super) enum Step {
     Cut,
     Freeze,
     Loss,
-    KillManager,
-    KillEngine,
+    KillPacemaker,
+    KillCorosync,
     Standby,
     Restart,
     Move,
@@ -43,8 +43,8 @@ const CHOICES: [(Step, u64); 14] = [
     (Step::Cut, 2),
     (Step::Freeze, 2),
     (Step::Loss, 1),
-    (Step::KillManager, 2),
-    (Step::KillEngine, 1),
+    (Step::KillPacemaker, 2),
+    (Step::KillCorosync, 1),
     (Step::Standby, 2),
     (Step::Restart, 2),
     (Step::Move, 1),
@@ -73,8 +73,8 @@ impl Step {
             Step::Cut => "cable cut for a while",
             Step::Freeze => "host stands still",
             Step::Loss => "packets lost",
-            Step::KillManager => "pacemaker-controld killed",
-            Step::KillEngine => "corosync killed",
+            Step::KillPacemaker => "pacemaker-controld killed",
+            Step::KillCorosync => "corosync killed",
             Step::Standby => "standby and back",
             Step::Restart => "cluster stopped and started",
             Step::Move => "resource moved and cleared",
@@ -85,7 +85,7 @@ impl Step {
 
     /// Runs the step and returns its target. Parts of it may fail; the cluster is checked afterwards.
     pub(super) fn perform(self, cluster: &Cluster, random: &mut Random) -> String {
-        if cluster.has_reference_engine {
+        if cluster.has_upstream_corosync {
             wait(FIRST_PINGS_MS);
         }
         let one = random.one_of(&indices(cluster)).unwrap_or(0);
@@ -140,8 +140,9 @@ impl Step {
                 let _ = cluster.lab.loss(&node, 0.0);
                 format!("{node} {percent} %")
             }
-            Step::KillManager | Step::KillEngine => {
-                let daemon = if matches!(self, Step::KillEngine) { "corosync" } else { "pacemaker-controld" };
+            Step::KillPacemaker | Step::KillCorosync => {
+                let daemon =
+                    if matches!(self, Step::KillCorosync) { "corosync" } else { "pacemaker-controld" };
                 cluster.run(&node, &format!("kill -9 $(pidof {daemon})"));
                 // Wait, so that the next check does not see the previous state.
                 wait(300);

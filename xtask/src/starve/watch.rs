@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_tells_how_long_it_took() {
+    fn the_duration_is_read_from_a_line() {
         let file = std::env::temp_dir().join(format!("relevo-watch-test-{}", std::process::id()));
         let text = "10:00:00.000 for 120 ms a\n10:00:01.000 for 900 ms b\nhalf a li";
         std::fs::write(&file, text).expect("a file");

@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_packed_comes_back_or_nothing_changes() {
+    fn a_restore_is_complete_or_changes_nothing() {
         let (top, own) = paths("whole");
         std::fs::write(&own.corosync_conf, "totem {\n}\n").unwrap();
         std::fs::write(own.cib_dir.join("cib.xml"), "<cib/>").unwrap();
@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_lead_elsewhere_are_refused() {
+    fn paths_outside_the_archive_are_refused() {
         let (top, own) = paths("names");
         for name in ["uidgid.d/../x", "uidgid.d/a/b", "uidgid.d", "cib.xml/x", "uidgid.d/.x"] {
             let contents = Contents::from([(name.to_string(), Vec::new())]);

@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_named() {
+    fn invalid_options_are_reported() {
         let pairs = pairs(&["a=", "b=x", "port=0", "c=1"]).unwrap();
         let mut issues = Reports::default();
         let mut check = Check::new(&pairs, "map", &mut issues);

@@ -28,7 +28,7 @@ reports! {
         ClusterRequired = LiveEnvironmentRequired("This command requires a live cluster"),
         FencingMisconfigured { description: String } = Other("{description}"),
         ConfirmedByForce = Other(
-            "Using --force to confirm this action is deprecated and might be removed in a future release, use --yes instead"
+            "Using --force to confirm this action is deprecated; write --yes"
         ),
     }
 }

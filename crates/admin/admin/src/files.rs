@@ -210,7 +210,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_replaced_or_left() {
+    fn a_file_is_replaced_atomically() {
         let folder = std::env::temp_dir().join(format!("relevo-pcs-files-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         let path = folder.join("a");

@@ -53,8 +53,8 @@ pub struct SetMode {
 
 /// The sorted names of all nodes that the scheduler knows, including guest and bundle nodes.
 pub fn all_names(doc: &Document) -> Vec<String> {
-    let cluster = scheduler::Cluster::unpack(doc, &crate::verify::scheduler_options());
-    let mut names: Vec<String> = cluster.nodes.iter().map(|node| node.name.to_string()).collect();
+    let cluster = scheduler::ClusterState::read(doc.clone(), &crate::verify::scheduler_options());
+    let mut names: Vec<String> = cluster.config.nodes.iter().map(|node| node.name.to_string()).collect();
     names.sort();
     names
 }

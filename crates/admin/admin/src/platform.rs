@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clouds_are_told_from_their_hypervisors() {
+    fn clouds_are_distinguished_from_their_hypervisors() {
         for (firmware, is_virtual, expected) in [
             ("Xen\nHVM domU\n4.2.amazon\n", true, Platform::Aws),
             ("Xen\nHVM domU\n4.17\n", true, Platform::Xen),

@@ -19,8 +19,8 @@ const OPTION_TYPE: &str = "cluster property";
 reports! {
     pub enum PropertyReport {
         DefaultSetIdTaken { nvset_id: &'static str } = CannotCreateDefaultClusterPropertySet(
-            "Cannot create default cluster_property_set element, ID '{nvset_id}' already exists. Find elements with \
-             the ID and remove them from cluster configuration."
+            "Cannot create default cluster_property_set element, ID '{nvset_id}' already exists. Rename or delete the \
+             element that has this ID."
         ),
         NotPresent { container_id: String, item_list: Vec<String> } = AddRemoveCannotRemoveItemsNotInTheContainer(
             "Cannot remove {} {}, {} not present in property set '{container_id}'",
@@ -29,8 +29,8 @@ reports! {
             if item_list.len() == 1 { "it is" } else { "they are" }
         ),
         FencingDisabled { name: String, value: String } = NoStonithMeansWouldBeLeftDueToProperties(
-            "Setting property {name} to {value} leaves the cluster with no enabled means to fence nodes, resulting in \
-             the cluster not being able to recover from certain failure conditions"
+            "Setting property {name} to {value} leaves the cluster with no enabled means to fence nodes, so it cannot \
+             safely recover the resources of a node that stops responding"
         ),
         UseClusterRename =
             UseCommandClusterRename("This command cannot be used for renaming a cluster, use 'pcs cluster rename'"),

@@ -3,13 +3,13 @@
 //! A changed parameter restarts a resource, and for such a device everything that depends on its disks. Here the digests in
 //! the operation history are updated together with the parameter, so the scheduler sees no change.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::process::Command;
 
 use cib_model::nvset::{self, SetKind};
-use cib_model::{find, nodes, state};
+use cib_model::{find, nodes, status};
 use pacemaker_client::Place;
-use scheduler::{Cluster, Options};
+use scheduler::{ClusterState, Settings, digest};
 use serde_json::json;
 use xml::{Document, Element, NodeId};
 
@@ -171,41 +171,36 @@ fn replace(doc: &mut Document, device: NodeId, id: &str, disks: &Disks) -> Resul
         _ => return Err(ScsiReport::RunningTwice { resource_id: id.into() }),
     };
     nvset::update_first(doc, device, SetKind::Instance, &[("devices", &strings(disks).join(","))]);
-    let options = Options { now_s: sys::clock::now_s(), sanitized: true, ..Options::default() };
-    let mut cluster = Cluster::unpack(doc, &options);
-    let digests: BTreeMap<String, _> = cluster.operation_digests(id, &location).into_iter().collect();
-    if !digests.contains_key(&format!("{id}_last_0")) {
+    let options = Settings { now_s: sys::clock::now_s(), sanitized: true, ..Settings::default() };
+    let cluster = ClusterState::read(doc.clone(), &options);
+    let history = status::node_named(doc, &location).and_then(|node| node.history(id));
+    let history = history
+        .filter(|history| history.records().any(|record| record.id() == Some(&format!("{id}_last_0"))));
+    let (Some(history), Some(resource), Some(host)) =
+        (history, cluster.find(id), cluster.config.node_named(&location))
+    else {
         return Err(ScsiReport::NoStartRecord);
-    }
-    let states =
-        doc.root_element().child("status").into_iter().flat_map(|all| all.children_named("node_state"));
+    };
     let mut edits: Vec<(NodeId, &str, String)> = Vec::new();
-    let mut changed = Changed::new();
-    for node in states {
-        let name = node.attr("uname").unwrap_or_default();
-        let records = node.path(&["lrm", "lrm_resources"]).into_iter();
-        let records = records
-            .flat_map(|all| all.children_named("lrm_resource"))
-            .filter(|history| history.attr("id") == Some(id) && name == location)
-            .flat_map(|history| history.children_named("lrm_rsc_op"));
-        for record in records {
-            let Some(digest) = record.attr("id").and_then(|id| digests.get(id)) else { continue };
-            let values = [
-                ("op-digest", Some(&digest.all)),
-                ("op-restart-digest", digest.restart.as_ref()),
-                ("op-secure-digest", digest.secure.as_ref()),
-            ];
-            let values = values.into_iter().filter(|(attribute, _)| record.attr(attribute).is_some());
-            edits.extend(
-                values.filter_map(|(attribute, value)| Some((record.id(), attribute, value?.to_string()))),
-            );
+    for record in history.records() {
+        let sets = digest::of_operation(&cluster, resource, host, Some(record), Default::default());
+        for (attribute, set) in [
+            ("op-digest", record.digest().map(|_| sets.full)),
+            ("op-restart-digest", sets.restart),
+            ("op-secure-digest", record.public_digest().map(|_| sets.recorded_public)),
+        ] {
+            edits.extend(set.map(|set| (record.element().id(), attribute, set.digest())));
         }
-        let Some(digest) = cluster.unfencing_digest(id, name) else { continue };
-        let sets = node.child("transient_attributes").into_iter();
-        for pair in sets.flat_map(|all| nvset::own_pairs(all, SetKind::Instance)) {
+    }
+    let (mut changed, mut recheck) = (Changed::new(), cluster.observed.recheck);
+    for node in status::nodes(doc) {
+        let name = node.name().unwrap_or_default();
+        let Some(target) = cluster.config.node_named(name) else { continue };
+        let digests = digest::of_device(&cluster, resource, target, &mut recheck);
+        for pair in node.attributes() {
             let Some(known) = UNFENCED_WITH.iter().find(|known| pair.is_named(known)) else { continue };
-            let new = if *known == "#digests-all" { Some(&digest.all) } else { digest.secure.as_ref() };
-            let (Some(new), Some(old)) = (new, pair.value()) else { continue };
+            let new = if *known == "#digests-all" { &digests.full } else { &digests.public };
+            let Some(old) = pair.value() else { continue };
             let value = with_digest(old, id, new);
             edits.push((pair.node(), "value", value.clone()));
             changed.push((name.to_string(), known, value));
@@ -248,7 +243,7 @@ fn unfence_members(
 ) -> Result<(), Error> {
     let cib = device.document();
     let members: Vec<String> =
-        nodes::names(cib).into_iter().filter(|node| state::is_member(cib, node)).collect();
+        nodes::names(cib).into_iter().filter(|node| status::is_member(cib, node)).collect();
     let map = nvset::value(device, SetKind::Instance, "pcmk_host_map").unwrap_or_default();
     let keys = fencer::host_map(map).0;
     let key = |node: &str| keys.get(&node.to_ascii_lowercase());

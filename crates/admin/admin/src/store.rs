@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn what_others_write_meanwhile_stays() {
+    fn concurrent_changes_are_kept() {
         let path = std::env::temp_dir().join(format!("relevo-both-{}.xml", std::process::id()));
         std::fs::write(&path, cib::empty_cib().to_text()).unwrap();
         let property = |store: &mut FileStore, name: &str| {

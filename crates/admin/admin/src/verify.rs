@@ -5,9 +5,9 @@ use scheduler::Level;
 use xml::Document;
 
 /// Options for running the scheduler at the present local time.
-pub fn scheduler_options() -> scheduler::Options {
+pub fn scheduler_options() -> scheduler::Settings {
     let zone = base::iso8601::Zone::Local(sys::clock::utc_offset_s);
-    scheduler::Options { now_s: sys::clock::now_s(), zone, ..Default::default() }
+    scheduler::Settings { now_s: sys::clock::now_s(), zone, ..Default::default() }
 }
 
 /// The messages of a check, and their worst severity.
@@ -36,8 +36,8 @@ pub fn of_conforming(doc: &Document, verbose: usize) -> Findings {
             }
         }
     }
-    match scheduler::schedule(doc, &scheduler_options()) {
-        Ok(decision) => found.take(&decision.cluster.messages, verbose),
+    match scheduler::schedule(doc.clone(), &scheduler_options()) {
+        Ok(decision) => found.take(&decision, verbose),
         Err(error) => found = Findings::faults(&[error]),
     }
     found.closed()
@@ -55,14 +55,14 @@ impl Findings {
         self
     }
 
-    fn take(&mut self, messages: &[scheduler::Message], verbose: usize) {
-        for message in messages {
+    fn take(&mut self, schedule: &scheduler::Schedule, verbose: usize) {
+        for message in schedule.messages() {
             let word = match message.level {
                 Level::Error => "error",
                 Level::Warning => "warning",
                 Level::Situation if verbose > 1 => "warning",
-                Level::Notice if verbose > 1 => "notice",
-                Level::Notice | Level::Situation => continue,
+
+                Level::Situation => continue,
             };
             self.has_errors |= message.level == Level::Error;
             self.has_warnings |= message.level == Level::Warning;

@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn words_are_those_of_a_shell() {
+    fn words_are_split_as_in_a_shell() {
         assert_eq!(words("a  \"b c\"\td='e f'"), ["a", "b c", "d=e f"]);
         assert_eq!(words(r#"a="say \"hi\" \n" b\ c '\x' """#), [r#"a=say "hi" \n"#, "b c", r"\x", ""]);
         assert_eq!(words(r#"xml <tag id="a b"/>"#), ["xml", r#"<tag id="a b"/>"#]);

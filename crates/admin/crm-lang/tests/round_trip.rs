@@ -1,17 +1,12 @@
 //! `show` followed by `load` gives an equivalent configuration: for Pacemaker's scheduler suite, and for generated ones.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-
-mod common;
-#[path = "round_trip/generate.rs"]
 mod generate;
 
-#[path = "round_trip/side_effects.rs"]
 mod side_effects;
 
 use std::collections::BTreeSet;
 
-use common::{edit, load, show};
+use crate::common::{edit, load, show};
 use crm_lang::change::Method;
 use crm_lang::render::{self, Format, Layout};
 use proptest::test_runner::{Config, RngSeed, TestRunner};

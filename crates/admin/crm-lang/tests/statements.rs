@@ -1,10 +1,6 @@
 //! Statements and their effect on a configuration.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-
-mod common;
-
-use common::{edit, load, run, show};
+use crate::common::{edit, load, run, show};
 use crm_lang::change::Method;
 use xml::Document;
 

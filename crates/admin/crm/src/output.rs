@@ -76,7 +76,9 @@ impl Drop for Quiet {
 
 /// The differences between two texts, each given with its name.
 pub(crate) fn unified_diff((old_name, old): (&str, &str), (new_name, new): (&str, &str)) -> String {
-    similar::TextDiff::from_lines(old, new).unified_diff().header(old_name, new_name).to_string()
+    const CONTEXT_LINES: usize = 3;
+    let hunks = base::diff::unified(old, new, CONTEXT_LINES);
+    if hunks.is_empty() { hunks } else { format!("--- {old_name}\n+++ {new_name}\n{hunks}") }
 }
 
 /// Asks until the answer is yes or no. The end of the input means no.

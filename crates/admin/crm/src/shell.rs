@@ -5,7 +5,7 @@ use admin::remote::ssh::host_name;
 use admin::store::Store;
 use admin::{Env, EnvReport, Force, ForceFlag, Report, Severity};
 use pacemaker_client::{Cib, Place};
-use scheduler::{Cluster, Options};
+use scheduler::ClusterState;
 use xml::Document;
 
 use crate::command::{Action, Command, Level};
@@ -338,13 +338,10 @@ impl Shell {
     }
 }
 
-pub(crate) fn scheduler_options() -> Options {
-    let zone = base::iso8601::Zone::Local(sys::clock::utc_offset_s);
-    Options { now_s: sys::clock::now_s(), zone, ..Options::default() }
-}
+pub(crate) use admin::verify::scheduler_options;
 
-pub(crate) fn unpack(doc: &Document) -> Cluster {
-    Cluster::unpack(doc, &scheduler_options())
+pub(crate) fn unpack(doc: &Document) -> ClusterState {
+    ClusterState::read(doc.clone(), &scheduler_options())
 }
 
 #[cfg(test)]

@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_page_is_up_to_date() {
+    fn the_manual_page_is_up_to_date() {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/reference/capabilities.md");
         let written = std::fs::read_to_string(path).unwrap_or_default();
         assert!(
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_says_what_to_do() {
+    fn a_missing_capability_has_advice() {
         let page = page();
         let missing = page.split("## Missing").nth(1).and_then(|rest| rest.split("\n## ").next()).unwrap();
         let empty: Vec<&str> =

@@ -134,8 +134,7 @@ fn send_with_token(form: Vec<(String, String)>) -> Result<String, Failure> {
     match reply {
         Some(Ok(text)) => Ok(text),
         Some(Err(ReplyError::Unauthorized(_))) => Err(Failure::error(
-            "Unable to authenticate against the local pcsd. Run the same command as root or authenticate yourself to the \
-             local pcsd using command 'pcs client local-auth'",
+            "Unable to authenticate against the local pcsd. Log in with 'pcs client local-auth', or become root",
         )),
         Some(Err(ReplyError::Denied(_))) => Err(Failure::error("Permission denied")),
         Some(Err(error)) => Err(failure(error)),

@@ -85,17 +85,17 @@ fn folder() -> PathBuf {
 type Test = fn(&Desk);
 
 const TESTS: &[(&str, Test)] = &[
-    ("calls_of_the_first_version", calls_of_the_first_version),
-    ("what_cannot_be_read_is_refused", what_cannot_be_read_is_refused),
-    ("tasks_of_the_second_version", tasks_of_the_second_version),
+    ("api_v1_calls", api_v1_calls),
+    ("invalid_requests_are_refused", invalid_requests_are_refused),
+    ("api_v2_tasks", api_v2_tasks),
     ("changes_of_the_web_interface", changes_of_the_web_interface),
-    ("rights_hold_for_each_call", rights_hold_for_each_call),
+    ("permissions_apply_to_each_call", permissions_apply_to_each_call),
     ("passwords_are_not_on_command_lines", passwords_are_not_on_command_lines),
     ("programs_of_this_host", programs_of_this_host),
     ("files_and_settings", files_and_settings),
     ("all_nodes_learn_the_tokens", all_nodes_learn_the_tokens),
-    ("many_nodes_are_called_side_by_side", parallel::nodes_are_called_side_by_side),
-    ("odd_clusters_are_changed_with_care", unusual_nodes::all),
+    ("nodes_are_called_in_parallel", parallel::nodes_are_called_in_parallel),
+    ("unusual_clusters_are_changed_safely", unusual_nodes::all),
 ];
 
 struct Desk {
@@ -187,7 +187,7 @@ fn alice() -> String {
     format!("{TOKEN}; CIB_user=alice; CIB_user_groups={groups}")
 }
 
-fn calls_of_the_first_version(desk: &Desk) {
+fn api_v1_calls(desk: &Desk) {
     let dummy = |id: &str, attributes: Value| {
         json!({"resource_id": id, "resource_agent_name": "ocf:pacemaker:Dummy", "operation_list": [], "meta_attributes": {},
             "instance_attributes": attributes})
@@ -207,7 +207,7 @@ fn calls_of_the_first_version(desk: &Desk) {
     );
 }
 
-fn what_cannot_be_read_is_refused(desk: &Desk) {
+fn invalid_requests_are_refused(desk: &Desk) {
     let ask =
         |text: String| desk.ask("api/v1/acl-create-group/v1", Body::Text("application/json", text), TOKEN);
     let answer: Value = serde_json::from_str(&ask("{".into()).unwrap()).unwrap();
@@ -225,7 +225,7 @@ fn what_cannot_be_read_is_refused(desk: &Desk) {
     assert_eq!(stranger, r#"{"notauthorized":"true"}"#);
 }
 
-fn tasks_of_the_second_version(desk: &Desk) {
+fn api_v2_tasks(desk: &Desk) {
     let task =
         json!({"command_name": "resource.disable", "params": {"resource_or_tag_ids": ["A"]}, "options": {}});
     let done = desk.json("api/v2/task/run", &task).unwrap();
@@ -367,7 +367,7 @@ fn changes_of_the_web_interface(desk: &Desk) {
     assert!(serde_json::from_str::<Value>(&metadata).unwrap()["parameters"].is_array());
 }
 
-fn rights_hold_for_each_call(desk: &Desk) {
+fn permissions_apply_to_each_call(desk: &Desk) {
     let settings = |allow: &str| {
         let text = json!({"format_version": 2, "data_version": 1, "clusters": [],
             "permissions": {"local_cluster": [{"type": "user", "name": "alice", "allow": [allow]}]}});

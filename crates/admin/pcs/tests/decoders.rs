@@ -1,6 +1,4 @@
 //! Arbitrary input is either parsed or refused, and never causes a panic: agent metadata, the known-hosts file and rules.
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-#![allow(clippy::disallowed_methods, reason = "tests make their own files")]
 
 use admin::agent::{AgentName, Metadata};
 use admin::remote::KnownHosts;
@@ -40,7 +38,7 @@ proptest! {
     }
 
     #[test]
-    fn engine_settings(at: usize, len: usize, by in "[a-z{}: \n#]{0,12}", text in "[a-z{}: \n#]{0,200}") {
+    fn corosync_settings(at: usize, len: usize, by in "[a-z{}: \n#]{0,12}", text in "[a-z{}: \n#]{0,200}") {
         for text in [text, damaged(CONF, at, len, &by)] {
             if let Ok(conf) = Section::parse(&text) {
                 prop_assert_eq!(Section::parse(&conf.text()), Ok(conf));

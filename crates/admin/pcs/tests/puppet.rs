@@ -1,15 +1,12 @@
 //! The commands that puppet-pacemaker runs on its copies of the CIB, and the output that it parses.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-#![allow(clippy::disallowed_methods, reason = "tests make their own files")]
-
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use admin::Paths;
 use pcs::report::{Kept, Message};
 
-const REFERENCE: &str = "/usr/sbin/pcs";
+const UPSTREAM: &str = "/usr/sbin/pcs";
 
 /// A CIB copy, named as the provider names it.
 struct Copy(PathBuf);
@@ -92,7 +89,7 @@ fn filled(name: &str) -> Copy {
 }
 
 #[test]
-fn what_was_made_is_found() {
+fn created_objects_are_found() {
     let copy = filled("found");
     for (list, wanted) in [
         ("constraint list", "location-vip"),
@@ -114,7 +111,7 @@ fn what_was_made_is_found() {
 
 /// The provider compares the result of a second run with the current CIB.
 #[test]
-fn the_same_again_changes_nothing() {
+fn a_second_run_changes_nothing() {
     let copy = filled("again");
     let before = copy.content();
     copy.does(&format!(
@@ -128,10 +125,13 @@ fn the_same_again_changes_nothing() {
 
 /// Complete listings, as pcs 0.11 prints them.
 #[test]
-fn lists_are_those_of_the_reference() {
-    let version = Command::new(REFERENCE).arg("--version").output();
+fn lists_match_upstream() {
+    if !test_support::has_upstream(&[UPSTREAM]) {
+        return;
+    }
+    let version = Command::new(UPSTREAM).arg("--version").output();
     if !version.is_ok_and(|output| output.stdout.starts_with(b"0.11.")) {
-        test_support::skip!("comparison with the reference's pcs 0.11, which is not installed here");
+        test_support::skip!("the installed pcs is not version 0.11");
         return;
     }
     let copy = filled("lists");
@@ -157,7 +157,7 @@ fn lists_are_those_of_the_reference() {
         "stonith level",
     ];
     let theirs = |path: &Path, line: &str| {
-        let output = Command::new(REFERENCE).arg("-f").arg(path).args(line.split(' ')).output().unwrap();
+        let output = Command::new(UPSTREAM).arg("-f").arg(path).args(line.split(' ')).output().unwrap();
         String::from_utf8(output.stdout).unwrap()
     };
     for list in lists {

@@ -1,8 +1,5 @@
 //! The Python classes for calling pcsd, as the Ansible role ha_cluster uses them.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-#![allow(clippy::disallowed_methods, reason = "tests make their own files")]
-
 use std::process::Command;
 
 const PACKAGES: &str =

@@ -1,8 +1,5 @@
 //! Input that pcs 0.12.3 refuses although its recorded calls do not cover it, and its handling of an unusual corosync.conf.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-#![allow(clippy::disallowed_methods, reason = "tests make their own files")]
-
 use std::path::Path;
 
 use admin::Paths;
@@ -60,7 +57,7 @@ fn a_change_does_what_it_says_and_no_more() {
 }
 
 #[test]
-fn nothing_is_changed_by_what_is_refused() {
+fn a_refused_command_changes_nothing() {
     let path = std::env::temp_dir().join(format!("relevo-refusals-{}", std::process::id()));
     let strange = CONF.replace("knet", "iba");
     let of_ipv4 = CONF.replace("knet", "knet\nip_version: ipv4");

@@ -4,14 +4,9 @@
 //! `suite-accepted.txt` lists the calls that differ, under the reason given in `docs/reference/differences.md` or as
 //! missing. A listed call that matches its recording is a failure too.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-#![allow(clippy::disallowed_methods, reason = "tests make their own files")]
-
-#[path = "suite/answers.rs"]
+pub mod advice;
 mod answers;
-#[path = "suite/compare.rs"]
 mod compare;
-#[path = "suite/machine.rs"]
 mod machine;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,6 +3,8 @@
 
 use std::sync::{Arc, LazyLock};
 
+// p521 needs this crate without `std`, and proptest with it. Enabling it here spares the tests a rebuild of most crates.
+use num_traits::{self as _};
 use p521::ecdsa::signature::{Signer as _, Verifier as _};
 use p521::pkcs8::spki::SubjectPublicKeyInfoRef;
 use p521::pkcs8::{DecodePrivateKey as _, EncodePublicKey as _, ObjectIdentifier, PrivateKeyInfoRef};

@@ -12,9 +12,9 @@ use scheduler::Level;
 use status::tree;
 use xml::Document;
 
+use crate::profile;
 use crate::record::{self, Part};
 use crate::sim::{self, Request, Run};
-use crate::{profile, render};
 
 /// Fetches the CIB of the running cluster.
 pub type Live<'a> = &'a dyn Fn() -> Result<Document, String>;
@@ -26,56 +26,59 @@ const API_VERSION: &str = "2.38";
 const NEWEST_SCHEMA: &str = "pacemaker-4.0";
 
 const HELP: &str = "\
-crm_simulate - simulate a Pacemaker cluster's response to events
+crm_simulate - predict what the cluster would do, without changing it
 
 Usage: crm_simulate [options]
 
-Operations:
-  -R, --run                  Process the supplied input and show what actions the cluster will take in response
-  -S, --simulate             Like --run, but also simulate taking those actions and show the resulting new status
-  -X, --in-place             Like --simulate, but also store the results back to the input file
-  -A, --show-attrs           Show node attributes
-  -c, -n, --show-failcounts  Show resource fail counts
-  -s, --show-scores          Show allocation scores
-  -U, --show-utilization     Show utilization information
-  -P, --profile=DIR          Process all the XML files in the named directory to create profiling data
-  -N, --repeat=N             With --profile, repeat each test N times and print timings
+Reads a CIB, applies any events given below, and prints the cluster status.
 
-Synthetic Cluster Events:
-  -u, --node-up=NODE         Simulate bringing a node online
-  -d, --node-down=NODE       Simulate taking a node offline
-  -f, --node-fail=NODE       Simulate a node failing
-  -i, --op-inject=OPSPEC     Generate a failure for the cluster to react to in the simulation
-  -F, --op-fail=OPSPEC       If the specified task occurs during the simulation, have it fail with return code RC
-  -t, --set-datetime=TIME    Set the date and time
-  -q, --quorum=QUORUM        Set to '1' (or 'true') to indicate cluster has quorum
-  -w, --watchdog=VALUE       Set to '1' (or 'true') to indicate cluster has an active watchdog device
-  -g, --ticket-grant=ID      Simulate granting a ticket
-  -r, --ticket-revoke=ID     Simulate revoking a ticket
-  -b, --ticket-standby=ID    Simulate making a ticket standby
-  -e, --ticket-activate=ID   Simulate activating a ticket
+Input:
+  -L, --live-check           Use the CIB of the running cluster
+  -x, --xml-file=FILE        Use the CIB in FILE
+  -p, --xml-pipe             Use the CIB on standard input (default)
+  -t, --set-datetime=TIME    Evaluate rules and timeouts as of TIME (ISO 8601)
 
-Artifact Options:
-  -I, --save-input=FILE      Save the input configuration to the named file
-  -O, --save-output=FILE     Save the output configuration to the named file
-  -G, --save-graph=FILE      Save the transition graph (XML format) to the named file
-  -D, --save-dotfile=FILE    Save the transition graph (DOT format) to the named file
-  -a, --all-actions          Display all possible actions in DOT graph
+Scheduling:
+  -R, --run                  Run the scheduler and summarize the transition
+  -S, --simulate             Also play the transition through, and print the status after it
+  -X, --in-place             As -S, then overwrite the input file with the resulting CIB
+  -P, --profile=DIR          Time the scheduler on each .xml file in DIR
+  -N, --repeat=N             Number of runs per file for -P (default 1)
 
-Data Source:
-  -L, --live-check           Connect to the cluster and use the current configuration as input
-  -x, --xml-file=FILE        Retrieve XML from the named file
-  -p, --xml-pipe             Retrieve XML from standard input
+Events:
+  -u, --node-up=NODE         NODE joins the cluster
+  -d, --node-down=NODE       NODE has left the cluster cleanly
+  -f, --node-fail=NODE       NODE is lost unexpectedly
+  -i, --op-inject=OPSPEC     An operation has already ended with this result
+  -F, --op-fail=OPSPEC       An operation of the transition ends with this result (implies -S)
+  -q, --quorum=BOOLEAN       The partition has or lacks quorum (only together with another event)
+  -w, --watchdog=BOOLEAN     The have-watchdog property has this value
+  -g, --ticket-grant=ID      The ticket is granted
+  -r, --ticket-revoke=ID     The ticket is revoked
+  -b, --ticket-standby=ID    The ticket enters standby
+  -e, --ticket-activate=ID   The ticket leaves standby
 
-Output:
+Report:
+  -A, --show-attrs           Include the attributes of each node
+  -c, -n, --show-failcounts  Include fail counts and failed operations
+  -s, --show-scores          Include the final scores (implies -R; relevo why explains them)
+  -U, --show-utilization     Include node capacities and their use (implies -R)
+  -Q, --quiet                Omit the status and the summary
+  -V, --verbose              Print configuration errors and warnings
   --output-as=FORMAT         text (default), xml or html
-  --output-to=DEST           File for the output
-  -Q, --quiet                Be less descriptive in output
-  -V, --verbose              Say more, also what is wrong with the configuration
+  --output-to=FILE           Write the report to FILE
   -$, --version              Show the version
   -?, --help                 Show this help
 
-OPSPEC is RESOURCE_TASK_INTERVAL@NODE=RC, for example memcached_monitor_20000@node1=7.
+Files to write:
+  -I, --save-input=FILE      The CIB after the events
+  -O, --save-output=FILE     The CIB after the transition
+  -G, --save-graph=FILE      The transition as XML, as the controller receives it
+  -D, --save-dotfile=FILE    The transition as a Graphviz drawing
+  -a, --all-actions          With -D, also draw actions that are not needed
+
+OPSPEC is RESOURCE_OPERATION_INTERVAL@NODE=EXIT_STATUS, with the interval in milliseconds.
+For example, web_monitor_10000@node1=7 means that the 10-second monitor found web stopped on node1.
 ";
 
 /// Short names of options.
@@ -485,7 +488,7 @@ fn run(args: &Args, command: &str, live: Live<'_>) -> Result<ExitCode, Failure> 
 
 /// The scheduler's configuration errors, such as that no resource can start without fence devices.
 fn config_errors(run: &sim::Run) -> Vec<String> {
-    let messages = run.decided.iter().flat_map(|(cluster, _)| &cluster.messages);
+    let messages = run.decided.iter().flat_map(|schedule| schedule.messages());
     let line = |message: &scheduler::Message| match message.level {
         Level::Error => Some(format!("error: {}", message.text)),
         Level::Warning => Some(format!("warning: {}", message.text)),
@@ -515,11 +518,11 @@ fn save_all(args: &Args, cib: &Arc<Document>, run: &Run) -> Result<(), (Failure,
     let save_output = args.save_output.as_ref().filter(|_| !args.in_place);
     save(save_output, None, || output.to_pretty()).map_err(|f| (f, &ALL[..]))?;
     save(args.save_input.as_ref(), None, || input.to_pretty()).map_err(|f| (f, &AFTER_INPUT[..]))?;
-    if let Some((cluster, graph)) = &run.decided {
+    if let Some(schedule) = &run.decided {
         let code = Some(ExitCode::IOERR);
-        save(args.save_graph.as_ref(), code, || cluster.graph_xml(graph).to_pretty())
+        save(args.save_graph.as_ref(), code, || schedule.graph_xml().to_pretty())
             .and_then(|()| {
-                save(args.save_dot.as_ref(), code, || render::dot(cluster, args.all_actions, args.verbose))
+                save(args.save_dot.as_ref(), code, || schedule.dot(args.all_actions, args.verbose))
             })
             .map_err(|f| (f, &AFTER_DECISION[..]))?;
     }

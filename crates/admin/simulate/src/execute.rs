@@ -1,11 +1,11 @@
 //! Simulates the execution of a transition. Every action succeeds unless the user has asked for it to fail.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap, HashMap, HashSet};
+use std::collections::{BinaryHeap, HashMap, HashSet};
 
 use base::leading_int;
-use cib_model::text::{Str, parse_int, parse_uint};
-use scheduler::{Cluster, add_scores};
+use cib_model::text::{Table, parse_int, parse_uint};
+use scheduler::ClusterState;
 use xml::{Document, Element};
 
 use crate::fake::{Agent, Fake, Outcome};
@@ -42,7 +42,7 @@ struct Plan<'a> {
 /// Executes the graph; `fail`: operations that fail, as `RSC_TASK_INTERVAL@NODE=EXITCODE`.
 pub fn execute(
     graph: &Document,
-    cluster: &Cluster,
+    cluster: &ClusterState,
     cib: &mut Fake,
     fail: &[String],
     when_s: i64,
@@ -71,7 +71,7 @@ fn plan(graph: &Document) -> Plan<'_> {
 }
 
 struct Run<'a> {
-    cluster: &'a Cluster,
+    cluster: &'a ClusterState,
     cib: &'a mut Fake,
     fail: &'a [String],
     when_s: i64,
@@ -166,15 +166,15 @@ impl<'a> Run<'a> {
         let Some(primitive) = action.child("primitive") else { return false };
         let Some(config_id) = primitive.attr("id") else { return false };
         let node = action.attr("on_node").unwrap_or("");
-        let long = primitive.attr("long-id").filter(|l| self.cluster.find_rsc(l).is_some());
-        let rsc = long.filter(|_| self.cluster.find_rsc(config_id).is_none()).unwrap_or(config_id);
+        let long = primitive.attr("long-id").filter(|l| self.cluster.find(l).is_some());
+        let rsc = long.filter(|_| self.cluster.find(config_id).is_none()).unwrap_or(config_id);
         if matches!(task, "delete" | "meta-data") {
             let attrs = [("resource", rsc), ("op", task), ("node", node)];
             self.say("rsc_action", format!("Resource action: {rsc:<15} {task} on {node}"), &attrs);
             return false;
         }
         let params = parameters(action);
-        let param = |name: &str| params.get(name).map(|v| &**v);
+        let param = |name: &str| params.get(name);
         let interval_ms = parse_uint(param("CRM_meta_interval"));
         let target = param("CRM_meta_op_target_rc").and_then(parse_int).unwrap_or(0) as i32;
         let text = |name: &str| primitive.attr(name).map(str::to_string);
@@ -222,7 +222,7 @@ impl<'a> Run<'a> {
             _ => return false,
         };
         let offset = self.graph.root_element().attr(name).unwrap_or("INFINITY");
-        offset.parse::<base::Score>().is_ok_and(|s| add_scores(s.value(), 0) >= INFINITY as i32)
+        offset.parse::<base::Score>() == Ok(base::Score::INFINITY)
     }
 
     /// The operation key and exit code of a requested failure of this operation.
@@ -247,15 +247,15 @@ impl<'a> Run<'a> {
     }
 }
 
-fn parameters(action: Element<'_>) -> BTreeMap<Str, Str> {
-    let mut out = BTreeMap::new();
+fn parameters(action: Element<'_>) -> Table {
+    let mut out = Table::default();
     let Some(attributes) = action.child("attributes") else { return out };
     for (name, value) in attributes.attrs() {
-        out.insert(Str::from(name), Str::from(value));
+        out.set(name, value);
     }
     for param in attributes.children_named("param") {
         if let (Some(name), Some(value)) = (param.attr("name"), param.attr("value")) {
-            out.insert(Str::from(name), Str::from(value));
+            out.set(name, value);
         }
     }
     out

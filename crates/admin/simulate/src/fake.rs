@@ -1,10 +1,10 @@
 //! A private CIB into which simulated events are written.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
 use base::leading_int;
 use cib_model::nvset::{self, NvPair, SetKind};
-use cib_model::text::{Str, op_key, parse_int};
+use cib_model::text::{Table, op_key, parse_int};
 use scheduler::digest;
 use xml::{Document, Element, NodeId};
 
@@ -46,7 +46,7 @@ pub struct Outcome {
     pub reason: &'static str,
     /// Seconds since 1970.
     pub when_s: i64,
-    pub params: BTreeMap<Str, Str>,
+    pub params: Table,
 }
 
 /// The CIB.
@@ -270,7 +270,7 @@ impl Fake {
             "reload" | "reload-agent" => "start",
             task => task,
         };
-        let param = |name: &str| outcome.params.get(name).map_or("", |v| &**v);
+        let param = |name: &str| outcome.params.get(name).unwrap_or_default();
         let failed = outcome.exit != outcome.target && task != "notify";
         // As in upstream, migrations and successful operations have none.
         let key = op_key(&outcome.rsc, task, outcome.interval_ms);
@@ -362,9 +362,7 @@ impl Fake {
             }
         }
         if !outcome.params.is_empty() {
-            let mut params = outcome.params.clone();
-            digest::filter_params(&mut params);
-            self.doc.set_attr(op, "op-digest", &digest::params_digest(&params));
+            self.doc.set_attr(op, "op-digest", &digest::of_action(&outcome.params));
         }
     }
 

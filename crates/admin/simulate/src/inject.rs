@@ -2,7 +2,7 @@
 
 use base::{Task, leading_int};
 use cib_model::text::parse_op_key;
-use scheduler::Cluster;
+use scheduler::ClusterState;
 
 use crate::fake::{Agent, Fake, Outcome};
 use crate::record::Record;
@@ -39,7 +39,7 @@ impl Injections {
     }
 
     /// Applies the changes. Returns their descriptions, and any errors.
-    pub fn apply(&self, cib: &mut Fake, cluster: &Cluster, when_s: i64) -> (Vec<Record>, Vec<String>) {
+    pub fn apply(&self, cib: &mut Fake, cluster: &ClusterState, when_s: i64) -> (Vec<Record>, Vec<String>) {
         cib.adds_nodes = !self.node_up.is_empty();
         let (mut out, mut errors) = (self.apply_options(cib), Vec::new());
         out.extend(self.apply_nodes(cib));
@@ -114,15 +114,20 @@ impl Injections {
 }
 
 /// Writes the result of an operation, `RSC_TASK_INTERVAL@NODE=EXITCODE`, into the history.
-fn inject_op(spec: &str, cib: &mut Fake, cluster: &Cluster, when_s: i64) -> Result<Vec<Record>, InjectError> {
+fn inject_op(
+    spec: &str,
+    cib: &mut Fake,
+    cluster: &ClusterState,
+    when_s: i64,
+) -> Result<Vec<Record>, InjectError> {
     let (key, rest) = spec.split_once('@').ok_or_else(|| bad_spec(spec, 1))?;
     let (node, code) = rest.split_once('=').ok_or_else(|| bad_spec(spec, 2))?;
     let (exit, _) = leading_int(code).ok_or_else(|| bad_spec(spec, 2))?;
     let (name, task, interval_ms) = parse_op_key(key).ok_or_else(|| bad_spec(spec, 3))?;
-    let rsc = cluster.find_rsc(name).ok_or_else(|| InjectError::UnknownResource(name.into()))?;
-    let r = &cluster.rscs[rsc];
+    let rsc = cluster.find(name).ok_or_else(|| InjectError::UnknownResource(name.into()))?;
+    let r = cluster.resource(rsc).agent();
     let text = |value: &Option<cib_model::text::Str>| value.as_ref().map(ToString::to_string);
-    let agent = Agent { class: text(&r.class), provider: text(&r.provider), kind: text(&r.agent) };
+    let agent = Agent { class: text(&r.class), provider: text(&r.provider), kind: text(&r.kind) };
     let state = cib.node_state(node, None);
     let outcome = Outcome {
         rsc: name.to_string(),
@@ -136,7 +141,7 @@ fn inject_op(spec: &str, cib: &mut Fake, cluster: &Cluster, when_s: i64) -> Resu
     };
     let infinity = match Task::from(task) {
         Task::Stop => true,
-        Task::Start => cluster.config.start_failure_fatal,
+        Task::Start => cluster.config.options.start_failure_is_fatal,
         _ => false,
     };
     let set = cib.count_failure(state, &outcome, infinity);

@@ -7,7 +7,7 @@ pub mod inject;
 mod profile;
 mod query;
 pub mod record;
-pub mod render;
+mod render;
 pub mod sim;
 pub mod what_if;
 pub mod why;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
-use scheduler::{Line, Options};
+use scheduler::Settings;
 use xml::Document;
 
 use crate::record::{Part, Record};
@@ -61,16 +61,15 @@ fn decide(file: &Path, repeat: u32, request: &Request) -> Result<Vec<Record>, St
         .map_err(|faults| faults.first().map(ToString::to_string).unwrap_or_default())?;
     cib::upgrade::for_decision(&mut cib).map_err(|e| e.to_string())?;
     let cib = Arc::new(cib);
-    let (options, date) = sim::options(&cib, request);
-    let options = Options { sanitized: false, ..options };
+    let (settings, date) = sim::settings(&cib, request);
+    let settings = Settings { sanitized: false, ..settings };
     // A recorded date is used but not announced here.
-    let date = date.filter(|_| request.date.is_some()).map(Line::Info);
+    let date = date.filter(|_| request.date.is_some() && !request.quiet).map(Record::notice);
     let mut records = Vec::new();
     for _ in 0..repeat {
-        let decision = scheduler::schedule_shared(cib.clone(), &options).map_err(|e| e.to_string())?;
-        let lines = date.iter().chain(&decision.cluster.lines);
-        let shown = lines.filter(|line| !request.quiet || !matches!(line, Line::Info(_)));
-        records.extend(shown.map(render::record));
+        let decision = scheduler::schedule(cib.clone(), &settings).map_err(|e| e.to_string())?;
+        records.extend(date.clone());
+        records.extend(render::details(&decision, request));
     }
     Ok(records)
 }
@@ -116,7 +115,7 @@ Testing one.xml
 ";
 
     #[test]
-    fn scores_stand_before_the_time_they_took() {
+    fn scores_precede_the_timing() {
         let dir = std::env::temp_dir().join(format!("relevo-profile-{}", std::process::id()));
         let shown = |request: &Request| {
             let (part, errors) = profile(&dir, 1, request).unwrap_or_else(|e| panic!("{e}"));

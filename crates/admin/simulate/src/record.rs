@@ -21,15 +21,20 @@ impl Record {
         Record { text: text.into(), element, attrs, inside: Vec::new() }
     }
 
+    /// A line that only the text has.
+    pub fn notice(text: impl Into<String>) -> Record {
+        Record { text: text.into(), ..Record::default() }
+    }
+
     pub fn with(mut self, name: &'static str, value: impl Into<String>) -> Record {
         self.attrs.push((name, value.into()));
         self
     }
 }
 
-impl From<scheduler::SummaryLine> for Record {
-    fn from(line: scheduler::SummaryLine) -> Record {
-        let element = if line.is_node_action { "node_action" } else { "rsc_action" };
+impl From<scheduler::graph::SummaryLine> for Record {
+    fn from(line: scheduler::graph::SummaryLine) -> Record {
+        let element = if line.is_node_action() { "node_action" } else { "rsc_action" };
         Record { text: line.text, element, attrs: line.attrs, inside: Vec::new() }
     }
 }

@@ -1,125 +1,96 @@
-//! Scores, utilization and the dot graph, in upstream's layout.
+//! Scores and utilization in upstream's layout. The labels that begin the lines are part of that format.
 
-use std::fmt::Write;
-
-use base::Score;
-use cib_model::text::Str;
-use scheduler::{ActIx, ActionFlags, Cluster, Line, OrderFlags};
+use scheduler::config::Kind;
+use scheduler::placement::Amounts;
+use scheduler::{ResourceIdx, Schedule};
 
 use crate::record::Record;
+use crate::sim::Request;
 
-/// One line of the scores or utilization output, as a record.
-pub fn record(of: &Line) -> Record {
-    let score = |value: &i32| Score::new(i64::from(*value)).to_string();
-    let text = line(of);
-    match of {
-        Line::Score { stage, rsc, node, score: value } => {
-            let value = score(value);
-            let attrs = [("function", *stage), ("node", &**node), ("score", &value), ("id", &**rsc)];
-            Record::new("node_weight", text, &attrs)
-        }
-        Line::Promotion { rsc, node, score: value } => {
-            let value = score(value);
-            let mut record = Record::new("promotion_score", text, &[("id", &**rsc), ("score", &value)]);
-            record.attrs.extend(node.as_ref().map(|n| ("node", n.to_string())));
-            record
-        }
-        Line::Capacity { stage, node, values } => {
-            let record = Record::new("capacity", text, &[("node", &**node), ("comment", *stage)]);
-            Record { inside: amounts(values), ..record }
-        }
-        Line::Utilization { stage, rsc, node, values } => {
-            let attrs = [("resource", &**rsc), ("node", &**node), ("function", *stage)];
-            Record { inside: amounts(values), ..Record::new("utilization", text, &attrs) }
-        }
-        Line::Info(_) => Record { text, ..Record::default() },
-    }
-}
+const UTILIZATION_LABEL: &str = "pcmk__assign_resource";
 
-/// The amounts whose names are valid element names.
-fn amounts(values: &[(Str, Str)]) -> Vec<(String, String)> {
-    let starts = |c: char| c.is_alphabetic() || c == '_';
-    let goes_on = |c: char| c.is_alphanumeric() || matches!(c, '_' | '-' | '.');
-    let fits = |name: &str| name.starts_with(starts) && name.chars().all(goes_on);
-    let fitting = values.iter().filter(|(name, _)| fits(name));
-    fitting.map(|(name, value)| (name.to_string(), value.to_string())).collect()
-}
-
-/// One line of the scores or utilization output.
-pub fn line(line: &Line) -> String {
-    let score = |value: i32| Score::new(i64::from(value));
-    let amounts = |values: &[(Str, Str)]| {
-        values.iter().fold(String::new(), |mut out, (name, value)| {
-            let _ = write!(out, " {name}={value}");
-            out
+/// The scores and utilization that the request asks for, in the order of the decisions.
+pub fn details(schedule: &Schedule, request: &Request) -> Vec<Record> {
+    let Schedule { state, placement, .. } = schedule;
+    let nodes = || {
+        state.config.node_order.iter().copied().filter(|node| {
+            request.utilization
+                && (state.node(*node).replica.is_none() || state.node(*node).is_cluster_node())
         })
     };
-    match line {
-        Line::Score { stage, rsc, node, score: value } => {
-            format!("{stage}: {rsc} allocation score on {node}: {}", score(*value))
+    let notes = schedule.notes().iter().filter(|_| !request.quiet);
+    let mut records: Vec<Record> = notes.map(Record::notice).collect();
+    records.extend(nodes().map(|node| {
+        capacity("Original", state.node_name(node), &Amounts::of(&state.node_state(node).capacity))
+    }));
+    for &index in placement.decision_order() {
+        if request.scores {
+            add_scores(schedule, index, &mut records);
         }
-        Line::Promotion { rsc, node: Some(node), score: value } => {
-            format!("{rsc} promotion score on {node}: {}", score(*value))
+        if let Some(node) = placement.node(index).filter(|_| request.utilization) {
+            let (resource, node) = (state.resource(index), state.node_name(node));
+            let text = format!("{UTILIZATION_LABEL}: {} utilization on {node}:", resource.id);
+            let attrs = [("resource", &*resource.id), ("node", node), ("function", UTILIZATION_LABEL)];
+            records.push(with_amounts(
+                Record::new("utilization", text, &attrs),
+                &Amounts::of(&resource.utilization),
+            ));
         }
-        Line::Promotion { rsc, node: None, score: value } => {
-            format!("{rsc} promotion score (inactive): {}", score(*value))
-        }
-        Line::Capacity { stage, node, values } => format!("{stage}: {node} capacity:{}", amounts(values)),
-        Line::Utilization { stage, rsc, node, values } => {
-            format!("{stage}: {rsc} utilization on {node}:{}", amounts(values))
-        }
-        Line::Info(text) => text.clone(),
+    }
+    records.extend(
+        nodes().map(|node| capacity("Remaining", state.node_name(node), placement.remaining_capacity(node))),
+    );
+    records
+}
+
+fn add_scores(
+    Schedule { state, placement, .. }: &Schedule,
+    resource: ResourceIdx,
+    records: &mut Vec<Record>,
+) {
+    let (id, table) = (&*state.resource(resource).id, placement.scores(resource).scores());
+    let (label, scores) = match state.resource(resource).kind() {
+        Kind::Primitive => ("pcmk__primitive_assign", &placement.decision(resource).final_scores),
+        Kind::Group => ("pcmk__group_assign", table),
+        Kind::Clone => ("pcmk__clone_assign", table),
+        Kind::Bundle => ("pcmk__bundle_assign", table),
+    };
+    for &node in &state.config.node_order {
+        let Some(score) = scores.get(node) else { continue };
+        let (node, score) = (state.node_name(node), score.to_string());
+        let text = format!("{label}: {id} allocation score on {node}: {score}");
+        records.push(Record::new(
+            "node_weight",
+            text,
+            &[("function", label), ("node", node), ("score", &score), ("id", id)],
+        ));
+    }
+    for &instance in placement.children(resource) {
+        let Some(promotion) = &placement.decision(instance).promotion else { continue };
+        let (id, score) = (&*state.resource(instance).id, promotion.score.to_string());
+        let record = |text| Record::new("promotion_score", text, &[("id", id), ("score", &score)]);
+        records.push(match promotion.node.map(|node| state.node_name(node)) {
+            Some(node) => record(format!("{id} promotion score on {node}: {score}")).with("node", node),
+            None => record(format!("{id} promotion score (inactive): {score}")),
+        });
     }
 }
 
-/// The transition as a Graphviz graph. `all` includes optional actions, and `verbose` their ids.
-pub fn dot(cluster: &Cluster, all: bool, verbose: bool) -> String {
-    let label = |action: ActIx| match verbose {
-        true => format!("{} ({})", cluster.action_label(action), cluster.action_number(action)),
-        false => cluster.action_label(action),
-    };
-    let mut out = String::from(" digraph \"g\" {\n");
-    let mut shown = vec![false; cluster.actions.len()];
-    for ix in cluster.actions.indices().rev() {
-        let a = &cluster.actions[ix];
-        let font = if a.is(ActionFlags::PSEUDO) { "orange" } else { "black" };
-        let unmanaged = a.rsc.is_some_and(|r| !cluster.rscs[r].is(scheduler::ResourceFlags::MANAGED));
-        let (style, color, font, hidden) = if a.is(ActionFlags::ADDED_TO_GRAPH) {
-            ("bold", "green", font, false)
-        } else if unmanaged {
-            ("dashed", "red", "purple", true)
-        } else if a.is(ActionFlags::OPTIONAL) {
-            ("dashed", "blue", font, true)
-        } else {
-            ("dashed", "red", font, false)
-        };
-        if hidden && !all {
-            continue;
-        }
-        if let Some(cell) = shown.get_mut(usize::from(ix)) {
-            *cell = true;
-        }
-        let _ = writeln!(out, "\"{}\" [ style={style} color=\"{color}\" fontcolor=\"{font}\"]", label(ix));
-    }
-    let is_shown = |ix: ActIx| shown.get(usize::from(ix)).copied().unwrap_or(false);
-    for ix in cluster.actions.indices().rev() {
-        for input in cluster.actions[ix].before.iter().rev() {
-            let (mut style, mut optional) = ("dashed", true);
-            if input.graphed() {
-                (style, optional) = ("bold", false);
-            } else if input.flags == OrderFlags::empty() {
-                continue;
-            } else if is_shown(input.action)
-                && is_shown(ix)
-                && input.flags != OrderFlags::IF_ON_SAME_NODE_OR_TARGET
-            {
-                optional = false;
-            }
-            if all || !optional {
-                let _ = writeln!(out, "\"{}\" -> \"{}\" [ style = {style}]", label(input.action), label(ix));
-            }
+fn capacity(label: &str, node: &str, amounts: &Amounts) -> Record {
+    with_amounts(
+        Record::new("capacity", format!("{label}: {node} capacity:"), &[("node", node), ("comment", label)]),
+        amounts,
+    )
+}
+
+fn with_amounts(mut record: Record, amounts: &Amounts) -> Record {
+    for (name, value) in amounts.listed() {
+        record.text += &format!(" {name}={value}");
+        let is_element_name = name.starts_with(|c: char| c.is_alphabetic() || c == '_')
+            && name.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '-' | '.'));
+        if is_element_name {
+            record.inside.push((name.to_string(), value));
         }
     }
-    out.push_str("}\n");
-    out
+    record
 }

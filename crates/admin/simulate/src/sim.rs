@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use base::iso8601::{Moment, Time, Zone};
-use scheduler::{Cluster, Graph, Line, Options};
+use scheduler::{ClusterState, Schedule, Settings};
 use status::tree::Item;
 use status::{Outside, Sections, Show, sections};
 use xml::Document;
@@ -43,8 +43,8 @@ pub struct Request {
     pub xml: bool,
     /// Only scores, no status and summary.
     pub quiet: bool,
-    /// See [`Options::loose`].
-    pub loose: std::collections::HashSet<String>,
+    /// See [`Settings::without_stickiness`].
+    pub without_stickiness: Vec<String>,
 }
 
 impl Request {
@@ -68,7 +68,7 @@ pub struct Run {
     /// The input after the execution.
     pub output: Option<Arc<Document>>,
     /// The scheduler's result, if it was run.
-    pub decided: Option<(Cluster, Graph)>,
+    pub decided: Option<Schedule>,
     /// The transition could be executed (true if it was not tried).
     pub complete: bool,
 }
@@ -94,23 +94,23 @@ fn effective_time(cib: &Document, request: &Request) -> (Moment, Option<String>)
     }
 }
 
-/// Options for the scheduler, and how to announce the effective time.
-pub fn options(cib: &Document, request: &Request) -> (Options, Option<String>) {
+/// Settings for the scheduler, and how to announce the effective time.
+pub fn settings(cib: &Document, request: &Request) -> (Settings, Option<String>) {
     let (Moment { epoch_s: now_s, zone }, line) = effective_time(cib, request);
-    let options = Options {
-        now_s,
-        zone: request.zone,
-        rule_zone: Some(zone),
-        sanitized: request.sanitized,
-        scores: request.scores,
-        utilization: request.utilization,
-        trail: false,
-        loose: request.loose.clone(),
-    };
-    (options, line)
+    let without_stickiness = request.without_stickiness.clone();
+    (
+        Settings {
+            now_s,
+            zone: request.zone,
+            rule_zone: Some(zone),
+            sanitized: request.sanitized,
+            without_stickiness,
+        },
+        line,
+    )
 }
 
-fn status(cluster: &mut Cluster, revised: bool, request: &Request) -> Part {
+fn status(cluster: &ClusterState, revised: bool, request: &Request) -> Part {
     let show = Show { inactive: true, failed_detail: true, pending: !revised, ..Show::default() };
     let wanted = Sections {
         failcounts: request.failcounts,
@@ -138,7 +138,6 @@ fn status(cluster: &mut Cluster, revised: bool, request: &Request) -> Part {
 /// # Errors
 /// If the input is not a CIB, or is too new.
 pub fn run(cib: &Document, request: &Request) -> Result<Run, scheduler::Error> {
-    scheduler::check_input(cib)?;
     run_shared(Arc::new(cib.clone()), request)
 }
 
@@ -146,33 +145,22 @@ pub fn run(cib: &Document, request: &Request) -> Result<Run, scheduler::Error> {
 ///
 /// # Errors
 /// As [`run`].
-pub fn run_shared(cib: Arc<Document>, request: &Request) -> Result<Run, scheduler::Error> {
+pub fn run_shared(mut cib: Arc<Document>, request: &Request) -> Result<Run, scheduler::Error> {
     scheduler::check_input(&cib)?;
-    Ok(scheduler::with_deep_stack(cib, |cib| run_here(cib, request)))
-}
-
-fn run_here(mut cib: Arc<Document>, request: &Request) -> Run {
     let mut run = Run { complete: true, ..Run::default() };
-    let (opts, date) = options(&cib, request);
-    let changes = request.injections.any();
-    let mut cluster = None;
-    if !request.quiet || changes || !(request.process || request.simulate) {
-        cluster = Some(Cluster::unpack_shared(cib.clone(), &opts));
-    }
+    let (settings, date) = self::settings(&cib, request);
+    let mut cluster = ClusterState::read(cib.clone(), &settings);
     if cib.attr(cib.root(), "validate-with") == Some("none") {
         run.warnings.push(NOT_VALIDATED.to_string());
     }
     run.announce(request, date.as_ref());
-    if let Some(cluster) = cluster.as_mut() {
-        run.notices(cluster, request);
-        if !request.quiet {
-            run.current_status(cluster, request);
-        }
+    if !request.quiet {
+        run.current_status(&cluster, request);
     }
     let mut adds_nodes = false;
-    if let Some(before) = cluster.take_if(|_| changes) {
+    if request.injections.any() {
         let mut fake = Fake::new(&cib);
-        let (records, errors) = request.injections.apply(&mut fake, &before, request.now_s);
+        let (records, errors) = request.injections.apply(&mut fake, &cluster, request.now_s);
         run.errors.extend(errors);
         let (title, element) = ("Performing Requested Modifications", "modifications");
         run.parts.push(match request.quiet {
@@ -182,28 +170,24 @@ fn run_here(mut cib: Arc<Document>, request: &Request) -> Run {
         });
         adds_nodes = fake.adds_nodes;
         cib = Arc::new(fake.doc);
+        run.announce(request, date.as_ref());
+        // Freeing the earlier state first lowers the peak of memory.
+        drop(cluster);
+        cluster = ClusterState::read(cib.clone(), &settings);
     }
     run.input = Some(cib.clone());
-    let (opts, date) = options(&cib, request);
-    if changes {
-        run.announce(request, date.as_ref());
-        let mut changed = Cluster::unpack_shared(cib.clone(), &opts);
-        run.notices(&mut changed, request);
-        cluster = Some(changed);
-    }
     if !request.process && !request.simulate {
-        return run;
+        return Ok(run);
     }
-    let mut cluster = cluster.unwrap_or_else(|| Cluster::unpack_shared(cib.clone(), &opts));
-    let graph = cluster.decide();
-    run.decision(&cluster, request);
+    let schedule = Schedule::of(cluster);
+    run.decision(&schedule, request);
     if request.simulate {
         let mut fake = Fake::new(&cib);
         fake.adds_nodes = adds_nodes;
-        run.execution(fake, &cluster, &graph, request);
+        run.execution(fake, &schedule, request);
     }
-    run.decided = Some((cluster, graph));
-    run
+    run.decided = Some(schedule);
+    Ok(run)
 }
 
 impl Run {
@@ -213,18 +197,8 @@ impl Run {
         }
     }
 
-    /// The messages from unpacking the status.
-    fn notices(&mut self, cluster: &mut Cluster, request: &Request) {
-        let (notices, rest): (Vec<Line>, Vec<Line>) =
-            std::mem::take(&mut cluster.lines).into_iter().partition(|line| matches!(line, Line::Info(_)));
-        cluster.lines = rest;
-        for line in notices.iter().filter(|_| !request.quiet) {
-            self.parts.push(Part::Aside(Item::Line(render::line(line))));
-        }
-    }
-
-    fn current_status(&mut self, cluster: &mut Cluster, request: &Request) {
-        if cluster.config.maintenance {
+    fn current_status(&mut self, cluster: &ClusterState, request: &Request) {
+        if cluster.config.options.maintenance_mode {
             self.parts.extend(sections::maintenance(cluster).map(Part::Notice));
         }
         let (total, disabled, blocked) = sections::counts(cluster);
@@ -236,7 +210,7 @@ impl Run {
         self.parts.push(status(cluster, false, request));
     }
 
-    fn decision(&mut self, cluster: &Cluster, request: &Request) {
+    fn decision(&mut self, schedule: &Schedule, request: &Request) {
         let list = match (request.scores, request.utilization) {
             (true, true) => {
                 Some(("Assignment Scores and Utilization Information", "allocations_utilizations"))
@@ -246,8 +220,7 @@ impl Run {
             (false, false) => None,
         };
         if let Some((title, element)) = list {
-            let shown = cluster.lines.iter().filter(|line| !request.quiet || !matches!(line, Line::Info(_)));
-            let records = shown.map(render::record).collect();
+            let records = render::details(schedule, request);
             // As in upstream, a quiet list omits its title only when scores are shown.
             self.parts.push(match request.quiet && request.scores {
                 true => Part::Bare(records),
@@ -255,16 +228,15 @@ impl Run {
             });
         }
         if !request.quiet {
-            let records =
-                scheduler::summary(cluster).into_iter().map(crate::record::Record::from).collect::<Vec<_>>();
+            let records = schedule.summary().into_iter().map(crate::record::Record::from).collect::<Vec<_>>();
             self.parts.push(Part::List { title: "Transition Summary", element: "actions", records });
         }
     }
 
-    fn execution(&mut self, mut fake: Fake, cluster: &Cluster, graph: &Graph, request: &Request) {
-        let graph = cluster.graph_xml(graph);
+    fn execution(&mut self, mut fake: Fake, schedule: &Schedule, request: &Request) {
+        let graph = schedule.graph_xml();
         let Executed { records, errors, complete } =
-            execute(&graph, cluster, &mut fake, &request.op_fail, request.now_s);
+            execute(&graph, &schedule.state, &mut fake, &request.op_fail, request.now_s);
         self.errors.extend(errors);
         self.complete = complete;
         if request.quiet {
@@ -276,12 +248,11 @@ impl Run {
             return;
         }
         self.parts.push(Part::List { title: "Executing Cluster Transition", element: "transition", records });
-        let (opts, date) = options(&output, request);
+        let (settings, date) = self::settings(&output, request);
         self.announce(request, date.as_ref());
         // At this point upstream no longer knows where its input came from.
-        let opts = Options { sanitized: false, ..opts };
-        let mut after = Cluster::unpack_shared(output, &opts);
-        self.notices(&mut after, request);
-        self.parts.push(status(&mut after, true, request));
+        let settings = Settings { sanitized: false, ..settings };
+        let after = ClusterState::read(output, &settings);
+        self.parts.push(status(&after, true, request));
     }
 }

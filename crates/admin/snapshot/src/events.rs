@@ -1,17 +1,14 @@
 //! Recent events, from the event log, the operation history and the fencing history.
 
-use cib_model::text::{parse_int, parse_transition_key};
+use base::{OcfExit, OpStatus, Task};
+use cib_model::status::Record;
 use event_log::{Effect, Entry, Event as Logged, Formatter};
-use scheduler::Cluster;
+use scheduler::ClusterState;
 use serde::Serialize;
 use status::fencing::{FenceState, Known};
-use xml::Element;
 
 /// Limits the size of a snapshot of a large cluster.
 const EVENTS_MAX: usize = 500;
-/// The exit code of a monitor that finds a promoted instance.
-const PROMOTED: i64 = 8;
-const NOT_RUNNING: i64 = 7;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase", tag = "what")]
@@ -84,7 +81,7 @@ pub struct Event {
 }
 
 /// The events in this node's event log, and older ones from the operation and fencing histories.
-pub(crate) fn all(cluster: &Cluster, fencing: &Known, log_entries: &[Entry]) -> Vec<Event> {
+pub(crate) fn all(cluster: &ClusterState, fencing: &Known, log_entries: &[Entry]) -> Vec<Event> {
     let mut found = recorded(cluster, fencing);
     if let Some(first) = log_entries.first() {
         let is_going_on = |event: &Event| matches!(event.what, EventKind::Fencing { is_pending: true, .. });
@@ -147,15 +144,13 @@ pub(crate) fn of_entry(entry: &Entry, effect: &Effect) -> Option<Event> {
     Some(Event { at_s: entry.at_ms / 1_000, node, what, failure })
 }
 
-fn recorded(cluster: &Cluster, fencing: &Known) -> Vec<Event> {
+fn recorded(cluster: &ClusterState, fencing: &Known) -> Vec<Event> {
     let mut found = Vec::new();
-    let states = cluster.doc.root_element().child("status");
-    for state in states.into_iter().flat_map(|all| all.children_named("node_state")) {
-        let node = state.attr("uname").unwrap_or_default();
-        let resources = state.path(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::children);
-        for history in resources {
-            let resource = history.attr("id").unwrap_or_default();
-            found.extend(history.children().filter_map(|operation| event(operation, node, resource)));
+    for state in cib_model::status::nodes(&cluster.config.cib) {
+        let node = state.name().unwrap_or_default();
+        for history in state.histories() {
+            let resource = history.id().unwrap_or_default();
+            found.extend(history.records().filter_map(|operation| event(operation, node, resource)));
         }
     }
     if let Some(Ok(history)) = fencing {
@@ -184,32 +179,26 @@ fn recorded(cluster: &Cluster, fencing: &Known) -> Vec<Event> {
     found
 }
 
-fn event(record: Element<'_>, node: &str, resource: &str) -> Option<Event> {
-    let number = |name: &str| record.attr(name).and_then(parse_int);
-    let operation = record.attr("operation")?;
-    let (code, status) = (number("rc-code")?, number("op-status").unwrap_or(0));
-    let wanted = record
-        .attr("transition-key")
-        .and_then(parse_transition_key)
-        .map_or(0, |key| i64::from(key.target_rc));
+fn event(record: Record<'_>, node: &str, resource: &str) -> Option<Event> {
+    let (task, exit, is_probe) = (record.task()?, record.exit()?, record.is_probe());
+    let is_good = record.status().is_none_or(|status| status == OpStatus::Done)
+        && (exit == OcfExit::OK
+            || Some(exit) == record.expected_exit()
+            || (task == Task::Monitor && exit == OcfExit::RUNNING_PROMOTED)
+            || (is_probe && exit == OcfExit::NOT_RUNNING));
     // Skip pending operations, and monitors that found nothing wrong.
-    let is_good =
-        status == 0 && (code == wanted || code == 0 || (operation == "monitor" && code == PROMOTED));
-    let is_probe = operation == "monitor" && number("interval") == Some(0);
-    if status < 0 || (operation == "monitor" && is_good) || (is_probe && status == 0 && code == NOT_RUNNING) {
+    if record.is_pending() || (task == Task::Monitor && is_good) {
         return None;
     }
-    let said = record.attr("exit-reason").filter(|text| !text.is_empty()).map(str::to_string);
-    let meaning = || base::OcfExit(i32::try_from(code).unwrap_or(1)).text().to_string();
     Some(Event {
-        at_s: number("last-rc-change").filter(|at| *at > 0)?,
+        at_s: record.changed_s().filter(|at| *at > 0)?,
         node: node.to_string(),
         what: EventKind::Operation {
             resource: resource.to_string(),
-            operation: if is_probe { "probe" } else { operation }.to_string(),
-            took_ms: number("exec-time"),
+            operation: if is_probe { "probe" } else { task.as_str() }.to_string(),
+            took_ms: record.exec_time_ms(),
             away_ms: None,
         },
-        failure: (!is_good).then(|| said.unwrap_or_else(meaning)),
+        failure: (!is_good).then(|| record.exit_reason().unwrap_or(exit.text()).to_string()),
     })
 }

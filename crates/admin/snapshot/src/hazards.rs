@@ -5,7 +5,7 @@ use cib_model::renamed::Conflict;
 use cib_model::resource::Resource;
 use fencer::lint::Fix;
 use fencer::sbd::{SBD_ATTRIBUTE, SbdState};
-use scheduler::Cluster;
+use scheduler::ClusterState;
 use status::Remedy;
 
 use crate::RingSettings;
@@ -70,15 +70,17 @@ pub enum Hazard {
 pub type NodeSbd = (String, Option<SbdState>);
 
 /// The settings that the online nodes have published. Upstream nodes publish none, so their absence means nothing.
-pub fn published(cluster: &Cluster) -> Vec<NodeSbd> {
-    let online = cluster.nodes.iter().filter(|node| node.online);
+pub fn published(cluster: &ClusterState) -> Vec<NodeSbd> {
+    let online = cluster.nodes().filter(|(_, state)| state.online);
     online
-        .filter_map(|node| Some((node.name.to_string(), Some(SbdState::parse(node.attr(SBD_ATTRIBUTE)?)?))))
+        .filter_map(|(node, state)| {
+            Some((node.name.to_string(), Some(SbdState::parse(state.attribute(SBD_ATTRIBUTE)?)?)))
+        })
         .collect()
 }
 
 /// All hazards, each with its fix.
-pub fn find(cluster: &Cluster, ring: Option<&RingSettings>, nodes: &[NodeSbd]) -> Vec<(Hazard, Remedy)> {
+pub fn find(cluster: &ClusterState, ring: Option<&RingSettings>, nodes: &[NodeSbd]) -> Vec<(Hazard, Remedy)> {
     let states = || nodes.iter().filter_map(|(node, state)| Some((node, state.as_ref()?)));
     let mut found: Vec<_> = states().flat_map(|(node, state)| missing_devices(node, state)).collect();
     // With disks, their header has the timeout.
@@ -95,7 +97,7 @@ pub fn find(cluster: &Cluster, ring: Option<&RingSettings>, nodes: &[NodeSbd]) -
         });
     }
     found.extend(dlm(cluster));
-    found.extend(conflicts(&cluster.config.options));
+    found.extend(conflicts(&cluster.config.options.values));
     if ring.is_some_and(|ring| ring.is_two_node && ring.device.is_some()) {
         found.push((Hazard::TwoNodeWithDevice, Remedy::RemoveTwoNode));
     }
@@ -143,24 +145,28 @@ fn differences(nodes: &[NodeSbd]) -> Option<(Hazard, Remedy)> {
 }
 
 /// A cluster property that is a time, in seconds. `None` if it is zero or negative.
-fn time_s(cluster: &Cluster, name: &str) -> Option<u64> {
-    let text = cluster.config.options.get(name)?;
+fn time_s(cluster: &ClusterState, name: &str) -> Option<u64> {
+    let text = cluster.config.options.text(name)?;
     let ms = base::configured_interval_ms(text).filter(|ms| *ms > 0 && !text.trim().starts_with('-'))?;
     Some(ms / 1_000)
 }
 
 /// A positive `stonith-watchdog-timeout`, in seconds.
-fn wait_s(cluster: &Cluster) -> Option<u64> {
+fn wait_s(cluster: &ClusterState) -> Option<u64> {
     time_s(cluster, WAIT)
 }
 
 /// `stonith-timeout` in seconds.
-pub fn fencing_timeout_s(cluster: &Cluster) -> u64 {
+pub fn fencing_timeout_s(cluster: &ClusterState) -> u64 {
     const DEFAULT_S: u64 = 60;
     time_s(cluster, "stonith-timeout").unwrap_or(DEFAULT_S)
 }
 
-fn without_disks(cluster: &Cluster, ring: Option<&RingSettings>, watchdog_s: u64) -> Vec<(Hazard, Remedy)> {
+fn without_disks(
+    cluster: &ClusterState,
+    ring: Option<&RingSettings>,
+    watchdog_s: u64,
+) -> Vec<(Hazard, Remedy)> {
     let mut found = Vec::new();
     if let Some(wait_s) = wait_s(cluster).filter(|wait_s| *wait_s < watchdog_s.saturating_mul(2)) {
         let remedy = Remedy::SetTimeout { name: WAIT, seconds: watchdog_s.saturating_mul(2) };
@@ -177,7 +183,7 @@ fn without_disks(cluster: &Cluster, ring: Option<&RingSettings>, watchdog_s: u64
     found
 }
 
-fn with_disks(cluster: &Cluster, state: &SbdState) -> Vec<(Hazard, Remedy)> {
+fn with_disks(cluster: &ClusterState, state: &SbdState) -> Vec<(Hazard, Remedy)> {
     let mut found = Vec::new();
     if wait_s(cluster).is_some() {
         found.push((Hazard::WaitWithDisks, Remedy::SetTimeout { name: WAIT, seconds: 0 }));
@@ -189,7 +195,8 @@ fn with_disks(cluster: &Cluster, state: &SbdState) -> Vec<(Hazard, Remedy)> {
         found.push((Hazard::ShortMsgwait { msgwait_s, watchdog_s }, remedy));
     }
     let (enough_s, timeout_s) = (time_for_msgwait_s(msgwait_s), fencing_timeout_s(cluster));
-    let devices = || Resource::all(&cluster.doc).filter(|resource| resource.agent().kind == DISK_AGENT);
+    let devices =
+        || Resource::all(&cluster.config.cib).filter(|resource| resource.agent().kind == DISK_AGENT);
     if timeout_s <= msgwait_s && devices().all(|device| device.parameter("pcmk_reboot_timeout").is_none()) {
         let remedy = Remedy::SetTimeout { name: "stonith-timeout", seconds: enough_s };
         found.push((Hazard::ShortFencingTimeout { timeout_s, msgwait_s }, remedy));
@@ -211,12 +218,14 @@ pub fn time_for_msgwait_s(msgwait_s: u64) -> u64 {
     msgwait_s.saturating_add(msgwait_s / 5).saturating_add(5)
 }
 
-fn dlm(cluster: &Cluster) -> Option<(Hazard, Remedy)> {
+fn dlm(cluster: &ClusterState) -> Option<(Hazard, Remedy)> {
     let is_dlm = |resource: &Resource<'_>| {
         resource.agent().to_string() == "ocf:pacemaker:controld"
             && !resource.parameter("allow_stonith_disabled").is_some_and(base::is_true)
     };
-    let resource = Resource::all(&cluster.doc).filter(|_| !cluster.config.fencing_enabled).find(is_dlm)?;
+    let resource = Resource::all(&cluster.config.cib)
+        .filter(|_| !cluster.config.options.fencing_enabled)
+        .find(is_dlm)?;
     Some((Hazard::DlmWithoutFencing { resource: resource.id().into() }, Remedy::Protect))
 }
 
@@ -234,7 +243,7 @@ mod tests {
             "<cib><configuration><crm_config><cluster_property_set id='o'>{options}</cluster_property_set>\
              </crm_config><nodes/><resources>{resources}</resources></configuration><status/></cib>"
         );
-        let cluster = Cluster::unpack(&Document::parse(&cib).unwrap(), &Default::default());
+        let cluster = ClusterState::read(Document::parse(&cib).unwrap(), &Default::default());
         let ring = RingSettings::of(&Section::parse(&format!("quorum {{\n{quorum}\n}}\n")).unwrap());
         let nodes: Vec<NodeSbd> = nodes
             .iter()

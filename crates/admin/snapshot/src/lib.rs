@@ -29,7 +29,7 @@ pub use missing_agents::MissingAgent;
 pub use nodes::{Link, Node, NodeKind, NodeState};
 pub use resources::{Collection, Failure, Operation, Place, Resource, State};
 pub use ring_settings::{DeviceTimeouts, RingSettings};
-use scheduler::{Cluster, Options, schedule_shared};
+use scheduler::{ClusterState, Settings, schedule};
 use serde::{Serialize, Serializer};
 use status::Protection;
 use status::silenced::{self, Key, Silenced};
@@ -204,13 +204,13 @@ impl Snapshot {
     /// # Errors
     /// If the document is not a supported CIB.
     pub fn new(cib: &Arc<Document>, outside: &Outside) -> Result<Snapshot, scheduler::Error> {
-        let options = Options { now_s: outside.now_s, zone: outside.zone, ..Options::default() };
+        let options = Settings { now_s: outside.now_s, zone: outside.zone, ..Settings::default() };
         scheduler::check_input(cib)?;
-        let cluster = Cluster::unpack_shared(cib.clone(), &options);
+        let cluster = ClusterState::read(cib.clone(), &options);
         let root = cib.root_element();
         let text = |name: &str| root.attr(name).unwrap_or_default().to_string();
         let configuration = root.child("configuration");
-        let name = cluster.option("cluster-name");
+        let name = cluster.config.options.text("cluster-name").unwrap_or_default();
         let silenced = Silenced::of(cib);
         let mut snapshot = Snapshot {
             cluster_name: if name.is_empty() { outside.cluster_name.clone() } else { name.to_string() },
@@ -221,14 +221,14 @@ impl Snapshot {
                 client: text("update-client"),
                 node: text("update-origin"),
             },
-            dc: cluster.dc.map(|dc| cluster.node_name(dc).to_string()),
+            dc: cluster.config.dc.map(|dc| cluster.node_name(dc).to_string()),
             // ACLs may hide `have-quorum`.
-            has_quorum: (cluster.config.quorate || root.attr("have-quorum").is_none())
+            has_quorum: (cluster.config.options.has_quorum || root.attr("have-quorum").is_none())
                 && outside.votes.is_none_or(|votes| votes.is_quorate),
             votes: outside.votes,
-            is_maintenance: cluster.config.maintenance,
-            is_fencing_off: !cluster.config.fencing_enabled,
-            is_opt_in: !cluster.config.symmetric,
+            is_maintenance: cluster.config.options.maintenance_mode,
+            is_fencing_off: !cluster.config.options.fencing_enabled,
+            is_opt_in: !cluster.config.options.symmetric,
             nodes: nodes::all(&cluster, &outside.hosts),
             resources: resources::all(&cluster),
             constraints: constraints::all(configuration),
@@ -247,7 +247,7 @@ impl Snapshot {
         snapshot.properties.retain(|(name, _)| name != silenced::PROPERTY);
         let mut displaced = Vec::new();
         if resources::wants_reasons(&snapshot.resources) || warnings::may_be_displaced(&snapshot) {
-            let decision = schedule_shared(cib.clone(), &Options { trail: true, ..options.clone() })?;
+            let decision = schedule(cib.clone(), &options)?;
             resources::give_reasons(&mut snapshot.resources, &decision);
             displaced = warnings::displaced(&decision);
         }

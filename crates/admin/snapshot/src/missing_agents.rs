@@ -8,9 +8,6 @@ use xml::Element;
 use crate::warnings::{Warning, WarningKind};
 use crate::{Kind, Resource, Snapshot};
 
-/// The exit code for a missing agent or a missing dependency.
-const NOT_INSTALLED: &str = "5";
-
 /// An exit reason that names a file in this directory means that the agent itself is missing.
 const AGENTS: &str = "/ocf/resource.d/";
 /// The Debian packages that provide agents.
@@ -54,16 +51,16 @@ impl From<MissingAgent> for Warning {
 
 pub(crate) fn all(snapshot: &Snapshot, cib: Element<'_>) -> Vec<MissingAgent> {
     let services = snapshot.primitives();
-    let states = cib.child("status").into_iter().flat_map(|status| status.children_named("node_state"));
     let mut found = Vec::new();
-    for state in states {
-        let Some(node) = state.attr("uname").and_then(|name| snapshot.node(name)) else { continue };
-        let histories = state.path(&["lrm", "lrm_resources"]).into_iter();
-        let histories = histories.flat_map(|all| all.children_named("lrm_resource"));
-        for history in histories.filter(|_| node.state.is_there()) {
-            let is_failure = |done: &Element<'_>| done.attr("rc-code") == Some(NOT_INSTALLED);
-            let Some(failure) = history.children_named("lrm_rsc_op").find(is_failure) else { continue };
-            let id = history.attr("id").unwrap_or_default().split(':').next().unwrap_or_default();
+    for state in cib_model::status::nodes(cib.document()) {
+        let Some(node) = state.name().and_then(|name| snapshot.node(name)) else { continue };
+        for history in state.histories().filter(|_| node.state.is_there()) {
+            let Some(failure) =
+                history.records().find(|record| record.exit() == Some(base::OcfExit::NOT_INSTALLED))
+            else {
+                continue;
+            };
+            let id = history.id().unwrap_or_default().split(':').next().unwrap_or_default();
             let service = services.iter().find(|(service, _)| service.id == id);
             // Fence devices are covered by the fencing verdict, and stopped resources by their own reason.
             let fits = |(service, around): &&(&Resource, Vec<&str>)| {
@@ -72,11 +69,7 @@ pub(crate) fn all(snapshot: &Snapshot, cib: Element<'_>) -> Vec<MissingAgent> {
                     && may_run(snapshot, id, around, &node.name)
             };
             if let Some((service, _)) = service.filter(fits) {
-                found.push(missing_agent(
-                    service,
-                    &node.name,
-                    failure.attr("exit-reason").unwrap_or_default(),
-                ));
+                found.push(missing_agent(service, &node.name, failure.exit_reason().unwrap_or_default()));
             }
         }
     }

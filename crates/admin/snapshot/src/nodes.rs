@@ -1,7 +1,7 @@
 //! The nodes, their states and their Corosync links.
 
 use cib_model::nvset::SetKind;
-use scheduler::{Cluster, NodeFlags, NodeIx};
+use scheduler::{ClusterState, NodeIdx};
 use serde::Serialize;
 
 use crate::{Host, pairs};
@@ -73,51 +73,51 @@ pub struct Node {
 }
 
 /// `is_here` tells whether it is the local node.
-fn state(cluster: &Cluster, node: NodeIx, is_here: bool) -> NodeState {
-    let n = &cluster.nodes[node];
+fn state(cluster: &ClusterState, node: NodeIdx, is_here: bool) -> NodeState {
+    let n = cluster.node_state(node);
     match () {
         // Without a DC, no node has been declared unclean yet.
-        () if cluster.dc.is_none() && is_here => NodeState::Pending,
-        () if cluster.dc.is_none() && n.unclean => NodeState::Offline,
+        () if cluster.config.dc.is_none() && is_here => NodeState::Pending,
+        () if cluster.config.dc.is_none() && n.unclean => NodeState::Offline,
         () if n.unclean => NodeState::Lost,
         () if n.pending => NodeState::Pending,
         () if !n.online => NodeState::Offline,
-        () if n.shutdown => NodeState::Leaving,
-        () if n.is(NodeFlags::FAIL_STANDBY) => NodeState::StandbyOnFail,
-        () if n.is(NodeFlags::STANDBY) => NodeState::Standby,
+        () if n.shutting_down => NodeState::Leaving,
+        () if n.standby_on_fail => NodeState::StandbyOnFail,
+        () if n.standby => NodeState::Standby,
         () if n.maintenance => NodeState::Maintenance,
         () => NodeState::Online,
     }
 }
 
-pub(crate) fn all(cluster: &Cluster, hosts: &[Host]) -> Vec<Node> {
-    let configured = cluster.doc.root_element().path(&["configuration", "nodes"]);
+pub(crate) fn all(cluster: &ClusterState, hosts: &[Host]) -> Vec<Node> {
+    let configured = cluster.config.cib.root_element().path(&["configuration", "nodes"]);
     // Only the other nodes have links.
     let is_seen = hosts.iter().any(|host| !host.links.is_empty());
-    let one = |node: NodeIx| {
-        let n = &cluster.nodes[node];
+    let one = |node: NodeIdx| {
+        let n = cluster.node(node);
         let host = hosts.iter().find(|host| *host.id == *n.id);
         let entry = configured.and_then(|all| all.children().find(|entry| entry.attr("id") == Some(&*n.id)));
         // These two attributes have commands and fields of their own.
         let mut attributes = pairs(entry, SetKind::Instance);
         attributes.retain(|(name, _)| !matches!(name.as_str(), "standby" | "maintenance"));
-        let launcher = cluster.guest_launcher(node);
-        let bundle = launcher.filter(|_| cluster.is_bundle_node(node)).map(|rsc| cluster.top_of(rsc, true));
+        let launcher = cluster.config.node_launcher(node);
+        let bundle = n.replica.map(|(bundle, _)| bundle);
         Node {
             host: launcher
                 .and_then(|rsc| cluster.current_node(rsc))
                 .map(|host| cluster.node_name(host).to_string()),
-            bundle: bundle.map(|rsc| cluster.rscs[rsc].id.to_string()),
+            bundle: bundle.map(|rsc| cluster.resource(rsc).id.to_string()),
             id: n.id.to_string(),
             name: n.name.to_string(),
-            kind: match (n.is_remote, cluster.is_guest(node)) {
+            kind: match (!n.is_cluster_node(), n.is_guest()) {
                 (_, true) => NodeKind::Guest,
                 (true, _) => NodeKind::Remote,
                 _ => NodeKind::Member,
             },
             state: state(cluster, node, is_seen && host.is_some_and(|host| host.links.is_empty())),
-            is_standby: n.is(NodeFlags::STANDBY),
-            is_maintenance: n.maintenance,
+            is_standby: cluster.node_state(node).standby,
+            is_maintenance: cluster.node_state(node).maintenance,
             addresses: host.map(|host| host.addresses.clone()).unwrap_or_default(),
             votes: host.and_then(|host| host.votes),
             links: host.map(|host| host.links.clone()).unwrap_or_default(),
@@ -125,5 +125,5 @@ pub(crate) fn all(cluster: &Cluster, hosts: &[Host]) -> Vec<Node> {
             utilization: pairs(entry, SetKind::Utilization),
         }
     };
-    cluster.node_order.iter().map(|node| one(*node)).collect()
+    cluster.config.node_order.iter().map(|node| one(*node)).collect()
 }

@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
+use base::Task;
 use cib_model::nvset::SetKind;
 use cib_model::secrets::Secrets;
-use cib_model::text::parse_int;
-use scheduler::{Cluster, Decision, PlaceFlags, ResourceFlags, Role, RscIx};
+use scheduler::{ClusterState, ResourceIdx, Role, Schedule};
 use serde::{Serialize, Serializer};
 use simulate::why::Reason;
 use xml::Element;
@@ -125,34 +125,47 @@ pub(crate) fn mask(all: &mut [Resource], secrets: &Secrets) {
     }
 }
 
-type Instances<'a> = HashMap<&'a str, Vec<RscIx>>;
+type Instances<'a> = HashMap<&'a str, Vec<ResourceIdx>>;
 
-pub(crate) fn all(cluster: &Cluster) -> Vec<Resource> {
+pub(crate) fn all(cluster: &ClusterState) -> Vec<Resource> {
     let mut instances = Instances::new();
-    for rsc in cluster.rscs.indices() {
-        instances.entry(&*cluster.rscs[rsc].xml_id).or_default().push(rsc);
+    for rsc in cluster.config.resources.indices() {
+        instances.entry(&*cluster.resource(rsc).configured_id()).or_default().push(rsc);
     }
-    let resources = cluster.doc.root_element().path(&["configuration", "resources"]);
+    let resources = cluster.config.cib.root_element().path(&["configuration", "resources"]);
     let configured = resources.into_iter().flat_map(|all| all.children());
     let mut found: Vec<Resource> =
         configured.filter_map(|element| resource(cluster, &instances, element)).collect();
-    let removed = cluster.top.iter().filter(|rsc| {
-        let r = &cluster.rscs[**rsc];
-        r.is(ResourceFlags::REMOVED) && r.role > Role::Stopped
-    });
-    found.extend(removed.map(|rsc| primitive(cluster, &[*rsc], cluster.doc.element(cluster.rscs[*rsc].xml))));
+    // The connections of guest nodes and the orphans have no element in the configuration.
+    for &rsc in &cluster.config.top_level {
+        let implied = cluster.resource(rsc);
+        if implied.definition.element.is_none() && (!implied.is_orphan || cluster.role(rsc) > Role::Stopped) {
+            found.push(primitive(
+                cluster,
+                &[rsc],
+                implied.definition.to_xml(&cluster.config.cib).root_element(),
+            ));
+        }
+    }
     found
 }
 
-fn resource(cluster: &Cluster, instances: &Instances<'_>, element: Element<'_>) -> Option<Resource> {
+fn resource(cluster: &ClusterState, instances: &Instances<'_>, element: Element<'_>) -> Option<Resource> {
     let id = element.attr("id")?;
     let own = instances.get(id).map(Vec::as_slice).unwrap_or_default();
     let collection = match element.name() {
-        "primitive" => return Some(primitive(cluster, own, element)),
-        "group" => Collection::Group,
-        "clone" if own.iter().any(|rsc| cluster.rscs[*rsc].is(ResourceFlags::PROMOTABLE)) => {
-            Collection::Promotable
+        "primitive" => {
+            let definition = own.first().map(|rsc| &cluster.resource(*rsc).definition);
+            let with_template =
+                definition.filter(|own| own.template.is_some()).map(|own| own.to_xml(&cluster.config.cib));
+            return Some(primitive(
+                cluster,
+                own,
+                with_template.as_ref().map_or(element, |doc| doc.root_element()),
+            ));
         }
+        "group" => Collection::Group,
+        "clone" if own.iter().any(|rsc| cluster.resource(*rsc).is_promotable) => Collection::Promotable,
         "clone" => Collection::Clone,
         "master" => Collection::Promotable,
         "bundle" => Collection::Bundle,
@@ -163,11 +176,11 @@ fn resource(cluster: &Cluster, instances: &Instances<'_>, element: Element<'_>) 
     let mut places: Vec<Place> = members.iter().flat_map(|member| member.places.clone()).collect();
     places.sort();
     places.dedup_by(|next, kept| next.node == kept.node);
-    let is_disabled = own.iter().any(|rsc| cluster.is_disabled(*rsc));
+    let is_disabled = own.iter().any(|rsc| cluster.resource(*rsc).role_limit.is_some());
     let mut worst = members.iter().map(|member| member.state).max();
     // A bundle runs where its containers run, and need not have a member.
-    if let Some(bundle) = own.iter().find_map(|rsc| cluster.rscs[*rsc].bundle.as_ref()) {
-        let containers: Vec<RscIx> = bundle.replicas.iter().map(|replica| replica.container).collect();
+    if let Some(bundle) = own.iter().find_map(|rsc| cluster.resource(*rsc).as_bundle()) {
+        let containers: Vec<ResourceIdx> = bundle.replicas.iter().map(|replica| replica.container).collect();
         let containers = primitive(cluster, &containers, element);
         (places, worst) = (containers.places, worst.max(Some(containers.state)));
     }
@@ -176,7 +189,7 @@ fn resource(cluster: &Cluster, instances: &Instances<'_>, element: Element<'_>) 
         state: worst.unwrap_or(if is_disabled { State::Disabled } else { State::Stopped }),
         places,
         is_disabled,
-        is_managed: own.iter().all(|rsc| cluster.rscs[*rsc].is(ResourceFlags::MANAGED)),
+        is_managed: own.iter().all(|rsc| cluster.resource_state(*rsc).managed),
         members,
         ..bare(element)
     })
@@ -218,31 +231,31 @@ fn bare(element: Element<'_>) -> Resource {
     }
 }
 
-fn primitive(cluster: &Cluster, own: &[RscIx], element: Element<'_>) -> Resource {
+fn primitive(cluster: &ClusterState, own: &[ResourceIdx], element: Element<'_>) -> Resource {
     let mut places: Vec<Place> = Vec::new();
     for rsc in own {
-        let is_promotable = cluster.rscs[cluster.top_of(*rsc, false)].is(ResourceFlags::PROMOTABLE);
-        let role = match cluster.rscs[*rsc].role {
+        let is_promotable = cluster.config.can_be_promoted(*rsc);
+        let role = match cluster.resource_state(*rsc).role {
             Role::Promoted => "Promoted",
             Role::Started | Role::Unpromoted if is_promotable => "Unpromoted",
             _ => "Started",
         };
-        let nodes = cluster.places(*rsc, PlaceFlags::CURRENT);
+        let nodes = &cluster.resource_state(*rsc).active_on;
         places.extend(nodes.iter().map(|node| Place { node: cluster.node_name(*node).to_string(), role }));
     }
     places.sort();
     places.dedup();
-    let any = |flag: ResourceFlags| own.iter().any(|rsc| cluster.rscs[*rsc].is(flag));
-    let is_disabled = own.iter().any(|rsc| cluster.is_disabled(*rsc)) && !own.is_empty();
-    let pending = own.iter().find_map(|rsc| cluster.rscs[*rsc].pending_action.as_deref());
+    let states = || own.iter().map(|rsc| cluster.resource_state(*rsc));
+    let is_disabled = own.iter().any(|rsc| cluster.resource(*rsc).role_limit.is_some()) && !own.is_empty();
+    let pending = states().find_map(|state| Some(&state.pending.as_ref()?.task));
     let state = match pending {
-        _ if any(ResourceFlags::BLOCKED) => State::Blocked,
-        _ if any(ResourceFlags::FAILED) => State::Failed,
-        Some("start") => State::Starting,
-        Some("stop") => State::Stopping,
-        Some("promote") => State::Promoting,
-        Some("demote") => State::Demoting,
-        Some("migrate_to" | "migrate_from") => State::Migrating,
+        _ if states().any(|state| state.blocked.is_some()) => State::Blocked,
+        _ if states().any(|state| state.failed) => State::Failed,
+        Some(Task::Start) => State::Starting,
+        Some(Task::Stop) => State::Stopping,
+        Some(Task::Promote) => State::Promoting,
+        Some(Task::Demote) => State::Demoting,
+        Some(Task::MigrateTo | Task::MigrateFrom) => State::Migrating,
         _ if !places.is_empty() => State::Running,
         _ if is_disabled => State::Disabled,
         _ => State::Stopped,
@@ -252,32 +265,28 @@ fn primitive(cluster: &Cluster, own: &[RscIx], element: Element<'_>) -> Resource
         state,
         places,
         is_disabled,
-        is_managed: own.iter().all(|rsc| cluster.rscs[*rsc].is(ResourceFlags::MANAGED)),
-        is_removed: any(ResourceFlags::REMOVED),
+        is_managed: own.iter().all(|rsc| cluster.resource_state(*rsc).managed),
+        is_removed: own.iter().any(|rsc| cluster.resource(*rsc).is_orphan),
         failures: failures(cluster, own),
         ..bare
     }
 }
 
-fn failures(cluster: &Cluster, own: &[RscIx]) -> Vec<Failure> {
-    let is_own = |id: &str| {
-        own.iter().any(|rsc| {
-            let r = &cluster.rscs[*rsc];
-            &*r.id == id || r.history_id.as_deref() == Some(id) || &*r.xml_id == id
-        })
-    };
-    let timeout_s =
-        own.iter().map(|rsc| i64::from(cluster.rscs[*rsc].failure_timeout_ms / 1000)).max().unwrap_or(0);
-    let failed = cluster.failed.iter().filter(|failed| is_own(&failed.rsc));
-    let one = |failed: &scheduler::FailedOp| {
-        let operation = cluster.doc.element(failed.xml);
-        let number = |name: &str| operation.attr(name).and_then(parse_int);
-        let said = operation.attr("exit-reason").filter(|text| !text.is_empty()).map(str::to_string);
-        let code = i32::try_from(number("rc-code").unwrap_or(1)).unwrap_or(1);
-        let at_s = number("last-rc-change").filter(|at| *at > 0);
+fn failures(cluster: &ClusterState, own: &[ResourceIdx]) -> Vec<Failure> {
+    let timeout_s = own
+        .iter()
+        .map(|rsc| i64::from(cluster.resource_state(*rsc).failure_timeout_ms / 1000))
+        .max()
+        .unwrap_or(0);
+    let failed = cluster.observed.failures.iter().filter(|failed| own.contains(&failed.resource));
+    let one = |failed: &scheduler::observed::Failure| {
+        let record = cluster.record(*failed);
+        let said = record.exit_reason().map(str::to_string);
+        let code = record.exit().map_or(1, |exit| exit.0);
+        let at_s = record.changed_s().filter(|at| *at > 0);
         Failure {
-            operation: operation.attr("operation").unwrap_or_default().to_string(),
-            node: failed.node.to_string(),
+            operation: record.task().map(String::from).unwrap_or_default(),
+            node: cluster.node_name(failed.node).to_string(),
             text: said.unwrap_or_else(|| base::ExitCode(code).text().to_string()),
             at_s,
             until_s: at_s.filter(|_| timeout_s > 0).map(|at| at + timeout_s),
@@ -315,12 +324,12 @@ pub(crate) fn wants_reasons(all: &[Resource]) -> bool {
     all.iter().any(|one| needs_reason(one) || wants_reasons(&one.members))
 }
 
-pub(crate) fn give_reasons(all: &mut [Resource], decision: &Decision) {
+pub(crate) fn give_reasons(all: &mut [Resource], decision: &Schedule) {
     let mut left = REASONS_MAX;
     explain(all, decision, &mut left);
 }
 
-fn explain(all: &mut [Resource], decision: &Decision, left: &mut usize) {
+fn explain(all: &mut [Resource], decision: &Schedule, left: &mut usize) {
     for one in all {
         if *left > 0 && needs_reason(one) {
             *left -= 1;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use scheduler::{Options, schedule};
+use scheduler::{Settings, schedule};
 use simulate::why::ReasonKind;
 use simulate::why::reason::Failure;
 use status::Remedy;
@@ -24,7 +24,7 @@ const SHORT_MS: u64 = 2_000;
 /// The default operation timeout, in ms.
 const TIMEOUT_MS: u64 = 20_000;
 
-pub(crate) fn all(snapshot: &Snapshot, cib: &Arc<Document>, options: &Options) -> Vec<Warning> {
+pub(crate) fn all(snapshot: &Snapshot, cib: &Arc<Document>, options: &Settings) -> Vec<Warning> {
     let mut found = Vec::new();
     let mut missing_agents = missing_agents::all(snapshot, cib.root_element());
     if !snapshot.is_maintenance && snapshot.has_quorum {
@@ -50,7 +50,7 @@ fn quorum(snapshot: &Snapshot) -> Option<Warning> {
 fn failover_risks(
     snapshot: &Snapshot,
     cib: &Arc<Document>,
-    options: &Options,
+    options: &Settings,
     missing_agents: &mut Vec<MissingAgent>,
 ) -> Vec<Warning> {
     let usable: Vec<&str> =
@@ -77,8 +77,8 @@ fn failover_risks(
     for node in usable {
         let here: Vec<&str> = services.iter().filter(|(_, on)| *on == node).map(|(id, _)| *id).collect();
         let without = if here.is_empty() { None } else { without(cib, node) };
-        let options = Options { trail: true, ..options.clone() };
-        let Some(decision) = without.and_then(|cib| schedule(&cib, &options).ok()) else { continue };
+
+        let Some(decision) = without.and_then(|cib| schedule(cib, options).ok()) else { continue };
         let mut obstacles: Vec<(&str, (Obstacle, Option<Remedy>))> = Vec::new();
         for id in here {
             let Some(reason) = simulate::why::obstacle(&decision, id) else { continue };
@@ -154,42 +154,37 @@ fn without(cib: &Document, node: &str) -> Option<Document> {
 fn times(snapshot: &Snapshot, cib: Element<'_>) -> Vec<Warning> {
     let default = snapshot.operation_defaults.iter().find(|(name, _)| name == "timeout");
     let default_ms = default.and_then(|(_, value)| base::configured_interval_ms(value)).unwrap_or(TIMEOUT_MS);
-    let histories = cib.child("status").into_iter().flat_map(|status| status.descendants());
-    let mut found: BTreeMap<(&str, &str), (u64, u64, String)> = BTreeMap::new();
-    for history in histories.filter(|element| element.name() == "lrm_resource") {
-        let id = history.attr("id").unwrap_or_default().split(':').next().unwrap_or_default();
+    let histories = cib_model::status::nodes(cib.document()).flat_map(|node| node.histories());
+    let mut found: BTreeMap<(&str, String), (u64, u64, String)> = BTreeMap::new();
+    for history in histories {
+        let id = history.id().unwrap_or_default().split(':').next().unwrap_or_default();
         let Some(resource) = snapshot.resource(id).filter(|one| !one.is_removed) else { continue };
-        for done in history.children_named("lrm_rsc_op") {
-            let number = |name: &str| done.attr(name).and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
-            let (name, took_ms) = (done.attr("operation").unwrap_or_default(), number("exec-time"));
+        for done in history.records() {
+            let name = done.task().map(String::from).unwrap_or_default();
+            let took_ms = done.exec_time_ms().and_then(|ms| u64::try_from(ms).ok()).unwrap_or(0);
             // A probe takes its timeout from a recurring monitor.
             let own = resource.operations.iter().filter(|own| own.name == name);
             let of = |own: &Operation| {
                 (base::configured_interval_ms(&own.timeout).unwrap_or(default_ms), own.interval.clone())
             };
             let (limit_ms, interval) = own.map(of).max().unwrap_or((default_ms, String::new()));
-            let is_over = number("op-status") == 0 && took_ms >= SHORT_MS;
+            let is_over = done.status() == Some(base::OpStatus::Done) && took_ms >= SHORT_MS;
             if is_over && took_ms * 100 >= limit_ms * SHARE_MAX && took_ms <= limit_ms {
                 let longest = found.entry((&resource.id, name)).or_default();
                 *longest = longest.clone().max((took_ms, limit_ms, interval));
             }
         }
     }
-    let tell = |((id, name), (took_ms, limit_ms, interval)): ((&str, &str), (u64, u64, String))| {
+    let tell = |((id, name), (took_ms, limit_ms, interval)): ((&str, String), (u64, u64, String))| {
         let is_recurring = base::configured_interval_ms(&interval).is_some_and(|interval_ms| interval_ms > 0);
         let remedy = Remedy::RaiseTimeout {
             resource: id.into(),
-            operation: name.into(),
+            operation: name.clone(),
             interval: is_recurring.then_some(interval),
             timeout_s: (took_ms * 3).div_ceil(1_000),
         };
         Warning::notice(
-            WarningKind::ShortTimeout {
-                resource: id.into(),
-                operation: name.into(),
-                took_ms,
-                timeout_ms: limit_ms,
-            },
+            WarningKind::ShortTimeout { resource: id.into(), operation: name, took_ms, timeout_ms: limit_ms },
             remedy,
         )
     };

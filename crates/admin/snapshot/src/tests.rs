@@ -48,7 +48,7 @@ fn fencing_is_off_when_the_scheduler_takes_it_so() {
 }
 
 #[test]
-fn a_ban_of_the_promoted_role_is_told_as_that() {
+fn a_ban_of_the_promoted_role_names_the_role() {
     let cib = Document::parse(&CIB.replace("rsc='lone' node='n1'", "rsc='lone' role='Promoted' node='n1'"));
     let warnings = Snapshot::new(&Arc::new(cib.unwrap()), &Outside::default()).unwrap().warnings;
     assert!(
@@ -75,7 +75,7 @@ fn resources_are_as_the_configuration_has_them() {
 }
 
 #[test]
-fn what_does_not_run_has_a_reason_and_a_way_out() {
+fn a_stopped_resource_has_a_reason_and_a_remedy() {
     let snapshot = snapshot();
     let lone = snapshot.resource("lone").unwrap();
     assert_eq!(lone.state, State::Stopped);
@@ -87,7 +87,7 @@ fn what_does_not_run_has_a_reason_and_a_way_out() {
 
 /// `lone` is banned, and `off` is colocated with it.
 #[test]
-fn what_follows_something_is_named_with_its_cause() {
+fn a_stopped_dependent_is_reported_with_its_cause() {
     let text = CIB.replace("name='target-role' value='Stopped'", "name='priority' value='0'").replace(
         "<rsc_order id='o1'",
         "<rsc_colocation id='c1' rsc='off' with-rsc='lone' score='INFINITY'/><rsc_order id='o1'",
@@ -116,7 +116,7 @@ fn nodes_constraints_and_the_last_change() {
 }
 
 #[test]
-fn events_are_what_changed_something_the_latest_first() {
+fn events_list_changes_newest_first() {
     let snapshot = snapshot();
     let told: Vec<(i64, String, bool)> = snapshot
         .events
@@ -140,7 +140,7 @@ fn events_are_what_changed_something_the_latest_first() {
 
 /// The operation history supplies only the events from before the event log begins.
 #[test]
-fn the_story_goes_on_where_the_records_end() {
+fn the_event_log_extends_the_operation_history() {
     use event_log::{Entry, Event};
     let operation = |at_ms, resource: &str, node: &str| {
         let [resource, operation, node] = [resource, "start", node].map(str::to_string);
@@ -168,7 +168,7 @@ fn the_story_goes_on_where_the_records_end() {
 }
 
 #[test]
-fn a_node_without_a_state_is_away_and_its_links_are_those_of_the_engine() {
+fn a_node_without_a_state_is_offline_and_has_its_corosync_links() {
     let text = CIB.replace(
         "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'/>",
         "",
@@ -213,7 +213,7 @@ const LOG: &str = "<lrm_resource id='log' class='ocf' provider='heartbeat' type=
 
 /// `ip` and `web` are on n1; n2 may run only the first of them.
 #[test]
-fn what_the_next_failure_will_do_is_said_before() {
+fn the_effect_of_the_next_failure_is_a_warning() {
     let whole = CIB
         .replace("name='standby' value='on'", "name='standby' value='off'")
         .replace("cli-ban-lone-on-n1", "away")
@@ -269,7 +269,7 @@ fn what_the_next_failure_will_do_is_said_before() {
 
 /// One of two nodes has started alone. There is no DC, no node is unclean, and there is one remedy.
 #[test]
-fn who_waits_for_the_others_after_a_start_is_told_how_to_go_on() {
+fn a_node_in_wait_for_all_gets_advice() {
     let start = CIB.split("<status>").next().unwrap().replace(" have-quorum='1' dc-uuid='1'", "");
     let cib =
         Arc::new(Document::parse(&format!("{start}<status/></cib>").replace("'false'", "'true'")).unwrap());
@@ -298,7 +298,7 @@ fn who_waits_for_the_others_after_a_start_is_told_how_to_go_on() {
 }
 
 #[test]
-fn clocks_and_services_that_are_not_as_they_should_be_are_named() {
+fn clock_skew_and_service_problems_are_reported() {
     let attribute = "<transient_attributes id='2'><instance_attributes id='t'><nvpair id='t1' name='#clock-ahead' value='-35'/>\
         </instance_attributes></transient_attributes>";
     let state = "<node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'";
@@ -364,7 +364,7 @@ fn a_node_that_would_lose_an_address_or_lacks_an_agent_is_named() {
 
 /// The group runs on n1.
 #[test]
-fn what_is_not_where_it_is_preferred_says_why() {
+fn a_resource_off_its_preferred_node_has_a_reason() {
     let told = |text: &str, node: &str, more: &str| -> Vec<String> {
         let rules = format!("<rsc_location id='wish' rsc='g' node='{node}' score='50'/>{more}</constraints>");
         let cib = Arc::new(Document::parse(&text.replace("</constraints>", &rules)).unwrap());

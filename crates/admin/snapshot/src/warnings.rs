@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use scheduler::{Cluster, Decision};
+use scheduler::{ClusterState, Schedule, config, observed};
 use serde::{Serialize, Serializer};
 use simulate::why::{Displaced, ReasonKind};
 use status::fencing::Known;
@@ -268,7 +268,7 @@ impl Serialize for Warning {
     }
 }
 
-pub(crate) fn all(snapshot: &Snapshot, cluster: &Cluster, fencing: &Known) -> Vec<Warning> {
+pub(crate) fn all(snapshot: &Snapshot, cluster: &ClusterState, fencing: &Known) -> Vec<Warning> {
     let mut found = Vec::new();
     if snapshot.votes.is_some_and(|votes| votes.waits_for_all) {
         found.push(Warning::serious(WarningKind::WaitForAll, Remedy::UnblockQuorum));
@@ -278,7 +278,7 @@ pub(crate) fn all(snapshot: &Snapshot, cluster: &Cluster, fencing: &Known) -> Ve
     found.extend(status::notices(cluster, || fencing.clone()).into_iter().map(|notice| match notice {
         Notice::Unprotected(protection) => Warning {
             kind: WarningKind::Unprotected(protection.verdict),
-            weight: if cluster.config.fencing_enabled { Weight::Serious } else { Weight::Notice },
+            weight: if cluster.config.options.fencing_enabled { Weight::Serious } else { Weight::Notice },
             remedy: protection.remedy,
         },
         Notice::Pending(pending) => {
@@ -290,11 +290,11 @@ pub(crate) fn all(snapshot: &Snapshot, cluster: &Cluster, fencing: &Known) -> Ve
     if snapshot.is_maintenance {
         found.push(Warning::notice(WarningKind::MaintenanceMode, switch_off("maintenance-mode")));
     }
-    if cluster.config.stop_all {
+    if cluster.config.options.stop_all_resources {
         found.push(Warning::serious(WarningKind::StopAllResources, switch_off("stop-all-resources")));
     }
-    found.extend(cluster.nodes.iter().filter_map(|node| clock(cluster, node)));
-    found.extend(cluster.nodes.iter().filter_map(network));
+    found.extend(cluster.nodes().filter_map(|node| clock(cluster, node)));
+    found.extend(cluster.nodes().filter_map(network));
 
     for constraint in snapshot.constraints.iter().filter(|constraint| constraint.is_left_over) {
         let Kind::Location { resource, node, .. } = &constraint.kind else { continue };
@@ -315,7 +315,7 @@ pub(crate) fn all(snapshot: &Snapshot, cluster: &Cluster, fencing: &Known) -> Ve
     found
 }
 
-pub(crate) fn hazards(cluster: &Cluster, ring: Option<&RingSettings>) -> Vec<Warning> {
+pub(crate) fn hazards(cluster: &ClusterState, ring: Option<&RingSettings>) -> Vec<Warning> {
     let found = hazards::find(cluster, ring, &hazards::published(cluster)).into_iter();
     found.map(|(hazard, remedy)| Warning::serious(WarningKind::Hazard(hazard), remedy)).collect()
 }
@@ -335,7 +335,7 @@ pub(crate) fn may_be_displaced(snapshot: &Snapshot) -> bool {
 }
 
 /// The resources that are not on their preferred nodes.
-pub(crate) fn displaced(decision: &Decision) -> Vec<Warning> {
+pub(crate) fn displaced(decision: &Schedule) -> Vec<Warning> {
     let all = simulate::why::displaced(decision).take(DISPLACED_MAX);
     all.map(|one| {
         let remedy = one.remedy.clone();
@@ -362,15 +362,15 @@ pub(crate) fn boot(node: &str) -> Warning {
 }
 
 /// Warns if a node's clock differs from the DC's.
-fn clock(cluster: &Cluster, node: &scheduler::Node) -> Option<Warning> {
-    let ahead_s = node.attr(base::CLOCK_ATTRIBUTE)?.parse::<i64>().ok().filter(|_| node.online)?;
-    let (node, dc) = (node.name.to_string(), cluster.node_name(cluster.dc?).to_string());
+fn clock(cluster: &ClusterState, (node, state): (&config::Node, &observed::NodeState)) -> Option<Warning> {
+    let ahead_s = state.attribute(base::CLOCK_ATTRIBUTE)?.parse::<i64>().ok().filter(|_| state.online)?;
+    let (node, dc) = (node.name.to_string(), cluster.node_name(cluster.config.dc?).to_string());
     Some(Warning::notice(WarningKind::ClockSkew { node, dc, ahead_s }, Remedy::SynchronizeClocks))
 }
 
 /// Warns if systemd-networkd will remove virtual IPs on a node.
-fn network(node: &scheduler::Node) -> Option<Warning> {
-    let file = node.attr(base::NETWORK_ATTRIBUTE).filter(|_| node.online)?;
+fn network((node, state): (&config::Node, &observed::NodeState)) -> Option<Warning> {
+    let file = state.attribute(base::NETWORK_ATTRIBUTE).filter(|_| state.online)?;
     // The name becomes part of a command that the user will paste into a shell.
     let is_plain = file.chars().all(|c| c.is_ascii_alphanumeric() || "-_.@:".contains(c));
     let remedy = is_plain.then(|| Remedy::KeepVirtualIps { network_file: file.into() });

@@ -1,170 +1,141 @@
-//! Clones in the resource list.
+//! Clones in the resource list (SD6 in `docs/internals/status.md`).
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
-use scheduler::{Cluster, NodeIx, PlaceFlags, ResourceFlags, Role, RscIx};
+use cib_model::text::numeric_cmp;
+use scheduler::placement::{ScoreTables, scores_from_history};
+use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role};
 
 use crate::tree::Item;
-use crate::{Show, nodes, resources};
+use crate::{Show, filter, resources};
 
-/// The id of the cloned resource.
-pub fn child_id(cluster: &Cluster, rsc: RscIx) -> String {
-    let xml = cluster.rscs[rsc].clone.as_ref().and_then(|c| c.child_xml);
-    xml.and_then(|x| cluster.doc.attr(x, "id")).unwrap_or("").to_string()
-}
-
-fn title(cluster: &Cluster, rsc: RscIx, show: &Show) -> String {
-    let r = &cluster.rscs[rsc];
-    let mut words = Vec::new();
-    if r.is(ResourceFlags::PROMOTABLE) {
-        words.push("promotable".to_string());
-    }
-    if r.is(ResourceFlags::UNIQUE) {
-        words.push("unique".to_string());
-    }
-    words.extend(resources::state_words(cluster, rsc));
-    let words = if words.is_empty() { String::new() } else { format!(" ({})", words.join(", ")) };
-    let description = resources::with_description(cluster, rsc, show);
-    format!("Clone Set: {} [{}]{words}{description}", r.id, child_id(cluster, rsc))
-}
-
-/// Target role of a clone or, failing that, of its first instance.
-pub(crate) fn configured_role(cluster: &Cluster, rsc: RscIx) -> Option<&str> {
-    let r = &cluster.rscs[rsc];
-    let first = || r.children.first().and_then(|c| cluster.rscs[*c].meta.get("target-role"));
-    r.meta.get("target-role").or_else(first)
-}
-
-/// How an instance is shown.
-enum Place {
-    Full,
-    Promoted(NodeIx),
-    Started(NodeIx),
-    Stopped,
+/// How an instance appears (SD6.2).
+enum Appearance {
     Hidden,
+    InFull,
+    Stopped,
+    Promoted(NodeIdx),
+    Started(NodeIdx),
 }
 
-fn place(cluster: &Cluster, rsc: RscIx, child: RscIx, show: &Show) -> Place {
-    let (r, c) = (&cluster.rscs[rsc], &cluster.rscs[child]);
-    let some = cluster.is_active(child, false);
-    if r.is(ResourceFlags::UNIQUE) {
-        let shown = some || !r.is(ResourceFlags::REMOVED) || show.clone_detail;
-        return if shown { Place::Full } else { Place::Hidden };
-    }
-    if show.pending && c.pending_action.as_deref().is_some_and(|a| a != "probe") {
-        return Place::Full;
-    }
-    if !some {
-        return match (show.clone_detail, c.is(ResourceFlags::REMOVED), show.inactive) {
-            (true, _, _) => Place::Full,
-            (_, false, true) => Place::Stopped,
-            _ => Place::Hidden,
-        };
-    }
-    let odd = cluster.flag_recursive(child, ResourceFlags::REMOVED, true)
-        || !cluster.flag_recursive(child, ResourceFlags::MANAGED, false)
-        || cluster.flag_recursive(child, ResourceFlags::FAILED, true);
-    if show.clone_detail || odd || !cluster.is_active(child, true) {
-        return Place::Full;
-    }
-    match cluster.place(child, PlaceFlags::CURRENT) {
-        Some(node) if !cluster.nodes[node].online && cluster.nodes[node].unclean => Place::Full,
-        Some(node) if cluster.role_of(child, true) > Role::Unpromoted => Place::Promoted(node),
-        Some(node) => Place::Started(node),
-        None => Place::Full,
-    }
+/// The ID of the primitive or group in a clone.
+pub(crate) fn cloned_id(cluster: &ClusterState, clone: ResourceIdx) -> &str {
+    cluster
+        .resource(clone)
+        .children
+        .first()
+        .map_or("", |instance| cluster.resource(*instance).configured_id())
 }
 
-/// The nodes on which no instance is active, grouped by the state that is shown for them.
-fn stopped(cluster: &Cluster, rsc: RscIx, show: &Show) -> BTreeMap<String, Vec<NodeIx>> {
-    let r = &cluster.rscs[rsc];
-    let mut known = scheduler::row_nodes(&r.allowed);
-    if known.is_empty() {
-        known = cluster.nodes.indices().filter(|n| r.probed_on(*n)).collect();
-    }
-    let disabled = Role::parse(configured_role(cluster, rsc)) == Role::Stopped;
-    let mut out: BTreeMap<String, Vec<NodeIx>> = BTreeMap::new();
-    for node in known {
-        if r.active_nodes.contains(&node) || !show.node(cluster.node_name(node)) {
-            continue;
-        }
-        let state = match resources::failed_probe(cluster, rsc, Some(node)) {
-            Some(op) => format!("Stopped ({})", resources::exit_text(cluster, op)),
-            None if disabled => "Stopped (disabled)".to_string(),
-            None => "Stopped".to_string(),
-        };
-        out.entry(state).or_default().push(node);
-    }
-    out
+/// The clone's `target-role`, or else that of its first instance (SD6.3).
+pub(crate) fn target_role(cluster: &ClusterState, clone: ResourceIdx) -> Option<&str> {
+    cluster
+        .config
+        .subtree(clone)
+        .take(2)
+        .find_map(|resource| cluster.resource(resource).meta.get("target-role"))
 }
 
-fn unpromoted_title(cluster: &Cluster, rsc: RscIx) -> &'static str {
-    match (cluster.rscs[rsc].is(ResourceFlags::PROMOTABLE), Role::parse(configured_role(cluster, rsc))) {
-        (false, _) => "Started",
-        (_, Role::Unpromoted) => "Unpromoted (target-role)",
-        _ => "Unpromoted",
-    }
-}
-
-pub(crate) fn clone(cluster: &Cluster, rsc: RscIx, show: &Show) -> Option<Item> {
-    let r = &cluster.rscs[rsc];
-    let whole = resources::names_self(cluster, rsc, show);
-    let all = Show { only_rscs: Vec::new(), ..show.clone() };
-    let (mut items, mut promoted, mut started, mut stopped_ids) =
-        (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-    let mut header = false;
-    for child in r.children.iter().copied() {
-        if resources::elsewhere(cluster, child, show) || resources::is_filtered(cluster, child, show, whole) {
-            continue;
-        }
-        match place(cluster, rsc, child, show) {
-            Place::Full => {
-                header = true;
-                items.extend(resources::resource(cluster, child, &all));
-            }
-            Place::Promoted(node) => promoted.push(node),
-            Place::Started(node) => started.push(node),
-            Place::Stopped => stopped_ids.push(cluster.rscs[child].id.to_string()),
-            Place::Hidden => {}
-        }
-    }
-    let title = title(cluster, rsc, show);
-    if show.clone_detail {
-        return header.then(|| Item::list(title, items));
-    }
-    let mut active = 0;
-    let lists = [("Promoted", promoted), (unpromoted_title(cluster, rsc), started)];
-    for (word, nodes) in &lists {
-        if let Some((names, count)) = resources::bracketed(cluster, nodes, show) {
-            active += count;
-            items.push(Item::line(format!("{word}: {names}")));
-        }
-    }
-    if show.inactive {
-        items.extend(stopped_items(cluster, rsc, show, active, stopped_ids));
-        header |= active == 0;
-    }
-    (header || !items.is_empty()).then(|| Item::list(title, items))
-}
-
-fn stopped_items(
-    cluster: &Cluster,
-    rsc: RscIx,
+/// `scores` is filled when the first clone needs it.
+pub(crate) fn clone(
+    cluster: &ClusterState,
+    clone: ResourceIdx,
     show: &Show,
-    active: usize,
-    mut ids: Vec<String>,
-) -> Vec<Item> {
-    let r = &cluster.rscs[rsc];
-    let max = r.clone.as_ref().map_or(0, |c| c.max);
-    if !r.is(ResourceFlags::UNIQUE) && max > active as i32 {
-        let line = |(state, nodes): (String, Vec<NodeIx>)| {
-            Item::line(format!("{state}: [ {} ]", nodes::sorted_names(cluster, &nodes).join(" ")))
-        };
-        return stopped(cluster, rsc, show).into_iter().map(line).collect();
+    scores: &OnceCell<ScoreTables>,
+) -> Option<Item> {
+    let resource = cluster.resource(clone);
+    let unfiltered = Show { only_rscs: Vec::new(), ..show.clone() };
+    let (mut in_full, mut promoted, mut started, mut stopped) =
+        (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    for instance in filter::instances(cluster, clone, show) {
+        match appearance(cluster, instance, resource.is_unique, show) {
+            Appearance::Hidden => {}
+            Appearance::InFull if cluster.resource(instance).is_primitive() => {
+                in_full.push(resources::primitive(cluster, instance, &unfiltered))
+            }
+            Appearance::InFull => in_full.push(resources::group(cluster, instance, &unfiltered)),
+            Appearance::Stopped => stopped.push(cluster.resource(instance).id.as_str()),
+            Appearance::Promoted(node) => promoted.push(cluster.node_name(node)),
+            Appearance::Started(node) => started.push(cluster.node_name(node)),
+        }
     }
-    if ids.is_empty() {
-        return Vec::new();
+    let target = target_role(cluster, clone).and_then(Role::parse);
+    let started_label = match (resource.is_promotable, target) {
+        (false, _) => "Started",
+        (true, Some(Role::Unpromoted)) => "Unpromoted (target-role)",
+        (true, _) => "Unpromoted",
+    };
+    let has_room =
+        resource.as_clone().is_some_and(|limits| limits.max as usize > promoted.len() + started.len());
+    let mut lines = vec![name_list("Promoted", promoted), name_list(started_label, started)];
+    let shows_stopped = show.inactive && !show.clone_detail;
+    if shows_stopped && !resource.is_unique && has_room {
+        let scores = scores.get_or_init(|| scores_from_history(cluster));
+        let by_label = stopped_nodes(cluster, clone, scores, target, show);
+        lines.extend(by_label.into_iter().map(|(label, names)| name_list(&label, names)));
+    } else if shows_stopped {
+        lines.push(name_list("Stopped", stopped));
     }
-    ids.sort_by(|a, b| cib_model::text::numeric_cmp(a, b));
-    vec![Item::line(format!("Stopped: [ {} ]", ids.join(" ")))]
+
+    // SD6.5
+    if in_full.is_empty() && !shows_stopped && lines.iter().all(Option::is_none) {
+        return None;
+    }
+    let words = [resource.is_promotable.then_some("promotable"), resource.is_unique.then_some("unique")];
+    let suffix = resources::title_suffix(cluster, clone, &words, show);
+    let title = format!("Clone Set: {} [{}]{suffix}", resource.id, cloned_id(cluster, clone));
+    Some(Item::list(title, in_full.into_iter().chain(lines).flatten().collect()))
+}
+
+fn appearance(cluster: &ClusterState, instance: ResourceIdx, is_unique: bool, show: &Show) -> Appearance {
+    let (is_orphan, is_up) = (cluster.resource(instance).is_orphan, filter::is_partly_up(cluster, instance));
+    let is_pending = resources::pending_task(cluster, instance, show).is_some();
+    if show.clone_detail || is_unique || is_pending {
+        return Appearance::InFull;
+    }
+    if !is_up {
+        return if is_orphan { Appearance::Hidden } else { Appearance::Stopped };
+    }
+    let mut parts = cluster.config.subtree(instance).map(|part| cluster.resource_state(part));
+    let is_ordinary = !is_orphan
+        && parts.all(|part| part.managed && !part.failed)
+        && filter::is_fully_up(cluster, instance);
+    match cluster.resource_state(instance).active_on[..] {
+        [node] if is_ordinary && !resources::is_lost(cluster, node) => match cluster.role(instance) {
+            Role::Promoted => Appearance::Promoted(node),
+            _ => Appearance::Started(node),
+        },
+        _ => Appearance::InFull,
+    }
+}
+
+/// The nodes on which an anonymous clone is stopped, by label (SD6.4).
+fn stopped_nodes<'a>(
+    cluster: &'a ClusterState,
+    clone: ResourceIdx,
+    scores: &ScoreTables,
+    target: Option<Role>,
+    show: &Show,
+) -> BTreeMap<String, Vec<&'a str>> {
+    let state = cluster.resource_state(clone);
+    let mut nodes: Vec<NodeIdx> = scores[clone].nodes().collect();
+    if nodes.is_empty() {
+        nodes.extend(cluster.config.nodes.indices().filter(|node| state.known_on.contains(*node)));
+    }
+    nodes.retain(|node| !state.active_on.contains(node) && show.node(cluster.node_name(*node)));
+    let mut by_label: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for node in nodes {
+        let note = resources::probe_problem(cluster, clone, Some(node))
+            .or((target == Some(Role::Stopped)).then_some("disabled"));
+        let label = format!("Stopped{}", resources::in_parentheses(note.as_slice()));
+        by_label.entry(label).or_default().push(cluster.node_name(node));
+    }
+    by_label
+}
+
+/// `LABEL: [ a b ]`, unless there are no names.
+fn name_list(label: &str, mut names: Vec<&str>) -> Option<Item> {
+    names.sort_by(|a, b| numeric_cmp(a, b));
+    (!names.is_empty()).then(|| Item::line(format!("{label}: [ {} ]", names.join(" "))))
 }

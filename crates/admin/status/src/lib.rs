@@ -4,10 +4,10 @@
 //! # fn main() -> Result<(), xml::XmlError> {
 //! # let cib_text = "<cib/>";
 //! let cib = xml::Document::parse(cib_text)?;
-//! let options = scheduler::Options { now_s: 1_700_000_000, ..Default::default() };
-//! let mut cluster = scheduler::Cluster::unpack(&cib, &options);
+//! let options = scheduler::Settings { now_s: 1_700_000_000, ..Default::default() };
+//! let cluster = scheduler::ClusterState::read(cib, &options);
 //! let show = status::Show { inactive: true, ..Default::default() };
-//! let items = status::sections(&mut cluster, &show, &status::Sections::MON, &status::Outside::default());
+//! let items = status::sections(&cluster, &show, &status::Sections::MON, &status::Outside::default());
 //! print!("{}", status::tree::text(&items));
 //! # Ok(()) }
 //! ```
@@ -15,9 +15,10 @@
 //! The text is a tree of [`tree::Item`]s, to which a tool can add its own parts, such as a header, before printing it with
 //! [`tree::text`] or [`tree::html`]. [`xml::xml`](crate::xml::xml) produces the same information as XML.
 
-pub mod bundle;
-pub mod clone;
+mod bundle;
+mod clone;
 pub mod fencing;
+pub mod filter;
 pub mod nodes;
 pub mod protection;
 mod remedy;
@@ -34,7 +35,7 @@ pub mod xml;
 pub use protection::{Notice, Protection, can_be_fenced, may_be_off, notices, protection};
 pub use remedy::Remedy;
 pub use rule_state::{rule_state, state_of_rule};
-use scheduler::Cluster;
+use scheduler::ClusterState;
 pub use sections::{sections, status_text};
 
 pub use whereabouts::{Whereabouts, instances};
@@ -84,14 +85,22 @@ impl Show {
     }
 
     /// These options with each tag replaced by its members. An unknown name is kept, and matches nothing.
-    pub(crate) fn without_tags(&self, cluster: &Cluster) -> Show {
-        let is_node =
-            |name: &str| cluster.nodes.indices().any(|n| cluster.node_name(n).eq_ignore_ascii_case(name));
+    pub(crate) fn without_tags(&self, cluster: &ClusterState) -> Show {
+        let is_node = |name: &str| {
+            cluster.config.nodes.indices().any(|n| cluster.node_name(n).eq_ignore_ascii_case(name))
+        };
         let is_rsc = |id: &str| {
-            cluster.rscs.indices().any(|r| &*cluster.rscs[r].id == id || **cluster.printable_id(r) == *id)
+            cluster
+                .config
+                .resources
+                .indices()
+                .any(|r| &*cluster.resource(r).id == id || **cluster.resource(r).display_id() == *id)
         };
         let node_name = |id: &str| {
-            cluster.find_node_id(id).map_or_else(|| id.to_string(), |n| cluster.node_name(n).to_string())
+            cluster
+                .config
+                .node_with_id(id)
+                .map_or_else(|| id.to_string(), |n| cluster.node_name(n).to_string())
         };
         Show {
             only_nodes: members(cluster, &self.only_nodes, is_node, node_name),
@@ -103,12 +112,12 @@ impl Show {
 
 /// Names with each tag replaced by its members.
 fn members(
-    cluster: &Cluster,
+    cluster: &ClusterState,
     names: &[String],
     is_known: impl Fn(&str) -> bool,
     member: impl Fn(&str) -> String,
 ) -> Vec<String> {
-    let tags = cluster.doc.root_element().path(&["configuration", "tags"]);
+    let tags = cluster.config.cib.root_element().path(&["configuration", "tags"]);
     let mut out = Vec::new();
     for name in names {
         let tag = tags.and_then(|t| t.children_named("tag").find(|t| t.attr("id") == Some(name)));
@@ -146,6 +155,11 @@ pub struct Sections {
 }
 
 impl Sections {
+    /// As upstream, a display shows the effects of lost tickets only if one of its sections needs the constraints.
+    fn revised_state(&self, cluster: &ClusterState) -> Option<ClusterState> {
+        if self.bans || self.tickets { scheduler::placement::state_with_tickets(cluster) } else { None }
+    }
+
     /// Nodes and resources only.
     pub const SHORT: Sections = Sections {
         stack: false,

@@ -1,53 +1,47 @@
 //! The node list.
 
-use cib_model::text::numeric_cmp;
-use scheduler::{Cluster, NodeFlags, NodeIx};
+use base::Score;
+use scheduler::config::HealthStrategy;
+use scheduler::{ClusterState, NodeIdx};
 
 use crate::tree::Item;
-use crate::{Show, resources};
+use crate::{Show, filter, resources};
 
 /// The health of a node, according to its health attributes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Health {
     Red,
     Yellow,
     Green,
 }
 
-pub fn health(cluster: &Cluster, node: NodeIx) -> Health {
-    let strategy = cluster.option("node-health-strategy");
-    let mut found = Health::Green;
-    if strategy.eq_ignore_ascii_case("none") {
-        return found;
+/// The worst colour among the node's health attributes (SD7.1 in `docs/internals/status.md`).
+pub fn health(cluster: &ClusterState, node: NodeIdx) -> Health {
+    let options = &cluster.config.options;
+    if options.health_strategy == HealthStrategy::None {
+        return Health::Green;
     }
-    let scores = &cluster.config.health;
-    for (_, value) in cluster.nodes[node].attrs.iter().filter(|(name, _)| name.starts_with("#health")) {
-        if value.eq_ignore_ascii_case("red") {
-            return Health::Red;
-        }
-        if value.eq_ignore_ascii_case("yellow") {
-            found = Health::Yellow;
-            continue;
-        }
-        let Some(score) = cluster.parse_score(value) else { continue };
-        if score <= scores.red {
-            return Health::Red;
-        }
-        if score <= scores.yellow && scores.yellow != scores.green {
-            found = Health::Yellow;
-        }
-    }
-    found
+    let limits = options.health;
+    let colour = |value: &str| match options.score(value).map(Score::value) {
+        _ if value.eq_ignore_ascii_case("red") => Health::Red,
+        _ if value.eq_ignore_ascii_case("yellow") => Health::Yellow,
+        Some(score) if score <= limits.red => Health::Red,
+        Some(score) if score <= limits.yellow && limits.yellow != limits.green => Health::Yellow,
+        _ => Health::Green,
+    };
+    let attributes =
+        cluster.node_state(node).attributes.iter().filter(|(name, _)| name.starts_with("#health"));
+    attributes.map(|(_, value)| colour(value)).min().unwrap_or(Health::Green)
 }
 
 /// A node's name, with its host (guests) and id if asked for.
-pub fn display_name(cluster: &Cluster, node: NodeIx, detail: bool) -> String {
-    let n = &cluster.nodes[node];
+pub fn display_name(cluster: &ClusterState, node: NodeIdx, detail: bool) -> String {
+    let n = cluster.node(node);
     let mut out = n.name.to_string();
     if !detail {
         return out;
     }
-    if let Some(launcher) = cluster.guest_launcher(node) {
+    if let Some(launcher) = cluster.config.node_launcher(node) {
         let host = cluster.current_node(launcher).map_or("", |h| cluster.node_name(h));
         out += &format!("@{host}");
     }
@@ -58,17 +52,17 @@ pub fn display_name(cluster: &Cluster, node: NodeIx, detail: bool) -> String {
 }
 
 /// A node's state, as shown.
-pub fn state(cluster: &Cluster, node: NodeIx) -> &'static str {
-    let n = &cluster.nodes[node];
-    match (n.online, n.running.is_empty()) {
+pub fn state(cluster: &ClusterState, node: NodeIdx) -> &'static str {
+    let n = cluster.node_state(node);
+    match (n.online, n.active.is_empty()) {
         (true, _) if n.unclean => "UNCLEAN (online)",
         _ if n.unclean && n.pending => "UNCLEAN (pending)",
         _ if n.unclean => "UNCLEAN (offline)",
         _ if n.pending => "pending",
-        (true, _) if n.is(NodeFlags::FAIL_STANDBY) => "standby (on-fail)",
-        (false, _) if n.is(NodeFlags::STANDBY) => "OFFLINE (standby)",
-        (true, true) if n.is(NodeFlags::STANDBY) => "standby",
-        (true, false) if n.is(NodeFlags::STANDBY) => "standby (with active resources)",
+        (true, _) if n.standby_on_fail => "standby (on-fail)",
+        (false, _) if n.standby => "OFFLINE (standby)",
+        (true, true) if n.standby => "standby",
+        (true, false) if n.standby => "standby (with active resources)",
         (true, _) if n.maintenance => "maintenance",
         (false, _) if n.maintenance => "OFFLINE (maintenance)",
         (true, _) => "online",
@@ -77,26 +71,26 @@ pub fn state(cluster: &Cluster, node: NodeIx) -> &'static str {
 }
 
 /// A node's feature set, if it should be shown.
-pub fn feature_set(cluster: &Cluster, node: NodeIx) -> Option<&str> {
-    let n = &cluster.nodes[node];
-    (n.online && n.is(NodeFlags::EXPECTED_UP) && !n.is_remote)
-        .then(|| n.attr("#feature-set").unwrap_or("<3.15.1"))
+pub fn feature_set(cluster: &ClusterState, node: NodeIdx) -> Option<&str> {
+    let n = cluster.node_state(node);
+    (n.online && n.expected_up && cluster.node(node).is_cluster_node())
+        .then(|| n.attribute("#feature-set").unwrap_or("<3.15.1"))
 }
 
-fn is_special(cluster: &Cluster, node: NodeIx, show: &Show) -> bool {
-    let n = &cluster.nodes[node];
+fn is_special(cluster: &ClusterState, node: NodeIdx, show: &Show) -> bool {
+    let n = cluster.node_state(node);
     n.unclean
         || n.pending
-        || (n.is(NodeFlags::FAIL_STANDBY) && n.online)
-        || n.is(NodeFlags::STANDBY)
+        || (n.standby_on_fail && n.online)
+        || n.standby
         || n.maintenance
         || show.by_node
         || show.feature_set
         || health(cluster, node) != Health::Green
 }
 
-fn full_line(cluster: &Cluster, node: NodeIx, show: &Show) -> String {
-    let kind = match (cluster.is_guest(node), cluster.nodes[node].is_remote) {
+fn full_line(cluster: &ClusterState, node: NodeIdx, show: &Show) -> String {
+    let kind = match (cluster.node(node).is_guest(), !cluster.node(node).is_cluster_node()) {
         (true, _) => "GuestNode",
         (_, true) => "RemoteNode",
         _ => "Node",
@@ -113,41 +107,41 @@ fn full_line(cluster: &Cluster, node: NodeIx, show: &Show) -> String {
     line
 }
 
-fn full(cluster: &Cluster, node: NodeIx, show: &Show) -> Option<Item> {
+fn full(cluster: &ClusterState, node: NodeIdx, show: &Show) -> Option<Item> {
     let line = full_line(cluster, node, show);
     if !show.by_node {
         return Some(Item::Line(line));
     }
-    let running = &cluster.nodes[node].running;
-    let show = Show { rsc_only: true, inactive: show.inactive && !show.brief, ..show.clone() };
+    let running = &cluster.node_state(node).active;
+    let show = Show { rsc_only: true, ..show.clone() };
     let items = if show.brief {
         let wanted: Vec<_> =
-            running.iter().copied().filter(|r| !resources::is_filtered(cluster, *r, &show, true)).collect();
+            running.iter().copied().filter(|r| filter::is_in_scope(cluster, *r, &show)).collect();
         if wanted.is_empty() {
             return None;
         }
-        resources::brief(cluster, &wanted, &show)
+        resources::counts(cluster, &wanted, &show, false)
     } else {
-        running.iter().flat_map(|r| resources::resource(cluster, *r, &show)).collect()
+        running.iter().flat_map(|r| resources::primitive(cluster, *r, &show)).collect()
     };
     Some(Item::list(line, vec![Item::list("Resources", items)]))
 }
 
 /// The node list; `None` when no node is to be shown.
-pub fn list(cluster: &Cluster, show: &Show) -> Option<Item> {
+pub fn list(cluster: &ClusterState, show: &Show) -> Option<Item> {
     let mut items = Vec::new();
     let mut groups: [(&str, Vec<String>); 5] =
         ["Online", "OFFLINE", "RemoteOnline", "RemoteOFFLINE", "GuestOnline"]
             .map(|title| (title, Vec::new()));
     let mut any = false;
-    for node in cluster.node_order.iter().copied().filter(|n| show.node(cluster.node_name(*n))) {
+    for node in cluster.config.node_order.iter().copied().filter(|n| show.node(cluster.node_name(*n))) {
         any = true;
         if is_special(cluster, node, show) {
             items.extend(full(cluster, node, show));
             continue;
         }
-        let n = &cluster.nodes[node];
-        let group = match (cluster.is_guest(node), n.is_remote, n.online) {
+        let n = cluster.node_state(node);
+        let group = match (cluster.node(node).is_guest(), !cluster.node(node).is_cluster_node(), n.online) {
             (true, _, true) => 4,
             (true, _, false) => continue,
             (_, true, online) => 3 - usize::from(online),
@@ -161,11 +155,4 @@ pub fn list(cluster: &Cluster, show: &Show) -> Option<Item> {
         items.push(Item::line(format!("{title}: [ {} ]", names.join(" "))));
     }
     any.then(|| Item::list("Node List", items))
-}
-
-/// Names of nodes, sorted as the listings sort them.
-pub(crate) fn sorted_names(cluster: &Cluster, nodes: &[NodeIx]) -> Vec<String> {
-    let mut names: Vec<String> = nodes.iter().map(|n| cluster.node_name(*n).to_string()).collect();
-    names.sort_by(|a, b| numeric_cmp(a, b));
-    names
 }

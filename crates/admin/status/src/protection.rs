@@ -7,10 +7,13 @@
 
 mod verdict;
 
+use base::{OcfExit, OpStatus, Task};
 use cib_model::nvset::{self, NvPair, SetKind};
+use cib_model::status::{self, Record};
 use fencer::Unlisted;
 use fencer::lint::{self, Fix};
-use scheduler::{Cluster, NodeIx, Resource, ResourceFlags, Role};
+use scheduler::config::Resource;
+use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role};
 
 pub use verdict::{Gap, Means, Notice, PendingFencing, Progress, Protection, Verdict};
 use xml::Element;
@@ -26,13 +29,8 @@ fn set(device: &str, option: &str, value: &str) -> Remedy {
     Remedy::FixFencing(Fix::set(device, option, value))
 }
 
-/// The exit code of an operation whose agent is not installed.
-const NOT_INSTALLED: &str = "5";
 /// Part of the exit reason with which a probe records a missing agent. It is stored in the CIB, so it must not be reworded.
 const NOT_INSTALLED_REASON: &str = " is not installed";
-
-/// `op-status` of an operation that timed out.
-const TIMED_OUT: &str = "2";
 
 /// A fence device, according to its configuration and operation history.
 struct Device {
@@ -70,12 +68,9 @@ fn parameter<'a>(resource: Element<'a>, wanted: &str) -> Option<&'a str> {
         .filter(|value| !value.is_empty())
 }
 
-fn configured(cluster: &Cluster) -> impl Iterator<Item = &Resource> {
+fn configured(cluster: &ClusterState) -> impl Iterator<Item = (ResourceIdx, &Resource)> {
     // A removed device may still have an operation history.
-    let is_device = |rsc: &&Resource| {
-        rsc.is(ResourceFlags::FENCE_DEVICE) && !rsc.is(ResourceFlags::REMOVED) && rsc.children.is_empty()
-    };
-    cluster.rscs.iter().filter(is_device)
+    cluster.config.resources.enumerate().filter(|(_, rsc)| rsc.is_fence_device && !rsc.is_orphan)
 }
 
 /// Detects a `pcmk_host_check` that the fencer does not know, or that requires a list which is missing.
@@ -90,23 +85,24 @@ fn host_check_gap(id: &str, check: Option<&str>, has_list: bool) -> Option<(Gap,
     })
 }
 
-fn devices(cluster: &Cluster) -> Vec<Device> {
+fn devices(cluster: &ClusterState) -> Vec<Device> {
     let mut found: Vec<Device> = Vec::new();
-    for rsc in configured(cluster) {
-        if found.iter().any(|known| known.id == *rsc.xml_id) {
+    for (index, rsc) in configured(cluster) {
+        if found.iter().any(|known| known.id == **rsc.configured_id()) {
             continue;
         }
-        let element = cluster.doc.element(rsc.xml);
+        let definition = rsc.definition.to_xml(&cluster.config.cib);
+        let element = definition.root_element();
         let (list, map) = (parameter(element, "pcmk_host_list"), parameter(element, "pcmk_host_map"));
         let check = parameter(element, "pcmk_host_check");
         let has_list = list.is_some() || map.is_some();
-        let host_check_gap = host_check_gap(&rsc.xml_id, check, has_list);
+        let host_check_gap = host_check_gap(rsc.configured_id(), check, has_list);
         let is_static = check.is_none_or(|check| check.eq_ignore_ascii_case("static-list"));
         let mapped = map.map(|map| fencer::host_map(map).0.into_keys()).into_iter().flatten();
         let listed = list.map(fencer::hosts).unwrap_or_default();
         let nodes = mapped.chain(listed.iter().map(|node| node.to_ascii_lowercase())).collect();
         found.push(Device {
-            id: rsc.xml_id.to_string(),
+            id: rsc.configured_id().to_string(),
             nodes: match &host_check_gap {
                 Some(_) => Some(Vec::new()),
                 None => Some(nodes).filter(|_| is_static && has_list),
@@ -117,25 +113,22 @@ fn devices(cluster: &Cluster) -> Vec<Device> {
             is_disabled: rsc.meta.get("target-role").is_some_and(|role| role.eq_ignore_ascii_case("Stopped")),
             agent: element.attr("type").unwrap_or_default().to_string(),
             missing_on: missing_on(cluster, &rsc.id),
-            failure: failure(cluster, &rsc.id).filter(|_| rsc.role <= Role::Stopped),
+            failure: failure(cluster, index).filter(|_| cluster.role(index) <= Role::Stopped),
         });
     }
     found
 }
 
 /// The ports that a device reported at its last start, and the nodes that still have none under the current configuration.
-fn unlisted(cluster: &Cluster, id: &str, map: Option<&str>) -> (Vec<Unlisted>, Option<String>) {
-    let states = cluster.doc.root_element().child("status");
-    let states = states.into_iter().flat_map(|status| status.children_named("node_state"));
-    let histories = states
-        .filter_map(|state| state.path(&["lrm", "lrm_resources"]))
-        .flat_map(|all| all.children_named("lrm_resource"))
-        .filter(|history| history.attr("id") == Some(id));
+fn unlisted(cluster: &ClusterState, id: &str, map: Option<&str>) -> (Vec<Unlisted>, Option<String>) {
+    let histories = status::nodes(&cluster.config.cib).filter_map(|node| node.history(id));
     let starts = histories
-        .flat_map(|history| history.children_named("lrm_rsc_op"))
-        .filter(|op| (op.attr("operation"), op.attr("rc-code")) == (Some("start"), Some("0")));
-    let last = starts.max_by_key(|op| op.attr("last-rc-change").and_then(|at| at.parse::<i64>().ok()));
-    let said = last.and_then(|op| op.attr("exit-reason")).and_then(fencer::unlisted);
+        .flat_map(|history| history.records())
+        .filter(|record| record.task() == Some(Task::Start) && record.exit() == Some(OcfExit::OK));
+    let said = starts
+        .max_by_key(|record| record.changed_s())
+        .and_then(Record::exit_reason)
+        .and_then(fencer::unlisted);
     let Some((mut nodes, plugs)) = said else { return Default::default() };
     let map = map.map(|map| fencer::host_map(map).0).unwrap_or_default();
     nodes.retain(|Unlisted { node, plug }| match map.get(&node.to_ascii_lowercase()) {
@@ -146,21 +139,15 @@ fn unlisted(cluster: &Cluster, id: &str, map: Option<&str>) -> (Vec<Unlisted>, O
 }
 
 /// The nodes on which a start or probe of the device found its agent missing.
-fn missing_on(cluster: &Cluster, id: &str) -> Vec<String> {
-    let states = cluster.doc.root_element().child("status");
-    let states = states.into_iter().flat_map(|status| status.children_named("node_state"));
-    let is_missing = |op: Element<'_>| {
-        op.attr("rc-code") == Some(NOT_INSTALLED)
-            || op.attr("operation") == Some("monitor")
-                && op.attr("exit-reason").is_some_and(|said| said.contains(NOT_INSTALLED_REASON))
+fn missing_on(cluster: &ClusterState, id: &str) -> Vec<String> {
+    let is_missing = |record: Record<'_>| {
+        record.exit() == Some(OcfExit::NOT_INSTALLED)
+            || record.task() == Some(Task::Monitor)
+                && record.exit_reason().is_some_and(|reason| reason.contains(NOT_INSTALLED_REASON))
     };
-    let lacks = |state: &Element<'_>| {
-        let all = state.path(&["lrm", "lrm_resources"]).into_iter();
-        let own =
-            all.flat_map(|all| all.children_named("lrm_resource")).filter(|own| own.attr("id") == Some(id));
-        own.flat_map(|own| own.children_named("lrm_rsc_op")).any(is_missing)
-    };
-    states.filter(lacks).filter_map(|state| state.attr("uname").map(str::to_string)).collect()
+    let lacking = status::nodes(&cluster.config.cib)
+        .filter(|node| node.history(id).is_some_and(|history| history.records().any(is_missing)));
+    lacking.filter_map(|node| node.name().map(str::to_string)).collect()
 }
 
 /// The last failed operation of a device.
@@ -170,22 +157,21 @@ struct LastFailure {
     timed_out: Option<String>,
 }
 
-fn failure(cluster: &Cluster, id: &str) -> Option<LastFailure> {
-    let failed = cluster.failed.iter().rfind(|failed| *failed.rsc == *id)?;
-    let reason = cluster.doc.attr(failed.xml, "exit-reason").filter(|reason| !reason.is_empty());
-    let has_timed_out = cluster.doc.attr(failed.xml, "op-status") == Some(TIMED_OUT);
-    let timed_out = cluster.doc.attr(failed.xml, "operation").filter(|_| has_timed_out).map(str::to_string);
-    Some(LastFailure { exit_reason: reason.map(str::to_string), timed_out })
+fn failure(cluster: &ClusterState, device: ResourceIdx) -> Option<LastFailure> {
+    let record =
+        cluster.record(*cluster.observed.failures.iter().rfind(|failure| failure.resource == device)?);
+    let timed_out = record.task().filter(|_| record.status() == Some(OpStatus::Timeout)).map(String::from);
+    Some(LastFailure { exit_reason: record.exit_reason().map(str::to_string), timed_out })
 }
 
 /// The nodes that need a fence device. A guest node is recovered by restarting its container instead.
-fn targets(cluster: &Cluster) -> Vec<(NodeIx, String)> {
-    let all = cluster.node_order.iter().copied().filter(|node| !cluster.is_guest(*node));
+fn targets(cluster: &ClusterState) -> Vec<(NodeIdx, String)> {
+    let all = cluster.config.node_order.iter().copied().filter(|node| !cluster.node(*node).is_guest());
     all.map(|node| (node, cluster.node_name(node).to_string())).collect()
 }
 
 /// Checks the cluster's fencing. Returns `None` for a single node, which cannot run a resource twice.
-pub fn protection(cluster: &Cluster) -> Option<Protection> {
+pub fn protection(cluster: &ClusterState) -> Option<Protection> {
     let nodes: Vec<String> = targets(cluster).into_iter().map(|(_, name)| name).collect();
     if nodes.len() < 2 {
         return None;
@@ -193,7 +179,7 @@ pub fn protection(cluster: &Cluster) -> Option<Protection> {
     let all = devices(cluster);
     let usable: Vec<&Device> =
         all.iter().filter(|device| !device.is_disabled && device.failure.is_none()).collect();
-    if !cluster.config.fencing_enabled {
+    if !cluster.config.options.fencing_enabled {
         let remedy = match all.is_empty() {
             true => Remedy::ListFenceAgents,
             false => Remedy::SetProperty { name: "stonith-enabled", value: true },
@@ -203,7 +189,9 @@ pub fn protection(cluster: &Cluster) -> Option<Protection> {
     if all.is_empty() && !has_watchdogs(cluster) {
         return Some(unprotected(Verdict::NoDevices, Remedy::ListFenceAgents));
     }
-    let elements = configured(cluster).map(|rsc| cluster.doc.element(rsc.xml));
+    let definitions: Vec<_> =
+        configured(cluster).map(|(_, rsc)| rsc.definition.to_xml(&cluster.config.cib)).collect();
+    let elements = definitions.iter().map(xml::Document::root_element);
     if let Some(finding) = lint::check_targets(elements).into_iter().next() {
         return Some(unprotected(Verdict::Misconfigured(finding.problem), Remedy::FixFencing(finding.fix)));
     }
@@ -228,28 +216,31 @@ pub fn protection(cluster: &Cluster) -> Option<Protection> {
     }))
 }
 
-fn has_watchdogs(cluster: &Cluster) -> bool {
-    cluster.option("have-watchdog").eq_ignore_ascii_case("true")
-        && !matches!(cluster.option("fencing-watchdog-timeout").trim(), "" | "0" | "0s")
+fn has_watchdogs(cluster: &ClusterState) -> bool {
+    cluster.config.options.text("have-watchdog").unwrap_or_default().eq_ignore_ascii_case("true")
+        && !matches!(
+            cluster.config.options.text("fencing-watchdog-timeout").unwrap_or_default().trim(),
+            "" | "0" | "0s"
+        )
 }
 
 /// Why a node's watchdog is unreliable: the node has reported a reason, or is a remote node that has not confirmed its watch.
-fn no_watchdog<'a>(cluster: &'a Cluster, node: &str) -> Option<&'a str> {
-    let nodes = cluster.doc.root_element().path(&["configuration", "nodes"]);
+fn no_watchdog<'a>(cluster: &'a ClusterState, node: &str) -> Option<&'a str> {
+    let nodes = cluster.config.cib.root_element().path(&["configuration", "nodes"]);
     let entry = nodes.and_then(|nodes| nodes.children().find(|known| known.attr("uname") == Some(node)));
     let attribute = |name| parameter(entry?, name);
-    let is_remote = cluster.find_node(node).is_some_and(|node| cluster.nodes[node].is_remote);
+    let is_remote = cluster.config.node_named(node).is_some_and(|node| !cluster.node(node).is_cluster_node());
     let is_unconfirmed = is_remote && has_watchdogs(cluster) && attribute(fencer::WATCHED).is_none();
     attribute(fencer::NO_WATCHDOG).or(is_unconfirmed.then_some("it has not confirmed that sbd watches it"))
 }
 
 /// Whether the fencer has a device or watchdog that it would try for this node.
-pub fn can_be_fenced(cluster: &Cluster, host: &str) -> bool {
+pub fn can_be_fenced(cluster: &ClusterState, host: &str) -> bool {
     has_watchdogs(cluster) || devices(cluster).iter().any(|one| !one.is_disabled && one.is_for(host))
 }
 
 /// Why a node cannot be fenced, as far as that can be known in advance.
-fn gap(cluster: &Cluster, node: &str, nodes: &[String], all: &[Device]) -> Option<(Gap, Remedy)> {
+fn gap(cluster: &ClusterState, node: &str, nodes: &[String], all: &[Device]) -> Option<(Gap, Remedy)> {
     let levels = levels(cluster, node);
     let is_there = |id: &&String| all.iter().any(|device| device.id == **id);
     let missing = levels.iter().find_map(|(index, target, devices)| {
@@ -288,7 +279,8 @@ fn gap(cluster: &Cluster, node: &str, nodes: &[String], all: &[Device]) -> Optio
     }
     let is_useless = |device: &Device| device.is_disabled || device.failure.is_some();
     // A node does not fence itself, so only the agents on the other cluster nodes count.
-    let is_member = |name: &&String| cluster.find_node(name).is_some_and(|it| !cluster.nodes[it].is_remote);
+    let is_member =
+        |name: &&String| cluster.config.node_named(name).is_some_and(|it| cluster.node(it).is_cluster_node());
     let others: Vec<&String> = nodes.iter().filter(|other| *other != node).filter(is_member).collect();
     let is_out_of_reach =
         |device: &Device| !others.is_empty() && others.iter().all(|other| device.missing_on.contains(other));
@@ -422,8 +414,8 @@ fn corrected_map(device: &Device, wrong: &str, node: &str) -> Option<String> {
 type Level = (usize, String, Vec<String>);
 
 /// The fencing levels that apply to a node: index, target and devices.
-fn levels(cluster: &Cluster, node: &str) -> Vec<Level> {
-    let configuration = cluster.doc.root_element().child("configuration");
+fn levels(cluster: &ClusterState, node: &str) -> Vec<Level> {
+    let configuration = cluster.config.cib.root_element().child("configuration");
     let all = configuration.and_then(|all| all.child("fencing-topology"));
     let mut topology = fencer::Topology::default();
     for level in all.into_iter().flat_map(|all| all.children_named("fencing-level")) {
@@ -461,12 +453,14 @@ fn useless_levels(node: &str, levels: &[Level], all: &[Device]) -> Option<(Gap, 
 
 /// The fencing problems of a running cluster, and its nodes that wait to be fenced. The fencer is queried only if there are
 /// such nodes.
-pub fn notices(cluster: &Cluster, ask_fencer: impl FnOnce() -> Known) -> Vec<Notice> {
+pub fn notices(cluster: &ClusterState, ask_fencer: impl FnOnce() -> Known) -> Vec<Notice> {
     let lacking = protection(cluster).filter(|found| found.remedy.is_some());
-    let is_lost = |node: NodeIx| cluster.nodes[node].unclean && !cluster.nodes[node].online;
+    let is_lost = |node: NodeIdx| cluster.node_state(node).unclean && !cluster.node_state(node).online;
     let mut lost = targets(cluster);
     // Before a DC is elected, nodes are unclean merely because they have not been seen yet.
-    lost.retain(|(node, _)| is_lost(*node) && cluster.config.fencing_enabled && cluster.dc.is_some());
+    lost.retain(|(node, _)| {
+        is_lost(*node) && cluster.config.options.fencing_enabled && cluster.config.dc.is_some()
+    });
     let fencing = if lost.is_empty() { None } else { ask_fencer() };
     let waits = lost.iter().map(|(node, name)| Notice::Pending(pending(*node, name, &fencing, cluster)));
     lacking.map(Notice::Unprotected).into_iter().chain(waits).collect()
@@ -475,11 +469,11 @@ pub fn notices(cluster: &Cluster, ask_fencer: impl FnOnce() -> Known) -> Vec<Not
 /// Whether nothing suggests that a node which waits for fencing is still running. Only then is `pcs stonith confirm`
 /// suggested, because confirming the fencing of a running node starts its resources a second time. An online node is
 /// running, and seen from a partition without quorum, the missing nodes may well be the quorate partition.
-pub fn may_be_off(cluster: &Cluster, node: NodeIx) -> bool {
-    cluster.config.quorate && !cluster.nodes[node].online
+pub fn may_be_off(cluster: &ClusterState, node: NodeIdx) -> bool {
+    cluster.config.options.has_quorum && !cluster.node_state(node).online
 }
 
-fn pending(node: NodeIx, name: &str, fencing: &Known, cluster: &Cluster) -> PendingFencing {
+fn pending(node: NodeIdx, name: &str, fencing: &Known, cluster: &ClusterState) -> PendingFencing {
     let events = match fencing {
         Some(Ok(history)) => history.events(),
         _ => &[],
@@ -497,10 +491,10 @@ fn pending(node: NodeIx, name: &str, fencing: &Known, cluster: &Cluster) -> Pend
     let progress = match (attempt, last_failure) {
         (Some((device, delegate)), last_failure) => Progress::Trying { device, delegate, last_failure },
         (None, Some(exit_reason)) => Progress::Failed { exit_reason },
-        (None, None) if !cluster.config.quorate => Progress::NoQuorum,
+        (None, None) if !cluster.config.options.has_quorum => Progress::NoQuorum,
         (None, None) => Progress::NotStarted,
     };
-    let since = since_s.map(|since_s| crate::time_text(since_s, cluster.opts.zone));
+    let since = since_s.map(|since_s| crate::time_text(since_s, cluster.config.settings.zone));
     PendingFencing { node: name.into(), since, progress, may_be_off: may_be_off(cluster, node) }
 }
 

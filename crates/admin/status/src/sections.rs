@@ -1,32 +1,33 @@
 //! The parts of the display, in their order.
 
-use base::ExitCode;
-use cib_model::nvset::{self, SetKind};
-use cib_model::text::{parse_int, parse_op_key, parse_uint, readable_interval};
-use scheduler::{Cluster, NoQuorum, NodeIx, ResourceFlags, Role, RscIx, Variant};
-use xml::NodeId;
+use base::{ExitCode, OcfExit, OpStatus, Task};
+use cib_model::nvset;
+use cib_model::status::{self, Record, ResourceHistory};
+use cib_model::text::{parse_int, parse_op_key, readable_interval};
+use scheduler::config::{Kind, QuorumPolicy};
+use scheduler::observed::Ticket;
+use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role};
 
 use crate::tree::Item;
-use crate::{Outside, Sections, Show, fencing, nodes, resources, time_text};
+use crate::{Outside, Sections, Show, fencing, filter, nodes, resources, time_text};
 
 /// The selected sections as a tree, separated by empty lines.
-pub fn sections(cluster: &mut Cluster, show: &Show, wanted: &Sections, outside: &Outside) -> Vec<Item> {
-    if (wanted.bans || wanted.tickets) && cluster.locations.is_empty() {
-        cluster.unpack_constraints();
-    }
+pub fn sections(cluster: &ClusterState, show: &Show, wanted: &Sections, outside: &Outside) -> Vec<Item> {
+    let revised = wanted.revised_state(cluster);
+    let cluster = revised.as_ref().unwrap_or(cluster);
     let show = &show.without_tags(cluster);
     let mut parts = Vec::new();
     let when = |on: bool, part: &mut dyn FnMut() -> Option<Item>| if on { part() } else { None };
     parts.extend(summary(cluster, show, wanted, outside));
     parts.extend(when(wanted.maintenance, &mut || maintenance(cluster)));
     parts.extend(when(wanted.nodes, &mut || nodes::list(cluster, show)));
-    parts.extend(when(wanted.resources, &mut || resources::list(cluster, show, true)));
+    parts.extend(when(wanted.resources, &mut || resources::list(cluster, show)));
     parts.extend(when(wanted.attributes, &mut || attributes(cluster, show)));
     if wanted.operations || wanted.failcounts {
         parts.extend(history(cluster, show, wanted.operations));
     }
     parts.extend(when(wanted.failures, &mut || failures(cluster, show)));
-    let zone = cluster.opts.zone;
+    let zone = cluster.config.settings.zone;
     parts.extend(fencing::failed(&outside.fencing, show, wanted, zone));
     parts.extend(when(wanted.tickets, &mut || tickets(cluster)));
     parts.extend(when(wanted.bans, &mut || bans(cluster, show)));
@@ -43,23 +44,16 @@ pub fn sections(cluster: &mut Cluster, show: &Show, wanted: &Sections, outside: 
 }
 
 /// Numbers of resource instances: all, disabled, blocked.
-pub fn counts(cluster: &Cluster) -> (usize, usize, usize) {
-    let mut total = (0, 0, 0);
-    cluster.top.iter().for_each(|r| count(cluster, *r, &mut total));
-    total
-}
-
-fn count(cluster: &Cluster, rsc: RscIx, total: &mut (usize, usize, usize)) {
-    let r = &cluster.rscs[rsc];
-    if let Some(data) = &r.bundle {
-        data.replicas.iter().flat_map(crate::bundle::parts).for_each(|p| count(cluster, p, total));
-    } else if !r.children.is_empty() {
-        r.children.iter().for_each(|c| count(cluster, *c, total));
-    } else if !r.is(ResourceFlags::REMOVED) || r.role > Role::Stopped {
-        total.0 += 1;
-        total.1 += usize::from(cluster.is_disabled(rsc));
-        total.2 += usize::from(r.is(ResourceFlags::BLOCKED));
+pub fn counts(cluster: &ClusterState) -> (usize, usize, usize) {
+    let (mut all, mut disabled, mut blocked) = (0, 0, 0);
+    for (resource, state) in cluster.resources() {
+        if resource.is_primitive() && (!resource.is_orphan || state.role > Role::Stopped) {
+            all += 1;
+            disabled += usize::from(resource.role_limit.is_some());
+            blocked += usize::from(state.blocked.is_some());
+        }
     }
+    (all, disabled, blocked)
 }
 
 pub(crate) fn plural(count: usize) -> &'static str {
@@ -67,34 +61,34 @@ pub(crate) fn plural(count: usize) -> &'static str {
 }
 
 /// A time in the local zone.
-pub fn local_time(cluster: &Cluster, epoch_s: i64) -> String {
-    time_text(epoch_s, cluster.opts.zone)
+pub fn local_time(cluster: &ClusterState, epoch_s: i64) -> String {
+    time_text(epoch_s, cluster.config.settings.zone)
 }
 
 /// The value of the first pair with this name, anywhere in the CIB.
-pub(crate) fn any_option<'a>(cluster: &'a Cluster, name: &str) -> Option<&'a str> {
-    nvset::pairs_below(cluster.doc.root_element()).find(|pair| pair.is_named(name))?.value()
+pub(crate) fn any_option<'a>(cluster: &'a ClusterState, name: &str) -> Option<&'a str> {
+    nvset::pairs_below(cluster.config.cib.root_element()).find(|pair| pair.is_named(name))?.value()
 }
 
 /// Whether nodes run different versions.
-pub(crate) fn is_mixed(cluster: &Cluster) -> bool {
-    let mut sets = cluster.node_order.iter().filter_map(|n| nodes::feature_set(cluster, *n));
+pub(crate) fn is_mixed(cluster: &ClusterState) -> bool {
+    let mut sets = cluster.config.node_order.iter().filter_map(|n| nodes::feature_set(cluster, *n));
     let first = sets.next();
     sets.any(|set| Some(set) != first)
 }
 
-fn dc_line(cluster: &Cluster, show: &Show) -> String {
-    let Some(dc) = cluster.dc else { return "Current DC: NONE".to_string() };
+fn dc_line(cluster: &ClusterState, show: &Show) -> String {
+    let Some(dc) = cluster.config.dc else { return "Current DC: NONE".to_string() };
     let version = any_option(cluster, "dc-version").unwrap_or("unknown");
     let mixed = if is_mixed(cluster) { "MIXED-VERSION " } else { "" };
-    let with = if cluster.config.quorate { "with" } else { "WITHOUT" };
+    let with = if cluster.config.options.has_quorum { "with" } else { "WITHOUT" };
     let name = nodes::display_name(cluster, dc, show.node_ids);
     format!("Current DC: {name} (version {version}) - {mixed}partition {with} quorum")
 }
 
 /// The time and author of the last configuration change.
-fn last_change(cluster: &Cluster) -> String {
-    let attr = |name: &str| cluster.doc.attr(cluster.doc.root(), name);
+fn last_change(cluster: &ClusterState) -> String {
+    let attr = |name: &str| cluster.config.cib.attr(cluster.config.cib.root(), name);
     let mut out = attr("cib-last-written").unwrap_or("").to_string();
     for (word, name) in [("by", "update-user"), ("via", "update-client"), ("on", "update-origin")] {
         out += &attr(name).map(|value| format!(" {word} {value}")).unwrap_or_default();
@@ -102,7 +96,7 @@ fn last_change(cluster: &Cluster) -> String {
     out
 }
 
-fn counts_line(cluster: &Cluster) -> String {
+fn counts_line(cluster: &ClusterState) -> String {
     let (total, disabled, blocked) = counts(cluster);
     let details = match (disabled, blocked) {
         (0, 0) => String::new(),
@@ -113,15 +107,15 @@ fn counts_line(cluster: &Cluster) -> String {
     format!("{total} resource instance{} configured{details}", plural(total))
 }
 
-fn option_lines(cluster: &Cluster) -> Vec<String> {
-    let fencing = if cluster.config.fencing_enabled { "enabled" } else { "disabled" };
-    let kind = if cluster.config.symmetric { "symmetric" } else { "asymmetric" };
-    let policy = match cluster.config.no_quorum {
-        NoQuorum::Freeze => "Freeze resources",
-        NoQuorum::Stop => "Stop ALL resources",
-        NoQuorum::Demote => "Demote promotable resources and stop all other resources",
-        NoQuorum::Ignore => "Ignore",
-        NoQuorum::Fence => "Fence nodes in partition",
+fn option_lines(cluster: &ClusterState) -> Vec<String> {
+    let fencing = if cluster.config.options.fencing_enabled { "enabled" } else { "disabled" };
+    let kind = if cluster.config.options.symmetric { "symmetric" } else { "asymmetric" };
+    let policy = match cluster.config.options.no_quorum_policy {
+        QuorumPolicy::Freeze => "Freeze resources",
+        QuorumPolicy::Stop => "Stop ALL resources",
+        QuorumPolicy::Demote => "Demote promotable resources and stop all other resources",
+        QuorumPolicy::Ignore => "Ignore",
+        QuorumPolicy::Fence => "Fence nodes in partition",
     };
     vec![
         format!("Fencing of failed nodes {fencing}"),
@@ -130,7 +124,7 @@ fn option_lines(cluster: &Cluster) -> Vec<String> {
     ]
 }
 
-fn summary(cluster: &Cluster, show: &Show, wanted: &Sections, outside: &Outside) -> Option<Item> {
+fn summary(cluster: &ClusterState, show: &Show, wanted: &Sections, outside: &Outside) -> Option<Item> {
     let mut lines = Vec::new();
     if wanted.stack {
         let stack = any_option(cluster, "cluster-infrastructure").unwrap_or("unknown");
@@ -142,11 +136,11 @@ fn summary(cluster: &Cluster, show: &Show, wanted: &Sections, outside: &Outside)
     }
     if wanted.times {
         let here = outside.local_node.as_ref().map(|n| format!(" on {n}")).unwrap_or_default();
-        lines.push(format!("Last updated: {}{here}", local_time(cluster, cluster.opts.now_s)));
+        lines.push(format!("Last updated: {}{here}", local_time(cluster, cluster.config.settings.now_s)));
         lines.push(format!("Last change:  {}", last_change(cluster)));
     }
     if wanted.counts {
-        let nodes = cluster.nodes.len();
+        let nodes = cluster.config.nodes.len();
         lines.push(format!("{nodes} node{} configured", plural(nodes)));
         lines.push(counts_line(cluster));
     }
@@ -157,8 +151,8 @@ fn summary(cluster: &Cluster, show: &Show, wanted: &Sections, outside: &Outside)
 }
 
 /// The notice that resource management is disabled.
-pub fn maintenance(cluster: &Cluster) -> Option<Item> {
-    let lines = match (cluster.config.maintenance, cluster.config.stop_all) {
+pub fn maintenance(cluster: &ClusterState) -> Option<Item> {
+    let lines = match (cluster.config.options.maintenance_mode, cluster.config.options.stop_all_resources) {
         (true, _) => [
             "\n              *** Resource management is DISABLED ***",
             "  The cluster will not attempt to start, stop or recover services",
@@ -174,9 +168,9 @@ pub fn maintenance(cluster: &Cluster) -> Option<Item> {
 /// Internal node attributes, which are not shown.
 const HIDDEN_ATTRIBUTES: [&str; 6] = ["fail-count", "last-failure", "shutdown", "terminate", "standby", "#"];
 
-pub(crate) fn shown_attributes(cluster: &Cluster, node: NodeIx) -> Vec<(String, String)> {
+pub(crate) fn shown_attributes(cluster: &ClusterState, node: NodeIdx) -> Vec<(String, String)> {
     let hidden = |name: &str| HIDDEN_ATTRIBUTES.iter().any(|prefix| name.starts_with(prefix));
-    let attrs = cluster.nodes[node].attrs.iter();
+    let attrs = cluster.node_state(node).attributes.iter();
     let mut shown: Vec<(String, String)> = attrs
         .filter(|(name, _)| !hidden(name))
         .map(|(name, value)| (name.to_string(), value.to_string()))
@@ -186,17 +180,14 @@ pub(crate) fn shown_attributes(cluster: &Cluster, node: NodeIx) -> Vec<(String, 
 }
 
 /// The value that a ping resource on the node should have given the attribute.
-pub(crate) fn expected_score(cluster: &Cluster, node: NodeIx, attr: &str) -> Option<i32> {
-    for rsc in &cluster.nodes[node].running {
-        let r = &cluster.rscs[*rsc];
-        if !matches!(r.agent.as_deref(), Some("ping" | "pingd")) {
+pub(crate) fn expected_score(cluster: &ClusterState, node: NodeIdx, attr: &str) -> Option<i32> {
+    for rsc in &cluster.node_state(node).active {
+        let r = cluster.resource(*rsc);
+        if !matches!(r.agent().kind.as_deref(), Some("ping" | "pingd")) {
             continue;
         }
-        let param = |name: &str| {
-            nvset::own_pairs(cluster.doc.element(r.xml), SetKind::Instance)
-                .find(|pair| pair.is_named(name))?
-                .value()
-        };
+        let parameters = cluster.parameters_on(*rsc, Some(node));
+        let param = |name| parameters.get(name);
         if param("name").unwrap_or("pingd").eq_ignore_ascii_case(attr) {
             let hosts = param("host_list").map_or(0, |h| h.split(' ').count()) as i64;
             let each = param("multiplier").and_then(parse_int).unwrap_or(1);
@@ -206,11 +197,11 @@ pub(crate) fn expected_score(cluster: &Cluster, node: NodeIx, attr: &str) -> Opt
     None
 }
 
-fn attributes(cluster: &Cluster, show: &Show) -> Option<Item> {
+fn attributes(cluster: &ClusterState, show: &Show) -> Option<Item> {
     let mut lists = Vec::new();
-    for node in cluster.node_order.iter().copied() {
+    for node in cluster.config.node_order.iter().copied() {
         let attrs = shown_attributes(cluster, node);
-        if !cluster.nodes[node].online || attrs.is_empty() || !show.node(cluster.node_name(node)) {
+        if !cluster.node_state(node).online || attrs.is_empty() || !show.node(cluster.node_name(node)) {
             continue;
         }
         let line = |(name, value): &(String, String)| {
@@ -233,41 +224,39 @@ fn attributes(cluster: &Cluster, show: &Show) -> Option<Item> {
 }
 
 /// One resource's history on a node.
-pub(crate) struct RscHistory {
-    pub rsc: RscIx,
+pub(crate) struct RscHistory<'a> {
+    pub rsc: ResourceIdx,
     pub id: String,
     pub fail_count: i32,
     pub last_failure_s: i64,
     /// Operations that succeeded or failed, oldest first.
-    pub ops: Vec<NodeId>,
+    pub ops: Vec<Record<'a>>,
 }
 
 /// Histories of all nodes that are online.
-pub(crate) fn histories(
-    cluster: &mut Cluster,
+pub(crate) fn histories<'a>(
+    cluster: &'a ClusterState,
     show: &Show,
     operations: bool,
-) -> Vec<(NodeIx, Vec<RscHistory>)> {
-    let doc = cluster.doc.clone();
+) -> Vec<(NodeIdx, Vec<RscHistory<'a>>)> {
     let mut out = Vec::new();
-    let Some(status) = doc.root_element().child("status") else { return out };
-    for state in status.children_named("node_state") {
-        let node = state.attr("id").and_then(|id| cluster.find_node_id(id));
-        let Some(node) = node.filter(|n| cluster.nodes[*n].online && show.node(cluster.node_name(*n))) else {
+    for state in status::nodes(&cluster.config.cib) {
+        let node = state.id().and_then(|id| cluster.config.node_with_id(id));
+        let Some(node) = node.filter(|n| cluster.node_state(*n).online && show.node(cluster.node_name(*n)))
+        else {
             continue;
         };
-        let entries = state.path(&["lrm", "lrm_resources"]);
-        let entries: Vec<_> = entries.iter().flat_map(|e| e.children_named("lrm_resource")).collect();
         let mut list = Vec::new();
-        for entry in entries {
-            let Some(id) = entry.attr("id") else { continue };
-            let Some(rsc) = cluster.find_rsc(id).filter(|r| has_shown_history(cluster, *r, show)) else {
+        for history in state.histories() {
+            let Some(id) = history.id() else { continue };
+            let Some(rsc) = cluster.find(id).filter(|r| has_shown_history(cluster, *r, show)) else {
                 continue;
             };
-            let (fail_count, last_failure_s) = cluster.failures(node, rsc);
-            let ops = shown_ops(cluster, entry.id());
+            let failures = cluster.fail_count(rsc, node);
+            let (fail_count, last_failure_s) = (failures.total.value(), failures.last_failure_s);
+            let ops = shown_ops(history);
             if if operations { !ops.is_empty() } else { fail_count > 0 } {
-                let id = if operations { cluster.printable_id(rsc).to_string() } else { id.to_string() };
+                let id = if operations { cluster.resource(rsc).display_id() } else { id }.to_string();
                 list.push(RscHistory { rsc, id, fail_count, last_failure_s, ops });
             }
         }
@@ -277,35 +266,25 @@ pub(crate) fn histories(
 }
 
 /// A group member is shown if it or its group is selected. Selecting one member does not select the others.
-fn has_shown_history(cluster: &Cluster, rsc: RscIx, show: &Show) -> bool {
-    let top = cluster.top_of(rsc, false);
-    if cluster.rscs[top].variant != Variant::Group {
-        return !resources::is_filtered(cluster, rsc, show, true);
+fn has_shown_history(cluster: &ClusterState, rsc: ResourceIdx, show: &Show) -> bool {
+    let top = cluster.config.outermost(rsc);
+    if cluster.resource(top).kind() != Kind::Group {
+        return filter::is_in_scope(cluster, rsc, show);
     }
-    [rsc, top].into_iter().any(|r| show.names_rsc(cluster.printable_id(r)))
+    [rsc, top].into_iter().any(|r| show.names_rsc(cluster.resource(r).display_id()))
 }
 
-fn shown_ops(cluster: &Cluster, entry: NodeId) -> Vec<NodeId> {
-    let attr = |op: NodeId, name: &str| cluster.doc.attr(op, name);
-    let call = |op: NodeId| attr(op, "call-id").and_then(parse_int).unwrap_or(0);
-    let mut ops: Vec<NodeId> = cluster
-        .doc
-        .element(entry)
-        .children_named("lrm_rsc_op")
-        .map(|e| e.id())
-        .filter(|op| {
-            let task = attr(*op, "operation");
-            let probe = task == Some("monitor") && attr(*op, "interval").is_none_or(|i| i == "0");
-            let silent = probe && attr(*op, "rc-code") == Some("7");
-            task != Some("notify") && !silent
-        })
-        .collect();
-    ops.sort_by_key(|op| call(*op));
+fn shown_ops(history: ResourceHistory<'_>) -> Vec<Record<'_>> {
+    let found_nothing = |op: Record<'_>| op.is_probe() && op.exit() == Some(OcfExit::NOT_RUNNING);
+    let mut ops: Vec<_> =
+        history.records().filter(|op| op.task() != Some(Task::Notify) && !found_nothing(*op)).collect();
+    ops.sort_by_key(|op| op.call_id().unwrap_or(0));
     ops
 }
 
-fn history_title(cluster: &Cluster, of: &RscHistory) -> String {
-    let mut out = format!("{}: migration-threshold={}", of.id, cluster.rscs[of.rsc].migration_threshold);
+fn history_title(cluster: &ClusterState, of: &RscHistory<'_>) -> String {
+    let mut out =
+        format!("{}: migration-threshold={}", of.id, cluster.resource(of.rsc).migration_threshold.value());
     if of.fail_count > 0 {
         out += &format!(" fail-count={}", of.fail_count);
     }
@@ -316,40 +295,43 @@ fn history_title(cluster: &Cluster, of: &RscHistory) -> String {
 }
 
 /// Task of an operation, as shown.
-pub(crate) fn op_task(cluster: &Cluster, op: NodeId) -> &str {
-    let attr = |name: &str| cluster.doc.attr(op, name);
-    match attr("operation") {
-        Some("monitor") if attr("interval").is_none_or(|i| i == "0") => "probe",
-        task => task.unwrap_or(""),
-    }
+pub(crate) fn op_task(op: Record<'_>) -> String {
+    if op.is_probe() { "probe".to_string() } else { op.task().map(String::from).unwrap_or_default() }
 }
 
-fn op_line(cluster: &Cluster, op: NodeId, show: &Show) -> String {
-    let attr = |name: &str| cluster.doc.attr(op, name);
-    let interval = attr("interval").filter(|i| *i != "0").map(|i| format!(" interval=\"{i}ms\""));
-    let mut out = format!("({}) {}", attr("call-id").unwrap_or("(null)"), op_task(cluster, op));
+/// The exit status of an operation, whose text is that of a program's exit code.
+pub(crate) fn exit_code(op: Record<'_>) -> ExitCode {
+    ExitCode(op.exit().map_or(0, |exit| exit.0))
+}
+
+fn op_line(cluster: &ClusterState, op: Record<'_>, show: &Show) -> String {
+    let call = op.call_id().map_or("(null)".to_string(), |call| call.to_string());
+    let mut out = format!("({call}) {}", op_task(op));
+    if op.interval_ms() > 0 {
+        out += &format!(": interval=\"{}ms\"", op.interval_ms());
+    } else if show.timing {
+        out.push(':');
+    }
     if !show.timing {
-        out += &interval.map(|i| format!(":{i}")).unwrap_or_default();
         return out;
     }
-    out += &format!(":{}", interval.unwrap_or_default());
-    if let Some(when) = attr("last-rc-change").and_then(parse_int).filter(|t| *t > 0) {
+    if let Some(when) = op.changed_s().filter(|t| *t > 0) {
         out += &format!(" last-rc-change=\"{}\"", local_time(cluster, when));
     }
-    for name in ["exec-time", "queue-time"] {
-        out += &attr(name).map(|value| format!(" {name}=\"{value}ms\"")).unwrap_or_default();
+    for (name, time_ms) in [("exec-time", op.exec_time_ms()), ("queue-time", op.queue_time_ms())] {
+        out += &time_ms.map(|value| format!(" {name}=\"{value}ms\"")).unwrap_or_default();
     }
-    let rc = attr("rc-code").and_then(parse_int).unwrap_or(0) as i32;
-    out + &format!(" rc={rc} ({})", ExitCode(rc).text())
+    let exit = exit_code(op);
+    out + &format!(" rc={} ({})", exit.0, exit.text())
 }
 
-fn history(cluster: &mut Cluster, show: &Show, operations: bool) -> Option<Item> {
+fn history(cluster: &ClusterState, show: &Show, operations: bool) -> Option<Item> {
     let histories = histories(cluster, show, operations);
     let title = if operations { "Operations" } else { "Migration Summary" };
     let any = !histories.is_empty();
     let mut lists = Vec::new();
     for (node, list) in histories.into_iter().filter(|(_, list)| !list.is_empty()) {
-        let entry = |of: &RscHistory| {
+        let entry = |of: &RscHistory<'_>| {
             let title = history_title(cluster, of);
             match operations {
                 true => Item::list(
@@ -367,84 +349,78 @@ fn history(cluster: &mut Cluster, show: &Show, operations: bool) -> Option<Item>
 
 /// The name of an execution status, as in Pacemaker 3.0 (2.1 capitalised some differently).
 pub fn status_text(status: i64) -> &'static str {
-    match status {
-        -1 => "Pending",
-        0 => "Done",
-        1 => "Cancelled",
-        2 => "Timed out",
-        3 => "Unsupported",
-        4 => "Error",
-        5 => "Hard error",
-        6 => "Fatal error",
-        7 => "Not installed",
-        8 => "Internal communication failure",
-        9 => "Cannot execute now",
-        10 => "No fence device",
-        11 => "CIB secrets unavailable",
-        _ => "Unrecognized status (bug?)",
-    }
+    OpStatus::from_code(status).map_or("Unrecognized status (bug?)", OpStatus::text)
 }
 
-fn failure_line(cluster: &Cluster, op: NodeId, node: &str) -> String {
-    let attr = |name: &str| cluster.doc.attr(op, name).filter(|v| !v.is_empty());
-    let number = |name: &str| attr(name).and_then(parse_int).unwrap_or(0);
+fn failure_line(cluster: &ClusterState, op: Record<'_>, node: &str) -> String {
+    let status = op.status_code().unwrap_or(0);
     let (rsc, task, interval) =
-        parse_op_key(cluster.op_key_of(op)).unwrap_or(("unknown resource", "unknown action", 0));
+        parse_op_key(op.key().unwrap_or_default()).unwrap_or(("unknown resource", "unknown action", 0));
     let mut out = format!("{rsc} ");
     if interval != 0 {
         out += &format!("{}-interval ", readable_interval(interval));
     }
     let task = if task == "monitor" && interval == 0 { "probe" } else { task };
     out += &format!("{task} on {node}");
-    let reason = attr("exit-reason");
-    if number("op-status") == 0 {
-        out += &format!(" returned '{}'", ExitCode(number("rc-code") as i32).text());
+    let reason = op.exit_reason();
+    if status == 0 {
+        out += &format!(" returned '{}'", exit_code(op).text());
         out += &reason.map(|r| format!(" ({r})")).unwrap_or_default();
     } else {
         let reason = reason.map(|r| format!(": {r}")).unwrap_or_default();
-        out += &format!(" could not be executed ({}{reason})", status_text(number("op-status")));
+        out += &format!(" could not be executed ({}{reason})", status_text(status));
     }
-    if let Some(when) = attr("last-rc-change").and_then(parse_int) {
+    if let Some(when) = op.changed_s() {
         out += &format!(" at {}", local_time(cluster, when));
     }
-    let exec = parse_uint(attr("exec-time"));
+    let exec = op.exec_time_ms().and_then(|ms| u32::try_from(ms).ok()).unwrap_or(0);
     if exec > 0 {
         out += &format!(" after {}", readable_interval(exec));
     }
     out
 }
 
-fn failure_details(cluster: &Cluster, op: NodeId, node: &str) -> String {
-    let attr = |name: &str| cluster.doc.attr(op, name).filter(|v| !v.is_empty());
-    let number = |name: &str| attr(name).and_then(parse_int).unwrap_or(0);
-    let rc = number("rc-code") as i32;
+fn failure_details(cluster: &ClusterState, op: Record<'_>, node: &str) -> String {
+    let status = op.status_code().unwrap_or(0);
+    let rc = exit_code(op).0;
     let mut out = format!(
         "{} on {node} '{}' ({rc}): call={}, status='{}'",
-        cluster.op_key_of(op),
+        op.key().unwrap_or_default(),
         ExitCode(rc).text(),
-        attr("call-id").unwrap_or("unknown"),
-        status_text(number("op-status")),
+        op.call_id().map_or("unknown".to_string(), |call| call.to_string()),
+        status_text(status),
     );
-    out += &attr("exit-reason").map(|r| format!(", exitreason='{r}'")).unwrap_or_default();
-    if let Some(when) = attr("last-rc-change").and_then(parse_int) {
+    out += &op.exit_reason().map(|r| format!(", exitreason='{r}'")).unwrap_or_default();
+    if let Some(when) = op.changed_s() {
         out += &format!(", last-rc-change='{}'", local_time(cluster, when));
     }
-    out += &attr("queue-time").map(|t| format!(", queued={t}ms")).unwrap_or_default();
-    out + &attr("exec-time").map(|t| format!(", exec={t}ms")).unwrap_or_default()
+    out += &op.queue_time_ms().map(|t| format!(", queued={t}ms")).unwrap_or_default();
+    out + &op.exec_time_ms().map(|t| format!(", exec={t}ms")).unwrap_or_default()
 }
 
 /// Failed operations that are to be shown, with their nodes.
-pub(crate) fn shown_failures(cluster: &Cluster, show: &Show) -> Vec<(NodeId, String)> {
-    let fits = |op: NodeId, node: &str| {
-        let rsc = parse_op_key(cluster.op_key_of(op)).map(|(rsc, _, _)| rsc);
-        show.node(node) && !cluster.is_masked_probe(op) && rsc.is_some_and(|r| show.names_rsc(r))
+pub(crate) fn shown_failures<'a>(cluster: &'a ClusterState, show: &Show) -> Vec<(Record<'a>, &'a str)> {
+    let is_shown = |(op, node): &(Record<'_>, &str)| {
+        let is_named = op.key().and_then(parse_op_key).is_some_and(|(rsc, ..)| show.names_rsc(rsc));
+        is_named && show.node(node) && !op.is_unusable_probe()
     };
-    let failed = cluster.failed.iter().filter(|f| fits(f.xml, &f.node));
-    failed.map(|f| (f.xml, f.node.to_string())).collect()
+    let all = cluster.observed.failures.iter();
+    all.map(|failure| (cluster.record(*failure), cluster.node_name(failure.node))).filter(is_shown).collect()
 }
 
-fn failures(cluster: &Cluster, show: &Show) -> Option<Item> {
-    let line = |(op, node): &(NodeId, String)| match show.failed_detail {
+/// The tickets that have a state, and then those that only a constraint names.
+pub fn all_tickets(cluster: &ClusterState) -> Vec<Ticket> {
+    let mut tickets = cluster.observed.tickets.clone();
+    for constraint in scheduler::constraints::read(cluster).tickets.iter() {
+        if tickets.iter().all(|ticket| ticket.id != constraint.ticket) {
+            tickets.push(Ticket { id: constraint.ticket.clone(), ..Ticket::default() });
+        }
+    }
+    tickets
+}
+
+fn failures(cluster: &ClusterState, show: &Show) -> Option<Item> {
+    let line = |(op, node): &(Record<'_>, &str)| match show.failed_detail {
         true => Item::Line(failure_details(cluster, *op, node)),
         false => Item::Line(failure_line(cluster, *op, node)),
     };
@@ -452,40 +428,43 @@ fn failures(cluster: &Cluster, show: &Show) -> Option<Item> {
     (!lines.is_empty()).then(|| Item::list("Failed Resource Actions", lines))
 }
 
-fn tickets(cluster: &Cluster) -> Option<Item> {
-    let line = |t: &scheduler::Ticket| {
+fn tickets(cluster: &ClusterState) -> Option<Item> {
+    let line = |t: &Ticket| {
         let state = if t.granted { "granted" } else { "revoked" };
         let standby = if t.standby { " [standby]" } else { "" };
-        let last = match t.last_granted {
-            when @ 0.. => format!(" last-granted=\"{}\"", local_time(cluster, when)),
+        let last = match t.last_granted_s {
+            Some(when) => format!(" last-granted=\"{}\"", local_time(cluster, when)),
             _ => String::new(),
         };
         Item::line(format!("{}\t{state}{standby}{last}", t.id))
     };
-    (!cluster.tickets.is_empty()).then(|| Item::list("Tickets", cluster.tickets.iter().map(line).collect()))
+    let tickets = all_tickets(cluster);
+    (!tickets.is_empty()).then(|| Item::list("Tickets", tickets.iter().map(line).collect()))
 }
 
 /// Location constraints that ban a resource from a node: id, resource, node, score, and whether only the promoted role is
 /// banned.
-pub(crate) fn shown_bans(cluster: &Cluster, show: &Show) -> Vec<(String, String, NodeIx, i32, bool)> {
+pub(crate) fn shown_bans(cluster: &ClusterState, show: &Show) -> Vec<(String, String, NodeIdx, i32, bool)> {
     let mut out = Vec::new();
-    for location in cluster.locations.iter() {
-        let top = cluster.top_of(location.rsc, false);
-        let named = [location.rsc, top].iter().any(|r| show.names_rsc(cluster.printable_id(*r)));
+    for location in scheduler::constraints::read(cluster).locations.iter() {
+        let top = cluster.config.outermost(location.resource);
+        let named =
+            [location.resource, top].iter().any(|r| show.names_rsc(cluster.resource(*r).display_id()));
         if !location.id.starts_with(&show.ban_prefix) || !named {
             continue;
         }
-        let rsc = cluster.rscs[location.rsc].id.to_string();
-        for (node, slot) in location.nodes.iter().filter(|(_, slot)| slot.score < 0) {
-            let promoted = location.role_filter == Role::Promoted;
-            out.push((location.id.to_string(), rsc.clone(), *node, slot.score, promoted));
+        let rsc = cluster.resource(location.resource).id.to_string();
+        for node in &cluster.config.node_order {
+            let Some(score) = location.scores.get(*node).filter(|score| score.value() < 0) else { continue };
+            let promoted = location.role == Some(Role::Promoted);
+            out.push((location.id.to_string(), rsc.clone(), *node, score.value(), promoted));
         }
     }
     out
 }
 
-fn bans(cluster: &Cluster, show: &Show) -> Option<Item> {
-    let line = |(id, rsc, node, _, promoted): &(String, String, NodeIx, i32, bool)| {
+fn bans(cluster: &ClusterState, show: &Show) -> Option<Item> {
+    let line = |(id, rsc, node, _, promoted): &(String, String, NodeIdx, i32, bool)| {
         let role = if *promoted { "in Promoted role " } else { "" };
         let node = nodes::display_name(cluster, *node, show.node_ids);
         Item::line(format!("{id}\tprevents {rsc} from running {role}on {node}"))

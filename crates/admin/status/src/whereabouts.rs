@@ -1,6 +1,6 @@
 //! The nodes on which a resource is active, for move and ban.
 
-use scheduler::{Cluster, NodeIx, PlaceFlags, Role, RscIx};
+use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role};
 
 /// Nodes on which a resource is active, sorted by name; a clone may be on many.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -11,17 +11,17 @@ pub struct Whereabouts {
 
 impl Whereabouts {
     /// Empty if there is no resource with this id.
-    pub fn of(cluster: &Cluster, id: &str) -> Whereabouts {
-        let Some(rsc) = cluster.find_rsc(id) else { return Whereabouts::default() };
+    pub fn of(cluster: &ClusterState, id: &str) -> Whereabouts {
+        let Some(rsc) = cluster.find(id) else { return Whereabouts::default() };
         let found = instances(cluster, rsc);
-        let names = |nodes: Vec<NodeIx>| {
+        let names = |nodes: Vec<NodeIdx>| {
             let mut names: Vec<String> =
                 nodes.into_iter().map(|n| cluster.node_name(n).to_string()).collect();
             names.sort();
             names.dedup();
             names
         };
-        let promoted = found.iter().filter(|(rsc, _)| cluster.role_of(*rsc, true) == Role::Promoted);
+        let promoted = found.iter().filter(|(rsc, _)| cluster.role(*rsc) == Role::Promoted);
         Whereabouts {
             promoted: names(promoted.map(|(_, node)| *node).collect()),
             active: names(found.iter().map(|(_, node)| *node).collect()),
@@ -43,10 +43,10 @@ impl Whereabouts {
 }
 
 /// Primitives of a resource with the nodes on which each is active.
-pub fn instances(cluster: &Cluster, rsc: RscIx) -> Vec<(RscIx, NodeIx)> {
-    let children = &cluster.rscs[rsc].children;
+pub fn instances(cluster: &ClusterState, rsc: ResourceIdx) -> Vec<(ResourceIdx, NodeIdx)> {
+    let children = &cluster.resource(rsc).children;
     if children.is_empty() {
-        return cluster.places(rsc, PlaceFlags::CURRENT).into_iter().map(|node| (rsc, node)).collect();
+        return cluster.resource_state(rsc).active_on.iter().map(|node| (rsc, *node)).collect();
     }
     children.iter().flat_map(|child| instances(cluster, *child)).collect()
 }

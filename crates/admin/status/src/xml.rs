@@ -1,25 +1,25 @@
 //! Status as XML, with upstream's element and attribute names.
 
-use base::ExitCode;
-use cib_model::text::{parse_int, parse_uint};
-use scheduler::{Cluster, NoQuorum, NodeFlags, NodeIx, Resource, ResourceFlags, RscIx, Variant};
+use base::Task;
+use cib_model::status::Record;
+use scheduler::config::{Kind, QuorumPolicy};
+use scheduler::{ClusterState, NodeIdx, ResourceIdx};
 use xml::{Document, NodeId};
 
 use crate::sections::{self, RscHistory};
-use crate::{Outside, Sections, Show, bundle, clone, nodes, resources};
+use crate::{Outside, Sections, Show, bundle, clone, filter, nodes, resources};
 
 /// Appends the selected sections to an element.
 pub fn xml(
     doc: &mut Document,
     parent: NodeId,
-    cluster: &mut Cluster,
+    cluster: &ClusterState,
     show: &Show,
     wanted: &Sections,
     outside: &Outside,
 ) {
-    if (wanted.bans || wanted.tickets) && cluster.locations.is_empty() {
-        cluster.unpack_constraints();
-    }
+    let revised = wanted.revised_state(cluster);
+    let cluster = revised.as_ref().unwrap_or(cluster);
     let show = &show.without_tags(cluster);
     let histories = match wanted.operations || wanted.failcounts {
         true => sections::histories(cluster, show, wanted.operations),
@@ -43,7 +43,13 @@ pub fn xml(
         out.failures(parent);
     }
     if wanted.fence_failed && wanted.fence_pending && wanted.fence_worked {
-        crate::fencing::elements(out.doc, parent, &outside.fencing, out.show, out.cluster.opts.zone);
+        crate::fencing::elements(
+            out.doc,
+            parent,
+            &outside.fencing,
+            out.show,
+            out.cluster.config.settings.zone,
+        );
     }
     if wanted.tickets {
         out.tickets(parent);
@@ -55,7 +61,7 @@ pub fn xml(
 
 struct Out<'a> {
     doc: &'a mut Document,
-    cluster: &'a Cluster,
+    cluster: &'a ClusterState,
     show: &'a Show,
 }
 
@@ -92,7 +98,7 @@ impl Out<'_> {
         }
         if wanted.counts {
             let (total, disabled, blocked) = sections::counts(self.cluster);
-            let nodes = self.cluster.nodes.len().to_string();
+            let nodes = self.cluster.config.nodes.len().to_string();
             self.add(at, "nodes_configured", &[("number", &nodes)]);
             let (total, disabled, blocked) = (total.to_string(), disabled.to_string(), blocked.to_string());
             let attrs = [("number", &*total), ("disabled", &*disabled), ("blocked", &*blocked)];
@@ -105,17 +111,17 @@ impl Out<'_> {
 
     fn dc(&mut self, at: NodeId) {
         let cluster = self.cluster;
-        let Some(dc) = cluster.dc else {
+        let Some(dc) = cluster.config.dc else {
             self.add(at, "current_dc", &[("present", "false")]);
             return;
         };
-        let n = &cluster.nodes[dc];
+        let n = cluster.node(dc);
         let attrs = [
             ("present", "true"),
             ("version", sections::any_option(cluster, "dc-version").unwrap_or("")),
             ("name", &n.name),
             ("id", &n.id),
-            ("with_quorum", flag(cluster.config.quorate)),
+            ("with_quorum", flag(cluster.config.options.has_quorum)),
             ("mixed_version", flag(sections::is_mixed(cluster))),
         ];
         self.add(at, "current_dc", &attrs);
@@ -123,10 +129,10 @@ impl Out<'_> {
 
     fn times(&mut self, at: NodeId, outside: &Outside) {
         let cluster = self.cluster;
-        let now = sections::local_time(cluster, cluster.opts.now_s);
+        let now = sections::local_time(cluster, cluster.config.settings.now_s);
         let update = self.add(at, "last_update", &[("time", &now)]);
         self.set(update, "origin", outside.local_node.as_deref());
-        let attr = |name: &str| cluster.doc.attr(cluster.doc.root(), name).unwrap_or("");
+        let attr = |name: &str| cluster.config.cib.attr(cluster.config.cib.root(), name).unwrap_or("");
         let attrs = [
             ("time", attr("cib-last-written")),
             ("user", attr("update-user")),
@@ -137,22 +143,23 @@ impl Out<'_> {
     }
 
     fn options(&mut self, at: NodeId) {
-        let config = &self.cluster.config;
-        let policy = match config.no_quorum {
-            NoQuorum::Freeze => "freeze",
-            NoQuorum::Stop => "stop",
-            NoQuorum::Demote => "demote",
-            NoQuorum::Ignore => "ignore",
-            NoQuorum::Fence => "fence",
+        let config = &self.cluster.config.options;
+        let policy = match config.no_quorum_policy {
+            QuorumPolicy::Freeze => "freeze",
+            QuorumPolicy::Stop => "stop",
+            QuorumPolicy::Demote => "demote",
+            QuorumPolicy::Ignore => "ignore",
+            QuorumPolicy::Fence => "fence",
         };
-        let (timeout, delay) = (config.fence_timeout_ms.to_string(), config.priority_fencing_ms.to_string());
+        let (timeout, delay) =
+            (config.fencing_timeout_ms.to_string(), config.priority_fencing_delay_ms.to_string());
         let attrs = [
             ("fencing-enabled", flag(config.fencing_enabled)),
             ("fencing-timeout-ms", &timeout),
             ("symmetric-cluster", flag(config.symmetric)),
             ("no-quorum-policy", policy),
-            ("maintenance-mode", flag(config.maintenance)),
-            ("stop-all-resources", flag(config.stop_all)),
+            ("maintenance-mode", flag(config.maintenance_mode)),
+            ("stop-all-resources", flag(config.stop_all_resources)),
             ("priority-fencing-delay-ms", &delay),
             ("stonith-enabled", flag(config.fencing_enabled)),
             ("stonith-timeout-ms", &timeout),
@@ -162,25 +169,29 @@ impl Out<'_> {
 
     fn nodes(&mut self, parent: NodeId) {
         let at = self.doc.append(parent, "nodes");
-        for node in self.cluster.node_order.clone() {
+        for node in self.cluster.config.node_order.clone() {
             if self.show.node(self.cluster.node_name(node)) {
                 self.node(at, node);
             }
         }
     }
 
-    fn node(&mut self, parent: NodeId, node: NodeIx) {
+    fn node(&mut self, parent: NodeId, node: NodeIdx) {
         let cluster = self.cluster;
-        let n = &cluster.nodes[node];
+        let (identity, n) = (cluster.node(node), cluster.node_state(node));
         let health = match nodes::health(cluster, node) {
             nodes::Health::Red => "red",
             nodes::Health::Yellow => "yellow",
             nodes::Health::Green => "green",
         };
-        let at = self.add(parent, "node", &[("name", &n.name), ("id", &n.id), ("online", flag(n.online))]);
+        let at = self.add(
+            parent,
+            "node",
+            &[("name", &identity.name), ("id", &identity.id), ("online", flag(n.online))],
+        );
         let flags = [
-            ("standby", n.is(NodeFlags::STANDBY)),
-            ("standby_onfail", n.is(NodeFlags::FAIL_STANDBY)),
+            ("standby", n.standby),
+            ("standby_onfail", n.standby_on_fail),
             ("maintenance", n.maintenance),
             ("pending", n.pending),
             ("unclean", n.unclean),
@@ -191,21 +202,21 @@ impl Out<'_> {
         self.set(at, "health", Some(health));
         self.set(at, "feature_set", nodes::feature_set(cluster, node));
         for (name, value) in [
-            ("shutdown", n.shutdown),
-            ("expected_up", n.is(NodeFlags::EXPECTED_UP)),
-            ("is_dc", cluster.dc == Some(node)),
+            ("shutdown", n.shutting_down),
+            ("expected_up", n.expected_up),
+            ("is_dc", cluster.config.dc == Some(node)),
         ] {
             self.set(at, name, Some(flag(value)));
         }
-        self.set(at, "resources_running", Some(&n.running.len().to_string()));
-        self.set(at, "type", Some(if n.is_remote { "remote" } else { "member" }));
-        if let Some(launcher) = cluster.guest_launcher(node) {
-            self.set(at, "id_as_resource", Some(&cluster.rscs[launcher].id));
+        self.set(at, "resources_running", Some(&n.active.len().to_string()));
+        self.set(at, "type", Some(if identity.is_cluster_node() { "member" } else { "remote" }));
+        if let Some(launcher) = cluster.config.node_launcher(node) {
+            self.set(at, "id_as_resource", Some(&cluster.resource(launcher).id));
         }
         if self.show.by_node {
             let show = Show { rsc_only: true, ..self.show.clone() };
             let mut out = Out { doc: self.doc, cluster, show: &show };
-            n.running.iter().for_each(|r| out.resource(at, *r));
+            n.active.iter().for_each(|r| out.resource(at, *r));
         }
     }
 
@@ -215,141 +226,134 @@ impl Out<'_> {
             return;
         }
         let at = self.doc.append(parent, "resources");
-        for rsc in cluster.top.iter().copied() {
-            let (all, some) = (cluster.is_active(rsc, true), cluster.is_active(rsc, false));
-            let hidden = (cluster.rscs[rsc].is(ResourceFlags::REMOVED) && !all)
-                || (self.show.by_node && all)
-                || (!self.show.by_node && !some && !self.show.inactive)
-                || resources::elsewhere(cluster, rsc, self.show);
-            if !hidden {
+        for rsc in filter::listed(cluster, self.show) {
+            if !filter::is_elsewhere(cluster, rsc, self.show) {
                 self.resource(at, rsc);
             }
         }
     }
 
-    fn resource(&mut self, parent: NodeId, rsc: RscIx) {
-        if resources::is_filtered(self.cluster, rsc, self.show, true) {
+    fn resource(&mut self, parent: NodeId, rsc: ResourceIdx) {
+        if !filter::is_in_scope(self.cluster, rsc, self.show) {
             return;
         }
-        match self.cluster.rscs[rsc].variant {
-            Variant::Primitive => self.primitive(parent, rsc),
-            Variant::Bundle => self.bundle(parent, rsc),
-            Variant::Group => self.group(parent, rsc),
-            Variant::Clone => self.clone(parent, rsc),
+        match self.cluster.resource(rsc).kind() {
+            Kind::Primitive => self.primitive(parent, rsc),
+            Kind::Bundle => self.bundle(parent, rsc),
+            Kind::Group => self.group(parent, rsc),
+            Kind::Clone => self.clone(parent, rsc),
         }
     }
 
-    fn flags(&mut self, at: NodeId, r: &Resource, names: &[(&str, ResourceFlags)]) {
-        for (name, bit) in names {
-            self.set(at, name, Some(flag(r.is(*bit))));
+    fn flags(&mut self, at: NodeId, flags: &[(&str, bool)]) {
+        for (name, value) in flags {
+            self.set(at, name, Some(flag(*value)));
         }
     }
 
-    fn primitive(&mut self, parent: NodeId, rsc: RscIx) {
+    fn primitive(&mut self, parent: NodeId, rsc: ResourceIdx) {
         let cluster = self.cluster;
-        let r = &cluster.rscs[rsc];
+        let (r, state) = (cluster.resource(rsc), cluster.resource_state(rsc));
         let agent = resources::agent(cluster, rsc);
-        let role = resources::shown_state(cluster, rsc, self.show);
-        let attrs = [("id", &**cluster.printable_id(rsc)), ("resource_agent", &*agent), ("role", role)];
+        let role = resources::state_word(cluster, rsc, self.show);
+        let attrs =
+            [("id", &**cluster.resource(rsc).display_id()), ("resource_agent", &*agent), ("role", role)];
         let at = self.add(parent, "resource", &attrs);
         self.set(at, "target_role", r.meta.get("target-role"));
-        self.set(at, "active", Some(flag(cluster.is_active(rsc, true))));
+        self.set(at, "active", Some(flag(cluster.is_running(rsc))));
         let bits = [
-            ("orphaned", ResourceFlags::REMOVED),
-            ("removed", ResourceFlags::REMOVED),
-            ("blocked", ResourceFlags::BLOCKED),
-            ("maintenance", ResourceFlags::MAINTENANCE),
-            ("managed", ResourceFlags::MANAGED),
-            ("failed", ResourceFlags::FAILED),
-            ("failure_ignored", ResourceFlags::IGNORE_FAILURE),
+            ("orphaned", r.is_orphan),
+            ("removed", r.is_orphan),
+            ("blocked", state.blocked.is_some()),
+            ("maintenance", state.maintenance),
+            ("managed", state.managed),
+            ("failed", state.failed),
+            ("failure_ignored", state.failure_ignored),
         ];
-        self.flags(at, r, &bits);
-        self.set(at, "nodes_running_on", Some(&r.active_nodes.len().to_string()));
-        let monitoring = self.show.pending && r.pending_action.as_deref() == Some("monitor");
+        self.flags(at, &bits);
+        self.set(at, "nodes_running_on", Some(&state.active_on.len().to_string()));
+        let monitoring = resources::pending_task(cluster, rsc, self.show) == Some(&Task::Monitor);
         self.set(at, "pending", monitoring.then_some("Monitoring"));
-        self.set(at, "locked_to", r.lock_node.map(|n| cluster.node_name(n)));
+        self.set(at, "locked_to", state.lock.map(|lock| cluster.node_name(lock.node)));
         self.set(at, "description", resources::description(cluster, rsc, self.show));
-        for node in &r.active_nodes {
-            let n = &cluster.nodes[*node];
-            self.add(at, "node", &[("name", &n.name), ("id", &n.id), ("cached", flag(n.online))]);
+        for node in &state.active_on {
+            let (identity, n) = (cluster.node(*node), cluster.node_state(*node));
+            self.add(
+                at,
+                "node",
+                &[("name", &identity.name), ("id", &identity.id), ("cached", flag(n.online))],
+            );
         }
     }
 
-    fn group(&mut self, parent: NodeId, rsc: RscIx) {
+    fn group(&mut self, parent: NodeId, rsc: ResourceIdx) {
         let cluster = self.cluster;
-        let r = &cluster.rscs[rsc];
-        let members = resources::shown_members(cluster, rsc, self.show);
+        let (r, state) = (cluster.resource(rsc), cluster.resource_state(rsc));
+        let members = filter::members(cluster, rsc, self.show);
         let Some(first) = members.first() else { return };
         // As in upstream, members before the first shown one are not counted.
         let count = r.children.iter().skip_while(|c| *c != first).count().to_string();
         let at = self.add(parent, "group", &[("id", &r.id), ("number_resources", &count)]);
-        self.flags(
-            at,
-            r,
-            &[("maintenance", ResourceFlags::MAINTENANCE), ("managed", ResourceFlags::MANAGED)],
-        );
-        self.set(at, "disabled", Some(flag(cluster.is_disabled(rsc))));
+        self.flags(at, &[("maintenance", state.maintenance), ("managed", state.managed)]);
+        self.set(at, "disabled", Some(flag(cluster.resource(rsc).role_limit.is_some())));
         self.set(at, "description", resources::description(cluster, rsc, self.show));
         members.into_iter().for_each(|c| self.resource(at, c));
     }
 
-    fn clone(&mut self, parent: NodeId, rsc: RscIx) {
+    fn clone(&mut self, parent: NodeId, rsc: ResourceIdx) {
         let cluster = self.cluster;
-        let r = &cluster.rscs[rsc];
-        let whole = resources::names_self(cluster, rsc, self.show);
-        let is_shown = |c: &RscIx| {
-            !resources::elsewhere(cluster, *c, self.show)
-                && !resources::is_filtered(cluster, *c, self.show, whole)
-        };
-        let shown: Vec<RscIx> = r.children.iter().copied().filter(is_shown).collect();
+        let (r, state) = (cluster.resource(rsc), cluster.resource_state(rsc));
+        let shown = filter::instances(cluster, rsc, self.show);
         if shown.is_empty() {
             return;
         }
         let at = self.add(parent, "clone", &[("id", &r.id)]);
         let bits = [
-            ("multi_state", ResourceFlags::PROMOTABLE),
-            ("unique", ResourceFlags::UNIQUE),
-            ("maintenance", ResourceFlags::MAINTENANCE),
-            ("managed", ResourceFlags::MANAGED),
+            ("multi_state", r.is_promotable),
+            ("unique", r.is_unique),
+            ("maintenance", state.maintenance),
+            ("managed", state.managed),
         ];
-        self.flags(at, r, &bits);
-        self.set(at, "disabled", Some(flag(cluster.is_disabled(rsc))));
-        self.flags(
-            at,
-            r,
-            &[("failed", ResourceFlags::FAILED), ("failure_ignored", ResourceFlags::IGNORE_FAILURE)],
-        );
-        self.set(at, "target_role", clone::configured_role(cluster, rsc));
+        self.flags(at, &bits);
+        self.set(at, "disabled", Some(flag(cluster.resource(rsc).role_limit.is_some())));
+        self.flags(at, &[("failed", state.failed), ("failure_ignored", state.failure_ignored)]);
+        self.set(at, "target_role", clone::target_role(cluster, rsc));
         self.set(at, "description", resources::description(cluster, rsc, self.show));
         let all = Show { only_rscs: Vec::new(), ..self.show.clone() };
         let mut out = Out { doc: self.doc, cluster, show: &all };
         shown.into_iter().for_each(|c| out.resource(at, c));
     }
 
-    fn bundle(&mut self, parent: NodeId, rsc: RscIx) {
+    fn bundle(&mut self, parent: NodeId, rsc: ResourceIdx) {
         let cluster = self.cluster;
-        let r = &cluster.rscs[rsc];
-        let Some(data) = &r.bundle else { return };
-        let whole = resources::names_self(cluster, rsc, self.show);
+        let (r, state) = (cluster.resource(rsc), cluster.resource_state(rsc));
+        let Some(data) = r.as_bundle() else { return };
+        let whole = filter::is_named(cluster, rsc, self.show);
         let parts = |replica| bundle::shown_parts(cluster, replica, whole, self.show);
-        let local = data.replicas.iter().filter(|p| !resources::elsewhere(cluster, p.container, self.show));
-        let shown: Vec<_> =
-            local.map(|p| (p, parts(p))).filter(|(_, parts)| whole || !parts.is_empty()).collect();
+        let local = data
+            .replicas
+            .iter()
+            .enumerate()
+            .filter(|(_, p)| !filter::is_elsewhere(cluster, p.container, self.show));
+        let shown: Vec<_> = local
+            .map(|(number, p)| (number, parts(p)))
+            .filter(|(_, parts)| whole || !parts.is_empty())
+            .collect();
         if shown.is_empty() {
             return;
         }
-        let at = self.add(parent, "bundle", &[("id", &r.id), ("type", data.agent)]);
+        let at = self.add(parent, "bundle", &[("id", &r.id), ("type", data.engine)]);
         self.set(at, "image", data.image.as_deref());
         let bits = [
-            ("unique", ResourceFlags::UNIQUE),
-            ("maintenance", ResourceFlags::MAINTENANCE),
-            ("managed", ResourceFlags::MANAGED),
-            ("failed", ResourceFlags::FAILED),
+            ("unique", r.is_unique),
+            ("maintenance", state.maintenance),
+            ("managed", state.managed),
+            ("failed", state.failed),
         ];
-        self.flags(at, r, &bits);
+        self.flags(at, &bits);
         self.set(at, "description", resources::description(cluster, rsc, self.show));
-        for (replica, parts) in shown {
-            let place = self.add(at, "replica", &[("id", &replica.offset.to_string())]);
+        for (number, parts) in shown {
+            let place = self.add(at, "replica", &[("id", &number.to_string())]);
             parts.into_iter().for_each(|p| self.resource(place, p));
         }
     }
@@ -357,10 +361,10 @@ impl Out<'_> {
     fn attributes(&mut self, parent: NodeId) {
         let cluster = self.cluster;
         let mut list = None;
-        for node in cluster.node_order.iter().copied() {
+        for node in cluster.config.node_order.iter().copied() {
             let attrs = sections::shown_attributes(cluster, node);
             let name = cluster.node_name(node);
-            if !cluster.nodes[node].online || attrs.is_empty() || !self.show.node(name) {
+            if !cluster.node_state(node).online || attrs.is_empty() || !self.show.node(name) {
                 continue;
             }
             let list = *list.get_or_insert_with(|| self.doc.append(parent, "node_attributes"));
@@ -373,7 +377,7 @@ impl Out<'_> {
         }
     }
 
-    fn histories(&mut self, parent: NodeId, all: &[(NodeIx, Vec<RscHistory>)], operations: bool) {
+    fn histories(&mut self, parent: NodeId, all: &[(NodeIdx, Vec<RscHistory<'_>>)], operations: bool) {
         let list = self.doc.append(parent, "node_history");
         for (node, histories) in all.iter().filter(|(_, list)| !list.is_empty()) {
             let at = self.add(list, "node", &[("name", self.cluster.node_name(*node))]);
@@ -383,7 +387,7 @@ impl Out<'_> {
                     "resource_history",
                     &[("id", &of.id), ("orphan", "false"), ("removed", "false")],
                 );
-                let threshold = self.cluster.rscs[of.rsc].migration_threshold.to_string();
+                let threshold = self.cluster.resource(of.rsc).migration_threshold.value().to_string();
                 self.set(entry, "migration-threshold", Some(&threshold));
                 let count = Some(of.fail_count.to_string()).filter(|_| of.fail_count > 0);
                 self.set(entry, "fail-count", count.as_deref());
@@ -396,22 +400,23 @@ impl Out<'_> {
         }
     }
 
-    fn operation(&mut self, parent: NodeId, op: NodeId) {
-        let cluster = self.cluster;
-        let attr = |name: &str| cluster.doc.attr(op, name);
-        let rc = attr("rc-code").and_then(parse_int).unwrap_or(0) as i32;
+    fn set_number(&mut self, at: NodeId, name: &str, value: Option<i64>, unit: &str) {
+        self.set(at, name, value.map(|value| format!("{value}{unit}")).as_deref());
+    }
+
+    fn operation(&mut self, parent: NodeId, op: Record<'_>) {
+        let exit = sections::exit_code(op);
         let at = self.doc.append(parent, "operation_history");
-        self.set(at, "call", attr("call-id"));
-        self.set(at, "task", Some(sections::op_task(cluster, op)));
-        self.set(at, "rc", Some(&rc.to_string()));
-        self.set(at, "rc_text", Some(ExitCode(rc).text()));
-        let ms = |name: &str| attr(name).map(|value| format!("{value}ms"));
-        self.set(at, "interval", ms("interval").filter(|i| i != "0ms").as_deref());
+        self.set_number(at, "call", op.call_id(), "");
+        self.set(at, "task", Some(&sections::op_task(op)));
+        self.set(at, "rc", Some(&exit.0.to_string()));
+        self.set(at, "rc_text", Some(exit.text()));
+        self.set_number(at, "interval", Some(op.interval_ms().into()).filter(|ms| *ms > 0), "ms");
         if self.show.timing {
-            let when = attr("last-rc-change").and_then(parse_int).filter(|t| *t > 0);
-            self.set(at, "last-rc-change", when.map(|t| sections::local_time(cluster, t)).as_deref());
-            self.set(at, "exec-time", ms("exec-time").as_deref());
-            self.set(at, "queue-time", ms("queue-time").as_deref());
+            let when = op.changed_s().filter(|t| *t > 0);
+            self.set(at, "last-rc-change", when.map(|t| sections::local_time(self.cluster, t)).as_deref());
+            self.set_number(at, "exec-time", op.exec_time_ms(), "ms");
+            self.set_number(at, "queue-time", op.queue_time_ms(), "ms");
         }
     }
 
@@ -422,43 +427,40 @@ impl Out<'_> {
         }
         let list = self.doc.append(parent, "failures");
         for (op, node) in failed {
-            self.failure(list, op, &node);
+            self.failure(list, op, node);
         }
     }
 
-    fn failure(&mut self, list: NodeId, op: NodeId, node: &str) {
-        let cluster = self.cluster;
-        let attr = |name: &str| cluster.doc.attr(op, name);
-        let number = |name: &str| attr(name).and_then(parse_int).unwrap_or(0);
-        let key = if attr("operation_key").is_some() { "op_key" } else { "id" };
-        let rc = number("rc-code") as i32;
-        let at = self.add(list, "failure", &[(key, cluster.op_key_of(op)), ("node", node)]);
-        self.set(at, "exitstatus", Some(ExitCode(rc).text()));
-        self.set(at, "exitreason", Some(attr("exit-reason").unwrap_or("none")));
-        self.set(at, "exitcode", Some(&rc.to_string()));
-        self.set(at, "call", attr("call-id"));
-        self.set(at, "status", Some(sections::status_text(number("op-status"))));
-        if number("last-rc-change") > 0 {
-            let when = cluster.opts.zone.time(number("last-rc-change"));
-            self.set(at, "last-rc-change", Some(&when.zoned_text()));
-            self.set(at, "queued", attr("queue-time"));
-            self.set(at, "exec", attr("exec-time"));
-            self.set(at, "interval", Some(&parse_uint(attr("interval")).to_string()));
-            self.set(at, "task", attr("operation"));
+    fn failure(&mut self, list: NodeId, op: Record<'_>, node: &str) {
+        let key = if op.element().attr("operation_key").is_some() { "op_key" } else { "id" };
+        let exit = sections::exit_code(op);
+        let at = self.add(list, "failure", &[(key, op.key().unwrap_or_default()), ("node", node)]);
+        self.set(at, "exitstatus", Some(exit.text()));
+        self.set(at, "exitreason", Some(op.element().attr("exit-reason").unwrap_or("none")));
+        self.set(at, "exitcode", Some(&exit.0.to_string()));
+        self.set_number(at, "call", op.call_id(), "");
+        self.set(at, "status", Some(sections::status_text(op.status_code().unwrap_or(0))));
+        if let Some(when) = op.changed_s().filter(|t| *t > 0) {
+            self.set(at, "last-rc-change", Some(&self.cluster.config.settings.zone.time(when).zoned_text()));
+            self.set_number(at, "queued", op.queue_time_ms(), "");
+            self.set_number(at, "exec", op.exec_time_ms(), "");
+            self.set(at, "interval", Some(&op.interval_ms().to_string()));
+            self.set(at, "task", op.task().as_ref().map(Task::as_str));
         }
     }
 
     fn tickets(&mut self, parent: NodeId) {
         let cluster = self.cluster;
-        if cluster.tickets.is_empty() {
+        let tickets = sections::all_tickets(cluster);
+        if tickets.is_empty() {
             return;
         }
         let list = self.doc.append(parent, "tickets");
-        for ticket in cluster.tickets.iter() {
+        for ticket in tickets {
             let status = if ticket.granted { "granted" } else { "revoked" };
             let attrs = [("id", &*ticket.id), ("status", status), ("standby", flag(ticket.standby))];
             let at = self.add(list, "ticket", &attrs);
-            let last = (ticket.last_granted >= 0).then(|| sections::local_time(cluster, ticket.last_granted));
+            let last = ticket.last_granted_s.map(|time_s| sections::local_time(cluster, time_s));
             self.set(at, "last-granted", last.as_deref());
         }
     }

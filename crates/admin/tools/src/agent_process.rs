@@ -43,7 +43,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_agent_leaves_running_does_not_hold_its_end_up() {
+    fn background_processes_do_not_delay_an_agents_result() {
         let limit = Duration::from_secs(20);
         let (exit, child) = run(&shell("sleep 30 & echo started; exit 7"), limit).unwrap().unwrap();
         assert_eq!((exit, child.stdout()), (ChildExit::Code(7), &b"started\n"[..]));
@@ -52,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn who_takes_too_long_is_stopped() {
+    fn an_agent_is_killed_at_its_timeout() {
         assert!(run(&shell("sleep 30"), Duration::from_millis(50)).unwrap().is_none());
     }
 }

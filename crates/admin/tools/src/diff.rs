@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn the_digest_is_that_of_what_comes_of_a_patch() {
+    fn the_digest_is_that_of_the_patched_document() {
         let cib = |inside: &str| Document::parse(&format!("<cib epoch='1'>{inside}</cib>")).unwrap();
         let (mut old, new) = (cib("<a id='1' x='2' y='3'/>"), cib("<a id='1' y='3' x='2'/><b/>"));
         let options = DIFF.parse(vec!["--cib".into()]).unwrap();

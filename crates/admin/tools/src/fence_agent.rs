@@ -131,7 +131,7 @@ mod tests {
     use crate::agent_process::TICK;
 
     #[test]
-    fn a_name_is_no_path() {
+    fn an_agent_name_may_not_be_a_path() {
         for name in ["../bin/sh", "fence_/../../bin/sh", "sh", ""] {
             assert_eq!(find(name), None, "{name}");
             assert!(matches!(metadata(name, TICK), Err(FenceFailure::NoDevice)));

@@ -121,7 +121,7 @@ const PRIMITIVE: &[Meta] = &[
         "multiple-active",
         ACTIVE_TWICE,
         "stop_start",
-        "What to do if the resource is active on more than one node.",
+        "The recovery for a resource that is found running on several nodes.",
     ),
     ("allow-migrate", Kind::Boolean, "", "Whether to use live migration, if the agent supports it."),
     ("allow-unhealthy-nodes", Kind::Boolean, "false", "Whether the resource may run on unhealthy nodes."),

@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn long_short_joined_and_cut() {
+    fn long_short_combined_and_abbreviated_options() {
         for line in ["-r A", "-rA", "--resource A", "--resource=A", "--reso=A"] {
             assert_eq!(parse(line).unwrap().value("resource"), Some("A"), "{line}");
         }

@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn blocks_stand_as_they_are() {
+    fn text_blocks_are_unchanged() {
         let mut doc = Document::new("a");
         let root = doc.root();
         verbatim(&mut doc, root, "<x>]]></x>");

@@ -2,16 +2,16 @@
 
 use base::ExitCode;
 use pacemaker_client::{Attributes, Controller, Error, Place};
-use scheduler::{Cluster, Level};
+use scheduler::{ClusterState, Level};
 use xml::Document;
 
 pub use admin::verify::scheduler_options as options;
 
 /// The cluster described by a CIB.
-pub fn cluster(cib: &Document) -> Cluster {
-    let cluster = Cluster::unpack(cib, &options());
+pub fn cluster(cib: &Document) -> ClusterState {
+    let cluster = ClusterState::read(cib.clone(), &options());
     if logs_to_stderr() {
-        for message in cluster.messages.iter().filter(|message| message.level == Level::Error) {
+        for message in cluster.messages().filter(|message| message.level == Level::Error) {
             // This is not part of the output, whatever its format.
             sys::errln!("{STEP} \terror: {}", message.text);
         }

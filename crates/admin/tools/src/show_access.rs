@@ -102,7 +102,7 @@ mod tests {
 
     /// The layout is that of upstream's transcript `access_render`.
     #[test]
-    fn marks_stand_where_rules_do() {
+    fn elements_with_an_acl_are_marked() {
         let cib = Document::parse(CIB).unwrap();
         let text = render(&cib, "tony", Style::Text).unwrap();
         assert!(

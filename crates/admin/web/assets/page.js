@@ -26,10 +26,10 @@ function morph(old, fresh) {
     if (old.nodeValue !== fresh.nodeValue) old.nodeValue = fresh.nodeValue;
     return;
   }
-  for (const { name, value } of [...fresh.attributes]) {
+  for (const { name, value } of fresh.attributes) {
     if (old.getAttribute(name) !== value) old.setAttribute(name, value);
   }
-  for (const { name } of [...old.attributes]) {
+  for (const name of old.getAttributeNames()) {
     if (!fresh.hasAttribute(name) && !(name === "open" && old.nodeName === "DETAILS")) old.removeAttribute(name);
   }
   const wanted = [...fresh.childNodes];
@@ -54,7 +54,7 @@ function show(markup) {
   morph(document.getElementById("live"), fresh);
   // When a job has finished, go to its result.
   const result = document.querySelector("[data-go]");
-  if (result) leave(result.href);
+  if (result instanceof HTMLAnchorElement) leave(result.href);
 }
 
 let source = null;
@@ -117,21 +117,22 @@ if (age) {
   }, 250);
   // On a phone, the navigation is wider than the screen.
   for (const here of document.querySelectorAll("nav [aria-current]")) {
-    here.parentElement.scrollLeft = here.offsetLeft - here.parentElement.clientWidth / 2;
+    if (here instanceof HTMLElement) here.parentElement.scrollLeft = here.offsetLeft - here.parentElement.clientWidth / 2;
   }
   // Move the focus to the form or the result, so that a screen reader announces it.
   const panel = document.querySelector("section#panel");
-  if (panel) panel.querySelector("label input, label select, button")?.focus();
-  else document.querySelector("#told .notice")?.focus();
+  const first = panel ? panel.querySelector("label input, label select, button") : document.querySelector("#told .notice");
+  if (first instanceof HTMLElement) first.focus();
 }
 
 // A filter is part of the view's address, so a new event stream delivers the filtered list.
 let filterTimer = 0;
-document.addEventListener("input", ({ target: { form } }) => {
+document.addEventListener("input", ({ target }) => {
+  const { form } = /** @type {HTMLInputElement} */ (target);
   if (form?.dataset.live === undefined) return;
   clearTimeout(filterTimer);
-  filterTimer = setTimeout(() => {
-    const query = String(new URLSearchParams([...new FormData(form)].filter(([, value]) => value)));
+  filterTimer = window.setTimeout(() => {
+    const query = String(new URLSearchParams([...new FormData(form)].filter(([, value]) => value).map((pair) => pair.map(String))));
     at = form.getAttribute("action") + (query && `?${query}`);
     history.replaceState(null, "", at);
     connect();
@@ -140,7 +141,7 @@ document.addEventListener("input", ({ target: { form } }) => {
 
 // A second click must not run an action twice.
 document.addEventListener("submit", (event) => {
-  const form = event.target;
+  const form = /** @type {HTMLFormElement} */ (event.target);
   if (form.method !== "post") return;
   if (form.dataset.sent) event.preventDefault();
   form.dataset.sent = "yes";

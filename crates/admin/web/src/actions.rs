@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn an_update_without_a_change_is_none() {
+    fn an_update_without_a_change_runs_no_command() {
         let update = find("update").unwrap();
         assert_eq!(update.command(&Form::parse("resource=a")), Err(Gap::Unchanged));
         assert!(update.command(&Form::parse("resource=a&o_ip=1")).is_ok());

@@ -1,17 +1,13 @@
 //! Versions of the configuration, and the differences between them, without secrets.
 
-use std::time::Duration;
-
+use base::diff;
 use cib_model::secrets::Secrets;
-use similar::{ChangeTag, TextDiff};
 use xml::Document;
 
 /// Unchanged lines that are shown around a change.
 const CONTEXT_LINES: usize = 3;
 /// The most lines of a diff that are shown.
 const LINES_MAX: usize = 3_000;
-/// After this time, the diff is completed without looking for the smallest one.
-const DIFF_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A checkpoint or the current configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -93,20 +89,17 @@ impl Diff {
         let [old_text, new_text] = [old, new].map(configuration);
         let shown = [old, new].map(|cib| configuration(&masked(cib, secrets)));
         let [old_shown, new_shown] = shown.each_ref().map(|text| text.lines().collect::<Vec<_>>());
-        let line = |shown: &[&str], index: Option<usize>| {
-            index.and_then(|index| shown.get(index)).copied().unwrap_or_default().to_string()
-        };
-        let diff = TextDiff::configure().timeout(DIFF_TIMEOUT).diff_lines(&old_text, &new_text);
+        let text = |shown: &[&str], index: usize| shown.get(index).copied().unwrap_or_default().to_string();
         let mut lines = Vec::new();
-        for group in diff.grouped_ops(CONTEXT_LINES) {
-            lines.extend((!lines.is_empty()).then_some(Line::Skipped));
-            lines.extend(group.iter().flat_map(|op| diff.iter_changes(op)).map(
-                |change| match change.tag() {
-                    ChangeTag::Equal => Line::Same(line(&new_shown, change.new_index())),
-                    ChangeTag::Delete => Line::Removed(line(&old_shown, change.old_index())),
-                    ChangeTag::Insert => Line::Added(line(&new_shown, change.new_index())),
-                },
-            ));
+        for hunk in diff::hunks(&diff::lines(&old_text, &new_text), CONTEXT_LINES) {
+            if !lines.is_empty() {
+                lines.push(Line::Skipped);
+            }
+            lines.extend(hunk.iter().map(|line| match line.change {
+                diff::Change::Same => Line::Same(text(&new_shown, line.new_index)),
+                diff::Change::Removed => Line::Removed(text(&old_shown, line.old_index)),
+                diff::Change::Added => Line::Added(text(&new_shown, line.new_index)),
+            }));
         }
         let is_truncated = lines.len() > LINES_MAX;
         lines.truncate(LINES_MAX);

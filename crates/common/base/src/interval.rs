@@ -156,7 +156,7 @@ mod tests {
 
         /// Accepted input always begins with a digit, a plus sign or a P, and a sign is never silently dropped.
         #[test]
-        fn anything(text in "\\PC{0,20}", near in "[+P]?[0-9]{0,22}[ a-zA-Z0-9]{0,6}") {
+        fn arbitrary_input_never_panics(text in "\\PC{0,20}", near in "[+P]?[0-9]{0,22}[ a-zA-Z0-9]{0,6}") {
             for text in [&text, &near] {
                 if ms(text).is_some() {
                     prop_assert!(text.trim().starts_with(|c: char| c.is_ascii_digit() || c == '+' || c == 'P'));

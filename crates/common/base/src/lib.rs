@@ -3,6 +3,7 @@
 //! Read [`Score`] and [`ExitCode`] first.
 
 mod boolean;
+pub mod diff;
 mod exit;
 mod integer;
 mod interval;

@@ -44,7 +44,7 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    fn what_is_typed_is_echoed() {
+    fn input_is_echoed() {
         let terminal = Terminal::open(80, 24).unwrap();
         rustix::io::write(&terminal.person, b"hi\n").unwrap();
         let mut line = [0; 8];

@@ -429,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_come_and_go_and_are_watched() {
+    fn added_and_removed_addresses_are_reported() {
         // Use a separate thread, so that the network namespace ends with it.
         std::thread::spawn(|| {
             if unshare(Kinds::NET).is_err() {
@@ -578,7 +578,7 @@ mod tests {
 
         /// For any input, every parsed address or name occurs in the input bytes.
         #[test]
-        fn anything(
+        fn arbitrary_input_never_panics(
             kind in 16u16..32,
             fixed in bytes(20),
             attributes in proptest::collection::vec((0u16..16, bytes(20)), 0..5),

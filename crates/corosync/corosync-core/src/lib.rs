@@ -128,8 +128,7 @@ impl Services {
             if provider != "corosync_votequorum" {
                 return Err(ConfigError::QuorumProvider);
             }
-            let mut service = votequorum::VoteQuorum::new(&mut ctx!(engine), config.stored_ev_tracking)?;
-            service.announce(&mut ctx!(engine));
+            let service = votequorum::VoteQuorum::new(&mut ctx!(engine), config.stored_ev_tracking)?;
             engine.votequorum = Some(service);
         }
         while engine.map.take_change().is_some() {}
@@ -305,7 +304,7 @@ impl Services {
             Service::Cmap => self.cmap.deliver(&mut ctx!(self), function, sender, m),
             Service::Cfg => {
                 if let (cfg::RELOAD, Some(votequorum)) = (function, &mut self.votequorum) {
-                    votequorum.reread_begins();
+                    votequorum.hold_settings();
                 }
                 self.cfg.deliver(&mut ctx!(self), function, sender, m)
             }

@@ -76,7 +76,7 @@ impl Services {
         self.settle();
         if let Some(votequorum) = &mut self.votequorum {
             let mut ctx = Ctx { me: self.me, now: self.now, map: &mut self.map, out: &mut self.out };
-            votequorum.reread_ends(&mut ctx, &mut self.quorum);
+            votequorum.release_settings(&mut ctx, &mut self.quorum);
         }
         let mut ctx = Ctx { me: self.me, now: self.now, map: &mut self.map, out: &mut self.out };
         self.cfg.reload_done(&mut ctx, error);

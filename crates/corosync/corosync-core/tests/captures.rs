@@ -1,5 +1,4 @@
 //! Every message of the services that upstream was recorded sending must be understood.
-#![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
 

@@ -209,7 +209,7 @@ fn the_tie_breaker_decides_between_halves() {
 }
 
 #[test]
-fn the_last_man_stands() {
+fn last_man_standing() {
     let mut bus = Bus::new(
         &[NodeId(1), NodeId(2), NodeId(3), NodeId(4)],
         &[("quorum.last_man_standing", 1), ("quorum.wait_for_all", 1)],
@@ -364,7 +364,7 @@ fn an_older_configuration_ends_the_daemon() {
 }
 
 #[test]
-fn keys_that_change_again_before_everybody_is_ready_are_used_as_well() {
+fn a_key_change_during_another_is_applied() {
     let mut bus = Bus::new(&[NodeId(1), NodeId(2)], &[]);
     bus.configure(&[NodeId(1), NodeId(2)], &[&[NodeId(1)], &[NodeId(2)]]);
     let activated = |bus: &Bus| {

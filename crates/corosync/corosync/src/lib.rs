@@ -35,7 +35,14 @@ pub const PROGRAMS: &[(&str, Program)] = &[
 
 const EXIT_USAGE: i32 = 1;
 
-const USAGE: &str = "usage:\n        -c     : Corosync config file path.\n        -f     : Start application in foreground.\n        -t     : Test configuration and exit.\n        -v     : Display version, git revision and some useful information about Corosync and exit.\n";
+const USAGE: &str = "Usage: corosync [-f] [-t] [-v] [-c FILE]
+Runs the daemon for cluster membership, messaging and quorum.
+
+  -c FILE  Read FILE instead of /etc/corosync/corosync.conf
+  -f       Stay in the foreground
+  -t       Only check the configuration
+  -v       Print the version
+";
 
 struct CommandLine {
     options: Options,

@@ -23,8 +23,6 @@ const QUEUE_LINES: usize = 8192;
 const RECENT_LINES: usize = 2048;
 /// The symbolic link to the latest dump, named as in upstream.
 pub(crate) const DUMP: &str = "fdata";
-/// Small, as all memory may be locked.
-const THREAD_STACK_BYTES: usize = 256 * 1024;
 const SYSLOG_SOCKET: &str = "/dev/log";
 /// The unused numbers between the last named facility and `local0`.
 const FACILITY_GAP: u8 = 4;
@@ -198,7 +196,6 @@ impl Logger {
         let taken = Arc::clone(&waiting);
         let thread = std::thread::Builder::new()
             .name("logger".to_owned())
-            .stack_size(THREAD_STACK_BYTES)
             .spawn(move || Writer::new(config).run(&receiver, &taken))?;
         Ok(Self { commands: Some(commands), waiting, thread: Some(thread), dropped: 0, verbose: false })
     }

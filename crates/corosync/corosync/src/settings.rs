@@ -520,7 +520,7 @@ mod tests {
     }
 
     #[test]
-    fn what_knet_cannot_do_is_refused_with_a_remedy() {
+    fn unsupported_knet_settings_are_refused_with_a_remedy() {
         let refused = |extra: &[(&str, &str)]| knet(extra).expect_err("refused").0;
         assert!(refused(&[("totem.interface.0.knet_transport", "sctp")]).contains("knet_transport: udp"));
         assert!(refused(&[("totem.knet_compression_model", "lzma")]).contains("zstd"));
@@ -537,7 +537,7 @@ mod tests {
     }
 
     #[test]
-    fn the_cluster_name_makes_the_group() {
+    fn the_multicast_address_comes_from_the_cluster_name() {
         let settings = Settings::from_map(
             &map(&[("totem.transport", "udp"), ("totem.cluster_name", "a")]),
             &local(1),
@@ -549,7 +549,7 @@ mod tests {
     }
 
     #[test]
-    fn double_node_ids_are_refused() {
+    fn duplicate_node_ids_are_refused() {
         let mut map = map(&[]);
         map.set("nodelist.node.1.nodeid", 1u32);
         assert!(Settings::from_map(&map, &local(1), "").is_err());

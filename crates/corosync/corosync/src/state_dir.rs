@@ -97,7 +97,7 @@ mod tests {
 
     /// `tests/stored` in the crate relevo has files that an earlier release wrote.
     #[test]
-    fn a_former_release_has_left_its_ring_and_its_configuration() {
+    fn state_files_of_an_earlier_release_open() {
         let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../relevo/tests/stored/corosync");
         let map = crate::daemon::read_config(&stored.join("corosync.conf")).expect("valid");
         assert_eq!(map.text("nodelist.node.1.name"), Some("nodo2.example.com"));
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_survive() {
+    fn stored_numbers_round_trip() {
         let dir = std::env::temp_dir().join(format!("corosync-state-{}", std::process::id()));
         std::fs::create_dir_all(&dir).expect("a directory");
         let state = StateDir::open(&dir, NodeId(3)).expect("exists");
@@ -123,7 +123,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(64))]
         /// A file of exactly the number's size is read in native byte order. Any other file is ignored.
         #[test]
-        fn any_file(bytes in proptest::collection::vec(any::<u8>(), 0..12), seq: u64, barrier: u32) {
+        fn arbitrary_files_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..12), seq: u64, barrier: u32) {
             let dir = std::env::temp_dir().join(format!("corosync-state-any-{}", std::process::id()));
             std::fs::create_dir_all(&dir).expect("a directory");
             let state = StateDir::open(&dir, NodeId(9)).expect("exists");

@@ -1,15 +1,11 @@
 //! A hostile host on the network replays recorded packets, truncated, with flipped bits and forged, from the members'
 //! addresses. In the names of rings, `o` is Relevo's daemon and `d` is Debian's.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-
-mod ring;
-
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 
-use ring::Ring;
+use crate::ring::Ring;
 
 /// How much a daemon's memory may grow during the attack, in KiB.
 const GROWTH_MAX_KIB: u64 = 20 * 1024;
@@ -107,7 +103,7 @@ fn sealed(kinds: &str) {
 }
 
 #[test]
-fn nothing_gets_in_without_the_key() {
+fn packets_without_the_key_are_rejected() {
     for kinds in ["oo", "ooo", "ood"] {
         sealed(kinds);
     }
@@ -132,7 +128,7 @@ fn open(kinds: &str, transport: &str) {
 }
 
 #[test]
-fn without_a_key_no_daemon_ends() {
+fn forged_packets_crash_no_daemon_on_an_unencrypted_ring() {
     open("oo", "udpu");
     open("od", "udpu");
     open("oo", "knet");

@@ -3,13 +3,9 @@
 //!
 //! In the names of rings, `o` is Relevo's daemon and `d` is Debian's. Tests with `d` print SKIPPED if it is not installed.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-
-mod ring;
-
 use std::time::Duration;
 
-use ring::Ring;
+use crate::ring::Ring;
 
 const SETTLED: Duration = Duration::from_secs(9);
 /// Upstream's timeout, for rings that must tolerate its slower detection of dead links.
@@ -27,7 +23,7 @@ fn flows(kinds: &str, links: usize, totem: &str, largest: usize) {
 const MEGABYTE: usize = 1 << 20;
 
 #[test]
-fn rings_of_any_mix() {
+fn mixed_rings_form() {
     for kinds in ["oo", "od", "do", "ood", "ddo", "odo", "ododo", "ddddo"] {
         flows(kinds, 1, "", MEGABYTE);
     }
@@ -240,7 +236,7 @@ fn a_second_link_waits_for_another_transport() {
 }
 
 #[test]
-fn a_wrong_key_gets_nothing_in() {
+fn a_node_with_a_wrong_key_is_rejected() {
     let Some(mut ring) = Ring::new("ooo", 1, " secauth: on") else { return };
     ring.start(1);
     ring.start(2);

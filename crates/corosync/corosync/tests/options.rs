@@ -1,15 +1,11 @@
 //! Ring options compared with Debian's daemon: unlisted addresses, expected votes set at run time, many links, and
 //! configurations that prevent a start. In the names of rings, `o` is Relevo's daemon and `d` is Debian's.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-
-mod ring;
-
 use std::path::Path;
 use std::time::Duration;
 
+use crate::ring::{OURS, Ring};
 use base::NodeId;
-use ring::{OURS, Ring};
 use totem::RingId;
 use totem::wire::{Header, MergeDetect, Packet, encode};
 

@@ -1,13 +1,9 @@
 //! Debian's tools and Relevo's give the same output and exit status for the same arguments, on both daemons.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-
-mod ring;
-
 use std::path::Path;
 use std::process::Command;
 
-use ring::Ring;
+use crate::ring::Ring;
 
 const DEBIAN: &str = "/usr/sbin";
 
@@ -64,6 +60,12 @@ const LINES: [&str; 46] = [
 /// Output and exit status of a line with the tools of a directory.
 fn typed(ring: &Ring, line: &str, tools: &Path) -> String {
     let line = line.replace('T', &tools.to_string_lossy());
+    // The help texts are Relevo's own, so only the options that they describe are compared.
+    let is_help = line.ends_with(" -h")
+        || ["quorumtool -x", "quorumtool --help", "cfgtool --nothing"].iter().any(|end| line.ends_with(end));
+    let options =
+        r"> /run/help; status=$?; sed -En 's/^\s*(-[-a-zA-Z]+).*/\1/p' /run/help | sort; exit $status";
+    let line = if is_help { format!("{line} {options}") } else { line };
     let text = ring.shell(1, &format!("({line}) 2> /run/errors; echo \"exit status $?\"; cat /run/errors"));
     // A program prints its name with its path.
     text.replace(&format!("{}/", tools.display()), "").trim_end().replace("\n\n", "\n")
@@ -85,7 +87,7 @@ fn answers(ring: &Ring) -> Option<String> {
 }
 
 #[test]
-fn tools_and_engines_answer_the_same() {
+fn tools_and_daemons_match_upstream() {
     let mut expected: Option<(Vec<String>, Option<String>)> = None;
     for kind in ["d", "o"] {
         let Some(mut ring) = Ring::new(kind, 1, " token: 1000") else { return };

@@ -2,13 +2,9 @@
 //! the order of quorum and CPG events. In the names of rings, `o` is Relevo's daemon and `d` is Debian's. Every ring must give
 //! the same results, so the expectations are those of Debian's daemon.
 
-#![allow(clippy::unwrap_used, reason = "a test says what it expects by panicking")]
-
-mod ring;
-
 use std::time::{Duration, Instant};
 
-use ring::Ring;
+use crate::ring::Ring;
 
 /// Puts lines into section `quorum` of a node's configuration.
 fn set_quorum(ring: &Ring, node: usize, lines: &str) {
@@ -40,7 +36,7 @@ fn runtime(ring: &Ring, node: usize, key: &str) -> String {
 
 /// With expected_votes_tracking, the expected votes never drop below their highest value, whatever is requested.
 #[test]
-fn tracked_votes_do_not_sink() {
+fn tracked_expected_votes_never_decrease() {
     for kinds in ["ddd", "ooo", "odo", "dod"] {
         let Some(mut ring) = Ring::new(kinds, 1, " transport: udpu\n token: 1000") else { return };
         ring.nodes().for_each(|node| set_quorum(&ring, node, " expected_votes_tracking: 1"));
@@ -92,7 +88,7 @@ fn the_quorum_follows_the_expected_votes() {
 
 /// Cancelling wait_for_all on one node cancels it on all.
 #[test]
-fn waiting_is_cancelled_everywhere() {
+fn wait_for_all_is_cancelled_on_all_nodes() {
     for kinds in ["ddd", "ooo", "odo"] {
         let Some(mut ring) = Ring::new(kinds, 1, " transport: udpu\n token: 1000") else { return };
         ring.nodes().for_each(|node| set_quorum(&ring, node, " wait_for_all: 1"));
@@ -113,7 +109,7 @@ fn waiting_is_cancelled_everywhere() {
 
 /// Contradictory options prevent the start, with the same message in both daemons.
 #[test]
-fn contradictions_end_the_start() {
+fn contradictory_quorum_options_prevent_the_start() {
     let device = " device {\\n  model: net\\n  votes: 1\\n }";
     let with_device = |option: &str| format!(" {option}: 1\\n{device}");
     let cases = [
@@ -150,7 +146,7 @@ fn contradictions_end_the_start() {
 
 /// A node that waits only because `two_node` implies it stops waiting when `two_node` is removed.
 #[test]
-fn a_reload_ends_the_waiting_of_two_nodes() {
+fn a_reload_ends_wait_for_all_of_two_nodes() {
     for kinds in ["dd", "oo"] {
         let Some(mut ring) = Ring::new(kinds, 1, " transport: udpu\n token: 1000") else { return };
         ring.nodes().for_each(|node| set_quorum(&ring, node, " two_node: 1"));
@@ -166,7 +162,7 @@ fn a_reload_ends_the_waiting_of_two_nodes() {
 
 /// Expected votes that change in one node's file apply to all nodes after a reload.
 #[test]
-fn a_reload_tells_new_expected_votes() {
+fn a_reload_announces_new_expected_votes() {
     for kinds in ["ddd", "ooo", "odo", "dod"] {
         let Some(mut ring) = Ring::new(kinds, 1, " transport: udpu\n token: 1000") else { return };
         ring.nodes().for_each(|node| set_quorum(&ring, node, " expected_votes: 5"));

@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn text_gets_shorter_and_comes_back() {
+    fn text_is_compressed_and_restored() {
         let text = b"the quick brown fox jumps over the lazy dog; ".repeat(1000);
         for method in METHODS {
             let packed = of(method).pack(&text).expect("worth it");
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn bombs_are_refused() {
+    fn decompression_bombs_are_refused() {
         let huge = vec![0; MESSAGE_MAX + 1];
         for method in METHODS {
             let packed = of(method).pack(&huge).expect("worth it");
@@ -179,7 +179,7 @@ mod tests {
         }
 
         #[test]
-        fn whatever_is_packed_is_unpacked(bytes in proptest::collection::vec(0..4u8, 101..3000)) {
+        fn compression_round_trips(bytes in proptest::collection::vec(0..4u8, 101..3000)) {
             for method in METHODS {
                 if let Some(packed) = of(method).pack(&bytes) {
                     prop_assert_eq!(unpack(method as u8, &packed), Some(bytes.clone()));

@@ -391,7 +391,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(64))]
         #[test]
-        fn only_the_same_key_opens(packet in proptest::collection::vec(any::<u8>(), 0..300), salt: [u8; 16],
+        fn only_the_same_key_decrypts(packet in proptest::collection::vec(any::<u8>(), 0..300), salt: [u8; 16],
                                    at: prop::sample::Index, bit in 0..8u8) {
             for cipher in CIPHERS {
                 for hash in HASHES {
@@ -412,7 +412,7 @@ mod tests {
         }
 
         #[test]
-        fn packets_side_by_side_are_sealed_like_each_alone(
+        fn batch_encryption_equals_single_encryption(
             packets in proptest::collection::vec(proptest::collection::vec(any::<u8>(), 0..100), 1..40),
         ) {
             for cipher in CIPHERS {

@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_one_may_come_first() {
+    fn the_last_fragment_may_arrive_first() {
         let mut all = Reassembly::default();
         assert_eq!(all.add(&data(7, 3, 3, b"c")), Outcome::Incomplete);
         assert_eq!(all.add(&data(7, 1, 3, b"aa")), Outcome::Incomplete);
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn tries_of_one_message_complete_each_other() {
+    fn retransmissions_complete_each_other() {
         let (pieces, other) = (message(1, 4), message(2, 4));
         let mut all = Reassembly::default();
         let mut add = |seq, number: u8, from: &[Vec<u8>]| {
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn tries_that_differ_in_the_number_of_fragments_are_kept_apart() {
+    fn retransmissions_with_another_fragment_count_are_kept_apart() {
         let mut all = Reassembly::default();
         let pieces = message(1, 3);
         assert_eq!(all.add(&data(1, 1, 2, &pieces[0])), Outcome::Incomplete);
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn contradictions_and_giants_are_dropped() {
+    fn inconsistent_and_oversized_fragments_are_dropped() {
         let mut all = Reassembly::default();
         assert_eq!(all.add(&data(7, 1, 3, b"aa")), Outcome::Incomplete);
         assert_eq!(all.add(&data(7, 2, 3, b"bbb")), Outcome::Dropped);
@@ -248,7 +248,7 @@ mod tests {
     proptest! {
         /// Whichever fragments are lost, the result is one of the messages that were sent.
         #[test]
-        fn lossy_tries_give_the_message(heads in proptest::collection::vec(1..4u8, 1..20),
+        fn lossy_retransmissions_are_reassembled(heads in proptest::collection::vec(1..4u8, 1..20),
                                         kept in proptest::collection::vec(any::<bool>(), 200)) {
             let mut all = Reassembly::default();
             let mut kept = kept.into_iter().cycle();

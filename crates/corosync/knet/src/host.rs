@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_suspect_link_gets_company() {
+    fn a_suspect_link_is_backed_by_another() {
         let mut host = host(&[3, 1, 2]);
         host.links.get_mut(&0).expect("there").note_ping_sent(Instant(1));
         let later = Instant(1).after(Duration::from_millis(100));
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_far_number_needs_a_ping_that_explains_it() {
+    fn a_jump_in_sequence_numbers_needs_a_ping() {
         let mut host = host(&[1]);
         host.window.reach(10_000);
         assert!(host.is_plausible(100), "nothing is known yet");

@@ -343,8 +343,8 @@ impl Link {
         if self.is_up {
             return None;
         }
-        let patience = self.config.ping_interval * 2 + FAST_FOR;
-        let is_heard = self.last_ping_heard.is_some_and(|at| now.since(at) < patience);
+        let wait_timeout = self.config.ping_interval * 2 + FAST_FOR;
+        let is_heard = self.last_ping_heard.is_some_and(|at| now.since(at) < wait_timeout);
         Some(match (is_heard, host_is_reachable) {
             (true, _) => Fault::Outgoing,
             (false, true) => Fault::Incoming,
@@ -414,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn three_pongs_bring_it_up_in_a_moment() {
+    fn three_pongs_bring_a_link_up() {
         let mut link = link();
         let sent: Vec<u64> = (0..100).filter(|ms| link.take_ping(at(*ms))).collect();
         assert_eq!(sent.get(..4), Some(&[0, 10, 20, 30][..]));
@@ -423,7 +423,7 @@ mod tests {
 
     /// When 32 nodes start together, each sends no more pings than with three.
     #[test]
-    fn many_links_share_the_pace() {
+    fn links_share_the_ping_rate() {
         let sent = |links: usize| {
             let mut link = link();
             link.share_pace(links);
@@ -455,7 +455,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_needs_a_second_sign() {
+    fn a_closed_port_needs_confirmation() {
         let mut link = up();
         link.handle_refused(at(100));
         assert!(link.take_ping(at(100)));

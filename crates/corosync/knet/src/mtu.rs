@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn a_narrow_path_is_found() {
+    fn a_small_path_mtu_is_found() {
         for path in (600..9000).step_by(37) {
             assert_eq!(search(Overhead::default(), 9000, path).0, Step::Found(path - 28 - 26), "{path}");
             let aes = Overhead { block: 16, salt: 16, hash: 20 };

@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_is_known_for_a_cycle_of_numbers() {
+    fn duplicates_are_detected_for_one_sequence_cycle() {
         let mut seen = Seen::default();
         let count = u64::try_from(REMEMBERED_MIN).expect("fits");
         for number in 1..=count {

@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_are_the_shortest_the_longest_and_between() {
+    fn minimum_maximum_and_average() {
         let mut times = Times::default();
         assert_eq!((times.min_ns, times.max_ns, times.average_ns()), (u64::MAX, 0, 0));
         for time in [40, 10, 70] {

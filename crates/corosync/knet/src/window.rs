@@ -140,7 +140,7 @@ mod tests {
     proptest! {
         /// Each number is accepted exactly once, in any order within the window.
         #[test]
-        fn each_number_once(start: u16, mut offsets in proptest::collection::vec(0..2000u16, 1..300)) {
+        fn each_sequence_number_is_accepted_once(start: u16, mut offsets in proptest::collection::vec(0..2000u16, 1..300)) {
             let mut window = Window::default();
             let mut seen = std::collections::BTreeSet::new();
             offsets.sort_by_key(|n| n / 500);

@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_sender_writes_is_refused() {
+    fn malformed_packets_are_refused() {
         let data =
             |fragments: u8, fragment: u8| vec![1, 0, 0, 1, 0, 0, 0, 9, 0, 0, 1, fragments, fragment, 0, 5];
         assert!(decode(&data(1, 0)).is_ok());
@@ -245,7 +245,7 @@ mod tests {
         }
 
         #[test]
-        fn what_decodes_encodes_to_the_same(kind in prop::sample::select(vec![0u8, 0x81, 0x82, 0x83, 0x84]),
+        fn decoded_packets_round_trip(kind in prop::sample::select(vec![0u8, 0x81, 0x82, 0x83, 0x84]),
                                             rest in proptest::collection::vec(any::<u8>(), 8..64)) {
             let mut bytes = vec![1, kind];
             bytes.extend(rest);

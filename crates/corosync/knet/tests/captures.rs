@@ -1,8 +1,6 @@
 //! Captures of upstream traffic (libknet 1.25): every packet must decode and re-encode identically, and Relevo must answer
 //! as the recorded host did.
 
-#![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
-
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -11,9 +9,7 @@ use knet::wire::{self, Packet};
 use knet::{Config, Content, Crypto, Keys, Knet, LinkConfig, SALT_BYTES};
 use totem::Instant;
 
-use recorded::{Datagram, datagrams, files, keys};
-
-mod recorded;
+use crate::recorded::{Datagram, datagrams, files, keys};
 
 #[test]
 fn every_packet_is_written_again_byte_for_byte() {

@@ -1,8 +1,6 @@
 //! Hosts on a simulated network with loss, delay, duplication, reordering and cut links, and a hostile host that replays,
 //! truncates and forges packets.
 
-#![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -219,7 +217,7 @@ fn links_come_up_in_a_moment_with_the_mtu_of_the_path() {
 
 /// Twenty idle hosts: each link is pinged once per interval, and all of a host's links together.
 #[test]
-fn a_host_at_rest_sleeps_between_its_pings() {
+fn an_idle_host_sleeps_between_pings() {
     let hosts = 20;
     let mut world = World::plain(hosts, 1, Policy::Passive);
     world.run(MS * 5_000);
@@ -236,7 +234,7 @@ fn a_host_at_rest_sleeps_between_its_pings() {
 /// Hosts start one after the other, so their pings are out of phase. Without alignment they would wake each other more than
 /// a hundred times a second.
 #[test]
-fn hosts_at_rest_come_to_ask_together() {
+fn idle_hosts_synchronise_their_pings() {
     let hosts = 12;
     let mut world = World::plain(hosts, 1, Policy::Passive);
     for host in 1..=hosts {
@@ -279,7 +277,7 @@ fn all_sizes_arrive_whole_with_every_policy_and_method() {
 }
 
 #[test]
-fn a_cut_link_is_left_before_it_is_called_down() {
+fn traffic_leaves_a_cut_link_before_it_is_declared_down() {
     for policy in [Policy::Passive, Policy::Active] {
         let mut world = World::plain(2, 2, policy);
         world.run(MS * 200);
@@ -315,7 +313,7 @@ fn one_way_faults_are_named_from_both_sides() {
 }
 
 #[test]
-fn a_fifth_lost_keeps_links_up_and_lets_messages_through() {
+fn links_stay_up_with_twenty_percent_loss() {
     let mut world = World::plain(2, 1, Policy::Passive);
     world.run(Duration::from_secs(15));
     world.loss_percent = 20;
@@ -383,7 +381,7 @@ fn a_local_stall_takes_no_link_down() {
 
 /// Keys change at both hosts, not at the same time, and no message is lost.
 #[test]
-fn keys_change_under_way() {
+fn keys_change_while_messages_flow() {
     let mut world = World::new(2, 1, Policy::Passive, |_| Some(keys(1)));
     world.run(MS * 100);
     let mut number = 0;
@@ -434,7 +432,7 @@ fn a_late_host_follows_the_key_that_it_hears() {
 /// All recorded packets are replayed intact, truncated, modified and from other addresses: nothing is delivered twice and no
 /// link goes down.
 #[test]
-fn a_hostile_host_gets_nothing_in() {
+fn forged_packets_are_rejected() {
     let mut world = World::new(2, 1, Policy::Passive, |_| Some(keys(1)));
     world.run(MS * 100);
     for number in 0..40 {
@@ -504,7 +502,7 @@ proptest! {
 
     /// Under any network faults, no message is corrupted or duplicated, and none is lost on a healthy link.
     #[test]
-    fn never_damaged_never_doubled(seed: u64, loss in 0..40u64, jitter_us in 1..30_000u64, links in 1..4u8,
+    fn messages_are_never_corrupted_or_duplicated(seed: u64, loss in 0..40u64, jitter_us in 1..30_000u64, links in 1..4u8,
                                    policy in prop::sample::select(vec![Policy::Passive, Policy::Active, Policy::RoundRobin])) {
         let mut world = World::new(3, links, policy, |_| Some(keys(1)));
         world.random = Random(seed);

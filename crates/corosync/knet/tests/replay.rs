@@ -16,7 +16,6 @@
 //! - extra copies on links that appear lossy (`copies`), which receivers drop.
 //!
 //! No capture is compressed: compressed messages are compared in rings with upstream only.
-#![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
@@ -28,9 +27,7 @@ use knet::wire::{self, Beat, Header, Packet};
 use knet::{Config, Content, Crypto, Destination, Event, Keys, Knet, LinkConfig, SendFailure};
 use totem::Instant;
 
-use recorded::{datagrams, files, keys};
-
-mod recorded;
+use crate::recorded::{datagrams, files, keys};
 
 /// The MTU of the recorded hosts' interfaces, and the size of the IP and UDP headers.
 const INTERFACE_MTU: usize = 1500;

@@ -53,7 +53,7 @@ impl Totem {
         self.timers.start(Timer::Join, self.now, self.join_interval());
         self.begin_consensus_round(had_token);
         self.stats.gather_entered += 1;
-        self.note(Level::Debug, format!("entering GATHER state from {why}."));
+        self.note(Level::Debug, format!("Gathering members: {why}."));
     }
 
     /// Members that the next ring would have.
@@ -101,7 +101,7 @@ impl Totem {
             failed,
         };
         self.stats.memb_join_tx += 1;
-        self.note(Level::Debug, "sending join/leave message".to_owned());
+        self.note(Level::Debug, "Announcing that this node leaves.".to_owned());
         self.broadcast(Header::native(NodeId::NONE, 0), &Packet::Join(join));
         self.timers.stop_all();
     }
@@ -170,22 +170,22 @@ impl Totem {
                     self.timeouts().consensus.as_millis()
                 );
                 self.note(Level::Notice, text);
-                self.enter_gather("The token was lost in the OPERATIONAL state");
+                self.enter_gather("token timeout");
             }
             State::Gather => {
                 self.stats.gather_token_lost += 1;
                 self.stats.continuous_gather += 1;
                 self.consensus_expired();
-                self.enter_gather("The consensus timeout expired");
+                self.enter_gather("no consensus in time");
             }
             State::Commit => {
                 self.stats.commit_token_lost += 1;
-                self.enter_gather("The token was lost in the COMMIT state");
+                self.enter_gather("token timeout while committing");
             }
             State::Recovery => {
                 self.stats.recovery_token_lost += 1;
                 self.restore_old_ring();
-                self.enter_gather("The token was lost in the RECOVERY state");
+                self.enter_gather("token timeout while recovering");
             }
         }
     }
@@ -203,11 +203,11 @@ impl Totem {
                     return;
                 }
                 self.nodes.proc.insert(from);
-                self.enter_gather(&format!("{what} during operational state"));
+                self.enter_gather(&format!("{what} in a running ring"));
             }
             State::Gather => {
                 if self.nodes.proc.insert(from) {
-                    self.enter_gather(&format!("{what} during gather state"));
+                    self.enter_gather(&format!("{what} while gathering"));
                 }
             }
             State::Commit | State::Recovery => self.stats.rx_msg_dropped += 1,
@@ -227,7 +227,7 @@ impl Totem {
     pub(crate) fn handle_join(&mut self, sender: NodeId, join: &Join) {
         self.ring_seq_max = self.ring_seq_max.max(join.ring_seq);
         if let (NodeId::NONE, Some(leaver)) = (sender, join.failed.last()) {
-            self.note(Level::Debug, format!("Received LEAVE message from {leaver}"));
+            self.note(Level::Debug, format!("Node {leaver} announced that it leaves."));
             self.nodes.leaving.insert(*leaver);
         }
         match self.state {
@@ -235,7 +235,7 @@ impl Totem {
                 let accuses_me = join.failed.contains(&self.me);
                 let is_stale = self.nodes.memb.contains(&join.system_from) && join.ring_seq < self.ring.seq;
                 if !accuses_me && !is_stale && !self.merge_join(sender, join) {
-                    self.enter_gather("join during operational state");
+                    self.enter_gather("join in a running ring");
                 }
             }
             State::Gather => {
@@ -247,7 +247,7 @@ impl Totem {
                 if counts || self.is_overtaken(join) {
                     self.restore_old_ring();
                     if !self.merge_join(sender, join) {
-                        self.enter_gather("join during commit or recovery state");
+                        self.enter_gather("join while forming a ring");
                     }
                 }
             }
@@ -285,7 +285,7 @@ impl Totem {
         if self.state == State::Gather && before == (self.nodes.proc.len(), self.nodes.failed.len()) {
             return false;
         }
-        self.enter_gather("merge during join");
+        self.enter_gather("a join changed the candidates");
         // The sender's sets already equal our new ones, and a Relevo peer repeats its join only after a pause.
         if sender != NodeId::NONE
             && self.config.announce
@@ -334,7 +334,7 @@ impl Totem {
     }
 
     fn create_commit_token(&mut self) {
-        self.note(Level::Debug, "Creating commit token because I am the rep.".to_owned());
+        self.note(Level::Debug, "Proposing the new ring as its representative.".to_owned());
         let members = self.candidates().into_iter().map(|id| (id, CommitEntry::default()));
         let token = CommitToken {
             token_seq: 0,
@@ -366,7 +366,7 @@ impl Totem {
         self.flow.last_sent = 0;
         self.flow.last_backlog = 0;
         self.flow.backlog = 0;
-        self.note(Level::Debug, "entering COMMIT state.".to_owned());
+        self.note(Level::Debug, "Committing to the new ring.".to_owned());
         self.restart_token_timer();
         self.timers.start(Timer::Token, self.now, self.commit_timeout());
         self.send_commit(token);
@@ -411,7 +411,7 @@ impl Totem {
     }
 
     pub(crate) fn handle_commit(&mut self, token: CommitToken) {
-        self.note(Level::Debug, "got commit token".to_owned());
+        self.note(Level::Debug, "The commit token arrived.".to_owned());
         let count = token.members.len();
         let index = usize::try_from(token.memb_index).unwrap_or(usize::MAX);
         let ids: Vec<NodeId> = token.members.iter().map(|(id, _)| *id).collect();

@@ -116,7 +116,7 @@ impl Totem {
             let ids: Vec<String> = ids.iter().map(NodeId::to_string).collect();
             format!(" {label}: {}", ids.join(" "))
         };
-        self.note(Level::Debug, "entering OPERATIONAL state.".to_owned());
+        self.note(Level::Debug, "The ring is operational.".to_owned());
         let text = format!(
             "A new membership ({}) was formed. Members{}{}",
             self.ring,

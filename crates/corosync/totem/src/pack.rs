@@ -362,7 +362,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_packed_comes_out_again(
+        fn packed_messages_round_trip(
             messages in proptest::collection::vec(
                 proptest::collection::vec(any::<u8>(), 0..6000), 1..12),
             flush_after in proptest::collection::vec(any::<bool>(), 12),
@@ -401,7 +401,7 @@ mod tests {
         }
 
         #[test]
-        fn ends_that_stand_apart_come_out_too(
+        fn separate_final_fragments_are_delivered(
             messages in proptest::collection::vec(
                 proptest::collection::vec(any::<u8>(), 0..6000), 1..12),
             lead in 0usize..300,

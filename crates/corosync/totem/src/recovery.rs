@@ -18,7 +18,7 @@ const ROTATIONS_TO_INSTALL: u32 = 2;
 
 impl Totem {
     pub(crate) fn enter_recovery(&mut self, token: CommitToken) {
-        self.note(Level::Debug, "entering RECOVERY state.".to_owned());
+        self.note(Level::Debug, "Recovering the messages of the old ring.".to_owned());
         self.recovery = SortQueue::new();
         self.install.recovery_high = 0;
         self.install.retrans_queue.clear();
@@ -76,13 +76,13 @@ impl Totem {
                 self.install.retrans_queue.push_back(packet.clone());
             }
         }
-        let text = format!("Originated {} messages in RECOVERY.", self.install.retrans_queue.len());
+        let text = format!("Queued {} messages of the old ring.", self.install.retrans_queue.len());
         self.note(Level::Debug, text);
     }
 
     /// The representative starts the new ring's token.
     pub(crate) fn send_first_token(&mut self) {
-        self.note(Level::Debug, "Sending initial ORF token".to_owned());
+        self.note(Level::Debug, "Starting the token of the new ring.".to_owned());
         self.install.set_retrans_flg = !self.install.retrans_queue.is_empty();
         let token = OrfToken {
             seq: 0,

@@ -539,7 +539,7 @@ mod tests {
     }
 
     #[test]
-    fn a_held_token_goes_on_as_it_is_when_there_is_something_to_send() {
+    fn a_held_token_is_released_unchanged_for_a_new_message() {
         let (mut ring, now) = resting();
         let held = ring.token_copy.clone();
         let sent = ring.stats.orf_token_tx;

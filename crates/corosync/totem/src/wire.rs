@@ -493,7 +493,7 @@ mod tests {
         }
 
         #[test]
-        fn what_decodes_encodes_to_itself(
+        fn decoded_packets_round_trip(
             kind in 0u8..6, order in any::<bool>(),
             body in proptest::collection::vec(prop_oneof![Just(0u8), any::<u8>()], 10..400),
         ) {

@@ -1,12 +1,9 @@
 //! Every Totem packet captured from upstream must decode and re-encode to the same bytes; its messages must parse without
 //! leftover bytes.
-#![allow(clippy::unwrap_used)]
 
 use totem::wire::{self, Packet};
 
-mod pcap;
-
-use pcap::{captures, udp_payloads};
+use crate::pcap::{captures, udp_payloads};
 
 #[test]
 fn recorded_packets_survive_a_round_trip() {

@@ -1,14 +1,11 @@
 //! A node that is silent for less than the token timeout stays a member, whatever else happens to the ring.
-#![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
 
 use std::time::Duration;
 
 use base::NodeId;
 use totem::{TimeoutSource, TimingSettings};
 
-mod net;
-
-use net::Net;
+use crate::net::Net;
 
 /// Corosync's default token timeouts for two and three nodes (corosync.conf(5)), in ms.
 const PAIR_MS: u64 = 3_000;

@@ -1,14 +1,11 @@
 //! Ring formation among nodes that start one after the other, in virtual time.
-#![allow(clippy::unwrap_used)]
 
 use std::time::Duration;
 
 use base::NodeId;
 use proptest::prelude::*;
 
-mod net;
-
-use net::{Net, START};
+use crate::net::{Net, START};
 
 /// Starts nodes at these times after the first one. Time from the start of the last one until all are in one ring.
 fn form(order: &[(NodeId, u64)], announce: bool) -> (Duration, Net) {

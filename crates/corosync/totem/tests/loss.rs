@@ -1,14 +1,11 @@
 //! Rings on a network that loses every fifth packet.
-#![allow(clippy::unwrap_used)]
 
 use std::time::Duration;
 
 use base::NodeId;
 use totem::{Instant, TimingSettings};
 
-mod net;
-
-use net::{Net, START};
+use crate::net::{Net, START};
 
 const LOST_PERCENT: u64 = 20;
 /// A different start time gives different losses.
@@ -17,7 +14,7 @@ fn begin(seed: u64) -> Instant {
 }
 
 #[test]
-fn a_ring_is_formed_in_a_moment() {
+fn a_ring_forms_despite_packet_loss() {
     const SEEDS: u32 = 40;
     let all: Vec<NodeId> = (1..=8).map(NodeId).collect();
     let mut total = Duration::ZERO;

@@ -1,14 +1,11 @@
 //! A node that fails while the others form a ring with it.
-#![allow(clippy::unwrap_used)]
 
 use std::time::Duration;
 
 use base::NodeId;
 use totem::{Instant, State};
 
-mod net;
-
-use net::{Net, START};
+use crate::net::{Net, START};
 
 const NODES: u32 = 5;
 

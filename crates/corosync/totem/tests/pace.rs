@@ -1,13 +1,10 @@
 //! The token rotation rate on a network without latency.
-#![allow(clippy::unwrap_used)]
 
 use std::time::Duration;
 
 use base::NodeId;
 
-mod net;
-
-use net::{Net, START};
+use crate::net::{Net, START};
 
 /// Token visits per second at the first of two nodes, while both send a message every `every_us` µs.
 fn visits(every_us: u64) -> u64 {

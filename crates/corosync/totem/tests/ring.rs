@@ -1,5 +1,4 @@
 //! Rings of several members over a network in memory and in virtual time.
-#![allow(clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -303,7 +302,7 @@ fn stale_packets_do_not_destabilise_the_ring_when_a_link_returns() {
 }
 
 #[test]
-fn a_refusing_host_is_out_at_once() {
+fn a_node_with_a_closed_port_is_removed_at_once() {
     for dead in [1, 2] {
         let mut net = Net::new(&[NodeId(1), NodeId(2)]);
         net.run(Duration::from_millis(1500));

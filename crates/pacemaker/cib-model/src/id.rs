@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_supply_gives_what_a_search_would() {
+    fn cached_ids_match_a_search() {
         let taken = "<a id='x'/><obj_ref id='x-1'/><nvpair id='x-20' name='remote-node' value='x-30'/>";
         let mut doc = Document::parse(&format!("<configuration>{taken}</configuration>")).unwrap();
         let mut supply = Supply::default();

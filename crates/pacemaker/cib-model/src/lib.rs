@@ -19,7 +19,7 @@ pub mod resource;
 pub mod role;
 pub mod rules;
 pub mod secrets;
-pub mod state;
+pub mod status;
 pub mod text;
 
 pub use cluster_options::{ClusterOptions, FIRST_SET};

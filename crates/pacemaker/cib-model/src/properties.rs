@@ -126,7 +126,7 @@ const STOP_REMOVED_RESOURCES: Property = p(
     "true",
     Boolean,
     Deprecated,
-    "Whether to stop resources that were removed from the configuration.",
+    "Whether a resource is stopped when its definition is deleted.",
 );
 
 pub const PROPERTIES: &[Property] = &[
@@ -239,13 +239,13 @@ pub const PROPERTIES: &[Property] = &[
         Common,
         "Base health score of each node (for the progressive strategy).",
     ),
-    p("node-health-green", "0", Score, Common, "Score of a node health attribute whose value is 'green'."),
+    p("node-health-green", "0", Score, Common, "What each 'green' health attribute adds to a node's score."),
     p(
         "node-health-red",
         "-INFINITY",
         Score,
         Common,
-        "Score of a node health attribute whose value is 'red'.",
+        "What each 'red' health attribute adds to a node's score.",
     ),
     p(
         "node-health-strategy",
@@ -254,7 +254,13 @@ pub const PROPERTIES: &[Property] = &[
         Common,
         "How node health attributes affect resource placement.",
     ),
-    p("node-health-yellow", "0", Score, Common, "Score of a node health attribute whose value is 'yellow'."),
+    p(
+        "node-health-yellow",
+        "0",
+        Score,
+        Common,
+        "What each 'yellow' health attribute adds to a node's score.",
+    ),
     p(
         "node-pending-timeout",
         "0",
@@ -269,13 +275,7 @@ pub const PROPERTIES: &[Property] = &[
         Common,
         "Number of scheduler inputs with errors to save; -1 means unlimited.",
     ),
-    p(
-        "pe-input-series-max",
-        "4000",
-        Integer,
-        Common,
-        "Number of scheduler inputs without errors or warnings to save; -1 means unlimited.",
-    ),
+    p("pe-input-series-max", "4000", Integer, Common, "How many pe-input files are kept; -1 keeps all."),
     p(
         "pe-warn-series-max",
         "5000",

@@ -1,37 +1,35 @@
 //! The status of remote nodes, guest nodes and bundle replicas. The id of such a node is its name, which is also the id of
 //! the resource that connects to it.
 
-use base::{OcfExit, OpStatus, Task, is_true};
+use base::{OcfExit, OpStatus, Task};
 use xml::{Document, Element};
+
+use crate::status::{self, Activity, NodeState, Record, ResourceHistory};
 
 /// Whether a `<node_state>` belongs to a node without Corosync.
 pub fn is_remote(state: Element<'_>) -> bool {
-    state.attr("remote_node").is_some_and(is_true)
-}
-
-fn states(cib: &Document) -> impl Iterator<Item = Element<'_>> {
-    cib.root_element().child("status").into_iter().flat_map(|status| status.children_named("node_state"))
+    NodeState::new(state).is_remote()
 }
 
 /// The `<node_state>` of a remote node; `None` for a cluster node, and before the first attempt to connect has ended.
 pub fn state<'a>(cib: &'a Document, node: &str) -> Option<Element<'a>> {
-    states(cib)
-        .find(|state| state.attr("id").is_some_and(|id| id.eq_ignore_ascii_case(node)) && is_remote(*state))
+    status::nodes(cib)
+        .find(|state| state.id().is_some_and(|id| id.eq_ignore_ascii_case(node)) && state.is_remote())
+        .map(NodeState::element)
 }
 
 /// The online cluster nodes that are connected to a remote node: one, or briefly two while the connection moves.
 pub fn connection_hosts<'a>(cib: &'a Document, node: &'a str) -> impl Iterator<Item = &'a str> {
-    let is_online = |state: &Element<'_>| !matches!(state.attr("crmd"), None | Some("offline" | "0"));
-    let hosts = states(cib).filter(is_online).filter(move |state| connections(*state).any(|id| id == node));
-    hosts.filter_map(|state| state.attr("uname"))
+    let online = status::nodes(cib).filter(|state| state.controller().is_present());
+    online.filter(move |state| connections(state.element()).any(|id| id == node)).filter_map(NodeState::name)
 }
 
 /// The remote nodes to which a cluster node is connected, according to its history.
 pub fn connections(state: Element<'_>) -> impl Iterator<Item = &str> {
-    let resources = state.path(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::children);
-    resources
-        .filter(|resource| is_connection(*resource) && is_connected(*resource))
-        .filter_map(|resource| resource.attr("id"))
+    NodeState::new(state)
+        .histories()
+        .filter(|history| is_connection(history.element()) && is_connected(*history))
+        .filter_map(ResourceHistory::id)
 }
 
 /// Whether a `<primitive>` or `<lrm_resource>` has the agent `ocf:pacemaker:remote`.
@@ -39,16 +37,19 @@ pub fn is_connection(resource: Element<'_>) -> bool {
     resource.attr("type") == Some("remote") && resource.attr("provider") == Some("pacemaker")
 }
 
-fn is_connected(resource: Element<'_>) -> bool {
-    let number = |op: Element<'_>, name| op.attr(name).and_then(|text| text.parse::<i32>().ok());
-    let status = |op: Element<'_>| op.attr("op-status").and_then(OpStatus::parse);
+fn is_connected(history: ResourceHistory<'_>) -> bool {
     let has_failed =
-        |op: Element<'_>| status(op) != Some(OpStatus::Done) || number(op, "rc-code") != Some(OcfExit::OK.0);
-    let ended = resource.children().filter(|op| status(*op) != Some(OpStatus::Pending));
+        |record: Record<'_>| record.status() != Some(OpStatus::Done) || record.exit() != Some(OcfExit::OK);
+    let ended = history.records().filter(|record| !record.is_pending());
     // The results of a recurring monitor share one call id, and a connection does not recover by itself.
-    ended.max_by_key(|op| (number(*op, "call-id"), has_failed(*op))).is_some_and(|last| {
-        !has_failed(last) && !matches!(last.attr("operation").map(Task::from), Some(Task::Stop))
-    })
+    let Some(last) = ended.max_by_key(|record| (record.call_id(), has_failed(*record))) else { return false };
+    match last.activity() {
+        // Requests cannot be routed over a connection whose stop has failed.
+        Some(Activity::StopFailed | Activity::Failed | Activity::Pending) => false,
+        // The source of a migration keeps its connection until the stop.
+        Some(Activity::Stopped) if last.task() != Some(Task::MigrateTo) => false,
+        _ => !has_failed(last),
+    }
 }
 
 #[cfg(test)]

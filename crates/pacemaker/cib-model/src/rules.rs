@@ -1,16 +1,16 @@
 //! Rules (`<rule>`) and the blocks of name/value pairs that they guard.
 
-use std::cmp::Ordering;
+mod attribute;
+mod date;
 
 use base::iso8601::{Moment, Time};
 use base::parse_bool;
-use xml::{Document, NodeId};
+use xml::{Document, Element, NodeId};
 
+use self::date::Schedule;
 use crate::fast_hash::FastMap;
 use crate::nvset::{SetKind, visit_effective};
-use crate::text::{
-    Str, Table, compare_versions, fitting_int, interval_ms, is_interval, parse_double, parse_int,
-};
+use crate::text::{Str, Table, interval_ms, is_interval, parse_int};
 
 /// The inputs that a rule can test.
 #[derive(Clone, Copy)]
@@ -123,286 +123,82 @@ impl<'a> Evaluation<'a> {
     }
 
     fn conditions(&mut self, rule: NodeId, depth: usize) -> Verdict {
-        let doc = self.doc;
-        if depth > MAX_NESTING || !has_id(doc, rule) {
-            return Verdict::Invalid;
-        }
-        let Some(all) = parse_combine(doc.attr(rule, "boolean-op")) else { return Verdict::Invalid };
-        let mut conditions = doc.element(rule).children().peekable();
-        let is_empty = conditions.peek().is_none();
-        let mut passed = conditions.map(|condition| self.passes(condition.id(), depth));
-        let holds = if all { passed.all(|passed| passed) } else { is_empty || passed.any(|passed| passed) };
+        let rule = self.doc.element(rule);
+        let mut results = rule.children().map(|child| self.passes(child.id(), depth + 1)).peekable();
+        let holds =
+            match parse_combine(rule.attr("boolean-op")).filter(|_| has_id(&rule) && depth <= MAX_NESTING) {
+                None => return Verdict::Invalid,
+                Some(true) => results.all(|holds| holds),
+                Some(false) => results.peek().is_none() || results.any(|holds| holds),
+            };
         if holds { Verdict::Satisfied } else { Verdict::Unsatisfied }
     }
 
+    /// Whether a child of a rule holds. An invalid one does not (V3.7).
     fn passes(&mut self, condition: NodeId, depth: usize) -> bool {
-        let (doc, input) = (self.doc, self.input);
-        let verdict = match doc.name(condition) {
-            "rule" => self.rule(condition, depth + 1),
-            "expression" => attribute_expression(doc, condition, input),
-            "date_expression" => date_expression(doc, condition, input.now.time(), self.next_change),
-            "rsc_expression" => rsc_expression(doc, condition, input),
-            "op_expression" => op_expression(doc, condition, input),
-            _ => Verdict::Invalid,
-        };
-        verdict == Verdict::Satisfied
-    }
-}
-
-/// `Some(true)` for "and", `Some(false)` for "or".
-pub fn parse_combine(text: Option<&str>) -> Option<bool> {
-    match text {
-        None => Some(true),
-        Some(t) if t.eq_ignore_ascii_case("and") => Some(true),
-        Some(t) if t.eq_ignore_ascii_case("or") => Some(false),
-        Some(_) => None,
-    }
-}
-
-fn has_id(doc: &Document, node: NodeId) -> bool {
-    doc.attr(node, "id").is_some_and(|id| !id.is_empty())
-}
-
-fn rsc_expression(doc: &Document, node: NodeId, input: &RuleInput<'_>) -> Verdict {
-    if !has_id(doc, node) {
-        return Verdict::Invalid;
-    }
-    let fits =
-        |name: &str, actual: Option<&str>| doc.attr(node, name).is_none_or(|want| actual == Some(want));
-    let ok = fits("class", input.class) && fits("provider", input.provider) && fits("type", input.agent);
-    if ok { Verdict::Satisfied } else { Verdict::Unsatisfied }
-}
-
-fn op_expression(doc: &Document, node: NodeId, input: &RuleInput<'_>) -> Verdict {
-    let Some(name) = doc.attr(node, "name").filter(|_| has_id(doc, node)) else { return Verdict::Invalid };
-    let interval = doc.attr(node, "interval");
-    if interval.is_some_and(|text| !is_interval(text)) {
-        return Verdict::Invalid;
-    }
-    if input.op_name != Some(name) || interval.is_some_and(|i| interval_ms(Some(i)) != input.op_interval_ms) {
-        return Verdict::Unsatisfied;
-    }
-    Verdict::Satisfied
-}
-
-/// Replaces %0 to %9 by the matched parts of the resource id.
-pub fn expand_submatches(text: &str, input: &RuleInput<'_>) -> String {
-    let Some(id) = input.rsc_id.filter(|id| !id.is_empty() && !input.submatches.is_empty()) else {
-        return text.to_string();
-    };
-    let mut out = String::with_capacity(text.len());
-    let mut chars = text.chars().peekable();
-    while let Some(c) = chars.next() {
-        match chars.peek().and_then(|d| d.to_digit(10)).filter(|_| c == '%') {
-            Some(digit) => {
-                chars.next();
-                if let Some(Some((from, to))) = input.submatches.get(digit as usize) {
-                    out.push_str(id.get(*from..*to).unwrap_or(""));
-                }
+        let (element, input) = (self.doc.element(condition), self.input);
+        match element.name() {
+            "rule" => self.rule(condition, depth) == Verdict::Satisfied,
+            _ if !has_id(&element) => false,
+            "expression" => attribute::holds(element, input) == Some(true),
+            "date_expression" => {
+                let now = input.now.time();
+                let Some(schedule) = Schedule::read(element, now) else { return false };
+                let (verdict, recheck) = schedule.at(now);
+                *self.next_change = self.next_change.take().into_iter().chain(recheck).min_by(Time::compare);
+                verdict == Verdict::Satisfied
             }
-            None => out.push(c),
+            "rsc_expression" => [("class", input.class), ("provider", input.provider), ("type", input.agent)]
+                .into_iter()
+                .all(|(name, actual)| element.attr(name).is_none_or(|wanted| actual == Some(wanted))),
+            "op_expression" => {
+                let is_equal = |text| is_interval(text) && interval_ms(Some(text)) == input.op_interval_ms;
+                element.attr("name").is_some_and(|name| input.op_name == Some(name))
+                    && element.attr("interval").is_none_or(is_equal)
+            }
+            _ => false,
         }
     }
-    out
 }
 
-fn attribute_expression(doc: &Document, node: NodeId, input: &RuleInput<'_>) -> Verdict {
-    let (Some(name), true) = (doc.attr(node, "attribute"), has_id(doc, node)) else {
-        return Verdict::Invalid;
-    };
-    let name = expand_submatches(name, input);
-    let Some(operation) = doc.attr(node, "operation").map(str::to_ascii_lowercase) else {
-        return Verdict::Invalid;
-    };
-    let actual = input.node_attrs.and_then(|attrs| attrs.get(name.as_str())).map(|v| &**v);
-    let value = doc.attr(node, "value");
-    let yes = |ok: bool| if ok { Verdict::Satisfied } else { Verdict::Unsatisfied };
-    match operation.as_str() {
-        "defined" | "not_defined" if value.is_some() => return Verdict::Invalid,
-        "defined" => return yes(actual.is_some()),
-        "not_defined" => return yes(actual.is_none()),
-        "eq" | "ne" | "lt" | "lte" | "gt" | "gte" => {}
-        _ => return Verdict::Invalid,
-    }
-    let Some(value) = value else { return Verdict::Invalid };
-    let source = doc.attr(node, "value-source").map(str::to_ascii_lowercase);
-    let reference = match source.as_deref() {
-        None | Some("literal") => Some(value),
-        Some("param") => input.rsc_params.and_then(|t| t.get(value)),
-        Some("meta") => input.rsc_meta.and_then(|t| t.get(value)),
-        Some(_) => return Verdict::Invalid,
-    };
-    let ordered = matches!(operation.as_str(), "lt" | "lte" | "gt" | "gte");
-    let dot = |v: Option<&str>| v.is_some_and(|v| v.contains('.'));
-    let kind = match doc.attr(node, "type").map(str::to_ascii_lowercase).as_deref() {
-        None if ordered && (dot(actual) || dot(reference)) => Kind::Number,
-        None if ordered => Kind::Integer,
-        None | Some("string") => Kind::Text,
-        Some("integer") => Kind::Integer,
-        Some("number") => Kind::Number,
-        Some("version") => Kind::Version,
-        Some(_) => return Verdict::Invalid,
-    };
-    let order = compare_as(actual, reference, kind);
-    match operation.as_str() {
-        "eq" => yes(order == Ordering::Equal),
-        "ne" => yes(order != Ordering::Equal),
-        _ if actual.is_none() || reference.is_none() => Verdict::Unsatisfied,
-        "lt" => yes(order == Ordering::Less),
-        "lte" => yes(order != Ordering::Greater),
-        "gt" => yes(order == Ordering::Greater),
-        _ => yes(order != Ordering::Less),
-    }
+/// Reads `boolean-op`: `Some(true)` for "and", `Some(false)` for "or".
+pub fn parse_combine(text: Option<&str>) -> Option<bool> {
+    keyword(text, &[("and", true), ("or", false)])
 }
 
-#[derive(Clone, Copy)]
-enum Kind {
-    Text,
-    Integer,
-    Number,
-    Version,
+/// The meaning of a keyword in any case. Without a keyword, the first meaning applies.
+fn keyword<T: Copy>(text: Option<&str>, meanings: &[(&str, T)]) -> Option<T> {
+    let found = meanings.iter().find(|(word, _)| text.is_none_or(|text| text.eq_ignore_ascii_case(word)));
+    found.map(|(_, meaning)| *meaning)
 }
 
-fn compare_as(a: Option<&str>, b: Option<&str>, kind: Kind) -> Ordering {
-    let (a, b) = match (a, b) {
-        (a, None) => return a.is_some().cmp(&false),
-        (None, Some(_)) => return Ordering::Less,
-        (Some(a), Some(b)) => (a, b),
+fn has_id(element: &Element<'_>) -> bool {
+    element.attr("id").is_some_and(|id| !id.is_empty())
+}
+
+/// Replaces %0 to %9 by the matched parts of the resource ID (S3.4).
+pub fn expand_submatches(text: &str, input: &RuleInput<'_>) -> String {
+    let Some(id) = input.rsc_id.filter(|_| !input.submatches.is_empty()) else { return text.to_string() };
+    let group = |digit: u8| {
+        let (start, end) = (*input.submatches.get(usize::from(digit - b'0'))?)?;
+        id.get(start..end)
     };
-    let as_text = || a.to_ascii_lowercase().cmp(&b.to_ascii_lowercase());
-    match kind {
-        Kind::Text => as_text(),
-        Kind::Integer => match (fitting_int(a), fitting_int(b)) {
-            (Some(a), Some(b)) => a.cmp(&b),
-            _ => as_text(),
-        },
-        Kind::Number => match (parse_double(a), parse_double(b)) {
-            (Some(a), Some(b)) => a.partial_cmp(&b).unwrap_or(Ordering::Equal),
-            _ => as_text(),
-        },
-        Kind::Version => compare_versions(a, b),
+    let mut pieces = text.split('%');
+    let mut expanded = pieces.next().unwrap_or_default().to_string();
+    for piece in pieces {
+        match piece.bytes().next().filter(u8::is_ascii_digit) {
+            Some(digit) => expanded.extend([group(digit).unwrap_or_default(), &piece[1..]]),
+            None => expanded.extend(["%", piece]),
+        }
     }
-}
-
-fn earlier(target: &mut Option<Time>, time: Time) {
-    if target.is_none_or(|old| time.compare(&old) == Ordering::Less) {
-        *target = Some(time);
-    }
-}
-
-fn date_attr(doc: &Document, node: NodeId, name: &str, now: Time) -> Result<Option<Time>, ()> {
-    match doc.attr(node, name) {
-        None => Ok(None),
-        Some(text) => Time::parse(text, now).map(Some).map_err(drop),
-    }
+    expanded
 }
 
 /// Evaluates one date expression by itself.
 pub fn evaluate_date(doc: &Document, expression: NodeId, now: Time) -> Verdict {
-    date_expression(doc, expression, now, &mut None)
-}
-
-fn date_expression(doc: &Document, node: NodeId, now: Time, next_change: &mut Option<Time>) -> Verdict {
-    if !has_id(doc, node) {
-        return Verdict::Invalid;
-    }
-    let operation = doc.attr(node, "operation").unwrap_or("in_range").to_ascii_lowercase();
-    match operation.as_str() {
-        "in_range" => in_range(doc, node, now, next_change).unwrap_or(Verdict::Invalid),
-        "date_spec" => match doc.child(node, "date_spec") {
-            Some(spec) => date_spec(doc, spec, now),
-            None => Verdict::Invalid,
-        },
-        "gt" => match date_attr(doc, node, "start", now) {
-            Ok(Some(start)) if now.compare(&start) == Ordering::Greater => Verdict::Satisfied,
-            Ok(Some(mut start)) => {
-                start.add_seconds(1);
-                earlier(next_change, start);
-                Verdict::NotYet
-            }
-            _ => Verdict::Invalid,
-        },
-        "lt" => match date_attr(doc, node, "end", now) {
-            Ok(Some(end)) if now.compare(&end) == Ordering::Less => {
-                earlier(next_change, end);
-                Verdict::Satisfied
-            }
-            Ok(Some(_)) => Verdict::Expired,
-            _ => Verdict::Invalid,
-        },
-        _ => Verdict::Invalid,
-    }
-}
-
-fn in_range(doc: &Document, node: NodeId, now: Time, next_change: &mut Option<Time>) -> Result<Verdict, ()> {
-    let start = date_attr(doc, node, "start", now)?;
-    let mut end = date_attr(doc, node, "end", now)?;
-    if start.is_none() && end.is_none() {
-        return Err(());
-    }
-    if let (None, Some(start), Some(duration)) = (end, start, doc.child(node, "duration")) {
-        end = Some(add_duration(doc, duration, start).ok_or(())?);
-    }
-    if let Some(start) = start.filter(|s| now.compare(s) == Ordering::Less) {
-        earlier(next_change, start);
-        return Ok(Verdict::NotYet);
-    }
-    if let Some(mut end) = end {
-        if now.compare(&end) == Ordering::Greater {
-            return Ok(Verdict::Expired);
-        }
-        end.add_seconds(1);
-        earlier(next_change, end);
-    }
-    Ok(Verdict::Satisfied)
-}
-
-fn add_duration(doc: &Document, duration: NodeId, start: Time) -> Option<Time> {
-    if !has_id(doc, duration) {
-        return None;
-    }
-    let part = |name: &str| match doc.attr(duration, name) {
-        None => Some(0),
-        Some(text) => parse_int(text).filter(|v| i32::try_from(*v).is_ok()),
-    };
-    let mut time = start;
-    time.add_years(part("years")?);
-    time.add_months(part("months")?);
-    time.add_days(part("weeks")? * 7);
-    time.add_days(part("days")?);
-    time.add_seconds(part("hours")? * 3600);
-    time.add_seconds(part("minutes")? * 60);
-    time.add_seconds(part("seconds")?);
-    Some(time)
-}
-
-fn date_spec(doc: &Document, spec: NodeId, now: Time) -> Verdict {
-    if !has_id(doc, spec) {
-        return Verdict::Invalid;
-    }
-    for (name, value) in now.spec_parts() {
-        let Some(range) = doc.attr(spec, name) else { continue };
-        let Some((low, high)) = parse_range(range) else { return Verdict::Invalid };
-        if low.is_some_and(|low| value < low) {
-            return Verdict::NotYet;
-        }
-        if high.is_some_and(|high| value > high) {
-            return Verdict::Expired;
-        }
-    }
-    Verdict::Satisfied
-}
-
-/// "5", "5-7", "5-" or "-7".
-fn parse_range(text: &str) -> Option<(Option<i64>, Option<i64>)> {
-    let number = |t: &str| t.trim_ascii_start().parse::<i64>().ok();
-    match text.split_once('-') {
-        None => number(text).map(|n| (Some(n), Some(n))),
-        Some(("", "")) => None,
-        Some(("", high)) => Some((None, Some(number(high)?))),
-        Some((low, "")) => Some((Some(number(low)?), None)),
-        Some((low, high)) => Some((Some(number(low)?), Some(number(high)?))),
-    }
+    let schedule =
+        Some(doc.element(expression)).filter(has_id).and_then(|element| Schedule::read(element, now));
+    schedule.map_or(Verdict::Invalid, |schedule| schedule.at(now).0)
 }
 
 /// Follows `id-ref` to the first element of the same name with that id. `None` if there is none.
@@ -456,6 +252,8 @@ pub fn bool_attr(doc: &Document, node: NodeId, name: &str) -> Option<bool> {
 
 #[cfg(test)]
 mod tests {
+    use std::cmp::Ordering;
+
     use base::iso8601::Zone;
 
     use super::*;

@@ -105,7 +105,25 @@ pub struct Table {
     items: Vec<(Str, Str)>,
 }
 
+/// The first value for a name applies.
+impl<N: Into<Str>, V: Into<Str>> FromIterator<(N, V)> for Table {
+    fn from_iter<Pairs: IntoIterator<Item = (N, V)>>(pairs: Pairs) -> Table {
+        let mut table = Table::default();
+        for (name, value) in pairs {
+            table.add(name, value);
+        }
+        table
+    }
+}
+
 impl Table {
+    /// Adds the values of another table for the names that have none.
+    pub fn fill_from(&mut self, other: &Table) {
+        for (name, value) in other.iter() {
+            self.add(name.clone(), value.clone());
+        }
+    }
+
     pub fn get(&self, name: &str) -> Option<&str> {
         self.items.iter().find(|(key, _)| &**key == name).map(|(_, value)| &**value)
     }
@@ -355,32 +373,27 @@ pub fn notify_key(rsc: &str, kind: &str, task: &str) -> Str {
     format!("{rsc}_{kind}_notify_{task}_0").into()
 }
 
-/// Splits `RSC_TASK_INTERVAL`; tasks may themselves hold underscores.
+/// Splits an operation key into the resource, the action and the interval in ms (V1.8).
 pub fn parse_op_key(key: &str) -> Option<(&str, &str, u32)> {
-    const TASKS: [&str; 2] = ["migrate_from", "migrate_to"];
-    const PREFIXES: [&str; 4] =
-        ["pre_notify", "post_notify", "confirmed-pre_notify", "confirmed-post_notify"];
-    if key.len() < 5 {
-        return None;
+    let (name, interval) = split_last_word(key)?;
+    let (mut resource, last) = split_last_word(name)?;
+    if matches!(last, "to" | "from")
+        && let Some((before, "migrate")) = split_last_word(resource)
+    {
+        resource = before;
     }
-    let last = key.get(..key.len() - 1)?.rfind('_').filter(|at| *at > 2)?;
-    let interval = parse_uint(key.get(last + 1..));
-    let mut under = match match_before(key, last, &TASKS) {
-        Some(at) => at,
-        None => key.get(..last - 1)?.rfind('_').filter(|at| *at > 0)?,
-    };
-    if let Some(at) = match_before(key, under, &PREFIXES) {
-        under = at;
+    if let Some((before, "pre" | "post" | "confirmed-pre" | "confirmed-post")) =
+        resource.strip_suffix("_notify").and_then(split_last_word)
+    {
+        resource = before;
     }
-    Some((key.get(..under)?, key.get(under + 1..last)?, interval))
+    Some((resource, &name[resource.len() + 1..], parse_uint(Some(interval))))
 }
 
-fn match_before(key: &str, position: usize, words: &[&str]) -> Option<usize> {
-    words.iter().find_map(|word| {
-        let at = position.checked_sub(word.len() + 1).filter(|at| *at > 0)?;
-        let hit = key.get(at..)?.strip_prefix('_')?.starts_with(word);
-        hit.then_some(at)
-    })
+/// The texts before and after the last underscore that has text on both sides.
+fn split_last_word(text: &str) -> Option<(&str, &str)> {
+    let (before, _) = text.strip_suffix('_').unwrap_or(text).rsplit_once('_')?;
+    (!before.is_empty()).then(|| (before, &text[before.len() + 1..]))
 }
 
 /// Decoded `ACTION:TRANSITION:TARGET_RC:UUID`.

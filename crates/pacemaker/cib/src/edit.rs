@@ -209,7 +209,7 @@ mod tests {
     const P: &str = "<primitive id='p' class='lsb' type='x'/>";
 
     #[test]
-    fn two_things_with_one_id_are_found() {
+    fn duplicate_ids_are_found() {
         let twin = |text: &str| {
             let doc = Document::parse(text).unwrap();
             with_a_twin(doc.root_element()).and_then(|element| element.attr("id").map(str::to_string))
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_of_different_things_both_remain() {
+    fn independent_changes_are_merged() {
         let ours = cib(A, &format!("{P}<primitive id='q' class='lsb' type='x'/>"));
         let theirs = cib(&A.replace("'1'", "'2'"), P);
         let patch = rebase(&cib(A, P), &ours, &theirs).unwrap();
@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn what_moves_is_not_lost() {
+    fn moved_elements_are_kept() {
         let q = "<primitive id='q' class='lsb' type='x'/>";
         let before = cib(A, &format!("<group id='g'>{P}</group>{q}"));
         let grouped = cib(A, &format!("<group id='g'>{P}{q}</group>"));

@@ -61,7 +61,7 @@ impl Generation {
     }
 
     pub(crate) fn order(&self, other: &Generation) -> Ordering {
-        let key = |standing: &Generation| (standing.term, standing.is_minor, standing.made);
+        let key = |generation: &Generation| (generation.term, generation.is_minor, generation.made);
         key(self).cmp(&key(other))
     }
 }
@@ -71,7 +71,7 @@ impl Generation {
 pub struct Claim {
     pub version: Version,
     /// `None` if the node runs upstream Pacemaker.
-    pub standing: Option<Generation>,
+    pub generation: Option<Generation>,
 }
 
 impl Claim {
@@ -91,12 +91,12 @@ pub fn choose(claims: &[Claim]) -> Option<usize> {
         places.max_by(|left, right| order(&claims[*left], &claims[*right]))
     };
     let by_version = |left: &Claim, right: &Claim| left.version.cmp(&right.version);
-    if claims.iter().any(|claim| claim.standing.is_none()) {
+    if claims.iter().any(|claim| claim.generation.is_none()) {
         return best(&|_| true, &by_version);
     }
-    let is_known = |claim: &Claim| claim.standing.is_some_and(|standing| standing.is_known);
+    let is_known = |claim: &Claim| claim.generation.is_some_and(|generation| generation.is_known);
     let by_generation = |left: &Claim, right: &Claim| {
-        let of = |claim: &Claim| claim.standing.unwrap_or_default();
+        let of = |claim: &Claim| claim.generation.unwrap_or_default();
         of(left).order(&of(right)).then(by_version(left, right))
     };
     let known = best(&is_known, &by_generation);
@@ -113,12 +113,12 @@ pub fn choose(claims: &[Claim]) -> Option<usize> {
 const LINE: &str = "<!-- relevo 1 ";
 
 /// Serializes the contents of `cib.xml`.
-pub fn to_file(cib: &Document, standing: Generation) -> String {
+pub fn to_file(cib: &Document, generation: Generation) -> String {
     let mut text = cib.to_pretty();
     if !text.ends_with('\n') {
         text.push('\n');
     }
-    text.push_str(&format!("{LINE}{} digest={} -->\n", standing.to_text(), cib.digest_on_disk()));
+    text.push_str(&format!("{LINE}{} digest={} -->\n", generation.to_text(), cib.digest_on_disk()));
     text
 }
 
@@ -134,10 +134,10 @@ pub fn from_file(bytes: &[u8]) -> Result<(Document, Option<Generation>), CibErro
     let text = bytes.rsplit(|byte| *byte == b'\n').find(|line| !line.is_empty()).unwrap_or_default();
     let line = std::str::from_utf8(text).ok().and_then(|line| line.strip_prefix(LINE));
     let digest = line.and_then(|line| line.split_whitespace().find_map(|word| word.strip_prefix("digest=")));
-    let standing = line
+    let generation = line
         .filter(|_| digest.is_some_and(|digest| cib.has_digest_on_disk(digest)))
         .and_then(Generation::parse);
-    Ok((cib, standing))
+    Ok((cib, generation))
 }
 
 #[cfg(test)]
@@ -145,16 +145,16 @@ mod tests {
     use super::*;
 
     fn claim(term: u64, is_minor: bool, made: u32, epoch: u32) -> Claim {
-        let standing = Generation { is_known: true, term, promised: term, is_minor, made: (0, made) };
-        Claim { version: Version { admin_epoch: 0, epoch, num_updates: 0 }, standing: Some(standing) }
+        let generation = Generation { is_known: true, term, promised: term, is_minor, made: (0, made) };
+        Claim { version: Version { admin_epoch: 0, epoch, num_updates: 0 }, generation: Some(generation) }
     }
 
     fn foreign(epoch: u32) -> Claim {
-        Claim { standing: None, ..claim(0, false, 0, epoch) }
+        Claim { generation: None, ..claim(0, false, 0, epoch) }
     }
 
     fn unknown(epoch: u32) -> Claim {
-        Claim { standing: Some(Generation::default()), ..claim(0, false, 0, epoch) }
+        Claim { generation: Some(Generation::default()), ..claim(0, false, 0, epoch) }
     }
 
     #[test]
@@ -186,13 +186,13 @@ mod tests {
     }
 
     #[test]
-    fn the_file_keeps_the_standing_until_somebody_else_writes_it() {
+    fn the_file_keeps_its_generation_until_another_program_writes_it() {
         let cib = crate::empty_cib();
-        let standing = Generation { is_known: true, term: 7, promised: 8, is_minor: true, made: (1, 31) };
-        let text = to_file(&cib, standing);
+        let generation = Generation { is_known: true, term: 7, promised: 8, is_minor: true, made: (1, 31) };
+        let text = to_file(&cib, generation);
         assert!(text.starts_with("<cib "), "{text}");
         let (read, found) = from_file(text.as_bytes()).unwrap();
-        assert_eq!((read.to_text(), found), (cib.to_text(), Some(standing)));
+        assert_eq!((read.to_text(), found), (cib.to_text(), Some(generation)));
         for changed in [cib.to_pretty(), text.replace("epoch=\"0\"", "epoch=\"9\"")] {
             assert_eq!(from_file(changed.as_bytes()).unwrap().1, None);
         }

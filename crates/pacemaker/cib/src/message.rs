@@ -12,7 +12,7 @@ use crate::perform::{Operation, Request};
 use crate::version::Version;
 
 /// The generation of the copy in a message, or of a joining node's copy ([`Generation::to_text`]).
-pub const STANDING: &str = "relevo_standing";
+pub const GENERATION: &str = "relevo_standing";
 /// Marks a change that must be applied only when all members are in sync.
 pub const HOLD: &str = "relevo_hold";
 /// Marks a change that is resent because it is unknown whether all nodes applied it.
@@ -118,7 +118,7 @@ pub(crate) fn copy(
     asker: &str,
     request: Element<'_>,
     cib: &Document,
-    standing: Generation,
+    generation: Generation,
 ) -> Document {
     let echo = |name: &str, usual: &'static str| request.attr(name).unwrap_or(usual).to_string();
     let copy = message(
@@ -136,7 +136,7 @@ pub(crate) fn copy(
             ("cib_update", "true"),
             ("crm_feature_set", base::CRM_FEATURE_SET),
             ("digest", &cib.digest_filtered()),
-            (STANDING, &standing.to_text()),
+            (GENERATION, &generation.to_text()),
         ],
     );
     with_data(copy, cib)

@@ -181,7 +181,7 @@ mod tests {
     }
 
     fn replica() -> Replica {
-        let state = State { cib: crate::empty_cib(), standing: Generation::default(), base: None };
+        let state = State { cib: crate::empty_cib(), generation: Generation::default(), base: None };
         Replica::new(NodeId(1), "n1", &[(NodeId(1), "n1".into()), (NodeId(2), "n2".into())], "life", state)
     }
 
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_comes_when_the_change_is_on_the_disk_and_at_the_latest_after_a_while() {
+    fn a_reply_waits_for_the_disk_until_a_timeout() {
         let (mut answers, replica) = (PendingReplies::default(), replica());
         answers.made(0, change(), (0, 1), 1);
         answers.made(10, change(), (0, 2), 2);
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn with_quorum_the_own_disk_is_not_enough() {
+    fn with_quorum_the_local_disk_is_not_enough() {
         let (mut answers, replica) = (PendingReplies::default(), replica());
         answers.made(0, change(), (0, 1), 1);
         assert!(answers.poll(&Situation { is_quorate: true, ..at(20, 1, &replica) }).is_none());
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_during_a_blink_is_not_confirmed_by_the_own_disk() {
+    fn a_change_during_a_brief_partition_needs_more_than_the_local_disk() {
         let (mut answers, replica) = (PendingReplies::default(), replica());
         let quorate = |now_ms| Situation { is_quorate: true, ..at(now_ms, 1, &replica) };
         assert!(answers.poll(&quorate(0)).is_none());
@@ -253,7 +253,7 @@ mod tests {
                     _ => {}
                 }
             }
-            messages.extend(replica.ask_for_term(false).map(|wish| (1, wish)));
+            messages.extend(replica.ask_for_term(false).map(|effect| (1, effect)));
         }
         assert!(replica.is_in_term());
         answers.made(0, change(), (0, 9), 1);

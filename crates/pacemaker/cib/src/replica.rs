@@ -12,7 +12,7 @@ use xml::{Changes, Document, Element};
 
 use crate::generation::{Epochs, Generation};
 use crate::message::{
-    self, KEPT, STANDING, TERM, TERM_MINOR, TERM_NODES, TERM_NONE, calldata, is_copy, request_of,
+    self, GENERATION, KEPT, TERM, TERM_MINOR, TERM_NODES, TERM_NONE, calldata, is_copy, request_of,
 };
 use crate::perform::{Operation, Outcome, Request, is_configuration_change, patch_between, perform};
 use crate::schema::{self, Fault};
@@ -25,14 +25,14 @@ use crate::version::Version;
 #[derive(Debug, Clone)]
 pub struct State {
     pub cib: Document,
-    pub standing: Generation,
+    pub generation: Generation,
     /// The configuration before the first change made without the other nodes.
     pub base: Option<Arc<Document>>,
 }
 
 impl State {
     pub fn kept(&self) -> Kept {
-        let Generation { promised, term, .. } = self.standing;
+        let Generation { promised, term, .. } = self.generation;
         Kept { promised, term, epochs: Version::of(self.cib.root_element()).epochs() }
     }
 }
@@ -122,7 +122,7 @@ pub struct Replica {
     name: String,
     names: BTreeMap<NodeId, String>,
     cib: Document,
-    standing: Generation,
+    generation: Generation,
     base: Option<Arc<Document>>,
     transfers: Transfers<Document>,
     terms: Terms,
@@ -152,7 +152,7 @@ impl Replica {
             name: name.to_string(),
             names,
             cib: state.cib,
-            standing: state.standing,
+            generation: state.generation,
             base: state.base,
             transfers: Transfers::default(),
             terms: Terms::new(nodes.len()),
@@ -171,8 +171,8 @@ impl Replica {
         self.terms.set_configured(nodes.len());
     }
 
-    pub fn standing(&self) -> Generation {
-        self.standing
+    pub fn generation(&self) -> Generation {
+        self.generation
     }
 
     /// How the document violates its schema.
@@ -187,7 +187,7 @@ impl Replica {
 
     /// The state to persist.
     pub fn state(&self) -> State {
-        State { cib: self.cib.clone(), standing: self.standing, base: self.base.clone() }
+        State { cib: self.cib.clone(), generation: self.generation, base: self.base.clone() }
     }
 
     pub fn epochs(&self) -> Epochs {
@@ -255,12 +255,12 @@ impl Replica {
         let id = source.and_then(|source| self.names.iter().find(|(_, name)| *name == source));
         let Some(id) = id.map(|(id, _)| *id) else { return Vec::new() };
         let takers = message::takers(request).unwrap_or_else(|| self.transfers.equal().clone());
-        self.transfers.begin(id, message::copy_request(request), takers, self.standing);
+        self.transfers.begin(id, message::copy_request(request), takers, self.generation);
         if id != self.id {
             return Vec::new();
         }
         let asker = self.names.get(&from).map_or("", String::as_str);
-        let message = message::copy(&self.name, asker, request, &self.cib, self.standing);
+        let message = message::copy(&self.name, asker, request, &self.cib, self.generation);
         vec![Event::Send { to: None, message }]
     }
 
@@ -269,9 +269,9 @@ impl Replica {
         let root = message.root_element();
         let transfer = self.transfers.finish(from, &message::copy_request(root));
         let Some(copy) = calldata(root).filter(|copy| copy.name() == "cib") else { return Vec::new() };
-        let standing = root.attr(STANDING).and_then(Generation::parse);
+        let generation = root.attr(GENERATION).and_then(Generation::parse);
         let is_for_us = match &transfer {
-            _ if standing.is_none() => {
+            _ if generation.is_none() => {
                 self.takes_foreign_copy(root, copy, transfer.is_some() && moment.expects_copy)
             }
             Some(transfer) => transfer.is_for(self.id),
@@ -279,13 +279,13 @@ impl Replica {
             None => false,
         };
         // Other nodes may request copies from the same source; the controller waits for the one that it requested.
-        let is_answer = standing.is_none() || root.attr("cib_clientid") == Some(self.life.as_str());
+        let is_answer = generation.is_none() || root.attr("cib_clientid") == Some(self.life.as_str());
         let told = is_answer.then_some(Event::Copy(from));
         if !is_for_us {
             return told.into_iter().collect();
         }
         let is_older = |transfer: &Transfer<Document>| {
-            let (ours, theirs) = (transfer.own, standing.unwrap_or_default());
+            let (ours, theirs) = (transfer.own, generation.unwrap_or_default());
             ours.is_known && theirs.is_known && ours.order(&theirs).is_gt() && !self.terms.is_mixed()
         };
         let mut cib = copy.document().extract(copy.id());
@@ -302,7 +302,7 @@ impl Replica {
             events.extend(told);
             return events;
         }
-        let mut events = self.adopt(from, cib, standing.unwrap_or_default());
+        let mut events = self.adopt(from, cib, generation.unwrap_or_default());
         events.extend(told);
         events
     }
@@ -311,7 +311,7 @@ impl Replica {
     /// to all nodes, whichever node decided otherwise.
     fn keep_ours(&mut self, from: NodeId) -> Vec<Event> {
         let (name, Generation { term, made, .. }) =
-            (self.names.get(&from).map_or("", String::as_str), self.standing);
+            (self.names.get(&from).map_or("", String::as_str), self.generation);
         let text = format!(
             "BROKEN INVARIANT: an older CIB from {name} was about to replace the local one, which had \
              quorum more recently (term {term}, {}.{}). Rejecting it and syncing the local CIB to all \
@@ -329,19 +329,21 @@ impl Replica {
         is_expected || message::is_correction(message) || Version::of(copy) >= own
     }
 
-    fn adopt(&mut self, from: NodeId, cib: Document, standing: Generation) -> Vec<Event> {
+    fn adopt(&mut self, from: NodeId, cib: Document, generation: Generation) -> Vec<Event> {
         let mut events = Vec::new();
-        let promised = self.standing.promised.max(standing.promised);
-        let mut standing = Generation { promised, ..standing };
+        let promised = self.generation.promised.max(generation.promised);
+        let mut generation = Generation { promised, ..generation };
         match self.terms.begun() {
             // Changes of this term were applied on top of the copy while it was in flight.
-            Some(term) if term == standing.term => standing.made = Version::of(cib.root_element()).epochs(),
+            Some(term) if term == generation.term => {
+                generation.made = Version::of(cib.root_element()).epochs()
+            }
             Some(_) => self.terms.reopen(),
             None => {}
         }
         let outcome = adopt(&self.cib, cib);
-        let must_save = outcome.configuration_changed || standing != self.standing || self.base.is_some();
-        self.standing = standing;
+        let must_save = outcome.configuration_changed || generation != self.generation || self.base.is_some();
+        self.generation = generation;
         self.is_validated &= !outcome.configuration_changed;
         let ours = std::mem::replace(&mut self.cib, outcome.cib);
         if let Some(base) = self.base.take()
@@ -403,7 +405,7 @@ impl Replica {
         if outcome.configuration_changed || self.epochs() != before {
             let has_begun = self.terms.begun().is_some();
             if self.is_in_term() {
-                self.standing.made = self.epochs();
+                self.generation.made = self.epochs();
             }
             let is_apart = !has_begun && !self.terms.is_mixed();
             if is_apart && !is_internal && self.base.is_none() {
@@ -424,14 +426,14 @@ impl Replica {
             return None;
         }
         self.terms.asked();
-        let wish = match (is_mixed, self.terms.has_majority()) {
+        let effect = match (is_mixed, self.terms.has_majority()) {
             (true, _) => TERM_NONE.to_string(),
             (false, true) => {
-                self.standing.promised.max(self.terms.highest_promise()).saturating_add(1).to_string()
+                self.generation.promised.max(self.terms.highest_promise()).saturating_add(1).to_string()
             }
             (false, false) => TERM_MINOR.to_string(),
         };
-        let mut request = message::notice(&self.name, TERM, &wish);
+        let mut request = message::notice(&self.name, TERM, &effect);
         request.set_attr(request.root(), TERM_NODES, &self.terms.configured().to_string());
         Some(request)
     }
@@ -445,33 +447,33 @@ impl Replica {
     #[must_use]
     pub fn follow_foreign(&mut self) -> bool {
         self.terms.begin_mixed();
-        let nothing = Generation { promised: self.standing.promised, ..Generation::default() };
+        let nothing = Generation { promised: self.generation.promised, ..Generation::default() };
         self.base = None;
-        std::mem::replace(&mut self.standing, nothing) != nothing
+        std::mem::replace(&mut self.generation, nothing) != nothing
     }
 
     fn notice(&mut self, from: NodeId, notice: Element<'_>) -> Vec<Event> {
         if let Some(kept) = notice.attr(KEPT).and_then(Kept::parse) {
             return self.hear(from, kept);
         }
-        let Some(wish) = notice.attr(TERM) else { return Vec::new() };
+        let Some(effect) = notice.attr(TERM) else { return Vec::new() };
         if !self.has_one_copy() {
             self.terms.reopen();
             return Vec::new();
         }
         self.terms.count(notice.attr(TERM_NODES).and_then(|nodes| nodes.parse().ok()));
-        match (wish, wish.parse::<u64>()) {
+        match (effect, effect.parse::<u64>()) {
             (TERM_NONE, _) => {
                 return if self.follow_foreign() { vec![Event::Save] } else { Vec::new() };
             }
             (TERM_MINOR, _) => {
                 self.terms.begin_minor();
-                self.standing.is_minor = true;
-                self.standing.made = self.epochs();
+                self.generation.is_minor = true;
+                self.generation.made = self.epochs();
             }
-            (_, Ok(term)) if term > self.standing.term => {
+            (_, Ok(term)) if term > self.generation.term => {
                 self.terms.propose(term);
-                let promised = &mut self.standing.promised;
+                let promised = &mut self.generation.promised;
                 // A node that already agreed to this number in another group must not count again, or two groups could begin
                 // the same term. Its higher promise makes the DC choose a higher number.
                 *promised = if *promised == term { term.saturating_add(1) } else { term.max(*promised) };
@@ -486,13 +488,13 @@ impl Replica {
 
     fn hear(&mut self, from: NodeId, kept: Kept) -> Vec<Event> {
         let Some(term) = self.terms.hear(from, kept) else { return Vec::new() };
-        if term <= self.standing.term {
+        if term <= self.generation.term {
             // A newer copy has arrived since the term was proposed.
             self.terms.reopen();
             return Vec::new();
         }
-        let promised = self.standing.promised.max(term);
-        self.standing = Generation { is_known: true, term, promised, is_minor: false, made: self.epochs() };
+        let promised = self.generation.promised.max(term);
+        self.generation = Generation { is_known: true, term, promised, is_minor: false, made: self.epochs() };
         // All changes since the membership change are now on a majority of the nodes.
         self.base = None;
         vec![Event::Save]

@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn what_both_have_added_is_changed() {
+    fn an_object_added_in_both_partitions_is_updated() {
         let base = cib(&option("a", "1"), "");
         let ours = cib(&(option("a", "1") + &option("b", "ours") + &option("c", "1")), "");
         let theirs = cib(&(option("a", "1") + &option("d", "1") + &option("b", "theirs")), "");
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn both_have_given_a_resource_its_first_options() {
+    fn both_partitions_add_the_first_options_of_a_resource() {
         let set =
             |inside: &str| resource("p", &format!("<meta_attributes id='m'>{inside}</meta_attributes>"));
         let (ours, theirs) = (cib("", &set(&option("x", "1"))), cib("", &set(&option("y", "1"))));
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_changed_here_and_deleted_there_comes_back() {
+    fn an_object_changed_in_one_partition_and_deleted_in_the_other_is_restored() {
         let base = cib("", &(resource("p", "") + &resource("q", "")));
         let changed = resource("p", "<operations/>");
         let ours = cib("", &(changed + &resource("q", "")));
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_deleted_on_both_sides_is_no_hindrance() {
+    fn a_deletion_in_both_partitions_is_no_conflict() {
         let base = cib(&option("a", "1"), &resource("p", ""));
         let text = applied(&base, &cib(&option("a", "2"), ""), &cib(&option("a", "1"), ""));
         assert!(text.contains("value=\"2\"") && !text.contains("<primitive"), "{text}");

@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_sent_before_it_took_another_copy_is_of_no_use() {
+    fn changes_sent_before_a_sync_are_discarded() {
         let mut transfers = transfers::<()>(NodeId(3).0);
         transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2), NodeId(3)]), Generation::default());
         transfers.begin(NodeId(2), "q".into(), BTreeSet::from([NodeId(1)]), Generation::default());

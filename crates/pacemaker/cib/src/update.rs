@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_there_cannot_be_merged_into() {
+    fn merging_into_a_missing_element_fails() {
         let mut cib = Document::parse("<r><p id='a'/></r>").unwrap();
         let update = Document::parse("<p id='b'/>").unwrap();
         let root = cib.root();

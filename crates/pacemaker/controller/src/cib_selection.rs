@@ -114,26 +114,26 @@ impl Controller {
 
     /// Records the DC's implementation from a join offer; Relevo marks its offers.
     pub(crate) fn note_dc(&mut self, offer: Element<'_>) {
-        let is_foreign = offer.attr(cib::message::STANDING).is_none();
+        let is_foreign = offer.attr(cib::message::GENERATION).is_none();
         self.claims.upstream_dc = is_foreign.then(|| offer.attr("crm_feature_set").unwrap_or("").to_string());
     }
 
     /// Records the CIB version in a node's join request.
     pub(crate) fn note_claim(&mut self, from: NodeId, request: Element<'_>) {
-        let standing = request.attr(cib::message::STANDING).and_then(Generation::parse);
-        if standing.is_none() {
+        let generation = request.attr(cib::message::GENERATION).and_then(Generation::parse);
+        if generation.is_none() {
             let feature_set = request.attr("crm_feature_set").unwrap_or("").to_string();
             self.claims.foreign.insert(from, feature_set);
         } else {
             self.claims.foreign.remove(&from);
         }
         if let Some(tuple) = body(request).filter(|_| from != self.config.id) {
-            self.claims.heard.insert(from, Claim { version: Version::of(tuple), standing });
+            self.claims.heard.insert(from, Claim { version: Version::of(tuple), generation });
         }
     }
 
     fn own_claim(&self, env: &Env<'_>) -> Claim {
-        Claim { version: Version::of(env.cib.root_element()), standing: Some(env.standing) }
+        Claim { version: Version::of(env.cib.root_element()), generation: Some(env.generation) }
     }
 
     /// Requests the winning copy if it is not ours. Returns whether there is one to wait for.
@@ -197,7 +197,9 @@ impl Controller {
         let heard = std::mem::take(&mut self.claims.heard);
         let highest = heard.values().map(|claim| claim.version).max().unwrap_or_default();
         let has_own_changes = |claim: &Claim| {
-            claim.standing.is_some_and(|standing| standing.is_known && standing.made < claim.version.epochs())
+            claim
+                .generation
+                .is_some_and(|generation| generation.is_known && generation.made < claim.version.epochs())
         };
         let is_equal = highest.epochs() == own.epochs() && heard.values().any(has_own_changes);
         if highest.epochs() > own.epochs() || is_equal {

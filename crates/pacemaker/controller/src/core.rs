@@ -77,7 +77,7 @@ pub struct Env<'a> {
     pub cib: &'a Document,
     /// The generation of this copy of the CIB. It decides which copy wins when nodes join, so it must be accurate from the
     /// first message.
-    pub standing: cib::Generation,
+    pub generation: cib::Generation,
 }
 
 impl Env<'_> {
@@ -96,16 +96,16 @@ impl Env<'_> {
         self.duration_ms(&["transition-delay", "crmd-transition-delay"])
     }
 
-    pub fn scheduler_options(&self) -> scheduler::Options {
-        scheduler::Options { now_s: self.wall_s, zone: self.zone, ..scheduler::Options::default() }
+    pub fn scheduler_options(&self) -> scheduler::Settings {
+        scheduler::Settings { now_s: self.wall_s, zone: self.zone, ..scheduler::Settings::default() }
     }
 }
 
 #[cfg(test)]
 impl<'a> Env<'a> {
     pub(crate) fn at_rest(cib: &'a Document, wall_s: i64) -> Self {
-        let (age, standing) = (Age { seconds: 0, nanoseconds: 0 }, cib::Generation::default());
-        Env { now_ms: 0, wall_s, zone: Zone::default(), age, cib, standing }
+        let (age, generation) = (Age { seconds: 0, nanoseconds: 0 }, cib::Generation::default());
+        Env { now_ms: 0, wall_s, zone: Zone::default(), age, cib, generation }
     }
 }
 
@@ -720,10 +720,10 @@ impl Controller {
         }
         if let Some(reason) = self.wants_transition.take() {
             self.corrections = 0;
-            let decision = self.next_scheduler_run();
-            self.scheduling = Some(decision);
-            self.log(&format!("Calculating transition {decision}: {reason}"));
-            self.outputs.push_back(Output::Schedule(decision));
+            let scheduler_run = self.next_scheduler_run();
+            self.scheduling = Some(scheduler_run);
+            self.log(&format!("Calculating transition {scheduler_run}: {reason}"));
+            self.outputs.push_back(Output::Schedule(scheduler_run));
         }
     }
 

@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn version_then_age_then_name() {
+    fn candidates_rank_by_version_uptime_and_name() {
         assert_eq!(vote("nodo2", "3.1.0", 0), Verdict::Lost);
         assert_eq!(vote("nodo2", "3.20.1", 99), Verdict::MustLead);
         assert_eq!(vote("nodo2", base::CRM_FEATURE_SET, 6), Verdict::Lost);

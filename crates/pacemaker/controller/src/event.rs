@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use base::{OpStatus, Task};
 use cib_model::nvset::{NvPair, pairs_below};
+use cib_model::status::Record;
 use xml::{Document, Element};
 
 use crate::shutdown_locks::{LIFTED, LOCK};
@@ -51,15 +52,15 @@ pub struct OperationResult {
 impl OperationResult {
     /// Reads an `<lrm_rsc_op>`.
     pub fn read(op: Element<'_>, resource: &str, node: &str) -> Option<OperationResult> {
-        let number = |name: &str| op.attr(name).and_then(|text| text.parse::<i64>().ok());
+        let record = Record::new(op);
         Some(OperationResult {
             resource: resource.to_string(),
-            operation: op.attr("operation")?.into(),
-            interval_ms: number("interval").unwrap_or(0).max(0) as u64,
+            operation: record.task()?,
+            interval_ms: record.interval_ms().into(),
             node: node.to_string(),
             key: op.attr("transition-key").and_then(TransitionKey::parse),
-            status: OpStatus::parse(op.attr("op-status")?)?,
-            rc: i32::try_from(number("rc-code")?).ok()?,
+            status: record.status()?,
+            rc: record.exit()?.0,
             is_repeated: op.attr("crm-debug-origin") == Some(REPEATED_ORIGIN),
         })
     }

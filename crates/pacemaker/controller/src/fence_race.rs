@@ -13,12 +13,13 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use base::NodeId;
+use base::{NodeId, OcfExit};
+use cib_model::status::{self, Activity, NodeState, Record, ResourceHistory};
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
 
+use crate::active::presumed_activity;
 use crate::core::{Controller, Env, Output};
-use crate::isolation::activity;
 
 /// Length of a turn, in ms: more than a device needs, including one retry.
 const TURN_MS: u64 = 5_000;
@@ -207,21 +208,18 @@ fn has_to_wait(
 /// Resources that are active on a node, excluding fence devices.
 fn running(cib: &Document, node: NodeId) -> BTreeSet<&str> {
     let id = node.to_string();
-    let states = cib.root_element().child("status").into_iter().flat_map(Element::children);
-    let lists = states
-        .filter(|state| state.attr("id") == Some(&id))
-        .filter_map(|state| state.path(&["lrm", "lrm_resources"]));
+    let histories = status::nodes(cib).filter(|state| state.id() == Some(&id)).flat_map(NodeState::histories);
     // A probe that found nothing or is still pending is ignored.
-    let is_fruitless = |op: Element<'_>| {
-        let is_probe = op.attr("operation") == Some("monitor") && op.attr("interval") == Some("0");
-        is_probe && !matches!(op.attr("rc-code"), Some("0" | "8"))
+    let is_fruitless = |record: Record<'_>| {
+        record.is_probe() && !matches!(record.exit(), Some(OcfExit::OK | OcfExit::RUNNING_PROMOTED))
     };
-    let runs = |resource: &Element<'_>| {
-        resource.attr("class") != Some("stonith")
-            && !resource.children().all(is_fruitless)
-            && activity(*resource).is_some()
+    // A failed stop is no reason to let a node win the race.
+    let runs = |history: &ResourceHistory<'_>| {
+        history.class() != Some("stonith")
+            && !history.records().all(is_fruitless)
+            && !matches!(presumed_activity(*history), Activity::Stopped | Activity::StopFailed)
     };
-    lists.flat_map(Element::children).filter(runs).filter_map(|resource| resource.attr("id")).collect()
+    histories.filter(runs).filter_map(ResourceHistory::id).collect()
 }
 
 /// Whether the administrator has configured a fencing delay for one of the two nodes. It takes precedence.
@@ -249,10 +247,11 @@ fn delays_anybody(value: &str) -> bool {
 /// Whether the scheduler delays the fencing of one of the nodes. With equal priorities it delays neither, and both would be
 /// fenced.
 fn has_priority_delay(env: &Env<'_>) -> bool {
-    let cluster = scheduler::Cluster::unpack(env.cib, &env.scheduler_options());
-    let mut priorities = cluster.nodes.iter().filter(|node| !node.is_remote).map(|node| node.priority);
+    let cluster = scheduler::ClusterState::read(env.cib.clone(), &env.scheduler_options());
+    let mut priorities =
+        cluster.nodes().filter(|(node, _)| node.is_cluster_node()).map(|(_, state)| state.priority);
     let first = priorities.next();
-    cluster.config.priority_fencing_ms > 0 && priorities.any(|priority| Some(priority) != first)
+    cluster.config.options.priority_fencing_delay_ms > 0 && priorities.any(|priority| Some(priority) != first)
 }
 
 #[cfg(test)]

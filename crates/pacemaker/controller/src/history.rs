@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use base::{OpStatus, Task};
+use cib_model::status;
 use executor::Operation;
 use xml::{Document, Element};
 
@@ -11,10 +12,10 @@ const RC_UNKNOWN: i32 = 193;
 
 /// The status of an `<lrm_rsc_op>`.
 pub fn status_of(op: Element<'_>) -> Option<OpStatus> {
-    op.attr("op-status").and_then(OpStatus::parse)
+    status::Record::new(op).status()
 }
 
-/// The task of an `<lrm_rsc_op>` or of an action in a transition graph.
+/// The task of an action in a transition graph.
 pub fn task_of(op: Element<'_>) -> Option<Task> {
     op.attr("operation").map(Task::from)
 }
@@ -244,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn where_results_are_kept() {
+    fn results_have_upstreams_entry_ids() {
         assert_eq!(ids(&record()), ["vip_last_0"]);
         let found = Record { rc: 0, ..record() };
         assert_eq!(ids(&found), ["vip_last_failure_0", "vip_last_0"]);
@@ -265,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reason_in_colours_arrives() {
+    fn an_exit_reason_may_contain_escape_sequences() {
         let failed =
             Record { exit_reason: "\u{1b}[31mno disk\u{1b}[0m\nnor paper\0".into(), rc: 1, ..record() };
         let text = failed.to_xml("n1", "test").to_text();

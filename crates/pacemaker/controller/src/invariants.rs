@@ -7,16 +7,17 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use base::{OpStatus, Task, is_true};
+use base::{OcfExit, OpStatus, Task};
 use cib_model::nvset::NvPair;
 use cib_model::resource::Resource;
-use scheduler::{Cluster, ResourceFlags};
+use cib_model::status::{self, Activity, NodeState, Record, ResourceHistory};
+use scheduler::ClusterState;
 use xml::{Document, Element};
 
 use crate::core::{Controller, Env};
 use crate::event::{OperationResult, TransitionKey};
 use crate::fencing::has_fencing;
-use crate::history::{status_of, task_of};
+use crate::history::status_of;
 use crate::isolation::{instance_of, runs_once};
 use crate::peers::Join;
 use crate::quorum::fences_without_quorum;
@@ -37,20 +38,31 @@ pub(crate) struct ActiveNodes {
 }
 
 /// Whether a result implies that the resource is active on its node; `None` if it is inconclusive.
-fn implies_active(operation: &Task, status: OpStatus, rc: i64) -> Option<bool> {
-    match (operation, rc) {
-        _ if status != OpStatus::Done => None,
-        (Task::Stop | Task::MigrateTo, 0) | (&Task::Monitor, 7) => Some(false),
-        (
-            Task::Start | Task::Monitor | Task::Promote | Task::Demote | Task::MigrateFrom,
-            0 | 8 | 190 | 191,
-        ) => Some(true),
-        _ => None,
+fn implies_active(operation: &Task, status: OpStatus, rc: OcfExit) -> Option<bool> {
+    if status != OpStatus::Done {
+        return None;
+    }
+    match Activity::after(operation, status, Some(rc))? {
+        Activity::Started | Activity::Promoted => Some(true),
+        Activity::Stopped => (rc == OcfExit::OK).then_some(false),
+        Activity::Failed => match rc.effective() {
+            OcfExit::NOT_RUNNING if *operation == Task::Monitor => Some(false),
+            OcfExit::RUNNING_PROMOTED if *operation != Task::MigrateTo => Some(true),
+            _ => None,
+        },
+        // After a failed stop, what was known before still holds.
+        Activity::StopFailed | Activity::Pending => None,
     }
 }
 
 impl ActiveNodes {
-    fn implies_active(&self, resource: &str, operation: &Task, status: OpStatus, rc: i64) -> Option<bool> {
+    fn implies_active(
+        &self,
+        resource: &str,
+        operation: &Task,
+        status: OpStatus,
+        rc: OcfExit,
+    ) -> Option<bool> {
         let has_ended = *operation == Task::Stop && status != OpStatus::Pending;
         if has_ended && self.ignores_failures.contains(instance_of(resource)) {
             Some(false)
@@ -69,16 +81,11 @@ impl ActiveNodes {
         let ignores_failures = ignoring.map(|resource| resource.id().to_string()).collect();
         let nodes = wanted.iter().map(|id| (id.to_string(), BTreeSet::new())).collect();
         let mut holders = ActiveNodes { nodes, ignores_failures, not_requiring_fencing: OnceCell::new() };
-        let status = cib.root_element().child("status");
-        let states = status.into_iter().flat_map(|status| status.children_named("node_state"));
-        for state in states {
-            let counts = state.attr("crmd") == Some("online") || state.attr("expected") == Some("member");
-            let is_remote = state.attr("remote_node").is_some_and(is_true);
-            let Some(node) = state.attr("uname").filter(|_| counts && !is_remote) else { continue };
-            let resources =
-                state.path(&["lrm", "lrm_resources"]).into_iter().flat_map(|list| list.children());
-            for resource in resources {
-                let id = resource.attr("id").map(instance_of).unwrap_or_default();
+        for state in status::nodes(cib) {
+            let counts = state.controller().is_present() || state.expected() == Some(status::Join::Member);
+            let Some(node) = state.name().filter(|_| counts && !state.is_remote()) else { continue };
+            for resource in state.histories() {
+                let id = resource.id().map(instance_of).unwrap_or_default();
                 let runs = holders.nodes.contains_key(id) && holders.runs(resource);
                 if let Some(nodes) = holders.nodes.get_mut(id).filter(|_| runs) {
                     nodes.insert(node.to_string());
@@ -90,7 +97,8 @@ impl ActiveNodes {
 
     /// Records an operation result.
     pub fn note(&mut self, result: &OperationResult) {
-        let told = self.implies_active(&result.resource, &result.operation, result.status, result.rc.into());
+        let told =
+            self.implies_active(&result.resource, &result.operation, result.status, OcfExit(result.rc));
         let Some(nodes) = self.nodes.get_mut(instance_of(&result.resource)) else { return };
         let Some(runs) = told else { return };
         if runs {
@@ -109,16 +117,11 @@ impl ActiveNodes {
 
     /// Whether a resource's history on a node ends with it running. Results with the same call id belong to a recurring
     /// monitor; if one of them found it stopped, the state is unknown.
-    fn runs(&self, resource: Element<'_>) -> bool {
-        let number = |op: Element<'_>, name: &str| op.attr(name).and_then(|text| text.parse::<i64>().ok());
-        let told = resource.children().filter_map(|op| {
-            let told = self.implies_active(
-                resource.attr("id")?,
-                &task_of(op)?,
-                status_of(op)?,
-                number(op, "rc-code")?,
-            )?;
-            Some((number(op, "call-id").unwrap_or(0), !told))
+    fn runs(&self, history: ResourceHistory<'_>) -> bool {
+        let told = history.records().filter_map(|record| {
+            let told =
+                self.implies_active(history.id()?, &record.task()?, record.status()?, record.exit()?)?;
+            Some((record.call_id().unwrap_or(0), !told))
         });
         told.max().is_some_and(|(_, is_stopped)| !is_stopped)
     }
@@ -126,9 +129,9 @@ impl ActiveNodes {
     /// With `requires=quorum` or `nothing`, a resource is allowed to start while it may still be active on a lost node.
     fn waits_for_fencing(&self, env: &Env<'_>, resource: &str) -> bool {
         let not_requiring_fencing = || {
-            let cluster = Cluster::unpack(env.cib, &env.scheduler_options());
-            let found = cluster.rscs.iter().filter(|known| !known.is(ResourceFlags::NEEDS_FENCING));
-            found.map(|known| known.xml_id.to_string()).collect()
+            let cluster = ClusterState::read(env.cib.clone(), &env.scheduler_options());
+            let found = cluster.config.resources.iter().filter(|known| !known.requires_fencing());
+            found.map(|known| known.configured_id().to_string()).collect()
         };
         has_fencing(&env.options())
             && !self.not_requiring_fencing.get_or_init(not_requiring_fencing).contains(instance_of(resource))
@@ -181,14 +184,12 @@ fn is_device(cib: &Document, resource: &str) -> bool {
 fn has_fencing_reason(cib: &Document, node: &str) -> bool {
     let root = cib.root_element();
     let is_meant = |element: &Element<'_>| element.attr("uname") == Some(node);
-    let states = root.child("status").into_iter().flat_map(|status| status.children_named("node_state"));
-    let state = states.filter(is_meant).collect::<Vec<_>>();
+    let state: Vec<_> = status::nodes(cib).map(NodeState::element).filter(is_meant).collect();
     let entries = root.path(&["configuration", "nodes"]).into_iter().flat_map(|nodes| nodes.children());
     let has_failed = |op: &Element<'_>| {
-        let number = |name: &str| op.attr(name).and_then(|text| text.parse::<i32>().ok());
         let target = op.attr("transition-key").and_then(TransitionKey::parse).map_or(0, |key| key.target_rc);
         match status_of(*op) {
-            Some(OpStatus::Done) => number("rc-code") != Some(target),
+            Some(OpStatus::Done) => Record::new(*op).exit() != Some(OcfExit(target)),
             status => status.is_some_and(OpStatus::is_error),
         }
     };
@@ -271,8 +272,7 @@ mod tests {
         };
         let is_well = |node: &str| {
             let is_member = |s: &Element<'_>| {
-                s.attr("join") == Some("member")
-                    && s.attr("in_ccm").is_some_and(|since| since != "0" && since != "false")
+                s.attr("join") == Some("member") && NodeState::new(*s).membership().is_present()
             };
             is_there(node) && states.iter().any(|s| s.attr("uname") == Some(node) && is_member(s))
         };
@@ -283,7 +283,7 @@ mod tests {
                 .iter()
                 .any(|e| e.attr("uname") == Some(node) && e.attr("type").is_none_or(|kind| kind != "remote"))
         };
-        let is_quorate = cib.attr(cib.root(), "have-quorum").is_none_or(is_true);
+        let is_quorate = cib.attr(cib.root(), "have-quorum").is_none_or(base::is_true);
         let env = Env::at_rest(cib, NOW_S);
         let mut graph = Graph::read_some(graph, 1, |_| true);
         graph.holders = ActiveNodes::of(cib, &graph.starts());
@@ -388,11 +388,12 @@ mod tests {
             if cib.root_element().child("status").is_none() {
                 continue;
             }
-            let options = scheduler::Options { now_s: NOW_S, ..scheduler::Options::default() };
-            let Ok(decision) = scheduler::schedule(&cib, &options) else { continue };
+            let options = scheduler::Settings { now_s: NOW_S, ..scheduler::Settings::default() };
+            let Ok(decision) = scheduler::schedule(cib.clone(), &options) else { continue };
             let name = path.file_stem().unwrap().to_string_lossy().to_string();
-            refused
-                .extend(objections(&cib, &decision.to_xml()).into_iter().map(|why| format!("{name}: {why}")));
+            refused.extend(
+                objections(&cib, &decision.graph_xml()).into_iter().map(|why| format!("{name}: {why}")),
+            );
             cases += 1;
         }
         assert!(cases > 100, "{cases}");

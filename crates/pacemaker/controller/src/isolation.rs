@@ -8,15 +8,16 @@
 
 use std::collections::BTreeSet;
 
+use base::NodeId;
 use base::iso8601::Moment;
-use base::{NodeId, OpStatus, Task};
 use cib_model::nvset::{NvPair, SetKind, append_pair, pairs_below};
 use cib_model::resource::Resource;
 use cib_model::rules::RuleInput;
+use cib_model::status::{self, Activity, NodeState};
 use xml::{Document, Element};
 
+use crate::active::presumed_activity;
 use crate::core::{Controller, Env, OFFER_WAIT_MS, Output, Role};
-use crate::history::{status_of, task_of};
 use crate::peers::Join;
 use crate::stop_retry::StopRetry;
 use crate::transition::{Action, Graph, Kind, Purpose};
@@ -35,7 +36,7 @@ const STOP_ALL: [(&str, &str); 5] = [
 /// The resources that a node must stop.
 #[derive(Debug)]
 pub(crate) struct Eviction {
-    decision: u32,
+    scheduler_run: u32,
     node: NodeId,
     resources: BTreeSet<String>,
 }
@@ -69,11 +70,11 @@ impl Controller {
 
     /// The input CIB for a scheduler run.
     #[must_use]
-    pub fn to_decide_on(&self, decision: u32, cib: &Document) -> Document {
-        if let Some(view) = self.quorum_loss_input(decision, cib) {
+    pub fn scheduler_input(&self, scheduler_run: u32, cib: &Document) -> Document {
+        if let Some(view) = self.quorum_loss_input(scheduler_run, cib) {
             return view;
         }
-        let evicted = self.eviction.as_ref().filter(|eviction| eviction.decision == decision);
+        let evicted = self.eviction.as_ref().filter(|eviction| eviction.scheduler_run == scheduler_run);
         match evicted.map(|eviction| eviction.node) {
             Some(node) => with_everything_stopped(cib.clone(), node),
             None if self.is_alone => {
@@ -110,9 +111,9 @@ impl Controller {
             "{name} was considered lost but still runs {}: stopping them there",
             list.join(" ")
         ));
-        let decision = self.next_scheduler_run();
-        self.eviction = Some(Eviction { decision, node, resources });
-        self.outputs.push_back(Output::Schedule(decision));
+        let scheduler_run = self.next_scheduler_run();
+        self.eviction = Some(Eviction { scheduler_run, node, resources });
+        self.outputs.push_back(Output::Schedule(scheduler_run));
     }
 
     /// Whether a node has to stop resources before it may join.
@@ -121,8 +122,8 @@ impl Controller {
     }
 
     /// Consumes the scheduler's result if it is for an eviction.
-    pub(crate) fn take_eviction(&mut self, decision: u32, graph: &Document) -> bool {
-        let Some(eviction) = self.eviction.take_if(|eviction| eviction.decision == decision) else {
+    pub(crate) fn take_eviction(&mut self, scheduler_run: u32, graph: &Document) -> bool {
+        let Some(eviction) = self.eviction.take_if(|eviction| eviction.scheduler_run == scheduler_run) else {
             return false;
         };
         let ends_it = |action: &Action| {
@@ -130,7 +131,7 @@ impl Controller {
                 || action.resource().is_some_and(|id| eviction.resources.contains(instance_of(id)));
             action.gives_up() && (action.kind == Kind::Pseudo || is_meant())
         };
-        let mut graph = Graph::read_some(graph, decision as i32, ends_it);
+        let mut graph = Graph::read_some(graph, scheduler_run as i32, ends_it);
         graph.purpose = Purpose::Eviction;
         self.begin_graph(graph);
         true
@@ -227,12 +228,9 @@ pub(crate) fn show_only(view: &mut Document, nodes: &[NodeId], keeps_remote: imp
 /// Single-instance resources that the CIB shows as active both on `node` and elsewhere.
 fn taken_over(env: &Env<'_>, node: NodeId) -> BTreeSet<String> {
     let (cib, id) = (env.cib, node.to_string());
-    let states =
-        cib.root_element().child("status").into_iter().flat_map(|status| status.children_named("node_state"));
-    let (own, others): (Vec<_>, Vec<_>) = states.partition(|state| state.attr("id") == Some(&id));
-    let is_there = |state: &Element<'_>| {
-        state.attr("crmd") == Some("online")
-            || cib_model::remote::is_remote(*state) && crate::pending::is_in_ring(*state)
+    let (own, others): (Vec<_>, Vec<_>) = status::nodes(cib).partition(|state| state.id() == Some(&id));
+    let is_there = |state: &NodeState<'_>| {
+        state.controller().is_present() || state.is_remote() && state.membership().is_present()
     };
     let elsewhere: Vec<(&str, Activity)> = others.into_iter().filter(is_there).flat_map(active).collect();
     let is_double = |(id, here): &(&str, Activity)| {
@@ -245,50 +243,10 @@ fn taken_over(env: &Env<'_>, node: NodeId) -> BTreeSet<String> {
     own.into_iter().flat_map(active).filter(is_double).map(|(id, _)| instance_of(id).to_string()).collect()
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Activity {
-    Started,
-    Promoted,
-}
-
-/// The active resources of a node, according to its history.
-fn active(state: Element<'_>) -> Vec<(&str, Activity)> {
-    let resources = state.path(&["lrm", "lrm_resources"]).into_iter().flat_map(|list| list.children());
-    resources.filter_map(|resource| Some((resource.attr("id")?, activity(resource)?))).collect()
-}
-
-fn number(op: &Element<'_>, name: &str) -> Option<i64> {
-    op.attr(name).and_then(|text| text.parse().ok())
-}
-
-/// The latest operation of a resource; a pending one has no call id yet.
-fn latest_operation(resource: Element<'_>) -> Option<Element<'_>> {
-    let age = |op: &Element<'_>| match status_of(*op) {
-        Some(OpStatus::Pending) => i64::MAX,
-        _ => number(op, "call-id").unwrap_or(0),
-    };
-    // A recurring monitor can be pending for its whole `start-delay`, and gives no information until then.
-    let is_waiting =
-        |op: &Element<'_>| status_of(*op) == Some(OpStatus::Pending) && number(op, "interval") > Some(0);
-    resource.children_named("lrm_rsc_op").filter(|op| !is_waiting(op)).max_by_key(age)
-}
-
-/// Whether a resource's latest operation is a failed stop.
-pub(crate) fn has_not_stopped(resource: Element<'_>) -> bool {
-    latest_operation(resource).is_some_and(|last| {
-        let has_ended = status_of(last) != Some(OpStatus::Pending);
-        task_of(last) == Some(Task::Stop) && has_ended && number(&last, "rc-code") != Some(0)
-    })
-}
-
-/// The latest operation determines the state.
-pub(crate) fn activity(resource: Element<'_>) -> Option<Activity> {
-    let last = latest_operation(resource)?;
-    match (task_of(last)?, number(&last, "rc-code")?) {
-        (Task::Stop | Task::MigrateTo, _) | (Task::Monitor, 5 | 7) => None,
-        (Task::Promote, _) | (Task::Monitor, 8 | 9 | 191) => Some(Activity::Promoted),
-        _ => Some(Activity::Started),
-    }
+/// The active resources of a node. A failed stop is not a takeover: the scheduler recovers it according to `on-fail`.
+fn active(state: NodeState<'_>) -> impl Iterator<Item = (&str, Activity)> {
+    let all = state.histories().filter_map(|history| Some((history.id()?, presumed_activity(history))));
+    all.filter(|(_, activity)| !matches!(activity, Activity::Stopped | Activity::StopFailed))
 }
 
 /// The resource id without the clone instance number.

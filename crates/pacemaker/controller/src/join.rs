@@ -168,12 +168,12 @@ impl Controller {
         let name = peer.name.clone();
         let configured = env.duration_ms(&["join-integration-timeout", "crmd-integration-timeout"]);
         self.join_deadline_ms = Some(env.now_ms.saturating_add(configured.unwrap_or(JOIN_TIMEOUT_MS)));
-        let standing = env.standing.to_text();
+        let generation = env.generation.to_text();
         let more = [
             // An older Pacemaker that is offered a newer feature set exits immediately and leaves its resources running.
             ("crm_feature_set", base::CRM_FEATURE_SET),
             (CLUSTER_FEATURE_SET, feature_set_of(env.cib)),
-            (cib::message::STANDING, &standing),
+            (cib::message::GENERATION, &generation),
         ];
         self.send_to_member(env, "join_offer", &name, &more);
     }
@@ -205,7 +205,7 @@ impl Controller {
         let root = message.root();
         message.set_attr(root, "join_id", join_id);
         message.set_attr(root, "crm_feature_set", &self.feature_set);
-        message.set_attr(root, cib::message::STANDING, &env.standing.to_text());
+        message.set_attr(root, cib::message::GENERATION, &env.generation.to_text());
         for (name, value) in more {
             message.set_attr(root, name, value);
         }
@@ -320,7 +320,7 @@ impl Controller {
         }
         // The node would keep its current configuration and wait forever.
         let schema = env.cib.attr(env.cib.root(), "validate-with").unwrap_or("");
-        if message.attr(cib::message::STANDING).is_none() && !can_read(feature_set, schema) {
+        if message.attr(cib::message::GENERATION).is_none() && !can_read(feature_set, schema) {
             self.log(&format!(
                 "Rejecting join request from {name}: its Pacemaker (feature set {feature_set}) does \
                  not support validate-with='{schema}'; upgrade it first"

@@ -4,6 +4,7 @@
 //! for [`Controller::poll_output`]. Once the queue is empty, [`Controller::poll_timeout`] returns the deadline for calling
 //! [`Controller::handle_timeout`].
 
+mod active;
 pub mod alerts;
 mod attribute_waits;
 mod cib_selection;

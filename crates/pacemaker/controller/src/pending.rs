@@ -4,18 +4,22 @@
 //! reads a time there as "false". So we write a time only where it is needed.
 
 use base::NodeId;
+use cib_model::status::{self, NodeState, Presence};
 use xml::Element;
 
 use crate::core::{Controller, Env};
 use crate::peers::Peer;
 
 /// The time since which a `<node_state>` shows its node as a member, if recorded.
-fn since_s(state: Element<'_>) -> Option<i64> {
-    state.attr("in_ccm")?.parse().ok().filter(|since_s| *since_s > 1)
+fn since_s(state: NodeState<'_>) -> Option<i64> {
+    match state.membership() {
+        Presence::Present { since_s } => since_s,
+        Presence::Absent | Presence::Unknown => None,
+    }
 }
 
 pub(crate) fn is_in_ring(state: Element<'_>) -> bool {
-    matches!(state.attr("in_ccm"), Some("true" | "1")) || since_s(state).is_some()
+    NodeState::new(state).membership().is_present()
 }
 
 fn is_timed(env: &Env<'_>, peer: &Peer) -> bool {
@@ -25,7 +29,7 @@ fn is_timed(env: &Env<'_>, peer: &Peer) -> bool {
 
 /// Whether the state was written before the option was set, and would get the node fenced immediately.
 pub(crate) fn lacks_time(env: &Env<'_>, peer: &Peer, state: Element<'_>) -> bool {
-    is_timed(env, peer) && since_s(state).is_none()
+    is_timed(env, peer) && since_s(NodeState::new(state)).is_none()
 }
 
 impl Controller {
@@ -37,8 +41,7 @@ impl Controller {
             return Vec::new();
         }
         let has_state = |id: NodeId| {
-            let mut states = env.cib.root_element().child("status").into_iter().flat_map(Element::children);
-            states.any(|state| state.attr("id").and_then(|id| id.parse().ok()) == Some(id))
+            status::nodes(env.cib).any(|state| state.id().and_then(|id| id.parse().ok()) == Some(id))
         };
         let pending =
             self.peers.0.values().filter(|peer| peer.is_member && !peer.has_run && !peer.name.is_empty());
@@ -51,7 +54,6 @@ pub(crate) fn membership(env: &Env<'_>, peer: &Peer) -> String {
     if !is_timed(env, peer) {
         return peer.is_member.to_string();
     }
-    let mut states = env.cib.root_element().child("status").into_iter().flat_map(Element::children);
-    let own = states.find(|state| state.attr("uname") == Some(&peer.name));
+    let own = status::node_named(env.cib, &peer.name);
     own.and_then(since_s).unwrap_or(env.wall_s).to_string()
 }

@@ -30,7 +30,7 @@ const WITHOUT_FENCING: [(&str, &str); 3] =
 #[derive(Debug, Default)]
 pub(crate) struct QuorumLoss {
     /// The scheduler run that determines what this node must stop.
-    decision: Option<u32>,
+    scheduler_run: Option<u32>,
     /// This node stalled, the others continued without it, and their DC has not accepted it again.
     pub is_after_pause: bool,
     /// Until this time, a lost node may still be stopping its resources.
@@ -40,7 +40,7 @@ pub(crate) struct QuorumLoss {
 impl QuorumLoss {
     /// Whether other scheduler runs have to wait for this one.
     pub fn is_awaited(&self) -> bool {
-        self.decision.is_some() || self.others_until_ms.is_some()
+        self.scheduler_run.is_some() || self.others_until_ms.is_some()
     }
 }
 
@@ -55,15 +55,16 @@ impl Controller {
     }
 
     fn ask_what_to_stop(&mut self) {
-        let decision = self.next_scheduler_run();
-        self.quorum_loss_state.decision = Some(decision);
-        self.outputs.push_back(Output::Schedule(decision));
+        let scheduler_run = self.next_scheduler_run();
+        self.quorum_loss_state.scheduler_run = Some(scheduler_run);
+        self.outputs.push_back(Output::Schedule(scheduler_run));
     }
 
     /// `others` nodes continued without this one. If they had quorum, this node had none, and without fencing they did not
     /// wait for it. In a two-node cluster both have quorum, and only the peer knows what it has started.
     pub(crate) fn stop_after_stall(&mut self, env: &Env<'_>, others: usize) {
-        let is_on_its_way = self.quorum_loss_state.decision.is_some() || self.is_stopping_without_quorum();
+        let is_on_its_way =
+            self.quorum_loss_state.scheduler_run.is_some() || self.is_stopping_without_quorum();
         let had_quorum = 2 * others <= self.config.nodes.len();
         if self.quorum_loss_state.is_after_pause
             && !had_quorum
@@ -81,14 +82,14 @@ impl Controller {
     /// The DC has had this node stop the resources that run elsewhere and has accepted it, so the DC is in control again.
     pub(crate) fn end_pause(&mut self) {
         if core::mem::take(&mut self.quorum_loss_state.is_after_pause) && self.quorate {
-            self.quorum_loss_state.decision = None;
+            self.quorum_loss_state.scheduler_run = None;
             self.graphs.retain(|graph| graph.purpose != Purpose::QuorumLoss);
         }
     }
 
     /// The CIB as it would be once this partition has settled, if the scheduler run is for a quorum loss.
-    pub(crate) fn quorum_loss_input(&self, decision: u32, cib: &Document) -> Option<Document> {
-        self.quorum_loss_state.decision.filter(|asked| *asked == decision)?;
+    pub(crate) fn quorum_loss_input(&self, scheduler_run: u32, cib: &Document) -> Option<Document> {
+        self.quorum_loss_state.scheduler_run.filter(|asked| *asked == scheduler_run)?;
         let was_here = |peer: &&Peer| peer.is_member && (!self.quorate || peer.id == self.config.id);
         let members: Vec<NodeId> = self.peers.0.values().filter(was_here).map(|peer| peer.id).collect();
         let mut view = cib.clone();
@@ -100,8 +101,13 @@ impl Controller {
     }
 
     /// Takes the scheduler's result if it is for a quorum loss.
-    pub(crate) fn take_quorum_loss_graph(&mut self, env: &Env<'_>, decision: u32, graph: &Document) -> bool {
-        if self.quorum_loss_state.decision.take_if(|asked| *asked == decision).is_none() {
+    pub(crate) fn take_quorum_loss_graph(
+        &mut self,
+        env: &Env<'_>,
+        scheduler_run: u32,
+        graph: &Document,
+    ) -> bool {
+        if self.quorum_loss_state.scheduler_run.take_if(|asked| *asked == scheduler_run).is_none() {
             return false;
         }
         if !self.quorate || self.quorum_loss_state.is_after_pause {
@@ -112,7 +118,7 @@ impl Controller {
                 self.quorate && action.resource().is_some_and(|id| !is_exclusive(id))
             };
             let is_wanted = |action: &Action| action.gives_up() && !is_shared(action);
-            let mut graph = Graph::read_some(graph, decision as i32, is_wanted);
+            let mut graph = Graph::read_some(graph, scheduler_run as i32, is_wanted);
             // The rest is left to the DC of this partition.
             graph.keep_to(&self.config.name);
             graph.hold(|action| self.graphs.iter().any(|own| own.is_running(action)));
@@ -128,7 +134,7 @@ impl Controller {
 
     /// Quorum is back before everything was stopped. The others may have started the rest meanwhile: their DC decides.
     pub(crate) fn end_quorum_loss(&mut self, env: &Env<'_>) {
-        self.quorum_loss_state.decision = None;
+        self.quorum_loss_state.scheduler_run = None;
         if !self.is_stopping_without_quorum() {
             return;
         }

@@ -5,12 +5,13 @@
 //! actions in flight, so every other recovery would wait too. Where it is safe, the DC therefore lets such an attempt run on
 //! by itself, and schedules as if that node were still offline.
 
-use base::{Task, is_true};
+use base::Task;
 use cib::{Operation, options};
+use cib_model::status::{Activity, NodeState, Presence};
 use xml::{Document, Element};
 
+use crate::active::presumed_activity;
 use crate::core::{Controller, Env, Output};
-use crate::isolation::activity;
 use crate::message::Route;
 use crate::transition::{Action, Graph};
 
@@ -40,10 +41,10 @@ pub fn is_remote_node(cib: &Document, node: &str) -> bool {
 
 /// Whether a remote node is known to be disconnected and to run nothing.
 fn is_clean(cib: &Document, node: &str) -> bool {
-    cib_model::remote::state(cib, node).is_some_and(|state| {
-        let mut resources = state.path(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::children);
-        state.attr("in_ccm").is_some_and(|text| !is_true(text) && text.parse::<u64>().unwrap_or(0) == 0)
-            && resources.all(|resource| activity(resource).is_none())
+    cib_model::remote::state(cib, node).map(NodeState::new).is_some_and(|state| {
+        // A resource whose stop has failed may still be running.
+        state.membership() == Presence::Absent
+            && state.histories().all(|history| presumed_activity(history) == Activity::Stopped)
     })
 }
 

@@ -1,6 +1,7 @@
 //! Operation results: matches them to transition actions, and updates fail counts.
 
 use base::{OcfExit, OpStatus, Task};
+use cib_model::status;
 use executor::Operation;
 use xml::{Document, Element};
 
@@ -173,21 +174,15 @@ impl Controller {
 fn uncounted_failure<'a>(cib: &Document, node_id: &str, attribute: &'a str) -> Option<&'a str> {
     // The name may come from the attribute's id, which has a dot in place of `#`.
     let (resource, _) = attribute.strip_prefix("fail-count-")?.rsplit_once(['#', '.'])?;
-    let state =
-        cib.root_element().child("status")?.children().find(|state| state.attr("id") == Some(node_id))?;
+    let state = status::nodes(cib).find(|state| state.id() == Some(node_id))?;
     let prefix = format!("fail-count-{resource}#");
-    let mut pairs = state.child("transient_attributes").into_iter().flat_map(Element::descendants);
+    let mut pairs = state.attribute_owner().into_iter().flat_map(Element::descendants);
     if pairs.any(|pair| {
         pair.attr("name").is_some_and(|name| name.starts_with(&prefix)) && pair.attr("value").is_some()
     }) {
         return None;
     }
-    let history =
-        state.path(&["lrm", "lrm_resources"])?.children().find(|entry| entry.attr("id") == Some(resource))?;
-    history
-        .children()
-        .any(|op| op.attr("id").is_some_and(|id| id.ends_with(LAST_FAILURE)))
-        .then_some(resource)
+    state.history(resource)?.records().any(status::Record::is_last_failure).then_some(resource)
 }
 
 /// A `<node_state>` that records an action of a graph as timed out.

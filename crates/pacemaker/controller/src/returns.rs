@@ -9,14 +9,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use base::{NodeId, OpStatus, Task};
+use base::{NodeId, Task};
+use cib_model::status::{NodeState, Record, ResourceHistory};
 use executor::Operation;
 use xml::{Document, Element};
 
 use crate::core::{Controller, Env, Role};
 use crate::event::TransitionKey;
 use crate::fencing::has_fencing;
-use crate::history::{status_of, task_of};
 use crate::node_states::{is_expected_up, state_of};
 use crate::peers::Join;
 use crate::transition::{Action, Graph, Kind};
@@ -121,14 +121,13 @@ impl Returns {
     }
 }
 
-fn history_entries(state: Element<'_>) -> impl Iterator<Item = Element<'_>> {
-    let resources = state.path(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::children);
-    resources.flat_map(Element::children)
+fn history_entries(state: Element<'_>) -> impl Iterator<Item = Record<'_>> {
+    NodeState::new(state).histories().flat_map(ResourceHistory::records)
 }
 
 /// Whether a history entry is a start, stop or the like that has not ended.
-fn is_change_in_flight(entry: Element<'_>) -> bool {
-    status_of(entry) == Some(OpStatus::Pending) && task_of(entry) != Some(Task::Monitor)
+fn is_change_in_flight(entry: Record<'_>) -> bool {
+    entry.is_pending() && entry.task() != Some(Task::Monitor)
 }
 
 impl Controller {
@@ -172,8 +171,8 @@ impl Controller {
             return;
         }
         let results = crate::message::body(message).into_iter().flat_map(history_entries);
-        let results = results.filter(|entry| status_of(*entry) != Some(OpStatus::Pending));
-        let keys = results.filter_map(|entry| entry.attr("transition-key"));
+        let results = results.filter(|entry| !entry.is_pending());
+        let keys = results.filter_map(|entry| entry.element().attr("transition-key"));
         let keys = keys.chain(message.attr(UNFINISHED).unwrap_or_default().split_whitespace());
         let own = keys.filter_map(TransitionKey::parse).filter(|key| key.uuid == self.config.uuid);
         let known: BTreeSet<(i32, i32)> = own.map(|key| (key.transition, key.action)).collect();

@@ -4,10 +4,11 @@
 //! scheduler never retries a failed stop, so it is given a CIB without the resource's history: it then probes the resource,
 //! and stops it if it is running. All other stops complete before any retry.
 
-use xml::{Document, Element};
+use cib_model::status::{self, Activity, NodeState, ResourceHistory};
+use xml::Document;
 
+use crate::active::presumed_activity;
 use crate::core::{Controller, Env, Output};
-use crate::isolation::{activity, has_not_stopped};
 
 /// The number of attempts, and the delay between them in ms. Without fencing the other nodes wait five seconds before they
 /// start anything, and Corosync has already been gone for two.
@@ -40,33 +41,26 @@ impl Controller {
     /// Makes the scheduler probe the resources that failed to stop, if a retry is due.
     pub(crate) fn with_stop_retries(&self, mut view: Document) -> Document {
         if self.stop_retry_state.is_due {
-            let forgotten: Vec<_> = self.not_stopped(&view).map(|resource| resource.id()).collect();
+            let forgotten: Vec<_> = self.not_stopped(&view).map(|resource| resource.element().id()).collect();
             forgotten.into_iter().for_each(|resource| view.remove(resource));
         }
         view
     }
 
     /// Resources of this node whose stop has failed.
-    fn not_stopped<'a>(&self, cib: &'a Document) -> impl Iterator<Item = Element<'a>> + use<'a> {
-        self.known(cib).filter(|resource| has_not_stopped(*resource))
+    fn not_stopped<'a>(&self, cib: &'a Document) -> impl Iterator<Item = ResourceHistory<'a>> + use<'a> {
+        self.known(cib).filter(|resource| presumed_activity(*resource) == Activity::StopFailed)
     }
 
     /// The resource history of this node.
-    fn known<'a>(&self, cib: &'a Document) -> impl Iterator<Item = Element<'a>> + use<'a> {
+    fn known<'a>(&self, cib: &'a Document) -> impl Iterator<Item = ResourceHistory<'a>> + use<'a> {
         let id = self.config.id.to_string();
-        let states = cib
-            .root_element()
-            .child("status")
-            .into_iter()
-            .flat_map(|status| status.children_named("node_state"));
-        let own = states.filter(move |state| state.attr("id") == Some(&id));
-        let resources = own.filter_map(|state| state.path(&["lrm", "lrm_resources"]));
-        resources.flat_map(|list| list.children())
+        status::nodes(cib).filter(move |state| state.id() == Some(&id)).flat_map(NodeState::histories)
     }
 
     /// The isolated node has nothing left to do: it exits, unless a stop has failed.
     pub(crate) fn leave_or_try_again(&mut self, env: &Env<'_>) {
-        let id = |resource: Element<'_>| resource.attr("id").map(str::to_string);
+        let id = |resource: ResourceHistory<'_>| resource.id().map(str::to_string);
         let failed: Vec<String> = self.not_stopped(env.cib).filter_map(id).collect();
         if failed.is_empty() {
             return self.outputs.push_back(Output::Exit);
@@ -77,7 +71,7 @@ impl Controller {
             return;
         }
         // Resources whose stops depend on the failed ones are still running too.
-        let runs = |resource: &Element<'_>| has_not_stopped(*resource) || activity(*resource).is_some();
+        let runs = |resource: &ResourceHistory<'_>| presumed_activity(*resource) != Activity::Stopped;
         let left = self.known(env.cib).filter(runs).filter_map(id).collect();
         self.outputs.extend([Output::StillRuns(left), Output::Exit]);
     }

@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 
 use base::OcfExit;
+use cib_model::status::{self, Activity, NodeState, Presence};
 use serde::{Deserialize, Serialize};
-use xml::{Document, Element};
-
-use crate::attributes::node_states;
+use xml::Document;
 
 /// The most resources that one entry lists, to keep its line short. The formatter still knows any others that it saw start.
 const LISTED_MAX: usize = 200;
@@ -23,13 +22,13 @@ pub struct Active {
 /// begins.
 #[must_use]
 pub fn active_on(cib: &Document, node: &str) -> BTreeMap<String, Active> {
-    let of_node = node_states(cib).filter(|state| state.attr("uname") == Some(node)).flat_map(active);
+    let of_node = status::nodes(cib).filter(|state| state.name() == Some(node)).flat_map(active);
     let mut found: BTreeMap<String, Active> =
         of_node.take(LISTED_MAX).map(|(id, _)| (id.to_string(), Active::default())).collect();
-    for state in node_states(cib) {
-        let name = state.attr("uname").unwrap_or_default();
+    for state in status::nodes(cib) {
+        let name = state.name().unwrap_or_default();
         // The history of a node that has left remains until it is fenced or rejoins.
-        if name != node && matches!(state.attr("crmd"), Some("offline" | "0")) {
+        if name != node && state.controller() == Presence::Absent {
             continue;
         }
         for (id, is_promoted) in active(state) {
@@ -42,17 +41,21 @@ pub fn active_on(cib: &Document, node: &str) -> BTreeMap<String, Active> {
 }
 
 /// The resources whose last completed operation left them active, and whether they are promoted.
-fn active(state: Element<'_>) -> impl Iterator<Item = (&str, bool)> {
-    let number = |operation: Element<'_>, name| operation.attr(name)?.parse::<i32>().ok();
-    let resources = state.path(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::children);
-    resources.filter_map(move |resource| {
-        let completed = resource.children().filter(|operation| number(*operation, "op-status") != Some(-1));
-        let last = completed.max_by_key(|operation| number(*operation, "call-id"))?;
-        let is_promoted = found_promoted(OcfExit(number(last, "rc-code")?))?;
-        match last.attr("operation")? {
-            "stop" | "migrate_to" => None,
-            operation => Some((resource.attr("id")?, is_promoted || operation == "promote")),
-        }
+fn active(state: NodeState<'_>) -> impl Iterator<Item = (&str, bool)> {
+    state.histories().filter_map(|history| {
+        let last =
+            history.records().filter(|record| !record.is_pending()).max_by_key(|record| record.call_id())?;
+        let is_promoted = match last.activity() {
+            Some(Activity::Started) => false,
+            Some(Activity::Promoted) => true,
+            // The list names the services that a node provided, which excludes those that it failed to stop.
+            Some(Activity::Stopped | Activity::StopFailed | Activity::Failed | Activity::Pending) => {
+                return None;
+            }
+            // A reload, for example.
+            None => found_promoted(last.exit()?)?,
+        };
+        Some((history.id()?, is_promoted))
     })
 }
 

@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn each_change_is_told_as_its_author_would() {
+    fn changes_are_described_in_the_terms_of_commands() {
         assert_eq!(texts(&[("value='true'", "value='false'")]), ["stonith-enabled=false"]);
         assert_eq!(texts(&[("10.0.0.1", "10.0.0.7")]), ["vip: ip=10.0.0.7"]);
         assert_eq!(texts(&[("<primitive id='db' class='ocf'/>", "")]), ["primitive db removed"]);
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn secrets_and_floods_stay_out() {
+    fn secrets_are_hidden_and_changes_are_limited() {
         let secret = "<nvpair id='i-p' name='passwd' value='hush'/></instance_attributes>";
         assert_eq!(texts(&[("</instance_attributes>", secret)]), ["vip: passwd=********"]);
         let many: String = (0..50).map(|number| format!("<primitive id='r{number}'/>")).collect();

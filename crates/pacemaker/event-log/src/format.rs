@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failover_tells_how_long_it_took() {
+    fn a_failover_shows_its_downtime() {
         let (node, action, by) = ("n1".to_string(), "reboot".to_string(), "n2".to_string());
         let all = [
             (0, operation("vip", "start", "n1", 20)),
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn the_time_without_a_promoted_instance_is_told() {
+    fn the_time_without_a_promoted_instance_is_shown() {
         let lost = |node: &str| Event::Lost {
             node: node.into(),
             noticed_after_ms: Some(400),
@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_is_told_in_plain_words() {
+    fn a_change_is_described_in_plain_words() {
         let [user, client, node] = ["ana", "cibadmin", "n1"].map(str::to_string);
         let changes =
             ["primitive web removed", "rsc_order o1 created", "vip: ip=10.0.0.7"].map(str::to_string);
@@ -352,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn a_move_and_a_failure_are_told_with_their_gap() {
+    fn a_move_and_a_failure_show_their_downtime() {
         let failure = Some("not running".to_string());
         let monitor = Event::Operation {
             resource: "vip".into(),
@@ -378,7 +378,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_could_not_see_it_does_not_claim() {
+    fn unobserved_downtime_is_not_claimed() {
         let lost = || Event::Lost { node: "n2".into(), noticed_after_ms: None, resources: BTreeMap::new() };
         let all = [
             (0, operation("vip", "start", "n1", 20)),

@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_told_afterwards_stands_where_it_belongs() {
+    fn late_events_are_sorted_by_time() {
         let entry = |at_ms, is_late| Entry { at_ms, event: Event::Quorum { has: true }, is_late };
         // The clock was set back between the second and the third.
         let file = vec![
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_are_read_again_and_others_passed_over() {
+    fn entries_round_trip_and_invalid_lines_are_skipped() {
         let changes = vec!["stonith-enabled=false".to_string()];
         let (user, client, node) = ("root".into(), "cibadmin".into(), "n1".into());
         let event = Event::Changed { user, client, node, changes };

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use cib_model::status::{NodeState, Record};
 use xml::{Document, Element};
 
 use crate::active::found_promoted;
@@ -12,9 +13,7 @@ use crate::{Entry, Event};
 
 /// The `crm-debug-origin` of the old history that the DC writes when a node joins.
 const JOIN_ORIGIN: &str = "controld_query_executor_state";
-/// `op-status` of an operation that has not ended.
-const PENDING: i64 = -1;
-const NOT_RUNNING: i64 = 7;
+const NOT_RUNNING: i32 = base::OcfExit::NOT_RUNNING.0;
 /// Beyond this many operations the table is cleared. At worst, an event is then logged twice.
 const SEEN_MAX: usize = 200_000;
 
@@ -81,15 +80,14 @@ impl Observer {
         let node = state.attr("uname").unwrap_or_default();
         // The id of a remote node is its name. Its `on_node` names the host of the connection.
         let remote = state.attr("id").filter(|id| id.parse::<base::NodeId>().is_err());
-        let resources = state.path(&["lrm", "lrm_resources"]).into_iter().flat_map(Element::children);
-        for resource in resources {
-            let id = resource.attr("id").unwrap_or_default();
-            for operation in resource.children_named("lrm_rsc_op") {
+        for history in NodeState::new(state).histories() {
+            let id = history.id().unwrap_or_default();
+            for operation in history.records().map(Record::element) {
                 let node = remote.or(operation.attr("on_node")).unwrap_or(node);
                 if self.is_new(node, id, operation)
                     && let Some(event) = event(node, id, operation)
                 {
-                    let lost = self.remotes.lost_by(resource, &event, before);
+                    let lost = self.remotes.lost_by(history.element(), &event, before);
                     found.extend([event].into_iter().chain(lost));
                 }
             }
@@ -114,18 +112,18 @@ impl Observer {
 }
 
 fn event(node: &str, resource: &str, record: Element<'_>) -> Option<Event> {
-    let number = |name: &str| record.attr(name).and_then(|text| text.parse::<i64>().ok());
+    let result = Record::new(record);
     let operation = record.attr("operation")?;
-    let (code, status) = (number("rc-code")?, number("op-status").unwrap_or(0));
-    if status == PENDING {
+    let exit = result.exit()?;
+    let (code, status) = (exit.0, result.status_code().unwrap_or(0));
+    if result.is_pending() {
         return None;
     }
     // `action:transition:expected exit code:uuid`
     let wanted = record.attr("transition-key").and_then(|key| key.split(':').nth(2)?.parse().ok());
     let is_monitor = operation == "monitor";
-    let exit = base::OcfExit(i32::try_from(code).unwrap_or(1));
     let is_good = status == 0 && exit.effective().0 == wanted.unwrap_or(0);
-    let is_probe = is_monitor && number("interval") == Some(0);
+    let is_probe = result.is_probe();
     if is_probe && status == 0 {
         if let Some(promoted) = found_promoted(exit) {
             return Some(Event::Found { resource: resource.to_string(), node: node.to_string(), promoted });
@@ -136,7 +134,7 @@ fn event(node: &str, resource: &str, record: Element<'_>) -> Option<Event> {
     } else if is_monitor && is_good {
         return None;
     }
-    let said = record.attr("exit-reason").filter(|text| !text.is_empty());
+    let said = result.exit_reason();
     let meaning = || match code {
         NOT_RUNNING if is_monitor => "not running",
         _ => exit.text(),
@@ -145,7 +143,7 @@ fn event(node: &str, resource: &str, record: Element<'_>) -> Option<Event> {
         resource: resource.to_string(),
         operation: if is_probe { "probe" } else { operation }.to_string(),
         node: node.to_string(),
-        took_ms: number("exec-time").and_then(|ms| u64::try_from(ms).ok()).unwrap_or(0),
+        took_ms: result.exec_time_ms().and_then(|ms| u64::try_from(ms).ok()).unwrap_or(0),
         failure: (is_probe || !is_good).then(|| said.unwrap_or_else(meaning).to_string()),
         is_address: matches!(
             record.parent().and_then(|it| it.attr("type")),
@@ -185,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn what_changed_something_or_failed_is_told_once() {
+    fn changes_and_failures_are_logged_once() {
         let mut observer = Observer::default();
         let probe = operation("vip_last_0", "monitor", 0, 5, [0, 7, 7]);
         let begun = operation("vip_last_0", "start", 0, 6, [-1, 193, 0]);
@@ -211,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_ran_before_it_joined_is_no_news() {
+    fn history_from_before_a_join_is_not_logged() {
         let start = operation("vip_last_0", "start", 0, 6, [0, 0, 0]);
         assert!(
             Observer::default().operations(&message(JOIN_ORIGIN, &start), &Document::new("cib")).is_empty()

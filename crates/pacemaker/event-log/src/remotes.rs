@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use cib_model::remote;
+use cib_model::status::{NodeState, Presence};
 use xml::{Document, Element};
 
 use crate::{Event, active_on};
@@ -14,9 +15,10 @@ pub(crate) struct Remotes {
     lost: BTreeSet<String>,
 }
 
-/// `in_ccm` is a boolean or, from Pacemaker 2.1.7 on, a time.
+/// Returns `None` for an update that leaves the membership unchanged.
 fn is_up(state: Element<'_>) -> Option<bool> {
-    state.attr("in_ccm").map(|text| !matches!(text, "false" | "0"))
+    let membership = NodeState::new(state).membership();
+    (membership != Presence::Unknown).then_some(membership.is_present())
 }
 
 impl Remotes {

@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn metadata_and_rubbish() {
+    fn valid_and_invalid_metadata() {
         let text = "a word before\n<?xml version=\"1.0\"?>\n<resource-agent name='f'><parameters><parameter name='port'/>\
             </parameters><actions><action name='on' on_target='1' automatic='1'/><action name='off'/>\
             <action name='list'/></actions></resource-agent>";

@@ -17,8 +17,8 @@ const OPTIONS: [Described; 7] = [
         "pcmk_host_map",
         "string",
         "",
-        "Mapping of node names to ports, for devices that do not use node names",
-        "NODE:PORT;NODE:PORT. For example, node1:1;node2:2,3 uses port 1 for node1 and ports 2 and 3 for node2.",
+        "The port of each node, if the device knows it by another name",
+        "NODE:PORT;NODE:PORT. Commas separate the ports of one node, as in alpha:4;beta:7,8.",
     ),
     ("pcmk_host_list", "string", "", "Nodes that this device can fence", "For example node1,node2,node3."),
     (

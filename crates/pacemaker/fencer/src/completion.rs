@@ -4,7 +4,7 @@ use xml::{Document, Element};
 
 use crate::core::{Conclusion, Fencer, Level, Now, Output};
 use crate::message::{command, options, reply, set, with_attr};
-use crate::operation::{Operation, State};
+use crate::operation::{Operation, Phase, State};
 use crate::outcome::Outcome;
 use crate::timer::Timer;
 
@@ -18,7 +18,7 @@ impl Fencer {
         {
             self.timers.clear(&timer);
         }
-        self.outputs.extend(op.undo_remap().map(|text| Output::Log(Level::Info, text)));
+        self.enter_phase(op, Phase::Requested);
         op.state = if outcome.is_success() { State::Done } else { State::Failed };
         op.outcome = outcome;
         self.broadcast(op);
@@ -80,7 +80,7 @@ impl Fencer {
         let Some(op) = self.operations.get_mut(id).filter(|op| !op.is_told) else { return };
         op.is_told = true;
         // Self-fencing ends with the first device, and the result is broadcast immediately.
-        self.outputs.extend(op.undo_remap().map(|text| Output::Log(Level::Info, text)));
+        self.outputs.extend(op.enter_phase(Phase::Requested).map(|text| Output::Log(Level::Info, text)));
         (op.completed, op.ended_ms) = (now.wall, Some(now.ms));
         op.state = if outcome.is_success() { State::Done } else { State::Failed };
         op.outcome = outcome.clone();

@@ -41,6 +41,13 @@ pub struct Now {
     pub wall: (i64, u32),
 }
 
+impl Now {
+    /// The monotonic time after this many seconds, in ms.
+    pub(crate) fn after_s(self, seconds: i64) -> u64 {
+        self.ms.saturating_add(seconds.unsigned_abs().saturating_mul(1000))
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Level {
     Error,
@@ -105,11 +112,11 @@ pub enum Output {
 #[derive(Debug)]
 pub struct Fencer {
     pub(crate) config: Config,
-    pub(crate) dice: Rng,
+    pub(crate) rng: Rng,
     pub(crate) names: BTreeMap<NodeId, String>,
     /// Nodes with a fencer.
     pub(crate) members: BTreeSet<NodeId>,
-    lives: Incarnations,
+    incarnations: Incarnations,
     /// When this fencer joined the others for the first time, in ms.
     born_ms: Option<u64>,
     /// When each departed node left, in seconds since the epoch.
@@ -136,11 +143,11 @@ impl Fencer {
     pub fn new(config: Config) -> Fencer {
         let names = config.nodes.iter().cloned().chain([(config.id, config.name.clone())]).collect();
         Fencer {
-            dice: Rng::new(config.seed),
+            rng: Rng::new(config.seed),
             names,
             config,
             members: BTreeSet::new(),
-            lives: Incarnations::default(),
+            incarnations: Incarnations::default(),
             born_ms: None,
             left_s: BTreeMap::new(),
             settings: Settings::default(),
@@ -186,7 +193,7 @@ impl Fencer {
     pub fn handle_members(&mut self, now: Now, ids: &[NodeId]) {
         let had = std::mem::replace(&mut self.members, ids.iter().copied().collect());
         let is_first = had.is_empty();
-        ids.iter().filter(|id| !had.contains(id)).for_each(|id| self.lives.node_came(*id, now.ms));
+        ids.iter().filter(|id| !had.contains(id)).for_each(|id| self.incarnations.node_came(*id, now.ms));
         self.left_s.extend(had.iter().filter(|id| !ids.contains(id)).map(|id| (*id, now.wall.0)));
         self.left_s.retain(|id, _| !ids.contains(id));
         if ids.iter().any(|id| !had.contains(id)) {
@@ -214,7 +221,7 @@ impl Fencer {
         }
         let root = message.root_element();
         match (root.attr("st_op"), named(root, "st-reply").is_some()) {
-            (Some("poke"), _) => self.lives.greeted(id, now.ms, root),
+            (Some("poke"), _) => self.incarnations.greeted(id, now.ms, root),
             (Some("st_query"), true) => self.handle_offer(now, name, root),
             (Some("st_notify" | "st_fence"), true) => self.handle_result(now, name, root),
             (op, true) => {
@@ -355,7 +362,7 @@ impl Fencer {
 
     /// Whether a node has joined since the given time, which makes earlier actions against it obsolete.
     pub fn has_come_since(&self, node: &str, ms: u64) -> bool {
-        self.ids_of(node).any(|id| self.lives.has_come_since(id, ms))
+        self.ids_of(node).any(|id| self.incarnations.has_come_since(id, ms))
     }
 
     /// Whether fencing that began at this time does not apply to the node's current incarnation: the node has joined since,
@@ -363,7 +370,8 @@ impl Fencer {
     /// rejoining: devices take time, and a stalled or partitioned node may return before the device acts.
     pub fn is_back_since(&self, node: &str, ms: u64) -> bool {
         self.has_come_since(node, ms)
-            && (self.is_member(node) || self.ids_of(node).any(|id| self.lives.may_be_born_since(id, ms)))
+            && (self.is_member(node)
+                || self.ids_of(node).any(|id| self.incarnations.may_be_born_since(id, ms)))
     }
 
     /// Resolves a node name; some clients pass the node id instead.

@@ -9,10 +9,13 @@ use xml::{Document, Element};
 
 use crate::capabilities::{NODE_ID, is_watchdog};
 use crate::core::{Fencer, Level, Now, Output, Run};
+use crate::delay::DelayRange;
+use crate::device::Device;
 use crate::message::{call_options, delay_s, number, owned, set, with_attr};
 use crate::outcome::{Outcome, exit};
-use crate::parameters::{action_limit, delay_base_s, delay_max_s, is_fencing, non_fencing_action};
+use crate::parameters::{action_limit, is_fencing, non_fencing_action};
 use crate::request::{Sender, Trust};
+use crate::rng::Rng;
 use crate::timer::Timer;
 
 /// Number of attempts, unless overridden by `pcmk_ACTION_retries`.
@@ -184,6 +187,38 @@ impl Command {
         })
     }
 
+    /// Takes the timeout and the delay that apply on this device, and uses up the requested delay (FC8.2, FC8.4).
+    fn bind(&mut self, device: &Device, rng: &mut Rng, log: &mut VecDeque<Output>) {
+        let id = device.id();
+        self.device = Some(id.to_string());
+        self.timeout_s = device.timeout_s(&self.action).unwrap_or(self.default_timeout_s);
+        if self.delay_s < 0 {
+            return;
+        }
+        let range = DelayRange::of(&device.given.parameters, &self.action, self.target.as_deref());
+        let requested_s = std::mem::take(&mut self.delay_s);
+        let total_s = requested_s.saturating_add(range.draw_s(rng));
+        self.waits_ms = total_s.unsigned_abs().saturating_mul(1000);
+        if range.is_capped {
+            let text = format!(
+                "pcmk_delay_base of {id} counts as {}s, because it exceeds pcmk_delay_max",
+                range.most_s
+            );
+            log.push_back(Output::Log(Level::Warning, text));
+        }
+        if total_s > 0 {
+            let text = format!(
+                "Delaying '{}' action{} using {id} for {total_s}s | timeout={}s requested_delay={requested_s}s base={}s max={}s",
+                self.action,
+                self.against(),
+                self.timeout_s,
+                range.least_s,
+                range.most_s
+            );
+            log.push_back(Output::Log(Level::Notice, text));
+        }
+    }
+
     /// The retry delay after this many failed attempts.
     fn pause_ms(&self, tries: u32) -> u64 {
         if !self.client_name.starts_with(CONTROLLER) {
@@ -204,50 +239,24 @@ impl Fencer {
         key
     }
 
-    /// Queues an action on a device, after its delay.
+    /// Queues an action on a device (FC8.1).
     pub(crate) fn schedule(&mut self, now: Now, key: u64, id: &str) {
         if self.commands.get(&key).is_some_and(|command| is_fencing(&command.action)) {
             self.cancel_port_check(now, id);
         }
         let (Some(command), Some(device)) = (self.commands.get_mut(&key), self.devices.get_mut(id)) else {
-            return;
+            return self.finish(
+                now,
+                key,
+                Outcome::error(OpStatus::NoFenceDevice, "the device was removed"),
+                0,
+            );
         };
-        command.device = Some(id.to_string());
-        command.attempt = None;
-        command.timeout_s = device.timeout_s(&command.action).unwrap_or(command.default_timeout_s);
-        if command.purpose == Purpose::Plugs {
-            command.timeout_s = command.timeout_s.min(command.default_timeout_s);
+        command.bind(device, &mut self.rng, &mut self.outputs);
+        if command.waits_ms > 0 {
+            self.timers.set(Timer::Start(key), now.ms.saturating_add(command.waits_ms));
         }
         device.queue.push_back(key);
-        let (action, requested_s) = (&command.action, command.delay_s);
-        if requested_s >= 0 {
-            let parameters = &device.given.parameters;
-            let mut base_s = delay_base_s(parameters, action, command.target.as_deref());
-            let max_s = Some(delay_max_s(parameters, action)).filter(|s| *s > 0).unwrap_or(base_s);
-            let mut warning = None;
-            if max_s < base_s {
-                let text = format!(
-                    "pcmk_delay_base ({base_s}s) is larger than pcmk_delay_max ({max_s}s) for {action} using {id} \
-                     (limiting to maximum delay)"
-                );
-                (warning, base_s) = (Some(text), max_s);
-            }
-            let delay_s = requested_s.saturating_add(base_s).saturating_add(self.dice.up_to(max_s - base_s));
-            // The client's requested delay applies only to the first device.
-            command.delay_s = 0;
-            if delay_s > 0 {
-                let text = format!(
-                    "Delaying '{action}' action{} using {id} for {delay_s}s | timeout={}s \
-                     requested_delay={requested_s}s base={base_s}s max={max_s}s",
-                    command.against(),
-                    command.timeout_s
-                );
-                command.waits_ms = delay_s.unsigned_abs() * 1000;
-                self.timers.set(Timer::Start(key), now.ms.saturating_add(command.waits_ms));
-                self.outputs.extend(warning.map(|text| Output::Log(Level::Warning, text)));
-                self.log(Level::Notice, text);
-            }
-        }
         self.advance(now, id);
     }
 
@@ -668,7 +677,7 @@ mod tests {
 
     /// Output of `fence-agents` 4.12 agents for a missing address, a missing program, and a device fault.
     #[test]
-    fn the_cause_is_what_an_agent_says_before_its_help() {
+    fn the_cause_is_the_output_before_the_usage_text() {
         for (errors, expected) in [
             (
                 "  from pipes import quote\n2026-12-21 02:50:31,729 ERROR: Failed: You have to enter fence address\n\n\

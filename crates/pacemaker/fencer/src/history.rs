@@ -142,7 +142,7 @@ impl Fencer {
             history,
             place,
             &[
-                (wait::DEVICE, here.or(op.devices.front()).map(String::as_str)),
+                (wait::DEVICE, here.or(op.route.device()).map(String::as_str)),
                 (wait::NODE, op.worker.as_deref().or(here.map(|_| self.config.name.as_str()))),
             ],
         );
@@ -154,7 +154,7 @@ impl Fencer {
         let mut seen = BTreeMap::new();
         let mut has_changed = false;
         for entry in history.into_iter().flat_map(|history| history.children()) {
-            let Some(mut op) = self.read_entry(now, entry) else { continue };
+            let Some(mut op) = Self::read_entry(now, entry) else { continue };
             seen.insert(op.id.clone(), op.state.is_over());
             let known = self.operations.get_mut(&op.id);
             if let Some(known) = known.filter(|known| op.is_survived && !known.is_survived) {
@@ -191,8 +191,8 @@ impl Fencer {
         }
     }
 
-    fn read_entry(&mut self, now: Now, entry: Element<'_>) -> Option<Operation> {
-        let mut op = self.new_operation(now, entry, entry, entry.attr("st_target")?);
+    fn read_entry(now: Now, entry: Element<'_>) -> Option<Operation> {
+        let mut op = Operation::read(now, entry, entry, entry.attr("st_target")?);
         op.id = owned(entry, "st_remote_op")?;
         // It began before we joined.
         op.created_ms = 0;

@@ -3,16 +3,18 @@
 //! Start with [`Fencer`]. Pass inputs to the `handle_*` functions (client and peer messages, agent results, membership,
 //! configuration, timeouts); then drain [`Fencer::poll_output`] and call [`Fencer::poll_timeout`] for the next deadline.
 //!
-//! A fencing operation passes through `request` (a client asks), `coordinator` (all nodes are queried and one is chosen),
-//! `execute` (that node runs the agent) and `completion` (the result is broadcast). Only [`Outcome::is_success`] defines
-//! success.
+//! A fencing operation passes through `request` (a client asks), `admission` (it is recorded), `plan` and `coordinator` (all
+//! nodes are queried and one is chosen), `execute` (that node runs the agent) and `completion` (the result is broadcast). Only
+//! [`Outcome::is_success`] defines success. docs/internals/fencing.md has the rules (FC1 to FC9).
 
+mod admission;
 mod capabilities;
 mod common_options;
 mod completion;
 mod config;
 mod coordinator;
 mod core;
+mod delay;
 mod device;
 mod execute;
 mod history;
@@ -23,9 +25,11 @@ mod metadata;
 mod operation;
 mod outcome;
 mod parameters;
+mod plan;
 mod progress;
 mod request;
 mod rng;
+mod route;
 pub mod sbd;
 mod search;
 mod timer;

@@ -1,12 +1,13 @@
 //! A fencing operation as all nodes track it: the request, the query replies and the result.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use xml::Element;
 
 use crate::message::{number, options};
 use crate::outcome::Outcome;
 use crate::parameters::is_fencing;
+use crate::route::Route;
 
 /// The state of an operation. The values are part of the wire protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -104,10 +105,7 @@ pub struct Operation {
     pub is_told: bool,
     /// The target received the notification of its own fencing, so it was still running.
     pub is_survived: bool,
-    pub level: usize,
-    pub level_devices: Vec<String>,
-    /// The remaining devices; the first is in use.
-    pub devices: VecDeque<String>,
+    pub route: Route,
     /// Devices required for unfencing.
     pub required: Vec<String>,
     pub answers: Vec<Answer>,
@@ -134,7 +132,7 @@ impl Operation {
     pub fn in_use(&self) -> Option<String> {
         let host = self.worker.as_ref()?;
         let offered = self.answers.iter().find(|answer| answer.host == *host);
-        let device = self.devices.front().or_else(|| offered?.devices.keys().next())?;
+        let device = self.route.device().or_else(|| offered?.devices.keys().next())?;
         let action = &self.action;
         Some(format!(
             "{device} on {host} timed out; to increase the timeout: pcs stonith update {device} \
@@ -142,13 +140,21 @@ impl Operation {
         ))
     }
 
-    /// Turns a remapped reboot back into a reboot; returns a log message.
-    pub fn undo_remap(&mut self) -> Option<String> {
-        if self.phase == Phase::Requested {
-            return None;
-        }
-        (self.phase, self.action) = (Phase::Requested, "reboot".into());
-        Some(format!("Undoing remap of reboot targeting {} for {}", self.target, self.client_name))
+    /// Changes the phase of a reboot, and with it the action. Returns a line for the log if the phase is new.
+    pub fn enter_phase(&mut self, phase: Phase) -> Option<String> {
+        let (target, client) = (&self.target, &self.client_name);
+        let (action, text) = match phase {
+            _ if phase == self.phase => return None,
+            Phase::Off => ("off", format!("Remapping multiple-device reboot targeting {target} to 'off'")),
+            Phase::On => {
+                ("on", format!("Remapped 'off' targeting {target} complete, remapping to 'on' for {client}"))
+            }
+            Phase::Requested => {
+                ("reboot", format!("Undoing remap of reboot targeting {target} for {client}"))
+            }
+        };
+        (self.phase, self.action) = (phase, action.into());
+        Some(text)
     }
 
     pub fn short_id(&self) -> &str {
@@ -229,26 +235,15 @@ impl Operation {
         }
     }
 
-    /// Chooses a peer for a level's device, or for any device; `is_target` selects the target itself.
-    pub fn choose(&mut self, device: Option<&str>, is_target: bool, only_verified: bool) -> Option<String> {
-        let (phase, levels) = (self.phase as usize, self.uses_levels());
-        let found = self.answers.iter().position(|answer| {
-            let fits = |offer: &Offer| self.is_usable(offer) && (!only_verified || offer.is_verified);
-            answer.host.eq_ignore_ascii_case(&self.target) == is_target
-                && match device {
-                    Some(device) if levels => answer.devices.get(device).is_some_and(fits),
-                    _ if levels || answer.is_tried => false,
-                    _ if self.lacks_unfencing() => {
-                        self.required.iter().filter_map(|id| answer.devices.get(id)).any(fits)
-                    }
-                    _ => answer.devices.values().any(fits),
-                }
-        })?;
-        let answer = self.answers.get_mut(found)?;
-        if levels && let Some(offer) = device.and_then(|device| answer.devices.get_mut(device)) {
-            offer.terms[phase].is_used = true;
+    /// Notes the start of an attempt, which uses up the executor's offer (FC5.2).
+    pub fn assign(&mut self, executor: String) {
+        for answer in self.answers.iter_mut().filter(|answer| answer.host == executor) {
+            answer.is_tried = true;
+            if let Some(offer) = self.route.device().and_then(|device| answer.devices.get_mut(device)) {
+                offer.terms[self.phase as usize].is_used = true;
+            }
         }
-        Some(answer.host.clone())
+        (self.state, self.worker, self.awaits_watchdog) = (State::Exec, Some(executor), false);
     }
 
     /// Whether an answer to the query can advance the operation: nobody has been asked to act yet, or all who were have failed.

@@ -222,13 +222,13 @@ mod tests {
 
     /// Debian's pacemaker-fenced treats zero as no limit; an agent could never finish within a zero timeout.
     #[test]
-    fn no_time_is_no_limit() {
+    fn a_zero_timeout_is_not_a_limit() {
         let parameters = of(&[("pcmk_off_timeout", "0"), ("pcmk_on_timeout", "3s")]);
         assert_eq!([timeout_s(&parameters, "off"), timeout_s(&parameters, "on")], [None, Some(3)]);
     }
 
     #[test]
-    fn what_agents_do_not_see() {
+    fn fencer_options_are_not_passed_to_agents() {
         for name in
             ["pcmk_host_map", "pcmk_off_timeout", "pcmk_reboot_action", "CRM_meta_timeout", "provides"]
         {

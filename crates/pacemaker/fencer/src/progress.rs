@@ -24,7 +24,7 @@ impl Fencer {
         let action = answer.attr("st_device_action").filter(|action| !action.starts_with("st_"));
         let is_current = op.state == State::Exec
             && action.is_none_or(|action| action == op.action)
-            && (!op.uses_levels() || op.devices.front() == Some(&device));
+            && (!op.uses_levels() || op.route.device() == Some(&device));
         // A late success from an abandoned peer still counts; its failure was already assumed.
         if !is_current || (!outcome.is_success() && op.worker.as_deref() != Some(host)) {
             let text = format!("Ignoring outdated reply from {host} for {} using {device}", op.target);
@@ -81,7 +81,7 @@ impl Fencer {
         if outcome.is_success() {
             return self.device_done(op);
         }
-        let goes_on = self.next_level(op, false);
+        let goes_on = self.next_level(op);
         if !goes_on {
             self.end(op, outcome.clone());
         }

@@ -6,7 +6,7 @@ use base::OpStatus;
 use xml::{Document, Element};
 
 use crate::core::{Fencer, Level, Now};
-use crate::device::{Device, HostCheck};
+use crate::device::{Device, HOST_CHECKS, HostCheck};
 use crate::execute::{Command, Purpose};
 use crate::message::{self, call_options, number, options, owned, set, with_attr};
 use crate::outcome::Outcome;
@@ -43,6 +43,50 @@ enum Verdict {
     Known(bool, String),
     /// The agent must be queried with this action.
     Ask(&'static str),
+}
+
+impl Search {
+    /// Whether a device is eligible on the node `here` (FC3.2).
+    fn verdict(&self, now: Now, device: &Device, here: &str) -> Verdict {
+        let Some((target, action)) = self.target.as_deref().zip(self.action.as_deref()) else {
+            return Verdict::Known(true, "the query is for all devices".into());
+        };
+        let may_run =
+            |action, allows_self| device.may_act(action, target.eq_ignore_ascii_case(here), allows_self);
+        let may_take_part = action == "reboot" && (may_run("off", self.allows_self) || may_run("on", false));
+        let requirements = [
+            (may_take_part || may_run(action, self.allows_self), "another node has to run this action"),
+            (action != "on" || device.abilities.on || !device.is_known, "its agent lacks the action 'on'"),
+        ];
+        match requirements.into_iter().find(|(is_met, _)| !is_met) {
+            Some((_, reason)) => Verdict::Known(false, reason.into()),
+            None => coverage(now, device, target),
+        }
+    }
+}
+
+/// Whether a device covers a target (FC3.3).
+fn coverage(now: Now, device: &Device, target: &str) -> Verdict {
+    let known = |covers, reason: &str| Verdict::Known(covers, reason.into());
+    match device.host_check() {
+        HostCheck::Static => known(device.names(target), "static-list"),
+        HostCheck::Dynamic if device.has_fresh_list(now.ms) => known(device.lists(target), "dynamic-list"),
+        HostCheck::Dynamic => Verdict::Ask("list"),
+        HostCheck::Status => Verdict::Ask("status"),
+        HostCheck::Any if device.is_known || device.parameter("pcmk_host_check").is_some() => {
+            known(true, "none")
+        }
+        HostCheck::Any => known(false, "its agent's metadata is unavailable and pcmk_host_list is not set"),
+        HostCheck::Unknown(value) => {
+            let (id, valid) = (device.id(), HOST_CHECKS.join(", "));
+            known(
+                false,
+                &format!(
+                    "pcmk_host_check={value} is not one of {valid}: pcs stonith update {id} pcmk_host_check=…"
+                ),
+            )
+        }
+    }
 }
 
 impl Fencer {
@@ -90,7 +134,7 @@ impl Fencer {
         let mut questions = Vec::new();
         for id in ids {
             let Some(device) = self.devices.get(&id) else { continue };
-            match self.verdict(now, device, &search) {
+            match search.verdict(now, device, &self.config.name) {
                 Verdict::Known(can, reason) => {
                     let text = format!(
                         "{id} is{} eligible to fence ({}) {}: {reason}",
@@ -150,46 +194,6 @@ impl Fencer {
             device: None,
             next_devices: VecDeque::new(),
             attempt: None,
-        }
-    }
-
-    fn verdict(&self, now: Now, device: &Device, search: &Search) -> Verdict {
-        let no = |reason: &str| Verdict::Known(false, reason.to_string());
-        let (Some(target), Some(action)) = (&search.target, &search.action) else {
-            return Verdict::Known(true, "No target".into());
-        };
-        let is_own = self.is_own(target);
-        // A reboot may be remapped to "off" and "on", and a node cannot power itself on.
-        let may = device.may_act(action, is_own, search.allows_self)
-            || (action == "reboot"
-                && (device.may_act("off", is_own, search.allows_self)
-                    || device.may_act("on", is_own, false)));
-        if action == "on" && device.is_known && !device.abilities.on {
-            return no("Agent does not support 'on'");
-        }
-        if !may {
-            return no("This node is not allowed to execute action");
-        }
-        let check = device.host_check();
-        match check {
-            HostCheck::Static => Verdict::Known(device.names(target), "static-list".into()),
-            HostCheck::Any if !device.is_known && device.parameter("pcmk_host_check").is_none() => {
-                no("its agent's metadata is unavailable and pcmk_host_list is not set")
-            }
-            HostCheck::Any => Verdict::Known(true, "none".into()),
-            HostCheck::Dynamic if device.has_fresh_list(now.ms) => {
-                Verdict::Known(device.lists(target), "dynamic-list".into())
-            }
-            HostCheck::Dynamic => Verdict::Ask("list"),
-            HostCheck::Status => Verdict::Ask("status"),
-            HostCheck::Unknown(text) => Verdict::Known(
-                false,
-                format!(
-                    "pcmk_host_check={text} is not one of static-list, dynamic-list, status, none: pcs \
-                     stonith update {} pcmk_host_check=…",
-                    device.id()
-                ),
-            ),
         }
     }
 

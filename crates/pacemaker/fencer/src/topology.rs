@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn levels_that_cannot_be() {
+    fn invalid_levels_are_refused() {
         let mut topology = Topology::default();
         for (text, reason) in [
             ("target='n' index='0' devices='a'", "level number '0'"),

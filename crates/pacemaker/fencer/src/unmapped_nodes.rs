@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_is_read() {
+    fn the_text_round_trips() {
         let plugs = |count: u32| (1..=count).map(|n| n.to_string()).collect::<Vec<_>>();
         let both = [node("n1", None), node("n2", Some("Rack 7"))];
         assert_eq!(unlisted(&text(&both, &plugs(2))), Some((both.to_vec(), Some("1, 2"))));

@@ -1,14 +1,12 @@
 //! Multi-node fencing: choice of executor, fallback, and absence of false success.
 
-mod common;
-
+use crate::common::{Cluster, name};
 use base::{NodeId, OpStatus};
-use common::{Cluster, name};
 use fencer::{End, Run, Trust};
 
 const HOSTS: &[(&str, &str)] = &[("pcmk_host_list", "n1 n2 n3")];
 
-fn ends(code: i32, after_ms: u64) -> common::Play {
+fn ends(code: i32, after_ms: u64) -> crate::common::Play {
     Box::new(move |_, _| Some((End::Exited(code), after_ms)))
 }
 
@@ -17,7 +15,7 @@ fn target(run: &Run) -> &str {
 }
 
 #[test]
-fn a_lost_node_is_fenced_at_once_and_all_hear_it() {
+fn a_lost_node_is_fenced_at_once_and_all_nodes_are_notified() {
     let mut c = Cluster::new(3, ends(0, 300));
     c.configure(&[("f", HOSTS)], "");
     c.lose(NodeId(1));
@@ -72,7 +70,7 @@ fn an_action_that_switches_nothing_off_confirms_nothing() {
 }
 
 #[test]
-fn a_device_that_is_too_slow_is_named_with_what_helps() {
+fn a_device_timeout_is_reported_with_a_remedy() {
     let mut c = Cluster::new(2, Box::new(|_, _| None));
     c.configure(&[("f", &[("pcmk_host_list", "n1 n2"), ("pcmk_reboot_timeout", "4s")])], "");
     c.lose(NodeId(1));
@@ -85,7 +83,7 @@ fn a_device_that_is_too_slow_is_named_with_what_helps() {
 
 /// As Pacemaker 2.1 does for agents that have the option.
 #[test]
-fn an_agent_that_takes_the_number_of_the_node_gets_it() {
+fn an_agent_that_accepts_nodeid_gets_it() {
     let mut c = Cluster::new(3, ends(0, 100));
     c.configure(&[("f", &[("pcmk_host_list", "n1 remote")])], "");
     c.lose(NodeId(1));
@@ -252,7 +250,7 @@ fn the_port_check_blocks_neither_start_nor_fencing() {
 }
 
 #[test]
-fn what_agents_print_spoils_no_message() {
+fn agent_output_cannot_corrupt_a_message() {
     let mut c = Cluster::new(2, ends(1, 50));
     c.printed = (0..40_000u32).filter_map(|code| char::from_u32(code % 300)).collect();
     c.configure(&[("f", HOSTS)], "");
@@ -309,7 +307,7 @@ fn a_level_of_which_one_device_fails_confirms_nothing() {
 }
 
 #[test]
-fn equal_requests_are_one_fencing() {
+fn duplicate_requests_are_merged() {
     let mut c = Cluster::new(3, ends(0, 500));
     c.configure(&[("f", HOSTS)], "");
     c.lose(NodeId(3));
@@ -403,7 +401,7 @@ fn a_node_that_is_back_before_its_fencing_is_over_is_left_alone() {
 }
 
 #[test]
-fn what_a_lost_node_was_to_do_is_done_by_another() {
+fn another_node_replaces_a_lost_delegate() {
     let play = |node: &str, _: &Run| Some((End::Exited(0), if node == "n1" { 50_000 } else { 100 }));
     let mut c = Cluster::new(3, Box::new(play));
     c.configure(&[("f", HOSTS)], "");
@@ -418,7 +416,7 @@ fn what_a_lost_node_was_to_do_is_done_by_another() {
 }
 
 #[test]
-fn without_a_device_the_answer_is_no_at_once() {
+fn fencing_without_a_device_fails_at_once() {
     let mut c = Cluster::new(2, ends(0, 0));
     c.configure(&[("f", &[("pcmk_host_map", "n2:1;nx:2;n1")])], "");
     assert!(
@@ -433,7 +431,7 @@ fn without_a_device_the_answer_is_no_at_once() {
 }
 
 #[test]
-fn a_human_may_confirm() {
+fn fencing_can_be_confirmed_manually() {
     let mut c = Cluster::new(2, ends(1, 0));
     c.lose(NodeId(1));
     let text = "<stonith_command st_op='st_fence' st_callid='1' st_callopt='8' st_timeout='60'><st_calldata>\
@@ -452,13 +450,13 @@ fn a_human_may_confirm() {
 fn success_is_never_reported_falsely() {
     for seed in 0..200u64 {
         let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
-        let mut dice = move |sides: u64| {
+        let mut rng = move |sides: u64| {
             state ^= state << 13;
             state ^= state >> 7;
             state ^= state << 17;
             state % sides
         };
-        let mut play = dice;
+        let mut play = rng;
         let mut c = Cluster::new(
             4,
             Box::new(move |_, _| match play(6) {
@@ -472,20 +470,20 @@ fn success_is_never_reported_falsely() {
         let all: &[(&str, &str)] = &[("pcmk_host_list", "n1 n2 n3 n4")];
         let level = "<fencing-level id='l' target='n1' index='1' devices='a,b'/>\
                      <fencing-level id='m' target='n1' index='2' devices='b'/>";
-        c.configure(&[("a", all), ("b", all)], if dice(2) == 0 { level } else { "" });
+        c.configure(&[("a", all), ("b", all)], if rng(2) == 0 { level } else { "" });
         c.lose(NodeId(1));
         let begin_ms = c.now_ms;
         for step in 0..8 {
-            let on = 2 + dice(3) as u32;
-            match dice(5) {
+            let on = 2 + rng(3) as u32;
+            match rng(5) {
                 0 if c.alive.len() > 2 && c.alive.contains(&NodeId(on)) => c.lose(NodeId(on)),
                 1..=3 if c.alive.contains(&NodeId(on)) => {
-                    let action = if dice(2) == 0 { "off" } else { "reboot" };
-                    c.fence(NodeId(on), &format!("c{step}"), "n1", action, 1 + dice(8));
+                    let action = if rng(2) == 0 { "off" } else { "reboot" };
+                    c.fence(NodeId(on), &format!("c{step}"), "n1", action, 1 + rng(8));
                 }
                 _ => {}
             }
-            c.run(dice(4_000));
+            c.run(rng(4_000));
         }
         c.run(600_000);
         for id in c.alive.clone() {
@@ -534,7 +532,7 @@ fn damaged_messages_are_survived() {
     const VALUES: [&str; 8] = ["", "0", "-1", "9223372036854775807", "n1", "st_fence", "1:2:3", "\u{e9};="];
     for seed in 0..100u64 {
         let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
-        let mut dice = move |sides: usize| {
+        let mut rng = move |sides: usize| {
             state ^= state << 13;
             state ^= state >> 7;
             state ^= state << 17;
@@ -543,29 +541,29 @@ fn damaged_messages_are_survived() {
         let mut c = Cluster::new(3, ends((seed % 2) as i32, 40));
         c.configure(&[("f", HOSTS)], "");
         for _ in 0..30 {
-            let mut message = xml::Document::parse(SEEDS[dice(SEEDS.len())]).unwrap();
-            for _ in 0..dice(4) {
+            let mut message = xml::Document::parse(SEEDS[rng(SEEDS.len())]).unwrap();
+            for _ in 0..rng(4) {
                 let all: Vec<xml::NodeId> = message.root_element().descendants().map(|e| e.id()).collect();
-                let place = all[dice(all.len())];
+                let place = all[rng(all.len())];
                 let names: Vec<String> = message.attrs(place).map(|(name, _)| name.to_string()).collect();
                 if names.is_empty() {
                     continue;
                 }
-                let name = &names[dice(names.len())];
-                match dice(2) {
+                let name = &names[rng(names.len())];
+                match rng(2) {
                     0 => drop(message.remove_attr(place, name)),
-                    _ => message.set_attr(place, name, VALUES[dice(VALUES.len())]),
+                    _ => message.set_attr(place, name, VALUES[rng(VALUES.len())]),
                 }
             }
-            let (on, now) = (1 + dice(3) as u32, c.now());
+            let (on, now) = (1 + rng(3) as u32, c.now());
             let core = &mut c.nodes.get_mut(&NodeId(on)).unwrap().core;
-            if dice(2) == 0 {
-                let trust = [Trust::Asks(Default::default()), Trust::Fences, Trust::Full][dice(3)].clone();
+            if rng(2) == 0 {
+                let trust = [Trust::Asks(Default::default()), Trust::Fences, Trust::Full][rng(3)].clone();
                 core.handle_client(now, "c", "x.1", trust, message);
             } else {
                 core.handle_peer(now, NodeId(3), "n3", message);
             }
-            c.run(dice(3_000) as u64);
+            c.run(rng(3_000) as u64);
         }
         c.run(10_000_000);
     }

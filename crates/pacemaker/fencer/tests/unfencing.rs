@@ -1,11 +1,7 @@
 //! A node counts as unfenced only when every device that provides unfencing has unfenced it.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
-mod common;
-
+use crate::common::Cluster;
 use base::NodeId;
-use common::Cluster;
 use fencer::{Configuration, End, Registration};
 
 /// Unfences n4 from three nodes with one device each. Devices named `disk…` provide unfencing, and `disk-bad` fails. Returns

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use xml::{Document, Element};
+use base::OcfExit;
+use cib_model::status::{self, NodeState, Record};
+use xml::Document;
 
 use crate::attributes::Attributes;
 use crate::controller::{Controller, ResourceRef};
@@ -49,50 +51,46 @@ impl History {
 
 /// Names of the cluster members on which Pacemaker is running.
 pub fn online_nodes(cib: &Document) -> Vec<String> {
-    let states = cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
-    states
-        .filter(|state| is_member(*state))
-        .filter_map(|state| state.attr("uname").map(str::to_string))
+    status::nodes(cib)
+        .filter(|state| state.is_online())
+        .filter_map(|state| state.name().map(str::to_string))
         .collect()
 }
 
 /// Names of the remote and guest nodes that a member is connected to.
 pub fn connected_remote_nodes(cib: &Document) -> BTreeSet<&str> {
-    let states = cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
-    states.filter(|state| is_member(*state)).flat_map(cib_model::remote::connections).collect()
+    let online = status::nodes(cib).filter(|state| state.is_online());
+    online.map(NodeState::element).flat_map(cib_model::remote::connections).collect()
 }
 
 /// The histories on members and connected remote nodes, of the given resources (including their instances) or of all. If both resources and node
 /// are given, histories that are shutdown-locked to that offline node are included.
 pub fn histories(cib: &Document, resources: Option<&[String]>, node: Option<&str>) -> Vec<History> {
     let (mut found, remotes) = (Vec::new(), connected_remote_nodes(cib));
-    let states = cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
-    for state in states {
-        let name = state.attr("uname").unwrap_or_default();
-        let is_away = !is_member(state) && !remotes.contains(name);
+    for state in status::nodes(cib) {
+        let name = state.name().unwrap_or_default();
+        let is_away = !state.is_online() && !remotes.contains(name);
         if node.is_some_and(|wanted| wanted != name) || (is_away && (node.is_none() || resources.is_none())) {
             continue;
         }
-        let lists = state.path(&["lrm", "lrm_resources"]);
-        for history in lists.into_iter().flat_map(|l| l.children_named("lrm_resource")) {
-            let id = history.attr("id").unwrap_or_default();
+        for history in state.histories() {
+            let id = history.id().unwrap_or_default();
             let base = base_id(id);
             if resources.is_some_and(|wanted| !wanted.iter().any(|w| w == id || w == base)) {
                 continue;
             }
-            if is_away && matches!(history.attr("shutdown-lock"), None | Some("0")) {
+            if is_away && history.shutdown_lock_s().is_none() {
                 continue;
             }
-            let text = |name: &str| history.attr(name).unwrap_or_default().to_string();
-            let failures: Vec<_> = history.children().filter(|o| is_failed(*o)).map(named).collect();
+            let failures: Vec<_> = history.records().filter(|record| is_failed(*record)).map(named).collect();
             found.push(History {
                 node: name.to_string(),
                 resource: ResourceRef {
                     id: id.to_string(),
                     long_id: None,
-                    class: text("class"),
-                    provider: history.attr("provider").map(str::to_string),
-                    kind: text("type"),
+                    class: history.class().unwrap_or_default().to_string(),
+                    provider: history.provider().map(str::to_string),
+                    kind: history.agent_type().unwrap_or_default().to_string(),
                 },
                 failed: !failures.is_empty() || has_fail_count(state, id) || has_fail_count(state, base),
                 failures,
@@ -111,31 +109,22 @@ fn base_id(id: &str) -> &str {
     }
 }
 
-fn is_member(state: Element<'_>) -> bool {
-    let up = |name: &str| !matches!(state.attr(name), None | Some("false" | "0" | "offline"));
-    up("in_ccm") && up("crmd")
-}
-
-fn named(operation: Element<'_>) -> (String, u64) {
-    let text = |name: &str| operation.attr(name).unwrap_or_default();
-    (text("operation").to_string(), text("interval").parse().unwrap_or(0))
+fn named(record: Record<'_>) -> (String, u64) {
+    (record.task().map(|task| task.to_string()).unwrap_or_default(), record.interval_ms().into())
 }
 
 /// Whether an operation had an unexpected result. Any probe result is acceptable.
-fn is_failed(operation: Element<'_>) -> bool {
-    let text = |name: &str| operation.attr(name).unwrap_or_default();
-    let probe = text("operation") == "monitor" && text("interval") == "0";
-    let expected = text("transition-key").split(':').nth(2).unwrap_or("0");
-    match text("rc-code") {
-        "193" | "" => false,
-        "0" | "7" | "8" if probe => false,
-        code => code != expected,
+fn is_failed(record: Record<'_>) -> bool {
+    match record.exit() {
+        None | Some(OcfExit::UNKNOWN) => false,
+        Some(OcfExit::OK | OcfExit::NOT_RUNNING | OcfExit::RUNNING_PROMOTED) if record.is_probe() => false,
+        Some(exit) => exit != record.expected_exit().unwrap_or(OcfExit::OK),
     }
 }
 
-fn has_fail_count(state: Element<'_>, resource: &str) -> bool {
+fn has_fail_count(state: NodeState<'_>, resource: &str) -> bool {
     let prefix = format!("fail-count-{resource}");
-    state.child("transient_attributes").is_some_and(|attributes| {
+    state.attribute_owner().is_some_and(|attributes| {
         attributes.descendants().any(|pair| {
             pair.attr("name").is_some_and(|name| {
                 name.strip_prefix(prefix.as_str())

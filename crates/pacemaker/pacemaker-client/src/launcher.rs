@@ -61,9 +61,9 @@ impl Launcher {
     /// Asks Pacemaker to stop its resources and exit, and waits until it has.
     ///
     /// # Errors
-    /// If this user lacks permission, or Pacemaker is still running after `patience`.
-    pub fn shut_down(mut self, patience: Duration) -> Result<(), Error> {
-        let deadline = Instant::now() + patience;
+    /// If this user lacks permission, or Pacemaker is still running after `wait_timeout`.
+    pub fn shut_down(mut self, wait_timeout: Duration) -> Result<(), Error> {
+        let deadline = Instant::now() + wait_timeout;
         let reply = self.ask("quit")?;
         let data = reply.root_element().child("crm_xml").and_then(|d| d.children().next());
         if data.and_then(|d| d.attr("op-status")) != Some("0") {

@@ -41,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_entry_for_each_split() {
+    fn one_entry_for_each_partition() {
         let directory = std::env::temp_dir().join(format!("relevo-split-{}", std::process::id()));
         std::fs::create_dir_all(&directory).unwrap();
         for note in [Note(10), Note(2)] {

@@ -114,9 +114,9 @@ impl Pacemaker {
                 self.save_cib();
             }
         } else if self.controller.may_begin_term(self.cib.members())
-            && let Some(wish) = self.cib.ask_for_term(self.controller.is_mixed())
+            && let Some(effect) = self.cib.ask_for_term(self.controller.is_mixed())
         {
-            self.send(Group::Cib, None, wish.to_text());
+            self.send(Group::Cib, None, effect.to_text());
         }
         self.serve_waiting();
         self.maintain_remote_watchdogs();

@@ -93,7 +93,7 @@ pub struct Pacemaker {
     pub(crate) attributes: Attributes,
     pub(crate) attribute_members: crate::attrd::Membership,
     pub(crate) shutdown: crate::pacemakerd::Shutdown,
-    pub(crate) described: MetadataCache,
+    pub(crate) metadata_cache: MetadataCache,
     pub(crate) local: NodeResources,
     pub(crate) remotes: Remotes,
     pub(crate) observer: event_log::Observer,
@@ -113,7 +113,7 @@ pub struct Pacemaker {
     /// Messages that we sent to ourselves.
     pub(crate) loopback: VecDeque<Document>,
     pub(crate) fences: Fences,
-    pub(crate) floating: VirtualIps,
+    pub(crate) virtual_ips: VirtualIps,
     pub(crate) short_timeouts: ShortTimeouts,
     pub(crate) results: Results,
     pub(crate) refreshes: crate::refresh::Refreshes,
@@ -130,14 +130,14 @@ pub struct Pacemaker {
 
 /// Builds the controller's `Env`. A macro, because it must borrow individual fields.
 macro_rules! env {
-    ($manager:expr) => {
+    ($pacemaker:expr) => {
         Env {
-            now_ms: $manager.now.ms,
-            wall_s: $manager.now.wall_s,
-            zone: $manager.config.zone,
-            age: $manager.now.age,
-            cib: &$manager.cib,
-            standing: $manager.cib.standing(),
+            now_ms: $pacemaker.now.ms,
+            wall_s: $pacemaker.now.wall_s,
+            zone: $pacemaker.config.zone,
+            age: $pacemaker.now.age,
+            cib: &$pacemaker.cib,
+            generation: $pacemaker.cib.generation(),
         }
     };
 }
@@ -175,7 +175,7 @@ impl Pacemaker {
             attributes: Attributes::new(),
             attribute_members: Default::default(),
             shutdown: Default::default(),
-            described: MetadataCache::new(config.agents),
+            metadata_cache: MetadataCache::new(config.agents),
             local: NodeResources::new(identity.id, Started::new(started)),
             remotes: Remotes::default(),
             observer: event_log::Observer::default(),
@@ -189,7 +189,7 @@ impl Pacemaker {
 
             loopback: VecDeque::new(),
             fences: Fences::new(&identity, &config),
-            floating: VirtualIps::default(),
+            virtual_ips: VirtualIps::default(),
             short_timeouts: ShortTimeouts::default(),
             results: Results::default(),
             refreshes: Default::default(),
@@ -409,7 +409,7 @@ impl Pacemaker {
 
     pub(crate) fn handle_addresses_gone(&mut self, now: Now, gone: Option<&BTreeSet<IpAddr>>) {
         self.begin(now);
-        for resource in self.floating.lost(gone) {
+        for resource in self.virtual_ips.lost(gone) {
             let text =
                 format!("The address of {resource} was removed from its interface: running its monitor now");
             self.log.notice("pacemaker-execd", &text);
@@ -418,8 +418,8 @@ impl Pacemaker {
     }
 
     /// The virtual IPs that are active on this node.
-    pub fn floating(&self) -> impl Iterator<Item = &IpAddr> + Clone {
-        self.floating.addresses()
+    pub fn virtual_ips(&self) -> impl Iterator<Item = &IpAddr> + Clone {
+        self.virtual_ips.addresses()
     }
 
     /// Publishes a fact about this host to all nodes, because the cluster status may be viewed from any of them.
@@ -450,42 +450,42 @@ impl Pacemaker {
     }
 
     fn controller_output(&mut self, output: controller::Output) {
-        use controller::Output as Wish;
+        use controller::Output as Effect;
         match output {
-            Wish::Send { host, message } => self.send_controller(host.as_deref(), message),
-            Wish::Cib { call, operation, section, options, data } => {
+            Effect::Send { host, message } => self.send_controller(host.as_deref(), message),
+            Effect::Cib { call, operation, section, options, data } => {
                 self.internal_cib(call, operation, section.as_deref(), options, data.as_ref());
             }
-            Wish::SyncOurs => self.sync_ours(),
-            Wish::SyncFrom(node) => self.ask_for_cib(&node, Some(&BTreeSet::from([self.identity.id]))),
-            Wish::Schedule(id) => self.schedule(id),
-            Wish::Attribute { node, name, value } => self.send_attribute(&node, &name, value.as_deref()),
-            Wish::ClearFailures { resource, node, operation } => {
+            Effect::SyncOurs => self.sync_ours(),
+            Effect::SyncFrom(node) => self.ask_for_cib(&node, Some(&BTreeSet::from([self.identity.id]))),
+            Effect::Schedule(id) => self.schedule(id),
+            Effect::Attribute { node, name, value } => self.send_attribute(&node, &name, value.as_deref()),
+            Effect::ClearFailures { resource, node, operation } => {
                 self.send_clear_failures(Some(&resource), Some(&node), operation.as_ref());
             }
-            Wish::Fence { action, node, how, delay_s, digests } => {
+            Effect::Fence { action, node, how, delay_s, digests } => {
                 self.fence(action, &node, &how, delay_s, digests);
             }
-            Wish::RemoteDown(node) => {
+            Effect::RemoteDown(node) => {
                 self.purge_attributes(&node);
                 self.announce_remote_node(&node, false);
             }
-            Wish::SaveFenceRace(turns) => self.outputs.push_back(Output::SaveFenceRace(turns)),
-            Wish::StillRuns(resources) => self.leave_behind(&resources),
-            Wish::SelfFence => {
+            Effect::SaveFenceRace(turns) => self.outputs.push_back(Output::SaveFenceRace(turns)),
+            Effect::StillRuns(resources) => self.leave_behind(&resources),
+            Effect::SelfFence => {
                 self.log.error(
                     "pacemaker-controld",
                     "Quorum lost: resetting this host, as no-quorum-policy requires",
                 );
                 self.outputs.push_back(Output::EndHost);
             }
-            Wish::Exit => {
+            Effect::Exit => {
                 self.log.notice("pacemaker-controld", "Leaving the cluster");
                 self.note(Event::Stopped { node: self.identity.name.clone() });
                 self.discard_saved_state();
                 self.outputs.push_back(Output::Leave);
             }
-            Wish::Log(level, text) => match level {
+            Effect::Log(level, text) => match level {
                 controller::Level::Error => self.log.error("pacemaker-controld", &text),
                 controller::Level::Warning => self.log.warning("pacemaker-controld", &text),
                 controller::Level::Notice => self.log.notice("pacemaker-controld", &text),

@@ -16,7 +16,7 @@ use crate::output::{Group, Output};
 
 /// How long the daemon waits for Corosync, in ms. The other nodes wait five seconds; the remainder is for the stop
 /// operations.
-pub const ENGINE_WAIT_MS: u64 = 2_000;
+pub const COROSYNC_WAIT_MS: u64 = 2_000;
 /// Maximum requests that are held back meanwhile. Further ones get no reply, and their connections close soon.
 const HELD_REQUESTS_MAX: usize = 1_000;
 
@@ -76,7 +76,7 @@ impl Pacemaker {
         if self.alone.is_none() {
             self.restart.hold_results();
             self.alone =
-                Some(CorosyncLoss { stop_at_ms: Some(now.ms + ENGINE_WAIT_MS), ..CorosyncLoss::default() });
+                Some(CorosyncLoss { stop_at_ms: Some(now.ms + COROSYNC_WAIT_MS), ..CorosyncLoss::default() });
         }
     }
 

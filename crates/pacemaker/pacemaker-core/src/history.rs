@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
+use cib_model::status::NodeState;
 use xml::{Document, Element};
 
 use crate::core::{Identity, Pacemaker};
@@ -89,13 +90,13 @@ impl History {
         }
     }
 
-    /// The differences from an earlier report (`<lrm_resources>`): resources with newer results, and those whose results
+    /// The differences from an earlier report: resources with newer results, and those whose results
     /// have been removed.
-    pub fn since(&self, told: Option<Element<'_>>) -> (Vec<Document>, Vec<String>) {
+    pub fn since(&self, told: Option<NodeState<'_>>) -> (Vec<Document>, Vec<String>) {
         let known: BTreeMap<&str, Element<'_>> = told
             .into_iter()
-            .flat_map(Element::children)
-            .filter_map(|resource| Some((resource.attr("id")?, resource)))
+            .flat_map(NodeState::histories)
+            .filter_map(|history| Some((history.id()?, history.element())))
             .collect();
         let is_told = |id: &str, now: &Document| {
             known.get(id).is_some_and(|told| results_of(*told) == results_of(now.root_element()))
@@ -134,13 +135,13 @@ impl Pacemaker {
     }
 }
 
-/// This node's `<lrm_resources>` in the change by which a DC on another node completes its join.
-fn history_in_join<'a>(change: Element<'a>, own: &Identity) -> Option<Element<'a>> {
+/// This node's state in the change by which a DC on another node completes its join.
+fn history_in_join<'a>(change: Element<'a>, own: &Identity) -> Option<NodeState<'a>> {
     let is_by_dc = change.attr("cib_op") == Some("cib_modify") && change.attr("src") != Some(&own.name);
     let state = change.child("cib_calldata").filter(|_| is_by_dc)?.children().next()?;
     let is_own = state.attr("id").and_then(|id| id.parse().ok()) == Some(own.id);
     let is_told = state.attr("crm-debug-origin") == Some(controller::TOLD_AT_JOINING);
-    state.path(&["lrm", "lrm_resources"]).filter(|_| is_own && is_told)
+    Some(NodeState::new(state)).filter(|state| is_own && is_told && state.has_history_list())
 }
 
 #[cfg(test)]

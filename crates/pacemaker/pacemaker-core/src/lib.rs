@@ -41,7 +41,7 @@ mod virtual_ips;
 
 pub use clients::{Answer, Client, Clients, DAEMON_USER, Request, Service};
 pub use core::{Config, Identity, Now, Pacemaker};
-pub use corosync_loss::ENGINE_WAIT_MS;
+pub use corosync_loss::COROSYNC_WAIT_MS;
 pub use input::Input;
 pub use output::{Group, Level, Line, Members, Output};
 pub use pacemakerd::{HandshakeEnd, RemotePings, SbdHandshake};

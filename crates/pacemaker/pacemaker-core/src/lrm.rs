@@ -5,7 +5,7 @@ use cib::{Operation as CibOperation, options};
 use controller::alerts::Event;
 use controller::history::{Record, status_of};
 use controller::{Env, TransitionKey};
-use executor::{Agent, Finish, FinishStatus, Kill, Operation, Output as Wish, Report, Stamp};
+use executor::{Agent, Finish, FinishStatus, Kill, Operation, Output as Effect, Report, Stamp};
 use xml::{Document, Element};
 
 use crate::core::{Now, Pacemaker, env};
@@ -65,7 +65,7 @@ impl Pacemaker {
             None => &self.local,
         };
         resources.started.apply(&self.cib, &mut operation);
-        match self.described.admit(operation) {
+        match self.metadata_cache.admit(operation) {
             Admission::Run(operation) => self.execute(operation),
             Admission::Stat(agent) => self.outputs.push_back(Output::StatAgent(agent)),
             Admission::Wait => {}
@@ -75,13 +75,13 @@ impl Pacemaker {
     /// Handles the stamp of an agent's file, which reveals upgrades; `None` if there is no file.
     pub(crate) fn handle_agent_file(&mut self, now: Now, agent: &Agent, stamp: Option<Stamp>) {
         self.begin(now);
-        for operation in self.described.handle_stamp(agent, stamp) {
+        for operation in self.metadata_cache.handle_stamp(agent, stamp) {
             self.execute(operation);
         }
     }
 
     fn execute(&mut self, mut operation: Operation) {
-        self.described.name_reload(&mut operation);
+        self.metadata_cache.name_reload(&mut operation);
         operation.is_instant = operation.remote_node.is_none()
             && self.config.agents.is_some_and(|agents| (agents.is_instant)(&operation));
         if matches!(operation.task, Task::Start | Task::MigrateFrom) {
@@ -203,9 +203,9 @@ impl Pacemaker {
         record.remote_node.as_ref().unwrap_or(&self.identity.name)
     }
 
-    pub(crate) fn executor_output(&mut self, output: Wish) {
+    pub(crate) fn executor_output(&mut self, output: Effect) {
         match output {
-            Wish::Run { call_id, operation } => {
+            Effect::Run { call_id, operation } => {
                 self.save_before(call_id, &operation);
                 if operation.agent.class == "stonith" {
                     self.operate_device(call_id, &operation);
@@ -215,8 +215,8 @@ impl Pacemaker {
                     self.outputs.push_back(Output::Run { call_id, operation });
                 }
             }
-            Wish::Kill { call_id, why } if self.give_up_connection(call_id, why) => {}
-            Wish::Kill { call_id, why } => {
+            Effect::Kill { call_id, why } if self.give_up_connection(call_id, why) => {}
+            Effect::Kill { call_id, why } => {
                 if why == Kill::TooLong {
                     let text = format!("Operation {call_id} timed out: killing its agent");
                     self.log.error("pacemaker-execd", &text);
@@ -225,12 +225,12 @@ impl Pacemaker {
                     self.outputs.push_back(Output::Kill { call_id });
                 }
             }
-            Wish::Report(report) => {
+            Effect::Report(report) => {
                 if let Some(report) = self.restart.admit(*report) {
                     self.record(&report);
                 }
             }
-            Wish::Cancelled(report) => self.alert_cancellation(&report),
+            Effect::Cancelled(report) => self.alert_cancellation(&report),
         }
     }
 
@@ -238,7 +238,7 @@ impl Pacemaker {
     pub(crate) fn record(&mut self, report: &Report) {
         let is_local = report.operation.remote_node.is_none();
         if report.operation.task == Task::MetaData && is_local {
-            for operation in self.described.answered(report) {
+            for operation in self.metadata_cache.answered(report) {
                 self.execute(operation);
             }
             return;
@@ -274,7 +274,7 @@ impl Pacemaker {
             self.container_failed(&record.resource);
         }
         if is_local && record.status == OpStatus::Done {
-            self.floating.note(&report.operation, record.rc);
+            self.virtual_ips.note(&report.operation, record.rc);
         }
         if report.finish.is_some() && !report.cancelled {
             let rc = (record.status == OpStatus::Done).then_some(OcfExit(record.rc).effective());
@@ -463,7 +463,8 @@ impl Pacemaker {
 
     fn record_of(&self, report: &Report) -> Record {
         let operation = &report.operation;
-        let pending = Record::pending(operation, self.described.digests(operation), report.last_rc_change_s);
+        let pending =
+            Record::pending(operation, self.metadata_cache.digests(operation), report.last_rc_change_s);
         let pending = Record { exec_ms: report.exec_ms, queue_ms: report.queue_ms, ..pending };
         let Some((status, rc, exit_reason)) = report.outcome() else { return pending };
         Record { call_id: report.call_id, status, rc, exit_reason, ..pending }

@@ -193,12 +193,12 @@ mod tests {
 
     #[test]
     fn metadata_is_read_once_and_operations_keep_their_order() {
-        let mut described = MetadataCache::new(None);
-        let Admission::Stat(agent) = described.admit(order("a", "start")) else { panic!("not asked") };
+        let mut metadata_cache = MetadataCache::new(None);
+        let Admission::Stat(agent) = metadata_cache.admit(order("a", "start")) else { panic!("not asked") };
         let file = Some((1, 2, 3));
-        let question = described.handle_stamp(&agent, file).remove(0);
+        let question = metadata_cache.handle_stamp(&agent, file).remove(0);
         let others = [("a", "stop"), ("b", "monitor"), ("c", "stop")];
-        assert_eq!(others.map(|(r, n)| told(described.admit(order(r, n)))), ["wait", "wait", "run"]);
+        assert_eq!(others.map(|(r, n)| told(metadata_cache.admit(order(r, n)))), ["wait", "wait", "run"]);
         let text =
             "<resource-agent><parameters><parameter name='a' private='1'/></parameters></resource-agent>";
         let finish = Finish { output: text.into(), ..Finish::new(FinishStatus::Done, 0, "") };
@@ -212,20 +212,24 @@ mod tests {
             exec_ms: 0,
             queue_ms: 0,
         };
-        let free = described.answered(&report);
+        let free = metadata_cache.answered(&report);
         let free: Vec<(&str, &str)> = free.iter().map(|o| (o.resource.as_str(), o.task.as_str())).collect();
         assert_eq!(free, [("a", "start"), ("a", "stop"), ("b", "monitor")]);
-        assert_eq!(told(described.admit(order("a", "monitor"))), "run");
-        assert_eq!(told(described.admit(order("a", "start"))), "look");
-        let next = described.handle_stamp(&agent, file);
+        assert_eq!(told(metadata_cache.admit(order("a", "monitor"))), "run");
+        assert_eq!(told(metadata_cache.admit(order("a", "start"))), "look");
+        let next = metadata_cache.handle_stamp(&agent, file);
         assert_eq!(next.iter().map(|o| o.task.as_str()).collect::<Vec<_>>(), ["start"], "the same file");
-        assert_eq!(told(described.admit(order("a", "start"))), "look");
-        assert_eq!(described.handle_stamp(&agent, Some((9, 2, 3)))[0].task, Task::MetaData, "an upgrade");
-        assert!(described.digests(&order("a", "start")).secure.is_some());
-        assert!(described.digests(&order("a", "stop")).secure.is_none());
+        assert_eq!(told(metadata_cache.admit(order("a", "start"))), "look");
+        assert_eq!(
+            metadata_cache.handle_stamp(&agent, Some((9, 2, 3)))[0].task,
+            Task::MetaData,
+            "an upgrade"
+        );
+        assert!(metadata_cache.digests(&order("a", "start")).secure.is_some());
+        assert!(metadata_cache.digests(&order("a", "stop")).secure.is_none());
 
         let mut reload = order("a", "reload");
-        described.name_reload(&mut reload);
+        metadata_cache.name_reload(&mut reload);
         assert_eq!(reload.task, Task::ReloadAgent, "asked for by an old DC");
     }
 }

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::{OpStatus, Task};
+use cib_model::status::Record;
 use controller::Env;
 use controller::history::status_of;
 use controller::message::{Messages, Route};
@@ -188,9 +189,9 @@ impl Pacemaker {
         let (id, history) = (saved.id().to_string(), saved.history.root_element());
         for recurrence in saved.recurring {
             let Some(last) = result_of(history, recurrence.call_id) else { continue };
-            let rc = last.attr("rc-code").and_then(|rc| rc.parse().ok()).unwrap_or(0);
+            let rc = Record::new(last).exit().map_or(0, |exit| exit.0);
             let status = FinishStatus::of(status_of(last).unwrap_or(OpStatus::Error));
-            self.floating.note(&recurrence.operation, rc);
+            self.virtual_ips.note(&recurrence.operation, rc);
             self.executor.restore(recurrence, (status, rc), number(last, "last-rc-change").unwrap_or(0));
         }
         if let Some(start) = self.local.started.get(&id).filter(|start| start.agent.class == "stonith") {

@@ -85,7 +85,7 @@ impl Pacemaker {
             let text = "A node was lost under the short token timeout; waiting for the default timeout before scheduling";
             return self.log.notice("pacemaker-controld", text);
         }
-        let mut cib = self.controller.to_decide_on(id, &self.cib);
+        let mut cib = self.controller.scheduler_input(id, &self.cib);
         let faults = self.cib.faults();
         if !faults.is_empty() {
             for resource in crate::invalid_cib::unmanage_affected(&mut cib, &faults) {

@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_resource_is_stopped_with_what_it_was_started_with() {
+    fn a_stop_uses_the_parameters_of_the_start() {
         let mut started = Started::new(BTreeMap::new());
         let first = order("start", &[("ip", "10.0.0.1"), ("my \"option", "a\nb")]);
         assert!(started.remember(&first, Source::Start).is_some());

@@ -1,7 +1,5 @@
 //! Tests that feed the core its inputs directly: redaction in recordings, corrupt recordings, and the loss of Corosync.
 
-#![allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
-
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
@@ -39,13 +37,13 @@ fn parts(resources: &str) -> (Identity, Config, cib::State) {
          <configuration><crm_config/><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes>\
          <resources>{resources}</resources><constraints/></configuration><status/></cib>"
     );
-    let standing = cib::Generation::default();
-    (identity, config, cib::State { cib: Document::parse(&cib).unwrap(), standing, base: None })
+    let generation = cib::Generation::default();
+    (identity, config, cib::State { cib: Document::parse(&cib).unwrap(), generation, base: None })
 }
 
 /// A daemon whose configuration has secrets, and its recording up to now.
 struct Played {
-    manager: Pacemaker,
+    pacemaker: Pacemaker,
     recorder: Recorder,
     text: String,
 }
@@ -63,8 +61,8 @@ impl Played {
         let origin =
             Origin { now: now(1), identity: &identity, config: &config, state: &state, started: &started };
         let (recorder, text) = Recorder::start(&origin, BTreeSet::from(["door".to_string()]));
-        let manager = Pacemaker::new(now(1), identity, config, state, started);
-        let mut played = Played { manager, recorder, text };
+        let pacemaker = Pacemaker::new(now(1), identity, config, state, started);
+        let mut played = Played { pacemaker, recorder, text };
         played.hear(2, Input::Start);
         let (name, user) = ("9".into(), "root".into());
         played.hear(3, Input::Connected { service: Service::CibReadWrite, conn: 1, name, uid: 0, user });
@@ -73,9 +71,9 @@ impl Played {
 
     fn hear(&mut self, ms: u64, input: Input) {
         self.text.push_str(&self.recorder.input(now(ms), &input));
-        self.manager.handle(now(ms), input);
+        self.pacemaker.handle(now(ms), input);
         loop {
-            let output = self.manager.poll_output();
+            let output = self.pacemaker.poll_output();
             self.text.push_str(&self.recorder.output(output.as_ref()).unwrap_or_default());
             if output.is_none() {
                 return;
@@ -176,14 +174,14 @@ fn replay_finds_differences() {
 const POWER_CUT: &str = include_str!("recordings/power-cut");
 
 #[test]
-fn what_ran_on_a_lost_node_starts_only_after_its_fencing() {
+fn resources_of_a_lost_node_start_only_after_its_fencing() {
     let agents = OwnAgents { is_instant: |operation| operation.agent.kind == "IPaddr2", metadata: |_| None };
     let mut replay = Replay::new(POWER_CUT, agents).unwrap().in_spite_of_differences();
     let mut told = Vec::new();
     while let Some(step) = replay.step().unwrap() {
         match step {
             Step::Input { text, .. } => told.extend(text),
-            Step::Wish(text) => told.push(text),
+            Step::Effect(text) => told.push(text),
             Step::Log(_) => {}
             Step::End(ending) => assert_eq!(ending, Ending::Open),
         }
@@ -240,15 +238,15 @@ fn a_damaged_recording_is_played_or_refused() {
 fn losing_corosync_before_joining_probes_local_resources() {
     let (identity, config, state) =
         parts("<primitive id='vip' class='ocf' provider='pacemaker' type='Dummy'/>");
-    let mut manager = Pacemaker::new(now(1), identity, config, state, BTreeMap::new());
-    manager.handle(now(1), Input::CorosyncLost);
-    let mut outputs = std::iter::from_fn(|| manager.poll_output());
+    let mut pacemaker = Pacemaker::new(now(1), identity, config, state, BTreeMap::new());
+    pacemaker.handle(now(1), Input::CorosyncLost);
+    let mut outputs = std::iter::from_fn(|| pacemaker.poll_output());
     let cib = outputs.find_map(|output| match output {
         Output::Schedule { cib, .. } => Some(cib),
         _ => None,
     });
-    let options = scheduler::Options { now_s: 1_800_000_000, ..scheduler::Options::default() };
-    let decision = scheduler::schedule(&cib.unwrap(), &options).unwrap();
-    let graph = decision.to_xml().to_text();
+    let options = scheduler::Settings { now_s: 1_800_000_000, ..scheduler::Settings::default() };
+    let decision = scheduler::schedule(cib.unwrap(), &options).unwrap();
+    let graph = decision.graph_xml().to_text();
     assert!(graph.contains("operation_key=\"vip_monitor_0\""), "{graph}");
 }

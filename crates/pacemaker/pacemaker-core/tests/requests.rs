@@ -1,7 +1,5 @@
 //! One daemon whose messages come back to itself, and the requests of its clients and peers.
 
-#![allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
-
 use std::collections::{BTreeMap, VecDeque};
 
 use base::NodeId;
@@ -45,7 +43,7 @@ impl Node {
             agents: None,
         };
         let state =
-            cib::State { cib: Document::parse(CIB).unwrap(), standing: Default::default(), base: None };
+            cib::State { cib: Document::parse(CIB).unwrap(), generation: Default::default(), base: None };
         let mut node = Node(Pacemaker::new(NOW, identity, config, state, BTreeMap::new()));
         node.handle(Input::Start);
         node.handle(Input::Members {

@@ -266,7 +266,7 @@ mod tests {
         }
 
         #[test]
-        fn no_bytes_make_it_panic(bytes in proptest::collection::vec(proptest::num::u8::ANY, 0..700)) {
+        fn arbitrary_bytes_never_panic(bytes in proptest::collection::vec(proptest::num::u8::ANY, 0..700)) {
             let _ = PeerMessage::decode(&bytes);
             let _ = ClientMessage::decode(&bytes);
         }

@@ -149,13 +149,13 @@ impl Daemon {
 
     pub(crate) fn check_network(&mut self, now_ms: u64) {
         if self.vanished.poll_timeout().is_some_and(|at| at <= now_ms) {
-            let held = self.manager.floating().copied().collect();
+            let held = self.pacemaker.virtual_ips().copied().collect();
             let gone = self.vanished.take_due(now_ms, &held, has_network);
             if !gone.is_empty() {
                 self.handle_input(Input::AddressesGone(Some(gone)));
             }
         }
-        if let Some(file) = self.network.news(now_ms, self.manager.floating()) {
+        if let Some(file) = self.network.news(now_ms, self.pacemaker.virtual_ips()) {
             self.handle_input(Input::NetworkForgets(file));
         }
     }

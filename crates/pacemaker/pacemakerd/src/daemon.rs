@@ -86,7 +86,7 @@ pub struct Daemon {
     pub(crate) endpoints: Endpoints,
     pub(crate) remote_links: Links,
     pub(crate) cib_server: CibServer,
-    pub(crate) manager: Pacemaker,
+    pub(crate) pacemaker: Pacemaker,
     /// The recording of the core's inputs, if enabled.
     recording: Option<Recording>,
     pub(crate) saver: Saver,
@@ -174,7 +174,7 @@ impl Daemon {
         let (now, config) = (now(), facts(&settings, uuid));
         let origin = Origin { now, identity: &identity, config: &config, state: &state, started: &started };
         let recording = Recording::start(&settings, &log, &origin);
-        let manager = Pacemaker::new(now, identity.clone(), config, state, started);
+        let pacemaker = Pacemaker::new(now, identity.clone(), config, state, started);
         log.notice("pacemakerd", &format!("Started on {} (node {})", identity.name, identity.id));
         Ok(Daemon {
             peer_ports: PeerPorts::new(&nodes),
@@ -192,7 +192,7 @@ impl Daemon {
             cfg,
             bus,
             endpoints,
-            manager,
+            pacemaker,
             recording,
             saver,
             event_writer: EventStore::start(Path::new(event_store::DIRECTORY)),
@@ -220,14 +220,14 @@ impl Daemon {
         if status == EXIT_FAULT {
             self.log.error("pacemakerd", "Internal error in Pacemaker: exiting");
         }
-        if status == crate::reconnect::COROSYNC_IS_BACK && self.manager.controller().is_shutting_down() {
+        if status == crate::reconnect::COROSYNC_IS_BACK && self.pacemaker.controller().is_shutting_down() {
             self.signals.request_shutdown();
         }
         if status == 0 {
             // The other nodes do not wait for sbd, and the supervisor does not take this wait for a hang.
             self.bus.clear();
             heartbeat.end(status);
-            crate::sbd::report_shutdown(&self.manager, self.endpoints, &self.log);
+            crate::sbd::report_shutdown(&self.pacemaker, self.endpoints, &self.log);
         }
         self.log.settle();
         status
@@ -250,7 +250,7 @@ impl Daemon {
 
     fn serve(&mut self, heartbeat: &mut Heartbeat) -> i32 {
         // Without a stored CIB, the cluster has been destroyed, and the state belongs to no resource of the new one.
-        let has_cib = self.manager.copy().epochs() != (0, 0);
+        let has_cib = self.pacemaker.copy().epochs() != (0, 0);
         let ended = self.restore(has_cib && heartbeat.was_serving_recently());
         self.handle_input(Input::Start);
         if crate::sbd::runs() {
@@ -271,10 +271,10 @@ impl Daemon {
             while self.write_collected() {
                 self.pump();
             }
-            if self.manager.has_recorded_all_results() {
+            if self.pacemaker.has_recorded_all_results() {
                 self.runner.discard_records();
             }
-            let controller = self.manager.controller();
+            let controller = self.pacemaker.controller();
             let has_upstream_dc = controller.dc_name().map(|_| controller.is_led_by_foreign());
             heartbeat.beat(Some(Serving { has_upstream_dc }));
             self.remote_links.flush();
@@ -297,7 +297,7 @@ impl Daemon {
     fn timeout(&self) -> Duration {
         let now = sys::clock::monotonic_ms();
         let next = [
-            self.manager.poll_timeout(),
+            self.pacemaker.poll_timeout(),
             self.leave_at_ms,
             self.learn_at_ms,
             Some(self.load.next_ms),
@@ -333,7 +333,7 @@ impl Daemon {
         if let Some(state) = self.sbd.news(now_ms) {
             self.handle_input(state);
         }
-        self.cib_server.follow(self.manager.copy().root_element(), now_ms);
+        self.cib_server.follow(self.pacemaker.copy().root_element(), now_ms);
         self.short_timeouts.discard_events();
         self.handle_input(Input::Timeout);
         for index in 0..self.bus.len() {
@@ -370,7 +370,7 @@ impl Daemon {
             token if token >= TOKEN_AGENT => self.agent_ready(token),
             token if token >= TOKEN_SERVICE => {
                 if let Some((service, _)) = SERVICES.get((token - TOKEN_SERVICE) as usize) {
-                    self.endpoints.make_room(*service, self.manager.copy().text_bytes());
+                    self.endpoints.make_room(*service, self.pacemaker.copy().text_bytes());
                     let inputs = self.endpoints.dispatch(*service);
                     self.client_inputs(inputs);
                 }
@@ -411,7 +411,7 @@ impl Daemon {
     }
 
     fn client_request(&mut self, mut request: Request) {
-        let user = self.manager.asks_groups_for(&request);
+        let user = self.pacemaker.asks_groups_for(&request);
         request.groups = user.map(|user| groups_of(&user).join(" "));
         self.handle_input(Input::Request(request));
         self.pump();
@@ -518,7 +518,7 @@ impl Daemon {
     /// Passes a group message to the core.
     fn hand_over(&mut self, group: Group, node: NodeId, from: String, mut content: Document) {
         if group == Group::Cib
-            && let Some(user) = self.manager.asks_groups_of(&content)
+            && let Some(user) = self.pacemaker.asks_groups_of(&content)
         {
             let root = content.root();
             content.set_attr(root, GROUPS, &groups_of(&user).join(" "));
@@ -555,12 +555,12 @@ impl Daemon {
         let now = now();
         Recording::go_on(&mut self.recording, |recorder| Some(recorder.input(now, &input)));
         self.log.debug(|| debug::of_input(&input));
-        self.manager.handle(now, input);
+        self.pacemaker.handle(now, input);
     }
 
     fn write_collected(&mut self) -> bool {
         let now = now();
-        let has_written = self.manager.write_collected(now);
+        let has_written = self.pacemaker.write_collected(now);
         if has_written {
             Recording::go_on(&mut self.recording, |recorder| Some(recorder.input(now, &Input::Collected)));
         }
@@ -568,8 +568,8 @@ impl Daemon {
     }
 
     fn poll_output(&mut self) -> Option<Output> {
-        let output = self.manager.poll_output();
-        self.short_timeouts.follow(self.manager.wants_short_timeouts() && self.orphan.is_none());
+        let output = self.pacemaker.poll_output();
+        self.short_timeouts.follow(self.pacemaker.wants_short_timeouts() && self.orphan.is_none());
         Recording::go_on(&mut self.recording, |recorder| recorder.output(output.as_ref()));
         self.log.debug(|| output.as_ref().and_then(debug::of_output));
         output

@@ -136,7 +136,7 @@ impl Store {
         self.make_directory()?;
         self.save_base(state.base.as_ref())?;
         let cib = cib::without_status(state.cib.clone());
-        let (text, digest) = (cib::to_file(&cib, state.standing), cib.digest_on_disk());
+        let (text, digest) = (cib::to_file(&cib, state.generation), cib.digest_on_disk());
         let signature = self.path("cib.xml.sig");
         if fs::read_to_string(&signature).is_ok_and(|old| old.trim() == digest) {
             // Only the generation has changed, so a history entry would be a duplicate.
@@ -248,13 +248,14 @@ impl Store {
         let path = self.path(name);
         let bytes = fs::read(&path).map_err(|error| ReadError::Io(path.clone(), error))?;
         let read = cib::from_file(&bytes);
-        let (cib, standing) = read.map_err(|_| ReadError::Damaged(path.clone()))?;
+        let (cib, generation) = read.map_err(|_| ReadError::Damaged(path.clone()))?;
         // A missing signature is accepted, as upstream: the file was installed manually.
         let signature = fs::read_to_string(self.path(&format!("{name}.sig")));
-        if standing.is_none() && signature.is_ok_and(|signature| !cib.has_digest_on_disk(signature.trim())) {
+        if generation.is_none() && signature.is_ok_and(|signature| !cib.has_digest_on_disk(signature.trim()))
+        {
             return Err(ReadError::Signature(path));
         }
-        Ok(State { cib, standing: standing.unwrap_or_default(), base: None })
+        Ok(State { cib, generation: generation.unwrap_or_default(), base: None })
     }
 }
 
@@ -272,8 +273,8 @@ mod tests {
     fn state(epoch: u32) -> State {
         let text =
             format!("<cib admin_epoch='0' epoch='{epoch}' num_updates='0'><configuration/><status/></cib>");
-        let standing = cib::Generation { promised: 5, ..Default::default() };
-        State { cib: Document::parse(&text).unwrap(), standing, base: None }
+        let generation = cib::Generation { promised: 5, ..Default::default() };
+        State { cib: Document::parse(&text).unwrap(), generation, base: None }
     }
 
     fn epoch(loaded: Loaded) -> String {
@@ -313,7 +314,7 @@ mod tests {
             store.save(&state(n)).unwrap();
         }
         let Loaded::Current(found) = store.load() else { panic!("nothing is there") };
-        assert_eq!((found.standing, found.cib.to_text()), (state(3).standing, state(3).cib.to_text()));
+        assert_eq!((found.generation, found.cib.to_text()), (state(3).generation, state(3).cib.to_text()));
         let mode = fs::metadata(store.path("cib.xml")).unwrap().permissions().mode();
         assert_eq!(mode & 0o777, 0o600);
     }
@@ -333,12 +334,12 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_earlier_state_is_found_however_often_the_numbers_went_round() {
+    fn the_newest_backup_is_found_after_the_counter_wraps() {
         for saved in [99, 100, 101, 102, 150, 201] {
             let store = store("round");
             fs::create_dir_all(&store.directory).unwrap();
             for n in 1..=saved {
-                let text = cib::to_file(&state(n).cib, state(n).standing);
+                let text = cib::to_file(&state(n).cib, state(n).generation);
                 fs::write(store.path(&format!("cib-{}.raw", (n - 1) % HISTORY)), text).unwrap();
             }
             fs::write(store.path("cib.last"), format!("{}\n", saved % HISTORY)).unwrap();
@@ -388,7 +389,7 @@ mod tests {
         assert_eq!(own.mode() & 0o777, 0o755, "as it was");
         assert_eq!(fs::metadata(&store.directory).unwrap().mode() & 0o777, DIRECTORY_MODE);
         let Loaded::Current(found) = store.load() else { panic!("the file is good") };
-        assert!(!found.standing.is_known);
+        assert!(!found.generation.is_known);
     }
 
     #[test]
@@ -396,9 +397,9 @@ mod tests {
         let mut store = store("standing");
         let mut state = state(1);
         store.save(&state).unwrap();
-        state.standing.promised = 6;
+        state.generation.promised = 6;
         store.save(&state).unwrap();
-        assert!(matches!(store.load(), Loaded::Current(found) if found.standing.promised == 6));
+        assert!(matches!(store.load(), Loaded::Current(found) if found.generation.promised == 6));
         assert!(store.history_numbers().is_empty());
     }
 

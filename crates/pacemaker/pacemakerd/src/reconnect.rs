@@ -1,7 +1,7 @@
 //! Reconnects to Corosync. The core handles the loss itself (`pacemaker_core::Input::CorosyncGone`); the daemon polls for
 //! Corosync, and starts over if it returns in time.
 
-use pacemaker_core::{ENGINE_WAIT_MS, Input};
+use pacemaker_core::{COROSYNC_WAIT_MS, Input};
 use sys::child::{Child, Spawn};
 
 use crate::daemon::Daemon;
@@ -42,7 +42,7 @@ impl Daemon {
             return;
         }
         let text =
-            format!("Lost connection to corosync: {error}. Waiting {ENGINE_WAIT_MS} ms for it to return");
+            format!("Lost connection to corosync: {error}. Waiting {COROSYNC_WAIT_MS} ms for it to return");
         self.log.error("pacemakerd", &text);
         // A service manager starts Corosync along with this daemon, which does not exit here. Without one, Corosync must
         // return by itself.
@@ -52,7 +52,7 @@ impl Daemon {
             next_attempt_ms: Some(now_ms),
             exit: EXIT_DISCONNECTED,
             starter,
-            check_peers_ms: Some(now_ms + ENGINE_WAIT_MS - CHECK_PEERS_BEFORE_MS),
+            check_peers_ms: Some(now_ms + COROSYNC_WAIT_MS - CHECK_PEERS_BEFORE_MS),
             check: None,
         });
         self.handle_input(Input::CorosyncGone);
@@ -88,16 +88,16 @@ impl Daemon {
         }
         // Once the daemon has begun to stop everything, it does not reconnect. The start command is still reaped.
         orphan.next_attempt_ms = Some(now_ms + RECONNECT_INTERVAL_MS)
-            .filter(|_| orphan.starter.is_some() || !self.manager.gives_up());
+            .filter(|_| orphan.starter.is_some() || !self.pacemaker.gives_up());
         if orphan.check_peers_ms.take_if(|at_ms| *at_ms <= now_ms).is_some() {
-            let others = self.manager.controller().peers().filter(|peer| peer.id != self.identity.id);
+            let others = self.pacemaker.controller().peers().filter(|peer| peer.id != self.identity.id);
             orphan.check =
                 self.peer_ports.check(others.filter(|peer| peer.is_member).map(|peer| &*peer.name));
         }
         if orphan.check.take_if(PortCheck::are_all_closed).is_some() {
             self.handle_input(Input::CorosyncGoneEverywhere);
         }
-        if !self.manager.gives_up() && corosync_client::Cpg::open().is_ok() {
+        if !self.pacemaker.gives_up() && corosync_client::Cpg::open().is_ok() {
             self.log.notice("pacemakerd", "Corosync is available again: reconnecting");
             self.exit = Some(COROSYNC_IS_BACK);
         }

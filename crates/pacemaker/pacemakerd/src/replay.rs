@@ -85,7 +85,7 @@ fn play(text: &str, out: &mut impl Write) -> Result<i32, String> {
                     None => told,
                 }
             }
-            Some(Step::Wish(text) | Step::Log(text)) => {
+            Some(Step::Effect(text) | Step::Log(text)) => {
                 let turn = unprinted_time.take().map_or(Ok(()), |time| writeln!(out, "{time} timer tick"));
                 turn.and_then(|()| writeln!(out, "                    -> {text}"))
             }
@@ -119,12 +119,12 @@ fn play(text: &str, out: &mut impl Write) -> Result<i32, String> {
 
 fn print_difference(out: &mut impl Write, head: &str, difference: &Difference) -> io::Result<()> {
     writeln!(out, "{head}:")?;
-    for (when, wishes) in [("then", &difference.then), ("now", &difference.now)] {
-        if wishes.is_empty() {
+    for (when, effects) in [("then", &difference.then), ("now", &difference.now)] {
+        if effects.is_empty() {
             writeln!(out, "    {when}: no further output")?;
         }
-        for wish in wishes {
-            writeln!(out, "    {when}: {wish}")?;
+        for effect in effects {
+            writeln!(out, "    {when}: {effect}")?;
         }
     }
     Ok(())

@@ -215,7 +215,7 @@ impl Writer {
 }
 
 fn load(store: &Store, log: &Log) -> State {
-    let empty = || State { cib: cib::empty_cib(), standing: cib::Generation::default(), base: None };
+    let empty = || State { cib: cib::empty_cib(), generation: cib::Generation::default(), base: None };
     let mut state = match store.load() {
         Loaded::Current(state) => state,
         Loaded::History(state, reason) => {
@@ -255,7 +255,7 @@ mod tests {
     fn state(epoch: u32) -> Box<State> {
         let text = format!("<cib admin_epoch='0' epoch='{epoch}' num_updates='0'><configuration/></cib>");
         let cib = Document::parse(&text).expect("a CIB");
-        Box::new(State { cib, standing: cib::Generation::default(), base: None })
+        Box::new(State { cib, generation: cib::Generation::default(), base: None })
     }
 
     /// Waits until this state is written or has timed out; returns the log lines.

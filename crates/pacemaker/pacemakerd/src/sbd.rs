@@ -101,8 +101,11 @@ pub(crate) fn await_start(signals: &Signals) -> Result<HandshakeEnd, StartError>
 }
 
 /// Reports a clean shutdown to sbd. After any other exit sbd is not notified, and resets the host if it is diskless.
-pub(crate) fn report_shutdown(manager: &Pacemaker, mut endpoints: Endpoints, log: &Log) {
-    if !manager.has_shut_down_cleanly() || !runs() || !is_synchronised().unwrap_or(manager.has_sbd_pinged()) {
+pub(crate) fn report_shutdown(pacemaker: &Pacemaker, mut endpoints: Endpoints, log: &Log) {
+    if !pacemaker.has_shut_down_cleanly()
+        || !runs()
+        || !is_synchronised().unwrap_or(pacemaker.has_sbd_pinged())
+    {
         return;
     }
     // If the file stays, the next start does not wait for sbd, which pings it anyway.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use base::iso8601::Zone;
 use pacemaker_core::Level as LogLevel;
-use scheduler::{Cluster, Level, Options};
+use scheduler::{Level, Schedule, Settings};
 use xml::Document;
 
 use crate::pe_inputs::Series;
@@ -30,12 +30,11 @@ pub struct Answer {
 /// # Errors
 /// If the scheduler fails.
 pub fn schedule(cib: Arc<Document>, now_s: i64) -> Result<Answer, scheduler::Error> {
-    let options = Options { now_s, zone: Zone::Local(sys::clock::utc_offset_s), ..Options::default() };
-    let decision = scheduler::schedule_shared(cib, &options)?;
+    let options = Settings { now_s, zone: Zone::Local(sys::clock::utc_offset_s), ..Settings::default() };
+    let decision = scheduler::schedule(cib, &options)?;
     let recheck_ms =
         decision.recheck_by().map(|at| u64::try_from(at - now_s).unwrap_or(0).saturating_mul(1000));
-    let has =
-        |levels: &[Level]| decision.cluster.messages.iter().any(|message| levels.contains(&message.level));
+    let has = |levels: &[Level]| decision.messages().any(|message| levels.contains(&message.level));
     let series = if has(&[Level::Error]) {
         Series::Error
     } else if has(&[Level::Warning, Level::Situation]) {
@@ -43,24 +42,30 @@ pub fn schedule(cib: Arc<Document>, now_s: i64) -> Result<Answer, scheduler::Err
     } else {
         Series::Input
     };
-    let most = decision.cluster.option(series.option()).parse().unwrap_or(series.default_max());
-    Ok(Answer { graph: decision.to_xml(), recheck_ms, series, most, log: log_lines(&decision.cluster) })
+    let most = decision
+        .state
+        .config
+        .options
+        .text(series.option())
+        .unwrap_or_default()
+        .parse()
+        .unwrap_or(series.default_max());
+    Ok(Answer { graph: decision.graph_xml(), recheck_ms, series, most, log: log_lines(&decision) })
 }
 
-fn log_lines(cluster: &Cluster) -> Vec<(LogLevel, String)> {
+fn log_lines(schedule: &Schedule) -> Vec<(LogLevel, String)> {
     let level = |level| match level {
-        Level::Notice => LogLevel::Notice,
         Level::Situation | Level::Warning => LogLevel::Warning,
         Level::Error => LogLevel::Error,
     };
-    let messages = cluster.messages.iter().take(MESSAGES_MAX);
+    let messages = schedule.messages().take(MESSAGES_MAX);
     let mut lines: Vec<_> = messages.map(|message| (level(message.level), message.text.clone())).collect();
-    if cluster.messages.len() > MESSAGES_MAX {
-        let more = cluster.messages.len() - MESSAGES_MAX;
+    let more = schedule.messages().skip(MESSAGES_MAX).count();
+    if more > 0 {
         lines.push((LogLevel::Warning, format!("Omitted {more} more messages; see crm_verify -LV")));
     }
-    lines.extend(scheduler::summary(cluster).into_iter().map(|line| {
-        let prefix = if line.is_node_action { " *" } else { "Actions:" };
+    lines.extend(schedule.summary().into_iter().map(|line| {
+        let prefix = if line.is_node_action() { " *" } else { "Actions:" };
         (LogLevel::Notice, format!("{prefix} {}", line.text))
     }));
     lines

@@ -121,7 +121,7 @@ impl Echo {
 
     fn ask(&mut self, security: Security, text: &str) -> Result<String, Failure> {
         let mut client = Links::new(2 * LIMIT).unwrap();
-        client.dial(7, "localhost", self.port, security);
+        client.dial(7, "127.0.0.1", self.port, security);
         self.until(|_| {
             client.flush();
             client.dispatch().into_iter().find_map(|event| match event {

@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_an_agent_finds_in_its_environment() {
+    fn agent_environment() {
         let order = xml::Document::parse(
             "<rsc_op operation='monitor'><primitive id='r' class='ocf' provider='pacemaker' type='Stateful'/>\
              <attributes OCF_CHECK_LEVEL='20' CRM_meta_interval='5'><param name='my option' value='x'/></attributes>\

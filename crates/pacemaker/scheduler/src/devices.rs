@@ -1,8 +1,8 @@
 //! The fence devices that a node may use, with their parameters on that node, for its fencer.
 
-use crate::cluster::{Cluster, Options};
-use crate::model::*;
 use xml::Document;
+
+use crate::{ClusterState, Role, Settings, constraints, placement};
 
 /// A fence device of the configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -15,43 +15,43 @@ pub struct FenceDevice {
 }
 
 /// Reads a node's fence devices from a CIB, skipping those that are disabled or banned from the node.
-pub fn fence_devices(cib: &Document, node: &str, opts: &Options) -> Vec<FenceDevice> {
-    let mut cluster = Cluster::unpack(cib, opts);
-    cluster.unpack_constraints();
-    cluster.apply_locations();
-    let Some(node) = cluster.nodes.indices().find(|ix| &*cluster.nodes[*ix].name == node) else {
+pub fn fence_devices(cib: &Document, node: &str, settings: &Settings) -> Vec<FenceDevice> {
+    let state = ClusterState::read(cib.clone(), settings);
+    let Some(node) = state.config.nodes.indices().find(|index| state.node_name(*index) == node) else {
         return Vec::new();
     };
+    let scores = placement::scores_from_constraints(&state, &constraints::read(&state));
+    // FN7.1
+    let is_usable = |part| {
+        scores[part].score(node).is_some_and(|score| score.value() >= 0)
+            && state.resource(part).role_limit != Some(Role::Stopped)
+    };
     let mut found = Vec::new();
-    for rsc in cluster.top.clone() {
-        cluster.devices_of(rsc, node, &mut found);
+    for index in state.config.top_level.iter().flat_map(|top| state.config.primitives(*top)) {
+        let device = state.resource(index);
+        // The instances of a clone are one device.
+        let Some(agent) =
+            device.agent().kind.as_ref().filter(|_| device.is_fence_device && device.instance <= Some(0))
+        else {
+            continue;
+        };
+        if state.config.lineage(index).all(is_usable) {
+            let parameters = state.parameters_on(index, Some(node));
+            found.push(FenceDevice {
+                id: device.configured_id().to_string(),
+                agent: agent.to_string(),
+                unfences: device
+                    .meta
+                    .get("provides")
+                    .is_some_and(|text| text.eq_ignore_ascii_case("unfencing")),
+                parameters: parameters
+                    .iter()
+                    .map(|(name, value)| (name.to_string(), value.to_string()))
+                    .collect(),
+            });
+        }
     }
     found
-}
-
-impl Cluster {
-    fn devices_of(&mut self, rsc: RscIx, node: NodeIx, found: &mut Vec<FenceDevice>) {
-        let r = &self.rscs[rsc];
-        let is_banned = slot(&r.allowed, node).is_none_or(|slot| !slot.present || slot.score < 0);
-        let is_disabled = r.meta.get("target-role").is_some_and(|role| role.eq_ignore_ascii_case("Stopped"));
-        if is_banned || is_disabled {
-            return;
-        }
-        if !r.children.is_empty() {
-            // Instances of a clone are one device.
-            let count = if r.variant == Variant::Clone { 1 } else { r.children.len() };
-            for child in r.children.iter().take(count).copied().collect::<Vec<_>>() {
-                self.devices_of(child, node, found);
-            }
-            return;
-        }
-        let Some(agent) = r.agent.clone().filter(|_| r.is(ResourceFlags::FENCE_DEVICE)) else { return };
-        let unfences = r.meta.get("provides").is_some_and(|text| text.eq_ignore_ascii_case("unfencing"));
-        let id = r.xml_id.to_string();
-        let parameters = self.params(rsc, Some(node));
-        let parameters = parameters.iter().map(|(name, value)| (name.to_string(), value.to_string()));
-        found.push(FenceDevice { id, agent: agent.to_string(), unfences, parameters: parameters.collect() });
-    }
 }
 
 #[cfg(test)]
@@ -80,7 +80,7 @@ mod tests {
             device("in-c", "")
         );
         let cib = Document::parse(&cib).unwrap();
-        let found = fence_devices(&cib, node, &Options::default());
+        let found = fence_devices(&cib, node, &Settings::default());
         assert!(found.iter().all(|device| device.parameters == [("ip".to_string(), device.id.clone())]));
         let mut ids: Vec<String> = found.into_iter().map(|device| device.id).collect();
         ids.sort();

@@ -1,47 +1,86 @@
-//! The scheduler: a pure function from a CIB and a time to a transition.
+//! The scheduler: a function from a CIB and a time to a transition graph.
 //!
-//! Read [`schedule`] first. It goes through stages, each in its own module, over one set of arenas
-//! ([`Cluster`]):
-//!
-//! 1. `expand`: expands what the configuration implies (templates, guests, bundles);
-//! 2. `unpack`: loads nodes, resources and history into the arenas;
-//! 3. `constraints`: unpacks location, colocation and ordering constraints;
-//! 4. `assign`: assigns resources to nodes;
-//! 5. `actions`: creates the required actions;
-//! 6. `order`: orders the actions and propagates their effects on each other;
-//! 7. `graph`: builds the transition graph.
-//!
-//! Status tools need only [`Cluster::unpack`]. This crate reads no clock and does no I/O: the time is an argument, and
-//! messages are collected in [`Cluster::messages`].
-//!
-//! Behaviour matches Pacemaker 3.0 (Pacemaker Explained). Where an upstream result depends on the order of lists or hash
-//! tables, that order is reproduced.
+//! Each stage is a module with one entry function, which takes the results of the earlier stages and returns its own.
+//! [`ClusterState::read`] runs the first two stages, which is all that status tools need.
+//! Comments cite the rules of `docs/internals/scheduler` by number, such as H4.3.
 
-mod actions;
-mod assign;
-mod cluster;
-mod constraints;
-mod decide;
-mod deep;
+pub mod actions;
+pub mod config;
+pub mod constraints;
 mod devices;
 pub mod digest;
-mod expand;
-mod graph;
-mod hash_order;
-mod model;
-mod order;
-mod summary;
-mod trail;
-mod unpack;
+pub mod graph;
+pub mod ids;
+mod messages;
+pub mod node_map;
+pub mod observed;
+pub mod order;
+pub mod placement;
+mod recheck;
+mod role;
+mod schedule;
+mod state;
 
-pub use cluster::{
-    Cluster, Config, FailedOp, Level, Line, Message, NO_FENCE_DEVICES_MESSAGE, NoQuorum, Options, Placement,
-    add_scores, fatal_failure_message,
-};
-pub use decide::{Decision, Error, check_input, schedule, schedule_shared};
-pub use deep::with_deep_stack;
+use base::iso8601::{Moment, Zone};
+use cib_model::text::parse_int;
+use xml::Document;
+
 pub use devices::{FenceDevice, fence_devices};
-pub use graph::{AgentCall, Graph};
-pub use model::*;
-pub use summary::{SummaryLine, summary};
-pub use trail::Step;
+pub use ids::{NodeIdx, ResourceIdx};
+pub use messages::{Level, Message, Messages, Topic};
+pub use recheck::Recheck;
+pub use role::Role;
+pub use schedule::{AgentCall, Schedule, schedule};
+pub use state::ClusterState;
+
+/// The newest major version of the feature set that the scheduler understands.
+const FEATURE_SET_MAJOR_MAX: i64 = 3;
+
+/// The inputs other than the CIB.
+#[derive(Debug, Clone, Default)]
+pub struct Settings {
+    /// Seconds since 1970.
+    pub now_s: i64,
+    /// The time zone of dates that name none.
+    pub zone: Zone,
+    /// Replaces `zone` in rules but not in displays, for a simulated time that names its own zone.
+    pub rule_zone: Option<Zone>,
+    /// Secret parameters were removed from the CIB (DG3.3).
+    pub sanitized: bool,
+    /// Configured IDs of resources that, with their descendants, are taken to have stickiness 0.
+    pub without_stickiness: Vec<String>,
+}
+
+impl Settings {
+    pub fn now(&self) -> Moment {
+        Moment { epoch_s: self.now_s, zone: self.rule_zone.unwrap_or(self.zone) }
+    }
+}
+
+/// Why the scheduler refuses a document.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Error {
+    #[error("the document is <{0}>, not <cib>: the scheduler requires a complete CIB")]
+    NotACib(String),
+    #[error(
+        "the CIB has feature set {0}, newer than {FEATURE_SET_MAJOR_MAX}.x: upgrade Relevo on this node first"
+    )]
+    FeatureSetTooNew(String),
+}
+
+/// Checks that the scheduler can work with a document.
+///
+/// # Errors
+/// If it is not a CIB, or its feature set is too new.
+pub fn check_input(cib: &Document) -> Result<(), Error> {
+    let root = cib.root_element();
+    if root.name() != "cib" {
+        return Err(Error::NotACib(root.name().to_string()));
+    }
+    match root.attr("crm_feature_set") {
+        Some(version) if parse_int(version) > Some(FEATURE_SET_MAJOR_MAX) => {
+            Err(Error::FeatureSetTooNew(version.to_string()))
+        }
+        _ => Ok(()),
+    }
+}

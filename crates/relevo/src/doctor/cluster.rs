@@ -6,7 +6,7 @@ use std::sync::Arc;
 use base::iso8601::Zone;
 use cib_model::resource::Resource;
 use pacemaker_client::{Cib, Place};
-use scheduler::{Cluster, Options};
+use scheduler::{ClusterState, Settings};
 use snapshot::hazards::{self, NodeSbd};
 use snapshot::{Cause, Outside, Snapshot};
 use status::protection::{Protection, Verdict};
@@ -31,7 +31,7 @@ pub(super) fn has_promotable_clone(cib: &Document) -> bool {
 /// Settings of SBD, the quorum device and DLM that would fail with a node. `known` takes precedence over what the nodes have
 /// published in the CIB.
 pub(super) fn hazards(cib: Option<&Document>, mut known: Vec<NodeSbd>) -> Vec<Finding> {
-    let cluster = Cluster::unpack(cib.unwrap_or(&Document::new("cib")), &Options::default());
+    let cluster = ClusterState::read(cib.unwrap_or(&Document::new("cib")).clone(), &Settings::default());
     let mut published = hazards::published(&cluster);
     published.retain(|(node, _)| known.iter().all(|(name, _)| name != node));
     known.extend(published);

@@ -115,11 +115,13 @@ pub fn main(args: Vec<OsString>) -> i32 {
     let has = |option: &str| args.iter().any(|word| word == option);
     let (cib, is_live) = if has("--resources") { (None, false) } else { cluster::cib() };
     let silenced = cib.as_ref().map(Silenced::of).unwrap_or_default();
+    let is_corosync_only = cib.is_none() && has_only_corosync();
     let mut findings: Vec<Found> = match has("--resources") {
         true => resources::look(true).into_iter().map(Found::from).collect(),
         false if snapshot::live::is_remote_host() => {
             remote_host(is_live).into_iter().map(Found::from).collect()
         }
+        false if is_corosync_only => corosync_host().into_iter().map(Found::from).collect(),
         false => machine(cib.as_ref(), &silenced, !has("--no-pcs")),
     };
     findings.extend(expiring_certificates().filter(|_| !has("--resources")).map(Found::from));
@@ -127,13 +129,17 @@ pub fn main(args: Vec<OsString>) -> i32 {
     let own_sbd = (!has("--resources")).then(|| admin::sbd::local::state(&admin::Paths::default()));
     let mut sbd = Vec::from_iter(own_sbd.clone().map(|state| (here(), state)));
     let hazards = |sbd| -> Vec<Found> {
-        let found = if has("--resources") { Vec::new() } else { cluster::hazards(cib.as_ref(), sbd) };
+        let found = if has("--resources") || is_corosync_only {
+            Vec::new()
+        } else {
+            cluster::hazards(cib.as_ref(), sbd)
+        };
         found.into_iter().map(Found::from).collect()
     };
     if has("--json") {
         return print_json(findings, hazards(sbd), own_sbd.flatten(), timeouts.as_ref());
     }
-    let is_for_cluster = !has("--local") && !has("--resources");
+    let is_for_cluster = !has("--local") && !has("--resources") && !is_corosync_only;
     if is_for_cluster && !has("--no-pcs") {
         findings.extend(others::look(&others::nodes(&snapshot::live::host_name()), &silenced, &mut sbd));
     }
@@ -172,7 +178,7 @@ fn machine(cib: Option<&Document>, silenced: &Silenced, uses_pcs: bool) -> Vec<F
     findings.extend([agents().into(), silenceable(Topic::FenceAgents, fence_agents())]);
     findings.extend(uses_pcs.then(|| log_in().into()));
     findings.extend(directories().into_iter().chain(configuration()).map(Found::from));
-    if resources::is_manager_ours() {
+    if resources::is_pacemaker_ours() {
         findings.extend(resources::look(false).into_iter().map(Found::from));
     }
     findings.extend(services(cib.is_some_and(cluster::has_promotable_clone), uses_pcs, silenceable));
@@ -190,6 +196,42 @@ fn expiring_certificates() -> impl Iterator<Item = Finding> {
             pcsd.map(|expiry| (expiry, "pcs pcsd certkey --force CERTIFICATE KEY && systemctl restart pcsd")),
         );
     remedies.map(|(expiry, remedy)| Err((expiry.to_string(), remedy.into())))
+}
+
+/// Whether Corosync is configured and Pacemaker is not installed, as on Proxmox VE.
+fn has_only_corosync() -> bool {
+    Path::new(CONFIGURATION).exists() && !is_installed("pacemakerd")
+}
+
+fn corosync_host() -> Vec<Finding> {
+    let asked = |question: &str| succeeds("systemctl", &["--quiet", question, "corosync"]);
+    let mut findings =
+        vec![Ok("Pacemaker is not installed, so only Corosync is checked".into()), corosync_directory()];
+    findings.extend(configuration());
+    findings.push(check(
+        asked("is-enabled"),
+        "Corosync is enabled at boot",
+        "Corosync is not enabled at boot",
+        "systemctl enable corosync",
+    ));
+    let is_running = asked("is-active");
+    findings.push(check(
+        is_running,
+        "Corosync is running",
+        "Corosync is not running",
+        "systemctl start corosync",
+    ));
+    if is_running {
+        let remedy = "corosync-cfgtool -s   (shows the nodes that cannot be reached)";
+        findings.push(check(
+            succeeds("corosync-quorumtool", &["-s"]),
+            "this node has quorum",
+            "corosync-quorumtool does not report quorum",
+            remedy,
+        ));
+    }
+    findings.extend(firewall());
+    findings
 }
 
 /// A remote node needs neither Corosync nor a CIB of its own.
@@ -257,14 +299,20 @@ fn install(debian: &str, others: &str, is_again: bool) -> String {
     }
 }
 
-fn programs(uses_pcs: bool) -> Finding {
+fn is_installed(program: &str) -> bool {
     let directories =
         ["/usr/sbin", "/usr/bin", "/usr/local/sbin", "/usr/lib/pacemaker", "/usr/libexec/pacemaker"];
-    let is_there = |name: &&str| directories.iter().any(|directory| Path::new(directory).join(name).exists());
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    std::env::split_paths(&path)
+        .chain(directories.map(Into::into))
+        .any(|directory| directory.join(program).is_file())
+}
+
+fn programs(uses_pcs: bool) -> Finding {
     // The crm shell and Pacemaker Remote are separate, optional packages.
     let is_optional = |name: &str| name == "crm" || crate::remoted::NAMES.contains(&name);
     let is_needed = |name: &&str| !is_optional(name) && (uses_pcs || !matches!(*name, "pcs" | "pcsd"));
-    let missing: Vec<&str> = crate::names().filter(|name| is_needed(name) && !is_there(name)).collect();
+    let missing: Vec<&str> = crate::names().filter(|name| is_needed(name) && !is_installed(name)).collect();
     let wrong = format!("missing programs: {}", missing.join(" "));
     check(
         missing.is_empty(),
@@ -325,11 +373,18 @@ fn log_in() -> Finding {
     check(is_there, "pcsd has a PAM configuration", wrong, &install("pcs", "pcs", true))
 }
 
+fn corosync_directory() -> Finding {
+    let exists = Path::new("/var/lib/corosync").is_dir();
+    check(
+        exists,
+        "the Corosync state directory exists",
+        "/var/lib/corosync is missing",
+        "install -d /var/lib/corosync",
+    )
+}
+
 fn directories() -> Vec<Finding> {
-    let state = Path::new("/var/lib/corosync").is_dir();
-    let remedy = "install -d /var/lib/corosync";
-    let mut findings =
-        vec![check(state, "the Corosync state directory exists", "/var/lib/corosync is missing", remedy)];
+    let mut findings = vec![corosync_directory()];
     for directory in ["/var/lib/pacemaker/cib", "/var/lib/pacemaker/pengine"] {
         let owner = sys::accounts::user_id(USER);
         let is_own = std::fs::metadata(directory)

@@ -13,7 +13,7 @@ pub(super) const CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
 const WAY_BACK: &str = "keep the distribution's pacemaker package, or return to it (man relevo)";
 
 /// Whether the installed `pacemakerd` is any version of Relevo, in which case it is a link.
-pub(super) fn is_manager_ours() -> bool {
+pub(super) fn is_pacemaker_ours() -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let mut directories = std::env::split_paths(&path).chain(["/usr/sbin".into()]);
     let program = directories.find_map(|directory| directory.join("pacemakerd").canonicalize().ok());

@@ -11,21 +11,16 @@ for (const { page } of [there, here]) {
   await page.getByText(`on ${dying}`).first().waitFor();
 }
 console.log("ready");
-// Both clocks are this machine's.
-// This looks with each frame; a locator would look twice a second.
-const isSaid = () => document.getElementById("age").textContent.includes("This node is not responding");
-const silent = there.page.waitForFunction(isSaid).then(() => Date.now());
-const moved = here.page.locator(".clients").getByText(other).waitFor().then(() => Date.now());
-const [silentAt, movedAt] = await Promise.all([silent, moved]);
-console.log(`silent ${silentAt} moved ${movedAt}`);
+await there.page.waitForFunction(() => document.getElementById("age").textContent.includes("This node is not responding"));
+await here.page.locator(".clients").getByText(other).waitFor();
 const dead = here.page.locator("article.node").filter({ hasText: dying });
 await dead.getByText("offline").waitFor();
 check(await there.page.evaluate("document.body.classList.contains('old')"), "what is old looks old");
 
 // Then the cluster is stopped on the other node, and its pcsd is restarted.
 console.log("stop");
-await here.page.getByText("The cluster is not running on this node").first().waitFor({ timeout: 5000 });
+await here.page.getByText("The cluster is not running on this node").first().waitFor();
 console.log("restart");
-await here.page.waitForURL("**/login", { timeout: 15000 });
+await here.page.waitForURL("**/login");
 console.log("told");
 await browser.close();

@@ -1,46 +1,30 @@
 //! Runs the scripts in this directory, which operate the web UI as a user would.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::OnceLock;
 
-use crate::common::{Cluster, PASSWORD};
+use crate::common::{Cluster, PASSWORD, PROGRAM};
 
-/// The directory with the scripts and their npm packages; `None` without a browser or npm.
+/// A directory with a copy of the scripts, below the npm packages that `cargo xtask test --install` installs, and the path of
+/// the browser. `None` if either is missing.
 pub fn scripts() -> Option<(PathBuf, String)> {
-    // Copy only once: a second copy would truncate the scripts of a running test.
-    static PLACE: OnceLock<Result<(PathBuf, String), String>> = OnceLock::new();
-    let place = PLACE.get_or_init(install).clone();
-    place.inspect_err(|reason| test_support::skip!("the page is not looked at: {reason}")).ok()
-}
-
-fn install() -> Result<(PathBuf, String), String> {
-    let found = |name: &str| {
-        let output = Command::new("sh").args(["-c", &format!("command -v {name}")]).output().ok()?;
-        let path = String::from_utf8(output.stdout).ok()?.trim().to_string();
-        (!path.is_empty()).then_some(path)
-    };
+    let tools = Path::new(PROGRAM).ancestors().nth(2).unwrap().join("npm");
     // Prefer the headless shell: the full browser spends a third of its time on its own interface.
-    let chromium = found("chromium-headless-shell").or_else(|| found("chromium"));
-    let Some(chromium) = chromium.filter(|_| found("node").is_some() && found("npm").is_some()) else {
-        return Err("apt install chromium-headless-shell nodejs npm".into());
-    };
-    let here = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/browser");
-    // Test programs run concurrently, so each has its own directory.
-    let place = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(env!("CARGO_CRATE_NAME"));
+    let found = Command::new("sh")
+        .args(["-c", "command -v chromium-headless-shell || command -v chromium || echo chromium"])
+        .output();
+    let chromium = String::from_utf8(found.unwrap().stdout).unwrap().trim().to_string();
+    if !test_support::has_upstream(&[&chromium, "node", tools.join("node_modules").to_str().unwrap()]) {
+        return None;
+    }
+    // Tests run concurrently, so each has its own directory.
+    let place = tools.join(std::thread::current().name().unwrap().replace("::", "-"));
     std::fs::create_dir_all(&place).unwrap();
-    for file in std::fs::read_dir(here).unwrap().map(|file| file.unwrap()) {
+    for file in std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/browser")).unwrap() {
+        let file = file.unwrap();
         std::fs::copy(file.path(), place.join(file.file_name())).unwrap();
     }
-    let install = Command::new("npm")
-        .args(["install", "--no-audit", "--no-fund", "--no-package-lock", "--ignore-scripts"])
-        .current_dir(&place)
-        .output()
-        .unwrap();
-    if !install.status.success() {
-        return Err(format!("npm install: {}", String::from_utf8_lossy(&install.stderr)));
-    }
-    Ok((place, chromium))
+    Some((place, chromium))
 }
 
 impl Cluster {

@@ -48,7 +48,13 @@ fn reason(line: &str) -> &str {
 /// Strips trailing blanks, and values that vary between runs (times, versions).
 fn normal(line: &str) -> String {
     let mut line = line.trim_end().to_string();
-    for (before, after) in [("Last updated:", ""), ("Last change:", ""), ("(version ", ")")] {
+    // The advice after the error about missing fence devices is our own.
+    for (before, after) in [
+        ("no fencing resources have been defined.", ""),
+        ("Last updated:", ""),
+        ("Last change:", ""),
+        ("(version ", ")"),
+    ] {
         if let Some(at) = line.find(before) {
             let from = at + before.len();
             let rest = if after.is_empty() { None } else { line[from..].find(after).map(|e| from + e) };

@@ -28,7 +28,7 @@ impl Runner {
 
     fn relevo(name: &str) -> Runner {
         let runner = Runner::upstream(name);
-        for name in crate::printed(&["--names"]).lines() {
+        for name in super::printed(&["--names"]).lines() {
             std::os::unix::fs::symlink(PROGRAM, runner.directory.join("bin").join(name)).unwrap();
         }
         runner

@@ -1,6 +1,5 @@
 //! A cluster in a lab of its own, for tests.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 #![allow(dead_code, reason = "each test program uses only some helpers")]
 
 pub mod ssh;
@@ -12,7 +11,7 @@ use std::time::{Duration, Instant};
 use lab::{Lab, LabOptions};
 
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_relevo");
-pub const PATIENCE: Duration = Duration::from_secs(30);
+pub const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 pub const VIP: &str = " 172.31.0.100/";
 /// Password of hacluster on all nodes.
 pub const PASSWORD: &str = "hapass";
@@ -79,14 +78,17 @@ pub fn cluster_with_remotes(name: &str, remotes: u8) -> Option<Cluster> {
 
 /// Runs scenarios of the acceptance suite for remote nodes, and checks that this many pass.
 pub fn remote_suite(name: &str, arguments: &[&str], count: usize) {
-    let Some(runner) = test_support::upstream_data("tools/remotesuite.py") else { return };
-    if !test_support::has_namespaces() {
+    if !test_support::has_upstream(&["python3", "/usr/sbin/pacemakerd"])
+        || !test_support::has_root()
+        || !test_support::has_namespaces()
+    {
         return;
     }
     let _turn = turn();
     let mut command = std::process::Command::new("python3");
     let output = command
-        .arg(runner)
+        .arg("-B")
+        .arg(test_support::suites("remotesuite.py"))
         .arg(PROGRAM)
         .args(arguments)
         .env("RELEVO_LAB_DIR", directory(name))
@@ -136,6 +138,15 @@ impl Cluster {
         text
     }
 
+    /// Runs a command on each node, and joins the output.
+    pub fn everywhere(&self, line: &str) -> String {
+        (1..=self.nodes).map(|n| self.run(&format!("nodo{n}"), line).1).collect()
+    }
+
+    pub fn status(&self) -> String {
+        self.run("nodo1", "crm_mon -1rf").1
+    }
+
     /// Runs a command that must fail with this message and change nothing.
     pub fn refused(&self, line: &str, words: &str) {
         let before = self.ok("nodo1", "cibadmin -Q -o configuration");
@@ -148,7 +159,7 @@ impl Cluster {
     pub fn until(&self, what: &str, holds: impl Fn(&Cluster) -> bool) {
         let start = Instant::now();
         while !holds(self) {
-            assert!(start.elapsed() < PATIENCE, "not in time: {what}\n{}", self.state());
+            assert!(start.elapsed() < WAIT_TIMEOUT, "not in time: {what}\n{}", self.state());
             std::thread::sleep(Duration::from_millis(50));
         }
     }

@@ -9,18 +9,18 @@ pub const ROOT_PASSWORD: &str = "rootpass";
 /// Makes ssh in a command take the password from a script, as if a user had typed it.
 pub const WITH_PASSWORD: &str = "SSH_ASKPASS=/root/password SSH_ASKPASS_REQUIRE=force";
 
-/// The machine's sshd, or the one that `cargo xtask test` unpacks.
-fn server() -> Option<PathBuf> {
+/// The machine's sshd, or the one that `cargo xtask test --install` unpacks.
+fn server() -> PathBuf {
     let unpacked = Path::new(PROGRAM).ancestors().nth(2).unwrap().join("unpacked/usr/sbin/sshd");
-    [unpacked, "/usr/sbin/sshd".into()].into_iter().find(|path| path.exists())
+    if unpacked.exists() { unpacked } else { "/usr/sbin/sshd".into() }
 }
 
 /// Hosts on which root can log in with [`ROOT_PASSWORD`]; `None` if a prerequisite is missing.
 pub fn machines_with_ssh(name: &str, nodes: u8) -> Option<Cluster> {
-    let Some(server) = server() else {
-        test_support::skip!("sshd is missing; 'cargo xtask test' unpacks it");
+    let server = server();
+    if !test_support::has_upstream(&[server.to_str().unwrap(), "ssh"]) || !test_support::has_root() {
         return None;
-    };
+    }
     let c = machines(name, nodes)?;
     let script = format!(
         r#"set -e

@@ -1,7 +1,5 @@
 //! `pcs … --dry-run` works for every command, fails where the command would, and changes nothing.
 
-use std::path::Path;
-
 use crate::common::{Cluster, PASSWORD, machines};
 use pcs::router::Command;
 
@@ -105,11 +103,9 @@ fn has_secret(text: &str) -> bool {
 }
 
 #[test]
-fn dry_runs_tell_what_would_happen_and_touch_nothing() {
-    if let Some(missing) =
-        ["/usr/bin/corosync-qnetd", "/usr/sbin/booth"].iter().find(|p| !Path::new(p).exists())
-    {
-        return test_support::skip!("{missing} is not installed");
+fn dry_runs_show_their_effects_and_change_nothing() {
+    if !test_support::has_upstream(&["/usr/bin/corosync-qnetd", "/usr/sbin/booth"]) {
+        return;
     }
     let Some(c) = machines("dry-run", 3) else { return };
     for host in HOSTS {

@@ -1,4 +1,5 @@
 """Plays a power strip of APC with SNMP 1 and 2c on port 161, community private. Outlet 1 is nodo1's, 2 is nodo2's."""
+
 import socket
 
 import power
@@ -19,7 +20,7 @@ def unpack(data):
     if size > 127:
         at += size & 127
         size = int.from_bytes(data[2:at], "big")
-    return data[0], data[at:at + size], data[at + size:]
+    return data[0], data[at : at + size], data[at + size :]
 
 
 def oid_text(body):

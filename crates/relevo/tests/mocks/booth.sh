@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Stands for booth's daemon and client: Debian 12's waits for ever on kernels of today, where the list of addresses ends in
 # the same message as it begins.
 # For hosts of a lab only.

@@ -1,4 +1,5 @@
 """The power of a lab's hosts, for devices that tests play: each host of a lab has the agent fence_lab."""
+
 import subprocess
 
 HOSTS = ["nodo1", "nodo2"]

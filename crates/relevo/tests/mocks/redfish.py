@@ -1,4 +1,5 @@
 """Plays a management controller with Redfish: redfish.py CERTIFICATE_AND_KEY. User fence, password secret, port 443."""
+
 import base64
 import json
 import ssl

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Stands for `sbd`: notes how it is called and answers like it.
 # For hosts of a lab only.
 cat > /run/relevo/bin/sbd <<'END'

@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_twice_missing_or_spoilt() {
+    fn duplicate_missing_and_corrupt_messages_are_detected() {
         assert!(
             refused(&[(NodeId(2), message(NodeId(1), 1)), (NodeId(2), message(NodeId(1), 1))])
                 .contains("after its message")
@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn orders_that_differ_and_synchrony_that_breaks() {
+    fn violations_of_order_and_virtual_synchrony_are_detected() {
         let leave = |node| {
             [
                 (node, configuration(8, true, &[NodeId(1), NodeId(2)])),
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn rings_that_are_not_what_their_number_says() {
+    fn inconsistent_ring_ids_are_detected() {
         assert!(refused(&[(NodeId(1), configuration(8, false, &[NodeId(2)]))]).contains("without itself"));
         let two = [
             (NodeId(1), configuration(8, false, &[NodeId(1), NodeId(2)])),
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn what_never_arrives() {
+    fn undelivered_messages_are_detected() {
         let all = [
             message(NodeId(1), 1),
             message(NodeId(2), 1),

@@ -83,7 +83,7 @@ impl Node {
         let nodes = usize::try_from(options.nodes).unwrap_or(1);
         let timing = totem::Timing::derive(&options.timing_settings(id), nodes).map_err(|e| e.to_string())?;
         let config = corosync_core::Config { nodeid: id, ..corosync_core::Config::default() };
-        let engine = Services::new(config, map_of(id, options), now).map_err(|error| error.to_string())?;
+        let corosync = Services::new(config, map_of(id, options), now).map_err(|error| error.to_string())?;
         let mut rules = totem::Config::new(id, timing);
         rules.announce = !options.strangers.contains(&id);
         rules.known_nodes = node_ids(options.nodes).collect();
@@ -91,7 +91,7 @@ impl Node {
         ring.allow_short_timeouts(options.short_timeouts);
         let mut node = Self {
             id,
-            core: corosync_core::Node::new(ring, engine),
+            core: corosync_core::Node::new(ring, corosync),
             group: Vec::new(),
             joined: false,
             stopped: false,

@@ -92,7 +92,7 @@ fn survive(first: u64, count: u64) {
 
 /// Timings that no scenario can express.
 #[test]
-fn clusters_that_once_failed() {
+fn regression_seeds() {
     for (seed, what) in [
         (
             cluster_sim::REMOTE_SEEDS + 19,

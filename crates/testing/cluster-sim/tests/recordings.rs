@@ -15,7 +15,7 @@ fn play(text: &str) -> Result<usize, String> {
         match replay.step().map_err(|problem| problem.to_string())? {
             Some(Step::Input { otherwise: Some(difference), .. }) => return Err(format!("{difference:#?}")),
             Some(Step::Input { .. }) => inputs += 1,
-            Some(Step::Wish(_) | Step::Log(_)) => {}
+            Some(Step::Effect(_) | Step::Log(_)) => {}
             Some(Step::End(Ending::Open)) => return Ok(inputs),
             other => return Err(format!("{other:#?}")),
         }

@@ -24,7 +24,7 @@ fn differences(wanted: &str, found: &str) -> Vec<String> {
 }
 
 #[test]
-fn scenarios_go_as_they_say() {
+fn scenarios_meet_their_expectations() {
     let rewrites = std::env::var("RELEVO_REWRITE").is_ok_and(|value| value == "1");
     let mut failures = Vec::new();
     let files = files();

@@ -56,7 +56,7 @@ fn every_seed_keeps_the_invariants_and_converges() {
 /// Regression: when a synchronisation ended with the last packets of a ring after the next ring was installed, a message
 /// that began in those packets was lost.
 #[test]
-fn seeds_that_found_faults() {
+fn regression_seeds() {
     for seed in [2663, 3851] {
         cluster_sim::run(seed).unwrap_or_else(|failure| panic!("{failure}"));
     }

@@ -68,9 +68,9 @@ impl Lab {
         if control::call(&layout.control(), &["status"]).is_ok() {
             return Err(Error::AlreadyUp(layout.dir));
         }
-        crate::reference::ensure(options.stack)?;
+        crate::upstream::ensure(options.stack)?;
         if options.remotes > 0 && options.remoted.is_none() {
-            crate::reference::ensure_remoted(options.stack)?;
+            crate::upstream::ensure_remoted(options.stack)?;
         }
         // Remove leftovers from a lab that was not shut down cleanly.
         let _ = std::fs::remove_dir_all(&layout.dir);

@@ -10,11 +10,11 @@ use std::path::PathBuf;
 
 const HELP: &str = "usage: relevo lab COMMAND
 
-  up [--nodes N] [--stack relevo|reference] [--engine relevo|reference]
+  up [--nodes N] [--stack relevo|upstream] [--corosync relevo|upstream]
      [--remotes N] [--remoted PROGRAM]
                         create and boot the hosts host, dns, nodo1 … nodoN, and
                         remote1 … remoteN with the service pacemaker_remote;
-                        'reference' selects upstream's whole stack, or only its Corosync
+                        'upstream' selects upstream's whole stack, or only its Corosync
   down                  destroy the lab
   status                list the hosts with their addresses and states
   shell HOST            open a shell on a host
@@ -31,7 +31,7 @@ const HELP: &str = "usage: relevo lab COMMAND
                         ping from `host` and report each outage and which MAC address answers
   web [PORT]            forward 127.0.0.1:PORT (default 2224) to port 2224 of the virtual IP
   dns on|off            enable or disable the lab's name server for `host`
-  tour [--stack relevo|reference] [--engine relevo|reference] [--keep]
+  tour [--stack relevo|upstream] [--corosync relevo|upstream] [--keep]
                         run the whole tutorial in a separate lab and check each step;
                         --keep leaves the lab up after a failure
 
@@ -130,7 +130,7 @@ fn own_program() -> Result<PathBuf> {
 }
 
 fn up_options(options: &[&str], program: PathBuf) -> Result<LabOptions> {
-    let (mut lab, mut engine) = (LabOptions::new(program), Stack::Relevo);
+    let (mut lab, mut corosync) = (LabOptions::new(program), Stack::Relevo);
     let count = |option: &str, value: Option<&&str>, range: std::ops::RangeInclusive<u8>| {
         value.and_then(|n| n.parse().ok()).filter(|n| range.contains(n)).ok_or_else(|| {
             Error::Usage(format!("{option} takes a number from {} to {}", range.start(), range.end()))
@@ -139,8 +139,8 @@ fn up_options(options: &[&str], program: PathBuf) -> Result<LabOptions> {
     let mut rest = options.iter();
     let choice = |option: &str, value: Option<&&str>, other: Stack| match value {
         Some(&"relevo") => Ok(Stack::Relevo),
-        Some(&"reference") => Ok(other),
-        _ => Err(Error::Usage(format!("{option} takes relevo or reference"))),
+        Some(&("upstream" | "reference")) => Ok(other),
+        _ => Err(Error::Usage(format!("{option} takes relevo or upstream"))),
     };
     while let Some(option) = rest.next() {
         match *option {
@@ -150,12 +150,12 @@ fn up_options(options: &[&str], program: PathBuf) -> Result<LabOptions> {
                 let path = rest.next().ok_or_else(|| Error::Usage("--remoted takes a program".into()))?;
                 lab.remoted = Some(path.into());
             }
-            "--stack" => lab.stack = choice("--stack", rest.next(), Stack::Reference)?,
-            "--engine" => engine = choice("--engine", rest.next(), Stack::ReferenceEngine)?,
+            "--stack" => lab.stack = choice("--stack", rest.next(), Stack::Upstream)?,
+            "--corosync" | "--engine" => corosync = choice(option, rest.next(), Stack::UpstreamCorosync)?,
             other => return Err(Error::Usage(format!("unknown option {other}"))),
         }
     }
-    Ok(LabOptions { stack: if lab.stack == Stack::Relevo { engine } else { lab.stack }, ..lab })
+    Ok(LabOptions { stack: if lab.stack == Stack::Relevo { corosync } else { lab.stack }, ..lab })
 }
 
 fn up(options: &[&str]) -> Result<i32> {
@@ -251,11 +251,13 @@ mod tests {
         assert_eq!(up_options(&[]).unwrap(), (2, Stack::Relevo));
         assert_eq!(
             up_options(&["--nodes", "5", "--engine", "reference"]).unwrap(),
-            (5, Stack::ReferenceEngine)
+            (5, Stack::UpstreamCorosync)
         );
-        assert_eq!(up_options(&["--stack", "reference"]).unwrap(), (2, Stack::Reference));
+        assert_eq!(up_options(&["--stack", "reference"]).unwrap(), (2, Stack::Upstream));
         assert!(up_options(&["--nodes", "0"]).is_err());
         assert!(up_options(&["--nodes", "65"]).is_err());
+        assert_eq!(up_options(&["--stack", "upstream"]).unwrap(), (2, Stack::Upstream));
+        assert_eq!(up_options(&["--corosync", "upstream"]).unwrap(), (2, Stack::UpstreamCorosync));
         assert!(up_options(&["--stack", "other"]).is_err());
         assert!(up_options(&["--nonsense"]).is_err());
         assert!(unknown("sta").contains("status"));

@@ -1,9 +1,8 @@
-//! The lab's name server, for example.com and its reverse zone. The protocol is implemented by hickory.
+//! The lab's name server, for example.com and its reverse zone.
 
-use crate::layout::{DOMAIN, FLOATING_ADDRESS, Plan};
-use hickory_proto::op::{Message, OpCode, ResponseCode};
-use hickory_proto::rr::rdata::{A, NS, PTR, SOA};
-use hickory_proto::rr::{DNSClass, Name, RData, Record, RecordType};
+use crate::layout::{DOMAIN, Plan, VIRTUAL_IP};
+use simple_dns::rdata::{NS, PTR, RData, SOA};
+use simple_dns::{CLASS, Name, OPCODE, Packet, PacketFlag, QCLASS, RCODE, ResourceRecord};
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream, UdpSocket};
 use std::sync::Arc;
@@ -18,96 +17,88 @@ const MAX_QUERY_BYTES: usize = 4096;
 const MAX_DATAGRAM_BYTES: usize = 512;
 const TCP_TIMEOUT: Duration = Duration::from_secs(5);
 
+const REVERSE_ZONE: &str = "31.172.in-addr.arpa";
+
 /// The forward and reverse records.
 #[derive(Debug)]
 struct Zone {
-    domain: Name,
-    reverse: Name,
-    hosts: Vec<(Name, Ipv4Addr)>,
+    records: Vec<(String, RData<'static>)>,
+}
+
+fn name(text: &str) -> Name<'static> {
+    Name::new_unchecked(text).into_owned()
+}
+
+fn start_of_authority() -> SOA<'static> {
+    let [mname, rname] = ["dns", "hostmaster"].map(|host| name(&format!("{host}.{DOMAIN}")));
+    SOA { mname, rname, serial: SERIAL, refresh: 3600, retry: 600, expire: 86_400, minimum: TTL_S }
 }
 
 impl Zone {
-    fn new(plan: &Plan) -> Option<Zone> {
-        let name = |text: String| Name::from_ascii(text).ok();
-        let mut hosts = Vec::new();
-        for host in plan.hosts() {
-            hosts.push((name(format!("{}.", host.full_name()))?, host.address()));
+    fn new(plan: &Plan) -> Zone {
+        let mut records = Vec::new();
+        for zone in [DOMAIN, REVERSE_ZONE] {
+            records.push((zone.into(), RData::SOA(start_of_authority())));
+            records.push((zone.into(), RData::NS(NS(start_of_authority().mname))));
         }
-        hosts.push((name(format!("www.{DOMAIN}."))?, FLOATING_ADDRESS));
-        Some(Zone {
-            domain: name(format!("{DOMAIN}."))?,
-            reverse: name("31.172.in-addr.arpa.".into())?,
-            hosts,
-        })
+        let hosts = plan.hosts().into_iter().map(|host| (host.full_name(), host.address()));
+        for (host, address) in hosts.chain([(format!("www.{DOMAIN}"), VIRTUAL_IP)]) {
+            let [_, _, third, fourth] = address.octets();
+            records.push((format!("{fourth}.{third}.{REVERSE_ZONE}"), RData::PTR(PTR(name(&host)))));
+            records.push((host, RData::A(address.into())));
+        }
+        Zone { records }
     }
 
     /// Answers a query; `None` if it is not one.
     fn answer(&self, query: &[u8]) -> Option<Vec<u8>> {
-        let query = Message::from_vec(query).ok()?;
-        if query.metadata.message_type != hickory_proto::op::MessageType::Query {
-            return None;
+        let query = Packet::parse(query).ok().filter(|query| !query.has_flags(PacketFlag::RESPONSE))?;
+        let mut reply = Packet::new_reply(query.id());
+        *reply.opcode_mut() = query.opcode();
+        if query.has_flags(PacketFlag::RECURSION_DESIRED) {
+            reply.set_flags(PacketFlag::RECURSION_DESIRED);
         }
-        let mut reply = Message::response(query.metadata.id, query.metadata.op_code);
-        reply.metadata.recursion_desired = query.metadata.recursion_desired;
-        reply.queries = query.queries.clone();
-        let question = match query.queries.as_slice() {
-            [question] if query.metadata.op_code == OpCode::Query => question,
-            _ => {
-                reply.metadata.response_code = ResponseCode::NotImp;
-                return reply.to_vec().ok();
+        reply.questions = query.questions;
+        *reply.rcode_mut() = self.add_records(&mut reply);
+        reply.build_bytes_vec_compressed().ok()
+    }
+
+    fn add_records(&self, reply: &mut Packet<'_>) -> RCODE {
+        let question = match reply.questions.as_slice() {
+            [question] if reply.opcode() == OPCODE::StandardQuery => question.clone(),
+            _ => return RCODE::NotImplemented,
+        };
+        let asked = question.qname.to_string().to_ascii_lowercase();
+        let zone = [DOMAIN, REVERSE_ZONE]
+            .into_iter()
+            .find(|zone| asked == *zone || asked.ends_with(&format!(".{zone}")));
+        let Some(zone) = zone.filter(|_| question.qclass == QCLASS::CLASS(CLASS::IN)) else {
+            return RCODE::Refused;
+        };
+        reply.set_flags(PacketFlag::AUTHORITATIVE_ANSWER);
+        let mut code = RCODE::NameError;
+        for (_, data) in self.records.iter().filter(|(owner, _)| *owner == asked) {
+            code = RCODE::NoError;
+            let record = ResourceRecord::new(question.qname.clone(), CLASS::IN, TTL_S, data.clone());
+            if record.match_qtype(question.qtype) {
+                reply.answers.push(record);
             }
-        };
-        let name = &question.name;
-        let zone = [&self.domain, &self.reverse].into_iter().find(|z| z.zone_of(name));
-        let Some(zone) = zone.filter(|_| question.query_class == DNSClass::IN) else {
-            reply.metadata.response_code = ResponseCode::Refused;
-            return reply.to_vec().ok();
-        };
-        reply.metadata.authoritative = true;
-        let records = self.records(name, zone);
-        let wanted =
-            |r: &&RData| question.query_type == RecordType::ANY || r.record_type() == question.query_type;
-        for data in records.iter().filter(wanted) {
-            reply.add_answer(Record::from_rdata(name.clone(), TTL_S, data.clone()));
-        }
-        if records.is_empty() {
-            reply.metadata.response_code = ResponseCode::NXDomain;
         }
         if reply.answers.is_empty() {
-            reply.add_authority(Record::from_rdata(zone.clone(), TTL_S, self.start_of_authority()));
+            reply.name_servers.push(ResourceRecord::new(
+                name(zone),
+                CLASS::IN,
+                TTL_S,
+                RData::SOA(start_of_authority()),
+            ));
         }
-        reply.to_vec().ok()
-    }
-
-    fn records(&self, name: &Name, zone: &Name) -> Vec<RData> {
-        if name == zone {
-            let server = self.server();
-            return vec![self.start_of_authority(), RData::NS(NS(server))];
-        }
-        let forward = self.hosts.iter().filter(|(n, _)| n == name).map(|(_, ip)| RData::A(A(*ip)));
-        let reverse = self
-            .hosts
-            .iter()
-            .filter(|(_, ip)| Name::from(*ip) == *name)
-            .map(|(n, _)| RData::PTR(PTR(n.clone())));
-        forward.chain(reverse).collect()
-    }
-
-    fn server(&self) -> Name {
-        let server = Name::from_ascii(format!("dns.{DOMAIN}."));
-        server.unwrap_or_else(|_| self.domain.clone())
-    }
-
-    fn start_of_authority(&self) -> RData {
-        let contact = Name::from_ascii(format!("hostmaster.{DOMAIN}."));
-        let contact = contact.unwrap_or_else(|_| self.domain.clone());
-        RData::SOA(SOA::new(self.server(), contact, SERIAL, 3600, 600, 86_400, TTL_S))
+        code
     }
 }
 
 /// Serves until the host shuts down.
 pub(crate) fn serve(plan: &Plan) {
-    let Some(zone) = Zone::new(plan).map(Arc::new) else { return };
+    let zone = Arc::new(Zone::new(plan));
     let over_tcp = Arc::clone(&zone);
     std::thread::spawn(move || serve_tcp(&over_tcp));
     let socket = match UdpSocket::bind((Ipv4Addr::UNSPECIFIED, PORT)) {
@@ -156,37 +147,36 @@ fn answer_stream(zone: &Zone, mut stream: TcpStream) -> std::io::Result<()> {
 mod tests {
     use super::*;
     use crate::layout::Stack;
-    use hickory_proto::op::Query;
     use proptest::prelude::*;
+    use simple_dns::{Question, TYPE};
 
     fn zone() -> Zone {
         Zone::new(&Plan { nodes: 2, remotes: 0, stack: Stack::Relevo, program: "/x".into(), remoted: None })
-            .unwrap()
     }
 
-    fn ask(name: &str, kind: RecordType) -> Message {
-        let mut query = Message::query();
-        query.add_query(Query::query(Name::from_ascii(name).unwrap(), kind));
-        Message::from_vec(&zone().answer(&query.to_vec().unwrap()).unwrap()).unwrap()
+    fn ask(host: &str, kind: TYPE) -> Packet<'static> {
+        let mut query = Packet::new_query(1);
+        query.questions.push(Question::new(name(host), kind.into(), CLASS::IN.into(), false));
+        Packet::parse(zone().answer(&query.build_bytes_vec().unwrap()).unwrap().leak()).unwrap()
     }
 
     #[test]
     fn forward_and_reverse_lookups_agree() {
-        let reply = ask("www.example.com.", RecordType::A);
-        assert_eq!(reply.answers[0].data, RData::A(A(FLOATING_ADDRESS)));
-        assert!(reply.metadata.authoritative);
-        let reply = ask("12.0.31.172.in-addr.arpa.", RecordType::PTR);
-        assert_eq!(reply.answers[0].data, RData::PTR(PTR(Name::from_ascii("nodo2.example.com.").unwrap())));
-        assert_eq!(ask("NODO1.Example.COM.", RecordType::A).answers.len(), 1);
+        let reply = ask("www.example.com.", TYPE::A);
+        assert_eq!(reply.answers[0].rdata, RData::A(VIRTUAL_IP.into()));
+        assert!(reply.has_flags(PacketFlag::AUTHORITATIVE_ANSWER));
+        let reply = ask("12.0.31.172.in-addr.arpa.", TYPE::PTR);
+        assert_eq!(reply.answers[0].rdata, RData::PTR(PTR(name("nodo2.example.com"))));
+        assert_eq!(ask("NODO1.Example.COM.", TYPE::A).answers.len(), 1);
     }
 
     #[test]
     fn unknown_names_other_types_and_other_domains() {
-        let reply = ask("nobody.example.com.", RecordType::A);
-        assert_eq!((reply.metadata.response_code, reply.authorities.len()), (ResponseCode::NXDomain, 1));
-        let reply = ask("www.example.com.", RecordType::AAAA);
-        assert_eq!((reply.metadata.response_code, reply.answers.len()), (ResponseCode::NoError, 0));
-        assert_eq!(ask("example.org.", RecordType::A).metadata.response_code, ResponseCode::Refused);
+        let reply = ask("nobody.example.com.", TYPE::A);
+        assert_eq!((reply.rcode(), reply.name_servers.len()), (RCODE::NameError, 1));
+        let reply = ask("www.example.com.", TYPE::AAAA);
+        assert_eq!((reply.rcode(), reply.answers.len()), (RCODE::NoError, 0));
+        assert_eq!(ask("example.org.", TYPE::A).rcode(), RCODE::Refused);
     }
 
     proptest! {

@@ -9,7 +9,7 @@ pub const DOMAIN: &str = "example.com";
 /// Length of the network's prefix.
 pub const PREFIX: u8 = 16;
 /// The virtual IP used by the tour; `www` in the DNS.
-pub const FLOATING_ADDRESS: Ipv4Addr = Ipv4Addr::new(172, 31, 0, 100);
+pub const VIRTUAL_IP: Ipv4Addr = Ipv4Addr::new(172, 31, 0, 100);
 /// The interface of every host.
 pub const INTERFACE: &str = "eth0";
 /// Maximum number of nodes. They must fit between the first node's address and the virtual IP.
@@ -30,22 +30,22 @@ pub enum Stack {
     #[default]
     Relevo,
     /// Debian's corosync, pacemaker, pcs, crmsh.
-    Reference,
+    Upstream,
     /// Debian's corosync, with Relevo for everything else.
-    ReferenceEngine,
+    UpstreamCorosync,
 }
 
 impl Stack {
     fn name(self) -> &'static str {
         match self {
             Stack::Relevo => "relevo",
-            Stack::Reference => "reference",
-            Stack::ReferenceEngine => "reference-engine",
+            Stack::Upstream => "reference",
+            Stack::UpstreamCorosync => "reference-engine",
         }
     }
 
     fn from_name(name: &str) -> Option<Stack> {
-        [Stack::Relevo, Stack::Reference, Stack::ReferenceEngine].into_iter().find(|s| s.name() == name)
+        [Stack::Relevo, Stack::Upstream, Stack::UpstreamCorosync].into_iter().find(|s| s.name() == name)
     }
 }
 
@@ -53,8 +53,8 @@ impl std::fmt::Display for Stack {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Stack::Relevo => "Relevo",
-            Stack::Reference => "upstream programs",
-            Stack::ReferenceEngine => "Relevo on upstream Corosync",
+            Stack::Upstream => "upstream programs",
+            Stack::UpstreamCorosync => "Relevo on upstream Corosync",
         })
     }
 }
@@ -219,14 +219,14 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    const STACKS: [Stack; 3] = [Stack::Relevo, Stack::Reference, Stack::ReferenceEngine];
+    const STACKS: [Stack; 3] = [Stack::Relevo, Stack::Upstream, Stack::UpstreamCorosync];
 
     #[test]
     fn plan_round_trip_and_names() {
         let plan = Plan {
             nodes: 5,
             remotes: 1,
-            stack: Stack::ReferenceEngine,
+            stack: Stack::UpstreamCorosync,
             program: "/x/relevo".into(),
             remoted: Some("/x/other".into()),
         };

@@ -66,8 +66,8 @@ const fn program(words: &'static [&'static str]) -> Program {
 
 /// Services of a node.
 pub(crate) fn services(stack: Stack, role: Role) -> Vec<Service> {
-    let reference = stack == Stack::Reference;
-    let reference_engine = reference || stack == Stack::ReferenceEngine;
+    let upstream = stack == Stack::Upstream;
+    let upstream_corosync = upstream || stack == Stack::UpstreamCorosync;
     let pcsd_environment: &[(&str, &str)] = &[
         ("PCSD_DEBUG", "false"),
         ("PCSD_DISABLE_GUI", "false"),
@@ -78,7 +78,7 @@ pub(crate) fn services(stack: Stack, role: Role) -> Vec<Service> {
         Service {
             name: "corosync",
             description: "Corosync Cluster Engine",
-            programs: vec![program(if reference_engine {
+            programs: vec![program(if upstream_corosync {
                 &["/usr/sbin/corosync", "-f"]
             } else {
                 &["corosync", "-f"]
@@ -91,20 +91,20 @@ pub(crate) fn services(stack: Stack, role: Role) -> Vec<Service> {
         Service {
             name: "pacemaker",
             description: "Pacemaker High Availability Cluster Manager",
-            programs: vec![program(if reference {
+            programs: vec![program(if upstream {
                 &["/usr/sbin/pacemakerd", "-f"]
             } else {
                 &["pacemakerd", "-f"]
             })],
             requires: &["corosync"],
             ready: Ready::Started,
-            restart_after: Some(Duration::from_millis(if reference { 1000 } else { 100 })),
+            restart_after: Some(Duration::from_millis(if upstream { 1000 } else { 100 })),
             stop_timeout: Duration::from_secs(30 * 60),
         },
         Service {
             name: "pcsd",
             description: "PCS GUI and remote configuration interface",
-            programs: if reference {
+            programs: if upstream {
                 vec![
                     Program {
                         words: &["/usr/share/pcsd/pcsd"],
@@ -180,14 +180,14 @@ fn add_ons() -> impl Iterator<Item = Service> {
 
 /// The command names under which the Relevo program is available in a node.
 pub(crate) fn commands(plan: &Plan) -> Vec<String> {
-    if plan.stack == Stack::Reference {
+    if plan.stack == Stack::Upstream {
         return Vec::new();
     }
     let Ok(output) = Command::new(&plan.program).arg("--names").output() else { return Vec::new() };
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     let wanted = |name: &&str| {
         let plain = !name.is_empty() && !name.contains('/') && !name.starts_with('.');
-        plain && !(plan.stack == Stack::ReferenceEngine && name.starts_with("corosync"))
+        plain && !(plan.stack == Stack::UpstreamCorosync && name.starts_with("corosync"))
     };
     text.split_whitespace().filter(wanted).map(str::to_owned).collect()
 }

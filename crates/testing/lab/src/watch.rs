@@ -3,7 +3,7 @@
 use crate::api::Lab;
 use crate::error::{Context, Result};
 use crate::keeper::format_mac;
-use crate::layout::{FLOATING_ADDRESS, INTERFACE, Plan};
+use crate::layout::{INTERFACE, Plan, VIRTUAL_IP};
 use std::io::Read;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
@@ -30,7 +30,7 @@ pub struct WatchOptions {
 
 impl Default for WatchOptions {
     fn default() -> WatchOptions {
-        WatchOptions { address: FLOATING_ADDRESS, seconds: 10, interval_ms: 2 }
+        WatchOptions { address: VIRTUAL_IP, seconds: 10, interval_ms: 2 }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use crate::api::Lab;
 use crate::error::{Context, Result};
-use crate::layout::FLOATING_ADDRESS;
+use crate::layout::VIRTUAL_IP;
 use crate::services::PCSD_PORT;
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
@@ -19,14 +19,14 @@ pub(crate) fn forward(lab: &Lab, port: u16) -> Result<()> {
         .context(|| format!("cannot listen on 127.0.0.1:{port}"))?;
     crate::enter::enter_network(lab.pid("host")?)?;
     sys::outln!(
-        "Forwarding https://127.0.0.1:{port}/manage to {FLOATING_ADDRESS}:{PCSD_PORT}; press Ctrl-C to stop"
+        "Forwarding https://127.0.0.1:{port}/manage to {VIRTUAL_IP}:{PCSD_PORT}; press Ctrl-C to stop"
     );
     for client in listener.incoming() {
         let Ok(client) = client else { continue };
         // Threads inherit the network namespace.
         std::thread::spawn(move || {
             if let Err(e) = relay(client) {
-                sys::errln!("relevo lab web: {FLOATING_ADDRESS}:{PCSD_PORT}: {e}");
+                sys::errln!("relevo lab web: {VIRTUAL_IP}:{PCSD_PORT}: {e}");
             }
         });
     }
@@ -34,7 +34,7 @@ pub(crate) fn forward(lab: &Lab, port: u16) -> Result<()> {
 }
 
 fn relay(client: TcpStream) -> io::Result<()> {
-    let to = SocketAddr::from((FLOATING_ADDRESS, PCSD_PORT));
+    let to = SocketAddr::from((VIRTUAL_IP, PCSD_PORT));
     let server = TcpStream::connect_timeout(&to, CONNECT_TIMEOUT)?;
     let (client_read, server_write) = (client.try_clone()?, server.try_clone()?);
     let up = std::thread::spawn(move || copy(client_read, server_write));

@@ -49,6 +49,30 @@ pub fn cib(shape: Shape) -> Document {
     doc
 }
 
+/// Three cluster nodes and this many remote nodes, with nothing started. Each remote node has one primitive, which is
+/// probed only there.
+pub fn remote_cib(remotes: usize) -> Document {
+    let mut doc = cib(Shape { nodes: 3, ..Shape::default() });
+    let [resources, constraints] = ["resources", "constraints"]
+        .map(|name| doc.root_element().path(&["configuration", name]).expect("a generated section").id());
+    for number in 0..remotes {
+        let (node, resource) = (format!("remote{number}"), format!("rsc{number}"));
+        let connection = primitive(&mut doc, resources, &node);
+        doc.set_attr(connection, "type", "remote");
+        primitive(&mut doc, resources, &resource);
+        let id = format!("loc{number}");
+        let attrs = [
+            ("id", &*id),
+            ("rsc", &resource),
+            ("node", &node),
+            ("score", "100"),
+            ("resource-discovery", "exclusive"),
+        ];
+        doc.append_with(constraints, "rsc_location", &attrs);
+    }
+    doc
+}
+
 fn options(doc: &mut Document, configuration: NodeId) {
     let config = doc.append(configuration, "crm_config");
     let set = doc.append_with(config, "cluster_property_set", &[("id", "options")]);
@@ -70,12 +94,13 @@ fn add_node(doc: &mut Document, nodes: NodeId, status: NodeId, number: usize) {
     doc.append_with(status, "node_state", &attrs);
 }
 
-fn primitive(doc: &mut Document, parent: NodeId, id: &str) {
+fn primitive(doc: &mut Document, parent: NodeId, id: &str) -> NodeId {
     let attrs = [("id", id), ("class", "ocf"), ("provider", "pacemaker"), ("type", "Dummy")];
     let rsc = doc.append_with(parent, "primitive", &attrs);
     let ops = doc.append(rsc, "operations");
     let attrs = [("id", &*format!("{id}-monitor")), ("name", "monitor"), ("interval", "10s")];
     doc.append_with(ops, "op", &attrs);
+    rsc
 }
 
 fn constrain(doc: &mut Document, constraints: NodeId, number: usize, nodes: usize) {
@@ -105,5 +130,14 @@ mod tests {
         let run = sim::run(&cib, &Request::full(1_785_000_000, None));
         let text = run.map(|run| status::tree::text(&simulate::record::text(&run.parts))).unwrap_or_default();
         assert_eq!(text.matches("start on node").count(), 20 + 2 * 3);
+    }
+
+    #[test]
+    fn each_remote_node_probes_and_starts_one_primitive() {
+        let schedule = scheduler::schedule(remote_cib(5), &scheduler::Settings::default()).unwrap();
+        let on_last = schedule.agent_calls().filter(|call| call.node == "remote4");
+        let mut calls: Vec<_> = on_last.map(|call| format!("{} {}", call.resource, call.task)).collect();
+        calls.sort();
+        assert_eq!(calls, ["rsc4 monitor", "rsc4 monitor", "rsc4 start"]);
     }
 }

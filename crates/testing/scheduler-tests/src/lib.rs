@@ -2,5 +2,6 @@
 //! [`generate`] makes large configurations for benchmarks.
 
 pub mod generate;
+pub mod meaning;
 pub mod random;
 pub mod suite;

@@ -23,6 +23,54 @@ pub fn report_skip(reason: &str) {
     let _ = std::io::stdout().write_all(line.as_bytes());
 }
 
+/// If this variable is set, the tests that compare with installed programs are skipped. Their expectations are those of
+/// Debian 12's versions, so `cargo xtask test` sets it unless it has installed them.
+pub const RELEVO_ONLY: &str = "RELEVO_ONLY";
+
+/// The reason for skipping a test whose data cannot be installed.
+pub const SUITE_MISSING: &str = "needs one of upstream's test suites (see CONTRIBUTING.md)";
+
+/// Whether a file exists, given its absolute path or the name of a program.
+pub fn is_installed(name: &str) -> bool {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    std::env::split_paths(&path).chain(["/usr/sbin".into()]).any(|directory| directory.join(name).exists())
+}
+
+/// Whether these general programs, such as `python3`, are installed; if not, the test is reported as skipped.
+pub fn has_tools(names: &[&str]) -> bool {
+    let missing = names.iter().find(|name| !is_installed(name));
+    if let Some(name) = missing {
+        skip!("needs {name}");
+    }
+    missing.is_none()
+}
+
+/// The same for upstream's programs and agents, and for others whose version matters. See [`RELEVO_ONLY`].
+pub fn has_upstream(names: &[&str]) -> bool {
+    if !names.is_empty() && std::env::var_os(RELEVO_ONLY).is_some() {
+        skip!("needs upstream's programs, agents or a browser (cargo xtask test --install)");
+        return false;
+    }
+    has_tools(names)
+}
+
+pub fn is_root() -> bool {
+    std::fs::metadata("/proc/self").is_ok_and(|own| std::os::unix::fs::MetadataExt::uid(&own) == 0)
+}
+
+/// Whether the test runs as root; if not, it is reported as skipped. The lab of an ordinary user has only one user ID.
+pub fn has_root() -> bool {
+    if !is_root() {
+        skip!("needs root");
+    }
+    is_root()
+}
+
+/// A file of `tests/suites`, which has the runners of the acceptance suites and this project's own cases.
+pub fn suites(name: &str) -> PathBuf {
+    repository().join("tests/suites").join(name)
+}
+
 fn repository() -> &'static Path {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../.."))
 }
@@ -50,7 +98,7 @@ pub fn upstream_path(part: &str) -> PathBuf {
 pub fn upstream_data(part: &str) -> Option<PathBuf> {
     let path = upstream_path(part);
     if !path.exists() {
-        skip!("upstream's test data {part} is missing; see \"Upstream's test suites\" in CONTRIBUTING.md");
+        skip!("{SUITE_MISSING}");
         return None;
     }
     Some(path)
@@ -65,12 +113,10 @@ pub fn has_namespaces() -> bool {
         command.args(user).args(["--net", "--mount", "--uts", "--ipc", "--pid", "--fork", "true"]);
         command.stderr(Stdio::null()).status().is_ok_and(|status| status.success())
     };
-    let is_root =
-        || std::fs::metadata("/proc/self").is_ok_and(|own| std::os::unix::fs::MetadataExt::uid(&own) == 0);
     let is_permitted =
         *IS_PERMITTED.get_or_init(|| can_unshare(if is_root() { &[] } else { &["--map-root-user"] }));
     if !is_permitted {
-        skip!("no lab: this user may not create namespaces; run the tests as root, outside a container");
+        skip!("needs a lab, but this user may not create namespaces (see docs/how-to/lab.md)");
     }
-    is_permitted
+    is_permitted && has_tools(&["ip", "pidof", "pgrep", "curl"])
 }

@@ -20,14 +20,14 @@ const ECHO_MS: &str = "3000";
 /// Log polling interval.
 const LOG_LOOK: Duration = Duration::from_millis(10);
 const DAY_MS: u64 = 24 * 3600 * 1000;
-const PATIENCE: Duration = Duration::from_secs(90);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
 /// Clock ticks per second in /proc (the kernel's user-visible constant).
 const TICKS_PER_SECOND: f64 = 100.0;
 /// Daemons that use no more CPU time than this within a [`LULL`] are idle.
 const RESTING_SECONDS: f64 = 0.02;
 const LULL: Duration = Duration::from_millis(100);
 /// The timeout for daemons to become idle.
-const REST_PATIENCE: Duration = Duration::from_secs(10);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The background traffic during a round-trip measurement.
 #[derive(Debug, Clone, Copy)]
@@ -134,7 +134,7 @@ impl Ring {
         for number in 1..=self.nodes {
             self.start(number)?;
         }
-        let end = Instant::now() + PATIENCE;
+        let end = Instant::now() + WAIT_TIMEOUT;
         let mut longest_ms = 0;
         for number in 1..=self.nodes {
             let at_ms = loop {
@@ -257,7 +257,7 @@ pub fn await_rest(rings: &[Ring]) -> Result<(), String> {
     };
     let start = Instant::now();
     let mut before = used()?;
-    while start.elapsed() < REST_PATIENCE {
+    while start.elapsed() < IDLE_TIMEOUT {
         std::thread::sleep(LULL);
         let after = used()?;
         if after - before <= RESTING_SECONDS {
@@ -265,7 +265,7 @@ pub fn await_rest(rings: &[Ring]) -> Result<(), String> {
         }
         before = after;
     }
-    Err(format!("the engines do not come to rest within {} s", REST_PATIENCE.as_secs()))
+    Err(format!("the engines do not come to rest within {} s", IDLE_TIMEOUT.as_secs()))
 }
 
 /// When a node first listed this number of members.
@@ -294,7 +294,7 @@ fn await_line<T>(mut child: Child, wanted: impl Fn(&str) -> Option<T>) -> Result
     let found = BufReader::new(stdout)
         .lines()
         .map_while(Result::ok)
-        .take_while(|_| start.elapsed() < PATIENCE)
+        .take_while(|_| start.elapsed() < WAIT_TIMEOUT)
         .find_map(|line| wanted(&line));
     let _ = child.kill();
     let _ = child.wait();
@@ -315,7 +315,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn logs_tell_when_all_are_listed() {
+    fn the_time_of_full_membership_is_read_from_logs() {
         let log = "Dec 18 23:59:59.979 [9] nodo1 corosync notice  [QUORUM] Sync members[2]: 1 2\n\
                    Dec 18 23:59:59.980 [9] nodo1 corosync notice  [QUORUM] Members[2]: 1 2\n";
         assert_eq!(listed_at_ms(log, 2), Some(DAY_MS - 20));

@@ -22,8 +22,8 @@ const WARM_UP: Duration = Duration::from_millis(400);
 /// The pause between two messages on an idle ring, long enough for the token to be held.
 const REST: Duration = Duration::from_millis(37);
 /// Pings not answered within this time are skipped; the echo client runs a little longer.
-const PING_PATIENCE: Duration = Duration::from_millis(2500);
-const OPEN_PATIENCE: Duration = Duration::from_secs(60);
+const PING_TIMEOUT: Duration = Duration::from_millis(2500);
+const OPEN_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The entry point of the hidden command.
 ///
@@ -56,7 +56,7 @@ fn open() -> Result<Cpg, Error> {
     loop {
         match Cpg::open().and_then(|mut cpg| cpg.join(GROUP, true).map(|()| cpg)) {
             Ok(cpg) => return Ok(cpg),
-            Err(error) if start.elapsed() > OPEN_PATIENCE => return Err(error),
+            Err(error) if start.elapsed() > OPEN_TIMEOUT => return Err(error),
             Err(_) => std::thread::sleep(Duration::from_millis(5)),
         }
     }
@@ -74,7 +74,7 @@ fn wait(cpg: &Cpg, longest: Duration) {
 /// Waits until the group has this many processes, or reports a timeout.
 fn await_members(cpg: &mut Cpg, wanted: u64) -> Result<(), Error> {
     let start = Instant::now();
-    while start.elapsed() < OPEN_PATIENCE {
+    while start.elapsed() < OPEN_TIMEOUT {
         while let Some(event) = cpg.poll_event()? {
             if let CpgEvent::Membership { members, .. } = event
                 && members.len() as u64 >= wanted
@@ -184,7 +184,7 @@ fn rest(cpg: &mut Cpg) -> Result<(), Error> {
 fn ping(count: u64) -> Result<(), Error> {
     let mut cpg = open()?;
     await_members(&mut cpg, 2)?;
-    let end = Instant::now() + PING_PATIENCE;
+    let end = Instant::now() + PING_TIMEOUT;
     for number in 0..count {
         if Instant::now() > end {
             break;

@@ -1,6 +1,6 @@
 //! The environment of an OCF agent that is run outside the cluster. (OCF Resource Agent API 1.1, "The environment".)
 
-use scheduler::{Cluster, NodeIx, RscIx};
+use scheduler::{ClusterState, NodeIdx, ResourceIdx};
 
 use super::AgentName;
 use super::raw::OCF_ROOT;
@@ -34,11 +34,22 @@ pub fn variables<'p>(
 }
 
 /// The parameters that the cluster gives the agent of a primitive on a node, including its meta attributes.
-pub fn parameters(cluster: &mut Cluster, rsc: RscIx, node: Option<NodeIx>) -> Vec<(String, String)> {
-    let meta = cluster.rscs[rsc].meta.iter();
+pub fn parameters(cluster: &ClusterState, rsc: ResourceIdx, node: Option<NodeIdx>) -> Vec<(String, String)> {
+    let meta = cluster.resource(rsc).meta.iter();
     let mut all: Vec<(String, String)> = meta
         .map(|(name, value)| (format!("CRM_meta_{}", name.replace('-', "_")), value.to_string()))
         .collect();
-    all.extend(cluster.parameters(rsc, node));
+    all.extend(
+        cluster.resource(rsc).instance.map(|number| ("CRM_meta_clone".to_string(), number.to_string())),
+    );
+    all.extend(
+        cluster.parameters_on(rsc, node).iter().map(|(name, value)| (name.to_string(), value.to_string())),
+    );
     all
+}
+
+/// The timeout with which the cluster would run an action once.
+pub fn timeout_ms(cluster: &ClusterState, rsc: ResourceIdx, task: &base::Task) -> u64 {
+    let mut recheck = cluster.observed.recheck;
+    cluster.operation_settings(rsc, task, 0, None, &mut recheck).timeout_ms.into()
 }

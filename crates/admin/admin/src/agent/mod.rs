@@ -28,13 +28,12 @@ use cib_model::secrets::{Secrets, private_parameters};
 reports! {
     pub enum AgentReport {
         InvalidName { name: String } = InvalidResourceAgentName(
-            "Invalid resource agent name '{name}'. Use standard:provider:type when standard is 'ocf' or standard:type \
-             otherwise. List of standards and providers can be obtained by using commands 'pcs resource standards' and \
-             'pcs resource providers'."
+            "Invalid resource agent name '{name}'. Use ocf:PROVIDER:TYPE or STANDARD:TYPE. For the choices, run 'pcs \
+             resource standards' and 'pcs resource providers'."
         ),
         InvalidFenceAgentName { name: String } = InvalidStonithAgentName(
-            "Invalid stonith agent name '{name}'. Agent name cannot contain the ':' character, do not use the 'stonith:' \
-             prefix. List of agents can be obtained by using command 'pcs stonith list'."
+            "Invalid stonith agent name '{name}'. Agent name cannot contain a colon, so omit any 'stonith:'. To see the \
+             installed agents, run 'pcs stonith list'."
         ),
         NotFound { agent: String } = AgentNameGuessFoundNone("Unable to find agent '{agent}', try specifying its full name"),
         Ambiguous { agent: String, possible_agents: Vec<String> } = AgentNameGuessFoundMoreThanOne(
@@ -445,7 +444,7 @@ esac
     }
 
     #[test]
-    fn a_hostile_name_leaves_the_directories_alone() {
+    fn an_agent_name_cannot_escape_its_directory() {
         let library = Library::new(&AgentDirs::default());
         let name =
             AgentName { class: "ocf".into(), provider: Some("..".into()), kind: "../../bin/sh".into() };

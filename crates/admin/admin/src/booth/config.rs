@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_follows_a_ticket_is_its_own() {
+    fn options_after_a_ticket_belong_to_it() {
         let text = "site = 1.1.1.1\nticket = 'A' # first\nexpire=5\nport = 1\n# x\nticket=\"B\"\n";
         let mut booth = Booth::parse(text).unwrap();
         assert_eq!(booth.text(), "site = 1.1.1.1\nport = 1\nticket = \"A\"\n  expire = 5\nticket = \"B\"\n");
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn what_needs_quotes_keeps_them() {
+    fn values_keep_their_required_quotes() {
         let text = "name = ' a '\nauthfile = \"it's\"\nticket = 'A\"'\n  before-acquire-handler = \"\"\n";
         let booth = Booth::parse(text).unwrap();
         assert_eq!(booth.value("name"), Some(" a "));
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn rubbish_is_named() {
+    fn invalid_lines_are_reported() {
         assert_eq!(
             Booth::parse("a\n= 1\nport = 'x\nsite = 1"),
             Err(vec!["a".into(), "= 1".into(), "port = 'x".into()])

@@ -1,3 +1,4 @@
+# shellcheck shell=sh disable=SC2153
 # Collects what a report needs of one node and writes it to standard output, as an archive. It runs on nodes with any
 # cluster software, so it is plain sh. The caller puts these values in front of it: NODE, FROM and TO (seconds since
 # 1970), SECRETS (an extended regular expression), MASK and PATTERNS (one regular expression a line), LOGS, FILES and

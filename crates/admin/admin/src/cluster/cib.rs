@@ -26,9 +26,9 @@ reports! {
         ScopeMissing { scope: &'static str } = CibLoadErrorScopeMissing("unable to get cib, scope '{scope}' not present in cib"),
         ScopeMissingInNew { scope: &'static str } = CibPushError("unable to push cib, scope '{scope}' not present in new cib"),
         Outdated = CibPushError(
-            "Unable to push to the CIB because pushed configuration is older than existing one. If you are sure you want to push \
-             this configuration, try to use --config to replace only configuration part instead of whole CIB. Otherwise get \
-             current configuration by running command 'pcs cluster cib' and update that."
+            "Unable to push to the CIB because pushed configuration is older than existing one. Repeat the change on a \
+             new copy from 'pcs cluster cib'. Pushing with --config also works, but discards what has changed in the \
+             cluster since."
         ),
         DifferenceFailed { reason: String } = CibPushError("unable to push the difference: {reason}"),
         NoDifference = Other("The new CIB is the same as the original CIB, nothing to push."),
@@ -128,11 +128,11 @@ fn commit(env: &mut Env<'_>, before: &Document, after: &Document, wait: Wait) ->
     env.info(CibReport::Updated);
     // A user whom ACLs restrict gets a partial CIB without a version, which cannot be checked.
     if let Some(doc) = env.load().ok().filter(|doc| doc.attr(doc.root(), "epoch").is_some()) {
-        let cluster = scheduler::Cluster::unpack(
-            &doc,
-            &scheduler::Options { now_s: sys::clock::now_s(), ..Default::default() },
+        let cluster = scheduler::ClusterState::read(
+            doc,
+            &scheduler::Settings { now_s: sys::clock::now_s(), ..Default::default() },
         );
-        let errors = cluster.messages.iter().filter(|message| message.level == scheduler::Level::Error);
+        let errors = cluster.messages().filter(|message| message.level == scheduler::Level::Error);
         let errors: Vec<String> = errors.map(|message| message.text.to_string()).collect();
         if !errors.is_empty() {
             env.info(CibReport::Invalid { errors });

@@ -17,7 +17,7 @@ reports! {
         InvalidValues { options: Vec<(String, String)> } =
             CorosyncConfigCannotSaveInvalidNamesValues("{}", corosync_conf::InvalidValues(options.clone())),
         NamelessNodes { fatal: bool } = CorosyncConfigMissingNamesOfNodes(
-            "Some nodes are missing names in corosync.conf, {}. Edit corosync.conf and make sure all nodes have their name set.",
+            "Some nodes are missing names in corosync.conf, {}. Add a 'name' to each node in that file.",
             if *fatal { "unable to continue" } else { "those nodes were omitted" }
         ),
         NoNodes = CorosyncConfigNoNodesDefined("No nodes found in corosync.conf"),
@@ -28,7 +28,7 @@ reports! {
         NotAccepted { node: String } = CorosyncConfigDistributionNodeError("{node}: Unable to set corosync config"),
         NotSynchronized { node: String, reason: String } = CorosyncConfigDistributionNodeError("Unable to set corosync config: {reason}"),
         ReloadNeeded = Other(
-            "Corosync configuration has been synchronized, please reload corosync daemon using 'pcs cluster reload corosync' command."
+            "Corosync configuration has been synchronized. To apply it, run 'pcs cluster reload corosync'."
         ),
         ReloadNotPossible { node: String } = CorosyncConfigReloadNotPossible(
             "{node}: Corosync is not running, therefore reload of the corosync configuration is not possible"

@@ -24,16 +24,16 @@ reports! {
         NotInstalled { node: String, service_list: Vec<String> } =
             ServiceNotInstalled("{node}: Required cluster services not installed: {}", quoted_list(service_list)),
         ServicesRunning { host_name: String, service_list: Vec<String> } = HostAlreadyInClusterServices(
-            "{host_name}: The host seems to be in a cluster already as the following services are found to be running: {}. If the \
-             host is not part of a cluster, stop the services and retry", quoted_list(service_list)
+            "{host_name}: The host seems to be in a cluster already as the following services are found to be running: \
+             {}. Stop them first, unless a cluster still uses this host", quoted_list(service_list)
         ),
         ConfigurationExists { host_name: String } = HostAlreadyInClusterConfig(
             "{host_name}: The host seems to be in a cluster already as cluster configuration files have been found on the host. If \
              the host is not part of a cluster, run 'pcs cluster destroy' on host '{host_name}' to remove those configuration files"
         ),
         WillBeDestroyed = ClusterWillBeDestroyed(
-            "Some nodes are already in a cluster. Enforcing this will destroy existing cluster on those nodes. You should remove \
-             the nodes from their clusters instead to keep the clusters working properly"
+            "Some nodes are already in a cluster. Remove them from it first: overriding this check erases their \
+             configuration without telling that cluster"
         ),
     }
 }

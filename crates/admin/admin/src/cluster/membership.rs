@@ -32,8 +32,8 @@ reports! {
             "Cluster is not configured to use SBD, cannot specify SBD option(s) {} for node '{node}'", quoted_list(options)
         ),
         TieBreaker { node: String, node_id: String } = NodeUsedAsTieBreaker(
-            "Node '{node}' with id '{node_id}' is used as a tie breaker for a qdevice and therefore cannot be removed, run \
-             'pcs quorum device update model tie_breaker=<node id>' to change it"
+            "Node '{node}' with id '{node_id}' is used as a tie breaker for a qdevice. Before removing it, choose \
+             another node with 'pcs quorum device update model tie_breaker=<node id>'"
         ),
         NoNodesLeft = CannotRemoveAllClusterNodes("No nodes would be left in the cluster"),
         NoRemainingNodeOnline = UnableToConnectToAnyRemainingNode("Unable to connect to any remaining cluster node"),
@@ -53,8 +53,7 @@ reports! {
             NodeRemoveInPacemakerFailed("Unable to remove node(s) {} from pacemaker: {reason}", quoted_list(node_list_to_remove)),
         StoredCibRefused { reason: String } = Other("Unable to remove nodes from the CIB: {reason}"),
         StillInCluster { node: String } = NodeToClearIsStillInCluster(
-            "node '{node}' seems to be still in the cluster; this command should be used only with nodes that have been removed \
-             from the cluster"
+            "node '{node}' seems to be still in the cluster; remove it with 'pcs cluster node remove' first"
         ),
     }
 }

@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn links_that_cannot_be() {
+    fn invalid_links_are_refused() {
         assert_eq!(errors(&[&["linknumber=1", "mcastport=5405"]], "knet", 2), Vec::<String>::new());
         let wrong = errors(&[&["linknumber=1"], &["linknumber=1", "ping_interval=500"]], "knet", 1);
         assert_eq!(

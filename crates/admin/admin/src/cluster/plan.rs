@@ -26,8 +26,8 @@ reports! {
         InvalidValue { option_name: &'static str, option_value: String } =
             InvalidOptionValue("'{}' is not a valid {option_name} value", option_value.escape_debug()),
         NameUnfitForGfs2 { cluster_name: String } = CorosyncClusterNameInvalidForGfs2(
-            "Chosen cluster name '{cluster_name}' will prevent mounting GFS2 volumes in the cluster, use at most {MAX_GFS2_NAME} of \
-             a-z A-Z 0-9 _- characters; you may safely override this if you do not intend to use GFS2"
+            "Chosen cluster name '{cluster_name}' will prevent mounting GFS2 volumes because GFS2 accepts only letters, \
+             digits, '_' and '-', up to {MAX_GFS2_NAME} in all; without GFS2 the name does no harm"
         ),
         AddressCount { node_name: String, actual_count: usize, min_count: usize, max_count: usize } = CorosyncBadNodeAddressesCount(
             "{} must be specified for a node, {} specified for node '{node_name}'",

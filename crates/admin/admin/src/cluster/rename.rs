@@ -12,12 +12,12 @@ use crate::{Env, Error, Report, Reports, daemon_calls, reports};
 reports! {
     pub enum RenameReport {
         DlmNeedsRename = DlmClusterRenameNeeded(
-            "The DLM cluster name in the shared volume groups metadata must be updated to reflect the name of the cluster so that \
-             the volume groups can start"
+            "The DLM cluster name in the shared volume groups metadata must be updated: a volume group that has the old \
+             name does not start"
         ),
         Gfs2NeedsRename = Gfs2LockTableRenameNeeded(
-            "The lock table name on each GFS2 filesystem must be updated to reflect the name of the cluster so that the \
-             filesystems can be mounted"
+            "The lock table name on each GFS2 filesystem must be updated: a file system that has the old name cannot be \
+             mounted"
         ),
         RemovingProperty = CibClusterNameRemovalStarted("Removing CIB cluster name property on nodes..."),
         PcsdTooOld { node: String } = Other(

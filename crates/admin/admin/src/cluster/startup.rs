@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use cib_model::state;
+use cib_model::status;
 
 use super::Progress;
 use crate::remote::{self, Body, Host, Remedy, ReplyError, Step};
@@ -73,7 +73,7 @@ fn begin(env: &mut Env<'_>, wait: Wait) -> Option<Instant> {
 pub(super) fn wait_locally(env: &mut Env<'_>, wait: Wait) -> Result<(), Error> {
     let Some(deadline) = begin(env, wait) else { return Ok(()) };
     // Until Pacemaker answers, the node is not a member.
-    while !env.store.local_node().is_ok_and(|name| env.load().is_ok_and(|cib| state::is_member(&cib, &name)))
+    while !env.store.local_node().is_ok_and(|name| env.load().is_ok_and(|cib| status::is_member(&cib, &name)))
     {
         if Instant::now() > deadline {
             return Err(Error::failed(StartupReport::TimedOut));

@@ -172,7 +172,7 @@ fn pretend(call: &Call, reply: Reply) -> (Vec<String>, Reply) {
     (sentences(call, found.as_deref()), Ok(answer(call, found.as_deref())))
 }
 
-fn is_engine_running(status: Option<&str>) -> bool {
+fn is_corosync_running(status: Option<&str>) -> bool {
     serde_json::from_str::<Value>(status.unwrap_or_default())
         .is_ok_and(|state| state["node"]["corosync"] == true)
 }
@@ -215,7 +215,7 @@ fn sentences(call: &Call, found: Option<&str>) -> Vec<String> {
             let files = data.as_array().into_iter().flatten();
             return files.map(|file| format!("{} is copied from this host.", of_booth(file))).collect();
         }
-        "remote/reload_corosync_conf" if !is_engine_running(found) => return Vec::new(),
+        "remote/reload_corosync_conf" if !is_corosync_running(found) => return Vec::new(),
         "remote/reload_corosync_conf" => {
             "corosync.conf is reloaded on all nodes; the cluster can keep running.".to_string()
         }
@@ -291,7 +291,7 @@ fn answer(call: &Call, found: Option<&str>) -> String {
         "remote/config_restore" => return "Succeeded".into(),
         "remote/put_file" | "remote/remove_file" => each("files"),
         "remote/manage_services" => each("actions"),
-        "remote/reload_corosync_conf" if is_engine_running(found) => json!({"code": "reloaded"}),
+        "remote/reload_corosync_conf" if is_corosync_running(found) => json!({"code": "reloaded"}),
         "remote/reload_corosync_conf" => json!({"code": "not_running"}),
         path => match responses::success_text(path) {
             Some(text) => return text.into(),
@@ -334,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_that_nobody_has_listed_is_not_made() {
+    fn an_unlisted_call_is_not_sent() {
         let body = Body::Form(vec![("password".into(), "hush".into())]);
         let (made, _, steps) = tried("remote/of_tomorrow", body, Ok("{}".into()));
         let made: Vec<_> = made.iter().map(|call| (call.path.as_str(), &call.body)).collect();
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn who_does_not_take_the_token_fails_the_call() {
+    fn a_rejected_token_fails_the_call() {
         let refused = Err(ReplyError::Unauthorized("n1".into()));
         let (_, replies, steps) = tried("remote/cluster_start", Body::None, refused.clone());
         assert_eq!((replies, steps), (vec![refused; 2], Vec::new()));

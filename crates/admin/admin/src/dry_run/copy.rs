@@ -183,7 +183,7 @@ impl<'a> Copy<'a> {
             })?)?,
         };
         let cluster = trial.cluster();
-        let is_known = |name: &String| cluster.nodes.iter().any(|node| *node.name == **name);
+        let is_known = |name: &String| cluster.config.nodes.iter().any(|node| *node.name == **name);
         let mut named = |node: &Option<String>| node.clone().or_else(|| self.real.local_node().ok());
         let (mut joining, mut leaving, mut lost) = (Vec::new(), Vec::new(), Vec::new());
         let mut others = Injections::default();
@@ -214,7 +214,8 @@ impl<'a> Copy<'a> {
             // Until a DC is elected, the CIB does not show the nodes that are waiting for the others.
             let ring = QuorumState::local().unwrap_or_default();
             let is_waiting = |name: &String| ring.as_ref().is_some_and(|ring| ring.has(name));
-            let away = cluster.nodes.iter().filter(|node| !node.online).map(|node| node.name.to_string());
+            let away =
+                cluster.nodes().filter(|(_, state)| !state.online).map(|(node, _)| node.name.to_string());
             joining.extend(away.filter(is_waiting));
         }
         // A node that has left cleanly is not lost when its remaining processes are killed. If it starts again, that is in
@@ -232,7 +233,7 @@ impl<'a> Copy<'a> {
         if !joining.is_empty() {
             trial.join(joining)?;
         }
-        let keeps_quorum = lost.is_empty() || (cluster.config.quorate && keeps_quorum(&lost));
+        let keeps_quorum = lost.is_empty() || (cluster.config.options.has_quorum && keeps_quorum(&lost));
         Ok(trial.finish(Scenario { lost, keeps_quorum, failed: Vec::new() })?.lines())
     }
 }

@@ -2,7 +2,6 @@
 
 use base::HIDDEN_VALUE;
 use cib_model::secrets::Secrets;
-use similar::TextDiff;
 
 /// The number of unchanged lines shown around a change.
 const CONTEXT_LINES: usize = 2;
@@ -22,7 +21,7 @@ pub fn change_with(name: &str, old: Option<&str>, new: &str, secrets: &Secrets) 
     // A missing final newline is not worth showing as a change.
     let whole = |text: &str| text.trim_end().lines().map(|line| format!("{line}\n")).collect::<String>();
     let (old, new) = (whole(old.unwrap_or_default()), whole(new));
-    let lines = TextDiff::from_lines(&old, &new).unified_diff().context_radius(CONTEXT_LINES).to_string();
+    let lines = base::diff::unified(&old, &new, CONTEXT_LINES);
     lines
         .lines()
         .map(|line| masked(line, secrets))

@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_for_a_shell() {
+    fn arguments_are_quoted_for_a_shell() {
         assert_eq!(words(["a=b", "it's", "", "x y"]), "a=b 'it'\"'\"'s' '' 'x y'");
     }
 }

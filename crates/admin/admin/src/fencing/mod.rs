@@ -41,7 +41,7 @@ fn reason(error: &pacemaker_client::Error) -> String {
 pub fn fence(env: &mut Env<'_>, node: &str, action: Action) -> Result<(), Error> {
     env.need_live()?;
     if dry_run::is_on()
-        && !status::can_be_fenced(&scheduler::Cluster::unpack(&env.load()?, &Default::default()), node)
+        && !status::can_be_fenced(&scheduler::ClusterState::read(env.load()?, &Default::default()), node)
     {
         return Err(Error::failed(FencingReport::NoDevice { node: node.into() }));
     }

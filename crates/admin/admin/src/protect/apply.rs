@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use cib_model::Pairs;
-use scheduler::{Cluster, Options};
+use scheduler::{ClusterState, Settings};
 
 use super::choices::gap_once_enabled;
 use super::step::header_options;
@@ -151,7 +151,7 @@ fn require_protection(env: &mut Env<'_>) -> Result<(), Error> {
     std::thread::sleep(OBJECTION_TIME);
     let deadline = Instant::now() + PROTECTION_TIMEOUT;
     loop {
-        let found = status::protection(&Cluster::unpack(&env.load()?, &Options::default()));
+        let found = status::protection(&ClusterState::read(env.load()?, &Settings::default()));
         let Some((verdict, remedy)) = found.and_then(|found| Some((found.verdict, found.remedy?))) else {
             return Ok(());
         };

@@ -1,7 +1,7 @@
 //! The kinds of fencing, and what keeps each of them from working in a cluster.
 
 use cib_model::resource::Resource;
-use scheduler::{Cluster, Options};
+use scheduler::{ClusterState, Settings};
 use snapshot::hazards::DISK_AGENT;
 use status::protection::{Verdict, protection};
 
@@ -272,7 +272,7 @@ pub(super) fn property_name(cib: &xml::Document, old: &str) -> String {
 
 /// Why some node could not be fenced if fencing were enabled.
 pub(super) fn gap_once_enabled(cib: &xml::Document) -> Option<Verdict> {
-    let mut cluster = Cluster::unpack(cib, &Options::default());
-    cluster.config.fencing_enabled = true;
+    let mut cluster = ClusterState::read(cib.clone(), &Settings::default());
+    cluster.config.options.fencing_enabled = true;
     protection(&cluster).filter(|found| found.remedy.is_some()).map(|found| found.verdict)
 }

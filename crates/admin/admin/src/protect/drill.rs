@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use cib_model::state::is_member;
-use scheduler::{Cluster, Options, ResourceFlags, Role};
+use cib_model::status::is_member;
+use scheduler::{ClusterState, Role, Settings};
 use simulate::what_if::{keeps_quorum, live_quorum};
 use status::protection::protection;
 use xml::Document;
@@ -70,12 +70,15 @@ impl Drill {
 
 /// The primitives that are active, each with a node on which it is.
 fn active(cib: &Document) -> Vec<(String, String)> {
-    let cluster = Cluster::unpack(cib, &Options::default());
-    let is_service = |rsc: &&scheduler::Resource| {
-        rsc.children.is_empty() && rsc.role > Role::Stopped && !rsc.is(ResourceFlags::FENCE_DEVICE)
-    };
-    let places = cluster.rscs.iter().filter(is_service).flat_map(|rsc| {
-        rsc.active_nodes.iter().map(|node| (rsc.xml_id.to_string(), cluster.node_name(*node).to_string()))
+    let cluster = ClusterState::read(cib.clone(), &Settings::default());
+    let services = cluster
+        .resources()
+        .filter(|(rsc, state)| rsc.is_primitive() && state.role > Role::Stopped && !rsc.is_fence_device);
+    let places = services.flat_map(|(rsc, state)| {
+        state
+            .active_on
+            .iter()
+            .map(|node| (rsc.configured_id().to_string(), cluster.node_name(*node).to_string()))
     });
     places.collect()
 }
@@ -85,7 +88,7 @@ fn check(env: &mut Env<'_>, cib: &Document, name: &str) -> Result<(), Error> {
     if !members.contains(&node) {
         return Err(node_not_found(name).meant(name, members.iter().map(String::as_str)).into());
     }
-    let cluster = Cluster::unpack(cib, &Options::default());
+    let cluster = ClusterState::read(cib.clone(), &Settings::default());
     let refusal = match protection(&cluster).filter(|found| found.remedy.is_some()) {
         Some(found) => Report::new(DrillReport::Unprotected { reason: found.verdict.to_string() })
             .try_next("relevo protect"),

@@ -2,7 +2,7 @@
 
 use cib_model::Pairs;
 use fencer::sbd::SbdState;
-use scheduler::{Cluster, Options};
+use scheduler::{ClusterState, Settings};
 use snapshot::hazards::{self, Hazard, NodeSbd};
 use snapshot::{DeviceTimeouts, RingSettings};
 use status::Remedy;
@@ -75,7 +75,7 @@ pub enum Refusal {
 
 impl Proposal {
     pub(super) fn new(facts: &Facts, request: &Request) -> Proposal {
-        let cluster = Cluster::unpack(&facts.cib, &Options::default());
+        let cluster = ClusterState::read(facts.cib.clone(), &Settings::default());
         let choices = facts.choices(request);
         let plan = match recommend(facts, request, &choices) {
             _ if facts.nodes.len() < 2 => Err(Refusal::SingleNode),
@@ -210,7 +210,7 @@ fn recommend<'a>(facts: &Facts, request: &Request, choices: &'a [Choice]) -> Opt
 struct Planner<'a> {
     facts: &'a Facts,
     request: &'a Request,
-    cluster: &'a Cluster,
+    cluster: &'a ClusterState,
 }
 
 #[allow(clippy::result_large_err, reason = "a command makes one plan")]
@@ -224,7 +224,7 @@ impl Planner<'_> {
             properties = self.properties(timeouts, &ring);
             plan.timeouts = Some(timeouts);
         }
-        if !self.cluster.config.fencing_enabled {
+        if !self.cluster.config.options.fencing_enabled {
             properties.set(&property_name(&self.facts.cib, "stonith-enabled"), "true");
         }
         plan.steps.extend((!properties.is_empty()).then_some(Step::SetProperties(properties)));
@@ -234,7 +234,7 @@ impl Planner<'_> {
             return Err(Refusal::Unprotected(gap.verdict));
         }
         // Once fencing is enabled, a node that is missing would be fenced at once.
-        let is_missing = |name: &&String| !cib_model::state::is_member(&self.facts.cib, name);
+        let is_missing = |name: &&String| !cib_model::status::is_member(&self.facts.cib, name);
         if let Some(name) = self.names().find(is_missing).filter(|_| !plan.steps.is_empty()) {
             return Err(Refusal::Offline(name.clone()));
         }
@@ -248,10 +248,7 @@ impl Planner<'_> {
 
     /// Such resources would keep running on a node that leaves, where DLM gets the node fenced.
     fn has_unmanaged_resources(&self) -> bool {
-        let is_unmanaged = |rsc: &scheduler::Resource| {
-            !rsc.is(scheduler::ResourceFlags::MANAGED) && rsc.role > scheduler::Role::Stopped
-        };
-        self.cluster.rscs.iter().any(is_unmanaged)
+        self.cluster.resources().any(|(_, state)| !state.managed && state.role > scheduler::Role::Stopped)
     }
 
     /// Adds the steps up to a cluster in which sbd runs on all nodes. `ring` gets the quorum device that they add.

@@ -191,7 +191,7 @@ fn a_power_switch_is_preferred_and_needs_credentials() {
 }
 
 #[test]
-fn what_exists_is_kept() {
+fn existing_fencing_is_kept() {
     let device = |hosts| {
         format!(
             "<primitive id='power' class='stonith' type='fence_x'><instance_attributes id='i'>\

@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn one_of_three_can_be_missed() {
+    fn quorum_survives_the_loss_of_one_of_three_nodes() {
         let state = QuorumState::parse(THREE).unwrap();
         assert!(!state.is_lost_without(|node| node.is_local));
         assert!(state.is_lost_without(|node| node.name != "n1"));

@@ -1,6 +1,7 @@
 //! What in the configuration keeps a resource from running, even after a cleanup.
 
-use scheduler::{Cluster, NodeIx, ResourceFlags, Role, RscIx};
+use scheduler::config::HealthStrategy;
+use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role};
 
 /// The conditions that keep a resource from running or from moving.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -14,17 +15,20 @@ pub struct Checks {
 
 impl Checks {
     /// Checks one node, or all nodes on which the resource may run.
-    pub fn of(cluster: &Cluster, rsc: RscIx, on: Option<NodeIx>) -> Checks {
-        let resource = &cluster.rscs[rsc];
-        let target = Role::parse(resource.meta.get("target-role"));
-        let top = cluster.top_of(rsc, false);
-        let mut nodes = on.map_or_else(|| cluster.nodes.indices().collect(), |node| vec![node]).into_iter();
+    pub fn of(cluster: &ClusterState, rsc: ResourceIdx, on: Option<NodeIdx>) -> Checks {
+        let (limit, state) = (cluster.resource(rsc).role_limit, cluster.resource_state(rsc));
+        let mut nodes =
+            on.map_or_else(|| cluster.config.nodes.indices().collect(), |node| vec![node]).into_iter();
         Checks {
-            remains_stopped: target == Role::Stopped,
-            is_not_promoted: target == Role::Unpromoted && cluster.rscs[top].is(ResourceFlags::PROMOTABLE),
-            is_unmanaged: !resource.is(ResourceFlags::MANAGED),
-            locked_to: resource.lock_node.map(|node| cluster.node_name(node).to_string()),
-            is_unhealthy: !cluster.nodes.is_empty() && nodes.all(|node| cluster.is_unhealthy(node)),
+            remains_stopped: limit == Some(Role::Stopped),
+            is_not_promoted: limit == Some(Role::Unpromoted),
+            is_unmanaged: !state.managed,
+            locked_to: state.lock.map(|lock| cluster.node_name(lock.node).to_string()),
+            is_unhealthy: matches!(
+                cluster.config.options.health_strategy,
+                HealthStrategy::MigrateOnRed | HealthStrategy::OnlyGreen
+            ) && !cluster.config.nodes.is_empty()
+                && nodes.all(|node| cluster.health(node) < base::Score::ZERO),
         }
     }
 

@@ -32,8 +32,8 @@ reports! {
             "Resources are not going to be stopped before deletion because the command does not run on a live cluster"
         ),
         CheckSkipped { resource_id_list: Vec<String> } = StoppedResourcesBeforeDeleteCheckSkipped(
-            "Not checking if {} stopped before deletion because the command does not run on a live cluster. Deleting \
-             unstopped resources may result in orphaned resources being present in the cluster.",
+            "Not checking if {} stopped before deletion because the command does not run on a live cluster. A resource \
+             that is deleted while it runs becomes an orphan.",
             subject("resource", resource_id_list)
         ),
     }

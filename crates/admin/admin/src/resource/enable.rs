@@ -180,7 +180,7 @@ fn affected(doc: &Document, disabled: &[NodeId], tolerance: Tolerance) -> Result
     let mut balance: BTreeMap<String, [i32; 2]> = BTreeMap::new();
     for action in forecast.state_changes() {
         let [stopped, demoted] = balance.entry(action.resource.to_string()).or_default();
-        match Task::from(action.operation) {
+        match action.task {
             Task::Stop => *stopped += 1,
             Task::Start => *stopped -= 1,
             Task::Demote => *demoted += 1,

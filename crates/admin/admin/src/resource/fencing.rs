@@ -8,8 +8,8 @@ use crate::{Env, Report, Reports, reports};
 reports! {
     pub enum FencingReport {
         NoMeansLeft = NoStonithMeansWouldBeLeft(
-            "Requested action leaves the cluster with no enabled means to fence nodes, resulting in the cluster not being able \
-             to recover from certain failure conditions"
+            "Requested action leaves the cluster with no enabled means to fence nodes, so it cannot safely recover the \
+             resources of a node that stops responding"
         ),
     }
 }

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use base::iso8601::Zone;
-use scheduler::{AgentCall, Decision};
+use scheduler::{AgentCall, Schedule};
 use simulate::{record, sim};
 use xml::Document;
 
@@ -17,7 +17,7 @@ reports! {
     }
 }
 
-pub(super) struct Forecast(Decision);
+pub(super) struct Forecast(Schedule);
 
 impl Forecast {
     pub fn of(cib: &Document) -> Result<Forecast, Error> {
@@ -26,25 +26,28 @@ impl Forecast {
 
     /// Ignores the stickiness of the resources with these ids.
     pub fn without_stickiness(cib: Arc<Document>, loose: HashSet<String>) -> Result<Forecast, Error> {
-        let (options, _) = sim::options(&cib, &request());
-        let decision = scheduler::schedule_shared(cib, &scheduler::Options { loose, ..options });
+        let (options, _) = sim::settings(&cib, &request());
+        let decision = scheduler::schedule(
+            cib,
+            &scheduler::Settings { without_stickiness: loose.into_iter().collect(), ..options },
+        );
         decision.map(Forecast).map_err(|error| failed(&error))
     }
 
     /// The actions that start, stop, promote, demote or migrate a resource.
     pub fn state_changes(&self) -> impl Iterator<Item = AgentCall<'_>> {
-        self.actions().filter(|action| super::state::changes_state(&action.operation.into()))
+        self.actions().filter(|action| super::state::changes_state(&action.task))
     }
 
     /// The actions on resources.
     pub fn actions(&self) -> impl Iterator<Item = AgentCall<'_>> {
-        self.0.cluster.agent_calls(&self.0.graph)
+        self.0.agent_calls()
     }
 }
 
 /// The state and the transition as `crm_simulate` prints them, ignoring the stickiness of these resources.
 pub(super) fn summary(cib: Document, loose: HashSet<String>) -> Result<String, Error> {
-    text(cib, &sim::Request { loose, ..request() })
+    text(cib, &sim::Request { without_stickiness: loose.into_iter().collect(), ..request() })
 }
 
 /// The same with each step of the transition and the resulting state.

@@ -37,9 +37,8 @@ reports! {
             "this command is not sufficient for removing a remote node: '{resource_id}', use 'pcs cluster node remove-remote'"
         ),
         UseRemoveAndAddGuest = UseCommandRemoveAndAddGuestNode(
-            "Changing connection parameters of an existing guest node is not sufficient for connecting to a different guest \
-             node, remove the existing guest node with 'pcs cluster node remove-guest' and add a new one with 'pcs cluster \
-             node add-guest'"
+            "Changing connection parameters of an existing guest node is not sufficient for connecting to a different \
+             guest node. To replace the node, run 'pcs cluster node remove-guest' and then 'pcs cluster node add-guest'"
         ),
     }
 }

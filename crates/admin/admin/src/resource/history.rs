@@ -1,8 +1,9 @@
 //! The operation history of resources: cleanup, refresh and fail counts.
 
 use cib_model::nodes;
-use cib_model::nvset::{self, NvPair};
+use cib_model::nvset::NvPair;
 use cib_model::resource::Resource;
+use cib_model::status::{FailureAttribute, FailureValue};
 use pacemaker_client::{FailedOperation, History, histories};
 use xml::Document;
 
@@ -19,8 +20,8 @@ reports! {
             ResourceRefreshError("Unable to delete history of resource: {resource}\n{}", not_found("Resource", resource)),
         UnknownNode { node: String } = Other("{}", not_found("Node", node)),
         TooManyProbes { threshold: usize } = Other(
-            "Cleaning up all resources on all nodes will execute more than {threshold} operations in the cluster, which may \
-             negatively impact the responsiveness of the cluster. Consider specifying resource and/or node"
+            "Cleaning up all resources on all nodes will execute more than {threshold} operations in the cluster, and \
+             recovery may have to wait for them. Name a resource or a node to probe less"
         ),
         /// `details` is `reason` with any further explanation; `exit_status` is what Pacemaker's tools exit with.
         RequestFailed { reason: String, details: String, exit_status: i32 } =
@@ -264,12 +265,10 @@ pub fn fail_counts(
 ) -> Result<Vec<FailCount>, Error> {
     let interval_ms = operation.interval_ms()?;
     let doc = env.load()?;
-    let states =
-        doc.root_element().child("status").into_iter().flat_map(|all| all.children_named("node_state"));
-    let all = states.flat_map(|state| {
-        let attributes = state.child("transient_attributes").into_iter().flat_map(nvset::pairs_below);
-        let node = state.attr("uname").unwrap_or_default();
-        attributes
+    let all = cib_model::status::nodes(&doc).flat_map(|state| {
+        let node = state.name().unwrap_or_default();
+        state
+            .attributes()
             .filter_map(NvPair::entry)
             .filter_map(move |(name, value)| parse_fail_count(node, name, value))
     });
@@ -284,15 +283,14 @@ pub fn fail_counts(
 
 /// Parses `fail-count-RESOURCE#OPERATION_INTERVAL`, and the same for `last-failure-`.
 fn parse_fail_count(node: &str, name: &str, value: &str) -> Option<FailCount> {
-    let (rest, count) = match name.strip_prefix("fail-count-") {
-        Some(rest) if value.eq_ignore_ascii_case("INFINITY") => (rest, i64::from(base::INFINITY)),
-        Some(rest) => (rest, value.parse().unwrap_or(1)),
-        None => (name.strip_prefix("last-failure-")?, 0),
+    let attribute = FailureAttribute::parse(name)?;
+    let count = match attribute.holds {
+        FailureValue::Count if value.eq_ignore_ascii_case("INFINITY") => i64::from(base::INFINITY),
+        FailureValue::Count => value.parse().unwrap_or(1),
+        FailureValue::Time => 0,
     };
-    let (resource, rest) = rest.split_once('#').unwrap_or((rest, ""));
-    let resource = resource.split_once(':').map_or(resource, |(resource, _)| resource);
-    let (operation, interval) = rest.rsplit_once('_').unwrap_or((rest, "0"));
-    let interval_ms = interval.parse().ok()?;
+    let resource = cib_model::text::clone_strip(attribute.resource);
+    let (operation, interval_ms) = attribute.operation.unwrap_or_default();
     Some(FailCount {
         resource: resource.into(),
         node: node.into(),

@@ -11,7 +11,7 @@ use crate::{Env, Error, reports};
 reports! {
     pub enum ManageReport {
         NoMonitorEnabled { resource_id: String } = ResourceManagedNoMonitorEnabled(
-            "Resource '{resource_id}' has no enabled monitor operations. Re-run with '--monitor' to enable them."
+            "Resource '{resource_id}' has no enabled monitor operations. To enable them too, add --monitor."
         ),
     }
 }

@@ -73,7 +73,7 @@ reports! {
         FenceDeviceNotAccepted { not_accepted_type: &'static str } =
             CommandArgumentTypeMismatch("This command does not accept {not_accepted_type}."),
         FenceDeviceDeprecated = Other(
-            "Ability of this command to accept stonith resources is deprecated and will be removed in a future release."
+            "Ability of this command to accept stonith resources is deprecated."
         ),
         Unmanaged { resource_id: String } = ResourceIsUnmanaged("'{resource_id}' is unmanaged"),
         NotFound { id: String } = Other("Unable to find resource: {id}"),

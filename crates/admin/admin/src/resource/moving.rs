@@ -47,8 +47,8 @@ reports! {
         ),
         Banned { constraint_id: String, resource_id: String, node: String, promoted_only: bool } = Other(
             "Creating location constraint '{constraint_id}' with a score of -INFINITY for resource {resource_id} on {node}.\n\
-             \tThis will prevent {resource_id} from {} on {node} until the constraint is removed.\n\
-             \tThis will be the case even if {node} is the last node in the cluster",
+             \tThe ban keeps {resource_id} from {} on {node}, even when no other node is available.\n\
+             \tTo lift it, run 'pcs resource clear {resource_id} {node}'",
             if *promoted_only { "being promoted" } else { "running" }
         ),
         MayNotMove { resource_id: String } = ResourceMayOrMayNotMove(
@@ -83,8 +83,8 @@ reports! {
     }
 }
 
-const CONSTRAINT_LEFT: &str = " The constraint to move the resource has not been removed from configuration. Consider \
-    removing it manually. Be aware that removing the constraint may cause resources to move to other nodes.";
+const CONSTRAINT_LEFT: &str = " The constraint to move the resource has not been removed from configuration. When you delete it, resources \
+             may move again.";
 
 /// The time at which a move or ban ends.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -15,8 +15,7 @@ reports! {
     pub enum OperationReport {
         InvalidAction { action: String } = Other("{action} does not appear to be a valid operation action"),
         NameAsOption = Other(
-            "Specifying an operation name with 'name=<value>' syntax is deprecated and might be removed in a future release. \
-             Use the operation name as the first argument instead."
+            "Specifying an operation name with 'name=<value>' syntax is deprecated. Write the name alone, before the options."
         ),
         IdInUse { id: String } = Other("id '{id}' is already in use, please specify another one"),
         SameInterval { resource_id: String, action: String, interval_s: u64, existing: Vec<String> } = Other(

@@ -55,7 +55,7 @@ fn plan(doc: &Arc<Document>, ids: &[String]) -> Result<Vec<Relocation>, Error> {
         named.flat_map(|one| one.primitives().chain([one])).map(Resource::node).collect();
     let (mut moves, mut seen, mut promotable) = (Vec::new(), HashSet::new(), HashSet::new());
     for action in forecast.actions() {
-        let promoted = match Task::from(action.operation) {
+        let promoted = match action.task {
             Task::Start | Task::MigrateFrom => false,
             Task::Promote => true,
             _ => continue,

@@ -8,8 +8,8 @@ use crate::{Env, Report, Reports, reports};
 reports! {
     pub enum SelfValidationReport {
         OnByDefault = AgentSelfValidationAutoOnWithWarnings(
-            "Validating resource options using the resource agent itself is enabled by default and produces warnings. In a \
-             future version, this might be changed to errors. Specify --agent-validation to switch to the future behavior."
+            "Validating resource options using the resource agent itself gives only warnings by default. To treat them as \
+             errors, add --agent-validation."
         ),
         Output { result: String } = AgentSelfValidationResult("Validation result from agent:{}", indented(result)),
         AlreadyMisconfigured { result: String } = AgentSelfValidationSkippedUpdatedResourceMisconfigured(

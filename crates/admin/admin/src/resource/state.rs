@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use base::Task;
 use cib_model::text::Str;
-use scheduler::{Cluster, NodeIx, ResourceFlags, Role, RscIx, Variant};
+use scheduler::config::Kind;
+use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role};
 use xml::Document;
 
 use crate::report::quoted_list;
@@ -29,9 +30,9 @@ reports! {
 
 #[derive(Debug)]
 pub struct State {
-    cluster: Cluster,
+    cluster: ClusterState,
     /// The scheduler's resources by their configured id. A cloned resource has one for each instance.
-    by_id: HashMap<Str, Vec<RscIx>>,
+    by_id: HashMap<Str, Vec<ResourceIdx>>,
 }
 
 /// The nodes on which a resource runs, by role.
@@ -88,70 +89,71 @@ pub(super) struct Instance<'a> {
 
 impl State {
     pub fn of(doc: &Document) -> State {
-        let mut cluster = Cluster::unpack(doc, &scheduler_options());
+        let cluster = ClusterState::read(doc.clone(), &scheduler_options());
         // Only ticket constraints affect the state: the loss of a ticket may freeze a resource.
-        if doc.root_element().path(&["configuration", "constraints", "rsc_ticket"]).is_some() {
-            cluster.unpack_constraints();
-        }
-        let mut by_id: HashMap<Str, Vec<RscIx>> = HashMap::new();
-        for rsc in cluster.rscs.indices() {
-            by_id.entry(cluster.rscs[rsc].xml_id.clone()).or_default().push(rsc);
+        let cluster = scheduler::placement::state_with_tickets(&cluster).unwrap_or(cluster);
+        let mut by_id: HashMap<Str, Vec<ResourceIdx>> = HashMap::new();
+        for rsc in cluster.config.resources.indices() {
+            by_id.entry(cluster.resource(rsc).configured_id().clone()).or_default().push(rsc);
         }
         State { cluster, by_id }
     }
 
     /// The configured spelling of a node's name. Includes remote, guest and bundle nodes.
     pub fn node_name(&self, name: &str) -> Option<&str> {
-        self.cluster.find_node(name).map(|node| self.cluster.node_name(node))
+        self.cluster.config.node_named(name).map(|node| self.cluster.node_name(node))
     }
 
     /// For the name of a clone instance, such as `A:1`: the id of the cloned resource, and the nodes where it is active.
     pub(super) fn clone_instance(&self, name: &str) -> Option<(&str, Vec<&str>)> {
-        let instance = &self.cluster.rscs[self.cluster.find_rsc(name)?];
+        let instance = self.cluster.find(name)?;
         Some((
-            &instance.xml_id,
-            instance.active_nodes.iter().map(|node| self.cluster.node_name(*node)).collect(),
+            self.cluster.resource(instance).configured_id(),
+            self.cluster
+                .resource_state(instance)
+                .active_on
+                .iter()
+                .map(|node| self.cluster.node_name(*node))
+                .collect(),
         ))
     }
 
-    fn named(&self, id: &str) -> &[RscIx] {
+    fn named(&self, id: &str) -> &[ResourceIdx] {
         self.by_id.get(id).map_or(&[], Vec::as_slice)
     }
 
     /// The clone or bundle that contains the scheduler's resource of this name, such as `A:1` or `B-podman-0`.
     pub(super) fn outermost(&self, name: &str) -> Option<&str> {
-        let known = self.cluster.find_rsc(name)?;
-        let top = &self.cluster.rscs[self.cluster.top_of(known, true)];
-        matches!(top.variant, Variant::Clone | Variant::Bundle).then_some(&*top.id)
+        let known = self.cluster.find(name)?;
+        let top = self.cluster.resource(self.cluster.config.top(known));
+        matches!(top.kind(), Kind::Clone | Kind::Bundle).then_some(&*top.id)
     }
 
     /// The primitives in these resources. With `last_only`, a group contributes only its last member.
-    fn primitives(&self, resources: &[RscIx], last_only: bool) -> Vec<RscIx> {
-        let inside = |rsc: &RscIx| {
-            let resource = &self.cluster.rscs[*rsc];
-            match (resource.variant, resource.children.last()) {
-                (Variant::Primitive, _) => vec![*rsc],
-                (Variant::Group, Some(last)) if last_only => vec![*last],
+    fn primitives(&self, resources: &[ResourceIdx], last_only: bool) -> Vec<ResourceIdx> {
+        let inside = |rsc: &ResourceIdx| {
+            let resource = self.cluster.resource(*rsc);
+            match (resource.kind(), resource.children.last()) {
+                (Kind::Primitive, _) => vec![*rsc],
+                (Kind::Group, Some(last)) if last_only => vec![*last],
                 _ => self.primitives(&resource.children, last_only),
             }
         };
         resources.iter().flat_map(inside).collect()
     }
 
-    fn places(&self, primitives: Vec<RscIx>) -> impl Iterator<Item = (RscIx, NodeIx)> {
+    fn places(&self, primitives: Vec<ResourceIdx>) -> impl Iterator<Item = (ResourceIdx, NodeIdx)> {
         primitives
             .into_iter()
-            .flat_map(|rsc| self.cluster.rscs[rsc].active_nodes.iter().map(move |node| (rsc, *node)))
+            .flat_map(|rsc| self.cluster.resource_state(rsc).active_on.iter().map(move |node| (rsc, *node)))
     }
 
-    fn roles(&self, places: impl Iterator<Item = (RscIx, NodeIx)>) -> Roles {
+    fn roles(&self, places: impl Iterator<Item = (ResourceIdx, NodeIdx)>) -> Roles {
         let mut roles = Roles::default();
         for (rsc, node) in places {
-            let nodes = match self.cluster.rscs[rsc].role {
+            let nodes = match self.cluster.resource_state(rsc).role {
                 Role::Promoted => &mut roles.promoted,
-                _ if self.cluster.rscs[self.cluster.top_of(rsc, false)].is(ResourceFlags::PROMOTABLE) => {
-                    &mut roles.unpromoted
-                }
+                _ if self.cluster.config.can_be_promoted(rsc) => &mut roles.unpromoted,
                 _ => &mut roles.started,
             };
             nodes.insert(self.cluster.node_name(node).to_string());
@@ -163,18 +165,17 @@ impl State {
     /// node. A bundle is active where its containers are.
     pub fn active(&self, id: &str) -> Roles {
         let named = self.named(id);
-        let is_bundle = named.iter().any(|rsc| self.cluster.rscs[*rsc].variant == Variant::Bundle);
+        let is_bundle = named.iter().any(|rsc| self.cluster.resource(*rsc).kind() == Kind::Bundle);
         let places = self.places(self.primitives(named, false));
-        self.roles(places.filter(|(_, node)| !(is_bundle && self.cluster.is_bundle_node(*node))))
+        self.roles(places.filter(|(_, node)| !(is_bundle && self.cluster.node(*node).replica.is_some())))
     }
 
     /// Where a resource runs and has neither failed nor is changing its role. A group runs where its last member does.
     pub fn working(&self, id: &str) -> Roles {
-        let is_sound = |(rsc, _): &(RscIx, NodeIx)| {
-            let resource = &self.cluster.rscs[*rsc];
-            let is_changing =
-                resource.pending_action.as_deref().is_some_and(|name| changes_state(&name.into()));
-            !resource.is(ResourceFlags::FAILED) && !is_changing
+        let is_sound = |(rsc, _): &(ResourceIdx, NodeIdx)| {
+            let resource = self.cluster.resource_state(*rsc);
+            let is_changing = resource.pending.as_ref().is_some_and(|pending| changes_state(&pending.task));
+            !resource.failed && !is_changing
         };
         self.roles(self.places(self.primitives(self.named(id), true)).filter(is_sound))
     }
@@ -182,29 +183,29 @@ impl State {
     /// Whether the cluster manages all parts of a resource. Meta attributes, maintenance mode of the cluster or a node, and
     /// a blocking failure all make a resource unmanaged.
     pub fn is_managed(&self, id: &str) -> bool {
-        let is_around = |rsc: &RscIx| {
-            let top = &self.cluster.rscs[self.cluster.top_of(*rsc, true)];
-            !matches!(top.variant, Variant::Clone | Variant::Bundle) || top.is(ResourceFlags::MANAGED)
+        let is_around = |rsc: &ResourceIdx| {
+            let top = self.cluster.config.top(*rsc);
+            !matches!(self.cluster.resource(top).kind(), Kind::Clone | Kind::Bundle)
+                || self.cluster.resource_state(top).managed
         };
         // Orphaned clone instances count only while they are active.
-        let counts = |rsc: &RscIx| {
-            !self.cluster.rscs[*rsc].is(ResourceFlags::REMOVED)
-                || !self.cluster.rscs[*rsc].active_nodes.is_empty()
+        let counts = |rsc: &ResourceIdx| {
+            !self.cluster.resource(*rsc).is_orphan || !self.cluster.resource_state(*rsc).active_on.is_empty()
         };
         let parts = self.primitives(self.named(id), false);
         parts
             .into_iter()
             .filter(counts)
-            .all(|rsc| self.cluster.rscs[rsc].is(ResourceFlags::MANAGED) && is_around(&rsc))
+            .all(|rsc| self.cluster.resource_state(rsc).managed && is_around(&rsc))
     }
 
-    fn instances_in(&self, resources: &[RscIx]) -> Vec<Instance<'_>> {
-        let instance = |(rsc, node): (RscIx, NodeIx)| {
-            let resource = &self.cluster.rscs[rsc];
+    fn instances_in(&self, resources: &[ResourceIdx]) -> Vec<Instance<'_>> {
+        let instance = |(rsc, node): (ResourceIdx, NodeIdx)| {
+            let resource = self.cluster.resource(rsc);
             Instance {
-                id: &resource.xml_id,
+                id: &resource.configured_id(),
                 node: self.cluster.node_name(node),
-                is_managed: resource.is(ResourceFlags::MANAGED),
+                is_managed: self.cluster.resource_state(rsc).managed,
             }
         };
         self.places(self.primitives(resources, false)).map(instance).collect()
@@ -219,12 +220,13 @@ impl State {
 
     /// The number of active instances of each configured primitive.
     pub(super) fn instance_counts(&self) -> BTreeMap<String, usize> {
-        let configured: Vec<RscIx> = self
+        let configured: Vec<ResourceIdx> = self
             .cluster
-            .top
+            .config
+            .top_level
             .iter()
             .copied()
-            .filter(|rsc| !self.cluster.rscs[*rsc].is(ResourceFlags::REMOVED))
+            .filter(|rsc| !self.cluster.resource(*rsc).is_orphan)
             .collect();
         let mut counts = BTreeMap::new();
         for instance in self.instances_in(&configured) {
@@ -235,6 +237,6 @@ impl State {
 
     /// The number of operations needed to probe each instance of each resource on each node.
     pub(super) fn probes(&self) -> usize {
-        status::sections::counts(&self.cluster).0 * self.cluster.nodes.len()
+        status::sections::counts(&self.cluster).0 * self.cluster.config.nodes.len()
     }
 }

@@ -16,11 +16,11 @@ reports! {
     pub enum UpdateReport {
         OperationsOfClone = Other("op settings must be changed on base resource, not the clone"),
         ClonedFenceDevice { id: String } = Other(
-            "No need to clone stonith resource '{id}', any node can use a stonith resource (unless specifically banned) \
-             regardless of whether the stonith resource is running on that node or not"
+            "No need to clone stonith resource '{id}', any node can fence with it, wherever it is started, unless a \
+             constraint bans it from that node"
         ),
         MetaNotValidated { is_fence_device: bool } = Other(
-            "Meta attributes are not validated by this command. For validation, please use 'pcs {} meta' instead.",
+            "Meta attributes are not validated by this command. 'pcs {} meta' checks them.",
             if *is_fence_device { "stonith" } else { "resource" }
         ),
     }

@@ -83,11 +83,10 @@ fn why_not_running(doc: &Document, state: &State, resource: Resource<'_>) -> Opt
         .find(|id| state.working(id).is_empty())
         .unwrap_or(resource.id());
     let member = (id != resource.id()).then(|| id.to_string());
-    if let Some(reason) = cib_model::state::failure(doc, id) {
+    if let Some(reason) = cib_model::status::failure_reason(doc, id) {
         return Some(WaitReport::Failed { member, reason: reason.into() });
     }
-    let decision =
-        scheduler::schedule(doc, &scheduler::Options { trail: true, ..scheduler_options() }).ok()?;
+    let decision = scheduler::schedule(doc.clone(), &scheduler_options()).ok()?;
     let obstacle = simulate::why::obstacle_now(&decision, id)?;
     Some(WaitReport::Prevented {
         member,

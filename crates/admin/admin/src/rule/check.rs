@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn conditions_where_they_have_no_sense() {
+    fn expressions_in_the_wrong_context_are_refused() {
         assert_eq!(said("a eq b and resource ::D and defined c and op monitor", Allowed::default()).len(), 3);
     }
 }

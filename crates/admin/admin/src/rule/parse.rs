@@ -274,7 +274,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn and_binds_as_or_does() {
+    fn and_has_the_precedence_of_or() {
         let Ok(Condition::All(parts)) = parse("a eq 1 or b eq 2 and c eq 3") else { panic!() };
         assert!(matches!(parts.as_slice(), [Condition::Any(_), Condition::Compare { .. }]));
         let Ok(Condition::Any(parts)) = parse("a eq 1 or b eq 2 or (c eq 3 and defined d)") else { panic!() };
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_reading_counts() {
+    fn the_longest_match_is_parsed() {
         assert!(matches!(parse("date gt 2026-01-01"), Ok(Condition::After(_))));
         assert!(matches!(parse("date gt integer 5"), Ok(Condition::Compare { .. })));
         assert!(matches!(parse("resource ocf::Dummy"), Ok(Condition::Resource { .. })));
@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_name_the_place() {
+    fn errors_give_the_position() {
         let text = parse("bad=option #uname eq").unwrap_err().to_string();
         assert!(text.contains("column 12\n  bad=option #uname eq\n  -----------^"), "{text}");
         for (wrong, place) in [

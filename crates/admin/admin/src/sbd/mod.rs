@@ -52,8 +52,8 @@ reports! {
         TieBreakerNeeded =
             CorosyncQuorumAtbCannotBeDisabledDueToSbd("Unable to disable auto_tie_breaker, SBD fencing would have no effect"),
         TieBreakerAdded = CorosyncQuorumAtbWillBeEnabledDueToSbd(
-            "auto_tie_breaker quorum option will be enabled to make SBD fencing effective. Cluster has to be offline to be able to \
-             make this change."
+            "auto_tie_breaker quorum option will be enabled to make SBD fencing effective. This requires a stopped \
+             cluster."
         ),
         WatchdogNotValidated = SbdWatchdogValidationInactive("Not validating the watchdog"),
         Checking = SbdCheckStarted("Running SBD pre-enabling checks..."),

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use base::iso8601::Zone;
 use corosync_client::{Cmap, Value};
 use pacemaker_client::Overview;
-use scheduler::{Cluster, Options};
+use scheduler::{ClusterState, Settings};
 use status::silenced::{Silenced, Topic};
 use status::{Notice, Outside, Sections, Show, tree};
 pub(crate) use warnings::risky_devices;
@@ -52,10 +52,10 @@ pub fn overview(env: &Env<'_>) -> Result<Overview, Error> {
 }
 
 /// The cluster as of now.
-pub fn unpack(overview: &Overview) -> Cluster {
+pub fn unpack(overview: &Overview) -> ClusterState {
     let zone = Zone::Local(sys::clock::utc_offset_s);
-    let options = Options { now_s: sys::clock::now_s(), zone, ..Options::default() };
-    Cluster::unpack(&overview.cib, &options)
+    let options = Settings { now_s: sys::clock::now_s(), zone, ..Settings::default() };
+    ClusterState::read(overview.cib.clone(), &options)
 }
 
 /// `Status of pacemakerd: …`.
@@ -104,22 +104,19 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     let daemons = daemons
         .map(|[active, enabled]| active.finish().into_iter().zip(enabled.finish()).collect::<Vec<_>>());
     let has_sbd = daemons.as_ref().and_then(|all| all.last()).is_some_and(|(is_active, _)| *is_active);
-    let mut cluster = unpack(&overview);
+    let cluster = unpack(&overview);
     let fencing = status::fencing::known(overview.fence_history("pcs"));
     let mut warnings = warnings::of_configuration(&overview.cib, has_sbd);
     let (mut notices, silenced) = (Vec::new(), Silenced::of(&overview.cib));
     if overview.manager.is_some() {
         notices = status::notices(&cluster, || fencing.clone());
-        let is_accepted = !cluster.config.fencing_enabled && silenced.covers(&Topic::Protection.of(""));
+        let is_accepted =
+            !cluster.config.options.fencing_enabled && silenced.covers(&Topic::Protection.of(""));
         let shown =
             notices.iter().filter(|notice| !(is_accepted && matches!(notice, Notice::Unprotected(_))));
         warnings.extend(shown.map(ToString::to_string));
     }
-    let items = status::sections(&mut cluster, &show, &sections, &Outside { fencing, ..Outside::default() });
-    // The section of bans has unpacked them already.
-    if !sections.bans {
-        cluster.unpack_constraints();
-    }
+    let items = status::sections(&cluster, &show, &sections, &Outside { fencing, ..Outside::default() });
     warnings.extend(warnings::errors(&overview.cib, &cluster));
     if let Some(daemons) = &daemons {
         // Corosync and Pacemaker are the first two.
@@ -139,7 +136,9 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     lines.push(format!("{}{}", pacemakerd_line(&overview), tree::text(&items).trim_end()));
     if detail {
         lines.extend([String::new(), "Tickets:".into()]);
-        lines.extend(cluster.tickets.iter().map(|ticket| ticket_line(&cluster, ticket)));
+        lines.extend(
+            status::sections::all_tickets(&cluster).iter().map(|ticket| ticket_line(&cluster, &ticket.id)),
+        );
         lines.extend(pcsd_section(env)?);
     }
     if let Some(daemons) = daemons {
@@ -157,9 +156,10 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     Ok(lines.join("\n"))
 }
 
-fn ticket_line(cluster: &Cluster, ticket: &scheduler::Ticket) -> String {
-    let attributes = ticket.state.iter().map(|(name, value)| (&**name, &**value));
-    format!("  {}", status::ticket::TicketState::new(&ticket.id, attributes, cluster.opts.zone).line(true))
+fn ticket_line(cluster: &ClusterState, id: &str) -> String {
+    let state = cib_model::status::tickets(&cluster.config.cib).find(|state| state.id() == Some(id));
+    let attributes = state.into_iter().flat_map(|state| state.attributes());
+    format!("  {}", status::ticket::TicketState::new(id, attributes, cluster.config.settings.zone).line(true))
 }
 
 /// The lines of `pcs cluster status`.
@@ -176,7 +176,7 @@ pub fn summary(env: &mut Env<'_>) -> Result<Vec<String>, Error> {
         fence_pending: false,
         ..Sections::MON
     };
-    let items = status::sections(&mut unpack(&overview), &show, &sections, &Outside::default());
+    let items = status::sections(&unpack(&overview), &show, &sections, &Outside::default());
     let text = format!("{}{}", pacemakerd_line(&overview), tree::text(&items));
     let mut lines = vec!["Cluster Status:".to_string()];
     lines.extend(text.lines().filter(|l| !l.is_empty()).map(|l| format!(" {l}")));
@@ -223,7 +223,7 @@ pub fn xml_of(overview: &Overview) -> Document {
     let sections = Sections { bans: false, ..Sections::ALL };
     let outside =
         Outside { fencing: status::fencing::known(overview.fence_history("pcs")), ..Outside::default() };
-    status::xml::xml(&mut doc, root, &mut unpack(overview), &show, &sections, &outside);
+    status::xml::xml(&mut doc, root, &unpack(overview), &show, &sections, &outside);
     doc.append_with(root, "status", &[("code", "0"), ("message", "OK")]);
     doc
 }

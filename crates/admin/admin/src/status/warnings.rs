@@ -7,7 +7,7 @@ use base::iso8601::Zone;
 use cib_model::find;
 use cib_model::nvset::{self, NvPair, SetKind};
 use pacemaker_client::LostChanges;
-use scheduler::{Cluster, Level};
+use scheduler::{ClusterState, Level};
 use simulate::why::ReasonKind;
 use status::protection::{Gap, Verdict};
 use status::silenced::{Key, Silenced, Topic};
@@ -90,7 +90,7 @@ pub(crate) fn risky_devices(cib: &Document) -> Vec<Key> {
 }
 
 /// The scheduler's errors about resources and constraints, without duplicates.
-pub(super) fn errors(cib: &Document, cluster: &Cluster) -> Vec<String> {
+pub(super) fn errors(cib: &Document, cluster: &ClusterState) -> Vec<String> {
     // A CIB that ACLs have filtered has no version, and cannot be validated.
     if cib.root_element().attr("epoch").is_none() {
         return Vec::new();
@@ -99,17 +99,13 @@ pub(super) fn errors(cib: &Document, cluster: &Cluster) -> Vec<String> {
         let text = "The configuration does not conform to its schema, and changes are refused (see 'pcs cluster verify')";
         return vec![text.to_string()];
     }
-    // A fatal failure is reported with its exit reason, among the failed actions and the stopped resources.
-    let failed = cluster.failed.iter().filter_map(|failed| cluster.find_rsc(&failed.rsc));
-    let banned = failed.flat_map(|rsc| [rsc, cluster.top_of(rsc, false)]);
-    let mut seen: BTreeSet<String> =
-        banned.map(|rsc| scheduler::fatal_failure_message(&cluster.rscs[rsc].id)).collect();
-    let all =
-        cluster.messages.iter().filter(|message| message.level == Level::Error).map(|message| &message.text);
-    // Missing fence devices have a warning of their own.
+    let (constraints, mut seen) = (scheduler::constraints::read(cluster), BTreeSet::new());
+    let errors =
+        cluster.messages().chain(constraints.messages.iter()).filter(|message| message.level == Level::Error);
+    // A fatal failure is reported among the failed actions, and missing fence devices have a warning of their own.
     let others =
-        all.filter(|text| *text != scheduler::NO_FENCE_DEVICES_MESSAGE && seen.insert((*text).clone()));
-    others.map(|text| format!("error: {text}")).collect()
+        errors.filter(|message| message.topic == scheduler::Topic::General && seen.insert(&message.text));
+    others.map(|message| format!("error: {}", message.text)).collect()
 }
 
 /// The warnings about a running cluster that `notices` do not cover. `is_started` tells whether the cluster starts at boot

@@ -1,7 +1,5 @@
 //! The operations of the `configure` level, on a document.
 
-#![allow(dead_code, reason = "each test program uses some of these")]
-
 use crm_lang::change::{self, Method};
 use crm_lang::render::{self, Format};
 use crm_lang::{Environment, Error, Object, objects, script, select};

@@ -87,10 +87,9 @@ impl Shell {
         let doc = self.working()?;
         cib::schema::validate(&doc).map_err(ConfigureError::Schema)?;
         fence_lint::check(&Document::new("cib"), &doc);
-        let problems: Vec<String> = match scheduler::schedule(&doc, &scheduler_options()) {
+        let problems: Vec<String> = match scheduler::schedule(doc.clone(), &scheduler_options()) {
             Ok(transition) => {
-                let errors =
-                    transition.cluster.messages.iter().filter(|message| message.level == Level::Error);
+                let errors = transition.messages().filter(|message| message.level == Level::Error);
                 errors.map(|message| message.text.to_string()).collect()
             }
             Err(failure) => vec![failure.to_string()],

@@ -10,7 +10,7 @@ use crate::shell::unpack;
 /// Warns about the misconfigurations that a change introduces. They are not errors, because a device may be created before
 /// its nodes.
 pub(crate) fn check(before: &Document, after: &Document) {
-    let nodes = |doc: &Document| unpack(doc).nodes.iter().map(|node| node.name.to_string()).collect();
+    let nodes = |doc: &Document| unpack(doc).config.nodes.iter().map(|node| node.name.to_string()).collect();
     for mistake in fencer::lint::new_findings(before, after, nodes, agent_capabilities) {
         warn(&mistake.render(fencer::lint::Shell::Crm));
     }

@@ -8,7 +8,7 @@ use admin::remote::ssh::Prompts;
 use base::shell::quote;
 use cib_model::resource::Resource;
 use crm_lang::{Kind, objects, select};
-use scheduler::Cluster;
+use scheduler::ClusterState;
 
 use crate::Error;
 use crate::output::{error, info};
@@ -56,7 +56,7 @@ struct Subject<'d> {
 
 struct Tester<'s> {
     peers: &'s Peers,
-    cluster: Cluster,
+    cluster: ClusterState,
     directory: Scratch,
 }
 
@@ -97,14 +97,18 @@ fn subject<'d>(primitive: Resource<'d>, all: &[crm_lang::Object<'d>]) -> Result<
 impl Tester<'_> {
     /// A shell script that runs an action. It is passed on standard input, because parameters may be secret.
     fn script(&mut self, subject: &Subject<'_>, action: &str, node: &str) -> Result<String, Error> {
-        let cluster = &mut self.cluster;
-        let rsc = cluster.rscs.indices().find(|rsc| &*cluster.rscs[*rsc].xml_id == subject.id);
+        let cluster = &self.cluster;
+        let rsc = cluster
+            .config
+            .resources
+            .indices()
+            .find(|rsc| &*cluster.resource(*rsc).configured_id() == subject.id);
         let rsc = rsc.ok_or(TestError::Untestable {
             resource: subject.id.into(),
             reason: "its definition is invalid",
         })?;
-        let timeout_ms = cluster.timeout_ms(rsc, &action.into());
-        let on = cluster.find_node(node);
+        let timeout_ms = environment::timeout_ms(cluster, rsc, &action.into());
+        let on = cluster.config.node_named(node);
         let mut parameters = environment::parameters(cluster, rsc, on);
         let implied =
             [("timeout", timeout_ms.to_string()), ("interval", "0".into()), ("on_node", node.into())];

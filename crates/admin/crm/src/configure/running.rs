@@ -4,7 +4,6 @@
 use std::collections::HashSet;
 
 use crm_lang::{Kind, Object, compare, objects};
-use scheduler::ResourceFlags;
 use xml::Document;
 
 use super::ConfigureError;
@@ -23,11 +22,11 @@ fn removed_resources<'d>(before: &'d Document, after: &Document) -> Vec<&'d str>
 /// Those of the resources that are active and managed according to this CIB.
 fn running(cib: &Document, ids: &[&str]) -> Vec<String> {
     let cluster = unpack(cib);
-    let resources = cluster
-        .rscs
-        .indices()
-        .filter(|rsc| cluster.rscs[*rsc].is(ResourceFlags::MANAGED) && cluster.is_active(*rsc, false));
-    let active: HashSet<&str> = resources.map(|rsc| &*cluster.rscs[rsc].xml_id).collect();
+    let resources =
+        cluster.config.resources.indices().filter(|rsc| {
+            cluster.resource_state(*rsc).managed && status::filter::is_partly_up(&cluster, *rsc)
+        });
+    let active: HashSet<&str> = resources.map(|rsc| cluster.resource(rsc).configured_id().as_str()).collect();
     ids.iter().filter(|id| active.contains(**id)).map(ToString::to_string).collect()
 }
 
@@ -50,7 +49,7 @@ impl Shell {
         if !nodes.is_empty() {
             let cib = self.load()?.1;
             nodes.retain(|node| {
-                cib_model::state::is_member(&cib, node.name()) && node.element.attr("type") != Some("remote")
+                cib_model::status::is_member(&cib, node.name()) && node.element.attr("type") != Some("remote")
             });
         }
         Ok(nodes)

@@ -105,8 +105,10 @@ impl Shell {
                 objects(&doc).into_iter().filter(|object| names.contains(object.name())).collect();
             self.statements(&doc, &differing, Layout::Indented).as_str().to_string()
         });
-        let lines = similar::TextDiff::from_lines(&old, &new);
-        lines.iter_all_changes().map(|line| format!("{}{}", line.tag(), line.value())).collect()
+        base::diff::lines(&old, &new)
+            .iter()
+            .map(|line| format!("{}{}", line.change.mark(), line.text))
+            .collect()
     }
 }
 

@@ -132,6 +132,9 @@ fn an_empty_text_does_not_delete_everything() {
 
 #[test]
 fn mistakes_that_the_schema_allows_are_found() {
+    if !test_support::has_upstream(&["/usr/lib/ocf/resource.d/pacemaker/Dummy"]) {
+        return;
+    }
     let file = File::new();
     let before = file.session().working().unwrap();
     for (line, expected, is_error) in [
@@ -169,6 +172,9 @@ fn mistakes_that_the_schema_allows_are_found() {
 /// The expected text is that of crmsh 4.4.1.
 #[test]
 fn default_timeouts_come_from_the_agent() {
+    if !test_support::has_upstream(&["/usr/lib/ocf/resource.d/pacemaker/Dummy"]) {
+        return;
+    }
     let file = File::new();
     run(&mut file.session(), "monitor B 10s:1s\ndefault-timeouts B\ncommit").unwrap();
     let expected = "op monitor interval=10s timeout=20s op start timeout=20s interval=0 op stop timeout=20s interval=0\n";
@@ -177,6 +183,9 @@ fn default_timeouts_come_from_the_agent() {
 
 #[test]
 fn statements_are_completed_clause_by_clause() {
+    if !test_support::has_upstream(&["/usr/lib/ocf/resource.d/pacemaker/Dummy"]) {
+        return;
+    }
     let file = File::new();
     for (line, expected) in [
         ("primitive C ocf:pacemaker:Dummy fak", "fake="),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use pacemaker_client::{Place, read_document, shadow, write_document};
-use xml::{Document, Element};
+use xml::Document;
 
 use crate::Error;
 use crate::command::Skill::Expert;
@@ -240,15 +240,13 @@ fn quorum(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
 
 /// The nodes on which the history has an operation of a resource, each with the operation's interval.
 fn recorded<'d>(cib: &'d Document, resource: &str, task: &str) -> Vec<(&'d str, u64)> {
-    let is_own =
-        |element: &Element<'_>| element.name() == "lrm_resource" && element.attr("id") == Some(resource);
     let mut found = Vec::new();
-    for state in cib.root_element().child("status").into_iter().flat_map(Element::children) {
-        let operations = state.descendants().filter(is_own).flat_map(Element::children);
-        let intervals = operations
-            .filter(|op| op.attr("operation") == Some(task))
-            .filter_map(|op| op.attr("interval")?.parse::<u64>().ok());
-        found.extend(intervals.filter_map(|interval_ms| Some((state.attr("uname")?, interval_ms))));
+    for state in cib_model::status::nodes(cib) {
+        let records = state.history(resource).into_iter().flat_map(|history| history.records());
+        let intervals = records
+            .filter(|record| record.task() == Some(task.into()))
+            .map(|record| u64::from(record.interval_ms()));
+        found.extend(intervals.filter_map(|interval_ms| Some((state.name()?, interval_ms))));
     }
     found.sort_unstable();
     found.dedup();

@@ -87,8 +87,7 @@ fn action(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let doc = shell.load()?.1;
     find(&doc, id)?;
     let cluster = unpack(&doc);
-    let is_managed =
-        cluster.find_rsc(id).is_some_and(|rsc| cluster.rscs[rsc].is(scheduler::ResourceFlags::MANAGED));
+    let is_managed = cluster.find(id).is_some_and(|rsc| cluster.resource_state(rsc).managed);
     if is_managed && !shell.force && !matches!(action.as_str(), "monitor" | "validate-all") {
         return Err(MaintenanceError::Managed(id.clone()).into());
     }

@@ -3,7 +3,7 @@
 use cib_model::nodes;
 use cib_model::nvset::{self, NvPair, SetKind};
 use pacemaker_client::{Controller, Place};
-use xml::{Document, Element};
+use xml::Document;
 
 use super::attributes::{self, NodeSet, actions};
 use super::node_fencing;
@@ -139,27 +139,26 @@ fn transient_names(request: &Request<'_>) -> Vec<String> {
 /// The configured spelling of a node's name, which is compared without regard to case.
 pub(super) fn known_name(doc: &Document, name: &str) -> Result<String, Error> {
     let cluster = unpack(doc);
-    let node = cluster.find_node(name).ok_or_else(|| NodeError::Unknown(name.into()))?;
+    let node = cluster.config.node_named(name).ok_or_else(|| NodeError::Unknown(name.into()))?;
     Ok(cluster.node_name(node).to_string())
 }
 
 /// A node's entry in the status section.
-pub(super) fn state<'d>(doc: &'d Document, node: &str) -> Option<Element<'d>> {
-    let mut states = doc.root_element().child("status")?.children_named("node_state");
-    states.find(|state| state.attr("uname").is_some_and(|name| name.eq_ignore_ascii_case(node)))
+pub(super) fn state<'d>(doc: &'d Document, node: &str) -> Option<cib_model::status::NodeState<'d>> {
+    cib_model::status::nodes(doc)
+        .find(|state| state.name().is_some_and(|name| name.eq_ignore_ascii_case(node)))
 }
 
 pub(super) fn transient_attributes<'d>(
     doc: &'d Document,
     node: &str,
 ) -> impl Iterator<Item = (&'d str, &'d str)> + use<'d> {
-    let attributes = state(doc, node).and_then(|state| state.child("transient_attributes"));
-    attributes.into_iter().flat_map(nvset::pairs_below).filter_map(NvPair::entry)
+    state(doc, node).into_iter().flat_map(|state| state.attributes()).filter_map(NvPair::entry)
 }
 
 pub(super) fn is_online(doc: &Document, name: &str) -> bool {
     let cluster = unpack(doc);
-    cluster.find_node(name).is_some_and(|node| cluster.nodes[node].online)
+    cluster.config.node_named(name).is_some_and(|node| cluster.node_state(node).online)
 }
 
 /// The name of this node in the running cluster, or else its host name.
@@ -242,7 +241,7 @@ fn show(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
         if only.as_ref().is_some_and(|only| only != name) {
             continue;
         }
-        let is_online = cluster.find_node(name).is_some_and(|found| cluster.nodes[found].online);
+        let is_online = cluster.config.node_named(name).is_some_and(|found| cluster.node_state(found).online);
         let id = if id == name { String::new() } else { format!("({id})") };
         say(&format!(
             "{name}{id}: {}{}",

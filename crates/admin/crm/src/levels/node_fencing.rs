@@ -31,17 +31,11 @@ pub(super) fn clear_state(shell: &mut Shell, words: &[String]) -> Result<(), Err
     shell.place.must_be_live("the state would be cleared in the running cluster")?;
     shell.require_confirmation(&format!("Do you really want to drop state for node {node}"))?;
     let doc = shell.load()?.1;
-    // These attributes are booleans, or the time since when they are true.
-    let is_set = |name: &str| {
-        let value = node::state(&doc, node).and_then(|state| state.attr(name));
-        value.is_some_and(|value| {
-            matches!(value, "online" | "true") || value.parse::<u64>().is_ok_and(|since| since > 0)
-        })
-    };
-    if is_set("crmd") {
+    let state = node::state(&doc, node);
+    if state.is_some_and(|state| state.controller().is_present()) {
         return super::resource::clean_up_node(shell, node);
     }
-    if is_set("in_ccm") {
+    if state.is_some_and(|state| state.membership().is_present()) {
         return Err(NodeError::StillMember(node.clone()).into());
     }
     Fencer::open(CLIENT)

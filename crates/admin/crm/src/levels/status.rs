@@ -53,7 +53,7 @@ fn summary(shell: &Shell) -> Result<String, Error> {
     let overview = pacemaker_client::overview(CLIENT, &shell.place).map_err(|error| {
         Error::at(format!("crm_mon (rc={}): Connection to cluster failed", error.exit().0), error)
     })?;
-    let mut cluster = unpack(&overview.cib);
+    let cluster = unpack(&overview.cib);
     let mut text = String::new();
     if let Some(manager) = &overview.manager {
         let seen = jiff::Timestamp::from_second(manager.last_good_s)
@@ -63,14 +63,14 @@ fn summary(shell: &Shell) -> Result<String, Error> {
     }
     let fencing = || status::fencing::known(overview.fence_history(CLIENT));
     // As `crm_mon` does, warn about nodes that could not be fenced and about pending fencing.
-    if overview.manager.is_some() && cluster.config.fencing_enabled {
+    if overview.manager.is_some() && cluster.config.options.fencing_enabled {
         status::notices(&cluster, fencing).iter().for_each(warn);
     }
     let mut show = Show::default();
     (show.inactive, show.pending) = (true, true);
     let outside = Outside { fencing: fencing(), ..Outside::default() };
     text.push_str(
-        tree::text(&status::sections(&mut cluster, &show, &Sections::MON, &outside)).trim_end_matches('\n'),
+        tree::text(&status::sections(&cluster, &show, &Sections::MON, &outside)).trim_end_matches('\n'),
     );
     Ok(text + "\n\n")
 }

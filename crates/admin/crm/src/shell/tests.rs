@@ -16,6 +16,9 @@ fn script(shell: &mut Shell, text: &str) -> Result<(), Error> {
 
 #[test]
 fn a_script_changes_a_file() {
+    if !test_support::has_upstream(&["/usr/lib/ocf/resource.d/pacemaker/Dummy"]) {
+        return;
+    }
     let directory = Scratch::new().unwrap();
     let path = cib_file(directory.path(), "cib.xml");
     let mut shell = Shell::new(false, Place::File(path.clone()));

@@ -207,7 +207,7 @@ fn create_subject(context: &mut Context<'_>, words: &[String], subject: Subject)
 fn autodelete(context: &mut Context<'_>) -> bool {
     let given = context.options.has("--autodelete");
     if given {
-        context.deprecated("Flag '--autodelete' is deprecated and might be removed in a future release.");
+        context.deprecated("Flag '--autodelete' is deprecated.");
     }
     given
 }
@@ -225,8 +225,8 @@ fn assign(context: &mut Context<'_>, words: &[String], is_assigning: bool) -> Ou
     };
     if subject.is_none() {
         context.deprecated(
-            "Assigning / unassigning a role to a user / group without specifying 'user' or 'group' keyword is \
-             deprecated and might be removed in a future release.",
+            "Assigning / unassigning a role to a user / group without specifying 'user' or 'group' keyword is deprecated. \
+             Write the keyword before the name.",
         );
     }
     let (env, assignment) =

@@ -278,7 +278,7 @@ mod tests {
     use crate::testing::{cib, run};
 
     #[test]
-    fn a_site_goes_with_its_address() {
+    fn a_site_is_removed_with_its_virtual_ip() {
         let doc = cib("<group id='G'><primitive id='I' class='ocf' provider='heartbeat' type='IPaddr2'/>\
              <primitive id='B' class='ocf' provider='pacemaker' type='booth-site'><instance_attributes id='B-i'>\
              <nvpair id='B-i-c' name='config' value='/etc/booth/booth.conf'/></instance_attributes></primitive></group>");

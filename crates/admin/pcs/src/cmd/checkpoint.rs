@@ -3,7 +3,6 @@
 use std::time::SystemTime;
 
 use admin::checkpoint::{self, Checkpoint};
-use similar::{ChangeTag, TextDiff};
 
 use super::config::cib_lines;
 use crate::context::Context;
@@ -102,13 +101,8 @@ fn diff(context: &mut Context<'_>, words: &[String]) -> Outcome {
         number => format!("checkpoint {number}"),
     };
     let mut lines = vec![format!("Differences between {} (-) and {} (+):", title(one), title(other))];
-    for change in TextDiff::from_lines(before, after).iter_all_changes() {
-        let mark = match change.tag() {
-            ChangeTag::Equal => " ",
-            ChangeTag::Delete => "-",
-            ChangeTag::Insert => "+",
-        };
-        lines.push(format!("{mark} {}", change.value().trim_end()).trim_end().to_string());
+    for line in base::diff::lines(before, after) {
+        lines.push(format!("{} {}", line.change.mark(), line.text).trim_end().to_string());
     }
     context.lines(&lines);
     Ok(())
@@ -129,7 +123,7 @@ mod tests {
     use crate::testing::{cib, dummy};
 
     #[test]
-    fn an_earlier_configuration_is_shown_compared_and_brought_back() {
+    fn a_checkpoint_is_shown_compared_and_restored() {
         let folder = std::env::temp_dir().join(format!("relevo-checkpoints-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         std::fs::write(folder.join("cib-7.raw"), cib(&dummy("A")).to_text()).unwrap();

@@ -42,7 +42,7 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
         // A user who cannot read these files still sees the rest.
         lines.extend(super::cluster::uidgid::lines(&context.paths).unwrap_or_default());
     }
-    if has_engine_conf(context) {
+    if has_corosync_conf(context) {
         let text = admin::files::read_text(&context.paths.corosync_conf).unwrap_or_default();
         let quorum: Vec<String> =
             corosync_conf::Section::parse(&text).iter().flat_map(quorum::lines).collect();
@@ -56,7 +56,7 @@ fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
 }
 
 /// Whether corosync.conf belongs to the CIB that is shown. A CIB file may come from another cluster.
-fn has_engine_conf(context: &Context<'_>) -> bool {
+fn has_corosync_conf(context: &Context<'_>) -> bool {
     context.store.is_live() || context.options.has("--corosync_conf")
 }
 
@@ -64,7 +64,7 @@ fn has_engine_conf(context: &Context<'_>) -> bool {
 pub(super) fn cluster_name(context: &Context<'_>, doc: &Document) -> String {
     let engine = conf::read_lossy(&context.paths).and_then(|conf| conf.cluster_name().map(str::to_string));
     let copy = cib_model::properties::configured(doc, "cluster-name").map(str::to_string);
-    if has_engine_conf(context) { engine.or(copy) } else { copy.or(engine) }.unwrap_or_default()
+    if has_corosync_conf(context) { engine.or(copy) } else { copy.or(engine) }.unwrap_or_default()
 }
 
 /// The whole configuration in a CIB.
@@ -117,7 +117,7 @@ mod tests {
 
     /// As pcs 0.12.3 does it.
     #[test]
-    fn nodes_that_resources_connect_are_no_members() {
+    fn remote_nodes_are_not_listed_as_members() {
         let doc = cib("<primitive id='far' class='ocf' provider='pacemaker' type='remote'/>").to_text();
         let doc = doc.replace("</nodes>", "<node id='far' uname='far' type='remote'/></nodes>");
         let (_, said) = run(&xml::Document::parse(&doc).unwrap(), "config").unwrap();
@@ -127,7 +127,7 @@ mod tests {
 
     /// As in pcs 0.12.3, only the listings of constraints and of defaults evaluate dates.
     #[test]
-    fn what_has_expired_is_shown_as_it_is_written() {
+    fn expired_rules_are_shown_as_configured() {
         let text = cib("<primitive id='A' class='ocf' provider='pacemaker' type='Dummy'/>").to_text();
         let rule = "<rule id='r' score='1'><date_expression id='e' operation='lt' end='2010-01-01'/></rule>";
         let constraint =
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn the_engines_files_are_part_of_it() {
+    fn corosync_files_are_included() {
         let folder = std::env::temp_dir().join(format!("relevo-config-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         let conf = folder.join("corosync.conf");

@@ -12,9 +12,8 @@ pub(super) fn meant_for_resources(context: &mut Context<'_>, ids: &[String], ins
     if names_other_kind(context, ids, true)? {
         let hint =
             if instead.is_empty() { String::new() } else { format!(" Please use '{instead}' instead.") };
-        context.deprecated(format!(
-            "Ability of this command to accept stonith resources is deprecated and will be removed in a future release.{hint}"
-        ));
+        context
+            .deprecated(format!("Ability of this command to accept stonith resources is deprecated.{hint}"));
         // Automation for pcs 0.11 disables or deletes its only fence device without --force. It gets a warning.
         context.options.forced.push(Code::NoStonithMeansWouldBeLeft);
     }

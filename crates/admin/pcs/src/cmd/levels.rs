@@ -147,8 +147,8 @@ fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
         return Err(Failure::USAGE);
     }
     context.deprecated(
-        "Syntax 'pcs stonith level delete | remove <level> [<target>] [<stonith id>...]' is deprecated and will be \
-         removed. Please use 'pcs stonith level delete | remove <level> [target <target>] [stonith <stonith id>...]'.",
+        "Syntax 'pcs stonith level delete | remove <level> [<target>] [<stonith id>...]' is deprecated. Write 'target' \
+         before the node and 'stonith' before the devices.",
     );
     let level = Some(level.clone());
     let by_target =
@@ -162,8 +162,8 @@ fn clear(context: &mut Context<'_>, words: &[String]) -> Outcome {
         && !is_keyword(word)
     {
         context.deprecated(
-            "Syntax 'pcs stonith level clear [<target> | <stonith id(s)>] is deprecated and will be removed. Please use \
-             'pcs stonith level clear [target <target>] | [stonith <stonith id>...]'.",
+            "Syntax 'pcs stonith level clear [<target> | <stonith id(s)>] is deprecated. Write 'target' before a node \
+         and 'stonith' before devices.",
         );
         let by_target = Selector { target: Some(parse_target(word)?), ..Selector::default() };
         let by_devices = Selector { devices: parse_devices(words), ..Selector::default() };
@@ -183,7 +183,7 @@ mod tests {
     use crate::testing::{cib, run};
 
     #[test]
-    fn levels_come_and_go() {
+    fn levels_are_added_and_removed() {
         let doc = cib("<primitive id='F' class='stonith' type='fence_x'/>");
         let (doc, _) = run(&doc, "stonith level add 1 nodo1.example.com F").unwrap();
         assert_eq!(level_lines(&doc), ["Target (node): nodo1.example.com", "  Level 1: F"]);
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_named() {
+    fn missing_objects_are_reported() {
         let doc = cib("<primitive id='F' class='stonith' type='fence_x'/>");
         let hint = |doc: &xml::Document, words: &str| {
             let mut sink = crate::report::Kept::default();
@@ -222,14 +222,14 @@ mod tests {
 
     /// As pcs 0.12.3 does it.
     #[test]
-    fn the_section_stays_when_all_levels_go() {
+    fn the_topology_section_stays_without_levels() {
         let (doc, _) = run(&cib(""), "stonith level clear").unwrap();
         assert!(doc.to_text().contains("<fencing-topology/>"), "{}", doc.to_text());
     }
 
     /// As pcs 0.11.5 does it.
     #[test]
-    fn only_what_is_named_is_removed() {
+    fn only_the_named_levels_are_removed() {
         let devices =
             "<primitive id='F' class='stonith' type='x'/><primitive id='G' class='stonith' type='x'/>";
         let mut doc = cib(devices);

@@ -42,8 +42,7 @@ use crate::router::Command;
 fn rule_text<S: AsRef<str>>(context: &mut Context<'_>, words: &[S]) -> String {
     if words.len() > 1 {
         context.deprecated(
-            "Specifying a rule as multiple arguments is deprecated and might be removed in a future release, specify \
-             the rule as a single string instead",
+            "Specifying a rule as multiple arguments is deprecated; put the whole rule in quotes",
         );
     }
     admin::report::strings(words).join(" ")

@@ -79,7 +79,10 @@ mod tests {
     use crate::report::Kept;
 
     #[test]
-    fn tokens_are_taken_and_forgotten() {
+    fn tokens_are_accepted_and_removed() {
+        if !test_support::has_root() {
+            return;
+        }
         let folder = std::env::temp_dir().join(format!("relevo-pcsd-tokens-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         let path = folder.join("token");

@@ -80,9 +80,7 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
     }
     let format = Format::of(context)?;
     if context.options.has("--defaults") {
-        context.deprecated(
-            "Option --defaults is deprecated and will be removed. Please use command 'pcs property defaults' instead.",
-        );
+        context.deprecated("Option --defaults is deprecated. Run 'pcs property defaults'.");
         return defaults(context, words);
     }
     let doc = context.load()?;
@@ -260,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn a_property_that_is_there_twice_goes_altogether() {
+    fn all_copies_of_a_property_are_removed() {
         let pair = |id: &str| format!("<nvpair id='{id}' name='maintenance-mode' value='true'/>");
         let set = format!("options\">{}{}</cluster_property_set>", pair("a"), pair("b"));
         let doc = Document::parse(&cib("").to_text().replace("options\"/>", &set)).unwrap();
@@ -270,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_no_switches_fencing_off() {
+    fn only_a_false_value_disables_fencing() {
         let warns = |value: &str| {
             let (_, said) = run(&cib(""), &format!("property set fencing-enabled={value} --force")).unwrap();
             format!("{said:?}").contains("no enabled means to fence")

@@ -182,7 +182,7 @@ mod tests {
     use crate::testing::{cib, run};
 
     #[test]
-    fn there_is_one_model() {
+    fn only_the_model_net_is_accepted() {
         for line in ["qdevice start disk", "qdevice setup model disk", "qdevice status disk"] {
             assert_eq!(
                 run(&cib(""), line).unwrap_err(),

@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn the_grammar_of_a_device() {
+    fn device_arguments_are_parsed() {
         let parses = |line: &str| parse_device(&admin::report::strings(line.split(' '))).is_ok();
         assert!(parses("model net host=h heuristics mode=on"));
         for wrong in ["model net model net", "model=net", "x model net", "heuristics a=b heuristics c=d"] {

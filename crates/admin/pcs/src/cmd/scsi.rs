@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_grammar() {
+    fn arguments_are_parsed() {
         let parse = |line: &str| parse(&strings(line.split_whitespace()));
         let remove = ["/dev/a".into(), "/dev/b".into()].into();
         assert_eq!(parse("remove /dev/a delete /dev/b"), Ok(DiskChange::Edit { add: Disks::new(), remove }));

@@ -191,9 +191,8 @@ fn config(context: &mut Context<'_>, words: &[String]) -> Outcome {
         }
         Format::Json => {
             context.warn(
-                "Fencing levels are not included because this command could only export stonith configuration \
-                 previously. This cannot be changed to avoid breaking existing tooling. To export fencing levels, run \
-                 'pcs stonith level config --output-format=json'",
+                "Fencing levels are not included in this format. For those, run 'pcs stonith level config \
+             --output-format=json'",
             );
             devices
         }

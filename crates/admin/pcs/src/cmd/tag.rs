@@ -114,7 +114,7 @@ mod tests {
     use crate::testing::{cib, dummy, run};
 
     #[test]
-    fn tags_come_and_go() {
+    fn tags_are_created_and_removed() {
         let doc = cib(&format!("{}{}{}", dummy("A"), dummy("B"), dummy("C")));
         let (doc, _) = run(&doc, "tag create T A B").unwrap();
         let (doc, _) = run(&doc, "tag update T add C --after A remove B").unwrap();

@@ -36,7 +36,7 @@ impl Node for Arc<Nodes> {
     }
 }
 
-pub fn nodes_are_called_side_by_side(desk: &Desk) {
+pub fn nodes_are_called_in_parallel(desk: &Desk) {
     let nodes = Arc::new(Nodes {
         all: Barrier::new(NODES),
         all_but_the_first: Barrier::new(NODES - 1),

@@ -215,7 +215,7 @@ fn only_who_lacks_a_token_is_asked_for_one(desk: &Desk) {
 }
 
 fn a_broken_file_is_not_spread(desk: &Desk) {
-    Hosts::new(desk, CONF, [Well; 4]).run("cluster sync", 0, "please reload corosync");
+    Hosts::new(desk, CONF, [Well; 4]).run("cluster sync", 0, "has been synchronized");
     Hosts::new(desk, &format!("{CONF}logging {{\n"), [Well; 4])
         .refused("cluster sync", "Unable to parse corosync config");
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use xml::{Document, Element};
 
-use crate::machine::Machine;
+use super::machine::Machine;
 
 /// The recordings, each with its configuration.
 const ANSWERS: [(&str, &str); 2] = [
@@ -49,14 +49,15 @@ fn answer(machine: &Machine, configuration: &str, command: &str) -> String {
 }
 
 #[test]
-fn answers_are_those_of_the_reference() {
-    let Some(suite) = crate::suite() else { return };
+fn output_matches_upstream() {
+    let Some(suite) = super::suite() else { return };
     let machine = Machine::new(&suite, "answers");
     let mut wrong = Vec::new();
     let calls = ANSWERS.map(|(answers, about)| answers.split("$ ").skip(1).map(move |call| (call, about)));
     for (call, configuration) in calls.into_iter().flatten() {
         let (command, expected) = call.split_once('\n').unwrap();
-        let got = answer(&machine, configuration, command);
+        let [got, expected] =
+            [answer(&machine, configuration, command).as_str(), expected].map(super::advice::without_advice);
         let is_same = got.lines().map(str::trim_end).eq(expected.trim_end().lines().map(str::trim_end));
         if is_same == DIFFERENT.contains(&command) {
             wrong.push(format!("── {command}\n{}\n── but\n{got}", expected.trim_end()));

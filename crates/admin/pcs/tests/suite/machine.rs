@@ -7,8 +7,9 @@ use admin::{AgentDirs, Paths};
 use pcs::report::{Kept, Stream};
 use serde_json::Value;
 
-use crate::Call;
-use crate::compare::{same_file, same_text};
+use super::Call;
+use super::advice::without_advice;
+use super::compare::{same_file, same_text};
 
 /// The placeholder for a call's directory in the recordings.
 const FOLDER: &str = "{DIR}";
@@ -140,7 +141,8 @@ impl Machine {
             wrong.push(format!("status {status} instead of {}", recorded["status"]));
         }
         for (name, text) in [("stdout", output), ("stderr", errors)] {
-            wrong.extend(same_text(name, &recorded[name].as_str().unwrap().replace(FOLDER, &folder), &text));
+            let expected = recorded[name].as_str().unwrap().replace(FOLDER, &folder);
+            wrong.extend(same_text(name, &without_advice(&expected), &without_advice(&text)));
         }
         let after = recorded["after"].as_object().unwrap();
         let unchanged = files.iter().filter(|(name, blob)| !after.contains_key(*name) && !is_folder(blob));

@@ -88,7 +88,7 @@ mod tests {
 
     /// `tests/stored` in the crate `relevo` has the files that an earlier release wrote on one node.
     #[test]
-    fn a_former_release_trusted_the_same_nodes() {
+    fn tokens_of_an_earlier_release_are_accepted() {
         let stored = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../relevo/tests/stored/pcsd");
         let hosts = crate::node::known_hosts::load(&stored).hosts;
         assert_eq!(hosts.keys().collect::<Vec<_>>(), ["nodo1.example.com", "nodo2.example.com"]);

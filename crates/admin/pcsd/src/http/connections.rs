@@ -166,11 +166,13 @@ async fn serve_connection(
     router: Router,
     peer: &Peer,
     log: &Log,
-    patience: Duration,
+    wait_timeout: Duration,
 ) {
     // A client that disconnects or does not speak TLS is not logged.
-    let is_slow = match tokio::time::timeout(patience, handshake).await {
-        Ok(Ok(stream)) => connection(stream, router, patience).await.is_err_and(|error| error.is_timeout()),
+    let is_slow = match tokio::time::timeout(wait_timeout, handshake).await {
+        Ok(Ok(stream)) => {
+            connection(stream, router, wait_timeout).await.is_err_and(|error| error.is_timeout())
+        }
         Ok(Err(_)) => false,
         Err(_) => true,
     };
@@ -179,7 +181,7 @@ async fn serve_connection(
         log.info(&format!(
             "connection from {}: no request within {} s, closed",
             peer.address,
-            patience.as_secs()
+            wait_timeout.as_secs()
         ));
     }
 }
@@ -265,11 +267,11 @@ impl Shared {
 async fn connection(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     router: Router,
-    patience: Duration,
+    wait_timeout: Duration,
 ) -> hyper::Result<()> {
     let service = TowerToHyperService::new(router);
     let mut builder = http1::Builder::new();
-    builder.timer(TokioTimer::new()).header_read_timeout(patience);
+    builder.timer(TokioTimer::new()).header_read_timeout(wait_timeout);
     builder.serve_connection(TokioIo::new(stream), service).await
 }
 

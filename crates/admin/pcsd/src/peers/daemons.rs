@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answers_of_any_kind() {
+    fn unexpected_responses_are_handled() {
         let answer = json!({"node": {"services": {"sbd": {"installed": true, "enabled": true, "running": false}},
             "sbd_config": {"SBD_WATCHDOG_DEV": "/dev/mock", "SBD_DEVICE": "\"/dev/a;/dev/b\""}}});
         let of = |answer: Value| read((&"n1".to_string(), &answer));

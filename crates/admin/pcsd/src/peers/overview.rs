@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_is_what_its_quorate_nodes_say() {
+    fn the_cluster_status_comes_from_quorate_nodes() {
         let away = node("n1", |all| {
             all["node"] = json!({"status": "offline", "quorum": false});
             all["pcsd_capabilities"] = json!(["b"]);

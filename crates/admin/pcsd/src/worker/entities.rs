@@ -1,6 +1,7 @@
 //! The cluster in the form of `/remote/status`: nodes, resources with their states, constraints and ACLs.
 
 use cib_model::nvset::{self, NvPair, NvSet, SetKind};
+use cib_model::status::ResourceHistory;
 use cib_model::text::is_true;
 use serde_json::{Map, Value, json};
 use xml::{Document, Element};
@@ -141,13 +142,11 @@ impl<'a> Entities<'a> {
     /// The operation history of a resource, and its failed operations.
     fn operations(&self, id: &str) -> (Vec<Value>, Vec<Value>) {
         let (mut all, mut failures) = (Vec::new(), Vec::new());
-        let states =
-            self.cib.root_element().child("status").into_iter().flat_map(|s| s.children_named("node_state"));
-        for state in states.filter(|_| self.with_operations) {
-            let histories = state.descendants().filter(|element| element.name() == "lrm_resource");
+        for state in cib_model::status::nodes(self.cib).filter(|_| self.with_operations) {
             let own =
-                histories.filter(|one| one.attr("id").and_then(|own| own.split(':').next()) == Some(id));
-            for operation in own.flat_map(|history| history.children_named("lrm_rsc_op")) {
+                state.histories().filter(|one| one.id().and_then(|own| own.split(':').next()) == Some(id));
+            for record in own.flat_map(ResourceHistory::records) {
+                let operation = record.element();
                 let number =
                     |name: &str| operation.attr(name).and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
                 let mut entry = Map::new();
@@ -166,25 +165,19 @@ impl<'a> Entities<'a> {
                 ] {
                     entry.insert(name.replace('-', "_"), operation.attr(name).into());
                 }
-                for name in [
-                    "call-id",
-                    "exec-time",
-                    "interval",
-                    "last-rc-change",
-                    "last-run",
-                    "op-status",
-                    "queue-time",
-                    "rc-code",
-                ] {
+                for name in ["call-id", "exec-time", "interval", "last-rc-change", "last-run", "queue-time"] {
                     entry.insert(name.replace('-', "_"), number(name).into());
                 }
-                let node = operation.attr("on_node").or(state.attr("uname"));
+                let code = record.exit().map_or(0, |exit| i64::from(exit.0));
+                entry.insert("op_status".into(), record.status_code().unwrap_or(0).into());
+                entry.insert("rc_code".into(), code.into());
+                let node = record.node().or(state.name());
                 entry.insert("on_node".into(), node.into());
                 all.push(Value::Object(entry));
-                let (verb, code) = (operation.attr("operation").unwrap_or("?"), number("rc-code"));
+                let verb = operation.attr("operation").unwrap_or("?");
                 let is_probe = verb == "monitor" && code == NOT_RUNNING;
                 if !HARMLESS.contains(&code) && !is_probe {
-                    let why = operation.attr("exit-reason").filter(|why| !why.is_empty());
+                    let why = record.exit_reason();
                     let why = why.map(|why| format!(": {why}")).unwrap_or_default();
                     let text = format!("Failed to {verb} {id} on node {}{why}", node.unwrap_or("?"));
                     failures.push(json!({ "message": text }));

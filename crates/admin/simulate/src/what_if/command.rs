@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use base::ExitCode;
 use base::iso8601::Zone;
 use lexopt::{Arg, Parser, ValueExt};
-use scheduler::Cluster;
+use scheduler::ClusterState;
 use serde_json::{Value, json};
 use xml::Document;
 
@@ -27,7 +27,7 @@ Usage: relevo what-if [options] [-- pcs COMMAND…]
   --output-as=FORMAT    text (default) or json
   -?, --help            Show this help
 
-Options may be repeated. A pcs command is applied first, to a copy of the CIB. With a CIB file, each node has one vote.
+Settings may be repeated. A pcs command is applied first, to a copy of the CIB. With a CIB file, each node has one vote.
 
 Examples:
   relevo what-if --node-down nodo1
@@ -125,7 +125,7 @@ fn run(mut args: Args, programs: &Programs<'_>) -> Result<String, Failure> {
         args.commands.insert(0, ["node", "standby", node].map(str::to_string).to_vec());
     }
     let live = args.file.is_none().then_some(programs.keeps_quorum);
-    let keeps_quorum = &|cluster: &Cluster, lost: &[String]| keeps_quorum(cluster, lost, live);
+    let keeps_quorum = &|cluster: &ClusterState, lost: &[String]| keeps_quorum(cluster, lost, live);
     let mut simulation = PcsSimulation { pcs: programs.pcs, keeps_quorum, trial, lost: Vec::new() };
     for command in &args.commands {
         simulation.play(command).map_err(wrong)?;

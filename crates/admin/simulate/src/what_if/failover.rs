@@ -14,7 +14,7 @@ use cib_model::nvset::{self, NvPair};
 use corosync_client::Detection;
 use event_log::seconds;
 use lexopt::{Arg, Parser, ValueExt};
-use scheduler::{Cluster, Options, Role};
+use scheduler::{ClusterState, Role, Settings};
 use serde_json::json;
 use xml::{Document, Element};
 
@@ -139,14 +139,17 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
     let (now_s, zone) = (sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s));
     let cib = query::load(args.file.as_deref(), facts.live)?;
     let cib = Arc::new(at_rest(cib, now_s, zone).map_err(wrong)?);
-    let mut cluster = Cluster::unpack_shared(cib.clone(), &Options { now_s, zone, ..Options::default() });
-    let nodes: Result<Vec<String>, Error> = match args.nodes.as_slice() {
-        [] => Ok(cluster
+    let cluster = ClusterState::read(cib.clone(), &Settings { now_s, zone, ..Settings::default() });
+    let online = || {
+        cluster
+            .config
             .nodes
-            .iter()
-            .filter(|node| node.online && !node.is_remote)
-            .map(|node| node.name.to_string())
-            .collect()),
+            .enumerate()
+            .filter(|(index, _)| cluster.node_state(*index).online)
+            .map(|(_, node)| node)
+    };
+    let nodes: Result<Vec<String>, Error> = match args.nodes.as_slice() {
+        [] => Ok(online().filter(|node| node.is_cluster_node()).map(|node| node.name.to_string()).collect()),
         named => named.iter().map(|name| node_named(&cluster, name).map(str::to_string)).collect(),
     };
     let is_live = args.file.is_none();
@@ -157,7 +160,8 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
     let before = places(&cluster);
     let all = services(&cluster, &before);
     // A quorum device lets only one side fence, as a third node does.
-    let voters = cluster.nodes.iter().filter(|node| !node.is_remote).count() + usize::from(vote_ms > 0);
+    let voters =
+        cluster.config.nodes.iter().filter(|node| node.is_cluster_node()).count() + usize::from(vote_ms > 0);
     let mut cases = Vec::new();
     for node in nodes.map_err(wrong)? {
         let is_remote = remote::is_remote(&cluster, &node);
@@ -166,14 +170,14 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
         }
         let lost = vec![node.clone()];
         let has_quorum = match is_remote {
-            true => cluster.config.quorate,
+            true => cluster.config.options.has_quorum,
             false => keeps_quorum(&cluster, &lost, is_live.then_some(facts.keeps_quorum)),
         };
         let mut case = Case { node, has_quorum, ..Case::default() };
         let mut input = cib.clone();
         if is_remote {
             remote::keep_down(Arc::make_mut(&mut input), &cluster, &lost);
-            let limit_ms = remote::detection_ms(&mut cluster, &case.node).map_err(wrong)?;
+            let limit_ms = remote::detection_ms(&cluster, &case.node).map_err(wrong)?;
             case.parts.push(Part { text: "monitor of the connection".into(), limit_ms });
         } else {
             case.parts.push(Part { text: "failure detection".into(), limit_ms: detection_ms });
@@ -187,9 +191,9 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
         let request =
             Request { injections, zone, process: true, simulate: false, ..Request::full(now_s, None) };
         let run = run_shared(input, &request).map_err(|error| wrong(error.into()))?;
-        if let Some((decided, graph)) = run.decided {
+        if let Some(decided) = run.decided {
             let wait_ms = wait_ms(&cib, voters == 2 && !is_remote);
-            follow(&decided.graph_xml(&graph), &all, wait_ms, &mut case);
+            follow(&decided.graph_xml(), &all, wait_ms, &mut case);
         }
         cases.push(case);
     }
@@ -199,20 +203,20 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
     }
     let timeouts = timeouts.as_ref().map(detection::text).unwrap_or_default();
     let mut text = answer(&cases, &outages, state(&cluster, &before));
-    let unnamed = cluster.nodes.iter().find(|node| node.is_remote && node.online && args.nodes.is_empty());
+    let unnamed = online().find(|node| !node.is_cluster_node() && args.nodes.is_empty());
     text.extend(
         unnamed.map(|node| format!("For a remote or guest node: relevo failover-time {}\n", node.name)),
     );
     Ok(text + &timeouts)
 }
 
-fn is_device(cluster: &Cluster, id: &str) -> bool {
-    cluster.find_rsc(id).is_some_and(|rsc| cluster.rscs[rsc].meta.get("class") == Some("stonith"))
+fn is_device(cluster: &ClusterState, id: &str) -> bool {
+    cluster.find(id).is_some_and(|rsc| cluster.resource(rsc).is_fence_device)
 }
 
 /// The resources that run on one node only or are promoted, with that node and the operation that recovers them. Fence
 /// devices are excluded.
-fn services<'a>(cluster: &Cluster, places: &'a Places) -> Vec<Service<'a>> {
+fn services<'a>(cluster: &ClusterState, places: &'a Places) -> Vec<Service<'a>> {
     let mut found = Vec::new();
     for (id, on) in places.iter().filter(|(id, _)| !is_device(cluster, id)) {
         for (node, role) in on.iter().filter(|(_, role)| on.len() == 1 || **role == Role::Promoted) {
@@ -350,9 +354,9 @@ enum State {
     Normal,
 }
 
-fn state(cluster: &Cluster, places: &Places) -> State {
+fn state(cluster: &ClusterState, places: &Places) -> State {
     let mut services = places.iter().filter(|(id, _)| !is_device(cluster, id));
-    match cluster.config.quorate {
+    match cluster.config.options.has_quorum {
         false => State::NoQuorum,
         true if services.all(|(_, on)| on.is_empty()) => State::Idle,
         true => State::Normal,
@@ -435,7 +439,7 @@ mod tests {
 
     /// Two ordered services and an independent one: the longer path counts, and monitors do not.
     #[test]
-    fn the_longest_way_to_the_last_service_is_told_part_by_part() {
+    fn the_critical_path_is_listed_step_by_step() {
         let start = |id: &str, resource: &str, timeout_ms: u32, after: &str| {
             let inputs: String = after
                 .split_whitespace()
@@ -522,7 +526,7 @@ mod tests {
             ("db".into(), on([Role::Unpromoted, Role::Promoted])),
             ("ping".into(), on([Role::Started; 2])),
         ]);
-        let cluster = Cluster::unpack(&cib::empty_cib(), &Options::default());
+        let cluster = ClusterState::read(cib::empty_cib(), &Settings::default());
         let found: Vec<_> =
             services(&cluster, &places).iter().map(|one| (one.id, one.node, one.back_by)).collect();
         assert_eq!(found, [("db", "n2", "promote")]);

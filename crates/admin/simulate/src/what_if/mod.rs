@@ -17,18 +17,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use base::iso8601::Zone;
-use cib_model::text::{interval_ms, op_key};
+use cib_model::text::op_key;
 pub use command::{Programs, main};
 pub use error::Error;
 pub use quorum::{LiveQuorum, keeps_quorum, live_quorum};
-use scheduler::{Cluster, NoQuorum, Options, ResourceFlags, Role, RscIx, Variant, schedule};
+use scheduler::actions::Operation;
+use scheduler::config::{QuorumPolicy, Resource};
+use scheduler::graph::{self, Subject};
+use scheduler::observed::ResourceState;
+use scheduler::{ClusterState, ResourceIdx, Role, Schedule, Settings, schedule};
 pub use text::list;
 pub use trial::{Outlook, Trial};
 use xml::Document;
 
 use crate::inject::Injections;
 use crate::sim::{Request, run_shared};
-use crate::why::{Reason, obstacle, startable};
+use crate::why::{Reason, obstacle, target_node};
 
 /// The most transitions that are simulated. A configuration that needs more is reported as never settling.
 const TRANSITIONS_MAX: usize = 20;
@@ -103,35 +107,31 @@ pub fn predict(
     now_s: i64,
     zone: Zone,
 ) -> Result<Prediction, Error> {
-    let options = Options { now_s, zone, ..Options::default() };
+    let options = Settings { now_s, zone, ..Settings::default() };
     scheduler::check_input(before)?;
-    let cluster = Cluster::unpack(before, &options);
+    let cluster = ClusterState::read(before.clone(), &options);
     let mut places_before = places(&cluster);
     let is_away = |name: &String| {
         let node = node_named(&cluster, name).ok()?;
-        cluster
-            .nodes
-            .iter()
-            .find(|known| *known.name == *node && !known.online)
-            .map(|known| known.name.to_string())
+        (!cluster.node_state(cluster.config.node_named(node)?).online).then(|| node.to_string())
     };
     let away: Vec<String> = scenario.lost.iter().filter_map(is_away).collect();
     places_before.values_mut().for_each(|on| on.retain(|node, _| !away.contains(node)));
     scheduler::check_input(&cib)?;
     remote::keep_down(&mut cib, &cluster, &scenario.lost);
     let cib = Arc::new(cib);
-    let injections = injections(&Cluster::unpack_shared(cib.clone(), &options), scenario)?;
+    let injections = injections(&ClusterState::read(cib.clone(), &options), scenario)?;
     let played = play(cib, injections, now_s, zone)?;
-    let decision = schedule(&played.state, &Options { trail: true, ..options })?;
-    let mut places_after = places(&decision.cluster);
+    let decision = schedule(played.state, &options)?;
+    let mut places_after = places(&decision.state);
     // Resources on a lost node are down, even if that node cannot be fenced.
     let is_lost = |name: &str| {
         // The cluster restarts a guest.
-        !cluster.find_node(name).is_some_and(|node| cluster.is_guest(node))
+        !cluster.config.node_named(name).is_some_and(|node| cluster.node(node).is_guest())
             && scenario.lost.iter().any(|lost| node_named(&cluster, lost).is_ok_and(|node| node == name))
     };
     places_after.values_mut().for_each(|on| on.retain(|node, _| !is_lost(node)));
-    stop_without_quorum(&decision.cluster, &mut places_after);
+    stop_without_quorum(&decision, &mut places_after);
     let mut found =
         Prediction { fenced: played.fenced, changes: Vec::new(), is_settled: played.is_settled, away };
     let resources: BTreeSet<&String> = places_before.keys().chain(places_after.keys()).collect();
@@ -163,16 +163,17 @@ pub fn predict(
 }
 
 /// A partition without quorum stops its resources by itself, even where the transition would wait for a lost node.
-fn stop_without_quorum(decided: &Cluster, places: &mut Places) {
-    if decided.config.quorate || matches!(decided.config.no_quorum, NoQuorum::Freeze | NoQuorum::Ignore) {
+fn stop_without_quorum(schedule: &Schedule, places: &mut Places) {
+    let (state, options) = (&schedule.state, &schedule.state.config.options);
+    if options.has_quorum || matches!(options.no_quorum_policy, QuorumPolicy::Freeze | QuorumPolicy::Ignore) {
         return;
     }
-    for index in decided.rscs.indices() {
-        let rsc = &decided.rscs[index];
-        let may_run = rsc.assigned.is_some() && startable(decided, index);
-        if let Some(on) = places.get_mut(&*rsc.xml_id).filter(|_| rsc.is(ResourceFlags::MANAGED) && !may_run)
-        {
-            on.retain(|name, _| rsc.active_nodes.iter().all(|node| decided.node_name(*node) != name));
+    for (index, resource) in state.config.resources.enumerate() {
+        let stops = schedule.placement.is_managed(index) && target_node(schedule, index).is_none();
+        if let Some(on) = places.get_mut(resource.configured_id().as_str()).filter(|_| stops) {
+            on.retain(|name, _| {
+                state.resource_state(index).active_on.iter().all(|node| state.node_name(*node) != name)
+            });
         }
     }
 }
@@ -196,8 +197,8 @@ fn play(cib: Arc<Document>, injections: Injections, now_s: i64, zone: Zone) -> R
             return Err(Error::Injection(error.clone()));
         }
         request.injections = Injections::default();
-        let (Some((cluster, _)), Some(output)) = (run.decided, run.output) else { break };
-        let did = note_actions(&cluster, &mut played.fenced, &mut played.restarted);
+        let (Some(schedule), Some(output)) = (run.decided, run.output) else { break };
+        let did = note_actions(&schedule, &mut played.fenced, &mut played.restarted);
         played.state = output;
         // Actions that wait for a node which cannot be fenced will wait forever.
         let is_stuck = !run.complete && std::mem::replace(&mut was_incomplete, true);
@@ -209,15 +210,16 @@ fn play(cib: Arc<Document>, injections: Injections, now_s: i64, zone: Zone) -> R
     Ok(played)
 }
 
-fn injections(cluster: &Cluster, scenario: &Scenario) -> Result<Injections, Error> {
+fn injections(cluster: &ClusterState, scenario: &Scenario) -> Result<Injections, Error> {
     let lost: Result<Vec<String>, Error> =
         scenario.lost.iter().map(|name| node_named(cluster, name).map(str::to_string)).collect();
     let (remotes, node_fail): (Vec<String>, Vec<String>) =
         lost?.into_iter().partition(|name| remote::is_remote(cluster, name));
     let quorum = (!node_fail.is_empty()).then(|| u8::from(scenario.keeps_quorum).to_string());
     // The cluster notices the loss of a remote node as a failure of its connection, which has the name of the node.
-    let connected =
-        remotes.iter().filter(|name| cluster.find_node(name).is_some_and(|node| cluster.nodes[node].online));
+    let connected = remotes
+        .iter()
+        .filter(|name| cluster.config.node_named(name).is_some_and(|node| cluster.node_state(node).online));
     let failures: Result<Vec<String>, Error> =
         scenario.failed.iter().chain(connected).map(|resource| failure(cluster, resource)).collect();
     Ok(Injections { quorum, node_fail, op_inject: failures?, ..Injections::default() })
@@ -227,8 +229,8 @@ fn injections(cluster: &Cluster, scenario: &Scenario) -> Result<Injections, Erro
 ///
 /// # Errors
 /// If there is no such node.
-pub fn node_named<'a>(cluster: &'a Cluster, name: &str) -> Result<&'a str, Error> {
-    let names = || cluster.nodes.iter().map(|node| &*node.name);
+pub fn node_named<'a>(cluster: &'a ClusterState, name: &str) -> Result<&'a str, Error> {
+    let names = || cluster.config.nodes.iter().map(|node| &*node.name);
     let host = |known: &str| known.split_once('.').is_some_and(|(host, _)| host.eq_ignore_ascii_case(name));
     let mut hosts = names().filter(|known| host(known));
     let exact = names().find(|known| known.eq_ignore_ascii_case(name));
@@ -238,56 +240,65 @@ pub fn node_named<'a>(cluster: &'a Cluster, name: &str) -> Result<&'a str, Error
     })
 }
 
-fn resource_named(cluster: &Cluster, name: &str) -> Result<RscIx, Error> {
-    cluster.find_rsc(name).ok_or_else(|| {
-        let near = base::nearest(name, cluster.rscs.iter().map(|rsc| &*rsc.id));
+fn resource_named(cluster: &ClusterState, name: &str) -> Result<ResourceIdx, Error> {
+    cluster.find(name).ok_or_else(|| {
+        let near = base::nearest(name, cluster.config.resources.iter().map(|rsc| &*rsc.id));
         Error::UnknownResource { id: name.into(), near: near.map(str::to_string) }
     })
 }
 
 /// A failed monitor of the resource on its current node, in the syntax of `crm_simulate --op-inject`.
-fn failure(cluster: &Cluster, name: &str) -> Result<String, Error> {
+fn failure(cluster: &ClusterState, name: &str) -> Result<String, Error> {
     let rsc = resource_named(cluster, name)?;
-    let mut parts = Vec::new();
-    primitives(cluster, rsc, &mut parts);
-    let active = parts.iter().find(|part| !cluster.rscs[**part].active_nodes.is_empty());
-    let Some(part) = active else { return Err(Error::NotRunning { id: name.into() }) };
-    let part = &cluster.rscs[*part];
-    if cluster.rscs[rsc].variant == Variant::Group && parts.len() > 1 {
-        let members = parts.iter().map(|part| cluster.rscs[*part].id.to_string()).collect();
+    let parts: Vec<_> = cluster.config.primitives(rsc).collect();
+    let active =
+        parts.iter().find_map(|part| Some((*part, *cluster.resource_state(*part).active_on.first()?)));
+    let Some((part, node)) = active else { return Err(Error::NotRunning { id: name.into() }) };
+    if cluster.resource(rsc).as_group().is_some() && parts.len() > 1 {
+        let members = parts.iter().map(|part| cluster.resource(*part).id.to_string()).collect();
         return Err(Error::IsGroup { id: name.into(), members });
     }
-    if !part.is(ResourceFlags::MANAGED) {
+    if !cluster.resource_state(part).managed {
         return Err(Error::Unmanaged { id: name.into() });
     }
-    let operations = cluster.doc.element(part.xml).children_named("operations");
-    let monitors = operations
-        .flat_map(|all| all.children_named("op"))
-        .filter(|op| op.attr("name") == Some("monitor") && op.attr("enabled") != Some("false"));
-    let interval = monitors.map(|op| interval_ms(op.attr("interval"))).find(|interval| *interval > 0);
-    let Some(interval) = interval else {
-        return Err(Error::NoMonitor { id: name.into(), primitive: part.xml_id.to_string() });
+    let Some(interval_ms) = monitor_intervals_ms(cluster.resource(part)).next() else {
+        return Err(Error::NoMonitor {
+            id: name.into(),
+            primitive: cluster.resource(part).configured_id().to_string(),
+        });
     };
-    let node = part.active_nodes.first().map(|node| cluster.node_name(*node)).unwrap_or_default();
-    let id = part.history_id.as_ref().unwrap_or(&part.id);
-    Ok(format!("{}@{node}=1", op_key(id, "monitor", interval)))
+    Ok(format!(
+        "{}@{}=1",
+        op_key(cluster.history_name(part), "monitor", interval_ms),
+        cluster.node_name(node)
+    ))
 }
 
-fn primitives(cluster: &Cluster, rsc: RscIx, out: &mut Vec<RscIx>) {
-    let r = &cluster.rscs[rsc];
-    match r.variant {
-        Variant::Primitive => out.push(rsc),
-        _ => r.children.iter().for_each(|child| primitives(cluster, *child, out)),
-    }
+/// The intervals of the enabled recurring monitors.
+fn monitor_intervals_ms(resource: &Resource) -> impl Iterator<Item = u32> {
+    let monitors = resource
+        .operations()
+        .iter()
+        .filter(|operation| operation.enabled && operation.task == base::Task::Monitor);
+    monitors.map(|monitor| monitor.interval_ms).filter(|interval_ms| *interval_ms > 0)
 }
 
-fn places(cluster: &Cluster) -> Places {
+fn primitive_states(cluster: &ClusterState) -> impl Iterator<Item = (&Resource, &ResourceState)> {
+    cluster
+        .config
+        .resources
+        .iter()
+        .zip(cluster.observed.resources.iter())
+        .filter(|(resource, _)| resource.is_primitive())
+}
+
+fn places(cluster: &ClusterState) -> Places {
     let mut found = Places::new();
-    for rsc in cluster.rscs.iter().filter(|rsc| rsc.variant == Variant::Primitive) {
-        let places = found.entry(rsc.xml_id.to_string()).or_default();
-        for node in &rsc.active_nodes {
-            let role = places.entry(cluster.node_name(*node).to_string()).or_insert(rsc.role);
-            *role = (*role).max(rsc.role);
+    for (resource, observed) in primitive_states(cluster) {
+        let places = found.entry(resource.configured_id().to_string()).or_default();
+        for node in &observed.active_on {
+            let role = places.entry(cluster.node_name(*node).to_string()).or_default();
+            *role = observed.role.max(*role);
         }
     }
     found
@@ -297,22 +308,29 @@ fn places(cluster: &Cluster) -> Places {
 type Restarts = BTreeMap<String, BTreeSet<String>>;
 
 /// Records the fenced nodes and restarted resources. Returns false if the transition is empty.
-fn note_actions(cluster: &Cluster, fenced: &mut Vec<String>, restarted: &mut Restarts) -> bool {
-    let mut any = false;
-    for record in scheduler::summary(cluster).into_iter().map(crate::record::Record::from) {
-        let attr = |name: &str| record.attrs.iter().find(|(known, _)| *known == name).map(|(_, value)| value);
-        if attr("blocked").is_some() {
-            continue;
+fn note_actions(schedule: &Schedule, fenced: &mut Vec<String>, restarted: &mut Restarts) -> bool {
+    let (cluster, mut any) = (&schedule.state, false);
+    for line in schedule.summary() {
+        match line.subject {
+            Subject::Fencing(action) => {
+                let action = &schedule.actions()[action];
+                // The attribute names a guest together with its launcher.
+                let node = line.attrs.into_iter().find(|(name, _)| *name == "node").map(|(_, node)| node);
+                fenced.extend(
+                    node.filter(|node| action.operation != Operation::Unfence && !fenced.contains(node)),
+                );
+            }
+            Subject::Resource(change) if !schedule.actions()[change.action].is_runnable() => continue,
+            Subject::Resource(change) => {
+                if let (graph::Change::Restart | graph::Change::Recover, Some(node)) =
+                    (change.change, change.source)
+                {
+                    let id = cluster.resource(change.resource).configured_id();
+                    restarted.entry(id.to_string()).or_default().insert(cluster.node_name(node).to_string());
+                }
+            }
         }
         any = true;
-        let is_fencing = attr("task").is_some_and(|task| task.starts_with("Fence"));
-        fenced.extend(attr("node").filter(|node| is_fencing && !fenced.contains(node)).cloned());
-        let is_restart =
-            attr("action").is_some_and(|action| matches!(action.as_str(), "restart" | "recover"));
-        let rsc = attr("resource").filter(|_| is_restart).and_then(|resource| cluster.find_rsc(resource));
-        if let (Some(rsc), Some(node)) = (rsc, attr("source").or(attr("node"))) {
-            restarted.entry(cluster.rscs[rsc].xml_id.to_string()).or_default().insert(node.clone());
-        }
     }
     any
 }

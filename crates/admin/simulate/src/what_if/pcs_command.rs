@@ -1,7 +1,7 @@
 //! Simulates a pcs command line. Commands that need a running cluster cannot be given a CIB file, so their effect is
 //! reproduced here.
 
-use scheduler::Cluster;
+use scheduler::ClusterState;
 use xml::Document;
 
 use super::command::Pcs;
@@ -13,7 +13,7 @@ const KNOWN: [&str; 7] = ["--all", "--force", "--yes", "--skip-offline", "--off"
 pub(super) struct PcsSimulation<'a> {
     pub pcs: Pcs<'a>,
     /// Whether the others have quorum without these nodes.
-    pub keeps_quorum: &'a dyn Fn(&Cluster, &[String]) -> bool,
+    pub keeps_quorum: &'a dyn Fn(&ClusterState, &[String]) -> bool,
     pub trial: Trial,
     /// Nodes that the commands switch off.
     pub lost: Vec<String>,
@@ -76,12 +76,13 @@ impl PcsSimulation<'_> {
 }
 
 /// The nodes that a command is about: all, those that it names, or this one.
-fn nodes(cluster: &Cluster, names: &[&str], is_for_all: bool) -> Result<Vec<String>, Error> {
+fn nodes(cluster: &ClusterState, names: &[&str], is_for_all: bool) -> Result<Vec<String>, Error> {
     match names {
         [] if is_for_all => Ok(cluster
+            .config
             .nodes
             .iter()
-            .filter(|node| !node.is_remote)
+            .filter(|node| node.is_cluster_node())
             .map(|node| node.name.to_string())
             .collect()),
         [] => Ok(vec![here(cluster)?]),
@@ -89,7 +90,7 @@ fn nodes(cluster: &Cluster, names: &[&str], is_for_all: bool) -> Result<Vec<Stri
     }
 }
 
-fn here(cluster: &Cluster) -> Result<String, Error> {
+fn here(cluster: &ClusterState) -> Result<String, Error> {
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let host = host.trim();
     let found =

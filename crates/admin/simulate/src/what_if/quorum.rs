@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use base::NodeId;
-use scheduler::Cluster;
+use scheduler::ClusterState;
 
 /// Whether quorum is kept when the nodes with these ids are lost; `None` if Corosync does not answer.
 pub type LiveQuorum<'a> = &'a dyn Fn(&[u32]) -> Option<bool>;
@@ -23,14 +23,20 @@ pub fn live_quorum(lost: &[u32]) -> Option<bool> {
 }
 
 /// Asks Corosync if possible. Otherwise, as for a CIB file, each node counts as one vote.
-pub fn keeps_quorum(cluster: &Cluster, lost: &[String], live: Option<LiveQuorum<'_>>) -> bool {
-    let members = || cluster.nodes.iter().filter(|node| !node.is_remote);
+pub fn keeps_quorum(cluster: &ClusterState, lost: &[String], live: Option<LiveQuorum<'_>>) -> bool {
+    let members = || cluster.config.nodes.enumerate().filter(|(_, node)| node.is_cluster_node());
     let is_lost = |name: &str| lost.iter().any(|lost| lost.eq_ignore_ascii_case(name));
-    let ids: Vec<u32> =
-        members().filter(|node| is_lost(&node.name)).filter_map(|node| node.id.parse().ok()).collect();
+    let ids: Vec<u32> = members()
+        .filter(|(_, node)| is_lost(&node.name))
+        .filter_map(|(_, node)| node.id.parse().ok())
+        .collect();
     live.and_then(|live| live(&ids)).unwrap_or_else(|| {
-        let (all, left) =
-            (members().count(), members().filter(|node| node.online && !is_lost(&node.name)).count());
+        let (all, left) = (
+            members().count(),
+            members()
+                .filter(|(index, node)| cluster.node_state(*index).online && !is_lost(&node.name))
+                .count(),
+        );
         left * 2 > all || (all == 2 && left == 1)
     })
 }

@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use base::iso8601::Zone;
 use cib_model::nvset::{self, SetKind};
-use scheduler::{Cluster, Options, ResourceFlags, Variant};
+use scheduler::{ClusterState, Settings};
 use xml::Document;
 
 use super::{
     Error, Injections, Kind, LiveQuorum, Places, Prediction, Restarts, Scenario, at_rest, change,
-    keeps_quorum, node_named, places, play, predict, primitives, resource_named, text,
+    keeps_quorum, node_named, places, play, predict, primitive_states, resource_named, text,
 };
 
 #[derive(Debug)]
@@ -20,7 +20,7 @@ pub struct Trial {
     before: Document,
     places_before: Places,
     state: Document,
-    options: Options,
+    options: Settings,
     /// Resources that stopped along the way, which the final state does not show.
     interrupted: Restarts,
     fenced: Vec<String>,
@@ -52,8 +52,8 @@ impl Trial {
     /// If the document is not a CIB. The same applies to the other methods.
     pub fn new(cib: Document, now_s: i64, zone: Zone) -> Result<Trial, Error> {
         let before = at_rest(cib, now_s, zone)?;
-        let options = Options { now_s, zone, ..Options::default() };
-        let places_before = places(&Cluster::unpack(&before, &options));
+        let options = Settings { now_s, zone, ..Settings::default() };
+        let places_before = places(&ClusterState::read(before.clone(), &options));
         let (state, interrupted) = (before.clone(), Restarts::new());
         Ok(Trial {
             before,
@@ -70,8 +70,8 @@ impl Trial {
         &self.state
     }
 
-    pub fn cluster(&self) -> Cluster {
-        Cluster::unpack(&self.state, &self.options)
+    pub fn cluster(&self) -> ClusterState {
+        ClusterState::read(self.state.clone(), &self.options)
     }
 
     /// Continues with a changed CIB.
@@ -118,14 +118,11 @@ impl Trial {
         }
         self.settle(Injections::default())?;
         let cluster = self.cluster();
-        for rsc in cluster
-            .rscs
-            .iter()
-            .filter(|rsc| rsc.variant == Variant::Primitive && !rsc.is(ResourceFlags::MANAGED))
-        {
-            let on = rsc.active_nodes.iter().map(|node| cluster.node_name(*node).to_string());
-            self.left_running
-                .extend(on.filter(|node| nodes.contains(node)).map(|node| (rsc.xml_id.to_string(), node)));
+        for (rsc, observed) in primitive_states(&cluster).filter(|(_, observed)| !observed.managed) {
+            let on = observed.active_on.iter().map(|node| cluster.node_name(*node).to_string());
+            self.left_running.extend(
+                on.filter(|node| nodes.contains(node)).map(|node| (rsc.configured_id().to_string(), node)),
+            );
         }
         let quorum = (!has_quorum).then(|| "0".to_string());
         self.settle(Injections { quorum, node_down: nodes, ..Injections::default() }).map(drop)
@@ -137,9 +134,12 @@ impl Trial {
     /// As [`Trial::settle`].
     pub fn join(&mut self, nodes: Vec<String>) -> Result<(), Error> {
         let cluster = self.cluster();
-        let full = || cluster.nodes.iter().filter(|node| !node.is_remote);
-        let there =
-            full().filter(|node| node.online || nodes.iter().any(|name| **name == *node.name)).count();
+        let full = || cluster.config.nodes.enumerate().filter(|(_, node)| node.is_cluster_node());
+        let there = full()
+            .filter(|(index, node)| {
+                cluster.node_state(*index).online || nodes.iter().any(|name| **name == *node.name)
+            })
+            .count();
         let quorum = (there * 2 > full().count()).then(|| "1".to_string());
         self.settle(Injections { quorum, node_up: nodes, ..Injections::default() }).map(drop)
     }
@@ -148,12 +148,11 @@ impl Trial {
     /// and all others stopped.
     pub fn clear_failures(&mut self, is_meant: impl Fn(&str, &str) -> bool) {
         let cluster = self.cluster();
-        let sound = cluster
-            .rscs
-            .iter()
-            .filter(|rsc| rsc.variant == Variant::Primitive && !rsc.is(ResourceFlags::FAILED));
-        let running: BTreeSet<(&str, &str)> = sound
-            .flat_map(|rsc| rsc.active_nodes.iter().map(|node| (&*rsc.xml_id, cluster.node_name(*node))))
+        let healthy = primitive_states(&cluster).filter(|(_, observed)| !observed.failed);
+        let running: BTreeSet<(&str, &str)> = healthy
+            .flat_map(|(rsc, observed)| {
+                observed.active_on.iter().map(|node| (rsc.configured_id().as_str(), cluster.node_name(*node)))
+            })
             .collect();
         let mut forgotten = Vec::new();
         for state in self.state.root_element().child("status").into_iter().flat_map(|all| all.children()) {
@@ -181,10 +180,10 @@ impl Trial {
         let cluster = self.cluster();
         let mut parts = Vec::new();
         if let Some(id) = id {
-            primitives(&cluster, cluster.top_of(resource_named(&cluster, id)?, false), &mut parts);
+            parts.extend(cluster.config.primitives(cluster.config.outermost(resource_named(&cluster, id)?)));
         }
         self.clear_failures(|own, _| {
-            id.is_none() || parts.iter().any(|part| *cluster.rscs[*part].xml_id == *own)
+            id.is_none() || parts.iter().any(|part| cluster.resource(*part).configured_id().as_str() == own)
         });
         Ok(())
     }
@@ -245,8 +244,9 @@ impl Trial {
     /// Also if a node or resource does not exist.
     pub fn finish(self, scenario: Scenario) -> Result<Outlook, Error> {
         scheduler::check_input(&self.state)?;
-        let lacking = |cluster: &Cluster| status::protection(cluster).filter(|found| found.remedy.is_some());
-        let was_lacking = lacking(&Cluster::unpack(&self.before, &self.options));
+        let lacking =
+            |cluster: &ClusterState| status::protection(cluster).filter(|found| found.remedy.is_some());
+        let was_lacking = lacking(&ClusterState::read(self.before.clone(), &self.options));
         // A fencing problem is relevant if a node is lost, or if the change has introduced it.
         let protection = lacking(&self.cluster())
             .filter(|lacks| !scenario.lost.is_empty() || was_lacking.as_ref() != Some(lacks));

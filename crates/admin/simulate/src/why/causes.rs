@@ -1,123 +1,143 @@
-//! Turns the causes in the scheduler's score trail into reasons.
+//! Describes the scheduler's reasons for scores. The names of built-in causes are part of the JSON output.
 
-use base::{OcfExit, Task};
-use cib_model::rules;
-use cib_model::rules::RuleInput;
-use scheduler::{
-    ActionReason, Cluster, Colocation, FailedOp, NodeIx, PlaceFlags, Role, RscIx, Step as Trace,
-};
+use base::{OcfExit, Score, Task};
+use cib_model::rules::{self, RuleInput};
+use cib_model::status::Record;
+use scheduler::constraints::{self, Colocation, Location, TicketConstraint};
+use scheduler::observed::{self, HistoryReason};
+use scheduler::placement::ScoreReason;
+use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 use status::Remedy;
 use xml::{Element, NodeId};
 
+use super::conditions::{self, enable, is_disabled};
 use super::reason::{self, ColocationOrigin, Fact, FactEffect, Failure, MissingPrimary, Reason, ReasonKind};
 
-/// The meaning of a cause that the scheduler creates by itself. A failure still lacks its exit reason.
-fn built_in(cause: &str) -> Option<ReasonKind> {
-    let failure = |failure| ReasonKind::Failure { failure, nodes: Vec::new(), exit_reason: None };
-    Some(match cause {
-        "symmetric_default" | "remote_connection_default" => ReasonKind::DefaultScore,
-        "stickiness" => ReasonKind::Stickiness,
-        "not_managed_default" => ReasonKind::UnmanagedOnNode,
-        "target-role" => ReasonKind::Disabled,
-        "promotion score" => ReasonKind::PromotionScore,
-        "shutdown-lock" => ReasonKind::ShutdownLock,
-        "__removed_do_not_run__" => ReasonKind::Removed,
-        "__fail_limit__" => failure(Failure::MigrationThreshold),
-        "__action_migration_auto__" | "on-fail=stop" => failure(Failure::OnFailBan),
-        "hard-error" => failure(Failure::Hard),
-        "fatal-error" => failure(Failure::Fatal),
-        "__stop_fail__" => failure(Failure::Stop),
-        "masked-probe-failure" => failure(Failure::Probe),
-        "__limit_utilization__" => ReasonKind::NoCapacity,
-        "collective_limit_reached" => ReasonKind::CloneMaxReached,
-        "no room for this instance" => ReasonKind::NoRoomForInstance,
-        "__no_ticket__" => ReasonKind::TicketNotGranted,
-        "__ticket_standby__" => ReasonKind::TicketInStandby,
-        "__loss_of_ticket__" => ReasonKind::TicketLost,
-        "__stateful_without_ticket__" => ReasonKind::PromotionTicketNotGranted,
-        _ => return None,
-    })
+/// The cause of all bans that a clone imposes on an instance for one node.
+const NO_ROOM: &str = "no room for this instance";
+
+/// Why a resource's score on a node has changed.
+pub(super) fn of_score(
+    schedule: &Schedule,
+    resource: ResourceIdx,
+    node: NodeIdx,
+    reason: ScoreReason,
+) -> Reason {
+    let Schedule { state, constraints, placement, .. } = schedule;
+    let plain = |cause, kind| Reason::new(cause, kind, None);
+    let id = |resource| state.resource(resource).configured_id().to_string();
+    match reason {
+        ScoreReason::Base if state.config.options.symmetric => {
+            plain("symmetric_default", ReasonKind::DefaultScore)
+        }
+        ScoreReason::Base => plain("remote_connection_default", ReasonKind::DefaultScore),
+        ScoreReason::BundleNode => plain("bundle", ReasonKind::BundleNode),
+        ScoreReason::History(reason) => of_history(state, resource, reason),
+        ScoreReason::Ticket(index) => of_ticket(state, resource, &constraints.tickets[index]),
+        ScoreReason::PromotionTicket(index) if constraints.tickets[index].granted => {
+            plain("__stateful_without_ticket__", ReasonKind::TicketInStandby)
+        }
+        ScoreReason::PromotionTicket(_) => {
+            plain("__stateful_without_ticket__", ReasonKind::PromotionTicketNotGranted)
+        }
+        ScoreReason::ShutdownLock => plain("shutdown-lock", ReasonKind::ShutdownLock),
+        ScoreReason::Location(index) => of_location(state, &constraints.locations[index], node),
+        ScoreReason::Health => of_health(state, node),
+        ScoreReason::Stickiness => plain("stickiness", ReasonKind::Stickiness),
+        ScoreReason::Threshold(primitive) => of_threshold(state, primitive, node),
+        ScoreReason::ExclusiveDiscovery => {
+            Reason::new("resource-discovery", ReasonKind::ExclusiveDiscovery, Some(Remedy::ShowConstraints))
+        }
+        ScoreReason::NeedsClusterNode => plain("remote node", ReasonKind::NeedsClusterNode),
+        ScoreReason::InsideNode(connection) => {
+            plain("container", ReasonKind::InsideNode { node: id(connection) })
+        }
+        ScoreReason::Primary(index) => {
+            let colocation = placement.colocation(index);
+            of_colocation(state, colocation, missing_primary(schedule, colocation))
+        }
+        ScoreReason::Dependent(index) => of_colocation(state, placement.colocation(index), None),
+        ScoreReason::NextRole if is_disabled(state, resource) => {
+            Reason::new("target-role", ReasonKind::Disabled, Some(enable(state, resource)))
+        }
+        ScoreReason::NextRole => plain("target-role", ReasonKind::RoleFixed),
+        ScoreReason::Capacity => Reason::new(
+            "__limit_utilization__",
+            ReasonKind::NoCapacity,
+            Some(Remedy::ShowUtilization(id(resource))),
+        ),
+        ScoreReason::NodeUnavailable => plain(NO_ROOM, ReasonKind::NodeUnavailable),
+        ScoreReason::ParentExcluded(parent) => {
+            plain(NO_ROOM, ReasonKind::ParentExcluded { resource: id(parent) })
+        }
+        ScoreReason::NodeLimit => plain(NO_ROOM, ReasonKind::NoRoomForInstance),
+        ScoreReason::TotalLimit => plain("collective_limit_reached", ReasonKind::CloneMaxReached),
+        ScoreReason::AgentScore | ScoreReason::Bid(_) => plain("promotion score", ReasonKind::PromotionScore),
+        ScoreReason::NoAgentScore => plain("promotion score", ReasonKind::NoPromotionScore),
+    }
 }
 
-/// Whether the scheduler created this location, rather than a user.
-pub(super) fn is_built_in(cause: &str) -> bool {
-    built_in(cause).is_some()
+fn of_history(state: &ClusterState, resource: ResourceIdx, reason: HistoryReason) -> Reason {
+    let (cause, failure, failed) = match reason {
+        HistoryReason::Orphan => return Reason::new("__removed_do_not_run__", ReasonKind::Removed, None),
+        HistoryReason::Unmanaged => {
+            return Reason::new(
+                "not_managed_default",
+                ReasonKind::UnmanagedOnNode,
+                conditions::unmanaged(state, resource).remedy,
+            );
+        }
+        HistoryReason::MultiplyActive => {
+            return Reason::new("multiple-active", ReasonKind::MultipleActiveStop, None);
+        }
+        HistoryReason::MaskedProbe(failed) => ("masked-probe-failure", Failure::Probe, failed),
+        HistoryReason::HardFailure(failed) => ("hard-error", Failure::Hard, failed),
+        HistoryReason::FatalFailure(failed) => ("fatal-error", Failure::Fatal, failed),
+        HistoryReason::FailedStop(failed) => ("__stop_fail__", Failure::Stop, failed),
+        HistoryReason::StopPolicy(failed) if state.resource(failed.resource).reconnect_interval_ms > 0 => {
+            ("on-fail=stop", Failure::Connection, failed)
+        }
+        HistoryReason::StopPolicy(failed) => ("on-fail=stop", Failure::OnFailBan, failed),
+        HistoryReason::MigratePolicy(failed) => ("__action_migration_auto__", Failure::OnFailBan, failed),
+    };
+    let bans_everywhere = matches!(reason, HistoryReason::FatalFailure(_) | HistoryReason::StopPolicy(_));
+    let nodes = bans_everywhere.then(|| state.node_name(failed.node).to_string()).into_iter().collect();
+    let kind = ReasonKind::Failure { failure, nodes, exit_reason: exit_reason(state.record(failed)) };
+    Reason::new(
+        cause,
+        kind,
+        Some(Remedy::CleanUpResource(state.resource(failed.resource).configured_id().to_string())),
+    )
 }
 
-/// Whether a cause is worth showing. Implicit colocations are not, and neither is a node being taken by another clone
-/// instance.
-pub(super) fn explains(cause: &str) -> bool {
-    !cause.starts_with('#') && !is_taken(cause)
-}
-
-/// Whether a node is closed to an instance only because other instances of its clone have been placed.
-pub(super) fn is_taken(cause: &str) -> bool {
-    matches!(built_in(cause), Some(ReasonKind::CloneMaxReached | ReasonKind::NoRoomForInstance))
-}
-
-/// Whether a failure on one node bans the resource from all nodes.
-fn bans_all(cause: &str) -> bool {
-    matches!(cause, "fatal-error" | "on-fail=stop")
-}
-
-/// The failed operation that caused a step.
-fn last_failure<'a>(cluster: &'a Cluster, step: &Trace) -> Option<&'a FailedOp> {
-    let (id, node) = (&cluster.rscs[step.rsc].id, &cluster.nodes[step.node].name);
-    let failures =
-        || cluster.failed.iter().rev().filter(|failed| bans_all(&step.cause) || failed.node == *node);
-    // The failure of one instance bans its whole clone.
-    let top = cluster.top_of(step.rsc, false);
-    let is_of_clone = |id: &str| cluster.find_rsc(id).is_some_and(|rsc| cluster.top_of(rsc, false) == top);
-    failures()
-        .find(|failed| failed.rsc == *id)
-        .or_else(|| failures().find(|failed| cluster.is_clone(top) && is_of_clone(&failed.rsc)))
+fn of_threshold(state: &ClusterState, primitive: ResourceIdx, node: NodeIdx) -> Reason {
+    // The instances of an anonymous clone share their fail count.
+    let resource = state.resource(primitive);
+    let is_counted = |failed: &observed::Failure| {
+        failed.node == node && state.resource(failed.resource).display_id() == resource.display_id()
+    };
+    let latest = state.observed.failures.iter().copied().rfind(is_counted).map(|failed| state.record(failed));
+    let is_fatal_start =
+        state.config.options.start_failure_is_fatal && latest.and_then(Record::task) == Some(Task::Start);
+    let failure = if is_fatal_start { Failure::Start } else { Failure::MigrationThreshold };
+    let kind = ReasonKind::Failure { failure, nodes: Vec::new(), exit_reason: latest.and_then(exit_reason) };
+    Reason::new("__fail_limit__", kind, Some(Remedy::CleanUpResource(resource.configured_id().to_string())))
 }
 
 /// The agent's exit reason, or else the meaning of its exit status unless that is the generic error.
-fn exit_reason_of(operation: Element<'_>) -> Option<String> {
-    let exit = operation.attr("rc-code").and_then(|code| code.parse().ok()).map(OcfExit);
-    let meaning = exit.filter(|exit| *exit != OcfExit::UNKNOWN_ERROR).map(OcfExit::text);
-    operation.attr("exit-reason").filter(|said| !said.is_empty()).or(meaning).map(str::to_string)
+fn exit_reason(record: Record<'_>) -> Option<String> {
+    let meaning = record.exit().filter(|exit| *exit != OcfExit::UNKNOWN_ERROR).map(OcfExit::text);
+    record.exit_reason().filter(|text| !text.is_empty()).or(meaning).map(str::to_string)
 }
 
-/// The primitive whose failure a step is about, for a cleanup.
-fn failed_id(operation: Element<'_>) -> Option<String> {
-    Some(operation.parent()?.attr("id")?.split(':').next()?.to_string())
-}
-
-/// Cause of one step of the trail.
-pub(super) fn of_step(cluster: &Cluster, step: &Trace) -> Reason {
-    let cause: &str = &step.cause;
-    if let Some(mut kind) = built_in(cause) {
-        let rsc = cluster.rscs[step.rsc].xml_id.to_string();
-        let remedy = match &mut kind {
-            ReasonKind::UnmanagedOnNode => Some(Remedy::ManageResource(rsc)),
-            ReasonKind::Disabled => Some(Remedy::EnableResource(rsc)),
-            ReasonKind::NoCapacity => Some(Remedy::ShowUtilization(rsc)),
-            ReasonKind::Failure { failure, nodes, exit_reason } => {
-                let failed = last_failure(cluster, step);
-                nodes.extend(failed.filter(|_| bans_all(cause)).map(|failed| failed.node.to_string()));
-                let operation = failed.map(|failed| cluster.doc.element(failed.xml));
-                let is_start =
-                    operation.is_some_and(|operation| operation.attr("operation") == Some("start"));
-                let is_fatal = base::is_true(cluster.option("start-failure-is-fatal").as_ref());
-                if *failure == Failure::MigrationThreshold && is_start && is_fatal {
-                    *failure = Failure::Start;
-                }
-                *exit_reason = operation.and_then(exit_reason_of);
-                Some(Remedy::CleanUpResource(operation.and_then(failed_id).unwrap_or(rsc)))
-            }
-            _ => None,
-        };
-        return Reason::new(cause, kind, remedy);
+fn of_ticket(state: &ClusterState, resource: ResourceIdx, constraint: &TicketConstraint) -> Reason {
+    if constraint.granted {
+        Reason::new("__ticket_standby__", ReasonKind::TicketInStandby, None)
+    } else if state.resource_state(resource).active_on.is_empty() {
+        Reason::new("__no_ticket__", ReasonKind::TicketNotGranted, None)
+    } else {
+        Reason::new("__loss_of_ticket__", ReasonKind::TicketLost, None)
     }
-    if let Some(c) = cluster.colocation_named(cause, step.rsc) {
-        return of_colocation(cluster, c, step.rsc);
-    }
-    if cluster.has_location(cause) {
-        return of_location(cluster, cause, step.rsc, step.node);
-    }
-    Reason::new(cause, ReasonKind::Other(cause.into()), None)
 }
 
 /// Whether a move or a ban has created the location constraint or rule with this id.
@@ -125,39 +145,37 @@ pub fn is_left_over(id: &str) -> bool {
     ["cli-prefer-", "cli-ban-", "cli-standby-"].iter().any(|prefix| id.starts_with(prefix))
 }
 
-/// Why a location constraint applies to `rsc` on `node`. `cause` is the id of the constraint or of its rule.
-pub(super) fn of_location(cluster: &Cluster, cause: &str, rsc: RscIx, node: NodeIx) -> Reason {
-    let doc = &cluster.doc;
-    let found = cluster.location_element(cause);
-    if found.is_none() && *cluster.option("node-health-strategy") == *cause {
-        return of_health(cluster, cause, node);
+fn of_location(state: &ClusterState, location: &Location, node: NodeIdx) -> Reason {
+    let element = state.config.cib.element(location.constraint);
+    let constraint = element.attr("id").unwrap_or_default().to_string();
+    if is_left_over(&constraint) {
+        let moved = element.attr("rsc").unwrap_or(state.resource(location.resource).configured_id());
+        return Reason::new(
+            &location.id,
+            ReasonKind::LeftOver { constraint },
+            Some(Remedy::ClearResource(moved.into())),
+        );
     }
-    let rule = found.filter(|id| doc.name(*id) == "rule");
-    let constraint = rule.and_then(|id| doc.parent(id)).or(found);
-    let whole = constraint.and_then(|id| doc.attr(id, "id")).unwrap_or(cause);
-    if is_left_over(whole) {
-        // The constraint may be that of a group or clone, and `rsc` only a member.
-        let moved = constraint.and_then(|id| doc.attr(id, "rsc")).unwrap_or(&cluster.rscs[rsc].xml_id);
-        let kind = ReasonKind::LeftOver { constraint: whole.into() };
-        return Reason::new(cause, kind, Some(Remedy::ClearResource(moved.into())));
-    }
-    let facts = rule.map(|rule| rule_facts(cluster, rule, rsc, node)).unwrap_or_default();
+    let facts =
+        location.rule.map(|rule| rule_facts(state, rule, location.resource, node)).unwrap_or_default();
     let remedy = if facts.is_empty() { Remedy::ShowConstraints } else { Remedy::ShowAttributes };
-    let kind = ReasonKind::Location { constraint: whole.into(), rule: rule.map(|_| cause.into()), facts };
-    Reason::new(cause, kind, Some(remedy))
+    let kind =
+        ReasonKind::Location { constraint, rule: location.rule.map(|_| location.id.to_string()), facts };
+    Reason::new(&location.id, kind, Some(remedy))
 }
 
-fn attribute_fact(cluster: &Cluster, node: NodeIx, name: &str, effect: FactEffect) -> Fact {
-    let value = cluster.nodes[node].attr(name).map(|value| base::shown_value(name, value).to_string());
-    Fact { name: name.into(), value, node: cluster.node_name(node).to_string(), effect }
+fn attribute_fact(state: &ClusterState, node: NodeIdx, name: &str, effect: FactEffect) -> Fact {
+    let value =
+        state.node_state(node).attribute(name).map(|value| base::shown_value(name, value).to_string());
+    Fact { name: name.into(), value, node: state.node_name(node).to_string(), effect }
 }
 
 /// The node attributes that satisfy a rule on a node, and the one that gives its score.
-fn rule_facts(cluster: &Cluster, rule: NodeId, rsc: RscIx, node: NodeIx) -> Vec<Fact> {
+fn rule_facts(state: &ClusterState, rule: NodeId, rsc: ResourceIdx, node: NodeIdx) -> Vec<Fact> {
     let input = RuleInput {
-        node_attrs: Some(&cluster.nodes[node].attrs),
-        rsc_meta: Some(&cluster.rscs[rsc].meta),
-        ..RuleInput::at(cluster.now)
+        node_attrs: Some(&state.node_state(node).attributes),
+        rsc_meta: Some(&state.resource(rsc).meta),
+        ..state.config.rule_input()
     };
     // `input` lacks the resource's parameters and the parts of its id (`%1`), so nothing is claimed about those.
     let is_plain = |name: &&str| !name.contains('%') && *name != "#uname";
@@ -169,21 +187,25 @@ fn rule_facts(cluster: &Cluster, rule: NodeId, rsc: RscIx, node: NodeIx) -> Vec<
             Some(value) => format!("{name} {operation} {}", base::shown_value(name, value)),
             None => format!("{operation} {name}"),
         };
-        Some(attribute_fact(cluster, node, name, FactEffect::Satisfies(written)))
+        Some(attribute_fact(state, node, name, FactEffect::Satisfies(written)))
     };
-    let satisfied = rules::satisfied_expressions(&cluster.doc, rule, &input);
-    let score = cluster.doc.attr(rule, "score-attribute").filter(is_plain);
-    let score = score.map(|name| attribute_fact(cluster, node, name, FactEffect::IsScore));
-    satisfied.into_iter().filter_map(|id| fact(cluster.doc.element(id))).chain(score).collect()
+    let satisfied = rules::satisfied_expressions(&state.config.cib, rule, &input);
+    let score = state.config.cib.attr(rule, "score-attribute").filter(is_plain);
+    let score = score.map(|name| attribute_fact(state, node, name, FactEffect::IsScore));
+    satisfied.into_iter().filter_map(|id| fact(state.config.cib.element(id))).chain(score).collect()
 }
 
-/// The health attributes that change a node's score under `strategy`.
-fn of_health(cluster: &Cluster, strategy: &str, node: NodeIx) -> Reason {
-    let counts = |value: &str| cluster.parse_score(value).is_some_and(|score| score != 0);
-    let health =
-        cluster.nodes[node].attrs.iter().filter(|(name, value)| name.starts_with("#health") && counts(value));
+/// The health attributes that change a node's score.
+fn of_health(state: &ClusterState, node: NodeIdx) -> Reason {
+    let strategy = state.config.options.text("node-health-strategy").unwrap_or_default();
+    let counts = |value: &str| state.config.options.score(value).is_some_and(|score| score != Score::ZERO);
+    let health = state
+        .node_state(node)
+        .attributes
+        .iter()
+        .filter(|(name, value)| name.starts_with("#health") && counts(value));
     let mut facts: Vec<Fact> =
-        health.map(|(name, _)| attribute_fact(cluster, node, name, FactEffect::Health)).collect();
+        health.map(|(name, _)| attribute_fact(state, node, name, FactEffect::Health)).collect();
     facts.sort();
     Reason::new(
         strategy,
@@ -192,65 +214,54 @@ fn of_health(cluster: &Cluster, strategy: &str, node: NodeIx) -> Reason {
     )
 }
 
-/// A colocation as it affects `rsc`, which is its dependent or its primary.
-pub(super) fn of_colocation(cluster: &Cluster, c: &Colocation, rsc: RscIx) -> Reason {
-    let [dependent, primary] = [c.dependent, c.primary].map(|rsc| cluster.rscs[rsc].id.to_string());
-    let origin = match &*c.id {
-        "#group-members" => ColocationOrigin::Group,
-        "#resource-with-container" | "#ip-with-container" => ColocationOrigin::Container,
-        id if id.starts_with('#') => ColocationOrigin::Implicit,
-        id => ColocationOrigin::Constraint { id: id.into(), is_negative: c.score < 0 },
-    };
-    let mut ancestors = std::iter::successors(Some(rsc), |rsc| cluster.rscs[*rsc].parent);
-    let follows = c.score > 0 && ancestors.any(|rsc| rsc == c.dependent);
-    let missing = if follows && cluster.places(c.primary, PlaceFlags::ASSIGNED).is_empty() {
-        Some(if cluster.is_disabled(c.primary) { MissingPrimary::Disabled } else { MissingPrimary::Stopped })
-    } else if follows
-        && c.primary_role == Role::Promoted
-        && cluster.role_of(c.primary, false) != Role::Promoted
+/// Why the dependent of a colocation has nothing to follow.
+fn missing_primary(
+    Schedule { state, placement, .. }: &Schedule,
+    colocation: &Colocation,
+) -> Option<MissingPrimary> {
+    let primary = state.resource(colocation.primary);
+    // A mandatory colocation needs the whole of a group.
+    let last_member = primary.as_group().and(primary.children.last()).filter(|_| colocation.is_mandatory());
+    let parts = || state.config.primitives(*last_member.unwrap_or(&colocation.primary));
+    if colocation.score < Score::ZERO {
+        None
+    } else if parts().all(|part| placement.node(part).is_none()) {
+        Some(if is_disabled(state, colocation.primary) {
+            MissingPrimary::Disabled
+        } else {
+            MissingPrimary::Stopped
+        })
+    } else if colocation.primary_role == Some(Role::Promoted)
+        && parts().all(|part| placement.next_role(part) != Role::Promoted)
     {
         Some(MissingPrimary::NotPromoted)
     } else {
         None
-    };
-    let remedy = match missing {
-        Some(MissingPrimary::Disabled) => Some(Remedy::EnableResource(super::disabled(cluster, c.primary))),
-        Some(_) => Some(Remedy::ExplainResource(primary.clone())),
-        None => matches!(origin, ColocationOrigin::Constraint { .. }).then_some(Remedy::ShowConstraints),
-    };
-    let colocation = reason::Colocation { origin, dependent, primary, primary_role: c.primary_role, missing };
-    Reason::new(&c.id, ReasonKind::Colocation(colocation), remedy)
+    }
 }
 
-/// Why a required action is unrunnable.
-pub(super) fn of_blocked(cluster: &Cluster, task: &Task, why: &ActionReason) -> Reason {
-    let (kind, remedy) = match why {
-        ActionReason::NoQuorum | ActionReason::QuorumFreeze => (
-            ReasonKind::NoQuorum { freeze: *why == ActionReason::QuorumFreeze },
-            Some(Remedy::ShowMissingNodes),
-        ),
-        ActionReason::Unrunnable { resource: Some(resource), .. }
-            if let Some(first) = cluster.find_rsc(resource).filter(|first| cluster.is_disabled(*first)) =>
-        {
-            let remedy = Remedy::EnableResource(super::disabled(cluster, first));
-            (ReasonKind::OrderedAfterDisabled { resource: resource.to_string() }, Some(remedy))
-        }
-        ActionReason::Unrunnable { resource: Some(resource), task: first } => {
-            let kind = match first {
-                Task::Start => ReasonKind::OrderedAfter { resource: resource.to_string() },
-                Task::Stop | Task::Promote | Task::Demote => {
-                    ReasonKind::WaitsFor { action: format!("the {first} operation of {resource}") }
-                }
-                _ => ReasonKind::WaitsFor { action: format!("an action of {resource}") },
-            };
-            (kind, Some(Remedy::ExplainResource(resource.to_string())))
-        }
-        ActionReason::Unrunnable { resource: None, task } => {
-            (ReasonKind::WaitsFor { action: task.to_string() }, None)
-        }
-        ActionReason::Other(text) => {
-            (ReasonKind::Unrunnable { task: task.to_string(), reason: text.to_string() }, None)
+fn of_colocation(state: &ClusterState, colocation: &Colocation, missing: Option<MissingPrimary>) -> Reason {
+    let [dependent, primary] =
+        [colocation.dependent, colocation.primary].map(|side| state.resource(side).id.to_string());
+    let (cause, origin) = match colocation.origin {
+        constraints::ColocationOrigin::Group => ("#group-members", ColocationOrigin::Group),
+        constraints::ColocationOrigin::Launcher => ("#resource-with-container", ColocationOrigin::Container),
+        constraints::ColocationOrigin::ReplicaAddress => ("#ip-with-container", ColocationOrigin::Container),
+        constraints::ColocationOrigin::HostConnection => ("#host-connection", ColocationOrigin::Implicit),
+        constraints::ColocationOrigin::Constraint(element) => {
+            let id = state.config.cib.attr(element, "id").unwrap_or_default();
+            (id, ColocationOrigin::Constraint { id: id.into(), is_negative: colocation.score < Score::ZERO })
         }
     };
-    Reason::new(&why.to_string(), kind, remedy)
+    let remedy = match missing {
+        Some(MissingPrimary::Disabled) => Some(enable(state, colocation.primary)),
+        Some(_) => Some(Remedy::ExplainResource(primary.clone())),
+        None => colocation.is_explicit().then_some(Remedy::ShowConstraints),
+    };
+    let primary_role = colocation.primary_role.unwrap_or(Role::Started);
+    Reason::new(
+        cause,
+        ReasonKind::Colocation(reason::Colocation { origin, dependent, primary, primary_role, missing }),
+        remedy,
+    )
 }

@@ -6,10 +6,10 @@ use std::path::PathBuf;
 use base::ExitCode;
 use base::iso8601::Zone;
 use lexopt::{Arg, Parser, ValueExt};
-use scheduler::{Decision, Options, schedule};
+use scheduler::{Schedule, Settings};
 use serde_json::{Value, json};
 
-use super::{Answer, Reason, Roots, explain, explain_all, ids, obstacle_now, text};
+use super::{Answer, Reason, Roots, explain, explain_all, obstacles, text};
 use crate::Live;
 use crate::query::{self, Failure};
 
@@ -69,40 +69,40 @@ fn run(args: &Args, live: Live<'_>) -> Result<String, Failure> {
         return Ok(HELP.to_string());
     }
     let cib = query::load(args.file.as_deref(), live)?;
-    let options = Options {
+    let options = Settings {
         now_s: sys::clock::now_s(),
         zone: Zone::Local(sys::clock::utc_offset_s),
         sanitized: args.file.is_some(),
-        trail: true,
-        ..Options::default()
+        ..Settings::default()
     };
-    let decision = schedule(&cib, &options).map_err(|error| Failure(ExitCode::DATAERR, error.to_string()))?;
-    let has_no_dc = args.file.is_none() && cib.attr(cib.root(), "dc-uuid").is_none();
-    let note = if has_no_dc && decision.cluster.nodes.iter().all(|node| !node.online) { NO_DC } else { "" };
+    let schedule =
+        scheduler::schedule(cib, &options).map_err(|error| Failure(ExitCode::DATAERR, error.to_string()))?;
+    let has_no_dc = args.file.is_none() && schedule.state.config.cib.root_element().attr("dc-uuid").is_none();
+    let note =
+        if has_no_dc && schedule.state.observed.nodes.iter().all(|node| !node.online) { NO_DC } else { "" };
     match &args.resource {
         Some(id) => {
-            let answers = explain(&decision, id).ok_or_else(|| unknown(&decision, id))?;
+            let answers = explain(&schedule, id).ok_or_else(|| unknown(&schedule, id))?;
             Ok(if args.json {
-                json_of(&answers)
+                json_of(answers)
             } else {
-                note.to_string() + &long(&decision, &answers) + &displaced(&decision, Some(id))
+                note.to_string() + &displaced(&schedule, Some(id)) + &long(&schedule, &answers)
             })
         }
         None => {
-            let answers = explain_all(&decision);
-            let protection = status::protection(&decision.cluster).map(|found| format!("{found}\n"));
+            let answers = explain_all(&schedule);
+            let protection = status::protection(&schedule.state).map(|found| format!("{found}\n"));
             Ok(if args.json {
-                json_of(&answers)
+                json_of(answers)
             } else {
-                note.to_string() + &short(&decision, &answers) + &protection.unwrap_or_default()
+                note.to_string() + &short(&schedule, answers) + &protection.unwrap_or_default()
             })
         }
     }
 }
 
-fn unknown(decision: &Decision, id: &str) -> Failure {
-    let ids = ids(decision);
-    let near = base::nearest(id, ids.iter().map(String::as_str));
+fn unknown(schedule: &Schedule, id: &str) -> Failure {
+    let near = base::nearest(id, schedule.state.config.resources.iter().map(|resource| resource.id.as_str()));
     let hint = match near {
         Some(near) => format!(" (did you mean '{near}'?)"),
         None => String::from(" (relevo why lists them all)"),
@@ -110,44 +110,44 @@ fn unknown(decision: &Decision, id: &str) -> Failure {
     Failure(ExitCode::NOSUCH, format!("resource '{id}' does not exist{hint}"))
 }
 
-fn long(decision: &Decision, answers: &[Answer]) -> String {
-    let mut roots = Roots::new(decision);
+fn long(schedule: &Schedule, answers: &[Answer]) -> String {
+    let mut roots = Roots::new(schedule);
     let one = |answer: &Answer| {
-        let obstacle = answer.wanted_on.is_none().then(|| obstacle_now(decision, &answer.resource)).flatten();
+        let obstacle = obstacles::of_answer(schedule, answer);
         let root = obstacle.as_ref().and_then(|reason| roots.of(reason));
         text::answer(answer, obstacle.as_ref(), root.as_ref())
     };
     answers.iter().map(one).collect::<Vec<_>>().join("\n")
 }
 
-fn short(decision: &Decision, answers: &[Answer]) -> String {
-    let (mut out, mut roots) = (String::new(), Roots::new(decision));
+fn short(schedule: &Schedule, answers: impl Iterator<Item = Answer>) -> String {
+    let (mut out, mut roots) = (String::new(), Roots::new(schedule));
     for answer in answers {
-        out.push_str(&text::headline(answer));
+        out.push_str(&text::headline(&answer));
         out.push('\n');
-        let idle = answer.wanted_on.is_none().then(|| obstacle_now(decision, &answer.resource)).flatten();
+        let idle = obstacles::of_answer(schedule, &answer);
         let Some(reason) = answer.reasons.first().or(idle.as_ref()) else { continue };
         // The root cause has a line of its own.
         if let Some(root) = roots.of(reason).filter(|root| root.resource != answer.resource) {
-            out.push_str(&format!("  Reason: depends on {}, which cannot run\n", root.resource));
+            out.push_str(&format!("  Reason: depends on {}, which {}\n", root.resource, root.problem()));
         } else {
             let next = reason.remedy.as_ref().map(|fix| format!(". Next: {fix}")).unwrap_or_default();
             out.push_str(&format!("  Reason: {reason}{next}\n"));
         }
     }
-    out + &displaced(decision, None)
+    out + &displaced(schedule, None)
 }
 
 /// One line for each displaced resource, or only for the one that contains `id`.
-fn displaced(decision: &Decision, id: Option<&str>) -> String {
-    let cluster = &decision.cluster;
-    let top = id.and_then(|id| cluster.find_rsc(id)).map(|rsc| &cluster.rscs[cluster.top_of(rsc, true)].id);
-    let meant = super::displaced(decision).filter(|one| top.is_none_or(|top| **top == *one.resource));
+fn displaced(schedule: &Schedule, id: Option<&str>) -> String {
+    let cluster = &schedule.state;
+    let top = id.and_then(|id| cluster.find(id)).map(|rsc| &cluster.resource(cluster.config.top(rsc)).id);
+    let meant = super::displaced(schedule).filter(|one| top.is_none_or(|top| **top == *one.resource));
     meant.map(|one| format!("{one}. Next: {}\n", one.remedy)).collect()
 }
 
-fn json_of(answers: &[Answer]) -> String {
-    let all: Vec<Value> = answers.iter().map(answer_json).collect();
+fn json_of(answers: impl IntoIterator<Item = Answer>) -> String {
+    let all: Vec<Value> = answers.into_iter().map(|answer| answer_json(&answer)).collect();
     format!("{:#}\n", Value::Array(all))
 }
 

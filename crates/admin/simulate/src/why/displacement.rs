@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use scheduler::{Cluster, Decision, NoQuorum, NodeIx, ResourceFlags, Role, RscIx, Variant};
+use base::Score;
+use scheduler::config::{Kind, QuorumPolicy};
+use scheduler::placement::{ScoreReason, ScoreStep};
+use scheduler::{NodeIdx, ResourceIdx, Role, Schedule};
 use status::Remedy;
 
-use super::{Answer, Reason, ReasonKind, Step, answer, causes, collect, promotion};
+use super::{Reason, ReasonKind, causes, conditions, primitives, promotion};
 use crate::what_if::list;
 
 /// A primitive, a group or a clone that is not where it is preferred, or a clone that is promoted nowhere.
@@ -52,7 +55,7 @@ impl fmt::Display for Displaced {
 }
 
 /// The sum of the positive location scores for each node.
-type Preferences = BTreeMap<NodeIx, i64>;
+type Preferences = BTreeMap<NodeIdx, i64>;
 
 /// The preferences for running and for the promoted role. The former also count towards the latter.
 #[derive(Default)]
@@ -62,43 +65,42 @@ struct ByRole {
 }
 
 /// All displaced resources.
-pub fn displaced(decision: &Decision) -> impl Iterator<Item = Displaced> {
-    let cluster = &decision.cluster;
-    let promotable = cluster.top.iter().filter(|top| cluster.rscs[**top].is(ResourceFlags::PROMOTABLE));
-    let mut all: BTreeMap<RscIx, ByRole> = promotable.map(|top| (*top, ByRole::default())).collect();
-    for location in cluster.locations.iter().filter(|location| !causes::is_built_in(&location.id)) {
-        for (node, slot) in location.nodes.iter().filter(|(_, slot)| slot.score > 0) {
-            let preferences = all.entry(cluster.top_of(location.rsc, true)).or_default();
-            *preferences.promoted.entry(*node).or_default() += i64::from(slot.score);
-            if location.role_filter != Role::Promoted {
-                *preferences.started.entry(*node).or_default() += i64::from(slot.score);
+pub fn displaced(schedule: &Schedule) -> impl Iterator<Item = Displaced> {
+    let cluster = &schedule.state;
+    let promotable = cluster.config.top_level.iter().filter(|top| cluster.resource(**top).is_promotable);
+    let mut all: BTreeMap<ResourceIdx, ByRole> = promotable.map(|top| (*top, ByRole::default())).collect();
+    for location in schedule.constraints.locations.iter() {
+        for (node, score) in location.scores.entries().filter(|(_, score)| *score > Score::ZERO) {
+            let preferences = all.entry(cluster.config.top(location.resource)).or_default();
+            *preferences.promoted.entry(node).or_default() += i64::from(score.value());
+            if location.role != Some(Role::Promoted) {
+                *preferences.started.entry(node).or_default() += i64::from(score.value());
             }
         }
     }
     // Without quorum, preferences do not decide where resources run or are promoted.
-    if !cluster.config.quorate && cluster.config.no_quorum != NoQuorum::Ignore {
+    if !cluster.config.options.has_quorum && cluster.config.options.no_quorum_policy != QuorumPolicy::Ignore {
         all.clear();
     }
-    all.into_iter().filter_map(|(top, preferences)| one(cluster, top, &preferences))
+    all.into_iter().filter_map(|(top, preferences)| one(schedule, top, &preferences))
 }
 
 /// A clone instance or an uncloned resource, and the node on which it runs and stays.
-pub(super) type Placed = (RscIx, NodeIx);
+type Placed = (ResourceIdx, NodeIdx);
 
 /// `None` while any instance is starting or moving.
-fn placed(cluster: &Cluster, top: RscIx) -> Option<Vec<Placed>> {
-    let instances = match cluster.rscs[top].variant {
-        Variant::Primitive | Variant::Group => vec![top],
-        Variant::Clone => cluster.rscs[top].children.clone(),
+fn placed(schedule: &Schedule, top: ResourceIdx) -> Option<Vec<Placed>> {
+    let cluster = &schedule.state;
+    let instances = match cluster.resource(top).kind() {
+        Kind::Primitive | Kind::Group => vec![top],
+        Kind::Clone => cluster.resource(top).children.clone(),
         _ => return None,
     };
     let mut found = Vec::new();
     for instance in instances {
-        let mut members = Vec::new();
-        collect(cluster, instance, &mut members);
-        let Some(first) = members.first().map(|first| &cluster.rscs[*first]) else { continue };
-        if let Some(node) = first.assigned {
-            found.push(first.active_nodes.contains(&node).then_some((instance, node))?);
+        let Some(first) = cluster.config.primitives(instance).next() else { continue };
+        if let Some(node) = schedule.placement.node(first) {
+            found.push(cluster.resource_state(first).active_on.contains(&node).then_some((instance, node))?);
         }
     }
     found.sort_by_key(|(_, node)| *node);
@@ -106,35 +108,32 @@ fn placed(cluster: &Cluster, top: RscIx) -> Option<Vec<Placed>> {
 }
 
 /// The most preferred node without the resource and the least preferred node with it, if the former has the higher score.
-fn passed_over(preferences: &Preferences, having: &[Placed]) -> Option<(NodeIx, Placed)> {
-    let of = |node: &NodeIx| preferences.get(node).copied().unwrap_or(0);
+fn passed_over(preferences: &Preferences, having: &[Placed]) -> Option<(NodeIdx, Placed)> {
+    let of = |node: &NodeIdx| preferences.get(node).copied().unwrap_or(0);
     let without = preferences.keys().filter(|node| having.iter().all(|(_, own)| own != *node));
     let best = without.max_by_key(|node| of(node))?;
     let worst = having.iter().min_by_key(|(_, node)| of(node))?;
     (of(best) > of(&worst.1)).then_some((*best, *worst))
 }
 
-fn one(cluster: &Cluster, top: RscIx, preferences: &ByRole) -> Option<Displaced> {
-    let running = placed(cluster, top)?;
-    let name = |node: NodeIx| cluster.node_name(node).to_string();
+fn one(schedule: &Schedule, top: ResourceIdx, preferences: &ByRole) -> Option<Displaced> {
+    let cluster = &schedule.state;
+    let running = placed(schedule, top)?;
+    let name = |node: NodeIdx| cluster.node_name(node).to_string();
     let names = |all: &[Placed]| all.iter().map(|(_, node)| name(*node)).collect();
-    let not_running = |best: NodeIx, here: NodeIx| {
-        let mut members = Vec::new();
-        collect(cluster, top, &mut members);
-        let answers: Vec<Answer> = members.iter().map(|member| answer(cluster, *member)).collect();
-        cause(&answers, cluster.node_name(here), cluster.node_name(best))
-    };
-    let is_promoted =
-        |current| move |(instance, _): &&Placed| cluster.role_of(*instance, current) == Role::Promoted;
-    let promoted: Vec<Placed> = running.iter().filter(is_promoted(true)).copied().collect();
-    let has_roles = cluster.rscs[top].is(ResourceFlags::PROMOTABLE)
-        && running.iter().filter(is_promoted(false)).eq(&promoted);
+    let not_running = |best, here| cause(schedule, top, here, best);
+    let will_be_promoted =
+        |(instance, _): &&Placed| schedule.placement.next_role(*instance) == Role::Promoted;
+    let promoted: Vec<Placed> =
+        running.iter().filter(|(instance, _)| cluster.role(*instance) == Role::Promoted).copied().collect();
+    let has_roles =
+        cluster.resource(top).is_promotable && running.iter().filter(will_be_promoted).eq(&promoted);
     let (displacement, why) = if has_roles && promoted.is_empty() {
         let best = running.iter().rev().max_by_key(|(_, node)| preferences.promoted.get(node))?;
-        (Displacement::NotPromoted { best: name(best.1) }, promotion::cause(cluster, *best, None))
+        (Displacement::NotPromoted { best: name(best.1) }, promotion::cause(schedule, best.0, None))
     } else if let Some((best, here)) = passed_over(&preferences.promoted, &promoted).filter(|_| has_roles) {
         let why = match running.iter().find(|(_, node)| *node == best) {
-            Some(there) => promotion::cause(cluster, *there, Some(here)),
+            Some(there) => promotion::cause(schedule, there.0, Some(here.0)),
             None => not_running(best, here.1),
         };
         (Displacement::Promoted { nodes: names(&promoted), preferred: name(best) }, why)
@@ -142,47 +141,58 @@ fn one(cluster: &Cluster, top: RscIx, preferences: &ByRole) -> Option<Displaced>
         let (best, (_, here)) = passed_over(&preferences.started, &running)?;
         (Displacement::Running { nodes: names(&running), preferred: name(best) }, not_running(best, here))
     };
-    let resource = cluster.rscs[top].id.to_string();
-    let why = why.map(|reason| of_dependent(cluster, top, &reason).unwrap_or(reason));
+    let resource = cluster.resource(top).id.to_string();
     let (reason, remedy) = why.map_or((ReasonKind::OtherScores, None), |why| (why.kind, why.remedy));
     let remedy = remedy.unwrap_or_else(|| Remedy::ExplainResource(resource.clone()));
     Some(Displaced { resource, displacement, reason, remedy })
 }
 
-/// If a colocation holds its primary in place, the cause is whatever holds the dependent.
-fn of_dependent(cluster: &Cluster, top: RscIx, reason: &Reason) -> Option<Reason> {
-    let alike = || cluster.colocations.iter().filter(|one| *one.id == *reason.cause && one.score > 0);
-    if alike().any(|one| cluster.top_of(one.dependent, true) == top) {
-        return None;
+/// The amount of a step, and its description as the cause of a displacement; `None` if it would explain nothing.
+pub(super) fn weighed(
+    schedule: &Schedule,
+    resource: ResourceIdx,
+    node: NodeIdx,
+    step: ScoreStep,
+) -> Option<(i64, Reason)> {
+    let mut reason = causes::of_score(schedule, resource, node, step.reason);
+    let colocation = |index| schedule.placement.colocation(index);
+    match step.reason {
+        ScoreReason::Primary(index) | ScoreReason::Dependent(index) if !colocation(index).is_explicit() => {
+            return None;
+        }
+        // If a colocation holds its primary in place, the cause is whatever holds the dependent.
+        ScoreReason::Dependent(index) if colocation(index).score > Score::ZERO => {
+            let dependent = schedule.state.resource(colocation(index).dependent).id.to_string();
+            reason.remedy = Some(Remedy::ExplainResource(dependent.clone()));
+            reason.kind = ReasonKind::Dependent { resource: dependent, constraint: reason.cause.clone() };
+        }
+        ScoreReason::Stickiness => reason.kind = ReasonKind::HeldByStickiness,
+        ScoreReason::NodeLimit | ScoreReason::TotalLimit | ScoreReason::ParentExcluded(_) => return None,
+        _ => {}
     }
-    let follower = &cluster.rscs[alike().find(|one| cluster.top_of(one.primary, true) == top)?.dependent].id;
-    let kind = ReasonKind::Dependent { resource: follower.to_string(), constraint: reason.cause.clone() };
-    Some(Reason::new(&reason.cause, kind, Some(Remedy::ExplainResource(follower.to_string()))))
+    Some((i64::from(step.to.unwrap_or_default().value() - step.from.unwrap_or_default().value()), reason))
 }
 
 /// Why the preferred node is unusable, or else the largest score against it or for the current node.
-fn cause(answers: &[Answer], here: &str, best: &str) -> Option<Reason> {
-    let places = || answers.iter().flat_map(|answer| &answer.nodes);
-    if let Some(place) = places().find(|place| place.node == best && place.unusable.is_some()) {
-        return place.unusable_as(ReasonKind::PreferredNode);
+fn cause(schedule: &Schedule, top: ResourceIdx, here: NodeIdx, best: NodeIdx) -> Option<Reason> {
+    if let Some(reason @ Reason { kind: ReasonKind::Node(condition), .. }) =
+        conditions::of_node(schedule, best)
+    {
+        return Some(Reason { kind: ReasonKind::PreferredNode(condition), ..reason });
     }
-    if let Some(whole) = answers.first()?.reasons.first() {
-        return Some(whole.clone());
+    let members = primitives(&schedule.state, top);
+    if let Some(general) = conditions::of_resource(schedule, *members.first()?).into_iter().next() {
+        return Some(general);
     }
-    let gain = |step: &Step| i64::from(step.to.unwrap_or(0)) - i64::from(step.from.unwrap_or(0));
-    let against = places()
-        .filter(|place| place.node == best)
-        .flat_map(|place| &place.steps)
-        .map(|step| (-gain(step), step));
-    let holding = places()
-        .filter(|place| place.node == here)
-        .flat_map(|place| &place.steps)
-        .map(|step| (gain(step), step));
-    let told =
-        holding.chain(against).filter(|(weight, step)| *weight > 0 && causes::explains(&step.reason.cause));
-    let reason = told.max_by_key(|(weight, _)| *weight)?.1.reason.clone();
-    Some(match reason.kind {
-        ReasonKind::Stickiness => Reason { kind: ReasonKind::HeldByStickiness, ..reason },
-        _ => reason,
-    })
+    let weights = |node| {
+        members.iter().flat_map(move |&member| {
+            schedule
+                .placement
+                .scores(member)
+                .steps(node)
+                .filter_map(move |step| weighed(schedule, member, node, step))
+        })
+    };
+    let all = weights(here).chain(weights(best).map(|(weight, reason)| (-weight, reason)));
+    all.filter(|(weight, _)| *weight > 0).max_by_key(|(weight, _)| *weight).map(|(_, reason)| reason)
 }

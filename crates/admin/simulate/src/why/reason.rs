@@ -52,8 +52,18 @@ pub enum ReasonKind {
         nodes: Vec<String>,
         exit_reason: Option<String>,
     },
-    /// A cause of the scheduler for which there is no description.
-    Other(String),
+    NodeUnavailable,
+    ParentExcluded {
+        resource: String,
+    },
+    BundleNode,
+    NeedsClusterNode,
+    InsideNode {
+        node: String,
+    },
+    ExclusiveDiscovery,
+    MultipleActiveStop,
+    RoleFixed,
 
     // Constraints.
     /// A constraint that a move or ban has left.
@@ -97,10 +107,22 @@ pub enum ReasonKind {
     OrderedAfterDisabled {
         resource: String,
     },
+    NoAllowedNode,
+    PromotedMaxReached,
+    OrderedAfterPromotion {
+        resource: String,
+    },
+    ColocatedWithBlocked {
+        resource: String,
+    },
+    /// `through` is the resource for which it waits directly.
+    WaitsForFencing {
+        node: String,
+        through: Option<String>,
+    },
     WaitsFor {
         action: String,
     },
-    /// `reason` is the scheduler's text.
     Unrunnable {
         task: String,
         reason: String,
@@ -135,6 +157,16 @@ pub enum ReasonKind {
     OtherScores,
 }
 
+impl ReasonKind {
+    /// Whether healthy resources have this ban too, so that it is rarely why one is stopped.
+    pub(super) fn is_routine(&self) -> bool {
+        matches!(
+            self,
+            Self::CloneMaxReached | Self::NoRoomForInstance | Self::BundleNode | Self::NeedsClusterNode
+        )
+    }
+}
+
 /// `text` in parentheses after a space, or nothing.
 pub fn parenthesized(text: Option<&String>) -> String {
     text.map(|text| format!(" ({text})")).unwrap_or_default()
@@ -158,7 +190,7 @@ impl fmt::Display for ReasonKind {
                 write!(f, "the maximum number of instances is already placed (clone-max)")
             }
             Self::NoRoomForInstance => {
-                write!(f, "the node already has an instance (clone-node-max), or the clone is banned from it")
+                write!(f, "the node is taken by another instance (clone-node-max)")
             }
             Self::TicketNotGranted => write!(f, "the required ticket is not granted"),
             Self::TicketInStandby => write!(f, "the required ticket is in standby"),
@@ -171,6 +203,7 @@ impl fmt::Display for ReasonKind {
                     Failure::MigrationThreshold => write!(f, "reached migration-threshold {place}"),
                     Failure::Start => write!(f, "failed to start {place}"),
                     Failure::OnFailBan => write!(f, "an operation with on-fail=stop or ban failed {place}"),
+                    Failure::Connection => write!(f, "failed {place} and waits for its reconnect_interval"),
                     Failure::Hard => write!(f, "failed {place} with a hard error"),
                     Failure::Fatal => {
                         write!(f, "failed {place} with a fatal error, which rules out all nodes")
@@ -180,7 +213,30 @@ impl fmt::Display for ReasonKind {
                 }?;
                 f.write_str(&parenthesized(exit_reason.as_ref()))
             }
-            Self::Other(cause) => f.write_str(cause),
+            Self::NodeUnavailable => write!(f, "the node is not available"),
+            Self::ParentExcluded { resource } => write!(f, "{resource} as a whole may not run there"),
+            Self::BundleNode => write!(f, "a bundle node runs only the instance of its own replica"),
+            Self::NeedsClusterNode => write!(f, "it cannot run on a remote or guest node"),
+            Self::InsideNode { node } => write!(f, "its container meta attribute confines it to {node}"),
+            Self::ExclusiveDiscovery => write!(f, "confined to other nodes (resource-discovery=exclusive)"),
+            Self::MultipleActiveStop => write!(f, "active on several nodes (multiple-active=stop_only)"),
+            Self::RoleFixed => write!(f, "its next role was already decided, for example by a failure"),
+            Self::NoAllowedNode => {
+                write!(f, "no location constraint allows any node (symmetric-cluster=false)")
+            }
+            Self::PromotedMaxReached => {
+                write!(f, "promoted-max or promoted-node-max allows no further promotion")
+            }
+            Self::OrderedAfterPromotion { resource } => {
+                write!(f, "ordered after the promotion of {resource}, which cannot be promoted")
+            }
+            Self::ColocatedWithBlocked { resource } => {
+                write!(f, "colocated with {resource}, which cannot start")
+            }
+            Self::WaitsForFencing { node, through: None } => write!(f, "waiting for the fencing of {node}"),
+            Self::WaitsForFencing { node, through: Some(resource) } => {
+                write!(f, "waiting for {resource}, which waits for the fencing of {node}")
+            }
             Self::LeftOver { constraint } => {
                 write!(f, "location constraint {constraint}, left by a manual move or ban")
             }
@@ -255,6 +311,8 @@ pub enum Failure {
     /// With `start-failure-is-fatal`, one failed start reaches any threshold.
     Start,
     OnFailBan,
+    /// A remote connection with a `reconnect_interval`.
+    Connection,
     Hard,
     Fatal,
     Stop,
@@ -267,6 +325,7 @@ pub enum NodeCondition {
     Unclean,
     Offline,
     ShuttingDown,
+    Pending,
     StandbyOnFail,
     Standby,
     Maintenance,
@@ -276,6 +335,7 @@ impl fmt::Display for NodeCondition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Unclean => "unclean (waiting to be fenced)",
+            Self::Pending => "still joining the cluster",
             Self::Offline => "offline",
             Self::ShuttingDown => "shutting down",
             Self::StandbyOnFail => "in standby after a failure (on-fail=standby)",

@@ -2,49 +2,112 @@
 
 use std::collections::HashMap;
 
-use scheduler::Decision;
-use status::Remedy;
+use scheduler::config::Kind;
+use scheduler::{ResourceIdx, Schedule};
 
-use super::{Reason, idle, obstacle_now};
+use super::reason::{Colocation, MissingPrimary};
+use super::{Reason, ReasonKind, obstacles, promotion, target_node};
 
-/// The resource at the end of a chain of dependencies, and why it cannot run.
+/// The resource at the end of a chain of dependencies, and why it cannot run or be promoted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Root {
     pub resource: String,
+    /// If the resource can run but not be promoted: the node of its best instance, to which the reason refers.
+    pub unpromoted_on: Option<String>,
     pub reason: Reason,
+}
+
+impl Root {
+    /// What the resource cannot do.
+    pub(super) fn problem(&self) -> String {
+        match &self.unpromoted_on {
+            Some(node) => format!("cannot be promoted, not even on {node}"),
+            None => "cannot run".to_string(),
+        }
+    }
+}
+
+/// What a dependent lacks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+struct Dependency {
+    resource: ResourceIdx,
+    needs_promotion: bool,
 }
 
 /// Remembers the roots that it has found, so that the members of a large group do not each walk the whole chain.
 #[derive(Debug)]
 pub struct Roots<'a> {
-    decision: &'a Decision,
-    known: HashMap<String, Option<Root>>,
+    schedule: &'a Schedule,
+    known: HashMap<Dependency, Option<Root>>,
 }
 
 impl<'a> Roots<'a> {
-    pub fn new(decision: &'a Decision) -> Roots<'a> {
-        Roots { decision, known: HashMap::new() }
+    pub fn new(schedule: &'a Schedule) -> Roots<'a> {
+        Roots { schedule, known: HashMap::new() }
     }
 
     /// The root behind a reason; `None` if the reason is the root cause itself.
     pub fn of(&mut self, reason: &Reason) -> Option<Root> {
-        let (mut next, mut root, mut visited) = (reason.remedy.clone(), None, Vec::new());
-        while let Some(Remedy::ExplainResource(id)) = next.take() {
-            if let Some(known) = self.known.get(&id) {
+        let (mut next, mut root, mut visited) = (self.dependency(reason), None, Vec::new());
+        while let Some(dependency) = next {
+            if let Some(known) = self.known.get(&dependency) {
                 root = known.clone().or(root);
                 break;
             }
             // This entry also ends a loop of dependencies.
-            self.known.insert(id.clone(), None);
-            let Some((answer, reason)) = idle(self.decision, &id).zip(obstacle_now(self.decision, &id))
-            else {
-                break;
-            };
-            next.clone_from(&reason.remedy);
-            root = Some(Root { resource: answer.resource, reason });
-            visited.push(id);
+            self.known.insert(dependency, None);
+            let Some(found) = self.examine(dependency) else { break };
+            next = self.dependency(&found.reason);
+            root = Some(found);
+            visited.push(dependency);
         }
-        self.known.extend(visited.into_iter().map(|id| (id, root.clone())));
+        self.known.extend(visited.into_iter().map(|dependency| (dependency, root.clone())));
         root
+    }
+
+    fn dependency(&self, reason: &Reason) -> Option<Dependency> {
+        let (id, needs_promotion) = match &reason.kind {
+            ReasonKind::Colocation(Colocation {
+                primary, missing: Some(MissingPrimary::Stopped), ..
+            }) => (primary, false),
+            ReasonKind::Colocation(Colocation {
+                primary,
+                missing: Some(MissingPrimary::NotPromoted),
+                ..
+            }) => (primary, true),
+            ReasonKind::OrderedAfter { resource } | ReasonKind::ColocatedWithBlocked { resource } => {
+                (resource, false)
+            }
+            ReasonKind::OrderedAfterPromotion { resource } => (resource, true),
+            _ => return None,
+        };
+        Some(Dependency { resource: self.schedule.state.config.resource_with_id(id)?, needs_promotion })
+    }
+
+    fn examine(&self, Dependency { resource, needs_promotion }: Dependency) -> Option<Root> {
+        let (schedule, state) = (self.schedule, &self.schedule.state);
+        if let Some(instance) = promotion::candidate(schedule, resource).filter(|_| needs_promotion) {
+            let node = schedule.placement.decision(instance).promotion.as_ref()?.node?;
+            return Some(Root {
+                resource: state.resource(resource).id.to_string(),
+                unpromoted_on: Some(state.node_name(node).to_string()),
+                reason: promotion::cause(schedule, instance, None)?,
+            });
+        }
+        // While one instance can run, another that is stopped may be meant to be, and is not the cause.
+        let runs = |instance: &ResourceIdx| {
+            state.config.primitives(*instance).all(|part| target_node(schedule, part).is_some())
+        };
+        if state.resource(resource).kind() == Kind::Clone
+            && state.resource(resource).children.iter().any(runs)
+        {
+            return None;
+        }
+        let answer = obstacles::idle(schedule, resource)?;
+        Some(Root {
+            reason: obstacles::of_answer(schedule, &answer)?,
+            unpromoted_on: None,
+            resource: answer.resource,
+        })
     }
 }

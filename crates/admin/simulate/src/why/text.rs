@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use base::INFINITY;
+use base::{INFINITY, Task};
 use status::Remedy;
 
 use super::reason::{Colocation, ColocationOrigin};
@@ -39,6 +39,16 @@ pub(super) fn headline(answer: &Answer) -> String {
             answer.resource, answer.agent
         );
     }
+    let in_progress = match answer.pending {
+        Some(Task::Start) => Some("starting"),
+        Some(Task::Stop) => Some("stopping"),
+        Some(Task::Promote) => Some("being promoted"),
+        Some(Task::Demote) => Some("being demoted"),
+        _ => None,
+    };
+    if let (Some(activity), [node]) = (in_progress, answer.active_on.as_slice()) {
+        return format!("{} ({}) is {activity} on {node}.", answer.resource, answer.agent);
+    }
     let now = match answer.active_on.as_slice() {
         [] => "is stopped".to_string(),
         [node] if answer.outlook == Outlook::Recovery => format!("has failed on {node}"),
@@ -74,8 +84,8 @@ pub(super) fn answer(answer: &Answer, obstacle: Option<&Reason>, root: Option<&R
     for reason in answer.reasons.iter().chain(obstacle.filter(|_| answer.reasons.is_empty())) {
         let _ = writeln!(out, "  Reason: {reason}");
     }
-    if let Some(Root { resource, reason }) = root {
-        let _ = writeln!(out, "  Root cause: {resource} cannot run: {reason}");
+    if let Some(root) = root {
+        let _ = writeln!(out, "  Root cause: {} {}: {}", root.resource, root.problem(), root.reason);
     }
     out.push_str("Scores:\n");
     for group in answer.node_groups() {
@@ -103,8 +113,12 @@ fn tie(answer: &Answer) -> &'static str {
         !place.chosen && place.unusable.is_none() && best.is_some_and(|best| best.score == place.score)
     };
     match answer.nodes.iter().find(same) {
+        Some(Place { score: Some(0), .. }) => {
+            "  (On scores of 0, by default the node with fewer resources is preferred, then the current node, \
+             then the first by name.)\n"
+        }
         Some(_) => {
-            "  (On equal scores, the current node is preferred, then the node with fewer resources, \
+            "  (On equal scores, by default the current node is preferred, then the node with fewer resources, \
              then the first by name.)\n"
         }
         None => "",
@@ -153,7 +167,7 @@ mod tests {
 
     /// `web` was on n1, which is unclean; the colocated `db` bans it from there.
     #[test]
-    fn what_waits_for_a_fencing_says_so() {
+    fn a_recovery_is_shown_as_waiting_for_fencing_and_then_as_starting() {
         let colocation = Colocation {
             origin: ColocationOrigin::Constraint { id: "c1".into(), is_negative: false },
             dependent: "db".into(),
@@ -180,6 +194,7 @@ mod tests {
             agent: "ocf:x:y".into(),
             active_on: vec!["n1".into()],
             role: "Started",
+            pending: None,
             wanted_on: Some("n2".into()),
             wanted_role: "Started",
             outlook: Outlook::Normal,
@@ -190,5 +205,8 @@ mod tests {
             "web (ocf:x:y) was active on n1, which is unclean, and will start on n2 once n1 has been fenced.";
         assert_eq!(headline(&found), said);
         assert_eq!(fixes(&found), [confirm]);
+
+        let starting = Answer { active_on: vec!["n2".into()], pending: Some(Task::Start), ..found };
+        assert_eq!(headline(&starting), "web (ocf:x:y) is starting on n2.");
     }
 }

@@ -1,11 +1,11 @@
-use scheduler::Options;
+use scheduler::Settings;
 use xml::Document;
 
 use super::*;
 use crate::fencing::FenceHistory;
 
 /// Two nodes. `status` supplies the state of the second.
-fn cluster(options: &str, resources: &str, rest: &str, status: &str) -> Cluster {
+fn cluster(options: &str, resources: &str, rest: &str, status: &str) -> ClusterState {
     let text = format!(
         "<cib crm_feature_set='3.16.1' have-quorum='1' dc-uuid='1'><configuration><crm_config>\
              <cluster_property_set id='o'>{options}</cluster_property_set></crm_config><nodes><node id='1' uname='n1'/>\
@@ -13,7 +13,7 @@ fn cluster(options: &str, resources: &str, rest: &str, status: &str) -> Cluster 
              <status><node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'/>{status}\
              </status></cib>"
     );
-    Cluster::unpack(&Document::parse(&text).unwrap(), &Options { now_s: 1_000, ..Options::default() })
+    ClusterState::read(Document::parse(&text).unwrap(), &Settings { now_s: 1_000, ..Settings::default() })
 }
 
 fn device(id: &str, parameters: &[(&str, &str)], meta: &str) -> String {
@@ -27,7 +27,7 @@ fn device(id: &str, parameters: &[(&str, &str)], meta: &str) -> String {
     )
 }
 
-fn notice_lines(cluster: &Cluster, ask_fencer: impl FnOnce() -> Known) -> Vec<String> {
+fn notice_lines(cluster: &ClusterState, ask_fencer: impl FnOnce() -> Known) -> Vec<String> {
     notices(cluster, ask_fencer).iter().map(ToString::to_string).collect()
 }
 
@@ -197,10 +197,10 @@ fn an_agent_that_only_the_lost_node_has_protects_nobody() {
     let own = "<lrm id='1'><lrm_resources><lrm_resource id='a' class='stonith' type='fence_x'><lrm_rsc_op id='a_last_0' \
             operation_key='a_start_0' operation='start' interval='0' call-id='5' rc-code='0' op-status='0' \
             transition-key='1:1:0:x' transition-magic='0:0;1:1:0:x' last-rc-change='900'/></lrm_resource></lrm_resources></lrm>";
-    let doc = cluster("", &device("a", &[], ""), "", missing).doc.to_text();
+    let doc = cluster("", &device("a", &[], ""), "", missing).config.cib.to_text();
     let doc = doc.replacen("expected=\"member\"/>", &format!("expected=\"member\">{own}</node_state>"), 1);
     let cluster =
-        Cluster::unpack(&Document::parse(&doc).unwrap(), &Options { now_s: 1_000, ..Options::default() });
+        ClusterState::read(Document::parse(&doc).unwrap(), &Settings { now_s: 1_000, ..Settings::default() });
     let line = protection(&cluster).unwrap().to_string();
     assert!(
         line.contains("n1 cannot be fenced: fence_x is not installed on n2. Next: apt install"),
@@ -294,10 +294,10 @@ fn confirming_is_not_suggested_for_a_node_that_may_be_running() {
         cluster("", &device("a", &[], ""), "", &state)
     };
     let member = with(true);
-    let node = member.find_node("n2").unwrap();
-    assert!(member.nodes[node].unclean && !may_be_off(&member, node));
+    let node = member.config.node_named("n2").unwrap();
+    assert!(member.node_state(node).unclean && !may_be_off(&member, node));
     let mut minority = with(false);
-    minority.config.quorate = false;
+    minority.config.options.has_quorum = false;
     let lines = notice_lines(&minority, || None);
     assert!(lines[0].ends_with("It may still be running") && !lines[0].contains("confirm"), "{lines:?}");
 }

@@ -355,7 +355,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_count_up() {
+    fn values_are_incremented() {
         assert_eq!(incremented("5", "value++").as_deref(), Some("6"));
         assert_eq!(incremented("5", "value+=2").as_deref(), Some("7"));
         assert_eq!(incremented("999999", "value+=2").as_deref(), Some("1000000"));

@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_of_the_manual() {
+    fn documented_time_formats_are_parsed() {
         let now: Zoned = "2011-12-16T15:00:00+01:00[+01:00]".parse().unwrap();
         // Expected values are from `date -d '2011-12-14 13:05:00 +0100' +%s` and so on.
         for (text, expected) in [

@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn each_result_is_told_once_and_what_was_expected_to_be_off_is_no_news() {
+    fn results_are_reported_once_except_an_expected_not_running() {
         let op = |id: &str, key: &str, magic: &str| {
             format!(
                 "<lrm_rsc_op id='{id}' operation_key='{key}' on_node='nodo1' transition-magic='{magic}' call-id='7'/>"

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use base::ExitCode;
 use pacemaker_client::{Error, Overview, Place};
-use scheduler::{Cluster, Level, NodeFlags};
+use scheduler::{ClusterState, Level};
 use status::{Outside, Sections, tree};
 
 use crate::options::{Parsed, Tool, Value, opt, start};
@@ -189,11 +189,11 @@ fn complaints(shape: &Shape, overview: &Overview) {
     if shape.verbose == 0 {
         return;
     }
-    for message in session::cluster(&overview.cib).messages {
+    for message in session::cluster(&overview.cib).messages() {
         let word = match message.level {
             Level::Error => "error",
             Level::Warning | Level::Situation if shape.verbose > 1 => "warning",
-            Level::Notice if shape.verbose > 2 => "notice",
+
             _ => continue,
         };
         err(&format!("(unpack_resources) \t{word}: {}", message.text));
@@ -205,10 +205,10 @@ fn warnings(shape: &Shape, overview: &Overview) -> Vec<String> {
     if overview.manager.is_none() || shape.simple || shape.format != Format::Text {
         return Vec::new();
     }
-    let cluster = Cluster::unpack(&overview.cib, &session::options());
+    let cluster = ClusterState::read(overview.cib.clone(), &session::options());
     // Do not warn that fencing is disabled: that is deliberate, `pcs status` already says so, and cron jobs would mail it on
     // every run.
-    let notices = if cluster.config.fencing_enabled {
+    let notices = if cluster.config.options.fencing_enabled {
         status::notices(&cluster, || status::fencing::known(overview.fence_history("crm_mon")))
     } else {
         Vec::new()
@@ -223,7 +223,7 @@ fn reasons(overview: &Overview) -> Vec<String> {
     if !std::io::stdout().is_terminal() {
         return Vec::new();
     }
-    let scheduler::Options { now_s, zone, .. } = session::options();
+    let scheduler::Settings { now_s, zone, .. } = session::options();
     let outside = snapshot::Outside { now_s, zone, ..snapshot::Outside::default() };
     let Ok(snapshot) = snapshot::Snapshot::new(&Arc::new(overview.cib.clone()), &outside) else {
         return Vec::new();
@@ -258,19 +258,19 @@ fn deliver(shape: &Shape, text: &str) -> ExitCode {
 
 /// Renders one state.
 pub(crate) fn render(shape: &Shape, overview: &mut Overview, command: &str) -> String {
-    let mut cluster = session::cluster(&overview.cib);
+    let cluster = session::cluster(&overview.cib);
     if shape.simple {
         return simple(&cluster);
     }
     let outside = Outside { fencing: fencing(shape, overview), ..Outside::default() };
     match shape.format {
-        Format::Xml => xml(shape, &mut cluster, overview, command, &outside),
+        Format::Xml => xml(shape, &cluster, overview, command, &outside),
         Format::Html => {
-            let items = status::sections(&mut cluster, &shape.show, &shape.sections, &outside);
+            let items = status::sections(&cluster, &shape.show, &shape.sections, &outside);
             shape.page.with_items(&items)
         }
         Format::Text => {
-            let items = status::sections(&mut cluster, &shape.show, &shape.sections, &outside);
+            let items = status::sections(&cluster, &shape.show, &shape.sections, &outside);
             format!("{}{}", header(shape, overview), tree::text(&items))
         }
     }
@@ -321,7 +321,7 @@ fn xml_frame(shape: &Shape, command: &str) -> ::xml::Document {
 
 fn xml(
     shape: &Shape,
-    cluster: &mut Cluster,
+    cluster: &ClusterState,
     overview: &Overview,
     command: &str,
     outside: &Outside,
@@ -345,12 +345,12 @@ fn xml(
 }
 
 /// One line for Nagios: the numbers of nodes and resources, or the problems.
-fn simple(cluster: &Cluster) -> String {
+fn simple(cluster: &ClusterState) -> String {
     let (mut online, mut standby, mut maintenance, mut offline) = (0, 0, 0, Vec::new());
-    for node in cluster.node_order.iter().map(|node| &cluster.nodes[*node]) {
+    for (identity, node) in cluster.nodes() {
         if !node.online {
-            offline.push(format!("offline node: {}", node.name));
-        } else if node.is(NodeFlags::STANDBY) {
+            offline.push(format!("offline node: {}", identity.name));
+        } else if node.standby {
             standby += 1;
         } else if node.maintenance {
             maintenance += 1;
@@ -358,7 +358,7 @@ fn simple(cluster: &Cluster) -> String {
             online += 1;
         }
     }
-    let mut problems: Vec<String> = cluster.dc.is_none().then(|| "No DC".into()).into_iter().collect();
+    let mut problems: Vec<String> = cluster.config.dc.is_none().then(|| "No DC".into()).into_iter().collect();
     problems.extend((!offline.is_empty()).then(|| offline.join(" ")));
     if !problems.is_empty() {
         return format!("CLUSTER WARN: {}\n", problems.join(", "));

@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_looked_for_stands_below_its_title() {
+    fn search_results_keep_their_heading() {
         let found = typed("/STOPPED");
         assert_eq!(
             found[..4],

@@ -2,7 +2,7 @@
 
 use base::{ExitCode, Score};
 use cib_model::resource::{Kind, Resource};
-use scheduler::Cluster;
+use scheduler::ClusterState;
 use xml::{Document, Element, NodeId};
 
 use super::{find, query};
@@ -32,7 +32,8 @@ impl Side {
 struct View<'a> {
     doc: &'a Document,
     /// With its constraints unpacked, so that rules, patterns and sets are resolved to nodes.
-    cluster: &'a Cluster,
+    cluster: &'a ClusterState,
+    constraints: &'a scheduler::constraints::Constraints,
     /// `--stack`: also show the constraints of those resources, recursively.
     is_recursive: bool,
 }
@@ -52,10 +53,14 @@ pub(super) fn run(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
         Resource::at(&doc, node).map_or(node, |found| found.outermost().node())
     };
     let id = if whole == node { id } else { doc.attr(whole, "id").unwrap_or_default() };
-    let mut cluster = session::cluster(&doc);
-    cluster.unpack_constraints();
-    let view =
-        View { doc: &doc, cluster: &cluster, is_recursive: parsed.has("stack") || parsed.has("recursive") };
+    let cluster = session::cluster(&doc);
+    let constraints = scheduler::constraints::read(&cluster);
+    let view = View {
+        doc: &doc,
+        cluster: &cluster,
+        constraints: &constraints,
+        is_recursive: parsed.has("stack") || parsed.has("recursive"),
+    };
     let (mut lines, mut found) = (Vec::new(), Vec::new());
     view.locations(id, 0, &mut lines, &mut found);
     for side in [Side::Dependents, Side::Primaries] {
@@ -124,16 +129,20 @@ impl<'a> View<'a> {
 
     fn locations(&self, id: &str, depth: usize, lines: &mut Vec<String>, found: &mut Vec<Found<'a>>) {
         let cluster = self.cluster;
-        let Some(resource) = cluster.find_rsc(id).map(|rsc| &cluster.rscs[rsc]) else { return };
+        let Some(resource) = cluster.find(id) else { return };
         let mut is_first = true;
         // Upstream lists the last constraint first.
-        for location in resource.locations.iter().rev().map(|location| &cluster.locations[*location]) {
-            for (node, slot) in &location.nodes {
+        for location in
+            self.constraints.locations.iter().rev().filter(|location| location.resource == resource)
+        {
+            for node in &cluster.config.node_order {
+                let Some(score) = location.scores.get(*node) else { continue };
                 if std::mem::take(&mut is_first) {
                     lines.push(title(depth, "Locations"));
                 }
-                let (rsc, id, node) = (&*resource.id, &*location.id, cluster.node_name(*node));
-                let score = Score::new(slot.score.into());
+                let (rsc, id, node) =
+                    (&*cluster.resource(resource).id, &*location.id, cluster.node_name(*node));
+
                 lines.push(item(depth, &format!("Node {node} (score={score}, id={id}, rsc={rsc})")));
                 found.push(Found::Location { rsc, id, node, score });
             }
@@ -214,9 +223,9 @@ mod tests {
              <rsc_location id='l' rsc='b' node='n' score='1'/></constraints></configuration></cib>",
         )
         .unwrap();
-        let mut cluster = session::cluster(&cib);
-        cluster.unpack_constraints();
-        let view = View { doc: &cib, cluster: &cluster, is_recursive: true };
+        let cluster = session::cluster(&cib);
+        let constraints = scheduler::constraints::read(&cluster);
+        let view = View { doc: &cib, cluster: &cluster, constraints: &constraints, is_recursive: true };
         let (mut lines, mut found) = (Vec::new(), Vec::new());
         view.colocations("a", Side::Primaries, 0, &mut Vec::new(), &mut lines, &mut found);
         assert_eq!(

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use base::{ExitCode, OcfExit};
 use pacemaker_client::{Controller, Place};
-use scheduler::{Cluster, RscIx, Variant};
+use scheduler::config::Kind;
+use scheduler::{ClusterState, ResourceIdx};
 use sys::child::{ChildExit, Spawn};
 use xml::{Document, NodeId};
 
@@ -70,25 +71,26 @@ pub(super) fn resource(parsed: &Parsed, command: &str, id: &str) -> Result<(), E
     }
     let doc = load(parsed)?;
     find_configured(&doc, id)?;
-    let mut cluster = session::cluster(&doc);
+    let cluster = session::cluster(&doc);
     let named = unpacked(&cluster, id)?;
     if matches!(command, "force-start" | "force-promote" | "force-demote") && !parsed.has("force") {
         refuse_if_active(&cluster, named, command)?;
     }
-    let instance = match cluster.rscs[named].variant {
-        Variant::Clone => cluster.rscs[named].children.first().copied().unwrap_or(named),
+    let instance = match cluster.resource(named).kind() {
+        Kind::Clone => cluster.resource(named).children.first().copied().unwrap_or(named),
         _ => named,
     };
-    let rsc = &cluster.rscs[instance];
-    if rsc.variant != Variant::Primitive {
-        let kind = if rsc.variant == Variant::Group { "group" } else { "bundle" };
+    let rsc = cluster.resource(instance);
+    if rsc.kind() != Kind::Primitive {
+        let kind = if rsc.kind() == Kind::Group { "group" } else { "bundle" };
         err(&format!("Sorry, the {command} option doesn't support {kind} resources"));
         return Err(session::failed(ExitCode::UNIMPLEMENTED));
     }
     let text = |field: &Option<cib_model::text::Str>| field.as_ref().map(ToString::to_string);
-    let (class, provider, kind) = (text(&rsc.class), text(&rsc.provider), text(&rsc.agent));
-    let name = rsc.xml_id.to_string();
-    let mut parameters = environment::parameters(&mut cluster, instance, None);
+    let (class, provider, kind) =
+        (text(&rsc.agent().class), text(&rsc.agent().provider), text(&rsc.agent().kind));
+    let name = rsc.configured_id().to_string();
+    let mut parameters = environment::parameters(&cluster, instance, None);
     for (parameter, value) in &mut parameters {
         if value == secret::MARK {
             *value = secret::value(&name, parameter).map_err(|text| {
@@ -97,7 +99,8 @@ pub(super) fn resource(parsed: &Parsed, command: &str, id: &str) -> Result<(), E
             })?;
         }
     }
-    let configured = Duration::from_millis(cluster.timeout_ms(instance, &action(command).into()));
+    let configured =
+        Duration::from_millis(environment::timeout_ms(&cluster, instance, &action(command).into()));
     parameters.retain(|(name, _)| !given.iter().any(|(other, _)| other == name));
     parameters.extend(given.iter().cloned());
     Call {
@@ -125,18 +128,18 @@ fn refuse_on_copy(command: &str) -> Result<(), ExitCode> {
 }
 
 /// Refuses to start a resource that is already active, which would then run twice.
-fn refuse_if_active(cluster: &Cluster, rsc: RscIx, command: &str) -> Result<(), ExitCode> {
+fn refuse_if_active(cluster: &ClusterState, rsc: ResourceIdx, command: &str) -> Result<(), ExitCode> {
     let action = command.trim_start_matches("force-");
-    let id = cluster.printable_id(rsc);
+    let id = cluster.resource(rsc).display_id();
     let here = session::local_node("crm_resource").ok();
-    let is_elsewhere = |rsc: RscIx| {
-        let nodes = cluster.rscs[rsc].active_nodes.iter();
+    let is_elsewhere = |rsc: ResourceIdx| {
+        let nodes = cluster.resource_state(rsc).active_on.iter();
         action == "start" && nodes.into_iter().any(|node| Some(cluster.node_name(*node)) != here.as_deref())
     };
-    let is_unsafe = match cluster.rscs[rsc].variant {
-        Variant::Clone => cluster.is_active(rsc, false),
+    let is_unsafe = match cluster.resource(rsc).kind() {
+        Kind::Clone => status::filter::is_partly_up(cluster, rsc),
         // An instance of a clone may run on each node.
-        _ => !cluster.is_clone(cluster.top_of(rsc, false)) && is_elsewhere(rsc),
+        _ => cluster.resource(rsc).instance.is_none() && is_elsewhere(rsc),
     };
     if !is_unsafe {
         return Ok(());

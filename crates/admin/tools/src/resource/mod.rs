@@ -21,7 +21,7 @@ use admin::client_store::{ClientFailure, ClientStore};
 use admin::resource::attribute::find_owner;
 use base::ExitCode;
 use pacemaker_client::{Error, Place};
-use scheduler::{Cluster, RscIx};
+use scheduler::{ClusterState, ResourceIdx};
 use xml::{Document, Element, NodeId};
 
 use crate::options::{Parsed, Tool, Value, opt, start};
@@ -358,14 +358,15 @@ fn find_configured(doc: &Document, id: &str) -> Result<NodeId, ExitCode> {
     if let Some(found) = find_owner(doc, id) {
         return Ok(found.id());
     }
-    let cluster = Cluster::unpack(doc, &session::options());
-    find(doc, &cluster.rscs[unpacked(&cluster, id)?].xml_id)
+    let cluster = ClusterState::read(doc.clone(), &session::options());
+    find(doc, &cluster.resource(unpacked(&cluster, id)?).configured_id())
 }
 
 /// The scheduler's resource. The configured id of a cloned resource stands for its first instance.
-fn unpacked(cluster: &Cluster, id: &str) -> Result<RscIx, ExitCode> {
-    let by_name = || cluster.rscs.indices().find(|rsc| &*cluster.rscs[*rsc].xml_id == id);
-    cluster.find_rsc(id).or_else(by_name).ok_or_else(|| unknown_resource(id))
+fn unpacked(cluster: &ClusterState, id: &str) -> Result<ResourceIdx, ExitCode> {
+    let by_name =
+        || cluster.config.resources.indices().find(|rsc| &*cluster.resource(*rsc).configured_id() == id);
+    cluster.find(id).or_else(by_name).ok_or_else(|| unknown_resource(id))
 }
 
 /// Parses `NAME=VALUE` arguments.
@@ -394,9 +395,9 @@ fn refuse_instance(doc: &Document, id: &str) -> Result<(), ExitCode> {
 }
 
 /// The configured name of the node that `--node` names. Node names are compared without regard to case.
-fn named_node(cluster: &Cluster, parsed: &Parsed) -> Result<Option<String>, ExitCode> {
+fn named_node(cluster: &ClusterState, parsed: &Parsed) -> Result<Option<String>, ExitCode> {
     let Some(name) = node_option(parsed) else { return Ok(None) };
-    match cluster.find_node(name) {
+    match cluster.config.node_named(name) {
         Some(node) => Ok(Some(cluster.node_name(node).to_string())),
         None => Err(unknown_node(name)),
     }

@@ -4,7 +4,7 @@ use admin::client_store::ClientFailure;
 use admin::resource::{self, Clear, Expiry, Move, MoveReport, Source};
 use base::ExitCode;
 use pacemaker_client::placement;
-use scheduler::Cluster;
+use scheduler::ClusterState;
 
 use super::{connection, find, named_node, open, other_failure, refuse_instance};
 use crate::options::Parsed;
@@ -92,7 +92,7 @@ pub(super) fn clear(parsed: &Parsed, id: Option<&str>) -> Result<(), ExitCode> {
     }
     let request = Clear {
         id: id.map(str::to_string),
-        node: named_node(&Cluster::unpack(&doc, &session::options()), parsed)?,
+        node: named_node(&ClusterState::read(doc.clone(), &session::options()), parsed)?,
         expired_only: parsed.has("expired"),
         lenient: true,
         ..Clear::default()

@@ -1,7 +1,8 @@
 //! Queries about resources.
 
 use base::ExitCode;
-use scheduler::{Cluster, ResourceFlags, Role, RscIx, Variant};
+use scheduler::config::Kind;
+use scheduler::{ClusterState, ResourceIdx, Role};
 use status::{Outside, Sections, Show, tree};
 use xml::Document;
 
@@ -26,7 +27,7 @@ pub(super) fn list(parsed: &Parsed) -> Result<(), ExitCode> {
     let doc = load(parsed)?;
     if parsed.has("list-cts") {
         let cluster = session::cluster(&doc);
-        cluster.top.iter().for_each(|rsc| print_cts_record(&cluster, *rsc));
+        cluster.config.top_level.iter().for_each(|rsc| print_cts_record(&cluster, *rsc));
         let constraints = doc.root_element().path(&["configuration", "constraints"]);
         for colocation in constraints.into_iter().flat_map(|all| all.children_named("rsc_colocation")) {
             let fields = ["id", "rsc", "with-rsc", "score", "rsc-role", "with-rsc-role"];
@@ -38,7 +39,7 @@ pub(super) fn list(parsed: &Parsed) -> Result<(), ExitCode> {
     if parsed.has("list-raw") {
         let cluster = session::cluster(&doc);
         let mut ids = Vec::new();
-        cluster.top.iter().for_each(|rsc| instance_ids(&cluster, *rsc, &mut ids));
+        cluster.config.top_level.iter().for_each(|rsc| instance_ids(&cluster, *rsc, &mut ids));
         if ids.is_empty() {
             err("crm_resource: NO resources configured");
             return Err(session::failed(ExitCode::NOSUCH));
@@ -49,21 +50,21 @@ pub(super) fn list(parsed: &Parsed) -> Result<(), ExitCode> {
         );
         return Ok(());
     }
-    let mut cluster = session::cluster(&doc);
+    let cluster = session::cluster(&doc);
     let mut show = Show::default();
     (show.inactive, show.pending) = (true, true);
     let sections = Sections { nodes: false, ..Sections::SHORT };
     if is_xml() {
         answer(String::new, |doc, root| {
-            status::xml::xml(doc, root, &mut cluster, &show, &sections, &Outside::default());
+            status::xml::xml(doc, root, &cluster, &show, &sections, &Outside::default());
         });
     } else {
-        let items = status::sections(&mut cluster, &show, &sections, &Outside::default());
+        let items = status::sections(&cluster, &show, &sections, &Outside::default());
         for line in tree::text(&items).lines() {
             out(&without_node(&cluster, line));
         }
     }
-    if cluster.top.is_empty() {
+    if cluster.config.top_level.is_empty() {
         err("crm_resource: Error performing operation: No such object");
         return Err(ExitCode::NOSUCH);
     }
@@ -71,31 +72,31 @@ pub(super) fn list(parsed: &Parsed) -> Result<(), ExitCode> {
 }
 
 /// Prints a resource and its members in the format that Pacemaker's cluster test suite parses.
-fn print_cts_record(cluster: &Cluster, rsc: RscIx) {
+fn print_cts_record(cluster: &ClusterState, rsc: ResourceIdx) {
     // The suite reads only these flags, at these positions.
-    const FLAGS: [(ResourceFlags, u64); 3] =
-        [(ResourceFlags::REMOVED, 0x1), (ResourceFlags::MANAGED, 0x2), (ResourceFlags::UNIQUE, 0x20)];
-    let resource = &cluster.rscs[rsc];
-    let flags: u64 = FLAGS.iter().filter(|(flag, _)| resource.is(*flag)).map(|(_, bit)| bit).sum();
+    let resource = cluster.resource(rsc);
+    let bits =
+        [(resource.is_orphan, 0x1), (cluster.resource_state(rsc).managed, 0x2), (resource.is_unique, 0x20)];
+    let flags: u64 = bits.iter().filter(|(is_set, _)| *is_set).map(|(_, bit)| bit).sum();
     let fields = [
-        Some(cluster.doc.name(resource.xml)),
+        Some(resource.kind().name()),
         Some(&*resource.id),
-        Some(resource.history_id.as_deref().unwrap_or(&resource.id)),
-        resource.parent.map(|parent| &*cluster.rscs[parent].id),
-        resource.provider.as_deref(),
-        resource.class.as_deref(),
-        resource.agent.as_deref(),
+        Some(cluster.history_name(rsc).as_str()),
+        resource.parent.map(|parent| &*cluster.resource(parent).id),
+        resource.agent().provider.as_deref(),
+        resource.agent().class.as_deref(),
+        resource.agent().kind.as_deref(),
         cluster.current_node(rsc).map(|node| cluster.node_name(node)),
     ];
     let fields = fields.map(|field| field.unwrap_or("NA")).join(" ");
-    let needs_quorum = u8::from(!resource.is(ResourceFlags::FENCE_DEVICE));
+    let needs_quorum = u8::from(!resource.is_fence_device);
     out(&format!("Resource: {fields} {needs_quorum} {flags} {flags:#018x}"));
     resource.children.iter().for_each(|child| print_cts_record(cluster, *child));
 }
 
 /// Adds the ids of the primitives in a resource, with each instance of a clone.
-fn instance_ids<'c>(cluster: &'c Cluster, rsc: RscIx, ids: &mut Vec<&'c str>) {
-    let resource = &cluster.rscs[rsc];
+fn instance_ids<'c>(cluster: &'c ClusterState, rsc: ResourceIdx, ids: &mut Vec<&'c str>) {
+    let resource = cluster.resource(rsc);
     if resource.children.is_empty() {
         ids.push(&resource.id);
     }
@@ -119,23 +120,22 @@ fn items<'a>(
 /// `--get-parameter`: the value that the scheduler uses, after templates, inheritance, defaults and rules.
 pub(super) fn parameter(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     let name = parsed.value("get-parameter").unwrap_or_default();
-    let mut cluster = session::cluster(&load(parsed)?);
+    let cluster = session::cluster(&load(parsed)?);
     let rsc = unpacked(&cluster, id)?;
-    let id = cluster.rscs[rsc].id.clone();
-    let (node, active, _) = cluster.active_node(rsc);
+    let id = cluster.resource(rsc).id.clone();
+    let (node, active) = (cluster.current_node(rsc), cluster.resource_state(rsc).active_on.len());
     if active > 1 {
         err(&format!("{id} is active on more than one node, returning the default value for {name}"));
     }
-    let resource = &cluster.rscs[rsc];
+    let resource = cluster.resource(rsc);
     let value = if parsed.has("element") {
-        cluster.doc.attr(resource.xml, name).map(str::to_string)
+        resource.definition.attributes.get(name).map(str::to_string)
     } else if parsed.has("meta") {
         resource.meta.get(name).map(str::to_string)
     } else if parsed.has("utilization") {
         resource.utilization.get(name).map(str::to_string)
     } else {
-        let all = cluster.parameters(rsc, node.filter(|_| active == 1));
-        all.into_iter().find(|(known, _)| known == name).map(|(_, value)| value)
+        cluster.parameters_on(rsc, node.filter(|_| active == 1)).get(name).map(str::to_string)
     };
     match value {
         Some(value) => answer(
@@ -149,9 +149,9 @@ pub(super) fn parameter(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
 }
 
 /// The list of resources shows their state, but not their node.
-fn without_node(cluster: &Cluster, line: &str) -> String {
+fn without_node(cluster: &ClusterState, line: &str) -> String {
     let Some((head, state)) = line.split_once("):\t ") else { return line.to_string() };
-    let is_node = |word: &str| cluster.nodes.iter().any(|n| &*n.name == word);
+    let is_node = |word: &str| cluster.config.nodes.iter().any(|n| &*n.name == word);
     let words: Vec<&str> = state.split(' ').filter(|w| !is_node(w)).collect();
     format!("{head}):\t {}", words.join(" "))
 }
@@ -159,14 +159,14 @@ fn without_node(cluster: &Cluster, line: &str) -> String {
 pub(super) fn xml(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     let doc = load(parsed)?;
     let node = find_configured(&doc, id)?;
-    let mut cluster = session::cluster(&doc);
+    let cluster = session::cluster(&doc);
     let mut show = Show::default();
     (show.inactive, show.only_rscs) = (true, vec![id.to_string()]);
     let sections = Sections { nodes: false, ..Sections::SHORT };
     if is_xml() {
         answer(String::new, |answer, root| {
             let place = answer.append(root, "resource_config");
-            status::xml::xml(answer, place, &mut cluster, &show, &sections, &Outside::default());
+            status::xml::xml(answer, place, &cluster, &show, &sections, &Outside::default());
             // Here the resource is not wrapped in a list.
             if let Some(list) = answer.child(place, "resources") {
                 for resource in answer.child_elements(list) {
@@ -179,13 +179,13 @@ pub(super) fn xml(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
         });
         return Ok(());
     }
-    match cluster.find_rsc(id).filter(|r| cluster.rscs[*r].children.is_empty()) {
+    match cluster.find(id).filter(|r| cluster.resource(*r).children.is_empty()) {
         Some(rsc) => {
             let node = cluster.current_node(rsc);
             out(&status::resources::primitive_line(&cluster, rsc, id, node, &show));
         }
         None => {
-            let text = tree::text(&status::sections(&mut cluster, &show, &sections, &Outside::default()));
+            let text = tree::text(&status::sections(&cluster, &show, &sections, &Outside::default()));
             for line in text.lines().skip(1) {
                 out(line.strip_prefix("  * ").unwrap_or(line));
             }
@@ -201,16 +201,17 @@ pub(super) fn locate(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
     let cluster = session::cluster(&doc);
     let rsc = unpacked(&cluster, id)?;
     // The id of an anonymous clone's child stands for all its instances; `name:0` stands for one.
-    let top = cluster.top_of(rsc, false);
-    let is_clone = |rsc: RscIx| cluster.rscs[rsc].variant == Variant::Clone;
+    let top = cluster.config.outermost(rsc);
+    let is_clone = |rsc: ResourceIdx| cluster.resource(rsc).kind() == Kind::Clone;
     let parts = if is_clone(rsc) {
-        cluster.rscs[rsc].children.clone()
-    } else if is_clone(top) && &*cluster.rscs[rsc].id != id && !cluster.rscs[rsc].is(ResourceFlags::UNIQUE) {
-        cluster.rscs[top].children.clone()
+        cluster.resource(rsc).children.clone()
+    } else if is_clone(top) && &*cluster.resource(rsc).id != id && !cluster.resource(rsc).is_unique {
+        cluster.resource(top).children.clone()
     } else {
         vec![rsc]
     };
-    let places = |part: RscIx| cluster.rscs[part].active_nodes.iter().map(move |node| (part, *node));
+    let places =
+        |part: ResourceIdx| cluster.resource_state(part).active_on.iter().map(move |node| (part, *node));
     let mut found: Vec<_> = parts.into_iter().flat_map(places).collect();
     // The latest instance comes first.
     found.reverse();
@@ -220,7 +221,7 @@ pub(super) fn locate(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
             for (instance, node) in &found {
                 let place = doc.append(list, "node");
                 doc.append_text(place, cluster.node_name(*node));
-                if cluster.role_of(*instance, true) == Role::Promoted {
+                if cluster.role(*instance) == Role::Promoted {
                     doc.set_attr(place, "state", "promoted");
                 }
             }
@@ -240,7 +241,7 @@ pub(super) fn locate(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
             out(name);
             continue;
         }
-        let promoted = if cluster.role_of(instance, true) == Role::Promoted { " Promoted" } else { "" };
+        let promoted = if cluster.role(instance) == Role::Promoted { " Promoted" } else { "" };
         out(&format!("resource {id} is running on: {name}{promoted}"));
     }
     Ok(())

@@ -2,7 +2,7 @@
 
 use admin::resource::Checks;
 use base::ExitCode;
-use scheduler::{Cluster, RscIx};
+use scheduler::{ClusterState, ResourceIdx};
 use status::instances;
 use xml::{Document, NodeId};
 
@@ -28,9 +28,9 @@ fn checks_element(checks: &Checks, doc: &mut Document, parent: NodeId, id: &str)
 }
 
 /// Prints why a resource may not start even after a cleanup.
-pub(super) fn print_checks(cluster: &Cluster, rsc: RscIx, on: Option<&str>) {
-    let id = cluster.printable_id(cluster.top_of(rsc, false)).to_string();
-    let checks = Checks::of(cluster, rsc, on.and_then(|name| cluster.find_node(name)));
+pub(super) fn print_checks(cluster: &ClusterState, rsc: ResourceIdx, on: Option<&str>) {
+    let id = cluster.resource(cluster.config.outermost(rsc)).display_id().to_string();
+    let checks = Checks::of(cluster, rsc, on.and_then(|name| cluster.config.node_named(name)));
     answer(
         || checks.text(&id).iter().map(|line| format!("  * {line}\n")).collect(),
         |doc, root| checks_element(&checks, doc, root, &id),
@@ -42,16 +42,16 @@ pub(super) fn run(parsed: &Parsed, id: Option<&str>) -> Result<(), ExitCode> {
     let cluster = session::cluster(&doc);
     let node = named_node(&cluster, parsed)?;
     let node = node.as_deref();
-    let wanted: Vec<RscIx> = match id {
+    let wanted: Vec<ResourceIdx> = match id {
         Some(id) => vec![unpacked(&cluster, id)?],
-        None => cluster.top.clone(),
+        None => cluster.config.top_level.clone(),
     };
     if is_xml() {
         answer(String::new, |doc, root| elements(doc, root, &cluster, &wanted, id.is_some(), node));
         return Ok(());
     }
     for rsc in wanted {
-        let name = &cluster.rscs[rsc].id;
+        let name = &cluster.resource(rsc).id;
         let found = instances(&cluster, rsc);
         match (found.as_slice(), node) {
             (list, Some(node)) if list.iter().any(|(_, n)| cluster.node_name(*n) == node) => {
@@ -76,16 +76,16 @@ pub(super) fn run(parsed: &Parsed, id: Option<&str>) -> Result<(), ExitCode> {
 fn elements(
     doc: &mut Document,
     root: NodeId,
-    cluster: &Cluster,
-    wanted: &[RscIx],
+    cluster: &ClusterState,
+    wanted: &[ResourceIdx],
     is_one: bool,
     node: Option<&str>,
 ) {
     let top = doc.append(root, "reason");
     let list = if is_one { top } else { doc.append(top, "resources") };
-    let on = node.and_then(|name| cluster.find_node(name));
+    let on = node.and_then(|name| cluster.config.node_named(name));
     for rsc in wanted {
-        let name = &*cluster.rscs[*rsc].id;
+        let name = &*cluster.resource(*rsc).id;
         let found = instances(cluster, *rsc);
         let is_here = node.is_none_or(|node| found.iter().any(|(_, at)| cluster.node_name(*at) == node));
         let is_running = !found.is_empty() && is_here;
@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_keeps_a_resource_from_running() {
+    fn reasons_for_a_stopped_resource() {
         let nodes: String = (1..=2)
             .map(|n| {
                 format!(
@@ -129,8 +129,8 @@ mod tests {
         ))
         .unwrap();
         let cluster = session::cluster(&cib);
-        let rsc = cluster.find_rsc("A").unwrap();
-        let on = |node| Checks::of(&cluster, rsc, cluster.find_node(node));
+        let rsc = cluster.find("A").unwrap();
+        let on = |node| Checks::of(&cluster, rsc, cluster.config.node_named(node));
         assert!(on("n1").is_unhealthy && !on("n2").is_unhealthy);
         let all = Checks::of(&cluster, rsc, None);
         assert_eq!(all, Checks { remains_stopped: true, is_unmanaged: true, ..Checks::default() });

@@ -94,7 +94,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
     #[test]
-    fn files_are_those_of_the_reference() {
+    fn files_match_upstream() {
         let top = std::env::temp_dir().join(format!("relevo-cibsecret-{}", std::process::id()));
         let secret = Secret::new(&top, "db", "password").unwrap();
         secret.write("geheim").unwrap();

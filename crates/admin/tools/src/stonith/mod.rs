@@ -485,7 +485,7 @@ mod tests {
     }
 
     #[test]
-    fn letters_are_those_of_the_reference() {
+    fn short_options_match_upstream() {
         let of = |line: &[&str]| Job::of(&parsed(line)).map(|job| job.command);
         assert_eq!(of(&["-F", "n1"]), Ok("fence"));
         assert_eq!(of(&["-h", "n1"]), Ok("last"));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use cib_model::secrets::Secrets;
 use event_log::history::primitive_id;
 use maud::{Markup, html};
-use scheduler::{Options, schedule_shared};
+use scheduler::{Settings, schedule};
 use simulate::why::{self, Answer};
 use snapshot::{Collection, Event, EventKind, Resource, Snapshot};
 
@@ -164,8 +164,8 @@ fn actions(resource: &Resource, parent: Option<&Resource>, view: &View, viewer: 
 
 /// The scheduler's reasons for the resource's placement.
 fn why(running: &Running, resource: &Resource, viewer: &Viewer) -> Markup {
-    let options = Options { now_s: viewer.now_s, zone: viewer.zone, trail: true, ..Options::default() };
-    let decision = schedule_shared(Arc::clone(&running.cib), &options).ok();
+    let options = Settings { now_s: viewer.now_s, zone: viewer.zone, ..Settings::default() };
+    let decision = schedule(Arc::clone(&running.cib), &options).ok();
     let answers = decision.and_then(|decision| why::explain(&decision, &resource.id)).unwrap_or_default();
     html! {
         @for (index, answer) in answers.iter().take(ANSWERS_MAX).enumerate() { (placement(viewer.language, &running.snapshot, answer, index == 0)) }

@@ -1,10 +1,9 @@
-//! Durations and periods.
+//! Durations and periods (docs/internals/dates.md, DT2 and DT3).
 
 use std::fmt;
 
-use super::parse::{DateError, is_space};
+use super::parse::{DateError, first_word, split_digits};
 use super::{DAY_S, MAX_YEAR, Time, days_before_year};
-use crate::leading_int;
 
 /// An ISO 8601 duration (`P1Y2M3DT4H`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -16,111 +15,78 @@ pub struct Duration {
 }
 
 const KIND: &str = "time duration";
+const PERIOD: &str = "time period";
+const MAX_AMOUNT_DIGITS: usize = 10;
 
-fn because(text: &str, reason: String) -> DateError {
-    DateError::Because { text: text.into(), kind: KIND, reason }
-}
-
-/// Parses a signed integer of at most ten digits, and returns it with the remaining text.
-fn integer(text: &str) -> Option<(i32, &str)> {
+/// The integer of the amount at the start of a text, and the text from its unit onward.
+fn amount(text: &str) -> Option<(i64, &str)> {
     let unsigned = text.strip_prefix(['-', '+', ':']).unwrap_or(text);
-    let digits = unsigned.bytes().take(10).take_while(u8::is_ascii_digit).count();
-    let (value, _) = unsigned.get(..digits).and_then(leading_int)?;
-    let value = i32::try_from(value).ok()?;
-    Some((if text.starts_with('-') { -value } else { value }, unsigned.get(digits..)?))
+    let (digits, rest) = unsigned.split_at(split_digits(unsigned).0.len().min(MAX_AMOUNT_DIGITS));
+    let magnitude = i64::from(digits.parse::<i32>().ok()?);
+    Some((if text.starts_with('-') { -magnitude } else { magnitude }, rest))
 }
 
 impl Duration {
-    /// Parses a duration, ignoring anything after a space or `/`.
+    /// Reads a duration such as `P1Y2M3DT4H`.
     ///
     /// # Errors
-    /// If the text is not a valid duration. The error says why.
+    /// The text is malformed, or the duration is zero.
     pub fn parse(text: &str) -> Result<Duration, DateError> {
-        let out = Duration::parse_allowing_zero(text)?;
-        if out == Duration::default() {
-            return Err(because(text, "no amounts and units given".into()));
-        }
-        Ok(out)
+        Some(Duration::parse_allowing_zero(text)?)
+            .filter(|duration| *duration != Duration::default())
+            .ok_or_else(|| DateError::new(text, KIND, "no amounts and units given"))
     }
 
     pub(crate) fn parse_allowing_zero(text: &str) -> Result<Duration, DateError> {
-        if text.is_empty() {
-            return Err(DateError::Empty(KIND));
-        }
-        let Some(mut rest) = text.strip_prefix('P') else {
-            return Err(because(text, "it does not start with a 'P'".into()));
-        };
-        if rest.bytes().next().is_none_or(is_space) {
-            return Err(because(text, "nothing follows 'P'".into()));
-        }
-        let (mut out, mut in_time) = (Duration::default(), false);
-        while let Some(c) = rest.bytes().next().filter(|c| *c != b'/' && !is_space(*c)) {
-            if c == b'T' {
-                in_time = true;
-                rest = rest.get(1..).unwrap_or_default();
-                continue;
+        let amounts = match text.strip_prefix('P') {
+            None if text.is_empty() => return Err(DateError::Empty(KIND)),
+            None => return Err(DateError::new(text, KIND, "it does not start with a 'P'")),
+            Some(rest) if first_word(rest).is_empty() && !rest.starts_with('/') => {
+                return Err(DateError::new(text, KIND, "nothing follows 'P'"));
             }
-            let Some((value, after)) = integer(rest) else {
-                return Err(DateError::Because {
-                    text: text.into(),
-                    kind: "duration",
-                    reason: format!("no valid integer at '{rest}'"),
-                });
-            };
-            let Some(unit) = after.chars().next() else {
-                return Err(because(text, format!("no units after {value}")));
-            };
-            out.add(i64::from(value), unit, in_time).map_err(|fault| match fault {
-                Fault::Unit => DateError::Because {
-                    text: text.into(),
-                    kind: "duration",
-                    reason: format!("'{unit}' is not a valid time unit"),
-                },
-                Fault::Range(size) => because(text, format!("integer at '{rest}' is too {size}")),
-            })?;
-            rest = after.get(unit.len_utf8()..).unwrap_or_default();
+            Some(rest) => first_word(rest),
+        };
+        let time_mark = text.find('T').unwrap_or(text.len());
+        let (mut duration, mut position) = (Duration::default(), 1);
+        for piece in amounts.split_inclusive(|c: char| c.is_ascii_alphabetic()) {
+            if piece != "T" {
+                duration.include(text, &text[position..], position > time_mark)?;
+            }
+            position += piece.len();
         }
-        Ok(out)
+        Ok(duration)
     }
 
-    fn add(&mut self, value: i64, unit: char, in_time: bool) -> Result<(), Fault> {
-        let (part, factor) = match (unit, in_time) {
-            ('Y', _) => {
-                self.years = value;
-                return Ok(());
-            }
-            ('M', false) => {
-                self.months = value;
-                return Ok(());
-            }
-            ('W', _) => (&mut self.days, 7),
-            ('D', _) => (&mut self.days, 1),
-            ('H', _) => (&mut self.seconds, 3600),
-            ('M', true) => (&mut self.seconds, 60),
-            ('S', _) => (&mut self.seconds, 1),
-            _ => return Err(Fault::Unit),
+    /// Includes the amount at the start of `rest`, which is an end of `text` (DT2.2).
+    fn include(&mut self, text: &str, rest: &str, is_time: bool) -> Result<(), DateError> {
+        let malformed = |reason: String| DateError::new(text, "duration", reason);
+        let (count, unit) = amount(rest).ok_or_else(|| malformed(format!("no valid integer at '{rest}'")))?;
+        let (value, part) = match unit.chars().next() {
+            Some('S') => (self.seconds + count, &mut self.seconds),
+            Some('M') if is_time => (self.seconds + count * 60, &mut self.seconds),
+            Some('H') => (self.seconds + count * 3600, &mut self.seconds),
+            Some('D') => (self.days + count, &mut self.days),
+            Some('W') => (self.days + count * 7, &mut self.days),
+            Some('M') => (count, &mut self.months),
+            Some('Y') => (count, &mut self.years),
+            Some(other) => return Err(malformed(format!("'{other}' is not a valid time unit"))),
+            None => return Err(DateError::new(text, KIND, format!("no units after {count}"))),
         };
-        let sum = *part + value * factor;
-        if i32::try_from(sum).is_err() {
-            return Err(Fault::Range(if sum > 0 { "large" } else { "small" }));
+        if i32::try_from(value).is_err() {
+            let size = if value < 0 { "small" } else { "large" };
+            return Err(DateError::new(text, KIND, format!("integer at '{rest}' is too {size}")));
         }
-        *part = sum;
+        *part = value;
         Ok(())
     }
 
-    /// Total seconds as upstream computes intervals (`crm_time_get_seconds`): months have 30 days, and the first year and
+    /// Total seconds as upstream computes intervals (DT5.2): months have 30 days, and the first year and
     /// the first day add nothing, as if the duration were a date.
     pub fn seconds_total(&self) -> i64 {
         let years = days_before_year(self.years.max(1));
         let days = years + self.months.max(0) * 30 + (self.days - 1).max(0);
         days.saturating_mul(DAY_S).saturating_add(self.seconds)
     }
-}
-
-/// Why a number and its unit are rejected.
-enum Fault {
-    Unit,
-    Range(&'static str),
 }
 
 /// The plural suffix: `s` unless the number is one.
@@ -167,53 +133,57 @@ pub struct Period {
     pub end: Time,
 }
 
+/// What stands on one side of a period's slash.
+enum Side {
+    Point(Time),
+    Length(Duration),
+}
+
+impl Side {
+    fn read(text: &str, now: Time) -> Result<Side, DateError> {
+        if text.starts_with('P') {
+            Duration::parse(text).map(Side::Length)
+        } else {
+            Time::parse(text, now).map(Side::Point)
+        }
+    }
+}
+
 impl Period {
-    /// Parses `start/end`, `start/duration`, `duration/end`, or a duration that begins now.
+    /// Reads `start/end`, `start/duration`, `duration/end`, or a duration that starts `now`.
     ///
     /// # Errors
-    /// If the text is not a valid period. The error says which part is wrong.
+    /// The text has none of these forms, or an end lies outside the years 1 to 9999.
     pub fn parse(text: &str, now: Time) -> Result<Period, DateError> {
-        const KIND: &str = "time period";
         if text.is_empty() {
-            return Err(DateError::Empty(KIND));
+            return Err(DateError::Empty(PERIOD));
         }
-        let bad = |text: &str, reason: &str| DateError::Because {
-            text: text.into(),
-            kind: KIND,
-            reason: reason.into(),
-        };
         let second = text.split_once('/').map(|(_, second)| second);
-        let (mut start, mut end, mut length) = (None, None, None);
-        if text.starts_with('P') {
-            length = Some(Duration::parse(text)?);
-        } else {
-            start = Some(Time::parse(text, now)?);
-        }
-        match second {
-            Some(second) if second.starts_with('P') => {
-                if length.is_some() {
-                    return Err(bad(text, "it has two durations"));
-                }
-                length = Some(Duration::parse(second)?);
+        let (start, end) = match (Side::read(text, now)?, second) {
+            (Side::Point(_), None) => {
+                return Err(DateError::new(text, PERIOD, "it has no duration or ending time"));
             }
-            Some(second) => end = Some(Time::parse(second, now)?),
-            None if length.is_some() => start = Some(now),
-            None => return Err(bad(text, "it has no duration or ending time")),
-        }
-        let length = length.unwrap_or_default();
-        let period = match (start, end) {
-            (Some(start), Some(end)) => Period { start, end },
-            (Some(start), None) => Period { start, end: start.plus(&length) },
-            (None, Some(end)) => Period { start: end.minus(&length), end },
-            (None, None) => return Err(bad(text, "it has no duration or ending time")),
+            (Side::Point(start), Some(second)) => match Side::read(second, now)? {
+                Side::Point(end) => (start, end),
+                Side::Length(length) => (start, start.plus(&length)),
+            },
+            (Side::Length(length), None) => (now, now.plus(&length)),
+            (Side::Length(_), Some(second)) if second.starts_with('P') => {
+                return Err(DateError::new(text, PERIOD, "it has two durations"));
+            }
+            (Side::Length(length), Some(second)) => {
+                Time::parse(second, now).map(|end| (end.minus(&length), end))?
+            }
         };
-        for (time, which) in [(period.start, "start"), (period.end, "end")] {
+        for (name, time) in [("start", start), ("end", end)] {
             if !(1..=MAX_YEAR).contains(&time.year) {
-                let limits = "must be between 0001-01-01T00:00:00 and 9999-12-31T23:59:59";
-                return Err(bad(second.unwrap_or(text), &format!("the {which} is invalid ({limits})")));
+                let reason = format!(
+                    "the {name} is invalid (must be between 0001-01-01T00:00:00 and 9999-12-31T23:59:59)"
+                );
+                return Err(DateError::new(second.unwrap_or(text), PERIOD, reason));
             }
         }
-        Ok(period)
+        Ok(Period { start, end })
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod duration;
 mod parse;
+mod week;
 
 use std::cmp::Ordering;
 
@@ -88,17 +89,6 @@ fn month_days(month: i64, year: i64) -> i64 {
     }
 }
 
-/// Day of the week (Monday is 1) of the first of January.
-fn jan1_weekday(year: i64) -> i64 {
-    let yy = (year - 1).rem_euclid(100);
-    let century = (year - 1) - yy;
-    1 + ((((century / 100) % 4) * 5) + yy + yy / 4) % 7
-}
-
-fn weeks_in_year(year: i64) -> i64 {
-    52 + i64::from(jan1_weekday(year) == 4 || jan1_weekday(year + 1) == 5)
-}
-
 fn days_before_year(year: i64) -> i64 {
     let y = year - 1;
     y * 365 + y / 4 - y / 100 + y / 400
@@ -166,20 +156,6 @@ impl Time {
             ("weeks", week),
             ("weekdays", weekday),
         ]
-    }
-
-    /// ISO week-year, week and weekday (Monday is 1).
-    pub fn week(&self) -> (i64, i64, i64) {
-        let jan1 = jan1_weekday(self.year);
-        let weekday = 1 + (self.day + jan1 - 2).rem_euclid(7);
-        if self.day <= 8 - jan1 && jan1 > 4 {
-            return (self.year - 1, weeks_in_year(self.year - 1), weekday);
-        }
-        if year_days(self.year) - self.day < 4 - weekday {
-            return (self.year + 1, 1, weekday);
-        }
-        let week = (self.day + (7 - weekday) + (jan1 - 1)) / 7 - i64::from(jan1 > 4);
-        (self.year, week, weekday)
     }
 
     pub fn add_seconds(&mut self, seconds: i64) {

@@ -1,6 +1,6 @@
-//! Parses dates and times as upstream does: number by number, in the manner of `scanf`.
+//! Reads points in time (docs/internals/dates.md, DT1).
 
-use super::{DAY_S, Time, YEAR_MAX, jan1_weekday, month_days, weeks_in_year, year_days};
+use super::{DAY_S, Time, YEAR_MAX, month_days, week, year_days};
 
 /// Why a text is not a valid date, time, duration or period.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -16,202 +16,174 @@ pub enum DateError {
     Clock { text: String, number: u32, part: &'static str },
 }
 
-const DATE: &str = "date/time specification";
-
-fn bad_date(text: &str, reason: String) -> DateError {
-    DateError::Because { text: text.into(), kind: DATE, reason }
-}
-
-/// A cursor for reading numbers from a text.
-struct Scan<'a>(&'a [u8]);
-
-impl<'a> Scan<'a> {
-    fn new(text: &'a str) -> Self {
-        Self(text.as_bytes())
-    }
-
-    /// `%u`, or `%NNu` with a width. Skips leading white space and accepts a sign. As in C, a negative number wraps and one
-    /// that is too large saturates.
-    fn number(&mut self, width: usize) -> Option<u32> {
-        let from = self.0.iter().position(|c| !is_space(*c))?;
-        let text = self.0.get(from..)?;
-        let sign = usize::from(matches!(text.first(), Some(b'+' | b'-')));
-        let all = text.get(sign..)?.iter().take_while(|c| c.is_ascii_digit());
-        let digits = all.count().min(width.saturating_sub(sign));
-        if digits == 0 {
-            return None;
-        }
-        let value = text
-            .get(sign..sign + digits)?
-            .iter()
-            .try_fold(0u64, |value, digit| value.checked_mul(10)?.checked_add(u64::from(digit - b'0')));
-        let negative = sign == 1 && text.first() == Some(&b'-');
-        self.0 = text.get(sign + digits..)?;
-        let value = value.map_or(u64::MAX, |v| if negative { v.wrapping_neg() } else { v });
-        Some(value as u32)
-    }
-
-    fn literal(&mut self, text: &str) -> Option<()> {
-        self.0 = self.0.strip_prefix(text.as_bytes())?;
-        Some(())
+impl DateError {
+    pub(super) fn new(text: &str, kind: &'static str, reason: impl Into<String>) -> DateError {
+        DateError::Because { text: text.into(), kind, reason: reason.into() }
     }
 }
 
-/// C's `isspace`, which accepts one more character than `is_ascii_whitespace`.
-pub(super) fn is_space(c: u8) -> bool {
-    c.is_ascii_whitespace() || c == 0x0b
+const POINT: &str = "date/time specification";
+const WHITE_SPACE: [char; 6] = [' ', '\t', '\n', '\x0b', '\x0c', '\r'];
+
+/// The text before the first slash or white space.
+pub(super) fn first_word(text: &str) -> &str {
+    text.split(|c| c == '/' || WHITE_SPACE.contains(&c)).next().unwrap_or(text)
 }
 
-/// Reads as many numbers as possible, with the given separators between them.
-fn numbers(text: &str, marks: [&str; 2], widths: [usize; 3]) -> Vec<u32> {
-    let mut scan = Scan::new(text);
-    let mut found = Vec::with_capacity(3);
-    for (width, mark) in widths.into_iter().zip(marks.into_iter().map(Some).chain([None])) {
-        let Some(number) = scan.number(width) else { break };
-        found.push(number);
-        if mark.is_some_and(|mark| scan.literal(mark).is_none()) {
-            break;
-        }
-    }
-    found
+/// The leading digits of a text, and the rest.
+pub(super) fn split_digits(text: &str) -> (&str, &str) {
+    text.split_at(text.bytes().take_while(u8::is_ascii_digit).count())
 }
-
-const ANY: [usize; 3] = [usize::MAX; 3];
 
 impl Time {
-    /// Parses a date (calendar, ordinal or week form), optionally with time and zone. A time alone
-    /// means today, so `now` is needed; without a zone, `now`'s zone is taken.
+    /// Reads a date, a time of day, or both. `now` supplies the date and the offset where the text has none.
     ///
     /// # Errors
-    /// If the text is not a valid date. The error says which part is wrong.
+    /// The text has none of the forms, or a number is out of range.
     pub fn parse(text: &str, now: Time) -> Result<Time, DateError> {
-        if text.is_empty() {
-            return Err(DateError::Empty(DATE));
+        let ((year, day), clock) = match text.as_bytes() {
+            [] => return Err(DateError::Empty(POINT)),
+            [b'T', ..] => ((now.year, now.day), text.get(1..)),
+            [_, _, b':', ..] => ((now.year, now.day), Some(text)),
+            _ if first_word(text).eq_ignore_ascii_case("epoch") => ((1970, 1), None),
+            _ => {
+                let date = WrittenDate::read(text).ok_or_else(|| DateError::Unknown(text.into(), POINT))?;
+                let date = date.to_ordinal().map_err(|reason| DateError::new(text, POINT, reason))?;
+                let rest = text.trim_start_matches(|c| matches!(c, '0'..='9' | '-' | 'W'));
+                (date, rest.strip_prefix([' ', 'T']))
+            }
+        };
+        let mut time = Time { year, day, second: 0, offset_s: 0 };
+        if let Some(clock) = clock {
+            match clock_seconds(clock)? {
+                DAY_S => time.add_days(1),
+                second => time.second = second,
+            }
+            time.offset_s = written_offset(clock)?.unwrap_or(now.offset_s);
         }
-        if text.starts_with('T') || text.as_bytes().get(2) == Some(&b':') {
-            let mut time = now;
-            time.set_clock(text.strip_prefix('T').unwrap_or(text), now.offset_s)?;
-            return time.valid(text);
+        Ok(time)
+    }
+}
+
+/// A date whose numbers have not been checked yet (DT1.3).
+struct WrittenDate {
+    year: u32,
+    day: WrittenDay,
+}
+
+enum WrittenDay {
+    Calendar { month: u32, day: u32 },
+    Ordinal(u32),
+    Week { week: u32, day: u32 },
+}
+
+impl WrittenDate {
+    fn read(text: &str) -> Option<WrittenDate> {
+        if let [year, month, day] = fields(text, '-', 4)[..] {
+            return Some(WrittenDate { year, day: WrittenDay::Calendar { month, day } });
         }
-        if text.get(..5).is_some_and(|t| t.eq_ignore_ascii_case("epoch"))
-            && text.as_bytes().get(5).is_none_or(|c| *c == b'/' || is_space(*c))
-        {
-            return Ok(Time { year: 1970, day: 1, second: 0, offset_s: 0 });
+        let (year, rest) = number(text)?;
+        let day = match rest.strip_prefix("-W").map(|rest| separated(rest, '-')).as_deref() {
+            Some(&[week, day, ..]) => WrittenDay::Week { week, day },
+            _ => WrittenDay::Ordinal(number(rest.strip_prefix('-')?)?.0),
+        };
+        Some(WrittenDate { year, day })
+    }
+
+    /// The year and the day of the year, or the reason why there is no such date.
+    fn to_ordinal(&self) -> Result<(i64, i64), String> {
+        let invalid = |value: u32, what: &str| format!("'{value}' is not a valid {what}");
+        let up_to = |last: i64, value: u32, what: &str| {
+            Some(i64::from(value))
+                .filter(|value| (1..=last).contains(value))
+                .ok_or_else(|| invalid(value, what))
+        };
+        let year = up_to(YEAR_MAX, self.year, "year");
+        match self.day {
+            WrittenDay::Calendar { month, day } => {
+                let (month, year) = (up_to(12, month, "month")?, year?);
+                let before: i64 = (1..month).map(|earlier| month_days(earlier, year)).sum();
+                Ok((year, before + up_to(month_days(month, year), day, "day of the month")?))
+            }
+            WrittenDay::Ordinal(day) => {
+                let year = year?;
+                let last = year_days(year);
+                Ok((year, up_to(last, day, &format!("day of year {year} (1-{last})"))?))
+            }
+            WrittenDay::Week { week, day } => {
+                let year = year?;
+                let last = week::last_week(year);
+                let week = up_to(last, week, &format!("week of year {year} (1-{last})"))?;
+                week::to_ordinal(year, week, day.into()).ok_or_else(|| invalid(day, "day of the week"))
+            }
         }
-        let mut time = parse_date(text)?;
-        let rest = text.trim_start_matches(|c: char| c.is_ascii_digit() || c == '-' || c == 'W');
-        if let Some(clock) = rest.strip_prefix([' ', 'T']) {
-            time.set_clock(clock, now.offset_s)?;
+    }
+}
+
+/// A time of day, or the magnitude of an offset (DT1.4).
+fn clock_seconds(text: &str) -> Result<i64, DateError> {
+    const PARTS: [(&str, u32, i64); 3] = [("hour", 24, 3600), ("minute", 60, 60), ("second", 60, 1)];
+    match &fields(text, ':', 2)[..] {
+        [] => Err(DateError::Unknown(text.into(), "time specification")),
+        [24] | [24, 0] | [24, 0, 0] => Ok(DAY_S),
+        numbers => {
+            let mut seconds = 0;
+            for (&number, (part, limit, unit_s)) in numbers.iter().zip(PARTS) {
+                if number >= limit {
+                    return Err(DateError::Clock { text: text.into(), number, part });
+                }
+                seconds += i64::from(number) * unit_s;
+            }
+            Ok(seconds)
         }
-        time.valid(text)
-    }
-
-    fn valid(self, text: &str) -> Result<Time, DateError> {
-        let day = (1..=year_days(self.year)).contains(&self.day) && (0..DAY_S).contains(&self.second);
-        let sane = day && self.year <= YEAR_MAX;
-        sane.then_some(self).ok_or_else(|| DateError::Unknown(text.into(), DATE))
-    }
-
-    fn set_clock(&mut self, text: &str, local_offset_s: i64) -> Result<(), DateError> {
-        self.second = parse_hms(text)?;
-        let zone = text.find('Z').or_else(|| text.find([' ', '+', '-']));
-        let zone = zone.and_then(|at| text.get(at..));
-        self.offset_s =
-            match zone.map(|zone| zone.trim_start_matches(|c| u8::try_from(c).is_ok_and(is_space))) {
-                None => local_offset_s,
-                Some(zone) => parse_zone(zone)?,
-            };
-        if self.second == DAY_S {
-            self.second = 0;
-            self.add_days(1);
-        }
-        Ok(())
     }
 }
 
-fn parse_date(text: &str) -> Result<Time, DateError> {
-    let mut parts = numbers(text, ["-", "-"], ANY);
-    if parts.len() == 1 {
-        parts = numbers(text, ["", ""], [4, 2, 2]);
+/// The offset that follows a time of day, if any (DT1.5).
+fn written_offset(clock: &str) -> Result<Option<i64>, DateError> {
+    if clock.contains('Z') {
+        return Ok(Some(0));
     }
-    if let [year, month, day] = parts[..] {
-        return calendar_date(text, year, month, day);
-    }
-    // Use only two numbers: a time after a space must not be read as a third.
-    if let [year, day, ..] = numbers(text, ["-", ""], ANY)[..] {
-        return ordinal_date(text, year, day);
-    }
-    if let [year, week, day] = numbers(text, ["-W", "-"], ANY)[..] {
-        return week_date(text, year, week, day);
-    }
-    Err(DateError::Unknown(text.into(), DATE))
+    let Some(start) = clock.find([' ', '+', '-']) else { return Ok(None) };
+    let zone = clock[start..].trim_start_matches(WHITE_SPACE);
+    Ok(Some(match zone.as_bytes() {
+        [b'-', ..] => -clock_seconds(&zone[1..])?,
+        [b'+', ..] => clock_seconds(&zone[1..])?,
+        [b'0'..=b'9', ..] => clock_seconds(zone)?,
+        _ => 0,
+    }))
 }
 
-fn known_year(text: &str, year: u32) -> Result<i64, DateError> {
-    let known = (1..=YEAR_MAX).contains(&i64::from(year));
-    known.then_some(i64::from(year)).ok_or_else(|| bad_date(text, format!("'{year}' is not a valid year")))
-}
-
-fn calendar_date(text: &str, year: u32, month: u32, day: u32) -> Result<Time, DateError> {
-    if !(1..=12).contains(&month) {
-        return Err(bad_date(text, format!("'{month}' is not a valid month")));
+/// Up to three numbers, in ISO's extended format (`07:30:15`) or else its basic one (`073015`).
+fn fields(text: &str, separator: char, first_width: usize) -> Vec<u32> {
+    let extended = separated(text, separator);
+    if extended.len() > 1 {
+        return extended;
     }
-    let (year, month) = (known_year(text, year)?, i64::from(month));
-    if !(1..=month_days(month, year)).contains(&i64::from(day)) {
-        return Err(bad_date(text, format!("'{day}' is not a valid day of the month")));
-    }
-    let before: i64 = (1..month).map(|m| month_days(m, year)).sum();
-    Ok(Time { year, day: before + i64::from(day), second: 0, offset_s: 0 })
-}
-
-fn ordinal_date(text: &str, year: u32, day: u32) -> Result<Time, DateError> {
-    let (year, days) = known_year(text, year).map(|year| (year, year_days(year)))?;
-    if !(1..=days).contains(&i64::from(day)) {
-        return Err(bad_date(text, format!("'{day}' is not a valid day of year {year} (1-{days})")));
-    }
-    Ok(Time { year, day: i64::from(day), second: 0, offset_s: 0 })
-}
-
-fn week_date(text: &str, year: u32, week: u32, day: u32) -> Result<Time, DateError> {
-    let year = known_year(text, year)?;
-    let (week, day, weeks) = (i64::from(week), i64::from(day), weeks_in_year(year));
-    if !(1..=weeks).contains(&week) {
-        return Err(bad_date(text, format!("'{week}' is not a valid week of year {year} (1-{weeks})")));
-    }
-    if !(1..=7).contains(&day) {
-        return Err(bad_date(text, format!("'{day}' is not a valid day of the week")));
-    }
-    let jan1 = jan1_weekday(year);
-    let first_monday = if jan1 <= 4 { 1 - jan1 } else { 8 - jan1 };
-    let mut time = Time { year, day: 1, second: 0, offset_s: 0 };
-    time.add_days((week - 1) * 7 + first_monday + day - 1);
-    Ok(time)
-}
-
-fn parse_hms(text: &str) -> Result<i64, DateError> {
-    let mut parts = numbers(text, [":", ":"], ANY);
-    if parts.len() == 1 {
-        parts = numbers(text, ["", ""], [2, 2, 2]);
-    }
-    let Some(h) = parts.first().copied() else {
-        return Err(DateError::Unknown(text.into(), "time specification"));
+    let mut rest = text;
+    let group = |width: usize| {
+        let start = rest.trim_start_matches(WHITE_SPACE);
+        let end = start.char_indices().nth(width).map_or(start.len(), |(index, _)| index);
+        let (value, unread) = number(&start[..end])?;
+        rest = &start[end - unread.len()..];
+        Some(value)
     };
-    let part = |at: usize| parts.get(at).copied().unwrap_or(0);
-    let (m, s) = (part(1), part(2));
-    let midnight = (h, m, s) == (24, 0, 0);
-    let limits = [(h, 24, "hour"), (m, 60, "minute"), (s, 60, "second")];
-    match limits.into_iter().find(|(number, limit, _)| !midnight && number >= limit) {
-        Some((number, _, part)) => Err(DateError::Clock { text: text.into(), number, part }),
-        None => Ok(i64::from(h) * 3600 + i64::from(m) * 60 + i64::from(s)),
-    }
+    [first_width, 2, 2].into_iter().map_while(group).collect()
 }
 
-fn parse_zone(text: &str) -> Result<i64, DateError> {
-    match text.as_bytes().first() {
-        Some(b'-') => parse_hms(text.get(1..).unwrap_or_default()).map(|s| -s),
-        Some(b'+') => parse_hms(text.get(1..).unwrap_or_default()),
-        Some(c) if c.is_ascii_digit() => parse_hms(text),
-        _ => Ok(0),
+fn separated(text: &str, separator: char) -> Vec<u32> {
+    let numbers = std::iter::successors(number(text), |(_, rest)| number(rest.strip_prefix(separator)?));
+    numbers.take(3).map(|(value, _)| value).collect()
+}
+
+/// The number at the start of a text, and the rest (DT1.6).
+fn number(text: &str) -> Option<(u32, &str)> {
+    let text = text.trim_start_matches(WHITE_SPACE);
+    let (digits, rest) = split_digits(text.strip_prefix(['+', '-']).unwrap_or(text));
+    match digits.parse::<u64>() {
+        Ok(value) if text.starts_with('-') => Some((value.wrapping_neg() as u32, rest)),
+        Ok(value) => Some((value as u32, rest)),
+        Err(_) => (!digits.is_empty()).then_some((u32::MAX, rest)),
     }
 }
 
@@ -220,12 +192,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_read_as_c_reads_them() {
-        assert_eq!(numbers("2024-01- 07x", ["-", "-"], ANY), [2024, 1, 7]);
-        assert_eq!(numbers("-1-99999999999999999999", ["-", ""], ANY), [u32::MAX, u32::MAX]);
-        assert_eq!(numbers("20240107", ["", ""], [4, 2, 2]), [2024, 1, 7]);
-        assert_eq!(numbers("2024-", ["", ""], [4, 2, 2]), [2024]);
-        assert_eq!(numbers("\u{b}12", ["", ""], ANY), [12]);
-        assert!(numbers("-", ["", ""], ANY).is_empty());
+    fn examples_of_the_specification() {
+        for (text, utc) in [
+            ("2026-03-09", "2026-03-09 00:00:00Z"),
+            ("2026-03-09T0730", "2026-03-09 05:30:00Z"),
+            ("2026-03-09 07:30 -05", "2026-03-09 12:30:00Z"),
+            ("2026-03-09 07:30 CET", "2026-03-09 07:30:00Z"),
+            ("2026-03-09 24:00", "2026-03-09 22:00:00Z"),
+            ("2026-03", "2026-01-03 00:00:00Z"),
+            ("2026068", "2026-06-08 00:00:00Z"),
+            ("2026-W01-1", "2025-12-29 00:00:00Z"),
+            ("12026-W11-1", "12026-03-09 00:00:00Z"),
+        ] {
+            assert_eq!(Time::parse(text, Time::from_epoch(0, 7200)).unwrap().utc_text(), utc, "{text}");
+        }
+    }
+
+    #[test]
+    fn numbers_wrap_at_32_bits() {
+        assert_eq!(number(" -1x"), Some((u32::MAX, "x")));
+        assert_eq!(number("4294967297"), Some((1, "")));
+        assert_eq!(number("18446744073709551617"), Some((u32::MAX, "")));
+        assert_eq!(fields("+730", ':', 2), [7, 30]);
     }
 }

@@ -269,9 +269,8 @@ mod tests {
         gzip.write_all(text.as_bytes()).unwrap();
         let mut bzip2 = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::fast());
         bzip2.write_all(text.as_bytes()).unwrap();
-        let mut xz = lzma_rust2::XzWriter::new(Vec::new(), lzma_rust2::XzOptions::with_preset(1)).unwrap();
-        xz.write_all(text.as_bytes()).unwrap();
-        for packed in [gzip.finish().unwrap(), bzip2.finish().unwrap(), xz.finish().unwrap()] {
+        let xz = include_bytes!("../../tests/name.xml.xz");
+        for packed in [gzip.finish().unwrap(), bzip2.finish().unwrap(), xz.to_vec()] {
             assert!(crate::is_packed(&packed));
             assert_eq!(name(&packed).unwrap(), NAME);
         }

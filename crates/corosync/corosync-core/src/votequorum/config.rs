@@ -1,326 +1,221 @@
-//! Reads the votequorum options from the configuration map, at startup and after a reload.
+//! The options (VQ2). Reading them changes nothing: it gives values, and the conflicts that were found.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
 
 use base::NodeId;
-use totem::Level;
 
-use super::{
-    FLAG_DEVICE_REGISTERED, PARAM_CANCEL_WFA, PARAM_EXPECTED, PARAM_VOTES, POSTPONED_MAX, Reconfigure,
-    SUBSYSTEM, TieBreaker, VoteQuorum,
-};
-use crate::ConfigError;
+use super::partition::TieBreaker;
 use crate::map::Map;
-use crate::output::Ctx;
-use crate::quorum::Quorum;
 
-const LAST_MAN_WINDOW_MS: u32 = 10_000;
-const DEVICE_TIMEOUT_MS: u32 = 10_000;
-const DEVICE_SYNC_TIMEOUT_MS: u32 = 30_000;
+const DEFAULT_WINDOW_MS: u32 = 10_000;
+const DEFAULT_DEVICE_TIMEOUT_MS: u32 = 10_000;
+const DEFAULT_DEVICE_SYNC_TIMEOUT_MS: u32 = 30_000;
 
-/// Votes as the node list states them.
-#[derive(Debug, Default)]
+/// The conflict that leaves nothing to apply.
+pub(super) const NO_VOTES: &str = "nodelist or quorum.expected_votes must be configured!";
+
+fn duration(map: &Map, key: &str, default_ms: u32) -> Duration {
+    Duration::from_millis(map.u32(key).unwrap_or(default_ms).into())
+}
+
+/// The options that are read only at startup (VQ2.1).
+#[derive(Clone, Debug)]
+pub(super) struct Fixed {
+    wait_for_all: Option<bool>,
+    pub(super) tie_breaker: Option<TieBreaker>,
+    /// The window, if the option is on.
+    pub(super) last_man_standing: Option<Duration>,
+    pub(super) allow_downscale: bool,
+    pub(super) tracking: bool,
+}
+
+impl Fixed {
+    /// The options, and a warning if one is ignored.
+    pub(super) fn read(map: &Map) -> (Self, Option<&'static str>) {
+        let tie_breaker = read_tie_breaker(map);
+        let warning = tie_breaker.as_ref().err().copied();
+        let window = duration(map, "quorum.last_man_standing_window", DEFAULT_WINDOW_MS);
+        let allow_downscale = map.flag("quorum.allow_downscale");
+        let fixed = Self {
+            wait_for_all: map.number("quorum.wait_for_all").map(|value| value != 0),
+            tie_breaker: tie_breaker.unwrap_or(None),
+            last_man_standing: map.flag("quorum.last_man_standing").then_some(window),
+            allow_downscale,
+            tracking: allow_downscale || map.flag("quorum.expected_votes_tracking"),
+        };
+        (fixed, warning)
+    }
+}
+
+fn read_tie_breaker(map: &Map) -> Result<Option<TieBreaker>, &'static str> {
+    match (map.flag("quorum.auto_tie_breaker"), map.text("quorum.auto_tie_breaker_node")) {
+        (false, None) => Ok(None),
+        (false, Some(_)) => Err("auto_tie_breaker_node is ignored, because auto_tie_breaker is off"),
+        (true, None | Some("lowest")) => Ok(Some(TieBreaker::Lowest)),
+        (true, Some("highest")) => Ok(Some(TieBreaker::Highest)),
+        (true, Some(list)) => {
+            let numbers = list.split_whitespace().map_while(|word| word.parse().ok());
+            let ids: Vec<NodeId> = numbers.filter(|id| *id != 0).map(NodeId).collect();
+            if ids.is_empty() {
+                return Err(
+                    "auto_tie_breaker is off: set auto_tie_breaker_node to lowest, highest or a list of node IDs",
+                );
+            }
+            Ok(Some(TieBreaker::List(ids)))
+        }
+    }
+}
+
+/// The switches in effect once the conflicts are resolved.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Policy {
+    pub(super) two_node: bool,
+    pub(super) wait_for_all: bool,
+    pub(super) tie_breaker: Option<TieBreaker>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct DeviceOptions {
+    pub(super) is_enabled: bool,
+    pub(super) timeout: Duration,
+    pub(super) sync_timeout: Duration,
+}
+
+impl DeviceOptions {
+    pub(super) fn read(map: &Map, is_enabled: bool) -> Self {
+        Self {
+            is_enabled,
+            timeout: duration(map, "quorum.device.timeout", DEFAULT_DEVICE_TIMEOUT_MS),
+            sync_timeout: duration(map, "quorum.device.sync_timeout", DEFAULT_DEVICE_SYNC_TIMEOUT_MS),
+        }
+    }
+}
+
+/// The configured votes (VQ2.3, VQ2.4). `None` keeps the current value.
+pub(super) struct Votes {
+    pub(super) own: u32,
+    pub(super) device: Option<u32>,
+    pub(super) expected: Option<u32>,
+}
+
 struct NodeList {
     own_votes: u32,
-    nodes: u32,
-    votes: u32,
+    all_votes: u32,
+    nodes: usize,
 }
 
-fn read_node_list(map: &Map) -> Option<NodeList> {
-    let own_position = map.u32("nodelist.local_node_pos")?;
-    let mut list = NodeList::default();
-    let mut last = None;
-    for (key, _) in map.with_prefix("nodelist.node.") {
-        let Some(position) = key.split('.').nth(2).and_then(|text| text.parse::<u32>().ok()) else {
-            continue;
-        };
-        if last == Some(position) {
-            continue;
-        }
-        last = Some(position);
-        let votes = map.u32(&format!("nodelist.node.{position}.quorum_votes")).unwrap_or(1);
-        list.nodes += 1;
-        list.votes = list.votes.saturating_add(votes);
-        if position == own_position {
-            list.own_votes = votes;
-        }
+impl NodeList {
+    fn read(map: &Map) -> Option<Self> {
+        const PREFIX: &str = "nodelist.node.";
+        let votes = |position: u32| map.u32(&format!("{PREFIX}{position}.quorum_votes")).unwrap_or(1);
+        let position = |key: &str| key.strip_prefix(PREFIX)?.split_once('.')?.0.parse().ok();
+        let positions: BTreeSet<u32> = map.with_prefix(PREFIX).filter_map(|(key, _)| position(key)).collect();
+        Some(Self {
+            own_votes: votes(map.u32("nodelist.local_node_pos")?),
+            nodes: positions.len(),
+            all_votes: positions.into_iter().map(votes).fold(0, u32::saturating_add),
+        })
     }
-    Some(list)
 }
 
-/// A configuration problem found at run time, when it can no longer be rejected.
-type Problem = &'static str;
+/// One reading of the options that can change (VQ2.2).
+pub(super) struct Reading {
+    pub(super) policy: Policy,
+    /// `None` if no device is configured.
+    pub(super) device: Option<DeviceOptions>,
+    /// `None` if a conflict keeps them from being applied.
+    pub(super) votes: Option<Votes>,
+    /// Explanations of the options that gave way to others.
+    pub(super) overruled: Vec<&'static str>,
+    /// Conflicts that are fatal at startup.
+    pub(super) conflicts: Vec<&'static str>,
+}
 
-const TWO_NODE_AND_DEVICE: Problem = "two_node and quorum device cannot be configured at the same time!";
+impl Reading {
+    /// `None` for the conflict [`NO_VOTES`]. `tracked` replaces `expected_votes`.
+    pub(super) fn of(map: &Map, fixed: &Fixed, tracked: Option<u32>, is_registered: bool) -> Option<Self> {
+        let list = NodeList::read(map);
+        let list_votes = list.as_ref().map(|list| list.all_votes);
+        let expected = map.u32("quorum.expected_votes").filter(|votes| *votes > 0);
+        list_votes.or(expected)?;
 
-impl VoteQuorum {
-    pub(super) fn read_startup_config(&mut self, ctx: &mut Ctx<'_>) -> Result<(), ConfigError> {
-        let map = &*ctx.map;
-        let options = &mut self.options;
-        options.allow_downscale = map.flag("quorum.allow_downscale");
-        options.wait_for_all = map.flag("quorum.wait_for_all");
-        options.wait_for_all_autoset = map.number("quorum.wait_for_all").is_none();
-        options.last_man_standing = map.flag("quorum.last_man_standing");
-        options.last_man_standing_window_ms =
-            map.u32("quorum.last_man_standing_window").unwrap_or(LAST_MAN_WINDOW_MS);
-        options.ev_tracking = map.flag("quorum.expected_votes_tracking") || options.allow_downscale;
-        let tie_breaker = map.flag("quorum.auto_tie_breaker");
-        let chosen = map.text("quorum.auto_tie_breaker_node").map(str::to_owned);
-        match (tie_breaker, chosen) {
-            (true, Some(text)) => options.tie_breaker = parse_tie_breaker(ctx, &text),
-            (true, None) => options.tie_breaker = TieBreaker::Lowest,
-            (false, Some(_)) => {
-                let text = "auto_tie_breaker_node: is meaningless if auto_tie_breaker is set to 0";
-                ctx.log(Level::Warning, SUBSYSTEM, text);
-            }
-            (false, None) => {}
-        }
-        if self.options.tie_breaker != TieBreaker::None {
-            ctx.map.set("runtime.votequorum.atb_type", self.options.tie_breaker.number());
-        }
-        self.options.initial_tie_breaker = self.options.tie_breaker.clone();
-        if self.options.ev_tracking {
-            let barrier = self.ev_tracking_barrier;
-            self.set_ev_tracking_barrier(ctx, barrier);
-        }
-        match self.read_common_config(ctx, false) {
-            Err(problem) => Err(ConfigError::VoteQuorum(problem)),
-            Ok(()) => {
-                if self.options.wait_for_all {
-                    self.set_wfa_status(ctx.map, true);
-                }
-                Ok(())
-            }
-        }
-    }
-
-    /// Applies the settings that may change at run time, and notifies the other nodes.
-    pub(crate) fn reload_config(&mut self, ctx: &mut Ctx<'_>) {
-        let before = self.own();
-        self.options.tie_breaker = self.options.initial_tie_breaker.clone();
-        ctx.map.set("runtime.votequorum.atb_type", self.options.tie_breaker.number());
-        if let Err(problem) = self.read_common_config(ctx, true) {
-            ctx.log(Level::Error, SUBSYSTEM, format!("configuration error: {problem}"));
-            ctx.log(Level::Error, SUBSYSTEM, "will continue with current runtime data");
-        }
-        if !self.options.wait_for_all && self.options.wait_for_all_autoset && self.wfa_status {
-            self.set_wfa_status(ctx.map, false);
-        }
-        let now = self.own();
-        let me = self.me;
-        self.send_nodeinfo(ctx);
-        self.send_device_info(ctx);
-        if now.votes != before.votes {
-            self.send_reconfigure(ctx, PARAM_VOTES, me, now.votes);
-        }
-        if now.expected != before.expected {
-            self.send_reconfigure(ctx, PARAM_EXPECTED, me, now.expected);
-        }
-    }
-
-    /// Called when a reload begins. A reload reaches all nodes at the same point in the total order, and votes that a faster
-    /// node announces after that point must not be overwritten by the earlier values in the local file.
-    pub(crate) fn reread_begins(&mut self) {
-        self.postponed.get_or_insert_default();
-    }
-
-    pub(super) fn postpones(&mut self, told: Reconfigure) -> bool {
-        let waiting = self.postponed.as_mut().filter(|waiting| waiting.len() < POSTPONED_MAX);
-        waiting.map(|waiting| waiting.push(told)).is_some()
-    }
-
-    /// Called when a reload has ended, successfully or not.
-    pub(crate) fn reread_ends(&mut self, ctx: &mut Ctx<'_>, quorum: &mut Quorum) {
-        for told in self.postponed.take().unwrap_or_default() {
-            self.take_reconfigure(ctx, quorum, told);
-        }
-    }
-
-    /// The key quorum.cancel_wait_for_all was set.
-    pub(crate) fn cancel_wait_for_all(&mut self, ctx: &mut Ctx<'_>) {
-        let me = self.me;
-        self.send_reconfigure(ctx, PARAM_CANCEL_WFA, me, 0);
-    }
-
-    fn read_common_config(&mut self, ctx: &mut Ctx<'_>, at_runtime: bool) -> Result<(), Problem> {
-        let map = &*ctx.map;
-        let expected = map.u32("quorum.expected_votes").unwrap_or(0);
-        let list = read_node_list(map);
         let has_device = map.text("quorum.device.model").is_some_and(|model| !model.is_empty());
-        let device_votes = if has_device { map.u32("quorum.device.votes") } else { Some(0) };
-        if list.is_none() && expected == 0 {
-            return Err("nodelist or quorum.expected_votes must be configured!");
-        }
-        self.options.two_node = map.flag("quorum.two_node");
-        if has_device {
-            self.options.device_timeout_ms = map.u32("quorum.device.timeout").unwrap_or(DEVICE_TIMEOUT_MS);
-            self.options.device_sync_timeout_ms =
-                map.u32("quorum.device.sync_timeout").unwrap_or(DEVICE_SYNC_TIMEOUT_MS);
-            self.set_device_can_operate(ctx.map, true);
-        }
-        let is_registered = self.own().flags & FLAG_DEVICE_REGISTERED != 0;
-        if at_runtime && has_device && self.options.two_node && is_registered {
-            ctx.log(Level::Error, SUBSYSTEM, format!("configuration error: {TWO_NODE_AND_DEVICE}"));
-            ctx.log(Level::Error, SUBSYSTEM, "quorum device is registered, disabling two_node");
-            self.options.two_node = false;
-        }
-        if self.options.wait_for_all_autoset {
-            self.options.wait_for_all = self.options.two_node;
-        }
-        self.check_tie_breaker(ctx, list.as_ref().map_or(0, |list| list.votes))?;
-        if let Some(problem) = self.device_problem(has_device, device_votes, expected, list.as_ref()) {
-            if !at_runtime {
-                return Err(problem);
-            }
-            self.disable_device(ctx, problem);
-        }
-        self.set_votes(ctx, list, expected, has_device, device_votes);
-        Ok(())
-    }
-
-    fn check_tie_breaker(&mut self, ctx: &mut Ctx<'_>, list_votes: u32) -> Result<(), Problem> {
-        if self.options.tie_breaker == TieBreaker::None {
-            return Ok(());
-        }
-        if self.options.two_node {
-            let text = "two_node and auto_tie_breaker are both specified but are not compatible.";
-            ctx.log(Level::Error, SUBSYSTEM, text);
-            ctx.log(Level::Error, SUBSYSTEM, "two_node has been disabled, please fix your corosync.conf");
-            self.options.two_node = false;
-        }
-        if list_votes % 2 == 1 && !self.options.wait_for_all {
-            if self.options.last_man_standing {
-                return Err("auto_tie_breaker & last_man_standing not available in odd sized cluster");
-            }
-            for text in [
-                "auto_tie_breaker is set and the cluster has an odd number of nodes.",
-                "wait_for_all needs to be set for this configuration but it is missing",
-                "Therefore auto_tie_breaker has been disabled. Please fix your corosync.conf",
-            ] {
-                ctx.log(Level::Error, SUBSYSTEM, text);
-            }
-            self.options.tie_breaker = TieBreaker::None;
-            ctx.map.set("runtime.votequorum.atb_type", 0u32);
-        }
-        Ok(())
-    }
-
-    fn device_problem(
-        &self,
-        has_device: bool,
-        votes: Option<u32>,
-        expected: u32,
-        list: Option<&NodeList>,
-    ) -> Option<Problem> {
-        if !has_device {
-            return None;
-        }
-        if self.options.two_node {
-            return Some(TWO_NODE_AND_DEVICE);
-        }
-        if self.options.last_man_standing {
-            return Some("quorum.device is not compatible with last_man_standing");
-        }
-        if self.options.tie_breaker != TieBreaker::None {
-            return Some("quorum.device is not compatible with auto_tie_breaker");
-        }
-        if self.options.allow_downscale {
-            return Some("quorum.device is not compatible with allow_downscale");
-        }
-        if expected > 0 && votes.is_none() {
-            return Some("quorum.device.votes must be specified when quorum.expected_votes is set");
-        }
-        if votes.is_none() && list.is_some_and(|list| list.nodes != list.votes) {
-            return Some("quorum.device.votes must be specified when not all nodes votes 1");
-        }
-        let too_many =
-            votes.is_some_and(|votes| votes > 0 && expected > 0 && expected < votes.saturating_add(2));
-        too_many.then_some("quorum.device.votes is too high or expected_votes is too low")
-    }
-
-    fn disable_device(&mut self, ctx: &mut Ctx<'_>, problem: Problem) {
-        ctx.log(Level::Error, SUBSYSTEM, format!("configuration error: {problem}"));
-        let consequence = if problem == TWO_NODE_AND_DEVICE {
-            "quorum device is not registered, allowing two_node"
-        } else {
-            "disabling quorum device operations"
+        let given = map.u32("quorum.device.votes").filter(|_| has_device);
+        let derives = has_device && given.is_none();
+        let is_weighted = list.as_ref().is_some_and(|list| list.all_votes as usize != list.nodes);
+        let derived = list_votes.filter(|_| derives && expected.is_none()).map(|sum| sum.saturating_sub(1));
+        let votes = Votes {
+            own: list.map(|list| list.own_votes).or(map.u32("quorum.votes")).unwrap_or(1),
+            device: given.or(derived),
+            expected: tracked
+                .or(expected)
+                .filter(|votes| *votes > 0)
+                .or(list_votes.map(|sum| sum.saturating_add(derived.unwrap_or(0)))),
         };
-        ctx.log(Level::Error, SUBSYSTEM, consequence);
-        self.set_device_can_operate(ctx.map, false);
-    }
 
-    fn set_device_can_operate(&mut self, map: &mut Map, can: bool) {
-        self.options.device_can_operate = can;
-        map.set("runtime.votequorum.qdevice_can_operate", u8::from(can));
-    }
-
-    fn set_votes(
-        &mut self,
-        ctx: &mut Ctx<'_>,
-        list: Option<NodeList>,
-        expected: u32,
-        has_device: bool,
-        device_votes: Option<u32>,
-    ) {
-        let mut list_votes = list.as_ref().map_or(0, |list| list.votes);
-        let mut device = device_votes;
-        if has_device && device.is_none() && expected == 0 {
-            let votes = list_votes.saturating_sub(1);
-            device = Some(votes);
-            list_votes += votes;
-        }
-        let expected = if self.options.ev_tracking { self.ev_tracking_barrier } else { expected };
-        let single_votes = ctx.map.u32("quorum.votes").unwrap_or(1);
-        let us = self.us();
-        match &list {
-            Some(list) => {
-                us.votes = list.own_votes;
-                us.expected = list_votes;
-            }
-            None => us.votes = single_votes,
-        }
-        if expected > 0 {
-            us.expected = expected;
-        }
-        let own_expected = us.expected;
-        if !has_device {
-            self.device.votes = 0;
-        } else if let Some(votes) = device {
-            self.device.votes = votes;
-        }
-        self.set_ev_barrier(ctx.map, own_expected);
-        ctx.map.set("runtime.votequorum.two_node", u8::from(self.options.two_node));
+        // The rows of VQ2.5.
+        let (wants_two, last_man) = (map.flag("quorum.two_node"), fixed.last_man_standing.is_some());
+        let is_pair = wants_two && !(has_device && is_registered);
+        let wait_for_all = fixed.wait_for_all.unwrap_or(is_pair);
+        let two_node = is_pair && fixed.tie_breaker.is_none();
+        let is_odd =
+            fixed.tie_breaker.is_some() && !wait_for_all && list_votes.is_some_and(|sum| sum % 2 == 1);
+        let tie_breaker = fixed.tie_breaker.clone().filter(|_| !is_odd || last_man);
+        let overruled = applicable(&[
+            (wants_two && !is_pair, "two_node is off, because a quorum device is registered"),
+            (is_pair && !two_node, "two_node is off, because auto_tie_breaker is on: remove one of them"),
+            (
+                is_odd && !last_man,
+                "auto_tie_breaker is off, because it needs wait_for_all if the number of votes is odd",
+            ),
+        ]);
+        let is_too_strong =
+            given.zip(expected).is_some_and(|(votes, all)| votes > 0 && all.saturating_sub(votes) < 2);
+        let of_device = applicable(&[
+            (two_node, "two_node and quorum device cannot be configured at the same time!"),
+            (last_man, "quorum.device is not compatible with last_man_standing"),
+            (tie_breaker.is_some(), "quorum.device is not compatible with auto_tie_breaker"),
+            (fixed.allow_downscale, "quorum.device is not compatible with allow_downscale"),
+            (
+                derives && expected.is_some(),
+                "quorum.device.votes must be specified when quorum.expected_votes is set",
+            ),
+            (derives && is_weighted, "quorum.device.votes must be specified when not all nodes votes 1"),
+            (is_too_strong, "quorum.device.votes is too high or expected_votes is too low"),
+        ]);
+        let (votes, conflicts) = if is_odd && last_man {
+            (None, vec!["auto_tie_breaker & last_man_standing not available in odd sized cluster"])
+        } else {
+            (Some(votes), if has_device { of_device } else { Vec::new() })
+        };
+        let device = has_device.then(|| DeviceOptions::read(map, votes.is_none() || conflicts.is_empty()));
+        Some(Self {
+            policy: Policy { two_node, wait_for_all, tie_breaker },
+            device,
+            votes,
+            overruled,
+            conflicts,
+        })
     }
 }
 
-fn parse_tie_breaker(ctx: &mut Ctx<'_>, text: &str) -> TieBreaker {
-    match text {
-        "lowest" => return TieBreaker::Lowest,
-        "highest" => return TieBreaker::Highest,
-        _ => {}
-    }
-    let ids: Vec<NodeId> =
-        text.split_whitespace().map_while(|id| id.parse().ok()).filter(|id| *id != NodeId::NONE).collect();
-    if ids.is_empty() {
-        let text = "auto_tie_breaker_nodes is not valid. It must be 'lowest', 'highest' or a space-separated list of node IDs. auto_tie_breaker is disabled";
-        ctx.log(Level::Warning, SUBSYSTEM, text);
-        return TieBreaker::None;
-    }
-    TieBreaker::List(ids)
+fn applicable(rows: &[(bool, &'static str)]) -> Vec<&'static str> {
+    rows.iter().filter(|(applies, _)| *applies).map(|(_, text)| *text).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use std::collections::VecDeque;
-
     use proptest::prelude::*;
-    use totem::Instant;
 
     use super::*;
 
-    fn read(text: &str) -> (TieBreaker, usize) {
-        let (mut map, mut out) = (Map::default(), VecDeque::new());
-        let mut ctx = Ctx { me: NodeId(1), now: Instant(0), map: &mut map, out: &mut out };
-        let tie_breaker = parse_tie_breaker(&mut ctx, text);
-        (tie_breaker, out.len())
+    fn read(text: &str) -> (Option<TieBreaker>, usize) {
+        let mut map = Map::default();
+        map.set("quorum.auto_tie_breaker", 1u8);
+        map.set("quorum.auto_tie_breaker_node", text);
+        let (fixed, warning) = Fixed::read(&map);
+        (fixed.tie_breaker, warning.iter().count())
     }
 
     proptest! {
@@ -333,29 +228,29 @@ mod tests {
         ) {
             let words: Vec<String> = ids.iter().map(u32::to_string).chain([rest]).collect();
             let real: Vec<NodeId> = ids.into_iter().filter(|id| *id != 0).map(NodeId).collect();
-            let expected = if real.is_empty() { (TieBreaker::None, 1) } else { (TieBreaker::List(real), 0) };
+            let expected = if real.is_empty() { (None, 1) } else { (Some(TieBreaker::List(real)), 0) };
             prop_assert_eq!(read(&words.join(&gap)), expected);
         }
 
         /// Every rejection is reported, and a list contains only ids that occur in the text.
         #[test]
-        fn anything(text in "\\PC{0,24}") {
+        fn arbitrary_text(text in "\\PC{0,24}") {
             match read(&text) {
-                (TieBreaker::None, warnings) => prop_assert_eq!(warnings, 1),
-                (TieBreaker::List(ids), warnings) => {
+                (None, warnings) => prop_assert_eq!(warnings, 1),
+                (Some(TieBreaker::List(ids)), warnings) => {
                     prop_assert_eq!(warnings, 0);
                     prop_assert!(!ids.is_empty() && ids.iter().all(|id| *id > NodeId::NONE && text.contains(&id.to_string())));
                 }
-                (TieBreaker::Lowest, _) => prop_assert_eq!(text, "lowest"),
-                (TieBreaker::Highest, _) => prop_assert_eq!(text, "highest"),
+                (Some(TieBreaker::Lowest), _) => prop_assert_eq!(text, "lowest"),
+                (Some(TieBreaker::Highest), _) => prop_assert_eq!(text, "highest"),
             }
         }
     }
 
     #[test]
     fn words() {
-        assert_eq!(read("lowest"), (TieBreaker::Lowest, 0));
-        assert_eq!(read("highest"), (TieBreaker::Highest, 0));
-        assert_eq!(read("Lowest"), (TieBreaker::None, 1));
+        assert_eq!(read("lowest"), (Some(TieBreaker::Lowest), 0));
+        assert_eq!(read("highest"), (Some(TieBreaker::Highest), 0));
+        assert_eq!(read("Lowest"), (None, 1));
     }
 }

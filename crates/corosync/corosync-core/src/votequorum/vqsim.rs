@@ -204,7 +204,6 @@ impl Stage {
         let (mut map, mut out) = (script.map(id), VecDeque::new());
         let mut ctx = Ctx { me: NodeId(id), now: self.now, map: &mut map, out: &mut out };
         let mut service = VoteQuorum::new(&mut ctx, 0).expect("a valid configuration");
-        service.announce(&mut ctx);
         service.sync_init(&mut ctx, &[NodeId(id)], RingId { rep: NodeId(id), seq: 1 });
         let quorum = Quorum::new(true);
         let node = Ours { service, quorum, map, out, read: 0, activations: 1, has_sent: false };
@@ -330,7 +329,7 @@ impl Stage {
         for (number, partition) in self.partitions.iter().enumerate() {
             for id in &partition.members {
                 let service = &self.nodes[id].service;
-                let mut members = service.members.clone();
+                let mut members = service.partition.nodes.clone();
                 members.sort_unstable();
                 verdicts.insert(
                     *id,

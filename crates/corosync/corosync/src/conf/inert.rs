@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_of_former_manuals_are_a_note() {
+    fn obsolete_keys_get_a_notice() {
         let former = "compatibility: whitetank\n\
             totem {\n version: 2\n secauth: off\n threads: 0\n rrp_mode: none\n rrp_problem_count_threshold: 10\n}\n\
             logging {\n to_file: yes\n syslog_level: info\n logger_subsys {\n subsys: AMF\n debug: off\n \
@@ -151,7 +151,7 @@ mod tests {
 
     /// An administrator who writes "yes" instead of "on" would believe that the ring is encrypted.
     #[test]
-    fn a_switch_that_is_set_to_another_word_says_what_that_means() {
+    fn an_invalid_boolean_is_reported_with_its_effect() {
         let odd = "totem {\n version: 2\n secauth: yes\n clear_node_high_bit: true\n block_unlisted_ips: off\n \
             interface {\n linknumber: 0\n broadcast: on\n }\n}\n";
         let notes = notes(odd);
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn what_this_daemon_lacks_is_reported_if_it_was_asked_for() {
+    fn unsupported_features_are_reported_if_configured() {
         let asked = "totem {\n heartbeat_failures_allowed: 3\n}\nsystem {\n qb_ipc_type: socket\n \
             move_to_root_cgroup: yes\n}\nnozzle {\n name: noz0\n}\nresources {\n watchdog_device: /dev/watchdog\n}\n";
         assert_eq!(notes(asked).len(), 5, "{:?}", notes(asked));

@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_names_tell_line_and_nearest() {
+    fn unknown_keys_get_a_line_number_and_a_suggestion() {
         let error = keys("totem {\n version: 2\n tokn: 1000\n}\n").expect_err("unknown");
         assert_eq!(
             error.to_string(),

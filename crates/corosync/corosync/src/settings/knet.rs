@@ -114,7 +114,8 @@ impl KnetSettings {
             let port = port.map(|before| format!("port changed from {before} to {after}"));
             if let Some(what) = moved.or(port) {
                 return Some(format!(
-                    "new config has different address for link {number} ({what}). To reconfigure an interface it must be deleted and recreated. A working interface needs to be available to corosync at all times"
+                    "new config has different address for link {number} ({what}). Remove the link and add it again, while another \
+             link keeps the nodes connected"
                 ));
             }
         }
@@ -265,7 +266,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(64))]
         /// A key file is used as it is, up to the maximum key length. One that is too short is refused with its size.
         #[test]
-        fn any_key_file(len in 0..knet::KEY_MAX_BYTES + 100, seed: u8) {
+        fn arbitrary_key_files_never_panic(len in 0..knet::KEY_MAX_BYTES + 100, seed: u8) {
             let path = std::env::temp_dir().join(format!("relevo-any-key-{}", std::process::id()));
             let bytes: Vec<u8> = (0..len).map(|n| seed.wrapping_mul(31).wrapping_add(n.to_le_bytes()[0])).collect();
             std::fs::write(&path, &bytes).expect("writable");

@@ -9,22 +9,20 @@ use corosync_client::{Cfg, Cmap, Error, NodeStatus, ShutdownKind, Status};
 use super::{EXIT_FAILURE, EXIT_OK, arguments, code};
 
 const PROGRAM: &str = "corosync-cfgtool";
-const USAGE: &str =
-    "corosync-cfgtool [[-i <interface ip>] [-b] -s] [-R] [-L] [-k nodeid] [-a nodeid] [-h] [-H]
+const USAGE: &str = "Usage: corosync-cfgtool OPTION...
+Inspects and controls the running Corosync.
 
-A tool for displaying and configuring active parameters within corosync.
-options:
-\t-i\tFinds only information about the specified interface IP address or link id when used with -s..
-\t-s\tDisplays the status of the current links on this node.
-\t-n\tDisplays the status of the connected nodes and their links.
-\t-b\tDisplays the brief status of the current links on this node when used with -s.
-\t-R\tTell all instances of corosync in this cluster to reload corosync.conf.
-\t-L\tTell corosync to reopen all logging files.
-\t-k\tKill a node identified by node id.
-\t-a\tDisplay the IP address(es) of a node
-\t-h\tPrint basic usage.
-\t-H\tShutdown corosync cleanly on this node.
-\t\t--force will shut down corosync regardless of daemon vetos
+  -s       Show each local link, and the nodes that it reaches
+  -b       With -s: use one character per node
+  -i LINK  With -s: show only the link with this number or address
+  -n       Show each reachable node, and the links to it
+  -a ID    Print a node's addresses
+  -R       Reload corosync.conf on all nodes
+  -L       Reopen the log files, for example after rotating them
+  -k ID    Make Corosync on that node exit at once
+  -H       Stop Corosync on this node, if its clients agree
+  --force  With -H: stop even if a client objects
+  -h       Print this help
 ";
 const LINKS_MAX: u8 = 8;
 

@@ -8,14 +8,13 @@ use corosync_client::{Cfg, Cpg, CpgMember, Scope};
 use super::{EXIT_FAILURE, EXIT_OK, arguments, code};
 
 const PROGRAM: &str = "corosync-cpgtool";
-const USAGE: &str = "corosync-cpgtool [-d delimiter] [-e] [-n] [-h]
+const USAGE: &str = "Usage: corosync-cpgtool [OPTION]...
+Lists the process groups and the processes that have joined them.
 
-A tool for displaying cpg groups and members.
-options:
-\t-d\tDelimiter between fields.
-\t-e\tDon't escape unprintable characters in group name.
-\t-n\tDisplay only all existing group names.
-\t-h\tDisplay this help.
+  -n       List only the groups
+  -d CHAR  Separate the columns with CHAR
+  -e       Print names as they are, including control characters
+  -h       Print this help
 ";
 
 struct Format {

@@ -16,16 +16,14 @@ const SIZE_DEFAULT: usize = 256;
 const SIZE_MIN: usize = 128;
 const SIZE_MAX: usize = 4096;
 
-const USAGE: &str = "Usage: corosync-keygen [-k <keyfile>] [-s size] [-m <randomfile>] [-l] [-h]
-     -k / --key-file=<filename> -  Write to the specified keyfile
-            instead of the default /etc/corosync/authkey.
-     -r / --random-file -  Random number source file. Default is 
-            /dev/urandom. As an example /dev/random may be requested
-            (that may require user input for entropy).
-     -l / --less-secure - Not used, option is kept only
-            for compatibility.
-     -s / --size -  Length of key.
-     -h / --help -  Print basic usage.
+const USAGE: &str = "Usage: corosync-keygen [OPTION]...
+Creates the key that protects the traffic between nodes. All nodes need the same key.
+
+  -k, --key-file=FILE     Where to store the key (default: /etc/corosync/authkey)
+  -s, --size=BYTES        From 128 to 4096 (default: 256)
+  -r, --random-file=FILE  Where to read random bytes (default: /dev/urandom)
+  -l, --less-secure       Ignored
+  -h, --help              Print this help
 ";
 
 #[derive(Debug, thiserror::Error)]

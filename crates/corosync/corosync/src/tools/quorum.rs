@@ -16,28 +16,25 @@ const EXIT_NOT_QUORATE: i32 = 2;
 /// The timeout for an event that the daemon sends immediately.
 const EVENT_TIMEOUT: Duration = Duration::from_secs(10);
 
-const USAGE: &str = "usage: 
-corosync-quorumtool <options>
+const USAGE: &str = "Usage: corosync-quorumtool [OPTION]...
+Shows whether this partition has quorum, and changes votes.
 
-  options:
+  -s        Show the votes and the members
+  -m        Show them again after each change
+  -l        Show only the members
+  -a        Include every link's name or address
+  -i        Print addresses without looking up their names
+  -H        Print node IDs in hexadecimal
+  -o a|n|i  Sort by address (default), name or node ID
+  -p        With -s or -l: format the output for scripts
+  -V        Print the version
+  -h        Print this help
 
-  -s             show quorum status
-  -m             constantly monitor quorum status
-  -l             list nodes
-  -a             show all names or addresses for each node
-  -p             when used with -s or -l, generates machine parsable output
-  -v <votes>     change the number of votes for a node (*)
-  -n <nodeid>    optional nodeid of node for -v
-  -e <expected>  change expected votes for the cluster (*)
-  -H             show nodeids in hexadecimal rather than decimal
-  -i             show node IP addresses instead of the resolved name
-  -o <a|n|i>     order by [a] IP address (default), [n] name, [i] nodeid
-  -f             forcefully unregister a quorum device *DANGEROUS* (*)
-  -h             show this help text
-  -V             show version and exit
-
-  (*) Starred items only work if votequorum is the quorum provider for corosync
-
+With the provider corosync_votequorum:
+  -e VOTES  Set the expected votes on all nodes
+  -v VOTES  Set this node's votes
+  -n ID     With -v: set that node's votes instead
+  -f        Unregister the quorum device; the partition may lose quorum
 ";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

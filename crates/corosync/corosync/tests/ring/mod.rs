@@ -1,7 +1,5 @@
 //! Rings of Relevo's and Debian's daemons in network namespaces, with links that can be cut.
 
-#![allow(dead_code, reason = "each test program uses its part")]
-
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
@@ -12,7 +10,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 pub const OURS: &str = env!("CARGO_BIN_EXE_corosync");
-const REFERENCE: &str = "/usr/sbin/corosync";
+const UPSTREAM: &str = "/usr/sbin/corosync";
 /// Sends and receives messages: `tests/programs/cpg_load.rs`.
 const LOAD: &str = env!("CARGO_BIN_EXE_cpg_load");
 /// The size of each node's initial key file.
@@ -46,10 +44,7 @@ fn sh(line: &str) -> Result<(), String> {
 }
 
 /// Why rings cannot be created on this machine, if that is the case.
-fn obstacle(kinds: &str) -> Option<String> {
-    if kinds.contains('d') && !Path::new(REFERENCE).exists() {
-        return Some("Debian's corosync is not installed".to_owned());
-    }
+fn obstacle() -> Option<String> {
     let probe = format!("kt{}p", std::process::id());
     let made = sh(&format!(
         "ip netns add {probe} && ip -n {probe} link add v0 type veth peer name v1 && unshare -m true"
@@ -62,8 +57,11 @@ impl Ring {
     /// Creates the hosts with their links and configuration, without starting a daemon. `None` if that is impossible here.
     pub fn new(kinds: &str, links: usize, totem: &str) -> Option<Self> {
         let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(obstacle) = obstacle(kinds) {
-            test_support::skip!("ring {kinds}: {obstacle}");
+        if kinds.contains('d') && !test_support::has_upstream(&[UPSTREAM]) || !test_support::has_root() {
+            return None;
+        }
+        if let Some(obstacle) = obstacle() {
+            test_support::skip!("cannot create network namespaces: {obstacle}");
             return None;
         }
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
@@ -250,7 +248,7 @@ impl Ring {
     }
 
     pub fn start(&mut self, node: usize) {
-        let program = if self.kinds.as_bytes()[node - 1] == b'd' { REFERENCE } else { OURS };
+        let program = if self.kinds.as_bytes()[node - 1] == b'd' { UPSTREAM } else { OURS };
         let out = File::create(self.host_dir(node).join("out")).unwrap();
         let mut command = self.command(node, Path::new(program));
         let child = command.arg("-f").stdout(out.try_clone().unwrap()).stderr(out).spawn().unwrap();

@@ -1,5 +1,4 @@
 //! Rings in virtual time, on a network with cables that can be cut.
-#![allow(dead_code, clippy::unwrap_used, reason = "each test program uses a part of it")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -20,9 +20,9 @@ const PROPERTIES: &str = "org.freedesktop.DBus.Properties";
 const JOBS_END: &str = "type='signal',sender='org.freedesktop.systemd1',interface='org.freedesktop.systemd1.Manager',\
     member='JobRemoved'";
 /// The unit in which Pacemaker runs.
-const MANAGER_UNIT: &str = "pacemaker.service";
+const PACEMAKER_UNIT: &str = "pacemaker.service";
 /// A job that takes longer than this may have to be abandoned.
-const PATIENCE: Duration = Duration::from_secs(1);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The error returned for a unit that is masked on this host.
 const MASKED: &str = "org.freedesktop.systemd1.UnitMasked";
 /// Errors that mean that there is no such unit.
@@ -140,10 +140,11 @@ async fn job(connection: &Connection, method: &str, unit: &Unit) -> zbus::Result
     let ours: OwnedObjectPath = answer.body().deserialize()?;
     loop {
         let next = poll_fn(|context| Pin::new(&mut ends).poll_next(context));
-        let Ok(next) = tokio::time::timeout(PATIENCE, next).await else {
+        let Ok(next) = tokio::time::timeout(WAIT_TIMEOUT, next).await else {
             if method == "StartUnit" && waits_for_our_end(connection, &ours).await.unwrap_or(false) {
                 connection.call_method(Some(NAME), &ours, Some(JOB), "Cancel", &()).await?;
-                let text = format!("{MANAGER_UNIT} is stopping, so systemd will not start {} yet", unit.name);
+                let text =
+                    format!("{PACEMAKER_UNIT} is stopping, so systemd will not start {} yet", unit.name);
                 return Ok(Outcome::because(OcfExit::UNKNOWN_ERROR, text));
             }
             continue;
@@ -165,7 +166,7 @@ async fn job(connection: &Connection, method: &str, unit: &Unit) -> zbus::Result
 /// Whether a job is deferred until Pacemaker has stopped, while Pacemaker is waiting for this job. This deadlock arises
 /// because the drop-in orders the unit before Pacemaker, and systemd runs all stops before a start.
 async fn waits_for_our_end(connection: &Connection, job: &OwnedObjectPath) -> zbus::Result<bool> {
-    let manager = Unit::new(MANAGER_UNIT, "");
+    let manager = Unit::new(PACEMAKER_UNIT, "");
     Ok(text_of(connection, job, (JOB, "State")).await? == "waiting"
         && property(connection, &manager, "ActiveState").await? == "deactivating")
 }

@@ -135,7 +135,7 @@ fn a_change_costs_the_same_among_many_attributes() {
 }
 
 #[test]
-fn counting_and_forgetting() {
+fn attributes_are_incremented_and_cleared() {
     let mut attributes = Attributes::new();
     let count = "fail-count-a#monitor_10";
     assert_eq!(attributes.expand(count, "n1", "value++"), "1");

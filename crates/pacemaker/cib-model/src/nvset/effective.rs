@@ -18,7 +18,11 @@ const DEFAULT: &str = "#default";
 /// The owner's sets with references resolved, in order of precedence: `cib-bootstrap-options` among cluster properties, then
 /// the highest score, then the later of equal sets.
 pub fn ranked(owner: Element<'_>, kind: SetKind) -> Vec<NvSet<'_>> {
-    let mut ranked: Vec<NvSet<'_>> = sets(owner, kind).filter_map(NvSet::resolved).collect();
+    rank(sets(owner, kind), kind)
+}
+
+fn rank<'a>(sets: impl Iterator<Item = NvSet<'a>>, kind: SetKind) -> Vec<NvSet<'a>> {
+    let mut ranked: Vec<NvSet<'_>> = sets.filter_map(NvSet::resolved).collect();
     ranked.reverse();
     if ranked.len() > 1 {
         let is_first = |set: NvSet<'_>| kind == SetKind::ClusterProperties && set.id() == Some(FIRST_SET);
@@ -42,11 +46,22 @@ pub fn visit_effective<'a>(
     next_change: &mut Option<Time>,
     visit: &mut dyn FnMut(&'a str, Option<&'a str>),
 ) -> bool {
+    visit_merged(std::iter::once(owner), kind, input, next_change, visit)
+}
+
+/// As [`visit_effective`], as if one element had the sets of all these owners, such as a template and its primitive.
+pub fn visit_merged<'a>(
+    owners: impl Iterator<Item = Element<'a>>,
+    kind: SetKind,
+    input: &RuleInput<'_>,
+    next_change: &mut Option<Time>,
+    visit: &mut dyn FnMut(&'a str, Option<&'a str>),
+) -> bool {
     let mut any_rule = false;
-    for set in ranked(owner, kind) {
+    for set in rank(owners.flat_map(|owner| sets(owner, kind)), kind) {
         if let Some(rule) = set.rule() {
             any_rule = true;
-            if evaluate(owner.document(), rule.id(), input, next_change) != Verdict::Satisfied {
+            if evaluate(rule.document(), rule.id(), input, next_change) != Verdict::Satisfied {
                 continue;
             }
         }

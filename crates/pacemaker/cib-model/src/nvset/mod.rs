@@ -3,7 +3,7 @@
 mod effective;
 mod view;
 
-pub use effective::{assign, effective, pairs_to_edit, ranked, visit_effective};
+pub use effective::{assign, effective, pairs_to_edit, ranked, visit_effective, visit_merged};
 pub use view::{NvPair, NvSet, SetKind, append_pair, own_pairs, pairs_below, sets};
 use xml::{Document, Element, NodeId};
 

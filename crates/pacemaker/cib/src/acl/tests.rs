@@ -48,7 +48,7 @@ const ANA: (&str, &str) = ("ana", "users");
 const KEEPER: (&str, &str) = ("leo", "users keepers");
 
 #[test]
-fn rules_hold_when_they_are_enabled_and_never_for_the_administrators() {
+fn acls_apply_if_enabled_and_never_to_administrators() {
     for name in ["", "root", "hacluster"] {
         assert!(Rights::of(&cib(), User::named(name)).is_none(), "{name}");
     }
@@ -58,7 +58,7 @@ fn rules_hold_when_they_are_enabled_and_never_for_the_administrators() {
 }
 
 #[test]
-fn a_set_of_a_lower_rank_or_with_a_rule_does_not_switch_the_rules_off() {
+fn a_lower_or_conditional_set_does_not_disable_acls() {
     let set = |id: &str, score: &str, rule: &str, value: &str| {
         format!(
             "<cluster_property_set id='{id}' score='{score}'>{rule}<nvpair name='enable-acl' value='{value}'/>\
@@ -77,7 +77,7 @@ fn a_set_of_a_lower_rank_or_with_a_rule_does_not_switch_the_rules_off() {
 }
 
 #[test]
-fn a_user_reads_what_rules_permit() {
+fn acls_limit_reads() {
     let seen = rights("ana", "").readable(&cib()).unwrap();
     let text = seen.to_text();
     assert!(text.contains("target-role") && !text.contains("passwd"), "{text}");
@@ -89,7 +89,7 @@ fn a_user_reads_what_rules_permit() {
 }
 
 #[test]
-fn a_user_changes_what_rules_permit() {
+fn acls_limit_writes() {
     let stop = ("name=\"target-role\" value=\"Started\"", "name=\"target-role\" value=\"Stopped\"");
     assert_eq!(change(ANA, stop.0, stop.1), Ok(()));
     assert_eq!(change(KEEPER, stop.0, stop.1), Ok(()));
@@ -110,7 +110,7 @@ fn a_user_changes_what_rules_permit() {
 }
 
 #[test]
-fn new_elements_need_a_rule_of_their_own_or_above_them() {
+fn new_elements_need_an_acl_on_them_or_an_ancestor() {
     let (none, made) = ("<resources>", "<resources><primitive id=\"new\" class=\"ocf\" type=\"Dummy\"/>");
     assert_eq!(change(KEEPER, none, made), Ok(()));
     assert_eq!(change(ANA, none, made), Err(CibError::Denied));

@@ -54,7 +54,7 @@ fn configuration_counts_epoch_and_status_counts_updates() {
 }
 
 #[test]
-fn what_exists_cannot_be_created_again() {
+fn an_existing_object_cannot_be_created() {
     let failure = run(&with_dummy(), Operation::Create, "resources", 0, DUMMY).unwrap_err();
     assert_eq!(failure.error, CibError::Exists);
     let details = failure.details.unwrap();

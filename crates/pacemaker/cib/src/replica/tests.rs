@@ -23,8 +23,8 @@ fn names(size: u32) -> Vec<(NodeId, String)> {
 
 impl Cluster {
     fn new(size: u32) -> Cluster {
-        let standing = Generation { is_known: true, ..Generation::default() };
-        let fresh = State { cib: crate::empty_cib(), standing, base: None };
+        let generation = Generation { is_known: true, ..Generation::default() };
+        let fresh = State { cib: crate::empty_cib(), generation, base: None };
         let nodes = (1..=size)
             .map(NodeId)
             .map(|id| (id, Replica::new(id, &format!("n{id}"), &names(size), "life", fresh.clone())))
@@ -52,7 +52,7 @@ impl Cluster {
         for part in self.parts.clone() {
             let claim = |id: &NodeId| Claim {
                 version: Version::of(self.nodes[id].root_element()),
-                standing: Some(self.nodes[id].standing()),
+                generation: Some(self.nodes[id].generation()),
             };
             let claims: Vec<Claim> = part.iter().map(claim).collect();
             let best = part[crate::choose(&claims).unwrap()];
@@ -66,9 +66,9 @@ impl Cluster {
     /// The first node of a quorate partition starts a new term.
     fn begin_term(&mut self, leader: NodeId) {
         for _ in 0..3 {
-            let wish = self.nodes.get_mut(&leader).unwrap().ask_for_term(false);
-            if let Some(wish) = wish {
-                self.send(leader, &wish);
+            let effect = self.nodes.get_mut(&leader).unwrap().ask_for_term(false);
+            if let Some(effect) = effect {
+                self.send(leader, &effect);
             }
         }
     }
@@ -258,7 +258,7 @@ fn a_difference_is_found_and_healed() {
 /// Random partitions, reboots and changes: every change that was on a majority of disks when it was acknowledged survives,
 /// and all copies end up equal.
 #[test]
-fn what_a_majority_keeps_is_never_lost() {
+fn a_change_stored_by_a_majority_is_never_lost() {
     for seed in 1..60u64 {
         let mut random = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
         let mut below = |limit: u64| {

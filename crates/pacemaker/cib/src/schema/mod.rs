@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_name_their_place() {
+    fn errors_give_the_position() {
         let faults = check(
             "<primitive id='p' class='lsb' type='x'><operations><op id='o' name='m'/></operations></primitive>",
         );
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_say_what_would_be_right() {
+    fn errors_list_valid_values() {
         let message = |resources: &str| check(resources).unwrap_err()[0].message.clone();
         assert_eq!(message("<primitive id='p'/>"), "<primitive> needs the attribute 'template'");
         assert_eq!(message("<group id='g'/>"), "<group> needs <primitive> inside");

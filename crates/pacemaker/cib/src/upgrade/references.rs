@@ -101,7 +101,7 @@ mod tests {
 
     /// Each of forty blocks refers to the previous one twice, so a full expansion would have 2^40 blocks.
     #[test]
-    fn references_in_references_end() {
+    fn nested_references_terminate() {
         let mut text = String::from("<cib><configuration><meta_attributes id='b0'/>");
         for number in 1..=40 {
             let one = format!("<meta_attributes id-ref='b{}'/>", number - 1);
@@ -117,7 +117,7 @@ mod tests {
 
     /// A reference that contains blocks, including its own target.
     #[test]
-    fn what_is_in_a_reference_is_left_alone() {
+    fn children_of_a_reference_are_unchanged() {
         for id in ["a", "b", "c"] {
             let text = format!(
                 "<cib><configuration><meta_attributes id-ref='{id}'><meta_attributes id='a'/>\

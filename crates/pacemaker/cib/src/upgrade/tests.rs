@@ -24,7 +24,7 @@ fn old_names_of_options_are_translated() {
 }
 
 #[test]
-fn what_a_start_requires_is_said_of_the_resource() {
+fn requires_moves_from_the_start_to_the_resource() {
     let rsc = |op: &str| {
         format!(
             "<resources><primitive id=\"A\"><operations><op id=\"x\" name=\"{op}\" requires=\"nothing\"/>\
@@ -62,7 +62,7 @@ fn a_lifetime_becomes_a_rule() {
 }
 
 #[test]
-fn agents_that_are_gone_take_their_group_along() {
+fn a_group_of_unsupported_agents_is_removed() {
     let text = upgraded(
         "pacemaker-3.0",
         "<resources><group id=\"G\"><primitive id=\"N\" class=\"nagios\"/></group></resources>",

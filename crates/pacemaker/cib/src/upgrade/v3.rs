@@ -505,7 +505,7 @@ mod tests {
     }
 
     #[test]
-    fn what_operations_require_is_the_resources_matter() {
+    fn requires_moves_from_operations_to_the_resource() {
         let (cib, _) = upgraded(
             "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'><operations>\
              <op id='s' name='start' interval='0' requires='nothing'/>\

@@ -352,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn agents_of_the_past_go_with_all_that_names_them() {
+    fn obsolete_agents_are_removed_with_their_references() {
         let (cib, notes) = upgraded(
             "<resources><group id='g'><primitive id='a' class='upstart' type='x'/></group>\
              <template id='t' class='nagios' type='y'/><clone id='c'><primitive id='b' template='t'/></clone>\
@@ -429,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_runs_on_what_was_a_ping_node() {
+    fn a_former_ping_node_runs_no_resources() {
         let (cib, _) = upgraded("<nodes><node id='p' uname='p1' type='ping'/></nodes>");
         assert_eq!(ids(&cib, "rsc_location"), ["pcmk__3_10_upgrade-ping-node-ban-p1"]);
         assert!(!is_needed(&cib, Goal::V4));

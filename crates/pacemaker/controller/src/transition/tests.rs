@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn a_node_goes_after_its_probes() {
+fn a_node_shuts_down_after_its_probes() {
     let text = "<transition_graph>\
         <synapse id='0'><action_set><crm_event id='1' operation='do_shutdown' on_node='n1'/></action_set>\
         <inputs/></synapse>\

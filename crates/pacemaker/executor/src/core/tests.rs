@@ -63,7 +63,7 @@ fn one_at_a_time_and_recurring_results_only_when_they_change() {
 
 /// `ocf:pacemaker:ping` takes seconds, and meanwhile changes a node attribute, which triggers a new transition.
 #[test]
-fn a_monitor_that_is_asked_for_again_goes_on_and_answers_the_newest_order() {
+fn a_repeated_monitor_continues_and_answers_the_newest_request() {
     let mut executor = Executor::new();
     let order = |key: &str| Operation { transition_key: key.into(), ..op("monitor", 100) };
     executor.execute(0, 0, op("start", 0));
@@ -286,7 +286,7 @@ fn no_more_programs_run_at_once_than_allowed() {
 }
 
 #[test]
-fn a_delayed_monitor_holds_up_nobody() {
+fn a_delayed_monitor_blocks_no_operation() {
     let mut executor = Executor::new();
     executor.execute(0, 0, Operation { start_delay_ms: 500, ..op("monitor", 100) });
     assert_eq!(executor.poll_timeout(), Some(500));

@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_there_are_not() {
+    fn unknown_nodes_are_reported() {
         let fine = [
             ("pcmk_host_map", "nodo1.example.com:1;NODO2.example.com:2"),
             ("pcmk_host_list", "nodo1.example.com"),
@@ -402,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    fn values_that_count_for_nothing() {
+    fn ineffective_values_are_reported() {
         for (name, wrong, right) in [
             ("pcmk_host_check", "statik-list", "none"),
             ("pcmk_host_check", "static-list", "dynamic-list"),

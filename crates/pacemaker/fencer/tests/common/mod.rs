@@ -1,7 +1,5 @@
 //! Simulated fencers with totally ordered messages, virtual time and scripted agents.
 
-#![allow(dead_code, clippy::unwrap_used, reason = "each test uses only some helpers, and fails by panicking")]
-
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use base::NodeId;

@@ -58,10 +58,10 @@ impl Pacemaker {
     }
 
     fn read_fencing(&self, cib: &Document, settings: Settings) -> Configuration {
-        let options = scheduler::Options {
+        let options = scheduler::Settings {
             now_s: self.now.wall_s,
             zone: self.config.zone,
-            ..scheduler::Options::default()
+            ..scheduler::Settings::default()
         };
         let found = scheduler::fence_devices(cib, &self.identity.name, &options);
         let mut devices: Vec<Registration> = found
@@ -159,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn devices_keep_their_templates_and_borrowed_options() {
+    fn devices_keep_templates_and_referenced_options() {
         let cib = "<cib crm_feature_set='3.16.0'><configuration><crm_config/><nodes><node id='1' uname='n1'/></nodes>\
             <resources><template id='t' class='stonith' type='fence_x'/>\
             <primitive id='other' class='ocf' provider='heartbeat' type='Dummy'/>\
@@ -169,7 +169,7 @@ mod tests {
             </instance_attributes></primitive></resources><constraints/></configuration><status/></cib>";
         let part = relevant(&Document::parse(cib).unwrap());
         assert!(part.root_element().find_id("other").is_none());
-        let found = scheduler::fence_devices(&part, "n1", &scheduler::Options::default());
+        let found = scheduler::fence_devices(&part, "n1", &scheduler::Settings::default());
         let [device] = found.as_slice() else { panic!("{found:?}") };
         assert_eq!((device.id.as_str(), device.agent.as_str()), ("power", "fence_x"));
         assert_eq!(device.parameters, [("ip".to_string(), "host".to_string())]);

@@ -43,7 +43,8 @@ pub(crate) struct Beginning {
     pub processors: usize,
     /// Built-in agents are used.
     pub own_agents: bool,
-    pub standing: String,
+    #[serde(rename = "standing")]
+    pub generation: String,
     #[serde(with = "text")]
     pub cib: Document,
     /// The configuration before the first change that was made without the others.
@@ -64,7 +65,8 @@ pub(crate) enum Line {
         input: Box<Input>,
     },
     /// An output.
-    Wish(String),
+    #[serde(rename = "wish")]
+    Effect(String),
     /// A log message. Nothing depends on it, so another version may word it differently.
     Log(String),
     /// Why the recording ends here.
@@ -115,7 +117,7 @@ impl Beginning {
     /// The stored CIB; `None` if its generation cannot be parsed.
     pub fn state(&self) -> Option<State> {
         let base = self.base.clone().map(std::sync::Arc::new);
-        Some(State { cib: self.cib.clone(), standing: Generation::parse(&self.standing)?, base })
+        Some(State { cib: self.cib.clone(), generation: Generation::parse(&self.generation)?, base })
     }
 }
 

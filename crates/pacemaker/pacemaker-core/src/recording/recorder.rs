@@ -61,7 +61,7 @@ impl Recorder {
             action_limit: config.action_limit.clone(),
             processors: config.processors,
             own_agents: config.agents.is_some(),
-            standing: state.standing.to_text(),
+            generation: state.generation.to_text(),
             cib,
             base,
             started,
@@ -87,7 +87,7 @@ impl Recorder {
         Some(line(&if matches!(output, Output::Log(_) | Output::Note(_)) {
             Line::Log(text)
         } else {
-            Line::Wish(text)
+            Line::Effect(text)
         }))
     }
 

@@ -49,7 +49,7 @@ pub enum Step {
         otherwise: Option<Difference>,
     },
     /// An output that matches the recording.
-    Wish(String),
+    Effect(String),
     /// A log message of the current core.
     Log(String),
     End(Ending),
@@ -84,7 +84,7 @@ pub struct Replay<'a> {
     lines: std::iter::Peekable<std::iter::Enumerate<std::str::Lines<'a>>>,
     is_whole: bool,
     title: String,
-    manager: Pacemaker,
+    pacemaker: Pacemaker,
     /// Mirrors the recorder's redaction state.
     secrets: Secrets,
     last: Time,
@@ -114,12 +114,12 @@ impl<'a> Replay<'a> {
         let config = first.config(agents);
         let Identity { name, cluster_name, .. } = &first.identity;
         let title = format!("{name} of cluster {cluster_name}, written by relevo {}", first.program);
-        let manager = Pacemaker::new(now, first.identity, config, state, first.started);
+        let pacemaker = Pacemaker::new(now, first.identity, config, state, first.started);
         Ok(Replay {
             lines,
             is_whole: text.ends_with('\n'),
             title,
-            manager,
+            pacemaker,
             secrets: Secrets::default(),
             last: first.at,
             utc_offset_s: first.utc_offset_s,
@@ -141,8 +141,8 @@ impl<'a> Replay<'a> {
     }
 
     /// The current state of the core.
-    pub fn manager(&self) -> &Pacemaker {
-        &self.manager
+    pub fn pacemaker(&self) -> &Pacemaker {
+        &self.pacemaker
     }
 
     /// Continues with the inputs even if the current core's outputs differ. For tests that have their own expectations.
@@ -176,14 +176,14 @@ impl<'a> Replay<'a> {
         match serde_json::from_str(text) {
             Ok(Line::End(reason)) => self.end(Ending::Said(reason)),
             Ok(Line::Log(_)) => {}
-            Ok(Line::Wish(then)) => {
-                let now = self.wish();
+            Ok(Line::Effect(then)) => {
+                let now = self.effect();
                 self.compare(line, Some(then), now);
             }
             Ok(Line::At { time, amid, input }) => {
                 while !amid
                     && !self.is_over
-                    && let Some(now) = self.wish()
+                    && let Some(now) = self.effect()
                 {
                     self.compare(line, None, Some(now));
                 }
@@ -204,18 +204,18 @@ impl<'a> Replay<'a> {
     /// Compares a recorded output with the current one; a difference ends the replay.
     fn compare(&mut self, line: usize, then: Option<String>, now: Option<String>) {
         if then == now || self.is_lenient {
-            return self.steps.extend(now.map(Step::Wish));
+            return self.steps.extend(now.map(Step::Effect));
         }
         let mut told = Difference { line, then: Vec::from_iter(then), now: Vec::from_iter(now) };
         while !told.now.is_empty()
             && told.now.len() < SHOWN_MAX
-            && let Some(now) = self.wish()
+            && let Some(now) = self.effect()
         {
             told.now.push(now);
         }
         while !told.then.is_empty() && told.then.len() < SHOWN_MAX {
             match self.lines.next().map(|(_, text)| serde_json::from_str(text)) {
-                Some(Ok(Line::Wish(then))) => told.then.push(then),
+                Some(Ok(Line::Effect(then))) => told.then.push(then),
                 Some(Ok(Line::Log(_))) => {}
                 _ => break,
             }
@@ -234,7 +234,7 @@ impl<'a> Replay<'a> {
             _ => None,
         };
         let text = text::of_input(&input);
-        self.manager.handle(now, input);
+        self.pacemaker.handle(now, input);
         self.steps.push_back(Step::Input { line, now, text, otherwise });
     }
 
@@ -242,9 +242,9 @@ impl<'a> Replay<'a> {
         let (mut cib, now_s) = self.asked.remove(&id)?;
         forget_hidden_digests(&mut cib);
         let zone = Zone::Fixed(self.utc_offset_s);
-        let options = scheduler::Options { now_s, zone, ..scheduler::Options::default() };
-        let now = match scheduler::schedule(&cib, &options) {
-            Ok(decision) => actions(&decision.to_xml()),
+        let options = scheduler::Settings { now_s, zone, ..scheduler::Settings::default() };
+        let now = match scheduler::schedule(cib, &options) {
+            Ok(decision) => actions(&decision.graph_xml()),
             Err(error) => BTreeSet::from([format!("scheduler error: {error}")]),
         };
         let then = actions(graph);
@@ -253,9 +253,9 @@ impl<'a> Replay<'a> {
     }
 
     /// The core's next output, as text. Log messages are passed on to the caller.
-    fn wish(&mut self) -> Option<String> {
+    fn effect(&mut self) -> Option<String> {
         loop {
-            let output = self.manager.poll_output()?;
+            let output = self.pacemaker.poll_output()?;
             let text = text::of_output(&output, &mut self.secrets);
             match output {
                 Output::Log(_) | Output::Note(_) => {

@@ -3,6 +3,7 @@
 
 use base::{NodeId, is_true};
 use cib_model::nvset::pairs_below;
+use cib_model::status::{NodeState, ResourceHistory};
 use controller::alerts::Event as Alert;
 use controller::message::{Messages, Route, body};
 use controller::remote_nodes::{remote_state, state_path};
@@ -22,7 +23,7 @@ const PARTITION_MS: u64 = 60_000;
 const FAILURE_CHECK_MS: u64 = 30_000;
 
 fn resources_in(state: Option<Element<'_>>) -> impl Iterator<Item = Element<'_>> {
-    state.and_then(|state| state.path(&["lrm", "lrm_resources"])).into_iter().flat_map(Element::children)
+    state.map(NodeState::new).into_iter().flat_map(NodeState::histories).map(ResourceHistory::element)
 }
 
 impl Pacemaker {
@@ -32,8 +33,7 @@ impl Pacemaker {
         let remote = self.remotes.get_mut(node);
         remote.resources = NodeResources::of_remote_node();
         let state = cib_model::remote::state(&self.cib, node);
-        let was_up =
-            state.and_then(|state| state.attr("in_ccm")).is_some_and(|text| !matches!(text, "false" | "0"));
+        let was_up = state.is_some_and(|state| NodeState::new(state).membership().is_present());
         if state.is_some_and(|state| state.child("lrm").is_some()) {
             self.results.erase_history(node, outdated_history(&env!(self), &state_path(node)));
         }
@@ -170,7 +170,7 @@ impl Pacemaker {
     pub(crate) fn restore_remote_states(&mut self) {
         for node in self.remotes.connected() {
             let state = cib_model::remote::state(&self.cib, &node);
-            let told = state.and_then(|state| state.path(&["lrm", "lrm_resources"]));
+            let told = state.map(NodeState::new);
             let (newer, removed) = self.remotes.get_mut(&node).resources.history.since(told);
             self.write_remote_state(&node, true, &[("node_fenced", "0")]);
             newer.iter().for_each(|resource| self.add_result(Some(&node), resource));

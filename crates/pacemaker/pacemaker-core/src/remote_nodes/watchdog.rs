@@ -153,13 +153,13 @@ impl Pacemaker {
             return;
         }
         let options =
-            scheduler::Options { now_s: self.now.wall_s, zone: self.config.zone, ..Default::default() };
-        let cluster = scheduler::Cluster::unpack(&self.cib, &options);
-        let state = cluster.find_node(node).map(|node| &cluster.nodes[node]);
+            scheduler::Settings { now_s: self.now.wall_s, zone: self.config.zone, ..Default::default() };
+        let cluster = scheduler::ClusterState::read(self.cib.clone(), &options);
+        let state = cluster.config.node_named(node).map(|node| cluster.node_state(node));
         if state.is_some_and(|state| state.unclean) {
             return;
         }
-        if state.is_some_and(|state| !state.running.is_empty()) {
+        if state.is_some_and(|state| !state.active.is_empty()) {
             self.set_node_attribute(
                 Some(node),
                 NO_WATCHDOG,

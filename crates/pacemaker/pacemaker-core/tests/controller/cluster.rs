@@ -54,7 +54,7 @@ pub struct Cluster {
     pub sent: Vec<(Option<String>, String)>,
     /// Client replies, alerts, log messages and exit requests, each with its node.
     pub notes: Vec<(NodeId, String)>,
-    managers: BTreeMap<NodeId, Pacemaker>,
+    pacemakers: BTreeMap<NodeId, Pacemaker>,
     names: Vec<(NodeId, String)>,
     inputs: VecDeque<(NodeId, Input)>,
     /// Agents that are running, by the time of their end.
@@ -91,7 +91,7 @@ impl Cluster {
             calls: Vec::new(),
             sent: Vec::new(),
             notes: Vec::new(),
-            managers: BTreeMap::new(),
+            pacemakers: BTreeMap::new(),
             names: (1..=3).map(NodeId).map(|id| (id, format!("n{id}"))).collect(),
             inputs: VecDeque::new(),
             ends: BTreeMap::new(),
@@ -113,10 +113,10 @@ impl Cluster {
                 processors: 2,
                 agents: None,
             };
-            let (cib, standing) = (Document::parse(&text).unwrap(), cib::Generation::default());
-            let state = cib::State { cib, standing, base: None };
+            let (cib, generation) = (Document::parse(&text).unwrap(), cib::Generation::default());
+            let state = cib::State { cib, generation, base: None };
             cluster
-                .managers
+                .pacemakers
                 .insert(id, Pacemaker::new(cluster.now(), identity, config, state, BTreeMap::new()));
         }
         cluster
@@ -185,11 +185,11 @@ impl Cluster {
     }
 
     pub fn cib(&self, node: NodeId) -> String {
-        self.managers[&node].copy().to_text()
+        self.pacemakers[&node].copy().to_text()
     }
 
     pub fn state(&self, node: NodeId) -> &'static str {
-        self.managers[&node].controller().state_name()
+        self.pacemakers[&node].controller().state_name()
     }
 
     /// The calls on a node, without recurring monitors.
@@ -218,8 +218,8 @@ impl Cluster {
                 self.turn(node, input);
                 continue;
             }
-            let awake = self.managers.iter().filter(|(id, _)| !self.hung.contains(id));
-            let timers = awake.filter_map(|(id, manager)| Some((manager.poll_timeout()?, *id)));
+            let awake = self.pacemakers.iter().filter(|(id, _)| !self.hung.contains(id));
+            let timers = awake.filter_map(|(id, pacemaker)| Some((pacemaker.poll_timeout()?, *id)));
             match timers.chain(self.ends.keys().map(|(at_ms, node, _)| (*at_ms, *node))).min() {
                 Some((at_ms, node)) if at_ms <= end_ms => {
                     self.now_ms = self.now_ms.max(at_ms);
@@ -258,14 +258,14 @@ impl Cluster {
             return;
         }
         let now = self.now();
-        let mut manager = self.managers.remove(&node).unwrap();
+        let mut pacemaker = self.pacemakers.remove(&node).unwrap();
         for input in [input, Input::Timeout, Input::Collected] {
-            manager.handle(now, input);
-            while let Some(output) = manager.poll_output() {
+            pacemaker.handle(now, input);
+            while let Some(output) = pacemaker.poll_output() {
                 self.carry_out(node, output);
             }
         }
-        self.managers.insert(node, manager);
+        self.pacemakers.insert(node, pacemaker);
     }
 
     fn send(&mut self, node: NodeId, group: Group, to: Option<&str>, text: &str) {
@@ -285,8 +285,8 @@ impl Cluster {
         match output {
             Output::Send { group, to, text } => self.send(node, group, to.as_deref(), &text),
             Output::Schedule { id, cib, now_s } => {
-                let options = scheduler::Options { now_s, ..scheduler::Options::default() };
-                let graph = scheduler::schedule(&cib, &options).unwrap().to_xml();
+                let options = scheduler::Settings { now_s, ..scheduler::Settings::default() };
+                let graph = scheduler::schedule(cib, &options).unwrap().graph_xml();
                 self.inputs.push_back((node, Input::Decision { id, recheck_ms: None, graph }));
             }
             Output::StatAgent(agent) => {

@@ -4,8 +4,8 @@ use base::NodeId;
 use pacemaker_core::{Input, Request, Service};
 use xml::Document;
 
-use crate::cluster::Cluster;
-use crate::{MONITOR, on_n2, primitive, promotable, request};
+use super::cluster::Cluster;
+use super::{MONITOR, on_n2, primitive, promotable, request};
 
 fn with_resource() -> Cluster {
     let mut cluster = Cluster::running(&on_n2("", &primitive("A", MONITOR)));

@@ -3,8 +3,8 @@
 use base::NodeId;
 use pacemaker_core::{Group, Input};
 
-use crate::cluster::{Cluster, NODES, Script, configuration};
-use crate::{on_n2, primitive};
+use super::cluster::{Cluster, NODES, Script, configuration};
+use super::{on_n2, primitive};
 
 const SLOW_STOPS: Script = |call| (None, if call.label() == "stop" { 10_000 } else { 0 });
 

@@ -3,8 +3,8 @@
 use base::NodeId;
 use pacemaker_core::Input;
 
-use crate::cluster::Cluster;
-use crate::{on_n2, primitive, promotable};
+use super::cluster::Cluster;
+use super::{on_n2, primitive, promotable};
 
 const DEVICE: &str = "<primitive id='power' class='stonith' type='fence_test'><meta_attributes id='off'>\
                       <nvpair id='role' name='target-role' value='Stopped'/></meta_attributes></primitive>";

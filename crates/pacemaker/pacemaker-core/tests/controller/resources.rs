@@ -3,8 +3,8 @@
 use base::NodeId;
 use pacemaker_core::{Group, Input};
 
-use crate::cluster::{Call, Cluster, configuration};
-use crate::{MONITOR, on_n2, primitive, request};
+use super::cluster::{Call, Cluster, configuration};
+use super::{MONITOR, on_n2, primitive, request};
 
 const NEW_KEY: &str = "<nvpair id='A-key' name='key' value='new'/>";
 

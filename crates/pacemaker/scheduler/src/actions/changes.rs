@@ -1,242 +1,210 @@
-//! Changed definitions: what has to be restarted, reloaded, rescheduled or cleaned up.
+//! What follows when the configuration no longer matches the history (CH).
 
-use base::Task;
-use cib_model::fast_hash::FastMap;
-use cib_model::text::{Str, op_key, parse_uint};
-use xml::NodeId;
+use base::{Score, Task};
+use cib_model::status::Record;
+use cib_model::text::readable_interval;
 
-use crate::cluster::{Cluster, HistoryEntry, Line};
-use crate::digest::{Digest, Match};
-use crate::model::*;
+use super::declared::declare;
+use super::request::{Key, request, request_key};
+use super::{Actions, Cause, Flags, Inputs, Kind, Marks, Operation, Remark, fence_requests, recurring};
+use crate::digest::{Comparer, Subject, Verdict};
+use crate::observed::{EntryToCheck, FenceReason, entries_to_check};
+use crate::{NodeIdx, ResourceIdx};
 
-impl Cluster {
-    /// Compares the history of all usable nodes with the configuration.
-    pub(crate) fn handle_config_changes(&mut self) {
-        let mut by_history: FastMap<Str, Vec<RscIx>> = Default::default();
-        for rsc in self.top.clone() {
-            self.index_history(rsc, &mut by_history);
-        }
-        let mut alone = vec![false; self.rscs.len()];
-        for list in by_history.values() {
-            if let [one] = list.as_slice()
-                && let Some(cell) = alone.get_mut(usize::from(*one))
-            {
-                *cell = self.rscs[*one].history_id.is_none();
-            }
-        }
-        for node in self.node_order.clone() {
-            if !self.nodes[node].maintenance && !self.node_up(node) {
-                continue;
-            }
-            let Some(state) = self.node_state(node) else { continue };
-            let known = self.histories.remove(&state).unwrap_or_else(|| {
-                let entries = self.lrm_entries(state).into_iter();
-                entries.map(|entry| HistoryEntry { entry, same_agent: None }).collect()
-            });
-            let doc = self.doc.clone();
-            for HistoryEntry { entry, same_agent } in known {
-                // An inactive resource whose agent is unchanged needs no further checks.
-                let idle = |rsc: RscIx| {
-                    alone.get(usize::from(rsc)) == Some(&true) && !self.rscs[rsc].active_nodes.contains(&node)
-                };
-                if same_agent.is_some_and(idle) {
-                    continue;
-                }
-                if doc.first_child(entry).is_none() {
-                    continue;
-                }
-                let id = doc.attr(entry, "id").unwrap_or("");
-                for rsc in by_history.get(id).cloned().unwrap_or_default().into_iter().rev() {
-                    if self.rscs[rsc].variant == Variant::Primitive {
-                        self.check_history(entry, rsc, node, same_agent == Some(rsc));
-                    }
-                }
+const CHANGED: Option<Cause> = Some(Cause::DefinitionChange);
+
+/// The comparisons that must wait for placement (CH2.5).
+pub(super) struct Deferred<'a> {
+    comparer: Comparer,
+    records: Vec<(ResourceIdx, NodeIdx, Record<'a>)>,
+}
+
+/// CH1.1.
+pub(super) fn check<'a>(inputs: Inputs<'a>, plan: &mut Actions) -> Deferred<'a> {
+    let mut deferred = Deferred { comparer: inputs.state.observed.comparer.clone(), records: Vec::new() };
+    for &node in inputs.nodes() {
+        let observed = inputs.state.node_state(node);
+        if observed.maintenance || (plan.goals.nodes[node].is_fit() && !observed.standby) {
+            for entry in entries_to_check(inputs.state, node) {
+                check_entry(inputs, plan, node, entry, &mut deferred);
             }
         }
     }
+    deferred
+}
 
-    fn index_history(&self, rsc: RscIx, index: &mut FastMap<Str, Vec<RscIx>>) {
-        let r = &self.rscs[rsc];
-        index.entry(r.id.clone()).or_default().push(rsc);
-        if let Some(history) = r.history_id.as_ref().filter(|h| **h != r.id) {
-            index.entry(history.clone()).or_default().push(rsc);
-        }
-        for child in &r.children {
-            self.index_history(*child, index);
+pub(super) fn check_deferred(inputs: Inputs<'_>, plan: &mut Actions, deferred: Deferred<'_>) {
+    let Deferred { mut comparer, records } = deferred;
+    for (resource, node, record) in records.into_iter().rev() {
+        check_record(inputs, plan, &mut comparer, resource, node, record);
+    }
+    for &failure in inputs.state.observed.deferred_failures.iter().rev() {
+        let (resource, node) = (failure.resource, failure.node);
+        let subject = Subject { resource, node, host: plan.goals.address_host(inputs, resource) };
+        let comparison =
+            comparer.compare(inputs.state, subject, inputs.state.record(failure), &mut plan.recheck);
+        if matches!(comparison.verdict, Verdict::Restart | Verdict::Changed) {
+            request(inputs, plan, resource, Operation::ClearFailcount, node, CHANGED);
         }
     }
+}
 
-    fn check_history(&mut self, entry: NodeId, rsc: RscIx, node: NodeIx, same_agent: bool) {
-        let doc = self.doc.clone();
-        if self.rscs[rsc].is(ResourceFlags::REMOVED) {
-            if !self.is_anonymous_clone(self.top_of(rsc, false)) {
-                self.schedule_cleanup(rsc, node);
-            }
-            return;
+/// CH2.
+fn check_entry<'a>(
+    inputs: Inputs<'a>,
+    plan: &mut Actions,
+    node: NodeIdx,
+    entry: EntryToCheck<'a>,
+    deferred: &mut Deferred<'a>,
+) {
+    let resource = entry.resource;
+    if inputs.resource(resource).is_orphan {
+        let outermost = inputs.resource(inputs.outermost(resource));
+        if outermost.kind() != Kind::Clone || outermost.is_unique {
+            clean_up(inputs, plan, resource, node);
         }
-        let active = self.rscs[rsc].active_nodes.contains(&node);
-        if !same_agent && self.agent_changed(rsc, node, entry, active) {
-            self.schedule_cleanup(rsc, node);
+        return;
+    }
+    if entry.agent_changed {
+        fence_requests::unfence_for_change(inputs, plan, resource, node, &FenceReason::DeviceAgentChanged);
+        if inputs.active_nodes(resource).contains(&node) {
+            request(inputs, plan, resource, Operation::Stop, node, CHANGED);
+            plan.goals[resource].has_pending_start = true;
         }
-        if !active {
-            return;
-        }
-        let ops = self.known_ops.get(&entry).cloned().unwrap_or_else(|| self.sorted_ops(entry));
-        let (start, stop) = self.active_range(&ops);
-        if start < stop {
-            return;
-        }
-        let maintenance = self.rscs[rsc].is(ResourceFlags::MAINTENANCE) || self.nodes[node].maintenance;
-        for (at, op) in ops.into_iter().enumerate() {
-            if (at as i64) < start {
-                continue;
-            }
-            let task = &Task::from(doc.attr(op, "operation").unwrap_or(""));
-            let interval = parse_uint(doc.attr(op, "interval"));
-            if interval > 0 && maintenance {
-                self.schedule_cancel(rsc, doc.attr(op, "call-id"), task, interval, node);
-            } else if interval > 0
-                || matches!(task, Task::Monitor | Task::Start | Task::Promote | Task::MigrateFrom)
-            {
-                if self.needs_remote_name(rsc) {
-                    self.param_checks.push(crate::cluster::ParamCheck { op, rsc, node, last_failure: false });
-                } else if self.check_action_config(rsc, node, op)
-                    && self.fail_count(node, rsc, true, false, None).count != 0
-                {
-                    self.clear_failcount(rsc, node);
-                }
-            }
+        clean_up(inputs, plan, resource, node);
+    }
+    let in_maintenance =
+        inputs.state.resource_state(resource).maintenance || inputs.state.node_state(node).maintenance;
+    for record in entry.records {
+        let is_recurring = record.interval_ms() > 0;
+        let has_digest =
+            matches!(record.task(), Some(Task::Monitor | Task::Start | Task::Promote | Task::MigrateFrom));
+        if is_recurring && in_maintenance {
+            cancel(inputs, plan, resource, node, record, Cause::Maintenance);
+        } else if !is_recurring && !has_digest {
+            continue;
+        } else if inputs.resource(resource).uses_host_address {
+            deferred.records.push((resource, node, record));
+        } else {
+            check_record(inputs, plan, &mut deferred.comparer, resource, node, record);
         }
     }
+}
 
-    /// Checks that had to wait for the placement of containers.
-    pub(crate) fn run_param_checks(&mut self) {
-        for check in std::mem::take(&mut self.param_checks).into_iter().rev() {
-            let changed = if check.last_failure {
-                let result = self.compare_digest(check.rsc, check.op, check.node);
-                !matches!(result, Match::Unknown | Match::Same)
-            } else {
-                self.check_action_config(check.rsc, check.node, check.op)
-                    && self.fail_count(check.node, check.rsc, true, false, None).count != 0
-            };
-            if changed {
-                self.clear_failcount(check.rsc, check.node);
-            }
-        }
-    }
-
-    fn agent_changed(&mut self, rsc: RscIx, node: NodeIx, entry: NodeId, active: bool) -> bool {
-        let doc = self.doc.clone();
-        let mut changed = false;
-        for name in ["type", "class", "provider"] {
-            if doc.attr(self.rscs[rsc].xml, name) != doc.attr(entry, name) {
-                changed = true;
-                self.trigger_unfencing(Some(rsc), Some(node), "Device definition changed", None);
-            }
-        }
-        if changed && active {
-            self.stop_action(rsc, Some(node), false);
-            self.rscs[rsc].flags |= ResourceFlags::START_PENDING;
-        }
-        changed
-    }
-
-    fn schedule_cleanup(&mut self, rsc: RscIx, node: NodeIx) {
-        let n = &self.nodes[node];
-        if self.rscs[rsc].is(ResourceFlags::FAILED) || n.unclean || !n.online {
-            return;
-        }
-        let id = self.rscs[rsc].id.clone();
-        self.custom_action(Some(rsc), op_key(&id, &Task::Delete, 0), Task::Delete, Some(node), false);
-        self.order_rsc_actions(rsc, &Task::Stop, rsc, &Task::Delete, OrderFlags::ORDERED);
-        self.order_rsc_actions(rsc, &Task::Delete, rsc, &Task::Start, OrderFlags::ORDERED);
-    }
-
-    /// Compares a recorded operation with the configuration and schedules what a change needs.
-    fn check_action_config(&mut self, rsc: RscIx, node: NodeIx, op: NodeId) -> bool {
-        let doc = self.doc.clone();
-        let task = &Task::from(doc.attr(op, "operation").unwrap_or(""));
-        let interval = parse_uint(doc.attr(op, "interval"));
-        if interval > 0 && self.op_config(rsc, task, interval, false).is_none() {
-            if self.config.cancel_removed_actions {
-                self.schedule_cancel(rsc, doc.attr(op, "call-id"), task, interval, node);
-            }
-            return true;
-        }
-        let digest = self.full_digest(rsc, op, node);
-        let task = match task {
-            Task::Monitor | Task::MigrateFrom | Task::Promote if interval == 0 => &Task::Start,
-            task => task,
-        };
-        if self.only_secret_changed(op, &digest) {
-            let interval = cib_model::text::readable_interval(interval);
-            self.lines.push(Line::Info(format!(
-                "Only 'private' parameters to {interval}-interval {task} for {} on {} changed: {}",
-                self.rscs[rsc].id,
-                self.nodes[node].name,
-                doc.attr(op, "transition-magic").unwrap_or("")
-            )));
-            return false;
-        }
-        match digest.result {
-            Match::Same => return false,
-            Match::Restart => self.force_restart(rsc, task, interval, node),
-            Match::Unknown | Match::Mismatch if interval > 0 => {
-                self.reschedule_recurring(rsc, task, interval, node);
-            }
-            Match::Unknown | Match::Mismatch => {
-                if doc.attr(op, "op-restart-digest").is_some() || self.expired_ops.contains(&op) {
-                    self.trigger_unfencing(Some(rsc), Some(node), "Device parameters changed (reload)", None);
-                    self.schedule_reload(rsc, Some(node));
-                } else {
-                    self.force_restart(rsc, task, interval, node);
-                }
-            }
-        }
-        true
-    }
-
-    fn only_secret_changed(&self, op: NodeId, digest: &Digest) -> bool {
-        let recorded = self.doc.attr(op, "op-secure-digest");
-        self.opts.sanitized
-            && digest.result != Match::Same
-            && recorded.is_some()
-            && recorded == digest.secure.as_deref()
-    }
-
-    fn force_restart(&mut self, rsc: RscIx, task: &Task, interval: u32, node: NodeIx) {
-        let key = op_key(&self.rscs[rsc].id, task, interval);
-        let required = self.custom_action(Some(rsc), key, task.clone(), None, false);
-        self.set_reason(required, "resource definition change", true);
-        self.trigger_unfencing(Some(rsc), Some(node), "Device parameters changed", None);
-    }
-
-    fn schedule_reload(&mut self, rsc: RscIx, node: Option<NodeIx>) {
-        if self.rscs[rsc].variant != Variant::Primitive {
-            for child in self.rscs[rsc].children.clone() {
-                self.schedule_reload(child, node);
-            }
-            return;
-        }
-        let r = &self.rscs[rsc];
-        if node.is_none() || !r.is(ResourceFlags::MANAGED) || r.is(ResourceFlags::FAILED) {
-            return;
-        }
-        if r.is(ResourceFlags::START_PENDING) {
-            self.stop_action(rsc, node, false);
-            return;
-        }
-        let id = r.id.clone();
-        self.rscs[rsc].flags |= ResourceFlags::RELOAD;
-        let key = op_key(&id, &Task::ReloadAgent, 0);
-        let reload = self.custom_action(Some(rsc), key, Task::ReloadAgent, node, false);
-        self.set_reason(reload, "resource definition change", false);
-        for then in [Task::Stop, Task::Demote] {
-            self.new_ordering(
-                (None, None, Some(reload)),
-                (Some(rsc), Some(op_key(&id, then, 0)), None),
-                OrderFlags::ORDERED | OrderFlags::THEN_CANCELS_FIRST,
+/// CH2.1.
+fn clean_up(inputs: Inputs<'_>, plan: &mut Actions, resource: ResourceIdx, node: NodeIdx) {
+    if !plan.goals[resource].failed && plan.goals.nodes[node].is_online_and_clean() {
+        request(inputs, plan, resource, Operation::Delete, node, CHANGED);
+        declare(inputs, plan, (resource, Operation::Stop), (resource, Operation::Delete), Marks::PLAIN);
+        declare(inputs, plan, (resource, Operation::Delete), (resource, Operation::Start), Marks::PLAIN);
+        // OR5.1
+        if plan.goals[resource].managed && plan.table.newest(resource, Operation::LrmDelete).is_none() {
+            declare(
+                inputs,
+                plan,
+                (resource, Operation::Delete),
+                (resource, Operation::Monitor),
+                Marks::SAME_NODE | Marks::SUPERSEDE,
             );
         }
+    }
+}
+
+/// RO4.2.
+fn cancel(
+    inputs: Inputs<'_>,
+    plan: &mut Actions,
+    resource: ResourceIdx,
+    node: NodeIdx,
+    record: Record<'_>,
+    cause: Cause,
+) {
+    let Some(task) = record.task() else { return };
+    let key =
+        Key { resource, operation: plan.table.operations.intern(&task), interval_ms: record.interval_ms() };
+    let cancellation = recurring::cancel(inputs, plan, key, node, cause, record.call_id());
+    declare(inputs, plan, (resource, Operation::Stop), cancellation, Marks::PLAIN);
+}
+
+/// The second and third rows of CH2.3, and CH2.4.
+fn check_record(
+    inputs: Inputs<'_>,
+    plan: &mut Actions,
+    comparer: &mut Comparer,
+    resource: ResourceIdx,
+    node: NodeIdx,
+    record: Record<'_>,
+) {
+    let (Some(task), interval_ms) = (record.task(), record.interval_ms()) else { return };
+    let mut defined = inputs.resource(resource).operations().iter();
+    if interval_ms > 0 && !defined.any(|op| op.enabled && op.task == task && op.interval_ms == interval_ms) {
+        // GR6.2
+        inputs.state.parameters(resource, None, &mut plan.recheck);
+        if inputs.options().cancel_removed_actions {
+            cancel(inputs, plan, resource, node, record, Cause::DefinitionChange);
+        }
+    } else {
+        let subject = Subject { resource, node, host: plan.goals.address_host(inputs, resource) };
+        let comparison = comparer.compare(inputs.state, subject, record, &mut plan.recheck);
+        if comparison.verdict == Verdict::Same {
+            return;
+        }
+        let task = if interval_ms == 0 { Task::Start } else { task };
+        if comparison.only_private {
+            return plan.notes.push(format!(
+                "Only 'private' parameters to {}-interval {task} for {} on {} changed: {}",
+                readable_interval(interval_ms),
+                inputs.resource(resource).id,
+                inputs.state.node_name(node),
+                record.magic().unwrap_or_default()
+            ));
+        }
+        let key = Key { resource, operation: plan.table.operations.intern(&task), interval_ms };
+        let needs_restart =
+            comparison.verdict == Verdict::Restart || (interval_ms == 0 && record.restart_digest().is_none());
+        apply_change(inputs, plan, key, node, needs_restart);
+    }
+    if inputs.state.fail_count(resource, node).effective != Score::ZERO {
+        request(inputs, plan, resource, Operation::ClearFailcount, node, CHANGED);
+    }
+}
+
+/// CH3.1.
+fn apply_change(inputs: Inputs<'_>, plan: &mut Actions, key: Key, node: NodeIdx, needs_restart: bool) {
+    if needs_restart {
+        let action = request_key(inputs, plan, key, None, CHANGED);
+        plan.table[action].remark = Some(Remark::DefinitionChange);
+        fence_requests::unfence_for_change(inputs, plan, key.resource, node, &FenceReason::DeviceRestarts);
+    } else if key.interval_ms > 0 {
+        fence_requests::unfence_for_change(
+            inputs,
+            plan,
+            key.resource,
+            node,
+            &FenceReason::DeviceMonitorChanged,
+        );
+        let action = request_key(inputs, plan, key, Some(node), None);
+        plan.table[action].flags |= Flags::RUN_AGAIN;
+    } else {
+        fence_requests::unfence_for_change(inputs, plan, key.resource, node, &FenceReason::DeviceReloads);
+        reload(inputs, plan, key.resource, node);
+    }
+}
+
+/// CH3.2.
+fn reload(inputs: Inputs<'_>, plan: &mut Actions, resource: ResourceIdx, node: NodeIdx) {
+    let goal = plan.goals[resource];
+    if !goal.managed || goal.failed {
+        return;
+    }
+    if goal.has_pending_start {
+        request(inputs, plan, resource, Operation::Stop, node, CHANGED);
+        return;
+    }
+    plan.goals[resource].reloads = true;
+    let reload = request(inputs, plan, resource, Operation::ReloadAgent, node, CHANGED);
+    plan.table[reload].remark = Some(Remark::DefinitionChange);
+    for operation in [Operation::Stop, Operation::Demote] {
+        declare(inputs, plan, reload, (resource, operation), Marks::PLAIN | Marks::SUPERSEDE);
     }
 }

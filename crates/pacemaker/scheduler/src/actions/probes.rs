@@ -1,480 +1,268 @@
-//! Probes, which detect where resources are already running.
+//! Which resources are probed on which nodes (PR1, PR2, PR3.1).
 
-use std::cmp::Ordering as Cmp;
+use cib_model::fast_hash::FastMap;
 
-use base::Task;
-use cib_model::text::{Str, op_key};
+use super::Operation::{Monitor, ReloadAgent, Start, Stop};
+use super::declared::declare;
+use super::remote::{self, Connection};
+use super::request::{NOT_RUNNING, RUNNING_PROMOTED, assess};
+use super::{Action, ActionIdx, Actions, Cause, Inputs, Kind, Marks, fence_requests};
+use crate::config::{Bundle, Details, NodeKind};
+use crate::constraints::Discovery;
+use crate::observed::FenceReason;
+use crate::{NodeIdx, ResourceIdx, Role};
 
-use crate::cluster::Cluster;
-use crate::model::*;
-
-/// Expected exit status of probes.
-const NOT_RUNNING: i32 = 7;
-const PROMOTED: i32 = 8;
-
-impl Cluster {
-    pub(crate) fn schedule_probes(&mut self) {
-        self.make_room_for_probes();
-        for node in self.node_order.clone() {
-            if !self.nodes[node].online {
-                if self.is_failed_remote(node) {
-                    self.fence_node(node, "the connection is unrecoverable", false);
-                }
-                continue;
+pub(super) fn request_all(inputs: Inputs<'_>, plan: &mut Actions) {
+    if !inputs.options().startup_probes {
+        return;
+    }
+    let candidates = Candidates::new(inputs);
+    let mut prober =
+        Prober { inputs, plan, assigned: FastMap::default(), has_unique_parts: FastMap::default() };
+    for &node in inputs.nodes() {
+        let (condition, configured) = (prober.plan.goals.nodes[node], inputs.state.node(node));
+        if !condition.online {
+            // PR1.2
+            let connection = configured.connection.filter(|_| configured.kind == NodeKind::Remote);
+            if connection.is_some_and(|connection| {
+                remote::state(inputs, prober.plan, connection, node) == Connection::Lost
+            }) {
+                fence_requests::request(inputs, prober.plan, node, FenceReason::ConnectionLost);
             }
-            if self.nodes[node].unclean || !self.nodes[node].is(NodeFlags::PROBES_ALLOWED) {
-                continue;
-            }
-            for rsc in self.top.clone() {
-                self.create_probe(rsc, node);
+        } else if !condition.unclean && inputs.state.node_state(node).allows_probes {
+            prober.plan.goals.nodes[node].is_probed = true;
+            for position in candidates.on(inputs, node) {
+                prober.resource(inputs.placement.resource_order()[position], node);
             }
         }
     }
-
-    /// Reserves capacity for the probes up front, because these are the longest lists and growing them would copy them
-    /// repeatedly.
-    fn make_room_for_probes(&mut self) {
-        let online = self.nodes.iter().filter(|n| n.online).count();
-        let mut all = 0;
-        for rsc in self.rscs.iter_mut().filter(|r| r.variant == Variant::Primitive && r.parent.is_none()) {
-            let unknown = online.saturating_sub(rsc.probed.iter().filter(|known| **known).count());
-            rsc.actions.reserve(unknown);
-            all += unknown;
-        }
-        self.actions.reserve(all);
-    }
-
-    fn create_probe(&mut self, rsc: RscIx, node: NodeIx) -> bool {
-        match self.rscs[rsc].variant {
-            Variant::Primitive | Variant::Group => self.probe_rsc(rsc, node),
-            Variant::Clone => self.probe_clone(rsc, node),
-            Variant::Bundle => self.probe_bundle(rsc, node),
+    for primitive in plan.goals.primitives(inputs) {
+        if !plan.table.probes(primitive).is_empty() {
+            order_probes(inputs, plan, primitive);
         }
     }
+}
 
-    fn probe_rsc(&mut self, rsc: RscIx, node: NodeIx) -> bool {
-        if !self.config.probe_resources {
-            return false;
-        }
-        let r = &self.rscs[rsc];
-        if self.nodes[node].is_remote
-            && (r.any(ResourceFlags::FENCE_DEVICE | ResourceFlags::REMOTE_CONNECTION)
-                || (self.is_guest(node) && self.contained_guest(rsc).is_some()))
-        {
-            return false;
-        }
-        if !r.children.is_empty() {
-            let mut any = false;
-            for child in r.children.clone() {
-                any |= self.create_probe(child, node);
-            }
-            return any;
-        }
-        if (r.launcher.is_some() && !r.is(ResourceFlags::REMOTE_CONNECTION))
-            || r.is(ResourceFlags::REMOVED)
-            || r.probed_on(node)
-        {
-            return false;
-        }
-        let top = self.uber_parent(rsc);
-        let allowed = slot(&r.allowed, node).copied();
-        let exclusive =
-            r.is(ResourceFlags::EXCLUSIVE_PROBES) || self.rscs[top].is(ResourceFlags::EXCLUSIVE_PROBES);
-        if exclusive && allowed.is_none_or(|a| a.probe != ProbeMode::Exclusive) {
-            return false;
-        }
-        if allowed.unwrap_or(self.nodes[node].base).probe == ProbeMode::Never {
-            return false;
-        }
-        if let Some(guest) = self.guest_launcher(node)
-            && !self.guest_probeable(node, guest, top)
-        {
-            return false;
-        }
-        self.add_probe(rsc, node, top);
-        true
-    }
+/// The top-level resources that may need a probe on a node, by their positions in resource order. In a cluster with many
+/// remote nodes, most resources are connections, launchers or limited to a few nodes, and need not be considered on each.
+#[derive(Default)]
+struct Candidates {
+    on_cluster_nodes: Vec<usize>,
+    on_remote_nodes: Vec<usize>,
+    on_guest_nodes: Vec<usize>,
+    exclusive: FastMap<NodeIdx, Vec<usize>>,
+}
 
-    /// Whether a guest node's launcher stays up, so that resources on the node can be probed.
-    fn guest_probeable(&mut self, node: NodeIx, guest: RscIx, top: RscIx) -> bool {
-        let start = op_key(&self.rscs[top].id, &Task::Start, 0);
-        let g = &self.rscs[guest];
-        if g.role == Role::Stopped {
-            if g.assigned.is_some_and(|n| !g.probed_on(n)) {
-                let probe = op_key(&g.id, &Task::Monitor, 0);
-                self.new_ordering(
-                    (Some(guest), Some(probe), None),
-                    (Some(top), Some(start), None),
-                    OrderFlags::ORDERED,
-                );
-            }
-            return false;
-        }
-        let n = &self.nodes[node];
-        let moves = g.role > Role::Stopped && g.assigned.is_some_and(|n| !g.active_nodes.contains(&n));
-        if n.is(NodeFlags::REMOTE_RESET)
-            || n.unclean
-            || g.is(ResourceFlags::FAILED)
-            || g.next_role == Role::Stopped
-            || moves
-        {
-            let stop = op_key(&g.id, &Task::Stop, 0);
-            self.new_ordering(
-                (Some(guest), Some(stop), None),
-                (Some(top), Some(start), None),
-                OrderFlags::ORDERED,
-            );
-            return false;
-        }
-        true
-    }
-
-    fn add_probe(&mut self, rsc: RscIx, node: NodeIx, top: RscIx) {
-        let r = &self.rscs[rsc];
-        let known = r.action_index.operations.iter().find(|op| op.probe).map(|op| op.key.clone());
-        let key = known.unwrap_or_else(|| op_key(&r.id, &Task::Monitor, 0));
-        let probe = self.custom_action(Some(rsc), key, Task::Monitor, Some(node), false);
-        self.actions[probe].flags.remove(ActionFlags::OPTIONAL);
-        self.order_vs_unfencing(rsc, node, probe, OrderFlags::ORDERED);
-        if !self.rscs[rsc].active_nodes.contains(&node) {
-            self.expect_result(probe, NOT_RUNNING);
-        } else if self.rscs[rsc].role == Role::Promoted {
-            self.expect_result(probe, PROMOTED);
-        }
-        let top = if self.is_clone(top) { top } else { rsc };
-        let mut flags = OrderFlags::ORDERED;
-        if !self.actions[probe].is(ActionFlags::RUNNABLE) && self.rscs[top].active_nodes.is_empty() {
-            flags |= OrderFlags::UNRUNNABLE_FIRST_BLOCKS;
-        }
-        let next = ActIx::from(usize::from(probe) + 1);
-        match self.orderings.last_mut() {
-            Some(Ordering::Probes { end, flags: same, .. }) if *end == probe && *same == flags => *end = next,
-            _ => self.orderings.push(Ordering::Probes { first: probe, end: next, flags }),
-        }
-    }
-
-    fn probed_anywhere_in(&self, rsc: RscIx, node: NodeIx) -> bool {
-        let r = &self.rscs[rsc];
-        if r.children.is_empty() {
-            return r.probed_on(node);
-        }
-        r.children.iter().any(|c| self.probed_anywhere_in(*c, node))
-    }
-
-    fn probe_clone(&mut self, clone: RscIx, node: NodeIx) -> bool {
-        if self.rscs[clone].is(ResourceFlags::EXCLUSIVE_PROBES) {
-            let allowed = slot(&self.rscs[clone].allowed, node);
-            if allowed.is_none_or(|a| a.probe != ProbeMode::Exclusive) {
-                if let Some(cell) = slot_mut(self.row_mut(clone), node) {
-                    cell.present = false;
-                    let old = cell.score;
-                    self.note_change(clone, node, &Str::lit("resource-discovery=never"), Some(old), None);
-                }
-                return false;
-            }
-        }
-        self.sort_children_by_number(clone);
-        let children = self.rscs[clone].children.clone();
-        if self.rscs[clone].is(ResourceFlags::UNIQUE) {
-            let mut any = false;
-            for child in children {
-                any |= self.create_probe(child, node);
-            }
-            return any;
-        }
-        let probed = children.iter().copied().find(|c| self.probed_anywhere_in(*c, node));
-        let assigned =
-            || children.iter().copied().find(|c| self.place(*c, PlaceFlags::ASSIGNED) == Some(node));
-        match probed.or_else(assigned).or(children.first().copied()) {
-            Some(child) => self.create_probe(child, node),
-            None => false,
-        }
-    }
-
-    pub(crate) fn sort_children_by_number(&mut self, rsc: RscIx) {
-        // This runs once per node, so the instances are usually sorted already.
-        if self.rscs[rsc].children.iter().map(|c| self.instance_number(*c)).is_sorted() {
-            return;
-        }
-        let mut children = std::mem::take(&mut self.rscs[rsc].children);
-        cib_model::text::merge_sort(&mut children, &mut |a, b| self.compare_numbers(a, b));
-        self.rscs[rsc].children = children;
-    }
-
-    /// Orders instances by the number at the end of their id.
-    pub(crate) fn compare_numbers(&self, a: RscIx, b: RscIx) -> Cmp {
-        self.instance_number(a).cmp(&self.instance_number(b))
-    }
-
-    fn instance_number(&self, rsc: RscIx) -> i64 {
-        let id = &self.rscs[rsc].id;
-        let at = id.rfind(':').or_else(|| id.rfind('-'));
-        at.and_then(|at| cib_model::text::parse_int(id.get(at + 1..)?)).unwrap_or(0)
-    }
-
-    fn probe_bundle(&mut self, bundle: RscIx, node: NodeIx) -> bool {
-        let replicas = self.replicas(bundle);
-        let single = self.max_per_node(bundle) == 1;
-        let mut any = false;
-        for replica in &replicas {
-            if let Some(ip) = replica.ip {
-                any |= self.create_probe(ip, node);
-            }
-            if let Some(child) = replica.child.filter(|_| replica.node == Some(node)) {
-                any |= self.create_probe(child, node);
-            }
-            if self.create_probe(replica.container, node) {
-                any = true;
-                // These orderings apply to the probes on all nodes.
-                let key = op_key(&self.rscs[replica.container].id, &Task::Monitor, 0);
-                if single && self.find_actions(replica.container, &key, None).len() == 1 {
-                    self.order_replicas_after_probe(&replicas, replica.container);
-                }
-            }
-            if let Some(remote) = replica.remote
-                && self.create_probe(remote, node)
-            {
-                let key = op_key(&self.rscs[remote].id, &Task::Monitor, 0);
-                if let Some(probe) = self.first_action_by_key(remote, &key, Some(node)) {
-                    any = true;
-                    let start = op_key(&self.rscs[replica.container].id, &Task::Start, 0);
-                    self.new_ordering(
-                        (Some(replica.container), Some(start), None),
-                        (Some(remote), None, Some(probe)),
-                        OrderFlags::NESTED_REMOTE_PROBE,
-                    );
-                }
-            }
-        }
-        any
-    }
-
-    fn order_replicas_after_probe(&mut self, replicas: &[Replica], probed: RscIx) {
-        for other in replicas.iter().map(|r| r.container).filter(|c| *c != probed) {
-            let probe = op_key(&self.rscs[probed].id, &Task::Monitor, 0);
-            let start = op_key(&self.rscs[other].id, &Task::Start, 0);
-            self.new_ordering(
-                (Some(probed), Some(probe), None),
-                (Some(other), Some(start), None),
-                OrderFlags::ORDERED | OrderFlags::IF_ON_SAME_NODE,
-            );
-        }
-    }
-
-    // Orderings implied by probes
-
-    pub(crate) fn order_probes(&mut self) {
-        let leads = self.lead_to_restarts();
-        for rsc in self.top.clone() {
-            self.order_probes_of(rsc, &leads);
-        }
-        self.order_probes_before_stops();
-    }
-
-    /// Marks the actions that a restart depends on, directly or indirectly. Traversing the orderings from any other action
-    /// would find nothing. (The traversals never follow the orderings that they add.)
-    fn lead_to_restarts(&self) -> Vec<bool> {
-        let restarts = |action: &ActIx| {
-            let a = &self.actions[*action];
-            let ends = match &a.task {
-                Task::Start => "stop",
-                Task::Promote => "demote",
-                _ => return false,
-            };
-            let rsc = a.rsc.filter(|r| self.rscs[*r].variant == Variant::Primitive);
-            rsc.is_some_and(|r| {
-                let others = self.rscs[r].action_index.others.iter();
-                others.map(|o| &self.actions[*o]).any(|o| !o.is(ActionFlags::PSEUDO) && o.key.contains(ends))
-            })
-        };
-        let mut leads = vec![false; self.actions.len()];
-        let mut queue: Vec<ActIx> = self.actions.indices().filter(restarts).collect();
-        while let Some(then) = queue.pop() {
-            match leads.get_mut(usize::from(then)) {
-                Some(cell) if !*cell => *cell = true,
-                _ => continue,
-            }
-            let chained = self.actions[then].rsc;
-            // An ordering without flags may have been disabled on this side only.
-            let followed = |input: &&Related| {
-                input.flags == OrderFlags::empty()
-                    || input.flags.contains(OrderFlags::FIRST_IMPLIES_THEN)
-                    || (chained.is_some()
-                        && self.actions[input.action]
-                            .rsc
-                            .is_some_and(|r| self.rscs[r].variant >= Variant::Group))
-            };
-            queue.extend(self.actions[then].before.iter().filter(followed).map(|input| input.action));
-        }
-        leads
-    }
-
-    fn order_probes_of(&mut self, rsc: RscIx, leads: &[bool]) {
-        if self.rscs[rsc].variant != Variant::Primitive {
-            for child in self.rscs[rsc].children.clone() {
-                self.order_probes_of(child, leads);
-            }
-            return;
-        }
-        for probe in self.rsc_actions(rsc, None, &Task::Monitor, false) {
-            let mut at = self.actions[probe].after.len();
-            while at > 0 {
-                at -= 1;
-                let Some(then) = self.actions[probe].after.get(at).copied() else { continue };
-                self.start_orderings_for_probe(probe, then);
-                let mut marked = Vec::new();
-                self.restart_orderings_for_probe(probe, then.action, leads, &mut marked);
-                for action in marked {
-                    self.actions[action].flags.remove(ActionFlags::DETECT_LOOP);
-                }
-            }
-        }
-    }
-
-    fn start_orderings_for_probe(&mut self, probe: ActIx, after: Related) {
-        let Some(after_rsc) = self.actions[after.action].rsc else { return };
-        let Some(probe_rsc) = self.actions[probe].rsc else { return };
-        if self.rscs[after_rsc].variant <= Variant::Group
-            || self.actions[probe].is(ActionFlags::RUNNABLE)
-            || after.flags.contains(OrderFlags::UNRUNNABLE_FIRST_BLOCKS)
-            || self.top_of(probe_rsc, false) != after_rsc
-            || self.actions[after.action].task != Task::Start
-        {
-            return;
-        }
-        for at in (0..self.actions[after.action].after.len()).rev() {
-            let Some(then) = self.actions[after.action].after.get(at).copied() else { continue };
-            let Some(rsc) = self.actions[then.action].rsc else { continue };
-            if self.rscs[rsc].active_nodes.is_empty()
-                && self.top_of(rsc, false) == after_rsc
-                && self.actions[then.action].task == Task::Start
-            {
-                self.order_actions(
-                    probe,
-                    then.action,
-                    OrderFlags::ORDERED | OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
-                );
-            }
-        }
-    }
-
-    fn restart_orderings_for_probe(
-        &mut self,
-        probe: ActIx,
-        after: ActIx,
-        leads: &[bool],
-        marked: &mut Vec<ActIx>,
-    ) {
-        if leads.get(usize::from(after)) == Some(&false) {
-            return;
-        }
-        let Some(probe_rsc) = self.actions[probe].rsc else { return };
-        if self.rscs[probe_rsc].variant != Variant::Primitive
-            || self.actions[probe].task != Task::Monitor
-            || self.actions[after].is(ActionFlags::DETECT_LOOP)
-        {
-            return;
-        }
-        self.actions[after].flags |= ActionFlags::DETECT_LOOP;
-        marked.push(after);
-        let after_rsc = self.actions[after].rsc;
-        if let Some(rsc) =
-            after_rsc.filter(|r| self.rscs[*r].variant == Variant::Primitive && *r != probe_rsc)
-        {
-            let then = match &self.actions[after].task {
-                Task::Start => self.rsc_actions(rsc, None, &Task::Stop, false),
-                Task::Promote => self.rsc_actions(rsc, None, &Task::Demote, false),
-                _ => Vec::new(),
-            };
-            for then in then {
-                if !self.actions[then].is(ActionFlags::PSEUDO) {
-                    self.order_actions(probe, then, OrderFlags::ORDERED);
-                }
-            }
-        }
-        let collective = after_rsc.filter(|r| self.rscs[*r].variant > Variant::Group);
-        let interleave = collective.is_some_and(|r| self.meta_true(r, "interleave"));
-        let compatible = match collective.filter(|_| interleave) {
-            Some(rsc) => self.compatible_instance(probe_rsc, rsc, Role::Unknown, false, None),
-            None => None,
-        };
-        for at in (0..self.actions[after].after.len()).rev() {
-            let Some(then) = self.actions[after].after.get(at).copied() else { continue };
-            if !then.flags.contains(OrderFlags::FIRST_IMPLIES_THEN) {
-                let (Some(rsc), Some(chained)) = (after_rsc, self.actions[then.action].rsc) else { continue };
-                if self.rscs[rsc].variant < Variant::Group
-                    || self.rscs[probe_rsc].parent == Some(rsc)
-                    || self.rscs[chained].variant > Variant::Group
-                    || self.rscs[chained].parent != Some(rsc)
-                    || (collective.is_some() && interleave && compatible != Some(chained))
-                {
-                    continue;
-                }
-            }
-            self.restart_orderings_for_probe(probe, then.action, leads, marked);
-        }
-    }
-
-    fn order_probes_before_stops(&mut self) {
-        let orderings = std::mem::take(&mut self.orderings);
-        for ordering in &orderings {
-            let Ordering::Ends(order) = ordering else { continue };
-            let Some(first_rsc) = order.first_rsc.filter(|r| Some(*r) != order.then_rsc) else { continue };
-            if order.flags == OrderFlags::empty()
-                || (order.first.is_none() && order.first_task.is_none())
-                || (order.then.is_none() && order.then_task.is_none())
-            {
-                continue;
-            }
-            let is_stop = |action: Option<ActIx>, task: &Option<Str>| match action {
-                Some(action) => self.actions[action].task == Task::Stop,
-                None => task.as_ref().is_some_and(|t| t.ends_with("_stop_0")),
-            };
-            if !is_stop(order.first, &order.first_task) {
-                continue;
-            }
-            if order.then_rsc.is_some()
-                && self.rscs[first_rsc].launcher == order.then_rsc
-                && is_stop(order.then, &order.then_task)
-            {
-                continue;
-            }
-            let mut flags = OrderFlags::ORDERED;
-            flags |= order.flags & (OrderFlags::IF_FIRST_UNMIGRATABLE | OrderFlags::IF_ON_SAME_NODE);
-            if order.flags == OrderFlags::IF_REQUIRED_ON_SAME_NODE
-                || order.flags == OrderFlags::IF_ON_SAME_NODE_OR_TARGET
-            {
-                flags = order.flags;
-            }
-            let probes = self.rsc_actions(first_rsc, None, &Task::Monitor, false);
-            if probes.is_empty() {
-                continue;
-            }
-            let thens = match (order.then, order.then_rsc, &order.then_task) {
-                (Some(then), ..) => vec![then],
-                (None, Some(rsc), Some(task)) => self.find_actions(rsc, task, None),
-                _ => Vec::new(),
-            };
-            for probe in probes {
-                for then in &thens {
-                    if self.probe_needed_before(probe, *then) {
-                        self.order_actions(probe, *then, flags);
+impl Candidates {
+    fn new(inputs: Inputs<'_>) -> Candidates {
+        let mut candidates = Candidates::default();
+        for (position, &top) in inputs.placement.resource_order().iter().enumerate() {
+            if !inputs.has_instances(top) && inputs.placement.has_exclusive_discovery(top) {
+                for &member in inputs.members_or_self(&top) {
+                    for node in inputs.placement.exclusive_nodes(member) {
+                        candidates.exclusive.entry(node).or_default().push(position);
                     }
                 }
+                continue;
+            }
+            for (kind, list) in [
+                (NodeKind::Cluster, &mut candidates.on_cluster_nodes),
+                (NodeKind::Remote, &mut candidates.on_remote_nodes),
+                (NodeKind::Guest, &mut candidates.on_guest_nodes),
+            ] {
+                if !inputs.is_primitive(top) || can_be_probed_on(inputs, top, kind) {
+                    list.push(position);
+                }
             }
         }
-        self.orderings = orderings;
+        candidates
     }
 
-    fn probe_needed_before(&self, probe: ActIx, then: ActIx) -> bool {
-        let (p, t) = (&self.actions[probe], &self.actions[then]);
-        if t.task == Task::Fence
-            && p.node.is_some()
-            && p.node == t.node
-            && t.meta.get("stonith_action").is_some_and(|op| op.eq_ignore_ascii_case("on"))
-        {
-            return false;
+    fn on(&self, inputs: Inputs<'_>, node: NodeIdx) -> Vec<usize> {
+        let mut positions = match inputs.state.node(node).kind {
+            NodeKind::Cluster => self.on_cluster_nodes.clone(),
+            NodeKind::Remote => self.on_remote_nodes.clone(),
+            NodeKind::Guest => self.on_guest_nodes.clone(),
+        };
+        if let Some(exclusive) = self.exclusive.get(&node) {
+            positions.extend(exclusive);
+            positions.sort();
+            positions.dedup();
         }
-        !(t.task == Task::Shutdown && p.node.is_some() && t.node.is_some() && p.node != t.node)
+        positions
+    }
+}
+
+/// The conditions of PR1.3 that are the same for all nodes of a kind.
+fn can_be_probed_on(inputs: Inputs<'_>, primitive: ResourceIdx, kind: NodeKind) -> bool {
+    let resource = inputs.resource(primitive);
+    let is_excluded = resource.is_orphan
+        || (resource.launcher.is_some() && !resource.is_connection)
+        || (kind != NodeKind::Cluster && (resource.is_fence_device || resource.is_connection))
+        || (kind == NodeKind::Guest && inputs.launches_guest(primitive));
+    !is_excluded
+}
+
+/// Whether exclusive discovery keeps a clone away from a node (PR2.3).
+pub(super) fn skips_clone(inputs: Inputs<'_>, clone: ResourceIdx, node: NodeIdx) -> bool {
+    inputs.placement.has_exclusive_discovery(clone)
+        && inputs.placement.scores(clone).discovery(node) != Discovery::Exclusive
+}
+
+struct Prober<'a> {
+    inputs: Inputs<'a>,
+    plan: &'a mut Actions,
+    /// For each anonymous clone that needs probes, the first instance that is assigned to each node.
+    assigned: FastMap<ResourceIdx, FastMap<NodeIdx, ResourceIdx>>,
+    has_unique_parts: FastMap<ResourceIdx, bool>,
+}
+
+impl Prober<'_> {
+    fn resource(&mut self, resource: ResourceIdx, node: NodeIdx) {
+        let inputs = self.inputs;
+        match &inputs.resource(resource).details {
+            Details::Primitive | Details::Group(_) => {
+                for &primitive in inputs.members_or_self(&resource) {
+                    self.primitive(primitive, node);
+                }
+            }
+            Details::Clone(_) if skips_clone(inputs, resource, node) => {}
+            Details::Clone(_) => {
+                // PR2.4
+                self.plan.goals[resource].has_placed_order = false;
+                if inputs.resource(resource).is_unique {
+                    for &instance in inputs.children(resource) {
+                        self.resource(instance, node);
+                    }
+                } else if let Some(instance) = self.anonymous_instance(resource, node) {
+                    self.resource(instance, node);
+                }
+            }
+            Details::Bundle(bundle) => self.bundle(bundle, node),
+        }
+    }
+
+    /// PR2.2. There is none if the state of a cloned primitive is known.
+    fn anonymous_instance(&mut self, clone: ResourceIdx, node: NodeIdx) -> Option<ResourceIdx> {
+        let inputs = self.inputs;
+        let instances = inputs.children(clone);
+        let first = *instances.first()?;
+        // The clone knows what its anonymous parts know (H6.6), but C4.3 can leave unique ones in it.
+        let has_unique = *self.has_unique_parts.entry(clone).or_insert_with(|| {
+            inputs.state.config.subtree(clone).any(|part| inputs.resource(part).is_unique)
+        });
+        if has_unique || inputs.is_known(clone, node) {
+            if !has_unique && inputs.is_primitive(first) {
+                return None;
+            }
+            let is_known = |instance: &&ResourceIdx| {
+                inputs.members_or_self(instance).iter().any(|member| inputs.is_known(*member, node))
+            };
+            if let Some(instance) = instances.iter().find(is_known) {
+                return Some(*instance);
+            }
+        }
+        let assigned = self.assigned.entry(clone).or_insert_with(|| {
+            let with_node =
+                |instance: &ResourceIdx| Some((self.plan.goals.only_node(inputs, *instance)?, *instance));
+            instances.iter().rev().filter_map(with_node).collect()
+        });
+        Some(assigned.get(&node).copied().unwrap_or(first))
+    }
+
+    /// PR2.5.
+    fn bundle(&mut self, bundle: &Bundle, node: NodeIdx) {
+        for replica in &bundle.replicas {
+            let instance = replica.instance.filter(|_| replica.node == Some(node));
+            for part in [replica.ip, instance, Some(replica.container)].into_iter().flatten() {
+                self.primitive(part, node);
+            }
+            if let Some(probe) = replica.connection.and_then(|connection| self.primitive(connection, node)) {
+                declare(self.inputs, self.plan, (replica.container, Start), probe, Marks::NESTED);
+            }
+        }
+    }
+
+    fn primitive(&mut self, primitive: ResourceIdx, node: NodeIdx) -> Option<ActionIdx> {
+        let (inputs, plan) = (self.inputs, &mut *self.plan);
+        if inputs.is_known(primitive, node)
+            || !can_be_probed_on(inputs, primitive, inputs.state.node(node).kind)
+        {
+            return None;
+        }
+        let outermost = inputs.outermost(primitive);
+        let is_discovered = match inputs.placement.scores(primitive).discovery(node) {
+            Discovery::Always => {
+                ![primitive, outermost].into_iter().any(|r| inputs.placement.has_exclusive_discovery(r))
+            }
+            Discovery::Never => false,
+            Discovery::Exclusive => true,
+        };
+        if !is_discovered || waits_for_launcher(inputs, plan, outermost, node) {
+            return None;
+        }
+        // PR1.5
+        let mut action = Action::new(Some(primitive), Monitor, Some(node));
+        action.cause = Some(Cause::UnknownState);
+        if !inputs.active_nodes(primitive).contains(&node) {
+            action.expected = NOT_RUNNING;
+        } else if plan.goals[primitive].role == Role::Promoted {
+            action.expected = RUNNING_PROMOTED;
+        }
+        let probe = plan.table.add(action);
+        assess(inputs, plan, probe);
+        fence_requests::unfence_before(inputs, plan, probe, Marks::PLAIN);
+        if !plan.table[probe].is_runnable() {
+            let starter = starter(inputs, primitive);
+            declare(
+                inputs,
+                plan,
+                probe,
+                (starter, Start),
+                Marks::PLAIN | Marks::GATE.when(!inputs.is_active(starter)),
+            );
+        }
+        Some(probe)
+    }
+}
+
+/// If the node is a guest that is not going to stay up, orders the start of `resource` after its launcher (PR1.4).
+fn waits_for_launcher(inputs: Inputs<'_>, plan: &mut Actions, resource: ResourceIdx, node: NodeIdx) -> bool {
+    let Some(launcher) = inputs.state.config.node_launcher(node) else { return false };
+    let (goal, guest) = (plan.goals[launcher], plan.goals.nodes[node]);
+    if goal.role == Role::Stopped {
+        if goal.node.is_some_and(|host| !inputs.is_known(launcher, host)) {
+            declare(inputs, plan, (launcher, Monitor), (resource, Start), Marks::PLAIN);
+        }
+        return true;
+    }
+    let moves = goal.node.is_some_and(|host| !inputs.active_nodes(launcher).contains(&host));
+    let stops = goal.failed || goal.next_role == Role::Stopped || moves || guest.unclean || guest.needs_reset;
+    if stops {
+        declare(inputs, plan, (launcher, Stop), (resource, Start), Marks::PLAIN);
+    }
+    stops
+}
+
+/// The resource whose start waits for a primitive's probes.
+fn starter(inputs: Inputs<'_>, primitive: ResourceIdx) -> ResourceIdx {
+    let outermost = inputs.outermost(primitive);
+    if inputs.kind(outermost) == Kind::Clone { outermost } else { primitive }
+}
+
+/// The orderings that all probes of a primitive share (PR3.1, PR2.5).
+fn order_probes(inputs: Inputs<'_>, plan: &mut Actions, primitive: ResourceIdx) {
+    let probes = (primitive, Monitor);
+    declare(inputs, plan, probes, (starter(inputs, primitive), Start), Marks::PLAIN);
+    if plan.goals[primitive].reloads {
+        declare(inputs, plan, probes, (primitive, ReloadAgent), Marks::PLAIN);
+    }
+    if let Some(bundle) = inputs.parent(primitive).and_then(|parent| inputs.resource(parent).as_bundle())
+        && bundle.replicas_per_host == 1
+        && bundle.containers.contains(&primitive)
+    {
+        for &other in bundle.containers.iter().filter(|other| **other != primitive) {
+            declare(inputs, plan, probes, (other, Start), Marks::PLAIN | Marks::SAME_NODE);
+        }
     }
 }

@@ -1,206 +1,179 @@
-//! Recurring operations: monitors of active and of stopped resources.
+//! Starts and cancels recurring operations (RO).
 
 use base::Task;
-use cib_model::text::{Str, op_key};
 
-use crate::cluster::Cluster;
-use crate::model::*;
+use super::Operation::{Demote, Monitor, Promote, ReloadAgent, Start, Stop};
+use super::declared::declare;
+use super::request::{Key, NOT_RUNNING, RUNNING_PROMOTED, request, request_key};
+use super::{ActionIdx, Actions, Blocker, Cause, Detail, Flags, Inputs, Marks};
+use crate::config::{self, Resource};
+use crate::{NodeIdx, ResourceIdx, Role};
 
-/// A configured recurring operation.
-struct Recurring {
-    name: Task,
-    key: Str,
-    role: Role,
-    interval_ms: u32,
+pub(super) fn request_for(inputs: Inputs<'_>, plan: &mut Actions, primitive: ResourceIdx) {
+    let (goal, resource) = (plan.goals[primitive], inputs.resource(primitive));
+    if goal.blocked || inputs.state.resource_state(primitive).maintenance {
+        return;
+    }
+    // RO2.1
+    let stays_active = !goal.managed || goal.next_role != Role::Stopped;
+    let node = goal.node.filter(|node| stays_active && !inputs.state.node_state(*node).maintenance);
+    let start = node.map(|node| request(inputs, plan, primitive, Start, node, None));
+    for definition in resource.operations().iter().filter(|definition| definition.interval_ms > 0) {
+        if let Some(defect) = defect(resource, definition) {
+            plan.messages.error(defect);
+            continue;
+        }
+        if !definition.enabled {
+            continue;
+        }
+        let operation = plan.table.operations.intern(&definition.task);
+        let key = Key { resource: primitive, operation, interval_ms: definition.interval_ms };
+        let role = definition.role_text().and_then(Role::parse);
+        if role == Some(Role::Stopped) {
+            while_stopped(inputs, plan, key);
+        } else if let (Some(node), Some(start)) = (node, start) {
+            while_active(inputs, plan, key, role, node, start);
+        }
+    }
 }
 
-/// Expected exit status of monitors.
-const NOT_RUNNING: i32 = 7;
-const PROMOTED: i32 = 8;
+/// RO1.2.
+fn defect(resource: &Resource, definition: &config::Operation) -> Option<String> {
+    use Task::{Demote, MigrateFrom, MigrateTo, Promote, ReloadAgent, Start, Stop};
 
-const CANNOT_RECUR: [Task; 7] = [
-    Task::Stop,
-    Task::Start,
-    Task::Demote,
-    Task::Promote,
-    Task::ReloadAgent,
-    Task::MigrateTo,
-    Task::MigrateFrom,
-];
+    let is_alike = |other: &&config::Operation| {
+        other.task == definition.task && other.interval_ms == definition.interval_ms
+    };
+    let Some(id) = &definition.id else {
+        return Some(format!("Ignoring an operation of {} without id", resource.id));
+    };
+    if matches!(definition.task, Start | Stop | Promote | Demote | ReloadAgent | MigrateTo | MigrateFrom) {
+        Some(format!("Ignoring {id} because {} action cannot be recurring", definition.task))
+    } else if resource.operations().iter().filter(is_alike).count() > 1 {
+        Some(format!("Operation {id} is a duplicate: give each {} a different interval", definition.task))
+    } else if definition.role_text().is_some_and(|role| Role::parse(role).is_none()) {
+        Some(format!("Ignoring {id} because its role is not valid"))
+    } else {
+        None
+    }
+}
 
-impl Cluster {
-    pub(crate) fn create_recurring(&mut self, rsc: RscIx) {
-        if self.rscs[rsc].any(ResourceFlags::BLOCKED | ResourceFlags::MAINTENANCE) {
-            return;
+/// RO1.1.
+fn in_effect(plan: &Actions, key: Key, node: NodeIdx) -> Option<ActionIdx> {
+    plan.table
+        .with_key(key.resource, key.operation, key.interval_ms)
+        .find(|id| plan.table[*id].node == Some(node))
+}
+
+/// RO2.
+fn while_active(
+    inputs: Inputs<'_>,
+    plan: &mut Actions,
+    key: Key,
+    role: Option<Role>,
+    node: NodeIdx,
+    start: ActionIdx,
+) {
+    let (primitive, goal) = (key.resource, plan.goals[key.resource]);
+    let is_undisturbed = !plan.table[start].is_required()
+        && in_effect(plan, key, node).is_some_and(|id| !plan.table[id].flags.contains(Flags::RUN_AGAIN));
+    let fits = role.map_or(goal.next_role != Role::Promoted, |role| role == goal.next_role);
+    if !fits {
+        if is_undisturbed {
+            let cancellation = cancel(inputs, plan, key, node, Cause::WrongRole, None);
+            let then = match (goal.role, goal.next_role) {
+                (Role::Started | Role::Unpromoted, Role::Promoted) => Promote,
+                (Role::Started | Role::Unpromoted, Role::Stopped) => Stop,
+                (Role::Promoted, _) => Demote,
+                _ => return,
+            };
+            declare(inputs, plan, cancellation, (primitive, then), Marks::GATE);
         }
-        let assigned = self.rscs[rsc].assigned;
-        let mut start = None;
-        if assigned.is_some_and(|n| !self.nodes[n].maintenance)
-            && (self.rscs[rsc].next_role != Role::Stopped || !self.rscs[rsc].is(ResourceFlags::MANAGED))
-        {
-            start = Some(self.start_action(rsc, assigned, true));
-        }
-        let ops = self.rscs[rsc].ops.clone();
-        for op in ops.iter().filter(|op| op.interval_ms > 0) {
-            let Some(op) = self.recurring(rsc, op) else { continue };
-            if let Some(start) = start {
-                self.recurring_active(rsc, start, assigned, &op);
-            }
-            self.recurring_inactive(rsc, assigned, &op);
+        return;
+    }
+    let action = request_on(inputs, plan, key, node, is_undisturbed);
+    if !plan.table[start].is_runnable() {
+        plan.table[action].block(Blocker::Ordering(start));
+    }
+    if goal.next_role == Role::Promoted {
+        plan.table[action].expected = RUNNING_PROMOTED;
+    }
+    if !goal.managed {
+        return;
+    }
+    declare(inputs, plan, (primitive, Start), action, Marks::TRIGGER | Marks::GATE);
+    if goal.reloads {
+        declare(inputs, plan, (primitive, ReloadAgent), action, Marks::TRIGGER | Marks::GATE);
+    }
+    if goal.next_role == Role::Promoted {
+        declare(inputs, plan, (primitive, Promote), action, Marks::PLAIN | Marks::GATE);
+    } else if goal.role == Role::Promoted {
+        declare(inputs, plan, (primitive, Demote), action, Marks::PLAIN | Marks::GATE);
+    }
+}
+
+/// RO3.
+fn while_stopped(inputs: Inputs<'_>, plan: &mut Actions, key: Key) {
+    let (primitive, goal) = (key.resource, plan.goals[key.resource]);
+    if !inputs.resource(primitive).is_unique {
+        return;
+    }
+    if let Some(node) = goal.node.filter(|node| in_effect(plan, key, *node).is_some()) {
+        let cancellation = cancel(inputs, plan, key, node, Cause::WrongRole, None);
+        if matches!(goal.next_role, Role::Started | Role::Unpromoted) {
+            declare(inputs, plan, cancellation, (primitive, Start), Marks::GATE);
         }
     }
-
-    fn recurring(&mut self, rsc: RscIx, op: &OpConfig) -> Option<Recurring> {
-        let id = op.id.clone().filter(|id| !id.is_empty())?;
-        let name = op.name.clone()?;
-        if CANNOT_RECUR.contains(&name) {
-            self.error(format!("Ignoring {id} because {name} action cannot be recurring"));
-            return None;
+    for &node in inputs.nodes().iter().filter(|node| Some(**node) != goal.node) {
+        let action = request_on(inputs, plan, key, node, in_effect(plan, key, node).is_some());
+        plan.table[action].expected = NOT_RUNNING;
+        if let Some(probe) = plan.table.on(primitive, Monitor, node).filter(|_| goal.managed) {
+            plan.edges.add(probe, action, Marks::GATE);
         }
-        let same = |o: &&OpConfig| {
-            o.name.as_ref() == Some(&name) && o.interval_ms == op.interval_ms && o.id.is_some()
-        };
-        if self.rscs[rsc].ops.iter().filter(same).count() > 1 {
-            self.error(format!(
-                "Operation {id} is a duplicate (do not use same name and interval combination more than once per resource)"
-            ));
-            return None;
+        let Some(stop) = plan.table.on(primitive, Stop, node) else { continue };
+        if !plan.table[stop].is_runnable() {
+            plan.table[action].block(Blocker::Ordering(stop));
         }
-        let role = Role::parse(op.role.as_deref());
-        if op.role.is_some() && role == Role::Unknown {
-            self.error(format!("Ignoring {id} role because it is not a valid role"));
-            return None;
-        }
-        self.op_config(rsc, &name, op.interval_ms, false)?;
-        let key = op_key(&self.rscs[rsc].id, &name, op.interval_ms);
-        Some(Recurring { name, key, role, interval_ms: op.interval_ms })
-    }
-
-    fn active_is_optional(&mut self, rsc: RscIx, node: Option<NodeIx>, key: &str, start: ActIx) -> bool {
-        if node.is_none() || !self.action_flags(start, None).contains(ActionFlags::OPTIONAL) {
-            return false;
-        }
-        let matches = self.find_actions_exact(rsc, key, node);
-        !matches.is_empty() && matches.iter().all(|op| !self.actions[*op].is(ActionFlags::RESCHEDULE))
-    }
-
-    fn recurring_active(&mut self, rsc: RscIx, start: ActIx, node: Option<NodeIx>, op: &Recurring) {
-        if op.role == Role::Stopped {
-            return;
-        }
-        let optional = self.active_is_optional(rsc, node, &op.key, start);
-        let (role, next_role) = (self.rscs[rsc].role, self.rscs[rsc].next_role);
-        let fits = match op.role {
-            Role::Unknown => next_role != Role::Promoted,
-            wanted => next_role == wanted,
-        };
-        let id = self.rscs[rsc].id.clone();
-        if !fits {
-            if optional {
-                let cancel = self.cancel_action(rsc, &op.name, op.interval_ms, node);
-                let after = match (role, next_role) {
-                    (Role::Unpromoted | Role::Started, Role::Promoted) => Some(&Task::Promote),
-                    (Role::Unpromoted | Role::Started, Role::Stopped) => Some(&Task::Stop),
-                    (Role::Promoted, _) => Some(&Task::Demote),
-                    _ => None,
-                };
-                if let Some(after) = after {
-                    self.new_ordering(
-                        (Some(rsc), None, Some(cancel)),
-                        (Some(rsc), Some(op_key(&id, after, 0)), None),
-                        OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
-                    );
-                }
-            }
-            return;
-        }
-        let monitor = self.custom_action(Some(rsc), op.key.clone(), op.name.clone(), node, optional);
-        let usable = node.is_some_and(|n| self.nodes[n].online && !self.nodes[n].unclean);
-        if !self.actions[start].is(ActionFlags::RUNNABLE) || !usable {
-            self.actions[monitor].flags.remove(ActionFlags::RUNNABLE);
-        }
-        if next_role == Role::Promoted {
-            self.expect_result(monitor, PROMOTED);
-        }
-        if node.is_some() && !self.rscs[rsc].is(ResourceFlags::MANAGED) {
-            return;
-        }
-        const IMPLIED: OrderFlags = OrderFlags::FIRST_IMPLIES_THEN.union(OrderFlags::UNRUNNABLE_FIRST_BLOCKS);
-        for first in [&Task::Start, &Task::ReloadAgent] {
-            let key = op_key(&id, first, 0);
-            self.new_ordering((Some(rsc), Some(key), None), (None, None, Some(monitor)), IMPLIED);
-        }
-        let first = match (role, next_role) {
-            (_, Role::Promoted) => &Task::Promote,
-            (Role::Promoted, _) => &Task::Demote,
-            _ => return,
-        };
-        let key = op_key(&id, first, 0);
-        self.new_ordering(
-            (Some(rsc), Some(key), None),
-            (Some(rsc), None, Some(monitor)),
-            OrderFlags::ORDERED | OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
-        );
-    }
-
-    fn cancel_if_running(&mut self, rsc: RscIx, node: NodeIx, op: &Recurring) {
-        if self.find_actions_exact(rsc, &op.key, Some(node)).is_empty() {
-            return;
-        }
-        let cancel = self.cancel_action(rsc, &op.name, op.interval_ms, Some(node));
-        if matches!(self.rscs[rsc].next_role, Role::Started | Role::Unpromoted) {
-            let start = op_key(&self.rscs[rsc].id, &Task::Start, 0);
-            self.new_ordering(
-                (Some(rsc), None, Some(cancel)),
-                (Some(rsc), Some(start), None),
-                OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
-            );
+        if goal.managed {
+            declare(inputs, plan, stop, action, Marks::TRIGGER | Marks::GATE);
+        } else if plan.table[stop].is_required() {
+            plan.table[action].cause = None;
         }
     }
+}
 
-    fn recurring_inactive(&mut self, rsc: RscIx, node: Option<NodeIx>, op: &Recurring) {
-        if op.role != Role::Stopped || !self.rscs[rsc].is(ResourceFlags::UNIQUE) {
-            return;
-        }
-        for other in self.node_order.clone() {
-            if Some(other) == node {
-                self.cancel_if_running(rsc, other, op);
-                continue;
-            }
-            let optional = !self.find_actions_exact(rsc, &op.key, Some(other)).is_empty();
-            let monitor =
-                self.custom_action(Some(rsc), op.key.clone(), op.name.clone(), Some(other), optional);
-            self.expect_result(monitor, NOT_RUNNING);
-            if self.rscs[rsc].is(ResourceFlags::MANAGED) {
-                for probe in self.rsc_actions(rsc, Some(other), &Task::Monitor, false) {
-                    self.order_actions(probe, monitor, OrderFlags::UNRUNNABLE_FIRST_BLOCKS);
-                }
-            }
-            self.order_after_stops(rsc, other, monitor);
-            if !self.nodes[other].online || self.nodes[other].unclean {
-                self.actions[monitor].flags.remove(ActionFlags::RUNNABLE);
-            }
-        }
+/// Requests a recurring operation, which can run only on a node that is online and clean.
+fn request_on(
+    inputs: Inputs<'_>,
+    plan: &mut Actions,
+    key: Key,
+    node: NodeIdx,
+    is_optional: bool,
+) -> ActionIdx {
+    let action = request_key(inputs, plan, key, Some(node), (!is_optional).then_some(Cause::NotInEffect));
+    if !plan.goals.nodes[node].online {
+        plan.table[action].block(Blocker::NodeOffline);
+    } else if plan.goals.nodes[node].unclean {
+        plan.table[action].block(Blocker::NodeUnclean);
     }
+    action
+}
 
-    fn order_after_stops(&mut self, rsc: RscIx, node: NodeIx, action: ActIx) {
-        let managed = self.rscs[rsc].is(ResourceFlags::MANAGED);
-        for stop in self.rsc_actions(rsc, Some(node), &Task::Stop, true) {
-            let (optional, runnable) =
-                (self.actions[stop].is(ActionFlags::OPTIONAL), self.actions[stop].is(ActionFlags::RUNNABLE));
-            if !optional && !self.actions[action].is(ActionFlags::OPTIONAL) && !managed {
-                self.actions[action].flags |= ActionFlags::OPTIONAL;
-            }
-            if !runnable {
-                self.actions[action].flags.remove(ActionFlags::RUNNABLE);
-            }
-            if managed {
-                self.new_ordering(
-                    (Some(rsc), None, Some(stop)),
-                    (None, None, Some(action)),
-                    OrderFlags::FIRST_IMPLIES_THEN | OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
-                );
-            }
-        }
+/// RO4.1.
+pub(super) fn cancel(
+    inputs: Inputs<'_>,
+    plan: &mut Actions,
+    key: Key,
+    node: NodeIdx,
+    cause: Cause,
+    call_id: Option<i64>,
+) -> ActionIdx {
+    let was_in_effect = plan.table.find(key.resource, key.operation, key.interval_ms, Some(node)).is_some();
+    let action = request_key(inputs, plan, key, Some(node), Some(cause));
+    plan.table[action].flags |= Flags::CANCELS;
+    match plan.table.detail_mut(action) {
+        Some(Detail::Cancellation { call_id: earlier, .. }) => *earlier = call_id.or(*earlier),
+        _ => plan.table.set_detail(action, Detail::Cancellation { was_in_effect, call_id }),
     }
+    action
 }

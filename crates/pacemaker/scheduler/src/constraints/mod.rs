@@ -1,81 +1,95 @@
-//! The "constraints" stage: location, colocation and ordering constraints.
+//! Reads the constraints, with their sets, tags, patterns and rules resolved to resources and nodes.
 
-pub(crate) mod colocation;
-mod internal;
+mod colocation;
 mod location;
 pub(crate) mod ordering;
-mod sets;
-mod tickets;
+pub(crate) mod references;
+mod ticket;
 
-use cib_model::text::Str;
+use xml::Element;
 
-use crate::cluster::Cluster;
-use crate::expand;
-use crate::model::*;
+pub use colocation::{Colocation, ColocationIdx, ColocationOrigin};
+pub use location::{Discovery, Location, LocationIdx};
+use references::References;
+pub use ticket::{LossPolicy, TicketConstraint, TicketConstraintIdx};
 
-impl Cluster {
-    /// Unpacks the constraints. Must be called only once; [`Cluster::decide`] calls it.
-    pub fn unpack_constraints(&mut self) {
-        let doc = self.doc.clone();
-        let Some(section) = expand::section(&doc, "constraints") else { return };
-        for entry in doc.element(section).children() {
-            if entry.attr("id").is_none() {
-                self.error(format!("Ignoring <{}> constraint without id", entry.name()));
-                continue;
-            }
-            match entry.name() {
-                "rsc_order" => self.unpack_order(entry.id()),
-                "rsc_colocation" => self.unpack_colocation(entry.id()),
-                "rsc_location" => self.unpack_location(entry.id()),
-                "rsc_ticket" => self.unpack_rsc_ticket(entry.id()),
-                other => self.error(format!("Unsupported constraint type: {other}")),
-            }
+use crate::ids::IndexVec;
+use crate::{ClusterState, Messages, Recheck, Role};
+
+/// The valid constraints in document order. One element can give several.
+#[derive(Debug, Clone)]
+pub struct Constraints {
+    pub locations: IndexVec<LocationIdx, Location>,
+    pub colocations: IndexVec<ColocationIdx, Colocation>,
+    pub tickets: IndexVec<TicketConstraintIdx, TicketConstraint>,
+    pub(crate) orderings: ordering::Orderings,
+    pub messages: Messages,
+    /// Includes the times that the earlier stages propose.
+    pub recheck: Recheck,
+}
+
+/// Why a constraint, or the rest of it, is ignored.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Defect {
+    #[error("'{0}' is not a valid resource or tag")]
+    UnknownName(String),
+    #[error("'{value}' is not a valid {attribute}")]
+    Invalid { attribute: &'static str, value: String },
+    #[error("<{element}> has no {attribute}")]
+    Missing { element: String, attribute: &'static str },
+    #[error("an id-ref in it has no target")]
+    BrokenReference,
+    #[error("two templates or tags cannot be colocated")]
+    TwoTags,
+}
+
+pub fn read(state: &ClusterState) -> Constraints {
+    let mut constraints = Constraints {
+        locations: IndexVec::default(),
+        colocations: IndexVec::default(),
+        tickets: IndexVec::default(),
+        orderings: ordering::Orderings::default(),
+        messages: Messages::default(),
+        recheck: state.observed.recheck,
+    };
+    let references = References::new(state);
+    for element in state.config.section("constraints").into_iter().flat_map(Element::children) {
+        let Some(id) = element.attr("id") else {
+            constraints.messages.error(format!("Ignoring <{}> constraint without id", element.name()));
+            continue;
+        };
+        let earlier_colocations = constraints.colocations.len();
+        let result = match element.name() {
+            "rsc_location" => location::read(&references, element, &mut constraints),
+            "rsc_colocation" => colocation::read(&references, element, &mut constraints),
+            "rsc_order" => ordering::read(&references, element, &mut constraints),
+            "rsc_ticket" => ticket::read(&references, element, &mut constraints),
+            other => Err(invalid("constraint type", other)),
+        };
+        for colocation in constraints.colocations.iter().skip(earlier_colocations) {
+            constraints.orderings.add_implied_by(colocation);
+        }
+        if let Err(defect) = result {
+            constraints.messages.error(format!("Ignoring constraint '{id}' because {defect}"));
         }
     }
+    constraints
+}
 
-    /// The resource that a constraint refers to. An instance name resolves to its clone.
-    pub(crate) fn constraint_rsc(&self, id: &str) -> Option<RscIx> {
-        let found = self.find_rsc(id)?;
-        if &*self.rscs[found].id == id { Some(found) } else { Some(self.uber_parent(found)) }
-    }
+fn required<'a>(element: Element<'a>, attribute: &'static str) -> Result<&'a str, Defect> {
+    element.attr(attribute).ok_or_else(|| Defect::Missing { element: element.name().into(), attribute })
+}
 
-    /// The resources that a template or tag with this ID refers to.
-    pub(crate) fn constraint_refs(&mut self, id: &str) -> Option<Vec<Str>> {
-        if let Some(refs) = self.templates.get(id) {
-            return (!refs.is_empty()).then(|| refs.clone());
-        }
-        if let Some(refs) = self.tags.get(id) {
-            return (!refs.is_empty()).then(|| refs.clone());
-        }
-        self.warn(format!("No resource, template, or tag named '{id}'"));
-        None
-    }
+fn invalid(attribute: &'static str, value: &str) -> Defect {
+    Defect::Invalid { attribute, value: value.into() }
+}
 
-    /// Parses a role in a constraint; `Err` if it is invalid.
-    pub(crate) fn constraint_role(&mut self, id: &str, text: Option<&str>) -> Result<Role, ()> {
-        match Role::parse(text) {
-            Role::Unknown if text.is_some() => {
-                self.error(format!("Ignoring constraint {id}: Invalid role '{}'", text.unwrap_or("")));
-                Err(())
-            }
-            Role::Started => Ok(Role::Unknown),
-            role => Ok(role),
-        }
-    }
+fn score(state: &ClusterState, text: &str) -> Result<base::Score, Defect> {
+    state.config.options.score(text).ok_or_else(|| invalid("score", text))
+}
 
-    /// Creates the implicit constraints of all resources.
-    pub(crate) fn internal_constraints(&mut self) {
-        for rsc in self.top.clone() {
-            self.internal_constraints_of(rsc);
-        }
-    }
-
-    pub(crate) fn internal_constraints_of(&mut self, rsc: RscIx) {
-        match self.rscs[rsc].variant {
-            Variant::Primitive => self.primitive_constraints(rsc),
-            Variant::Group => self.group_constraints(rsc),
-            Variant::Clone => self.clone_constraints(rsc),
-            Variant::Bundle => self.bundle_constraints(rsc),
-        }
-    }
+/// The role to which a constraint is limited (C7.7).
+fn role(text: Option<&str>) -> Result<Option<Role>, Defect> {
+    let role = text.map(|text| Role::parse(text).ok_or_else(|| invalid("role", text))).transpose()?;
+    Ok(role.filter(|role| *role != Role::Started))
 }

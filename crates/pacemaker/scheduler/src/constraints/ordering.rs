@@ -1,375 +1,375 @@
-//! Ordering constraints.
+//! Ordering constraints, and the orderings that anti-colocation implies (OR3, OR4, OR7).
 
-use base::Task;
-use cib_model::rules::bool_attr;
-use cib_model::text::{Str, is_true, min_int, op_key};
-use xml::NodeId;
+use base::{Score, Task};
+use cib_model::text::{Str, is_true, min_int};
+use xml::Element;
 
-use super::sets::Set;
-use crate::cluster::Cluster;
-use crate::model::*;
+use super::references::References;
+use super::{Colocation, Constraints, Defect, required};
+use crate::actions::Marks;
+use crate::config::keyword;
+use crate::{Messages, ResourceIdx, Role};
 
-#[derive(Clone, Copy, PartialEq)]
+/// One end of an ordering.
+#[derive(Debug, Clone)]
+pub(crate) enum Side {
+    Resource(ResourceIdx, Task),
+    /// A position in [`Orderings::thresholds`].
+    Threshold(usize),
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct Ordering {
+    pub first: Side,
+    pub then: Side,
+    pub marks: Marks,
+}
+
+/// A condition that is met if enough actions can run (OR3.5).
+#[derive(Debug, Clone)]
+pub(crate) struct Threshold {
+    pub name: Str,
+    pub votes: usize,
+}
+
+/// The orderings that the constraints declare, in the order of declaration.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Orderings {
+    pub list: Vec<Ordering>,
+    pub thresholds: Vec<Threshold>,
+}
+
+impl Orderings {
+    fn add(&mut self, first: (ResourceIdx, &Task), then: (ResourceIdx, &Task), marks: Marks) {
+        let [first, then] = [first, then].map(|(resource, task)| Side::Resource(resource, task.clone()));
+        self.list.push(Ordering { first, then, marks });
+    }
+
+    fn add_threshold(&mut self, name: String, votes: usize) -> Side {
+        self.thresholds.push(Threshold { name: name.into(), votes });
+        Side::Threshold(self.thresholds.len() - 1)
+    }
+
+    fn add_vote(&mut self, resource: ResourceIdx, task: &Task, threshold: &Side) {
+        let first = Side::Resource(resource, task.clone());
+        self.list.push(Ordering { first, then: threshold.clone(), marks: Marks::VOTE | Marks::CLOSES });
+    }
+
+    fn add_after(&mut self, threshold: &Side, resource: ResourceIdx, task: &Task, marks: Marks) {
+        let then = Side::Resource(resource, task.clone());
+        self.list.push(Ordering { first: threshold.clone(), then, marks: marks | Marks::GATE });
+    }
+
+    /// OR7.1.
+    pub(super) fn add_implied_by(&mut self, colocation: &Colocation) {
+        if colocation.score != Score::MINUS_INFINITY {
+            return;
+        }
+        let arrivals = |role| match role {
+            Some(Role::Promoted) => vec![Task::Promote],
+            Some(Role::Unpromoted) => vec![Task::Start, Task::Demote],
+            _ => vec![Task::Start],
+        };
+        let dependent = (colocation.dependent, arrivals(colocation.dependent_role));
+        let primary = (colocation.primary, arrivals(colocation.primary_role));
+        for (leaving, arriving) in [(&dependent, &primary), (&primary, &dependent)] {
+            for departure in leaving.1.iter().filter_map(opposite) {
+                for arrival in &arriving.1 {
+                    self.add((leaving.0, &departure), (arriving.0, arrival), Marks::VACATE);
+                }
+            }
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
-    Optional,
     Mandatory,
+    Optional,
     Serialize,
 }
 
-#[derive(Clone, Copy, PartialEq)]
-enum Symmetry {
-    Asymmetric,
-    Symmetric,
-    Inverse,
+/// How strongly a constraint or set orders its resources.
+#[derive(Debug, Clone, Copy)]
+struct Strength {
+    kind: Kind,
+    symmetric: bool,
 }
 
-/// One end of an ordering: resource, operation's name, or action.
-pub(crate) type End = (Option<RscIx>, Option<Str>, Option<ActIx>);
+impl Strength {
+    /// OR3.3.
+    fn forward(self, first: &Task) -> Marks {
+        match self.kind {
+            Kind::Optional => Marks::PLAIN,
+            Kind::Serialize => Marks::SERIAL,
+            Kind::Mandatory if self.symmetric => {
+                Marks::PLAIN
+                    | Marks::TRIGGER
+                    | Marks::GATE.when(matches!(first, Task::Start | Task::Promote | Task::MigrateFrom))
+            }
+            Kind::Mandatory => Marks::PLAIN | Marks::ONE_WAY,
+        }
+    }
 
-fn invert(action: &Task) -> Option<Task> {
-    Some(match action {
-        Task::Start => Task::Stop,
-        Task::Stop => Task::Start,
-        Task::Promote => Task::Demote,
-        Task::Demote => Task::Promote,
-        Task::Promoted => Task::Demoted,
-        Task::Demoted => Task::Promoted,
-        Task::Running => Task::Stopped,
-        Task::Stopped => Task::Running,
-        _ => return None,
-    })
-}
-
-fn flags_for(kind: Kind, first: &Task, symmetry: Symmetry) -> OrderFlags {
-    match (kind, symmetry) {
-        (Kind::Optional, _) => OrderFlags::ORDERED,
-        (Kind::Serialize, _) => OrderFlags::SERIALIZE,
-        (Kind::Mandatory, Symmetry::Asymmetric) => OrderFlags::ORDERED | OrderFlags::ASYMMETRIC,
-        (Kind::Mandatory, Symmetry::Inverse) => OrderFlags::ORDERED | OrderFlags::THEN_IMPLIES_FIRST,
-        (Kind::Mandatory, Symmetry::Symmetric) => {
-            let up = matches!(first, Task::Start | Task::Promote | Task::MigrateFrom);
-            OrderFlags::ORDERED
-                | OrderFlags::FIRST_IMPLIES_THEN
-                | if up { OrderFlags::UNRUNNABLE_FIRST_BLOCKS } else { OrderFlags::empty() }
+    fn inverse(self) -> Marks {
+        match self.kind {
+            Kind::Optional => Marks::PLAIN,
+            Kind::Serialize => Marks::SERIAL,
+            Kind::Mandatory => Marks::PLAIN | Marks::UNWIND,
         }
     }
 }
 
-impl Cluster {
-    /// Adds an ordering between two ends.
-    pub(crate) fn new_ordering(&mut self, first: End, then: End, flags: OrderFlags) {
-        let fill = |(rsc, task, action): End| {
-            let rsc = rsc.or_else(|| action.and_then(|a| self.actions[a].rsc));
-            let task = task.or_else(|| action.map(|a| self.actions[a].key.clone()));
-            (rsc, task, action)
-        };
-        let (first_rsc, first_task, first) = fill(first);
-        let (then_rsc, then_task, then) = fill(then);
-        let order = Ends { flags, first_rsc, first_task, first, then_rsc, then_task, then };
-        let migrates = |rsc: Option<RscIx>| rsc.is_some_and(|r| self.rscs[r].is(ResourceFlags::MIGRATABLE));
-        if migrates(first_rsc) || migrates(then_rsc) {
-            self.orderings.push(Ordering::Ends(order.clone()));
-            self.order_migration_equivalents(&order);
+fn opposite(task: &Task) -> Option<Task> {
+    match task {
+        Task::Start => Some(Task::Stop),
+        Task::Stop => Some(Task::Start),
+        Task::Promote => Some(Task::Demote),
+        Task::Demote => Some(Task::Promote),
+        Task::Running => Some(Task::Stopped),
+        Task::Stopped => Some(Task::Running),
+        Task::Promoted => Some(Task::Demoted),
+        Task::Demoted => Some(Task::Promoted),
+        _ => None,
+    }
+}
+
+/// A `resource_set`, or one side of a constraint that names a tag or template.
+struct Set<'a> {
+    id: &'a str,
+    members: Vec<&'a str>,
+    action: Task,
+    sequential: Option<bool>,
+    requires_all: bool,
+    strength: Strength,
+}
+
+impl<'a> Set<'a> {
+    /// OR4.4.
+    fn head(&self) -> &[&'a str] {
+        if self.sequential == Some(true) { &self.members[..self.members.len().min(1)] } else { &self.members }
+    }
+
+    fn tail(&self) -> &[&'a str] {
+        if self.sequential == Some(true) {
+            &self.members[self.members.len().saturating_sub(1)..]
         } else {
-            self.orderings.push(Ordering::Ends(order));
+            &self.members
         }
     }
+}
 
-    /// Orders an operation of one resource before one of another.
-    pub(crate) fn order_rsc_actions(
-        &mut self,
-        first: RscIx,
-        a: &Task,
-        then: RscIx,
-        b: &Task,
-        flags: OrderFlags,
-    ) {
-        let a = op_key(&self.rscs[first].id, a, 0);
-        let b = op_key(&self.rscs[then].id, b, 0);
-        self.new_ordering((Some(first), Some(a), None), (Some(then), Some(b), None), flags);
+/// A set at one end of the orderings between two sets.
+struct SetEnd<'a> {
+    set: &'a Set<'a>,
+    /// The head or tail that faces the other set.
+    facing: &'a [&'a str],
+    action: &'a Task,
+}
+
+pub(super) fn read<'a>(
+    references: &References<'a>,
+    constraint: Element<'a>,
+    out: &mut Constraints,
+) -> Result<(), Defect> {
+    let id = required(constraint, "id")?;
+    let mut reader =
+        Reader { references, constraint, id, out: &mut out.orderings, messages: &mut out.messages };
+    let kind = reader.kind(constraint).unwrap_or(Kind::Mandatory);
+    let strength = Strength { kind, symmetric: reader.is_symmetric(constraint, kind) };
+    let sets = reader.sets(strength)?;
+    if sets.is_empty() {
+        return reader.without_sets(strength);
     }
-
-    pub(crate) fn order_starts(&mut self, first: RscIx, then: RscIx, flags: OrderFlags) {
-        self.order_rsc_actions(first, &Task::Start, then, &Task::Start, flags);
+    // OR4.2
+    let mut previous = None;
+    for later in &sets {
+        reader.within(later)?;
+        let Some(earlier) = previous.replace(later) else { continue };
+        let first = SetEnd { set: earlier, facing: earlier.tail(), action: &earlier.action };
+        let then = SetEnd { set: later, facing: later.head(), action: &later.action };
+        reader.between(&first, &then, strength.forward(&earlier.action))?;
+        if strength.symmetric {
+            let Some([undo_first, undo_then]) = reader.opposites(first.action, then.action) else { break };
+            reader.between(
+                &SetEnd { action: &undo_then, ..then },
+                &SetEnd { action: &undo_first, ..first },
+                strength.inverse(),
+            )?;
+        }
     }
+    Ok(())
+}
 
-    pub(crate) fn order_stops(&mut self, first: RscIx, then: RscIx, flags: OrderFlags) {
-        self.order_rsc_actions(first, &Task::Stop, then, &Task::Stop, flags);
-    }
+/// Declares the orderings of one constraint.
+struct Reader<'a, 'b> {
+    references: &'b References<'a>,
+    constraint: Element<'a>,
+    id: &'a str,
+    out: &'b mut Orderings,
+    messages: &'b mut Messages,
+}
 
-    fn ordering_kind(&mut self, kind: Option<&str>, score: Option<&str>, id: &str) -> Kind {
-        match (kind, score) {
-            (None, None) | (Some("Mandatory"), _) => Kind::Mandatory,
-            (None, Some(score)) if self.parse_score(score).unwrap_or(0) == 0 => Kind::Optional,
-            (None, Some(_)) => Kind::Mandatory,
-            (Some("Optional"), _) => Kind::Optional,
-            (Some("Serialize"), _) => Kind::Serialize,
-            (Some(other), _) => {
-                self.error(format!(
-                    "Resetting 'kind' for constraint {id} to 'Mandatory' because '{other}' is not valid"
-                ));
+impl<'a> Reader<'a, '_> {
+    /// OR3.1.
+    fn kind(&mut self, element: Element<'_>) -> Option<Kind> {
+        let Some(text) = element.attr("kind") else {
+            let score = self.references.state.config.options.score(element.attr("score")?);
+            return Some(if score.is_none_or(|score| score == Score::ZERO) {
+                Kind::Optional
+            } else {
                 Kind::Mandatory
-            }
-        }
-    }
-
-    fn symmetry(&mut self, kind: Kind, symmetrical: Option<bool>, id: &str) -> Symmetry {
-        match symmetrical {
-            Some(true) if kind == Kind::Serialize => {
-                self.warn(format!(
-                    "Ignoring symmetrical for '{id}' because not valid with kind of 'Serialize'"
-                ));
-                Symmetry::Asymmetric
-            }
-            Some(true) => Symmetry::Symmetric,
-            Some(false) => Symmetry::Asymmetric,
-            None if kind == Kind::Serialize => Symmetry::Asymmetric,
-            None => Symmetry::Symmetric,
-        }
-    }
-
-    pub(super) fn unpack_order(&mut self, xml: NodeId) {
-        let doc = self.doc.clone();
-        let id = doc.attr(xml, "id").unwrap_or("");
-        let kind = self.ordering_kind(doc.attr(xml, "kind"), doc.attr(xml, "score"), id);
-        let symmetry = self.symmetry(kind, bool_attr(&doc, xml, "symmetrical"), id);
-        let Ok(mut sets) = self.constraint_sets(xml) else { return };
-        if sets.is_empty() {
-            match self.order_tags(xml) {
-                Err(()) => return,
-                Ok(found) => sets = found,
-            }
-        }
-        if sets.is_empty() {
-            self.simple_order(xml, kind, symmetry);
-            return;
-        }
-        let parent = doc.attr(xml, "symmetrical");
-        for at in 0..sets.len() {
-            let Some(set) = sets.get(at) else { continue };
-            if self.order_set(set, kind, parent).is_err() {
-                return;
-            }
-            let Some(last) = at.checked_sub(1).and_then(|i| sets.get(i)) else { continue };
-            if self.order_two_sets(id, last, set, kind, symmetry).is_err() {
-                return;
-            }
-            if symmetry == Symmetry::Symmetric
-                && self.order_two_sets(id, set, last, kind, Symmetry::Inverse).is_err()
-            {
-                return;
-            }
-        }
-    }
-
-    fn order_tags(&mut self, xml: NodeId) -> Result<Vec<Set>, ()> {
-        let doc = self.doc.clone();
-        let (Some(first), Some(then)) = (doc.attr(xml, "first"), doc.attr(xml, "then")) else {
-            return Ok(Vec::new());
+            });
         };
-        if self.constraint_rsc(first).is_some() && self.constraint_rsc(then).is_some() {
-            return Ok(Vec::new());
-        }
-        let first = self.tag_to_set(xml, "first", true)?;
-        let then = self.tag_to_set(xml, "then", true)?;
-        let with = |set: Option<Set>, name: &str| {
-            set.map(|set| Set { action: doc.attr(xml, name).map(Task::from), ..set })
-        };
-        Ok(with(first, "first-action").into_iter().chain(with(then, "then-action")).collect())
-    }
-
-    fn simple_order(&mut self, xml: NodeId, kind: Kind, symmetry: Symmetry) {
-        let doc = self.doc.clone();
-        let id = doc.attr(xml, "id").unwrap_or("");
-        let mut end = |name: &str| match doc.attr(xml, name) {
-            None => {
-                self.error(format!("Ignoring constraint '{id}' without {name}"));
-                None
-            }
-            Some(rsc) => {
-                let found = self.constraint_rsc(rsc);
-                if found.is_none() {
-                    self.error(format!("Ignoring constraint '{id}' because resource '{rsc}' does not exist"));
-                }
-                found
-            }
-        };
-        let Some(first) = end("first") else { return };
-        let Some(then) = end("then") else { return };
-        let first_action = &doc.attr(xml, "first-action").map_or(Task::Start, Task::from);
-        let then_action = &doc.attr(xml, "then-action").map_or_else(|| first_action.clone(), Task::from);
-        let flags = flags_for(kind, first_action, symmetry);
-        let minimum = self.minimum_instances(first, xml);
-        if minimum > 0 {
-            self.order_clone_min(id, (first, first_action), (then, then_action), flags, minimum);
-        } else {
-            self.order_rsc_actions(first, first_action, then, then_action, flags);
-        }
-        if symmetry != Symmetry::Symmetric {
-            return;
-        }
-        let (Some(inverse_first), Some(inverse_then)) = (invert(first_action), invert(then_action)) else {
-            self.warn(format!("Cannot invert constraint '{id}' (please specify inverse manually)"));
-            return;
-        };
-        let flags = flags_for(kind, &inverse_first, Symmetry::Inverse);
-        self.order_rsc_actions(then, &inverse_then, first, &inverse_first, flags);
-    }
-
-    /// How many instances must be running before the "then" action; 0 means all.
-    fn minimum_instances(&self, first: RscIx, xml: NodeId) -> i32 {
-        if !self.is_clone(first) {
-            return 0;
-        }
-        if let Some(minimum) = self.rscs[first].meta.get("clone-min") {
-            return min_int(Some(minimum), 0);
-        }
-        let require_all = self.doc.attr(xml, "require-all");
-        i32::from(require_all.is_some() && !is_true(require_all))
-    }
-
-    fn order_clone_min(
-        &mut self,
-        id: &str,
-        first: (RscIx, &Task),
-        then: (RscIx, &Task),
-        flags: OrderFlags,
-        minimum: i32,
-    ) {
-        let met = self.pseudo_op(format!("clone-one-or-more:{id}").into());
-        self.actions[met].op_mut().required_runnable_before = minimum;
-        for child in self.rscs[first.0].children.clone() {
-            let key = op_key(&self.rscs[child].id, first.1, 0);
-            self.new_ordering(
-                (Some(child), Some(key), None),
-                (None, None, Some(met)),
-                OrderFlags::MIN_RUNNABLE | OrderFlags::FIRST_IMPLIES_THEN_GRAPHED,
-            );
-        }
-        let key = op_key(&self.rscs[then.0].id, then.1, 0);
-        self.new_ordering(
-            (None, None, Some(met)),
-            (Some(then.0), Some(key), None),
-            flags | OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
+        let kind = keyword(
+            text,
+            &[("Mandatory", Kind::Mandatory), ("Optional", Kind::Optional), ("Serialize", Kind::Serialize)],
         );
+        if kind.is_none() {
+            self.messages.error(format!(
+                "Resetting 'kind' for constraint {} to 'Mandatory' because '{text}' is not valid",
+                self.id
+            ));
+        }
+        kind.or(Some(Kind::Mandatory))
     }
 
-    fn set_members(&mut self, id: &str, set: &Set) -> Result<Vec<RscIx>, ()> {
-        let mut out = Vec::new();
-        for member in &set.members {
-            match self.constraint_rsc(member) {
-                Some(rsc) => out.push(rsc),
-                None => {
-                    self.error(format!("{id}: No resource found for {member}"));
-                    return Err(());
-                }
-            }
+    /// OR3.2.
+    fn is_symmetric(&mut self, element: Element<'_>, kind: Kind) -> bool {
+        let written = [element, self.constraint].into_iter().find_map(|owner| flag(owner, "symmetrical"));
+        if kind == Kind::Serialize && written == Some(true) {
+            self.messages.warning(format!(
+                "Ignoring symmetrical for '{}' because the kind Serialize has no inverse",
+                self.id
+            ));
         }
-        Ok(out)
+        kind != Kind::Serialize && written != Some(false)
     }
 
-    fn order_set(
-        &mut self,
-        set: &Set,
-        parent_kind: Kind,
-        parent_symmetrical: Option<&str>,
-    ) -> Result<(), ()> {
-        let id = set.id.clone().unwrap_or_default();
-        let action = set.action.clone().unwrap_or(Task::Start);
-        let own_kind = match &set.kind {
-            Some(_) => self.ordering_kind(set.kind.as_deref(), None, &id),
-            None => parent_kind,
-        };
-        let symmetry_kind = match (&set.kind, &set.score) {
-            (None, None) => parent_kind,
-            _ => self.ordering_kind(set.kind.as_deref(), set.score.as_deref(), &id),
-        };
-        let symmetrical = set.symmetrical.as_deref().and_then(base::parse_bool);
-        let symmetrical = symmetrical.or(parent_symmetrical.map(|s| is_true(Some(s))));
-        let symmetry = self.symmetry(symmetry_kind, symmetrical, &id);
-        let sequential = set.sequential.unwrap_or(true);
-        let flags = flags_for(own_kind, &action, symmetry);
-        let members = self.set_members(&id, set)?;
-        if members.len() == 1 {
-            return Ok(());
+    fn opposites(&mut self, first: &Task, then: &Task) -> Option<[Task; 2]> {
+        let both = opposite(first).zip(opposite(then));
+        if both.is_none() {
+            self.messages.warning(format!(
+                "Cannot invert constraint '{}'; add the inverse ordering as another constraint",
+                self.id
+            ));
         }
-        for (at, member) in members.iter().enumerate() {
-            if own_kind == Kind::Serialize {
-                for later in members.iter().skip(at + 1) {
-                    self.order_rsc_actions(*member, &action, *later, &action, flags);
-                }
-            } else if let Some(last) = at.checked_sub(1).and_then(|i| members.get(i)).filter(|_| sequential) {
-                self.order_rsc_actions(*last, &action, *member, &action, flags);
+        both.map(<[Task; 2]>::from)
+    }
+
+    /// OR4.1.
+    fn sets(&mut self, strength: Strength) -> Result<Vec<Set<'a>>, Defect> {
+        let (references, constraint) = (self.references, self.constraint);
+        let mut sets = Vec::new();
+        for set in references.sets(constraint).ok_or(Defect::BrokenReference)? {
+            let element = set.element;
+            // OR4.3: a set's score affects only its symmetry.
+            let own_kind = self.kind(element).unwrap_or(strength.kind);
+            let kind = if element.attr("kind").is_some() { own_kind } else { strength.kind };
+            sets.push(Set {
+                id: element.attr("id").unwrap_or_default(),
+                members: set.members,
+                action: element.attr("action").map_or(Task::Start, Task::from),
+                sequential: element.attr("sequential").map(base::is_true),
+                requires_all: flag(element, "require-all") != Some(false),
+                strength: Strength { kind, symmetric: self.is_symmetric(element, own_kind) },
+            });
+        }
+        let is_tag = |side| constraint.attr(side).is_some_and(|name| references.is_list(name));
+        if sets.is_empty() && (is_tag("first") || is_tag("then")) {
+            for (side, action) in [("first", "first-action"), ("then", "then-action")] {
+                let (id, action) =
+                    (required(constraint, side)?, constraint.attr(action).map_or(Task::Start, Task::from));
+                sets.push(Set {
+                    id,
+                    members: references.expand(id)?,
+                    action,
+                    sequential: Some(false),
+                    requires_all: true,
+                    strength,
+                });
             }
         }
-        if symmetry == Symmetry::Asymmetric || !sequential {
-            return Ok(());
+        Ok(sets)
+    }
+
+    /// OR3.3 to OR3.5.
+    fn without_sets(&mut self, strength: Strength) -> Result<(), Defect> {
+        let (references, constraint) = (self.references, self.constraint);
+        let first = references.known_resource(required(constraint, "first")?)?;
+        let then = references.known_resource(required(constraint, "then")?)?;
+        let first_action = constraint.attr("first-action").map_or(Task::Start, Task::from);
+        let then_action = constraint.attr("then-action").map_or(first_action.clone(), Task::from);
+        let (resource, marks) = (references.state.resource(first), strength.forward(&first_action));
+        let minimum = match (resource.meta.get("clone-min"), constraint.attr("require-all")) {
+            _ if resource.as_clone().is_none() => 0,
+            (Some(minimum), _) => min_int(Some(minimum), 0) as usize,
+            (None, requires_all) => usize::from(requires_all.is_some() && !is_true(requires_all)),
+        };
+        if minimum == 0 {
+            self.out.add((first, &first_action), (then, &then_action), marks);
+        } else {
+            let threshold = self.out.add_threshold(format!("clone-one-or-more:{}", self.id), minimum);
+            for &instance in &resource.children {
+                self.out.add_vote(instance, &first_action, &threshold);
+            }
+            self.out.add_after(&threshold, then, &then_action, marks);
         }
-        let Some(inverse) = invert(&action) else { return Ok(()) };
-        let flags = flags_for(own_kind, &inverse, Symmetry::Inverse);
-        for pair in members.windows(2) {
-            if let [last, member] = pair {
-                self.order_rsc_actions(*member, &inverse, *last, &inverse, flags);
+        if strength.symmetric
+            && let Some([undo_first, undo_then]) = self.opposites(&first_action, &then_action)
+        {
+            self.out.add((then, &undo_then), (first, &undo_first), strength.inverse());
+        }
+        Ok(())
+    }
+
+    fn resources(&self, names: &[&str]) -> Result<Vec<ResourceIdx>, Defect> {
+        names.iter().map(|name| self.references.known_resource(name)).collect()
+    }
+
+    /// OR4.3.
+    fn within(&mut self, set: &Set<'_>) -> Result<(), Defect> {
+        let (members, action, strength) = (self.resources(&set.members)?, &set.action, set.strength);
+        let is_sequential = set.sequential != Some(false);
+        let reach = if strength.kind == Kind::Serialize { members.len() } else { usize::from(is_sequential) };
+        for (position, &member) in members.iter().enumerate() {
+            for &later in members[position + 1..].iter().take(reach) {
+                self.out.add((member, action), (later, action), strength.forward(action));
+            }
+        }
+        if strength.symmetric
+            && is_sequential
+            && let Some(undo) = opposite(action)
+        {
+            for pair in members.windows(2) {
+                self.out.add((pair[1], &undo), (pair[0], &undo), strength.inverse());
             }
         }
         Ok(())
     }
 
-    fn order_two_sets(
-        &mut self,
-        id: &str,
-        a: &Set,
-        b: &Set,
-        kind: Kind,
-        symmetry: Symmetry,
-    ) -> Result<(), ()> {
-        let action = |set: &Set| set.action.clone().unwrap_or(Task::Start);
-        let (mut first_action, mut then_action) = (action(a), action(b));
-        if symmetry == Symmetry::Inverse {
-            first_action = invert(&first_action).ok_or(())?;
-            then_action = invert(&then_action).ok_or(())?;
-        }
-        let down = matches!(first_action, Task::Stop | Task::Demote);
-        let require_all = a.require_all.unwrap_or(true) || down;
-        let flags = flags_for(kind, &first_action, symmetry);
-        let (first, then) = (self.set_members(id, a)?, self.set_members(id, b)?);
-        if !require_all {
-            let any = self.pseudo_op(format!("one-or-more:{}", a.id.clone().unwrap_or_default()).into());
-            self.actions[any].op_mut().required_runnable_before = 1;
-            for rsc in first {
-                let key = op_key(&self.rscs[rsc].id, &first_action, 0);
-                self.new_ordering(
-                    (Some(rsc), Some(key), None),
-                    (None, None, Some(any)),
-                    OrderFlags::MIN_RUNNABLE | OrderFlags::FIRST_IMPLIES_THEN_GRAPHED,
-                );
-            }
-            for rsc in then {
-                let key = op_key(&self.rscs[rsc].id, &then_action, 0);
-                self.new_ordering(
-                    (None, None, Some(any)),
-                    (Some(rsc), Some(key), None),
-                    flags | OrderFlags::UNRUNNABLE_FIRST_BLOCKS,
-                );
+    /// OR4.4 and OR4.5.
+    fn between(&mut self, first: &SetEnd<'_>, then: &SetEnd<'_>, marks: Marks) -> Result<(), Defect> {
+        if first.set.requires_all || matches!(first.action, Task::Stop | Task::Demote) {
+            let later = self.resources(then.facing)?;
+            for earlier in self.resources(first.facing)? {
+                for &later in &later {
+                    self.out.add((earlier, first.action), (later, then.action), marks);
+                }
             }
             return Ok(());
         }
-        // In a sequential set, only the member adjacent to the other set matters.
-        let inverse = symmetry == Symmetry::Inverse;
-        let edge = |members: Vec<RscIx>, set: &Set, want_first: bool| {
-            if set.sequential != Some(true) {
-                return members;
-            }
-            let one = if want_first { members.first().copied() } else { members.last().copied() };
-            one.map_or(members, |m| vec![m])
-        };
-        let first = edge(first, a, inverse);
-        let then = edge(then, b, !inverse);
-        for a in &first {
-            for b in &then {
-                self.order_rsc_actions(*a, &first_action, *b, &then_action, flags);
-            }
+        let threshold = self.out.add_threshold(format!("one-or-more:{}", first.set.id), 1);
+        for earlier in self.resources(&first.set.members)? {
+            self.out.add_vote(earlier, first.action, &threshold);
+        }
+        for later in self.resources(&then.set.members)? {
+            self.out.add_after(&threshold, later, then.action, marks);
         }
         Ok(())
     }
+}
+
+fn flag(element: Element<'_>, name: &str) -> Option<bool> {
+    element.attr(name).and_then(base::parse_bool)
 }

@@ -146,14 +146,15 @@ impl Cluster {
     }
 
     fn is_together(&self) -> bool {
-        let leaders: Option<BTreeSet<&str>> = (self.hosts.values())
+        let dcs: Option<BTreeSet<&str>> = (self.hosts.values())
             .map(|host| {
-                let controller = host.manager.as_ref().filter(|manager| manager.has_corosync())?.controller();
+                let controller =
+                    host.pacemaker.as_ref().filter(|pacemaker| pacemaker.has_corosync())?.controller();
                 controller.dc_name().filter(|_| !controller.is_shutting_down())
             })
             .collect();
         let ring = &self.ring;
-        leaders.is_some_and(|leaders| leaders.len() == 1)
+        dcs.is_some_and(|dcs| dcs.len() == 1)
             && ring.cut.is_empty()
             && ring.paused.is_empty()
             && ring.is_together()
@@ -231,24 +232,24 @@ impl Cluster {
         if self.watchdogs.is_some() && !self.ring.paused.is_empty() {
             return Some("a node is stalled".into());
         }
-        let mut managers = Vec::new();
+        let mut pacemakers = Vec::new();
         for host in self.hosts.values() {
             let id = name(host.id);
-            let Some(manager) = host.manager.as_ref().filter(|manager| manager.has_corosync()) else {
+            let Some(pacemaker) = host.pacemaker.as_ref().filter(|pacemaker| pacemaker.has_corosync()) else {
                 return Some(format!("{id} has no manager"));
             };
-            let controller = manager.controller();
+            let controller = pacemaker.controller();
             if controller.is_shutting_down() || host.is_hung {
                 return Some(format!("{id} is leaving or hangs"));
             }
             if !controller.is_idle() || self.is_busy(host) {
                 return Some(format!("{id} is busy: {}", controller.state_name()));
             }
-            managers.push(manager);
+            pacemakers.push(pacemaker);
         }
-        let leaders = managers.iter().filter(|manager| manager.controller().is_dc()).count();
-        if leaders != 1 {
-            return Some(format!("{leaders} nodes lead"));
+        let dcs = pacemakers.iter().filter(|pacemaker| pacemaker.controller().is_dc()).count();
+        if dcs != 1 {
+            return Some(format!("{dcs} nodes lead"));
         }
         if let Some(missing) = self.missing_remote() {
             return Some(missing);
@@ -256,26 +257,28 @@ impl Cluster {
         for resource in &self.resources {
             let holds = |host: &&super::Host| host.active.contains(resource);
             let places: Vec<String> = self.all_hosts().filter(holds).map(|host| name(host.id)).collect();
-            let lacks_ticket = managers.iter().any(|manager| self.lacks_ticket(manager.copy(), resource));
+            let lacks_ticket =
+                pacemakers.iter().any(|pacemaker| self.lacks_ticket(pacemaker.copy(), resource));
             if places.len() != usize::from(!lacks_ticket) * self.most_instances(resource) {
                 return Some(format!("{resource} runs on {places:?}"));
             }
         }
         let copies: BTreeSet<String> =
-            managers.iter().map(|manager| manager.copy().digest_filtered()).collect();
+            pacemakers.iter().map(|pacemaker| pacemaker.copy().digest_filtered()).collect();
         (copies.len() != 1).then(|| "the copies of the CIB differ".into())
     }
 
     /// With all nodes present, the CIB must name the DC, report quorum, and show each node as a member that is not shutting
     /// down.
     fn what_the_cib_says_wrong(&self, cib: &Document) -> Option<String> {
-        let leads =
-            |host: &&super::Host| host.manager.as_ref().is_some_and(|manager| manager.controller().is_dc());
-        let leader = self.hosts.values().find(leads).map(|host| host.id.to_string());
+        let leads = |host: &&super::Host| {
+            host.pacemaker.as_ref().is_some_and(|pacemaker| pacemaker.controller().is_dc())
+        };
+        let elected = self.hosts.values().find(leads).map(|host| host.id.to_string());
         let root = cib.root_element();
         let (dc, quorum) = (root.attr("dc-uuid"), root.attr("have-quorum"));
-        if dc != leader.as_deref() || quorum != Some("1") {
-            return Some(format!("the CIB names {dc:?} as DC, with quorum {quorum:?}; it is {leader:?}"));
+        if dc != elected.as_deref() || quorum != Some("1") {
+            return Some(format!("the CIB names {dc:?} as DC, with quorum {quorum:?}; it is {elected:?}"));
         }
         let states: Vec<Element<'_>> =
             root.child("status").into_iter().flat_map(|status| status.children_named("node_state")).collect();
@@ -294,11 +297,11 @@ impl Cluster {
         if let Some(missing) = self.what_is_missing() {
             return Err(format!("it did not stay at rest: {missing}"));
         }
-        let Some(manager) = self.hosts.values().next().and_then(|host| host.manager.as_ref()) else {
+        let Some(pacemaker) = self.hosts.values().next().and_then(|host| host.pacemaker.as_ref()) else {
             return Err("nobody is there".into());
         };
         self.check_notified()?;
-        let cib = manager.copy();
+        let cib = pacemaker.copy();
         if let Some(wrong) = self.what_the_cib_says_wrong(cib) {
             return Err(wrong);
         }
@@ -330,7 +333,7 @@ mod tests {
 
     /// Without fencing, resources in the other partition are unknown until the nodes have rejoined.
     #[test]
-    fn what_runs_twice_after_a_reunion_is_noticed() {
+    fn a_resource_active_twice_after_a_merge_is_detected() {
         let text =
             "nodes 3\nresource vip Dummy\nprefer vip n1 n2 n3\nat rest\ncut n1\nat rest\njoin\nat rest\n";
         let mut cluster = scenario::played(text, 0).unwrap();

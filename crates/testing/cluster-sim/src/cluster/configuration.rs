@@ -374,7 +374,7 @@ pub(crate) fn initial(layout: &Layout) -> Result<cib::State, String> {
     let mut cib = cib::empty_cib();
     let place = cib::section_path(&cib, Some("configuration")).ok_or("no such section")?;
     cib::merge(&mut cib, place, part.root_element());
-    Ok(cib::State { cib, standing: cib::Generation::default(), base: None })
+    Ok(cib::State { cib, generation: cib::Generation::default(), base: None })
 }
 
 /// The usual ping rule: the resource is banned from nodes on which the attribute is missing or less than 1.
@@ -433,10 +433,10 @@ pub(crate) fn set_ticket(call: u32, ticket: &str, is_granted: bool) -> Option<Do
 fn modify(call: u32, section: &str, data: &str) -> Option<Document> {
     let data = Document::parse(data).ok()?;
     let bits = options::CAN_CREATE;
-    let mut wish = cib::message::change("", call, Operation::Modify, Some(section), bits, Some(&data));
-    let root = wish.root();
-    wish.remove_attr(root, "cib_clientid");
-    Some(wish)
+    let mut effect = cib::message::change("", call, Operation::Modify, Some(section), bits, Some(&data));
+    let root = effect.root();
+    effect.remove_attr(root, "cib_clientid");
+    Some(effect)
 }
 
 /// `crm_resource --refresh`.

@@ -63,10 +63,10 @@ impl Cluster {
         outcome.unwrap_or_else(|problem| panic!("{problem}\n{}", self.told()));
     }
 
-    fn leader(&self) -> NodeId {
+    fn elected_dc(&self) -> NodeId {
         let leads = |id: &NodeId| {
-            let manager = self.hosts.get(id).and_then(|host| host.manager.as_ref());
-            manager.is_some_and(|manager| manager.controller().is_dc())
+            let pacemaker = self.hosts.get(id).and_then(|host| host.pacemaker.as_ref());
+            pacemaker.is_some_and(|pacemaker| pacemaker.controller().is_dc())
         };
         node_ids(self.nodes).find(leads).unwrap()
     }
@@ -102,7 +102,7 @@ impl Cluster {
     }
 
     fn copy_of(&self, id: NodeId) -> Document {
-        Document::clone(self.hosts[&id].manager.as_ref().unwrap().copy())
+        Document::clone(self.hosts[&id].pacemaker.as_ref().unwrap().copy())
     }
 
     /// Whether this node has sent a message containing `words` since message `first`.
@@ -142,16 +142,16 @@ impl Cluster {
         data: Option<&Document>,
     ) {
         self.ask(at, |call| {
-            let mut wish = cib::message::change("", call, operation, section, bits, data);
-            let root = wish.root();
-            wish.remove_attr(root, "cib_clientid");
-            Some(wish)
+            let mut effect = cib::message::change("", call, operation, section, bits, data);
+            let root = effect.root();
+            effect.remove_attr(root, "cib_clientid");
+            Some(effect)
         });
     }
 }
 
 #[test]
-fn an_old_cib_in_the_place_of_this_one_moves_nothing() {
+fn restoring_an_old_cib_moves_nothing() {
     for seed in 0..12 {
         let nodes = 2 + u32::try_from(seed % 4).unwrap();
         let mut cluster = formed(seed, nodes);
@@ -164,8 +164,8 @@ fn an_old_cib_in_the_place_of_this_one_moves_nothing() {
         if seed % 3 == 0 {
             let pause = cluster.random.micros(0, 5_000);
             cluster.pass(pause);
-            assert!(cluster.kill_manager(at));
-            cluster.plan(Duration::from_secs(1), Future::ManagerStart(at));
+            assert!(cluster.kill_pacemaker(at));
+            cluster.plan(Duration::from_secs(1), Future::PacemakerStart(at));
         }
         cluster.pass(Duration::from_secs(3));
         // Earlier changes are gone, as requested.
@@ -184,9 +184,9 @@ fn restarted_daemons_find_resources_in_place() {
         let before = cluster.places();
         for _ in 0..=cluster.random.below(4) {
             let id = cluster.random.node(nodes);
-            if cluster.kill_manager(id) {
+            if cluster.kill_pacemaker(id) {
                 let away = cluster.random.micros(50_000, 2_000_000);
-                cluster.plan(away, Future::ManagerStart(id));
+                cluster.plan(away, Future::PacemakerStart(id));
             }
             let pause = cluster.random.micros(0, 400_000);
             cluster.pass(pause);
@@ -205,15 +205,15 @@ fn a_lost_candidate_is_not_waited_for() {
         let agrees = |cluster: &Cluster, id| cluster.has_said(id, 0, "crm_task=\"no-vote\"");
         cluster.until("somebody agrees", |cluster| agrees(cluster, NodeId(1)) || agrees(cluster, NodeId(2)));
         let voter = if agrees(&cluster, NodeId(1)) { NodeId(1) } else { NodeId(2) };
-        if cluster.hosts[&successor(voter, 2)].manager.as_ref().unwrap().controller().is_dc() {
+        if cluster.hosts[&successor(voter, 2)].pacemaker.as_ref().unwrap().controller().is_dc() {
             continue;
         }
         checked += 1;
         cluster.lose_power(successor(voter, 2));
         // The ring is formed again first.
         cluster.pass(Duration::from_secs(3));
-        let manager = cluster.hosts[&voter].manager.as_ref().unwrap();
-        assert!(manager.controller().is_dc(), "seed {seed}\n{}", cluster.told());
+        let pacemaker = cluster.hosts[&voter].pacemaker.as_ref().unwrap();
+        assert!(pacemaker.controller().is_dc(), "seed {seed}\n{}", cluster.told());
     }
     assert!(checked > 2, "{checked}");
 }
@@ -224,8 +224,8 @@ fn a_lost_candidate_is_not_waited_for() {
 fn an_older_copy_overtakes_a_newer_one() {
     for (seed, counter) in (0..8).zip(["epoch", "num_updates"].into_iter().cycle()) {
         let mut cluster = formed(seed, 3);
-        let leader = cluster.leader();
-        let other = successor(leader, 3);
+        let dc = cluster.elected_dc();
+        let other = successor(dc, 3);
         cluster.lose_power(other);
         cluster.pass(Duration::from_secs(5));
         let disk = &mut cluster.hosts.get_mut(&other).unwrap().disk;
@@ -236,15 +236,15 @@ fn an_older_copy_overtakes_a_newer_one() {
         cluster
             .until("it asks to join", |cluster| cluster.has_said(other, first, "crm_task=\"join_request\""));
         let nodes: Vec<(NodeId, String)> = node_ids(3).map(|id| (id, name(id))).collect();
-        let state = cluster.hosts[&leader].manager.as_ref().unwrap().copy().state();
-        let mut asker = cib::Replica::new(leader, &name(leader), &nodes, "hand-made", state);
-        let question = asker.ask_for_copy(&name(leader), Some(&node_ids(3).collect()));
-        cluster.send(leader, Group::Cib, None, question.to_text());
+        let state = cluster.hosts[&dc].pacemaker.as_ref().unwrap().copy().state();
+        let mut asker = cib::Replica::new(dc, &name(dc), &nodes, "hand-made", state);
+        let question = asker.ask_for_copy(&name(dc), Some(&node_ids(3).collect()));
+        cluster.send(dc, Group::Cib, None, question.to_text());
         let start = cluster.ring.now;
         cluster.until_well(CALM).unwrap();
         assert!(cluster.ring.now.since(start) < Duration::from_secs(3), "seed {seed}\n{}", cluster.told());
         cluster.rest();
-        let copy = cluster.copy_of(leader);
+        let copy = cluster.copy_of(dc);
         let epoch: u64 = copy.attr(copy.root(), "epoch").unwrap().parse().unwrap();
         assert_eq!(epoch >= 1_000, counter == "epoch", "seed {seed}\n{}", cluster.told());
     }
@@ -300,7 +300,7 @@ fn copies_that_differ_are_made_equal() {
 
 /// Without fencing, only timing keeps a resource from running in both partitions.
 #[test]
-fn what_may_not_run_without_quorum_is_stopped_before_others_start_it() {
+fn an_inquorate_node_stops_resources_before_others_start_them() {
     for seed in 0..12 {
         let nodes = 3 + u32::try_from(seed % 3).unwrap();
         let mut cluster = formed(seed, nodes);

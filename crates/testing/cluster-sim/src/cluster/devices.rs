@@ -105,7 +105,8 @@ impl Cluster {
         let Some(host) = self.hosts.get(&id) else { return false };
         let own = host.agents.get(&call).filter(|_| host.life == life);
         let agent = own.or_else(|| host.orphans.get(&(life, call)));
-        let answers = host.manager.as_ref().is_some_and(|daemon| daemon.has_corosync() || daemon.gives_up());
+        let answers =
+            host.pacemaker.as_ref().is_some_and(|daemon| daemon.has_corosync() || daemon.gives_up());
         !answers && agent.is_some_and(|agent| self.agents.calls_tools(&agent.operation.resource))
     }
 

@@ -19,9 +19,9 @@ use crate::node_ids;
 /// The wall clock at the start, in s.
 const START_S: i64 = 1_800_000_000;
 /// How soon Pacemaker retries connecting to a Corosync that is not ready.
-const ENGINE_POLL: Duration = Duration::from_millis(20);
+const COROSYNC_POLL: Duration = Duration::from_millis(20);
 /// How long Corosync may be down before Pacemaker stops all resources.
-pub(super) const ENGINE_WAIT: Duration = Duration::from_millis(pacemaker_core::ENGINE_WAIT_MS);
+pub(super) const COROSYNC_WAIT: Duration = Duration::from_millis(pacemaker_core::COROSYNC_WAIT_MS);
 /// How long Pacemaker may take to stop its resources on its own.
 pub(super) const TIME_TO_STOP: Duration = Duration::from_secs(15);
 /// The timeout and retry interval for a full disk, as in the daemon.
@@ -60,17 +60,17 @@ impl Cluster {
     }
 
     /// The supervisor starts a Pacemaker daemon as soon as its Corosync accepts clients.
-    pub(super) fn start_manager(&mut self, id: NodeId) {
+    pub(super) fn start_pacemaker(&mut self, id: NodeId) {
         let is_ready = self.ring.nodes.get(&id).is_some_and(|node| node.is_settled());
         let now = self.now_of(id);
-        let Some(host) = self.hosts.get_mut(&id).filter(|host| host.is_on && host.manager.is_none()) else {
+        let Some(host) = self.hosts.get_mut(&id).filter(|host| host.is_on && host.pacemaker.is_none()) else {
             return;
         };
         if !is_ready {
-            return self.plan(ENGINE_POLL, Future::ManagerStart(id));
+            return self.plan(COROSYNC_POLL, Future::PacemakerStart(id));
         }
-        self.lives += 1;
-        let life = self.lives;
+        self.incarnations += 1;
+        let life = self.incarnations;
         host.lose_pacemaker();
         host.life = life;
         let identity = Identity {
@@ -95,7 +95,7 @@ impl Cluster {
             let tape = Tape::start(&Origin { now, identity, config, state, started });
             tapes.push(std::mem::replace(&mut host.tape, tape));
         }
-        host.manager = Some(Pacemaker::new(now, identity, config, state, host.started.clone()));
+        host.pacemaker = Some(Pacemaker::new(now, identity, config, state, host.started.clone()));
         for (service, conn) in [CLIENT, ATTRIBUTE_CLIENT, FENCING_CLIENT] {
             let (name, user) = ("sim".into(), "root".into());
             self.with(id, Input::Connected { service, conn, name, uid: 0, user });
@@ -141,8 +141,8 @@ impl Cluster {
     fn drain(&mut self, id: NodeId) {
         loop {
             let Some(host) = self.hosts.get_mut(&id) else { return };
-            let Some(manager) = host.manager.as_mut() else { return };
-            let output = manager.poll_output();
+            let Some(pacemaker) = host.pacemaker.as_mut() else { return };
+            let output = pacemaker.poll_output();
             host.tape.output(output.as_ref());
             let Some(output) = output else { return };
             self.carry_out(id, output);
@@ -169,8 +169,8 @@ impl Cluster {
             self.drain(id);
         }
         if let Some(host) = self.hosts.get_mut(&id) {
-            host.next_ms = host.manager.as_ref().and_then(Pacemaker::poll_timeout);
-            if host.manager.as_ref().is_some_and(Pacemaker::has_recorded_all_results) {
+            host.next_ms = host.pacemaker.as_ref().and_then(Pacemaker::poll_timeout);
+            if host.pacemaker.as_ref().is_some_and(Pacemaker::has_recorded_all_results) {
                 host.results.clear();
             }
         }
@@ -280,16 +280,16 @@ impl Cluster {
     fn with_undrained(&mut self, id: NodeId, input: Input) {
         let now = self.now_of(id);
         let Some(host) = self.hosts.get_mut(&id) else { return };
-        if let Some(manager) = &mut host.manager {
+        if let Some(pacemaker) = &mut host.pacemaker {
             host.tape.input(now, &input);
-            manager.handle(now, input);
+            pacemaker.handle(now, input);
         }
     }
 
     fn write_collected(&mut self, id: NodeId) -> bool {
         let now = self.now_of(id);
         let Some(host) = self.hosts.get_mut(&id) else { return false };
-        let has_written = host.manager.as_mut().is_some_and(|manager| manager.write_collected(now));
+        let has_written = host.pacemaker.as_mut().is_some_and(|pacemaker| pacemaker.write_collected(now));
         if has_written {
             host.tape.input(now, &Input::Collected);
         }
@@ -331,14 +331,14 @@ impl Cluster {
     /// Corosync stays down.
     pub(super) fn part(&mut self, id: NodeId, at_once: bool) {
         let Some(host) = self.hosts.get(&id) else { return };
-        let Some(manager) = &host.manager else { return };
-        let (life, has_corosync) = (host.life, manager.has_corosync());
+        let Some(pacemaker) = &host.pacemaker else { return };
+        let (life, has_corosync) = (host.life, pacemaker.has_corosync());
         if has_corosync {
             self.disconnect(id);
         }
         let (input, wait) = match at_once {
             true => (Input::CorosyncLost, Duration::ZERO),
-            false => (Input::CorosyncGone, ENGINE_WAIT),
+            false => (Input::CorosyncGone, COROSYNC_WAIT),
         };
         self.plan(
             wait + TIME_TO_STOP + 3 * self.agents.total_duration(),
@@ -363,10 +363,11 @@ impl Cluster {
     fn manager_left(&mut self, id: NodeId) {
         self.tell(format!("{}: its manager has left", name(id)));
         let Some(host) = self.hosts.get(&id) else { return };
-        let has_corosync = host.manager.as_ref().is_some_and(Pacemaker::has_corosync);
-        let is_clean = host.manager.as_ref().is_some_and(Pacemaker::has_shut_down_cleanly);
+        let has_corosync = host.pacemaker.as_ref().is_some_and(Pacemaker::has_corosync);
+        let is_clean = host.pacemaker.as_ref().is_some_and(Pacemaker::has_shut_down_cleanly);
         // Without Corosync, a daemon may exit like upstream's: it leaves its resources running, and keeps their state.
-        let keeps_state = !has_corosync && host.manager.as_ref().is_some_and(|manager| !manager.has_left());
+        let keeps_state =
+            !has_corosync && host.pacemaker.as_ref().is_some_and(|pacemaker| !pacemaker.has_left());
         let left = if keeps_state { Default::default() } else { self.checks.not_warned_of(host) };
         self.end_daemon(id);
         if !keeps_state {
@@ -383,15 +384,15 @@ impl Cluster {
         }
         // An administrator or the supervisor restarts it.
         let after = self.random.micros(500_000, 20_000_000);
-        self.plan_by_chance(after, Future::ManagerStart(id));
+        self.plan_by_chance(after, Future::PacemakerStart(id));
     }
 
     pub(super) fn decide(&mut self, host: NodeId, id: u32, cib: &Document, now_s: i64) {
-        let options = scheduler::Options { now_s, ..scheduler::Options::default() };
+        let options = scheduler::Settings { now_s, ..scheduler::Settings::default() };
         let cib = self.spoil_input(cib);
-        let decision = scheduler::schedule(&cib, &options).map(|decision| {
+        let decision = scheduler::schedule(cib.into_owned(), &options).map(|decision| {
             let wait_s = decision.recheck_by().and_then(|by_s| u64::try_from(by_s - now_s).ok());
-            (decision.to_xml(), wait_s.map(|wait_s| wait_s.saturating_mul(1_000)))
+            (decision.graph_xml(), wait_s.map(|wait_s| wait_s.saturating_mul(1_000)))
         });
         match decision {
             Ok((mut graph, recheck_ms)) => {
@@ -447,12 +448,12 @@ impl Cluster {
     }
 
     /// Requests a CIB change from a client on a node. Returns the call id.
-    pub(super) fn ask(&mut self, id: NodeId, wish: impl FnOnce(u32) -> Option<Document>) -> u32 {
-        let Some(wish) = wish(self.changes + 1) else { return 0 };
+    pub(super) fn ask(&mut self, id: NodeId, effect: impl FnOnce(u32) -> Option<Document>) -> u32 {
+        let Some(effect) = effect(self.changes + 1) else { return 0 };
         self.changes += 1;
         let number = i32::try_from(self.changes).unwrap_or(0);
         let (service, conn) = CLIENT;
-        let message = Some(wish);
+        let message = Some(effect);
         let request = Request { service, conn, id: number, wants_response: true, message, groups: None };
         self.with(id, Input::Request(request));
         self.wake(id);
@@ -518,9 +519,9 @@ impl Cluster {
         if let Some(script) = &mut self.script {
             return script.note_answer(change);
         }
-        let manager = self.hosts.get(&id).and_then(|host| host.manager.as_ref());
-        let counts = manager.is_some_and(|manager| {
-            manager.controller().is_quorate() && !manager.copy().standing().is_minor && !is_unsure
+        let pacemaker = self.hosts.get(&id).and_then(|host| host.pacemaker.as_ref());
+        let counts = pacemaker.is_some_and(|pacemaker| {
+            pacemaker.controller().is_quorate() && !pacemaker.copy().generation().is_minor && !is_unsure
         });
         if counts && self.checks.probes.contains(&change) {
             self.tell(format!("{}: {} is acknowledged", name(id), option(change)));

@@ -6,7 +6,7 @@ use base::NodeId;
 
 use super::configuration::name;
 use super::devices::Cut;
-use super::drive::ENGINE_WAIT;
+use super::drive::COROSYNC_WAIT;
 use super::{Broken, Cluster, Future};
 use crate::{node_ids, world};
 
@@ -40,8 +40,8 @@ impl Cluster {
             }
             3 => self.join_cables(),
             4 => self.freeze(id),
-            5 => self.crash_manager(id),
-            6 => self.crash_engine(id),
+            5 => self.crash_pacemaker(id),
+            6 => self.crash_corosync(id),
             7 => {
                 self.tell(format!("FAULT power of {}", name(id)));
                 self.lose_power(id);
@@ -162,7 +162,7 @@ impl Cluster {
     }
 
     /// Kills Pacemaker; its resources keep running. False if it was not running.
-    pub(super) fn kill_manager(&mut self, id: NodeId) -> bool {
+    pub(super) fn kill_pacemaker(&mut self, id: NodeId) -> bool {
         if !self.has_daemon(id) {
             return false;
         }
@@ -179,8 +179,8 @@ impl Cluster {
         true
     }
 
-    fn crash_manager(&mut self, id: NodeId) {
-        if !self.kill_manager(id) {
+    fn crash_pacemaker(&mut self, id: NodeId) {
+        if !self.kill_pacemaker(id) {
             return;
         }
         let longest = if self.random.chance(700) { 2_000_000 } else { 30_000_000 };
@@ -188,11 +188,11 @@ impl Cluster {
         if after > RETURN {
             self.lose_sight();
         }
-        self.plan(after, Future::ManagerStart(id));
+        self.plan(after, Future::PacemakerStart(id));
     }
 
     /// Kills Corosync; the host stays up. False if it was not running.
-    pub(super) fn kill_engine(&mut self, id: NodeId) -> bool {
+    pub(super) fn kill_corosync(&mut self, id: NodeId) -> bool {
         if self.ring.nodes.remove(&id).is_none() {
             return false;
         }
@@ -206,19 +206,19 @@ impl Cluster {
     }
 
     /// The supervisor restarts Corosync either promptly or too late.
-    fn crash_engine(&mut self, id: NodeId) {
-        if !self.kill_engine(id) {
+    fn crash_corosync(&mut self, id: NodeId) {
+        if !self.kill_corosync(id) {
             return;
         }
         let longest = if self.random.chance(700) { 1_000_000 } else { 10_000_000 };
         let after = self.random.micros(50_000, longest);
-        if after >= ENGINE_WAIT {
+        if after >= COROSYNC_WAIT {
             self.lose_sight();
         }
-        self.plan(after, Future::EngineStart(id));
+        self.plan(after, Future::CorosyncStart(id));
     }
 
-    pub(super) fn start_engine(&mut self, id: NodeId) {
+    pub(super) fn start_corosync(&mut self, id: NodeId) {
         if !self.hosts.get(&id).is_some_and(|host| host.is_on) || self.ring.nodes.contains_key(&id) {
             return;
         }
@@ -228,10 +228,11 @@ impl Cluster {
         self.tell(format!("{}: its engine starts", name(id)));
         // A Pacemaker that has not begun to stop all resources restarts.
         let Some(host) = self.hosts.get(&id) else { return };
-        if host.manager.as_ref().is_some_and(|manager| !manager.has_corosync() && !manager.gives_up()) {
+        if host.pacemaker.as_ref().is_some_and(|pacemaker| !pacemaker.has_corosync() && !pacemaker.gives_up())
+        {
             self.end_daemon(id);
         }
-        self.plan(Duration::from_millis(20), Future::ManagerStart(id));
+        self.plan(Duration::from_millis(20), Future::PacemakerStart(id));
     }
 
     pub(super) fn lose_power(&mut self, id: NodeId) {
@@ -286,7 +287,7 @@ impl Cluster {
         host.is_on = true;
         self.checks.off.remove(&id);
         self.checks.off_out_of_turn.remove(&id);
-        self.start_engine(id);
+        self.start_corosync(id);
     }
 
     /// Ends all faults.
@@ -301,7 +302,7 @@ impl Cluster {
                 host.full_until_ms = 0;
             }
             self.plan(Duration::from_millis(1), Future::PowerOn(id));
-            self.plan(Duration::from_secs(1), Future::ManagerStart(id));
+            self.plan(Duration::from_secs(1), Future::PacemakerStart(id));
             // Abandoned actions are retried when something changes.
             for s in [5, 30, 60, 90] {
                 self.plan(Duration::from_secs(s), Future::Change(id));

@@ -15,7 +15,7 @@ const FENCED_WITHIN: Duration = Duration::from_secs(100);
 
 impl Cluster {
     pub(super) fn hang(&mut self, id: NodeId) {
-        let Some(host) = self.hosts.get_mut(&id).filter(|host| host.manager.is_some()) else { return };
+        let Some(host) = self.hosts.get_mut(&id).filter(|host| host.pacemaker.is_some()) else { return };
         host.is_hung = true;
         self.tell(format!("FAULT the manager of {} hangs", name(id)));
         self.blame(id);
@@ -56,15 +56,15 @@ impl Cluster {
     /// Hangs a member of an idle cluster and puts it in standby; afterwards all resources must run again.
     pub(super) fn evacuate_hung_member(&mut self) -> Result<(), String> {
         let leads = |id: &NodeId| {
-            let manager = self.hosts.get(id).and_then(|host| host.manager.as_ref());
-            manager.is_some_and(|manager| manager.controller().is_dc())
+            let pacemaker = self.hosts.get(id).and_then(|host| host.pacemaker.as_ref());
+            pacemaker.is_some_and(|pacemaker| pacemaker.controller().is_dc())
         };
-        let (leaders, members): (Vec<NodeId>, Vec<NodeId>) = node_ids(self.nodes).partition(leads);
-        let (Some(&leader), Some(&member)) = (leaders.first(), self.random.pick(&members)) else {
+        let (dcs, members): (Vec<NodeId>, Vec<NodeId>) = node_ids(self.nodes).partition(leads);
+        let (Some(&dc), Some(&member)) = (dcs.first(), self.random.pick(&members)) else {
             return Err("there is no DC or no other member".into());
         };
         self.hang(member);
-        self.ask(leader, |call| set_standby(call, member, true));
+        self.ask(dc, |call| set_standby(call, member, true));
         let end = self.ring.now.after(2 * FENCED_WITHIN);
         while self.is_hung(member) {
             if self.ring.now >= end {
@@ -72,7 +72,7 @@ impl Cluster {
             }
             self.run(self.ring.now.after(Duration::from_secs(1)))?;
         }
-        self.ask(leader, |call| set_standby(call, member, false));
+        self.ask(dc, |call| set_standby(call, member, false));
         self.until_well(CALM)
     }
 }

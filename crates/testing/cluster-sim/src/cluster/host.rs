@@ -34,7 +34,7 @@ pub(crate) struct Host {
     pub clock_s: i64,
     /// Number of this Pacemaker run, unique in the cluster; events planned for an earlier run are void.
     pub life: u64,
-    pub manager: Option<Pacemaker>,
+    pub pacemaker: Option<Pacemaker>,
     /// The recording of this run, if enabled.
     pub tape: Tape,
     /// Pacemaker runs, but handles nothing.
@@ -80,7 +80,7 @@ impl Host {
             off_at: Instant(0),
             clock_s: 0,
             life: 0,
-            manager: None,
+            pacemaker: None,
             tape: Tape::default(),
             is_hung: false,
             inbox: Default::default(),
@@ -107,7 +107,7 @@ impl Host {
 
     /// Pacemaker has died; the resources that it started keep running.
     pub fn lose_pacemaker(&mut self) {
-        self.manager = None;
+        self.pacemaker = None;
         self.is_hung = false;
         self.inbox = Default::default();
         self.is_woken = false;

@@ -138,8 +138,8 @@ enum Future {
     },
     Resume(NodeId),
     PowerOn(NodeId),
-    EngineStart(NodeId),
-    ManagerStart(NodeId),
+    CorosyncStart(NodeId),
+    PacemakerStart(NodeId),
     Change(NodeId),
     Leave(NodeId),
     Remote(remotes::Event),
@@ -183,7 +183,7 @@ struct Cluster {
     watchdogs: watchdogs::Watchdogs,
     futures: BTreeMap<(Instant, u64), Future>,
     count: u64,
-    lives: u64,
+    incarnations: u64,
     /// The recordings of Pacemaker daemons that have exited, if recording is enabled.
     tapes: Option<Vec<Tape>>,
     messages: Vec<Posted>,
@@ -282,7 +282,7 @@ impl Cluster {
             watchdogs: None,
             futures: BTreeMap::new(),
             count: 0,
-            lives: 0,
+            incarnations: 0,
             tapes: None,
             messages: Vec::new(),
             changes: 0,
@@ -295,7 +295,7 @@ impl Cluster {
         };
         for id in node_ids(nodes) {
             let after = cluster.random.micros(0, 900_000);
-            cluster.plan(after, Future::ManagerStart(id));
+            cluster.plan(after, Future::PacemakerStart(id));
         }
         cluster.start_remotes();
         Ok(cluster)
@@ -469,12 +469,12 @@ impl Cluster {
 
     /// True if Pacemaker or `pacemaker-remoted` runs on a host.
     fn has_daemon(&self, id: NodeId) -> bool {
-        self.hosts.get(&id).is_some_and(|host| host.manager.is_some())
+        self.hosts.get(&id).is_some_and(|host| host.pacemaker.is_some())
             || self.remotes.nodes.get(&id).is_some_and(|remote| remote.daemon.is_some())
     }
 
     /// True if this run of the daemon is still alive.
-    fn lives(&self, id: NodeId, life: u64) -> bool {
+    fn incarnations(&self, id: NodeId, life: u64) -> bool {
         self.has_daemon(id) && self.host(id).is_some_and(|host| host.life == life)
     }
 
@@ -488,8 +488,8 @@ impl Cluster {
             | Future::Saved { host, .. }
             | Future::MustHaveStopped { host, .. }
             | Future::FenceAgentEnd { host, .. } => Some(*host),
-            Future::EngineStart(host)
-            | Future::ManagerStart(host)
+            Future::CorosyncStart(host)
+            | Future::PacemakerStart(host)
             | Future::Change(host)
             | Future::Leave(host) => Some(*host),
             Future::Cut(_)
@@ -509,35 +509,41 @@ impl Cluster {
             return self.plan(after, future);
         }
         match future {
-            Future::Turn { host, life } if self.lives(host, life) => self.turn(host),
+            Future::Turn { host, life } if self.incarnations(host, life) => self.turn(host),
             Future::OperationEnd { host, life, call, .. } if self.awaits_daemon(host, life, call) => {
                 self.plan(Duration::from_millis(100), future);
             }
-            Future::OperationEnd { host, life, call, end } if self.lives(host, life) => {
+            Future::OperationEnd { host, life, call, end } if self.incarnations(host, life) => {
                 self.operation_ended(host, call, end);
             }
-            Future::OperationKilled { host, life, call } if self.lives(host, life) => {
+            Future::OperationKilled { host, life, call } if self.incarnations(host, life) => {
                 self.operation_killed(host, call);
             }
             Future::OperationEnd { host, life, call, end } => self.orphan_ended(host, life, call, end),
-            Future::Decision { host, life, id, cib, now_s } if self.lives(host, life) => {
+            Future::Decision { host, life, id, cib, now_s } if self.incarnations(host, life) => {
                 self.decide(host, id, &cib, now_s);
             }
-            Future::Saved { host, life } if self.lives(host, life) => self.saved(host),
-            Future::FenceAgentEnd { host, life, run, ended, off } if self.lives(host, life) => {
+            Future::Saved { host, life } if self.incarnations(host, life) => self.saved(host),
+            Future::FenceAgentEnd { host, life, run, ended, off } if self.incarnations(host, life) => {
                 self.fence_agent_ended(host, run, ended, off);
             }
-            Future::MustHaveStopped { host, life } if self.lives(host, life) => self.check_stopped(host),
-            Future::MustBeFenced { host, life } if self.lives(host, life) => self.check_hung_is_fenced(host),
-            Future::MissedHeartbeats { host, life } if self.lives(host, life) => self.kill_hung_daemon(host),
+            Future::MustHaveStopped { host, life } if self.incarnations(host, life) => {
+                self.check_stopped(host)
+            }
+            Future::MustBeFenced { host, life } if self.incarnations(host, life) => {
+                self.check_hung_is_fenced(host)
+            }
+            Future::MissedHeartbeats { host, life } if self.incarnations(host, life) => {
+                self.kill_hung_daemon(host)
+            }
             Future::Resume(id) => self.resume(id),
             Future::Remote(event) => self.remote_event(event),
             Future::Sbd => self.run_sbd(),
             Future::Lie(target) => self.lie(target),
             Future::Cut(cut) => self.cut_power(cut),
             Future::PowerOn(id) => self.power_on(id),
-            Future::EngineStart(id) => self.start_engine(id),
-            Future::ManagerStart(id) => self.start_manager(id),
+            Future::CorosyncStart(id) => self.start_corosync(id),
+            Future::PacemakerStart(id) => self.start_pacemaker(id),
             Future::Change(id) => self.change(id),
             Future::Leave(id) => {
                 self.with(id, Input::ShutdownRequest);

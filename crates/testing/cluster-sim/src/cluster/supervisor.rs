@@ -85,7 +85,7 @@ impl Cluster {
 
     /// The daemon hangs while its supervisor runs on.
     pub(super) fn hang_supervised(&mut self, id: NodeId) {
-        let Some(host) = self.hosts.get_mut(&id).filter(|host| host.manager.is_some()) else { return };
+        let Some(host) = self.hosts.get_mut(&id).filter(|host| host.pacemaker.is_some()) else { return };
         host.is_hung = true;
         let life = host.life;
         self.tell(format!("FAULT the controller of {} hangs", name(id)));
@@ -96,7 +96,7 @@ impl Cluster {
     }
 
     pub(super) fn kill_hung_daemon(&mut self, id: NodeId) {
-        if self.is_hung(id) && self.kill_manager(id) {
+        if self.is_hung(id) && self.kill_pacemaker(id) {
             self.judge(|judge| judge.daemon_hung(id));
             self.restart_daemon(id);
         }
@@ -105,12 +105,12 @@ impl Cluster {
     /// A daemon has crashed, and is restarted.
     pub(super) fn restart_daemon(&mut self, id: NodeId) {
         let after = self.random.micros(50_000, 1_500_000);
-        self.plan(after, Future::ManagerStart(id));
+        self.plan(after, Future::PacemakerStart(id));
     }
 
     /// Corosync has crashed, and is restarted.
     pub(super) fn restart_corosync(&mut self, id: NodeId) {
         let after = Duration::from_millis(100) + self.random.micros(0, 700_000);
-        self.plan(after, Future::EngineStart(id));
+        self.plan(after, Future::CorosyncStart(id));
     }
 }

@@ -30,8 +30,8 @@ impl Cluster {
     /// Records the tickets in a node's current copy of the CIB.
     pub(super) fn note_tickets(&mut self, id: NodeId) {
         let now_ms = self.now_ms();
-        let Some(manager) = self.hosts.get(&id).and_then(|host| host.manager.as_ref()) else { return };
-        for ticket in self.tickets.values().filter(|ticket| is_granted(manager.copy(), ticket)) {
+        let Some(pacemaker) = self.hosts.get(&id).and_then(|host| host.pacemaker.as_ref()) else { return };
+        for ticket in self.tickets.values().filter(|ticket| is_granted(pacemaker.copy(), ticket)) {
             self.checks.granted_at_ms.insert(ticket.clone(), now_ms);
         }
     }

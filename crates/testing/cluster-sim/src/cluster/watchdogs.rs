@@ -53,18 +53,19 @@ impl Cluster {
     }
 
     fn is_healthy(&self, id: NodeId) -> bool {
-        let manager = self.hosts.get(&id).filter(|host| !host.is_hung).and_then(|host| host.manager.as_ref());
-        manager.filter(|manager| manager.has_corosync()).is_some_and(|manager| {
+        let pacemaker =
+            self.hosts.get(&id).filter(|host| !host.is_hung).and_then(|host| host.pacemaker.as_ref());
+        pacemaker.filter(|pacemaker| pacemaker.has_corosync()).is_some_and(|pacemaker| {
             // sbd unpacks the CIB itself, and so resets a node that is to be fenced after a failed stop.
             let is_clean = || {
                 let now_s = self.wall_s(id);
-                let cluster = scheduler::Cluster::unpack(
-                    manager.copy(),
-                    &scheduler::Options { now_s, ..Default::default() },
+                let cluster = scheduler::ClusterState::read(
+                    xml::Document::clone(pacemaker.copy()),
+                    &scheduler::Settings { now_s, ..Default::default() },
                 );
-                cluster.find_node(&name(id)).is_some_and(|node| !cluster.nodes[node].unclean)
+                cluster.config.node_named(&name(id)).is_some_and(|node| !cluster.node_state(node).unclean)
             };
-            manager.controller().is_quorate() && manager.controller().dc_name().is_some() && is_clean()
+            pacemaker.controller().is_quorate() && pacemaker.controller().dc_name().is_some() && is_clean()
         })
     }
 
@@ -75,7 +76,7 @@ impl Cluster {
             let (is_healthy, is_stalled) = (self.is_healthy(id), self.ring.paused.contains_key(&id));
             // Simulated agents are so fast that a node can start resources and fail between two checks.
             let has_started =
-                self.hosts.get(&id).is_some_and(|host| host.manager.is_some() && !host.active.is_empty());
+                self.hosts.get(&id).is_some_and(|host| host.pacemaker.is_some() && !host.active.is_empty());
             let Some(watchdog) = self.watchdogs.as_mut().and_then(|all| all.get_mut(&id)) else { continue };
             if (is_healthy && !is_stalled) || (has_started && watchdog.fed_ms.is_none()) {
                 *watchdog = Watchdog { healthy_ms: now_ms, fed_ms: Some(now_ms) };

@@ -10,7 +10,7 @@ use totem::{Config, Destination, Event, Instant, RingId, State, Totem, wire};
 
 /// The recorded node's state when the capture began.
 #[derive(Debug)]
-pub struct Generation {
+pub struct InitialState {
     pub ring: RingId,
     pub members: BTreeSet<NodeId>,
     /// Sequence number of the last message.
@@ -35,49 +35,53 @@ struct Net {
 }
 
 /// A node `config.nodeid` in the state of the recorded one.
-pub fn running(config: &Config, standing: &Generation) -> Totem {
+pub fn running(config: &Config, initial_state: &InitialState) -> Totem {
     let before = |at: Instant, time: Duration| Instant(at.0 - u64::try_from(time.as_nanos()).unwrap());
-    let last_activity = before(standing.released_at, config.timing.hold);
+    let last_activity = before(initial_state.released_at, config.timing.hold);
     // Run once to measure how long the agreement takes, then again so that it completes in time.
-    let (_, done) = rehearse(config, standing, before(last_activity, LEAD));
+    let (_, done) = rehearse(config, initial_state, before(last_activity, LEAD));
     let excess = done.since(last_activity);
     let start = before(last_activity, LEAD + excess).after(last_activity.since(done));
-    let (core, done) = rehearse(config, standing, start);
+    let (core, done) = rehearse(config, initial_state, start);
     assert_eq!(done, last_activity, "the same again");
-    assert_eq!((core.ring(), core.state()), (standing.ring, State::Operational), "the node is in its ring");
+    assert_eq!(
+        (core.ring(), core.state()),
+        (initial_state.ring, State::Operational),
+        "the node is in its ring"
+    );
     core
 }
 
 /// Returns the node, and the time at which its ring had formed and all messages were sent.
-fn rehearse(config: &Config, standing: &Generation, start: Instant) -> (Totem, Instant) {
+fn rehearse(config: &Config, initial_state: &InitialState, start: Instant) -> (Totem, Instant) {
     let me = config.nodeid;
     let mut net = Net { now: start, mtu: config.net_mtu, nodes: BTreeMap::new(), wire: VecDeque::new() };
     // The node first forms a single-node ring before the recorded one, and sends its earlier messages there.
-    let others: Vec<NodeId> = standing.members.iter().copied().filter(|id| *id != me).collect();
-    let is_first_ring = others.is_empty() && standing.own_messages == standing.seq;
+    let others: Vec<NodeId> = initial_state.members.iter().copied().filter(|id| *id != me).collect();
+    let is_first_ring = others.is_empty() && initial_state.own_messages == initial_state.seq;
     let steps = if is_first_ring { 5 } else { 9 };
-    net.start(config, me, standing.ring.seq.saturating_sub(steps));
+    net.start(config, me, initial_state.ring.seq.saturating_sub(steps));
     net.settle();
     if is_first_ring {
-        net.send(me, standing.seq);
+        net.send(me, initial_state.seq);
         net.settle();
         net.run_until(start.after(LEAD));
     } else if others.is_empty() {
-        net.send(me, standing.own_messages - standing.seq);
+        net.send(me, initial_state.own_messages - initial_state.seq);
         net.settle();
         net.call_out_to(me);
         net.run_until(start.after(LEAD));
-        net.send(me, standing.seq);
+        net.send(me, initial_state.seq);
         net.settle();
     } else {
-        net.send(me, standing.own_messages);
+        net.send(me, initial_state.own_messages);
         net.run_until(start.after(LEAD));
         for id in &others {
-            net.start(config, *id, standing.ring.seq.saturating_sub(5));
+            net.start(config, *id, initial_state.ring.seq.saturating_sub(5));
         }
-        net.send(others[0], standing.seq);
+        net.send(others[0], initial_state.seq);
         net.settle();
-        while net.nodes[&me].ring() != standing.ring && net.now < start.after(LEAD * 2) {
+        while net.nodes[&me].ring() != initial_state.ring && net.now < start.after(LEAD * 2) {
             net.run_until(net.now.after(Duration::from_millis(1)));
         }
     }

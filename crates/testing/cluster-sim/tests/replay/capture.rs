@@ -6,7 +6,7 @@ use std::path::Path;
 use base::NodeId;
 use totem::Instant;
 
-use crate::envelope;
+use super::envelope;
 
 /// One UDP datagram between two nodes.
 #[derive(Clone, Debug)]

@@ -7,7 +7,7 @@ use base::NodeId;
 use knet::wire::{self, Packet};
 use knet::{CipherKind, Crypto, HashKind, Keys};
 
-use crate::capture::{Datagram, Pong};
+use super::capture::{Datagram, Pong};
 
 /// The key of the encrypted captures.
 pub fn crypto(dir: &Path) -> Crypto {

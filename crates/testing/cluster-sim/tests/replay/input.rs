@@ -11,8 +11,8 @@ use base::NodeId;
 use totem::RingId;
 use totem::wire::{self, Packet};
 
-use crate::packet::Sent;
-use crate::story::Event;
+use super::packet::Sent;
+use super::timeline::Event;
 
 /// A message as an application submitted it.
 pub struct Message {

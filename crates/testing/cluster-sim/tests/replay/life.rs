@@ -6,10 +6,10 @@ use std::time::Duration;
 use totem::wire::{self, Packet};
 use totem::{Config, Event as RingEvent, Instant, State, Timing, TimingSettings, Totem};
 
-use crate::input::{self, Inputs};
-use crate::packet::Sent;
-use crate::story::{Event, Story};
-use crate::{boot, standing};
+use super::input::{self, Inputs};
+use super::packet::Sent;
+use super::timeline::{Event, Timeline};
+use super::{boot, initial_state};
 
 /// How much earlier than Relevo's a recorded timer may have fired; its clock has a resolution of one ms.
 const EARLY: Duration = Duration::from_millis(5);
@@ -45,7 +45,7 @@ struct Life<'a> {
     now: Instant,
     waiting: VecDeque<Sent>,
     inputs: Inputs,
-    story: &'a Story,
+    timeline: &'a Timeline,
     mutation: Option<Mutation>,
     mtu: usize,
     retransmit_ns: u64,
@@ -64,10 +64,10 @@ struct Life<'a> {
 /// Replays one run of a node. The capture shows when a packet was on the wire, but the process may have read it later, after
 /// sending something that does not depend on it. Where the capture has no other explanation, packets that arrived within
 /// [`READ_WITHIN`] before a sent packet are read after it, in their original order.
-pub fn replay(story: &mut Story, nodes: u32, mtu: usize, mutation: Option<Mutation>) -> Outcome {
-    let mut best = play(story, nodes, mtu, mutation);
+pub fn replay(timeline: &mut Timeline, nodes: u32, mtu: usize, mutation: Option<Mutation>) -> Outcome {
+    let mut best = play(timeline, nodes, mtu, mutation);
     while best.difference.is_some() {
-        let Some((outcome, moved)) = explain(story, nodes, mtu, mutation, best.at) else { break };
+        let Some((outcome, moved)) = explain(timeline, nodes, mtu, mutation, best.at) else { break };
         let read_late = best.read_late + moved;
         best = Outcome { read_late, ..outcome };
     }
@@ -84,65 +84,65 @@ const LATER_MAX: usize = 4;
 /// Tries reading the packets that arrived before event `at` after it, or before the node's own pending timers and copies,
 /// and keeps the order if the replay gets further.
 fn explain(
-    story: &mut Story,
+    timeline: &mut Timeline,
     nodes: u32,
     mtu: usize,
     mutation: Option<Mutation>,
     at: usize,
 ) -> Option<(Outcome, usize)> {
-    let sent = (at..story.events.len()).filter(|index| story.is_sent(*index)).take(LATER_MAX);
+    let sent = (at..timeline.events.len()).filter(|index| timeline.is_sent(*index)).take(LATER_MAX);
     let places: Vec<usize> = std::iter::once(at).chain(sent).collect();
     for count in 1..=LATE_PACKETS_MAX {
         for place in &places {
             let orders = [
-                story.reading_late(*place, count, READ_WITHIN),
-                story.reading_first(*place, count, READ_WITHIN),
+                timeline.reading_late(*place, count, READ_WITHIN),
+                timeline.reading_first(*place, count, READ_WITHIN),
             ];
             for order in orders.into_iter().flatten() {
-                let before = std::mem::replace(&mut story.events, order);
-                let outcome = play(story, nodes, mtu, mutation);
+                let before = std::mem::replace(&mut timeline.events, order);
+                let outcome = play(timeline, nodes, mtu, mutation);
                 if outcome.difference.is_none() || outcome.at > *place {
                     return Some((outcome, count));
                 }
-                story.events = before;
+                timeline.events = before;
             }
         }
     }
     None
 }
 
-fn play(story: &Story, nodes: u32, mtu: usize, mutation: Option<Mutation>) -> Outcome {
+fn play(timeline: &Timeline, nodes: u32, mtu: usize, mutation: Option<Mutation>) -> Outcome {
     let settings = TimingSettings { token_ms: Some(3000), ..TimingSettings::default() };
     let timing = Timing::derive(&settings, nodes as usize).unwrap();
-    let mut config = Config::new(story.node, timing);
+    let mut config = Config::new(timeline.node, timing);
     config.net_mtu = mtu;
     config.announce = false;
     config.share_packets = false;
     config.widen_window = false;
-    let inputs = input::inputs(story.node, &story.events, config.net_mtu - 2 * wire::MCAST_HEADER_LEN);
+    let inputs = input::inputs(timeline.node, &timeline.events, config.net_mtu - 2 * wire::MCAST_HEADER_LEN);
     let retransmit_ns = u64::try_from(config.timing.token_retransmit.as_nanos()).unwrap();
-    let first_sent = story.events.iter().find(|event| matches!(event, Event::Sent(_))).unwrap().at();
-    let core = if story.starts {
-        let stored = story.events.iter().find_map(|event| match event {
+    let first_sent = timeline.events.iter().find(|event| matches!(event, Event::Sent(_))).unwrap().at();
+    let core = if timeline.starts {
+        let stored = timeline.events.iter().find_map(|event| match event {
             Event::Sent(Sent { packet: Packet::Join(join), .. }) => Some(join.ring_seq - 1),
             _ => None,
         });
         Totem::new(config, stored.unwrap(), first_sent)
     } else {
-        let Some(standing) = standing::standing(story, &config.timing) else {
+        let Some(initial_state) = initial_state::initial_state(timeline, &config.timing) else {
             return Outcome::default();
         };
-        boot::running(&config, &standing)
+        boot::running(&config, &initial_state)
     };
-    let now = if story.starts { first_sent } else { Instant(0) };
-    let number_known = story.starts;
+    let now = if timeline.starts { first_sent } else { Instant(0) };
+    let number_known = timeline.starts;
     let outcome = Outcome::default();
     let mut life = Life {
         core,
         now,
         waiting: VecDeque::new(),
         inputs,
-        story,
+        timeline,
         mutation,
         mtu,
         retransmit_ns,
@@ -159,19 +159,19 @@ fn play(story: &Story, nodes: u32, mtu: usize, mutation: Option<Mutation>) -> Ou
 
 impl Life<'_> {
     fn run(&mut self) {
-        let story = self.story;
-        if !story.starts {
+        let timeline = self.timeline;
+        if !timeline.starts {
             // A packet sent shortly before the capture began may have been delayed, and then appears in it.
-            let begin = story.events[0].at();
+            let begin = timeline.events[0].at();
             self.advance(Instant(begin.0 - 1));
             self.waiting.retain(|own| begin.since(own.at) < LATE);
         }
-        let mut running = !story.starts;
-        for (index, event) in story.events.iter().enumerate() {
-            if story.gap_before.is_some_and(|at| self.now < at && event.at() >= at) {
+        let mut running = !timeline.starts;
+        for (index, event) in timeline.events.iter().enumerate() {
+            if timeline.gap_before.is_some_and(|at| self.now < at && event.at() >= at) {
                 self.skip_gap(index);
             }
-            if story.alone_until.is_some_and(|end| self.now < end && event.at() > end) {
+            if timeline.alone_until.is_some_and(|end| self.now < end && event.at() > end) {
                 self.advance(event.at());
                 self.make_up();
             }
@@ -205,7 +205,7 @@ impl Life<'_> {
 
     /// The capture does not show what a node sent while it was cut off, only how much.
     fn make_up(&mut self) {
-        for _ in 0..self.story.sent_unseen(self.core.ring()) {
+        for _ in 0..self.timeline.sent_unseen(self.core.ring()) {
             boot::fill_packet(&mut self.core, self.now, self.mtu);
         }
         self.drain();
@@ -227,7 +227,7 @@ impl Life<'_> {
     /// Feeds the node what was cut out of the capture: the ring's messages that appear later, and some subsequent token
     /// visits. What the node sent meanwhile was cut out too.
     fn skip_gap(&mut self, index: usize) {
-        let later = &self.story.events[index..];
+        let later = &self.timeline.events[index..];
         let packets = later.iter().map(|event| match event {
             Event::Received { datagram, .. } => datagram.bytes.as_slice(),
             Event::Sent(sent) => sent.bytes.as_slice(),
@@ -242,7 +242,7 @@ impl Life<'_> {
         let is_of_ring =
             |bytes: &Vec<u8>| matches!(wire::decode(bytes), Ok((_, Packet::Mcast(m))) if m.ring == ring);
         let missed: Vec<Vec<u8>> = packets.filter_map(inner).filter(is_of_ring).collect();
-        if !self.story.drops {
+        if !self.timeline.drops {
             for bytes in &missed {
                 self.core.handle_packet(self.now, &bytes.clone().into());
             }
@@ -270,7 +270,7 @@ impl Life<'_> {
         let came = received.as_ref().is_some_and(|token| token.token_seq < last.token_seq);
         let asked = match received {
             Some(token) if !is_again => token.rtr,
-            _ if self.story.drops => Vec::new(),
+            _ if self.timeline.drops => Vec::new(),
             _ => missing(last, &missed),
         };
         let before_gap = self.now;
@@ -335,7 +335,7 @@ impl Life<'_> {
             if self.is_alone() && matches!(sent.packet, Packet::HoldCancel(_) | Packet::MergeDetect(_)) {
                 continue;
             }
-            let unseen = self.story.cut.is_some_and(|(from, to)| self.now >= from && self.now <= to);
+            let unseen = self.timeline.cut.is_some_and(|(from, to)| self.now >= from && self.now <= to);
             if !unseen {
                 self.waiting.push_back(sent);
             }
@@ -350,7 +350,7 @@ impl Life<'_> {
             self.drain();
         }
         // A node sends its first packet at startup; its own copy is read like any other packet.
-        if self.outcome.compared > 0 || !self.story.starts {
+        if self.outcome.compared > 0 || !self.timeline.starts {
             self.advance(recorded.at);
         }
         self.hand_in(index);
@@ -422,9 +422,9 @@ impl Life<'_> {
         let overdue = |own: &Sent| at.since(own.at) > LATE;
         // The recorded node's timers fire a little late each time, so that it repeats a join less often.
         let is_repeat = |own: &Sent| self.joins.iter().any(|join| join.is_same(own));
-        let begin = self.story.events[0].at();
-        let story = self.story;
-        self.waiting.retain(|own| !overdue(own) || (own.at >= begin && story.is_seen(own)));
+        let begin = self.timeline.events[0].at();
+        let timeline = self.timeline;
+        self.waiting.retain(|own| !overdue(own) || (own.at >= begin && timeline.is_seen(own)));
         let before = self.waiting.len();
         self.waiting.retain(|own| !overdue(own) || !is_repeat(own));
         self.outcome.more_repeats += before - self.waiting.len();

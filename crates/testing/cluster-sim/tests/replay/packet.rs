@@ -4,7 +4,7 @@ use base::NodeId;
 use totem::Instant;
 use totem::wire::{self, Header, Packet};
 
-use crate::capture::Datagram;
+use super::capture::Datagram;
 
 /// A packet that a node sent, counted once regardless of the number of copies.
 #[derive(Clone, Debug)]

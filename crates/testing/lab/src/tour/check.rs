@@ -2,7 +2,7 @@
 
 use super::Outcome;
 use crate::api::Lab;
-use crate::layout::{FLOATING_ADDRESS, Role};
+use crate::layout::{Role, VIRTUAL_IP};
 
 type Verdict = Result<(), String>;
 
@@ -47,14 +47,14 @@ impl Check {
             Check::Refuses([]) => "is refused".into(),
             Check::Refuses(texts) => format!("is refused with {}", list(texts)),
             Check::Lacks(texts) => format!("does not print {}", list(texts)),
-            Check::HeldBy(node) => format!("{FLOATING_ADDRESS} is on {node} only"),
-            Check::HeldByNobody => format!("{FLOATING_ADDRESS} is on no node"),
+            Check::HeldBy(node) => format!("{VIRTUAL_IP} is on {node} only"),
+            Check::HeldByNobody => format!("{VIRTUAL_IP} is on no node"),
             Check::Prints(..) => "the file is as the tutorial shows it".into(),
             Check::SameFile(path, length, mode) => {
                 format!("{path} has {length} bytes, mode {mode}, the same on all nodes")
             }
             Check::Active(services) => format!("{} active on all nodes", services.join(", ")),
-            Check::MacOf(node) => format!("{FLOATING_ADDRESS} has the MAC of {node}"),
+            Check::MacOf(node) => format!("{VIRTUAL_IP} has the MAC of {node}"),
         }
     }
 
@@ -105,7 +105,7 @@ fn said(lab: &Lab, host: &str, words: &[&str]) -> Option<String> {
 }
 
 fn holders_are(lab: &Lab, expected: &[&str]) -> Verdict {
-    let address = FLOATING_ADDRESS.to_string();
+    let address = VIRTUAL_IP.to_string();
     let holds = |node: &String| {
         let listed = said(lab, node, &["relevo", "lab", "__addresses"]).unwrap_or_default();
         listed.lines().any(|line| line.split(['/', ' ']).nth(1) == Some(&address))
@@ -162,7 +162,7 @@ fn mac_of(lab: &Lab, node: &str) -> Verdict {
     let expected = lab.plan().host(node).map_err(|e| e.to_string())?.mac();
     let expected = crate::keeper::format_mac(&expected);
     let listed = said(lab, "host", &["relevo", "lab", "__neighbours"]).unwrap_or_default();
-    let address = FLOATING_ADDRESS.to_string();
+    let address = VIRTUAL_IP.to_string();
     let found = listed.lines().find_map(|line| line.strip_prefix(&address)?.strip_prefix(' '));
     match found {
         Some(mac) if mac == expected => Ok(()),

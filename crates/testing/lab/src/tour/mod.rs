@@ -39,7 +39,7 @@ enum On {
     Both,
     /// Relevo only, for steps where its tools are meant to do more than upstream's.
     Ours,
-    Reference,
+    Upstream,
 }
 
 /// One step of the tour.
@@ -48,7 +48,7 @@ struct Step {
     action: Action,
     check: Check,
     /// How long the check is repeated until it passes; output checks repeat the command.
-    patience: Duration,
+    wait_timeout: Duration,
     /// If set, the virtual IP's downtime is measured and listed in the summary under this name.
     measured: Option<&'static str>,
     on: On,
@@ -114,7 +114,7 @@ pub(crate) fn run(program: &Path, stack: Stack, keep: bool) -> Result<i32> {
         match item {
             Item::Title(title) => sys::outln!("\n=== {title} ===\n"),
             Item::Step(step) => {
-                let ours = lab.plan().stack != Stack::Reference;
+                let ours = lab.plan().stack != Stack::Upstream;
                 let meant = step.on == On::Both || (step.on == On::Ours) == ours;
                 if meant && !tour.step(&step) && step.essential {
                     sys::outln!("The remaining steps depend on this one; stopping the tour.\n");
@@ -179,7 +179,7 @@ impl Tour<'_> {
         let mut outcome = self.act(&step.action);
         loop {
             let verdict = step.check.judge(self.lab, &outcome);
-            if verdict.is_ok() || start.elapsed() > step.patience {
+            if verdict.is_ok() || start.elapsed() > step.wait_timeout {
                 return (outcome, verdict);
             }
             std::thread::sleep(Duration::from_millis(20));

@@ -45,7 +45,7 @@ const CONSTRAINT: &str = "location-CLUSTER_IP-nodo1.example.com-INFINITY";
 const INTERRUPT: &str = "\x03";
 
 const fn step(action: Action, check: Check) -> Step {
-    Step { action, check, patience: Duration::ZERO, measured: None, on: On::Both, essential: false }
+    Step { action, check, wait_timeout: Duration::ZERO, measured: None, on: On::Both, essential: false }
 }
 
 const fn run(host: &'static str, line: &'static str, check: Check) -> Item {
@@ -63,14 +63,14 @@ const fn typed(
 
 /// A step whose check may take some time to become true.
 const fn until(host: &'static str, line: &'static str, seconds: u64, check: Check) -> Item {
-    let patience = Duration::from_secs(seconds);
-    Item::Step(Step { patience, ..step(Action::Run(host, line), check) })
+    let wait_timeout = Duration::from_secs(seconds);
+    Item::Step(Step { wait_timeout, ..step(Action::Run(host, line), check) })
 }
 
 /// A step that moves the virtual IP and measures its downtime.
 const fn moved(name: &'static str, action: Action, check: Check) -> Item {
-    let patience = Duration::from_secs(60);
-    Item::Step(Step { patience, measured: Some(name), ..step(action, check) })
+    let wait_timeout = Duration::from_secs(60);
+    Item::Step(Step { wait_timeout, measured: Some(name), ..step(action, check) })
 }
 
 /// A step that later steps depend on.
@@ -203,7 +203,7 @@ fn resource() -> Vec<Item> {
             Check::HeldBy("nodo1"),
         ),
         only(
-            On::Reference,
+            On::Upstream,
             run("nodo1", "pcs resource move CLUSTER_IP lifetime=PT10S", Check::Refuses(&["lifetime"])),
         ),
         only(On::Ours, run("nodo1", "pcs resource move CLUSTER_IP lifetime=PT10S", Check::Succeeds)),
@@ -262,7 +262,7 @@ fn failover() -> Vec<Item> {
             run("host", "curl -skL https://172.31.0.100:2224/manage", Check::Says(&["action=\"/login\""])),
         ),
         only(
-            On::Reference,
+            On::Upstream,
             run("host", "curl -sk https://172.31.0.100:2224/manage", Check::Says(&["notauthorized"])),
         ),
     ]

@@ -11,7 +11,7 @@ use sys::pty::Terminal;
 const COLUMNS: u16 = 100;
 const ROWS: u16 = 40;
 /// Timeout for the expected output to appear.
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Delay between a prompt and the input, because programs discard input typed before they have disabled echo.
 const TYPING_PAUSE: Duration = Duration::from_millis(60);
@@ -51,7 +51,7 @@ pub(super) fn run(lab: &Lab, host: &str, line: &str, typing: &[Typing]) -> Resul
         if let Some(status) = child.try_wait().context(|| "cannot wait for a program".into())? {
             break status.code().unwrap_or(1);
         }
-        if start.elapsed() > PATIENCE {
+        if start.elapsed() > WAIT_TIMEOUT {
             let _ = child.kill();
             let _ = child.wait();
             break 124;
@@ -69,7 +69,7 @@ fn wait_for(
     text: &str,
 ) -> Result<()> {
     let start = Instant::now();
-    while start.elapsed() < PATIENCE {
+    while start.elapsed() < WAIT_TIMEOUT {
         if let Some(at) = screen.get(*from..).and_then(|s| s.find(text)) {
             *from += at + text.len();
             return Ok(());

@@ -1,8 +1,11 @@
 //! Schedules random clusters and compares the results with Pacemaker's `crm_simulate`.
 
+use scheduler_tests::meaning::Meaning;
 use scheduler_tests::random::{
-    Answer, Pool, REFUSED, Reference, Start, Step, Verdict, history, inputs, installed, minimise, own_history,
+    Pool, REFUSED, Reference, Start, Step, Verdict, has_conflicting_options, history, inputs, installed,
+    minimise, own_history,
 };
+use std::collections::HashSet;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use xml::Document;
@@ -11,8 +14,8 @@ const USAGE: &str = "\
 scheduler-random [--seeds N] [--first SEED] [--steps N] [--reference PROGRAM] [--keep DIR] [--small]
                  [--rules | --inputs DIR [--mutate]]
 
-  --seeds N       so many histories (100)
-  --first SEED    the first one's number (1)
+  --seeds N       number of histories (100)
+  --first SEED    seed of the first history (1)
   --steps N       decisions of each history (4)
   --reference P   crm_simulate to compare with (RELEVO_REFERENCE_CRM_SIMULATE, /usr/sbin/crm_simulate)
   --keep DIR      write inputs whose answers differ, and the differences, to this directory
@@ -20,6 +23,8 @@ scheduler-random [--seeds N] [--first SEED] [--steps N] [--reference PROGRAM] [-
   --inputs DIR    start from each .xml of this directory instead, once for each seed
   --mutate        start from a changed copy of one of these inputs, another one for each seed
   --record FILE   write digests of the reference's answers, by our own histories, to this file
+  --reuse FILE    with --record: run the reference only where our answer differs from this earlier record
+  --source TEXT   with --record: a description of the reference, for the head of the file
   --only NAME     keep this one only (as printed, SEED-STEP)
   --small         make these inputs as small as they can be (slow)
 ";
@@ -31,6 +36,9 @@ struct Args {
     reference: Option<PathBuf>,
     keep: Option<PathBuf>,
     small: bool,
+    /// The content of an earlier record.
+    earlier: String,
+    source: String,
     only: Option<String>,
     inputs: Option<PathBuf>,
     mutate: bool,
@@ -55,6 +63,8 @@ fn parse() -> Result<Args, lexopt::Error> {
         reference: installed(),
         keep: None,
         small: false,
+        earlier: String::new(),
+        source: "unknown".to_string(),
         only: None,
         inputs: None,
         mutate: false,
@@ -69,6 +79,10 @@ fn parse() -> Result<Args, lexopt::Error> {
             Long("steps") => args.steps = parser.value()?.parse()?,
             Long("reference") => args.reference = Some(parser.value()?.into()),
             Long("keep") => args.keep = Some(parser.value()?.into()),
+            Long("source") => args.source = parser.value()?.string()?,
+            Long("reuse") => {
+                args.earlier = parser.value()?.parse_with(|path| std::fs::read_to_string(path))?
+            }
             Long("only") => args.only = Some(parser.value()?.string()?),
             Long("record") => args.record = Some(parser.value()?.into()),
             Long("inputs") => args.inputs = Some(parser.value()?.into()),
@@ -161,19 +175,31 @@ impl Starts {
 }
 
 /// Digests of Pacemaker's results, one per line, after the number of steps. Steps for which Pacemaker gives no result are
-/// skipped.
+/// skipped, and so are those with a deliberate difference.
 fn record(args: &Args, starts: &Starts, reference: &Reference) -> String {
-    let mut out = String::new();
+    let earlier: HashSet<&str> = args.earlier.lines().collect();
+    let mut out = format!(
+        "# SEED-STEP, then digests of the status, summary, graph and scores.\n# Source: {}\n",
+        args.source
+    );
     for seed in args.first..args.first.saturating_add(args.seeds) {
         for (_, start) in starts.of(seed) {
             own_history(seed, start, args.steps, |number, cib, events, ours| {
+                if has_conflicting_options(cib, events) {
+                    return;
+                }
+                let ours = ours.map_or_else(|_| REFUSED.to_string(), Meaning::digests);
+                if let Some(line) = earlier.get(format!("{seed}-{number} {ours}").as_str()) {
+                    out.extend([line, "\n"]);
+                    return;
+                }
                 let theirs = match reference.run(cib, events).map_err(|verdict| *verdict) {
                     Ok((theirs, _)) => theirs.digests(),
                     Err(Verdict::Refused(_)) => REFUSED.to_string(),
                     Err(_) => return,
                 };
                 out += &format!("{seed}-{number} {theirs}\n");
-                if ours.map_or_else(|_| REFUSED.to_string(), Answer::digests) != theirs {
+                if ours != theirs {
                     println!("DIFFERENT {seed}-{number}");
                 }
             });

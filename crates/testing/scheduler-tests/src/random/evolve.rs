@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, HashSet};
 
 use cib_model::text::Str;
-use scheduler::digest::params_digest;
 use simulate::inject::Injections;
 use simulate::sim::Request;
 use xml::{Document, NodeId};
@@ -130,24 +129,24 @@ pub fn events(doc: &Document, dice: &mut Dice) -> Events {
     out
 }
 
-/// Operations that would be executed.
+/// The resource operations that would be executed, sorted so that the choice does not depend on their numbers.
 fn planned(doc: &Document, injections: &Injections) -> Vec<String> {
     let request =
         Request { injections: injections.clone(), simulate: false, ..Request::full(NOW_S, Some(NOW)) };
-    let Ok(Some((cluster, graph))) = simulate::sim::run(doc, &request).map(|run| run.decided) else {
+    let Ok(Some(schedule)) = simulate::sim::run(doc, &request).map(|run| run.decided) else {
         return Vec::new();
     };
-    let mut out = Vec::new();
-    for action in &graph.actions {
-        let a = &cluster.actions[*action];
-        let (Some(rsc), Some(node)) = (a.rsc.map(|r| &cluster.rscs[r]), a.node) else { continue };
-        if !a.is(scheduler::ActionFlags::PSEUDO) {
-            let name = rsc.history_id.as_ref().unwrap_or(&rsc.id);
-            let interval = a.meta.get("interval").unwrap_or("0");
-            out.push(format!("{name}_{}_{interval}@{}", a.task, cluster.node_name(node)));
-        }
-    }
-    out
+    let graph = schedule.graph_xml();
+    let actions =
+        graph.root_element().children().filter_map(|synapse| synapse.path(&["action_set", "rsc_op"]));
+    let specification = |action: xml::Element<'_>| {
+        let interval = action.child("attributes")?.attr("CRM_meta_interval").unwrap_or("0");
+        let resource = action.child("primitive")?.attr("id")?;
+        Some(format!("{resource}_{}_{interval}@{}", action.attr("operation")?, action.attr("on_node")?))
+    };
+    let mut operations: Vec<String> = actions.filter_map(specification).collect();
+    operations.sort();
+    operations
 }
 
 /// The failure of an operation of a resource on a node where it has a history.
@@ -515,4 +514,8 @@ fn record_digests(doc: &mut Document, dice: &mut Dice) {
     if dice.chance(30) {
         doc.set_attr(op, "op-digest", &params_digest(&secret));
     }
+}
+
+pub(super) fn params_digest(params: &BTreeMap<Str, Str>) -> String {
+    xml::digest_of_pairs(params.iter().map(|(name, value)| (name.as_str(), value.as_str())))
 }

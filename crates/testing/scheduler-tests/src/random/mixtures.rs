@@ -4,12 +4,11 @@
 use std::collections::BTreeMap;
 
 use cib_model::text::Str;
-use scheduler::digest::params_digest;
 use xml::{Document, NodeId};
 
 use super::config::NOW_S;
 use super::dice::Dice;
-use super::evolve::{elements, one, remotes, set_pair, values};
+use super::evolve::{elements, one, params_digest, remotes, set_pair, values};
 use super::themes::{ROLES, SCORES, configuration, ids, option, resources};
 
 /// Moves primitives into groups, and resources into new groups and clones, including the resources that run remote and guest

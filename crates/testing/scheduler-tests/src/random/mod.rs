@@ -19,12 +19,13 @@ mod status;
 mod themes;
 mod words;
 
-pub use compare::{Answer, REFUSED, Reference, Verdict, compare, installed};
+pub use compare::{REFUSED, Reference, Verdict, compare, has_conflicting_options, installed};
 pub use config::cib;
 pub use evolve::Events;
 pub use minimise::minimise;
 pub use mutate::{Pool, inputs};
 
+use crate::meaning::Meaning;
 use dice::Dice;
 use xml::{Document, XmlError};
 
@@ -96,7 +97,7 @@ pub fn own_history(
     seed: u64,
     start: Start,
     steps: usize,
-    mut each: impl FnMut(usize, &Document, &Events, Result<&Answer, &str>),
+    mut each: impl FnMut(usize, &Document, &Events, Result<&Meaning, &str>),
 ) {
     let Start { mut cib, date } = start;
     let mut dice = Dice::new(!seed);

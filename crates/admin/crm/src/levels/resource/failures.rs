@@ -63,10 +63,13 @@ fn forget(shell: &Shell, cleaning: Cleaning, selection: Selection) -> Result<(),
     reports.iter().filter_map(Report::kind::<HistoryReport>).for_each(|report| say(&report.to_string()));
     if let Some(id) = &selection.id {
         let cluster = unpack(&shell.load()?.1);
-        if let Some(rsc) = cluster.find_rsc(id) {
-            let checks =
-                Checks::of(&cluster, rsc, selection.node.as_ref().and_then(|name| cluster.find_node(name)));
-            let top = cluster.printable_id(cluster.top_of(rsc, false));
+        if let Some(rsc) = cluster.find(id) {
+            let checks = Checks::of(
+                &cluster,
+                rsc,
+                selection.node.as_ref().and_then(|name| cluster.config.node_named(name)),
+            );
+            let top = cluster.resource(cluster.config.outermost(rsc)).display_id();
             checks.text(top).iter().for_each(|line| say(&format!("  * {line}")));
         }
     }

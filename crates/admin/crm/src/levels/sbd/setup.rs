@@ -298,7 +298,7 @@ impl Sbd {
         if !properties.is_empty() {
             shell.configure_lines(&format!("property {}\n", properties.join(" ")))?;
         }
-        if !unpack(&shell.load()?.1).config.fencing_enabled {
+        if !unpack(&shell.load()?.1).config.options.fencing_enabled {
             warn("fencing is disabled; enable it with 'crm configure property stonith-enabled=true'");
         }
         if self.devices.is_empty() && peers.members.len() < 3 && ring().device.is_none() {
@@ -329,7 +329,8 @@ pub(crate) fn require_unused(shell: &Shell) -> Result<(), Error> {
         return Ok(());
     }
     let cib = shell.load()?.1;
-    let has_wait = !matches!(unpack(&cib).option(WAIT).trim(), "" | "0" | "0s");
+    let has_wait =
+        !matches!(unpack(&cib).config.options.text(WAIT).unwrap_or_default().trim(), "" | "0" | "0s");
     if has_wait || fencing::devices(&cib).next().is_some() {
         return Err(SbdError::AlreadyConfigured.into());
     }

@@ -15,10 +15,7 @@ pub(super) fn report(context: &mut Context<'_>, words: &[String]) -> Outcome {
             return Err(Failure::Error(format!("{target} already exists, use --overwrite to overwrite")));
         }
         if context.force() {
-            context.deprecated(
-                "Using --force to confirm this action is deprecated and might be removed in a future release, use \
-                 --overwrite instead",
-            );
+            context.deprecated("Using --force to confirm this action is deprecated; write --overwrite");
         }
         admin::files::remove(target.as_ref())
             .map_err(|error| Failure::Error(format!("Unable to remove {target}: {error}")))?;

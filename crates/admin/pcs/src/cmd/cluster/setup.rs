@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn the_grammar() {
+    fn arguments_are_parsed() {
         let plan = parse(
             "c",
             &words("n1 addr=1 addr=2 n2 transport knet link_mode=active link linknumber=1 mcastport=5 crypto cipher=none totem token=5000 quorum wait_for_all=1"),

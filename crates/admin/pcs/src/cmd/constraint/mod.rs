@@ -194,8 +194,7 @@ const DELETE: Command = Command {
     run: delete,
 };
 
-const STANDALONE_SCORE: &str = "Specifying score as a standalone value is deprecated and might be removed in a future \
-                                release, use score=value instead";
+const STANDALONE_SCORE: &str = "Specifying score as a standalone value is deprecated; write score=VALUE";
 
 /// Parses `name=value`, where the value must not be empty.
 fn option(word: &str) -> Result<(&str, &str), Failure> {
@@ -277,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn the_life_of_constraints() {
+    fn constraints_are_created_listed_and_deleted() {
         let mut doc = three();
         for line in [
             "constraint location A prefers nodo1.example.com",
@@ -354,7 +353,7 @@ Order Constraints:
     }
 
     #[test]
-    fn doubles_need_force() {
+    fn duplicates_need_force() {
         let (doc, _) = run(&three(), "constraint order A then B").unwrap();
         assert!(run(&doc, "constraint order A then B").is_err());
         let (doc, _) = run(&doc, "constraint order A then B --force").unwrap();
@@ -388,7 +387,7 @@ Order Constraints:
     }
 
     #[test]
-    fn an_empty_option_of_a_rule_is_none() {
+    fn an_empty_rule_option_is_ignored() {
         let line = "constraint location A rule score-attribute= resource-discovery= defined x --force";
         let text = run(&three(), line).unwrap().0.to_text();
         assert!(text.contains("score=\"INFINITY\"") && !text.contains("=\"\""), "{text}");

@@ -46,7 +46,7 @@ mod tests {
     use crate::testing::{cib, dummy, run};
 
     #[test]
-    fn a_role_may_be_written_in_small_letters() {
+    fn a_role_may_be_in_lower_case() {
         let doc = cib(&[dummy("A"), dummy("B")].concat());
         let (doc, _) = run(&doc, "constraint colocation set A B role=started").unwrap();
         assert!(doc.to_text().contains("role=\"Started\""), "{}", doc.to_text());

@@ -48,7 +48,7 @@ mod tests {
     }
 
     #[test]
-    fn tickets_are_tied_and_released() {
+    fn ticket_constraints_are_added_and_removed() {
         let doc = cib(&format!("{}{}", dummy("A"), dummy("B")));
         let (doc, _) = run(&doc, "constraint ticket add T promoted A loss-policy=fence").unwrap();
         let (doc, _) = run(&doc, "constraint ticket set A B setoptions ticket=T").unwrap();
@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn all_that_is_wrong_is_said_and_so_is_a_name_that_booth_refuses() {
+    fn all_errors_and_invalid_booth_names_are_reported() {
         let faults = |line: &str| match run(&cib(&dummy("A")), line) {
             Err(Failure::Issues(all)) => all.into_iter().map(|issue| issue.to_string()).collect::<Vec<_>>(),
             other => panic!("{line}: {:?}", other.map(|(_, said)| said)),

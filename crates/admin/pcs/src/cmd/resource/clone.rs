@@ -53,8 +53,7 @@ fn parse<'a>(
     }
     if !first.is_empty() {
         context.deprecated(
-            "configuring meta attributes without specifying the 'meta' keyword is deprecated and will be removed in a \
-             future release",
+            "configuring meta attributes without specifying the 'meta' keyword is deprecated; write 'meta' before them",
         );
     }
     let all: Vec<&str> = first.into_iter().chain(found.into_iter().flat_map(|(_, g)| g)).collect();

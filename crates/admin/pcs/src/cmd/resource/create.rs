@@ -5,7 +5,6 @@ use admin::resource::{self, Create, NewPrimitive};
 use super::{create_args, deprecated_wait};
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
-use crate::words;
 
 pub(super) fn create(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [id, agent, rest @ ..] = words else { return Err(Failure::USAGE) };
@@ -22,8 +21,7 @@ pub(crate) fn new_primitive(
     agent: &str,
     words: &[String],
 ) -> Result<NewPrimitive, Failure> {
-    let (parameters, groups) = words::groups(words, &["op", "meta"]);
-    Ok(with_options(context, id, agent, create_args::primitive(&parameters, &groups)?))
+    Ok(with_options(context, id, agent, create_args::primitive(words)?))
 }
 
 fn with_options(context: &Context<'_>, id: &str, agent: &str, described: NewPrimitive) -> NewPrimitive {

@@ -48,7 +48,7 @@ mod tests {
     use crate::testing::{cib, dummy, failure_text, run};
 
     #[test]
-    fn a_group_that_something_names_does_not_go_unnoticed() {
+    fn removing_a_referenced_group_is_reported() {
         let doc = cib(&format!("<group id='G'>{}</group>{}", dummy("A"), dummy("B")));
         for naming in ["tag create T G B", "constraint order G then B"] {
             let (doc, _) = run(&doc, naming).unwrap();
@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn members_come_and_go() {
+    fn members_are_added_and_removed() {
         let doc = cib(&format!("{}{}{}", dummy("A"), dummy("B"), dummy("C")));
         let (doc, _) = run(&doc, "resource group add G A B").unwrap();
         let (doc, _) = run(&doc, "resource group add G C --before B").unwrap();

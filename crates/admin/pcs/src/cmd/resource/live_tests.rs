@@ -220,7 +220,7 @@ fn a_resource_on_an_unclean_node_is_not_deleted() {
 }
 
 #[test]
-fn nothing_that_is_deleted_starts_in_the_place_of_the_rest() {
+fn a_resource_being_deleted_does_not_start_when_the_others_stop() {
     let mut cluster = Simulated::with(&format!("{}{}", dummy("A"), dummy("B")));
     cluster.succeeds("node standby n2");
     cluster.succeeds("constraint colocation add B with A score=-INFINITY");

@@ -422,9 +422,8 @@ pub const COMMANDS: &[Command] = &[
     },
 ];
 
-const WAIT_IS_DEPRECATED: &str = "Using '--wait' is deprecated. Instead, use the 'pcs status wait' command to wait for the \
-    cluster to settle into stable state. Use the 'pcs status query resource' commands to verify that the resource is in \
-    the expected state after the wait.";
+const WAIT_IS_DEPRECATED: &str = "Using '--wait' is deprecated. Run 'pcs status wait' afterwards, and check the result with 'pcs status query \
+             resource'.";
 
 /// Reads the deprecated option `--wait`.
 pub(crate) fn deprecated_wait(context: &mut Context<'_>) -> Result<Wait, Failure> {

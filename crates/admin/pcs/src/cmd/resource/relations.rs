@@ -266,7 +266,7 @@ mod tests {
 
     /// Pacemaker Explained, properties of rsc_order: `then-action` is the same as `first-action` unless given.
     #[test]
-    fn the_second_action_is_the_first_one() {
+    fn then_action_defaults_to_first_action() {
         let doc = cib(&format!("{}{}", dummy("A"), dummy("B"))).to_text();
         let order = "<constraints><rsc_order id='o' first='A' first-action='stop' then='B'/></constraints>";
         let doc = xml::Document::parse(&doc.replace("<constraints/>", order)).unwrap();
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn what_belongs_together_is_a_tree() {
+    fn relations_are_shown_as_a_tree() {
         let doc = cib(&format!("<group id='G'>{}{}</group>{}", dummy("A"), dummy("B"), dummy("C")));
         let (doc, _) = run(&doc, "constraint order G then C").unwrap();
         let shown = |line: &str| match run(&doc, line).unwrap().1.as_slice() {

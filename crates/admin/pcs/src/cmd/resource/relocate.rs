@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn stickiness_holds_nothing_that_is_named_and_all_else() {
+    fn stickiness_is_ignored_only_for_the_named_resources() {
         let moved =
             |doc: &Document, line: &str| format!("{:?}", run(doc, line).unwrap().1).contains("A prefers");
         // A later set with a higher score, which would win over a change of the first.

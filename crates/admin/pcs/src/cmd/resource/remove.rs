@@ -35,7 +35,7 @@ mod tests {
     use crate::testing::{cib, dummy, run};
 
     #[test]
-    fn everything_that_refers_goes_too() {
+    fn references_are_removed_too() {
         let doc = cib(&format!("{}<clone id='C'><group id='G'>{}</group></clone>", dummy("A"), dummy("B")));
         let (doc, _) = run(&doc, "constraint location C prefers nodo1.example.com").unwrap();
         let (doc, _) = run(&doc, "constraint order A then C").unwrap();
@@ -46,7 +46,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tag_without_members_goes_with_its_constraints() {
+    fn an_empty_tag_is_removed_with_its_constraints() {
         let text = cib(&format!("<group id='G'>{}</group>{}", dummy("A"), dummy("B"))).to_text();
         let text = text.replace(
             "<constraints/>",

@@ -146,7 +146,7 @@ fn resource_lines(overview: &Overview, ids: Vec<String>, node: Option<&str>, hid
         show.pending = true;
     });
     let sections = Sections { nodes: false, ..Sections::SHORT };
-    let items = status::sections(&mut unpack(overview), &show, &sections, &Outside::default());
+    let items = status::sections(&unpack(overview), &show, &sections, &Outside::default());
     let text = tree::text(&items);
     let lines = text.lines().skip(1).filter(|line| !line.starts_with("  * No "));
     lines.map(str::to_string).collect()
@@ -263,28 +263,28 @@ fn node_list(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let mut lines = Vec::new();
     for (title, is_remote) in [("Pacemaker Nodes:", false), ("Pacemaker Remote Nodes:", true)] {
         lines.push(title.to_string());
-        let listed = cluster.node_order.iter().map(|node| &cluster.nodes[*node]);
-        lines.extend(by_state(listed.filter(|node| node.is_remote == is_remote)));
+
+        lines.extend(by_state(&cluster, is_remote));
     }
     context.lines(&lines);
     Ok(())
 }
 
 /// A line for each state with the nodes that are in it. A node in standby may be in maintenance as well.
-fn by_state<'a>(nodes: impl Iterator<Item = &'a scheduler::Node>) -> Vec<String> {
+fn by_state(cluster: &scheduler::ClusterState, is_remote: bool) -> Vec<String> {
     let titles = ["Online", "Standby", "Standby with resource(s) running", "Maintenance", "Offline"];
     let mut groups: [Vec<&str>; 5] = Default::default();
-    for node in nodes {
-        let is_standby = node.is(scheduler::NodeFlags::STANDBY);
+    for (identity, node) in cluster.nodes().filter(|(node, _)| node.is_cluster_node() != is_remote) {
+        let is_standby = node.standby;
         let is_in = [
             node.online && !is_standby && !node.maintenance,
-            node.online && is_standby && node.running.is_empty(),
-            node.online && is_standby && !node.running.is_empty(),
+            node.online && is_standby && node.active.is_empty(),
+            node.online && is_standby && !node.active.is_empty(),
             node.online && node.maintenance,
             !node.online,
         ];
         for (group, _) in groups.iter_mut().zip(is_in).filter(|(_, is_in)| *is_in) {
-            group.push(&node.name);
+            group.push(&identity.name);
         }
     }
     let line = |(title, names): (&str, Vec<&str>)| {

@@ -88,10 +88,10 @@ impl Theirs {
         at_least: Duration,
         mut is_possible: impl FnMut(&Verdicts) -> bool,
     ) -> Result<Result<Verdicts, Verdicts>, Crashed> {
-        const PATIENCE: Duration = Duration::from_secs(4);
+        const WAIT_TIMEOUT: Duration = Duration::from_secs(4);
         const CONFIRM: Duration = Duration::from_millis(60);
         std::thread::sleep(at_least + CONFIRM);
-        let end = Clock::now() + PATIENCE;
+        let end = Clock::now() + WAIT_TIMEOUT;
         let mut seen = self.show()?;
         loop {
             std::thread::sleep(CONFIRM);

@@ -12,7 +12,7 @@ fn crowd(seed: u64, nodes: u32, reading: Duration) -> Cluster {
 /// Every node answers each vote, so the work is quadratic in the number of nodes; more than a few votes per node would make
 /// it cubic, and 24 nodes would never finish.
 #[test]
-fn many_that_start_together_find_their_dc() {
+fn many_nodes_that_start_together_elect_a_dc() {
     for (seed, nodes, reading_us) in [(0, 8, 200), (1, 8, 200), (2, 24, 200), (3, 32, 1_000)] {
         let mut cluster = crowd(seed, nodes, Duration::from_micros(reading_us));
         let outcome = cluster.until_well(FORMING);
@@ -35,7 +35,7 @@ fn a_machine_that_is_too_slow_is_given_more_time() {
 #[test]
 fn a_stalled_node_repeats_its_vote_for_a_newcomer() {
     let mut cluster = formed(1, 3);
-    assert!(cluster.kill_manager(NodeId(3)));
+    assert!(cluster.kill_pacemaker(NodeId(3)));
     cluster.stand_still(NodeId(1));
     cluster.pass(Duration::from_secs(8));
     cluster.hold(NodeId(2));
@@ -45,7 +45,7 @@ fn a_stalled_node_repeats_its_vote_for_a_newcomer() {
     cluster.pass(Duration::from_secs(5));
     let votes = cluster.votes(Some(NodeId(1)));
     assert!(votes > before, "nobody offers to lead it: {}", cluster.told());
-    cluster.start_manager(NodeId(3));
+    cluster.start_pacemaker(NodeId(3));
     cluster.pass(Duration::from_millis(500));
     assert!(cluster.votes(Some(NodeId(1))) > votes, "{}", cluster.told());
     cluster.release(NodeId(2));

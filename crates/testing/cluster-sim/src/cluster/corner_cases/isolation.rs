@@ -103,10 +103,10 @@ fn a_corosync_restart_moves_nothing() {
         let (mut cluster, holder) = site(seed, 3, None);
         let stays: [(&str, &[NodeId]); 2] =
             [("web", &[holder]), ("disk", &[NodeId(1), NodeId(2), NodeId(3)])];
-        assert!(cluster.kill_engine(holder));
+        assert!(cluster.kill_corosync(holder));
         let back = cluster.ring.now.after(Duration::from_millis(1_800));
         cluster.until_while("it is time", &stays, |cluster| cluster.ring.now >= back);
-        cluster.start_engine(holder);
+        cluster.start_corosync(holder);
         let end = cluster.ring.now.after(Duration::from_secs(5));
         cluster.until_while("it has joined", &stays, |cluster| cluster.ring.now >= end);
         cluster.rest();
@@ -120,10 +120,10 @@ fn a_corosync_restart_moves_nothing() {
 fn corosync_returning_before_pacemaker_moves_nothing() {
     for seed in 0..4 {
         let (mut cluster, holder) = site(seed, 3, None);
-        assert!(cluster.kill_engine(holder));
+        assert!(cluster.kill_corosync(holder));
         cluster.pass(Duration::from_millis(50));
-        cluster.start_engine(holder);
-        cluster.futures.retain(|_, future| !matches!(future, Future::ManagerStart(_)));
+        cluster.start_corosync(holder);
+        cluster.futures.retain(|_, future| !matches!(future, Future::PacemakerStart(_)));
         cluster.pass(Duration::from_secs(3));
         assert_eq!(cluster.holders("web"), [holder], "{}", cluster.told());
         cluster.lose_sight();
@@ -138,12 +138,12 @@ fn corosync_returning_before_pacemaker_moves_nothing() {
 fn an_unnoticed_corosync_restart_moves_nothing() {
     for (seed, away_ms) in (0..).zip([0, 5, 15, 30, 60]) {
         let (mut cluster, holder) = site(seed, 2, None);
-        assert!(cluster.kill_engine(holder));
+        assert!(cluster.kill_corosync(holder));
         cluster.pass(Duration::from_millis(away_ms));
-        cluster.start_engine(holder);
-        cluster.futures.retain(|_, future| !matches!(future, Future::ManagerStart(_)));
+        cluster.start_corosync(holder);
+        cluster.futures.retain(|_, future| !matches!(future, Future::PacemakerStart(_)));
         cluster.pass(Duration::from_millis(300));
-        assert!(cluster.kill_engine(holder));
+        assert!(cluster.kill_corosync(holder));
         cluster.pass(Duration::from_secs(1));
         assert_eq!(cluster.holders("web"), [holder], "seed {seed}\n{}", cluster.told());
     }
@@ -154,7 +154,7 @@ fn an_unnoticed_corosync_restart_moves_nothing() {
 fn without_corosync_a_node_stops_everything_before_others_start_it() {
     for seed in 0..4 {
         let (mut cluster, holder) = site(seed, 3, None);
-        assert!(cluster.kill_engine(holder));
+        assert!(cluster.kill_corosync(holder));
         let runs = |cluster: &Cluster, resource: &str| cluster.holders(resource).contains(&holder);
         cluster.until("web is stopped", |cluster| !runs(cluster, "web"));
         assert!(runs(&cluster, "ip"), "the order of the group\n{}", cluster.told());
@@ -166,7 +166,7 @@ fn without_corosync_a_node_stops_everything_before_others_start_it() {
 
 /// An isolated node retries failed stops, also in a group, and then exits regardless.
 #[test]
-fn alone_a_node_tries_again_what_did_not_stop() {
+fn an_isolated_node_retries_a_failed_stop() {
     for (fails, left) in [(3, vec![]), (99, vec!["disk", "ip", "web"])] {
         let (mut cluster, holder) = site(1, 3, None);
         cluster.script = Some(Script::default());
@@ -184,10 +184,10 @@ fn alone_a_node_tries_again_what_did_not_stop() {
 #[test]
 fn a_stale_quorum_update_of_another_dc_is_corrected() {
     let (mut cluster, holder) = site(1, 3, None);
-    let leader = cluster.leader();
+    let dc = cluster.elected_dc();
     let claim = Document::parse("<cib dc-uuid='9' have-quorum='0'/>").unwrap();
     let said = |cluster: &Cluster| {
-        let copy = cluster.copy_of(leader);
+        let copy = cluster.copy_of(dc);
         ["have-quorum", "dc-uuid"].map(|name| copy.attr(copy.root(), name).map(str::to_string))
     };
     let before = said(&cluster);

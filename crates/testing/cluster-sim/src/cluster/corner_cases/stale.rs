@@ -18,11 +18,10 @@ fn state_of(cib: &Document, id: NodeId) -> Element<'_> {
 #[test]
 fn attributes_that_somebody_else_deletes_are_written_again() {
     let mut cluster = formed(7, 3);
-    let leader = cluster.leader();
-    for (at, whose) in [(successor(leader, 3), leader), (leader, successor(leader, 3))] {
-        let has_attributes = |cluster: &Cluster| {
-            state_of(&cluster.copy_of(leader), whose).child("transient_attributes").is_some()
-        };
+    let dc = cluster.elected_dc();
+    for (at, whose) in [(successor(dc, 3), dc), (dc, successor(dc, 3))] {
+        let has_attributes =
+            |cluster: &Cluster| state_of(&cluster.copy_of(dc), whose).child("transient_attributes").is_some();
         assert!(has_attributes(&cluster));
         let first = cluster.messages.len();
         let place = format!("//node_state[@id='{whose}']/transient_attributes");
@@ -37,17 +36,17 @@ fn attributes_that_somebody_else_deletes_are_written_again() {
 #[test]
 fn a_result_survives_an_older_join_report() {
     let mut cluster = formed(3, 3);
-    let leader = cluster.leader();
-    let member = successor(leader, 3);
+    let dc = cluster.elected_dc();
+    let member = successor(dc, 3);
     let resource = cluster.places()[&member].first().unwrap().clone();
     let key = format!("{resource}_last_0");
     let status = |cluster: &Cluster| {
-        let copy = cluster.copy_of(leader);
+        let copy = cluster.copy_of(dc);
         let mut results = state_of(&copy, member).descendants();
         let last = results.find(|op| op.attr("id") == Some(&key)).unwrap();
         last.attr("op-status").unwrap().to_string()
     };
-    let copy = cluster.copy_of(leader);
+    let copy = cluster.copy_of(dc);
     let mut told = Document::new("node_state");
     let root = told.root();
     told.set_attr(root, "id", &member.to_string());
@@ -59,8 +58,8 @@ fn a_result_survives_an_older_join_report() {
         told.set_attr(last, name, value);
     }
     let bits = options::QUORUM_OVERRIDE;
-    let change = cib::message::change(&name(leader), 0, Operation::Modify, Some("status"), bits, Some(&told));
-    cluster.send(leader, Group::Cib, None, change.to_text());
+    let change = cib::message::change(&name(dc), 0, Operation::Modify, Some("status"), bits, Some(&told));
+    cluster.send(dc, Group::Cib, None, change.to_text());
     let first = cluster.messages.len();
     cluster.until("the member writes its result again", |cluster| cluster.has_said(member, first, &key));
     cluster.pass(Duration::from_secs(1));
@@ -75,14 +74,14 @@ fn a_node_that_shuts_down_before_joining_stops_its_resources() {
     for seed in 0..8 {
         let mut cluster = formed(seed, 2 + u32::try_from(seed % 3).unwrap());
         let holder = cluster.holders("vip")[0];
-        assert!(cluster.kill_manager(holder));
+        assert!(cluster.kill_pacemaker(holder));
         cluster.lose_sight();
         cluster.pass(Duration::from_millis(20));
-        cluster.start_manager(holder);
+        cluster.start_pacemaker(holder);
         cluster.with(holder, pacemaker_core::Input::ShutdownRequest);
-        cluster.until("it has left", |cluster| cluster.hosts[&holder].manager.is_none());
+        cluster.until("it has left", |cluster| cluster.hosts[&holder].pacemaker.is_none());
         assert!(cluster.hosts[&holder].active.is_empty(), "{}", cluster.told());
-        cluster.plan(Duration::from_secs(1), Future::ManagerStart(holder));
+        cluster.plan(Duration::from_secs(1), Future::PacemakerStart(holder));
         cluster.rest();
     }
 }
@@ -90,14 +89,14 @@ fn a_node_that_shuts_down_before_joining_stops_its_resources() {
 /// A node that has just started may be asked to join before it knows anything about the other CIB copies. It must describe
 /// its own copy correctly, or an old copy with many changes would replace what a quorate partition has written since.
 #[test]
-fn a_node_knows_from_the_start_what_its_copy_is_worth() {
+fn a_node_knows_the_generation_of_its_cib_at_start() {
     let mut cluster = formed(5, 3);
-    let leader = cluster.leader();
-    let member = successor(leader, 3);
-    assert!(cluster.kill_manager(member));
+    let dc = cluster.elected_dc();
+    let member = successor(dc, 3);
+    assert!(cluster.kill_pacemaker(member));
     cluster.pass(Duration::from_secs(2));
     let first = cluster.messages.len();
-    cluster.start_manager(member);
+    cluster.start_pacemaker(member);
     let mut offer = Document::new("create_request_adv");
     let root = offer.root();
     for (name, value) in [
@@ -106,13 +105,13 @@ fn a_node_knows_from_the_start_what_its_copy_is_worth() {
         ("crm_task", "join_offer"),
         ("crm_sys_to", "crmd"),
         ("join_id", "1"),
-        (cib::message::STANDING, "known=1 term=1 promised=1 minor=0 made=0.1"),
+        (cib::message::GENERATION, "known=1 term=1 promised=1 minor=0 made=0.1"),
     ] {
         offer.set_attr(root, name, value);
     }
     let members = pacemaker_core::Members { nodes: node_ids(3).collect(), ..Default::default() };
     cluster.with(member, pacemaker_core::Input::Members { group: Group::Controller, members });
-    let (node, from) = (leader, name(leader));
+    let (node, from) = (dc, name(dc));
     let message = pacemaker_core::Input::Message { group: Group::Controller, node, from, content: offer };
     cluster.with(member, message);
     assert!(cluster.has_said(member, first, "join_request"));

@@ -85,9 +85,11 @@ impl Cluster {
     fn usable_nodes(&self) -> Vec<NodeId> {
         let is_usable = |host: &&Host| {
             !host.is_hung
-                && host.manager.as_ref().is_some_and(|manager| {
-                    let controller = manager.controller();
-                    manager.has_corosync() && controller.dc_name().is_some() && !controller.is_shutting_down()
+                && host.pacemaker.as_ref().is_some_and(|pacemaker| {
+                    let controller = pacemaker.controller();
+                    pacemaker.has_corosync()
+                        && controller.dc_name().is_some()
+                        && !controller.is_shutting_down()
                 })
         };
         self.hosts.values().filter(is_usable).map(|host| host.id).collect()
@@ -100,7 +102,7 @@ impl Cluster {
 
     pub(super) fn dc(&self) -> Option<NodeId> {
         let is_dc =
-            |id: &NodeId| self.hosts[id].manager.as_ref().is_some_and(|daemon| daemon.controller().is_dc());
+            |id: &NodeId| self.hosts[id].pacemaker.as_ref().is_some_and(|daemon| daemon.controller().is_dc());
         self.usable_nodes().into_iter().find(is_dc)
     }
 
@@ -194,12 +196,12 @@ impl Cluster {
             Fault::Maintenance => self.set_maintenance(id, true),
             Fault::Addition => self.add_node(),
             Fault::Crash => {
-                if self.kill_manager(id) {
+                if self.kill_pacemaker(id) {
                     self.restart_daemon(id);
                 }
             }
             Fault::Corosync => {
-                if self.kill_engine(id) {
+                if self.kill_corosync(id) {
                     self.restart_corosync(id);
                 }
             }
@@ -249,7 +251,7 @@ impl Cluster {
 
     /// The value of the name-value pair with this id in a node's copy of the CIB.
     fn configured(&self, at: NodeId, pair: &str) -> Option<&str> {
-        let cib = self.hosts.get(&at)?.manager.as_ref()?.copy();
+        let cib = self.hosts.get(&at)?.pacemaker.as_ref()?.copy();
         cib.attr(cib.find_id(cib.root(), pair)?, "value")
     }
 
@@ -288,7 +290,7 @@ impl Cluster {
         // A partition stays one.
         let isolated = self.hosts.keys().copied().find(|other| self.is_cut_off(*other));
         self.ring.cut.extend(isolated.into_iter().flat_map(|other| [(id, other), (other, id)]));
-        let disk = cib::State { cib: cib::empty_cib(), standing: cib::Generation::default(), base: None };
+        let disk = cib::State { cib: cib::empty_cib(), generation: cib::Generation::default(), base: None };
         self.hosts.insert(id, Host { is_on: false, ..Host::new(id, disk) });
         self.power_on(id);
     }

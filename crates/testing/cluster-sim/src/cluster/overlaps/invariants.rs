@@ -115,7 +115,7 @@ impl Cluster {
     fn orderer(&self, operation: &Operation) -> Option<NodeId> {
         let key = TransitionKey::parse(&operation.transition_key)?;
         let life: u64 = key.uuid.strip_prefix("life-")?.parse().ok()?;
-        self.hosts.values().find(|host| host.life == life && host.manager.is_some()).map(|host| host.id)
+        self.hosts.values().find(|host| host.life == life && host.pacemaker.is_some()).map(|host| host.id)
     }
 
     pub(in crate::cluster) fn is_cut_off(&self, id: NodeId) -> bool {
@@ -166,7 +166,7 @@ impl Cluster {
         let fencing = judge.fencings.get(&id).filter(|_| activates(&operation.task))?;
         let dc = self.orderer(operation)?;
         let ring_ms = self.ring.ring_since.get(&dc)?.0 / 1_000_000;
-        let is_known = self.lives(fencing.executor, fencing.life)
+        let is_known = self.incarnations(fencing.executor, fencing.life)
             && self.ring.nodes.get(&dc)?.core.engine.members().contains(&fencing.executor)
             && fencing.since_ms + IN_TRANSIT_MS < self.now_ms()
             && ring_ms + 10 < self.now_ms();

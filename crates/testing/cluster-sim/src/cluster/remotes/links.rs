@@ -101,7 +101,7 @@ impl Cluster {
     }
 
     fn is_open(&self, end: &End) -> bool {
-        !end.is_closed && end.life.is_some_and(|life| self.lives(end.host, life))
+        !end.is_closed && end.life.is_some_and(|life| self.incarnations(end.host, life))
     }
 
     /// The remote node of a link that works.

@@ -55,7 +55,7 @@ impl Remotes {
         let remote = |id: &NodeId| {
             let is_guest = guests.contains(id);
             let disk =
-                cib::State { cib: xml::Document::new("cib"), standing: Default::default(), base: None };
+                cib::State { cib: xml::Document::new("cib"), generation: Default::default(), base: None };
             let host = Host { is_on: false, ..Host::new(*id, disk) };
             (*id, Remote { host, daemon: None, is_guest, is_unplugged: false, is_listening: false })
         };
@@ -103,9 +103,9 @@ impl Cluster {
         if remote.daemon.is_some() || remote.is_guest && !remote.host.is_on {
             return;
         }
-        self.lives += 1;
-        (remote.host.is_on, remote.host.life, remote.is_listening) = (true, self.lives, true);
-        let uuid = format!("life-{}", self.lives);
+        self.incarnations += 1;
+        (remote.host.is_on, remote.host.life, remote.is_listening) = (true, self.incarnations, true);
+        let uuid = format!("life-{}", self.incarnations);
         remote.daemon = Some(Server::new(Config { uuid, started_ms, start_state: None }));
         self.tell(format!("{}: pacemaker-remoted starts", name(id)));
     }

@@ -58,14 +58,14 @@ impl Cluster {
                 list(&format!("calls {resource} on {}", name(*id)), calls.unwrap_or_default(), "nothing")
             }
             Fact::Attribute(attribute) => {
-                let copies = self.hosts.values().filter_map(|host| host.manager.as_ref());
+                let copies = self.hosts.values().filter_map(|host| host.pacemaker.as_ref());
                 let ids: BTreeSet<NodeId> =
-                    copies.flat_map(|manager| nodes_with(manager.copy(), attribute)).collect();
+                    copies.flat_map(|pacemaker| nodes_with(pacemaker.copy(), attribute)).collect();
                 format!("attribute {attribute} {}", places(ids.into_iter()))
             }
             Fact::Option { name: option, value } => {
                 let has = |host: &&crate::cluster::Host| {
-                    let cib = host.manager.as_ref().map(pacemaker_core::Pacemaker::copy);
+                    let cib = host.pacemaker.as_ref().map(pacemaker_core::Pacemaker::copy);
                     cib.is_some_and(|cib| ClusterOptions::of(cib, ANY_TIME).get(option) == Some(value))
                 };
                 let hosts = self.hosts.values().filter(has).map(|host| host.id);
@@ -77,15 +77,15 @@ impl Cluster {
                 list("quorum", quorate.map(|node| name(node.id)), "nobody")
             }
             Fact::Clocks => {
-                let mut copies = self.hosts.values().filter_map(|host| host.manager.as_ref());
-                let differ = copies.any(|manager| has_clocks_that_differ(manager.copy()));
+                let mut copies = self.hosts.values().filter_map(|host| host.pacemaker.as_ref());
+                let differ = copies.any(|pacemaker| has_clocks_that_differ(pacemaker.copy()));
                 format!("clocks {}", if differ { "differ" } else { "equal" })
             }
             Fact::Failures => {
-                let copies = self.hosts.values().filter_map(|host| host.manager.as_ref());
+                let copies = self.hosts.values().filter_map(|host| host.pacemaker.as_ref());
                 format!(
                     "failures {}",
-                    copies.map(|manager| failures(manager.copy())).max().unwrap_or_default()
+                    copies.map(|pacemaker| failures(pacemaker.copy())).max().unwrap_or_default()
                 )
             }
             Fact::Fenced | Fact::Started | Fact::Stopped | Fact::Confirmed => {

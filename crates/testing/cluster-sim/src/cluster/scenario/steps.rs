@@ -119,22 +119,22 @@ impl Cluster {
                 }
             }
             Step::Kill(Part::Manager, id) => {
-                if !self.kill_manager(*id) {
+                if !self.kill_pacemaker(*id) {
                     return Err(format!("{} has no manager", name(*id)));
                 }
                 // The node may or may not return in time.
                 self.lose_sight();
             }
             Step::Kill(Part::Engine, id) => {
-                if !self.kill_engine(*id) {
+                if !self.kill_corosync(*id) {
                     return Err(format!("{} has no engine", name(*id)));
                 }
                 self.lose_sight();
             }
-            Step::Start(Part::Manager, id) => self.start_manager(*id),
-            Step::Start(Part::Engine, id) => self.start_engine(*id),
+            Step::Start(Part::Manager, id) => self.start_pacemaker(*id),
+            Step::Start(Part::Engine, id) => self.start_corosync(*id),
             Step::Fence(target) => {
-                let is_there = |host: &&Host| host.manager.is_some() && host.id != *target;
+                let is_there = |host: &&Host| host.pacemaker.is_some() && host.id != *target;
                 let at = self.hosts.values().find(is_there).map(|host| host.id);
                 let at = at.ok_or("no other node has a manager to ask")?;
                 self.blame(*target);
@@ -171,7 +171,7 @@ impl Cluster {
                 self.ask(self.any_manager()?, |call| set_standby(call, *node, *is_on));
             }
             Step::Set { name: option, value, node } => {
-                if self.hosts.get(node).is_none_or(|host| host.manager.is_none()) {
+                if self.hosts.get(node).is_none_or(|host| host.pacemaker.is_none()) {
                     return Err(format!("{} has no manager to ask", name(*node)));
                 }
                 let call = self.ask(*node, |call| set_option(call, &format!("o-{option}"), option, value));
@@ -192,7 +192,7 @@ impl Cluster {
 
     /// Any node that can run a command.
     fn any_manager(&self) -> Result<NodeId, String> {
-        let host = self.hosts.values().find(|host| host.manager.is_some() && !host.is_hung);
+        let host = self.hosts.values().find(|host| host.pacemaker.is_some() && !host.is_hung);
         host.map(|host| host.id).ok_or_else(|| "no node has a manager to ask".into())
     }
 
@@ -244,7 +244,7 @@ impl Cluster {
         for future in self.futures.values() {
             let (id, what) = match future {
                 Future::Cut(cut) => (cut.target, "is being switched off"),
-                Future::PowerOn(id) | Future::EngineStart(id) | Future::ManagerStart(id) => {
+                Future::PowerOn(id) | Future::CorosyncStart(id) | Future::PacemakerStart(id) => {
                     (*id, "is starting")
                 }
                 Future::MissedHeartbeats { host, .. } => (*host, "hangs"),
@@ -280,8 +280,8 @@ impl Cluster {
     fn side_goes_on(&self, side: &BTreeSet<NodeId>) -> Option<String> {
         let hosts = || side.iter().filter_map(|id| self.hosts.get(id));
         let is_busy = |host: &&Host| {
-            let controller = host.manager.as_ref().map(pacemaker_core::Pacemaker::controller);
-            host.manager.as_ref().is_some_and(|manager| !manager.has_corosync())
+            let controller = host.pacemaker.as_ref().map(pacemaker_core::Pacemaker::controller);
+            host.pacemaker.as_ref().is_some_and(|pacemaker| !pacemaker.has_corosync())
                 || controller.is_some_and(|core| !core.is_idle() || core.is_shutting_down())
                 || host
                     .agents
@@ -293,14 +293,14 @@ impl Cluster {
         if let Some(host) = hosts().find(is_busy) {
             return Some(format!("{} is busy", name(host.id)));
         }
-        let managers: Vec<&pacemaker_core::Pacemaker> =
-            hosts().filter_map(|host| host.manager.as_ref()).collect();
-        let leaders = managers.iter().filter(|manager| manager.controller().is_dc()).count();
-        if leaders != usize::from(!managers.is_empty()) {
-            return Some(format!("{leaders} nodes of {side:?} lead"));
+        let pacemakers: Vec<&pacemaker_core::Pacemaker> =
+            hosts().filter_map(|host| host.pacemaker.as_ref()).collect();
+        let dcs = pacemakers.iter().filter(|pacemaker| pacemaker.controller().is_dc()).count();
+        if dcs != usize::from(!pacemakers.is_empty()) {
+            return Some(format!("{dcs} nodes of {side:?} lead"));
         }
         let copies: BTreeSet<String> =
-            managers.iter().map(|manager| manager.copy().digest_filtered()).collect();
+            pacemakers.iter().map(|pacemaker| pacemaker.copy().digest_filtered()).collect();
         (copies.len() > 1).then(|| format!("the copies of the CIB of {side:?} differ"))
     }
 }

@@ -526,7 +526,7 @@ mod tests {
 
     /// The README must list every keyword for authors of scenarios.
     #[test]
-    fn the_list_of_words_is_whole() {
+    fn the_list_of_keywords_is_complete() {
         let list = include_str!("../../../tests/scenarios/README.md");
         for word in SETUP.iter().chain(&EVENTS) {
             assert!(list.contains(&format!("`{word}")), "{word}");

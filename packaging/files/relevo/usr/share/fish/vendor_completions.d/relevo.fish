@@ -1,4 +1,4 @@
-# Completes the words and options of each program from the program's own tables. A link with the program's name leads here.
+# Completes the words and options of each program from the program's own tables. Each program's name links to this file.
 function __relevo_complete
     set -l words (commandline -opc)
     set -l current (commandline -ct)

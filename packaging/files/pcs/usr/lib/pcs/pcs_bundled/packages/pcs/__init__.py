@@ -1,4 +1,4 @@
-"""What programs in Python need to call pcsd: the classes of its calls and answers, with the names that they have in pcs.
+"""The classes of pcsd's requests and responses, under the names that pcs gives them, for programs in Python.
 
 The Ansible role ha_cluster is such a program.
 """

@@ -1,17 +1,18 @@
-"""Objects as they go over the wire, and back."""
+"""Converts between objects and the dictionaries of pcsd's API."""
 
 import dataclasses
 import enum
 import typing
+from typing import Any
 
 from dacite import DaciteError
 
 
 class DataTransferObject:
-    """What can be sent."""
+    """The base class of requests and responses."""
 
 
-def _value(kind, data):
+def _value(kind: Any, data: Any) -> Any:
     inner = [part for part in typing.get_args(kind) if part is not type(None)]
     if typing.get_origin(kind) is typing.Union:
         return None if data is None else _value(inner[0], data)
@@ -24,7 +25,7 @@ def _value(kind, data):
     return data
 
 
-def from_dict(cls, data, strict=False):
+def from_dict(cls: Any, data: Any, strict: bool = False) -> Any:
     """An object of this class. With `strict`, no members that the class does not have."""
     kinds = typing.get_type_hints(cls)
     try:
@@ -36,6 +37,6 @@ def from_dict(cls, data, strict=False):
         raise DaciteError(f"{cls.__name__}: {error}") from error
 
 
-def to_dict(obj):
+def to_dict(obj: Any) -> typing.Dict[str, Any]:
     """Its members as a dictionary."""
     return dataclasses.asdict(obj)

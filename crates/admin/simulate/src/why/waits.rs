@@ -1,0 +1,190 @@
+//! Why a resource that has a node does not start there yet.
+
+use std::collections::{HashMap, VecDeque};
+
+use scheduler::actions::{Action, ActionIdx, Blocker, Operation};
+use scheduler::{NodeIdx, ResourceIdx, Role, Schedule};
+use status::Remedy;
+
+use super::conditions::{self, enable, is_disabled, no_quorum};
+use super::{NodeCondition, Reason, ReasonKind};
+
+/// How many pseudo-actions and own actions are passed over in search of the resource that blocks an action.
+const INDIRECTIONS_MAX: usize = 32;
+
+/// A primitive's action on its assigned node.
+fn own_action(schedule: &Schedule, primitive: ResourceIdx, operation: Operation) -> Option<ActionIdx> {
+    schedule.actions().on(primitive, operation, schedule.order.node(primitive)?)
+}
+
+fn blocked_action(schedule: &Schedule, primitive: ResourceIdx, operation: Operation) -> Option<ActionIdx> {
+    own_action(schedule, primitive, operation).filter(|action| !schedule.actions()[*action].is_runnable())
+}
+
+/// The node on which a primitive is going to run: its assigned node, unless it cannot start there.
+pub(crate) fn target_node(schedule: &Schedule, primitive: ResourceIdx) -> Option<NodeIdx> {
+    schedule.order.node(primitive).filter(|_| blocked_action(schedule, primitive, Operation::Start).is_none())
+}
+
+/// Whether a primitive cannot start, and does not stop either.
+pub(super) fn is_stuck(schedule: &Schedule, primitive: ResourceIdx) -> bool {
+    blocked_action(schedule, primitive, Operation::Start).is_some()
+        && !schedule.actions().matching(primitive, Operation::Stop).any(|stop| schedule.graph.contains(stop))
+}
+
+/// Why the start and the promotion cannot run.
+pub(super) fn blocked(schedule: &Schedule, primitive: ResourceIdx) -> Vec<Reason> {
+    let start = match (schedule.placement.node(primitive), schedule.order.node(primitive)) {
+        // An interleaved ordering has taken the node away.
+        (Some(node), None) => schedule.actions().on(primitive, Operation::Start, node),
+        _ => blocked_action(schedule, primitive, Operation::Start),
+    };
+    let promote = blocked_action(schedule, primitive, Operation::Promote)
+        .filter(|_| schedule.order.next_role(primitive) == Role::Promoted);
+    let mut reasons: Vec<_> =
+        start.into_iter().chain(promote).map(|action| of_blocked(schedule, primitive, action)).collect();
+    reasons.dedup();
+    reasons
+}
+
+/// The resource of an action, unless it is the given one or contains it.
+fn other_resource(schedule: &Schedule, own: ResourceIdx, action: &Action) -> Option<ResourceIdx> {
+    action.resource.filter(|other| schedule.state.config.lineage(own).all(|ancestor| ancestor != *other))
+}
+
+fn of_blocked(schedule: &Schedule, primitive: ResourceIdx, blocked: ActionIdx) -> Reason {
+    let (state, actions) = (&schedule.state, schedule.actions());
+    let mut action = &actions[blocked];
+    for _ in 0..INDIRECTIONS_MAX {
+        let Some(Blocker::Ordering(first)) = action.blocker else { break };
+        action = &actions[first];
+        let is_frame =
+            matches!((action.operation, action.blocker), (Operation::Frame(..), Some(Blocker::Ordering(_))));
+        if let Some(other) = other_resource(schedule, primitive, action).filter(|_| !is_frame) {
+            return of_ordering(schedule, other, first);
+        }
+    }
+    let id = |resource| state.resource(resource).id.to_string();
+    let of_node = |condition| {
+        format!("{} is {condition}", action.node.map_or("its node", |node| state.node_name(node)))
+    };
+    let text = match action.blocker {
+        Some(Blocker::NoQuorum) => return no_quorum(false),
+        Some(Blocker::QuorumFreeze) => return no_quorum(true),
+        Some(Blocker::Colocation(other)) if let Some(primary) = actions[other].resource => {
+            let resource = id(state.config.top(primary));
+            let (cause, remedy) =
+                (format!("colocation with {resource}"), Remedy::ExplainResource(resource.clone()));
+            let kind = match actions[other].operation {
+                Operation::Promote => {
+                    ReasonKind::WaitsFor { action: format!("the promote operation of {resource}") }
+                }
+                _ => ReasonKind::ColocatedWithBlocked { resource },
+            };
+            return Reason::new(&cause, kind, Some(remedy));
+        }
+        Some(Blocker::NodeOffline | Blocker::NodeUnclean)
+            if action.node.is_some_and(|node| schedule.order.is_unclean(node)) =>
+        {
+            of_node(NodeCondition::Unclean)
+        }
+        Some(Blocker::NodeOffline) => of_node(NodeCondition::Offline),
+        Some(Blocker::NodePending) => of_node(NodeCondition::Pending),
+        Some(Blocker::HostLost) => "the host of its guest node is lost and cannot be fenced".to_string(),
+        Some(Blocker::Unmanaged) => "it is unmanaged or blocked".to_string(),
+        Some(Blocker::TooFewInputs) => {
+            "too few of the resources that it is ordered after can start".to_string()
+        }
+        Some(Blocker::NoPartner(clone)) => {
+            format!("it is interleaved with {}, which has no instance on its node", id(clone))
+        }
+        _ => "an action that it depends on cannot run".to_string(),
+    };
+    Reason::new(
+        &text,
+        ReasonKind::Unrunnable { task: actions.task(blocked).to_string(), reason: text.clone() },
+        None,
+    )
+}
+
+/// An ordering after an action of another resource that cannot run.
+fn of_ordering(schedule: &Schedule, other: ResourceIdx, first: ActionIdx) -> Reason {
+    let (state, task) = (&schedule.state, schedule.actions().task(first));
+    let resource = state.resource(other).id.to_string();
+    let (cause, remedy) =
+        (format!("unrunnable {resource} {task}"), Remedy::ExplainResource(resource.clone()));
+    let kind = match schedule.actions()[first].operation {
+        Operation::Start | Operation::Running | Operation::Promote | Operation::Promoted
+            if is_disabled(state, other) =>
+        {
+            return Reason::new(
+                &cause,
+                ReasonKind::OrderedAfterDisabled { resource },
+                Some(enable(state, other)),
+            );
+        }
+        Operation::Start | Operation::Running => ReasonKind::OrderedAfter { resource },
+        Operation::Promote | Operation::Promoted => ReasonKind::OrderedAfterPromotion { resource },
+        Operation::Stop | Operation::Demote => {
+            ReasonKind::WaitsFor { action: format!("the {task} operation of {resource}") }
+        }
+        _ => ReasonKind::WaitsFor { action: format!("an action of {resource}") },
+    };
+    Reason::new(&cause, kind, Some(remedy))
+}
+
+#[derive(Clone, Copy)]
+struct Wait {
+    node: NodeIdx,
+    /// The last other resource on the way from the fencing.
+    through: Option<ResourceIdx>,
+}
+
+/// The actions of the transition that wait for a node to be fenced. Fencing can fail repeatedly, so the wait has no limit.
+pub(super) struct FencingWaits(HashMap<ActionIdx, Wait>);
+
+impl FencingWaits {
+    pub fn new(schedule: &Schedule) -> FencingWaits {
+        let (actions, mut waits, mut queue) = (schedule.actions(), HashMap::new(), VecDeque::new());
+        for synapse in schedule.graph.synapses() {
+            let action = &actions[synapse.action];
+            if matches!(action.operation, Operation::Reboot | Operation::PowerOff) && !action.is_pseudo() {
+                queue.extend(action.node.map(|node| (synapse.action, Wait { node, through: None })));
+            }
+        }
+        if queue.is_empty() {
+            return FencingWaits(waits);
+        }
+        let mut successors: HashMap<ActionIdx, Vec<ActionIdx>> = HashMap::new();
+        for synapse in schedule.graph.synapses() {
+            for &input in synapse.inputs {
+                successors.entry(input).or_default().push(synapse.action);
+            }
+        }
+        while let Some((first, wait)) = queue.pop_front() {
+            waits.entry(first).or_insert(wait);
+            for then in successors.remove(&first).unwrap_or_default() {
+                let other = actions[then]
+                    .resource
+                    .map_or(actions[first].resource, |own| other_resource(schedule, own, &actions[first]));
+                queue.push_back((then, Wait { through: other.or(wait.through), ..wait }));
+            }
+        }
+        FencingWaits(waits)
+    }
+
+    /// The fencing for which a primitive's start or promotion waits.
+    pub fn reason(&self, schedule: &Schedule, primitive: ResourceIdx) -> Option<Reason> {
+        let waiting = |operation| self.0.get(&own_action(schedule, primitive, operation)?);
+        let Wait { node, through } = *waiting(Operation::Start).or(waiting(Operation::Promote))?;
+        let through = through
+            .filter(|other| *other != primitive)
+            .map(|other| schedule.state.resource(other).id.to_string());
+        let kind = ReasonKind::WaitsForFencing { node: schedule.state.node_name(node).to_string(), through };
+        Some(Reason::new(
+            "fencing",
+            kind,
+            conditions::of_node(schedule, node).and_then(|reason| reason.remedy),
+        ))
+    }
+}

@@ -1,0 +1,9 @@
+//! `crm_simulate`, `relevo why` and `relevo what-if` on CIB documents.
+
+mod dependencies;
+mod large;
+mod shrunk_bundle;
+mod unusual;
+mod what_if;
+mod why;
+mod zones;

@@ -1,0 +1,6 @@
+//! The integration tests of this crate, linked into one program to save build time.
+
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+
+mod schema;
+mod upgrade;

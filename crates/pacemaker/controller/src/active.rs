@@ -1,0 +1,63 @@
+//! How the controller interprets a resource's [`Activity`] when it must decide without the scheduler.
+
+use base::{OcfExit, Task};
+use cib_model::status::{Activity, Record, ResourceHistory};
+
+/// The state that a resource has or is about to have on a node. Never `Pending` or `Failed`: such an operation counts as the
+/// state that it aims at.
+pub(crate) fn presumed_activity(history: ResourceHistory<'_>) -> Activity {
+    let Some(last) = latest_operation(history) else { return Activity::Stopped };
+    match last.activity() {
+        Some(known @ (Activity::Started | Activity::Promoted | Activity::StopFailed)) => known,
+        // A probe that rejects the parameters does not prove that nothing runs.
+        Some(Activity::Stopped) if !last.is_unusable_probe() => Activity::Stopped,
+        _ => presume(last),
+    }
+}
+
+/// The state to assume after an inconclusive operation.
+fn presume(record: Record<'_>) -> Activity {
+    match (record.task(), record.exit().map(OcfExit::effective)) {
+        (Some(Task::Stop), exit) if !record.is_pending() && exit != Some(OcfExit::OK) => Activity::StopFailed,
+        (None | Some(Task::Stop | Task::MigrateTo), _)
+        | (_, None)
+        | (Some(Task::Monitor), Some(OcfExit::NOT_INSTALLED | OcfExit::NOT_RUNNING)) => Activity::Stopped,
+        (Some(Task::Promote), _)
+        | (Some(Task::Monitor), Some(OcfExit::RUNNING_PROMOTED | OcfExit::FAILED_PROMOTED)) => {
+            Activity::Promoted
+        }
+        _ => Activity::Started,
+    }
+}
+
+/// Unlike [`ResourceHistory::latest`], this includes a pending probe, which may yet find the resource active.
+fn latest_operation(history: ResourceHistory<'_>) -> Option<Record<'_>> {
+    // A recurring monitor can be pending for its whole `start-delay`, and gives no information until then.
+    let records = history.records().filter(|record| !record.is_pending() || record.interval_ms() == 0);
+    records.max_by_key(|record| if record.is_pending() { i64::MAX } else { record.call_id().unwrap_or(0) })
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn inconclusive_operations_count_as_their_goal_except_a_failed_stop() {
+        for (task, status, exit, expected) in [
+            ("stop", 0, 0, Activity::Stopped),
+            ("stop", -1, 193, Activity::Stopped),
+            ("stop", 0, 1, Activity::StopFailed),
+            ("stop", 2, 0, Activity::StopFailed),
+            ("start", 0, 1, Activity::Started),
+            ("promote", -1, 193, Activity::Promoted),
+            ("monitor", -1, 193, Activity::Started),
+            ("monitor", 0, 2, Activity::Started),
+            ("monitor", 0, 5, Activity::Stopped),
+        ] {
+            let record = format!("<lrm_rsc_op operation='{task}' op-status='{status}' rc-code='{exit}'/>");
+            let history = xml::Document::parse(&format!("<lrm_resource>{record}</lrm_resource>")).unwrap();
+            assert_eq!(presumed_activity(ResourceHistory::new(history.root_element())), expected, "{record}");
+        }
+    }
+}

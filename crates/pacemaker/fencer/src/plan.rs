@@ -1,0 +1,185 @@
+//! The coordinator's decisions, as functions without effects (docs/internals/fencing.md, FC4, FC5 and FC7).
+
+use std::collections::BTreeMap;
+
+use base::OpStatus;
+
+use crate::device::{Device, WATCHDOG};
+use crate::operation::{Answer, Operation, Phase};
+use crate::outcome::Outcome;
+use crate::topology::Levels;
+
+/// FC1.2.
+pub fn with_margin(seconds: i64) -> i64 {
+    seconds.saturating_mul(6) / 5
+}
+
+/// FC4.2.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Query {
+    Open,
+    Complete,
+    Expired,
+}
+
+/// What an operation does next.
+pub enum Move {
+    Attempt { executor: String, awaits_watchdog: bool },
+    SkipDevice,
+    AwaitAnswers,
+    NextLevel,
+    AwaitWatchdog,
+    Fail(Outcome),
+}
+
+/// The classes of FC5.3, the best one first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Class {
+    Verified,
+    Unverified,
+    Target,
+}
+
+/// An operation, and all that its next move depends on.
+pub struct Situation<'a> {
+    pub op: &'a Operation,
+    pub query: Query,
+    pub levels: Option<&'a Levels>,
+    /// The coordinator's own devices.
+    pub devices: &'a BTreeMap<String, Device>,
+    /// The watchdog timeout, if the target can be trusted to reset itself.
+    pub self_fence_s: Option<i64>,
+}
+
+impl Situation<'_> {
+    /// The table of FC5.5, after a row for an available candidate.
+    pub fn next_move(&self) -> Move {
+        let op = self.op;
+        match self.executor() {
+            Some(executor) => Move::Attempt {
+                executor: executor.to_string(),
+                awaits_watchdog: op.uses_levels() && self.watchdog_s().is_some(),
+            },
+            None if op.phase == Phase::On => Move::SkipDevice,
+            None if self.query == Query::Open => Move::AwaitAnswers,
+            None if self.levels.is_some_and(|levels| levels.next(op.route.level).is_some()) => {
+                Move::NextLevel
+            }
+            None if self.query == Query::Expired => {
+                let last = op.outcome.reason.as_ref().map_or(String::new(), |reason| format!(": {reason}"));
+                Move::Fail(Outcome::error(
+                    OpStatus::Timeout,
+                    format!("All nodes failed, or are unable, to fence target{last}"),
+                ))
+            }
+            None if self.watchdog_s().is_some() && !op.awaits_watchdog => Move::AwaitWatchdog,
+            None if op.outcome.status != OpStatus::Pending && !op.outcome.is_success() => {
+                Move::Fail(op.outcome.clone())
+            }
+            None => Move::Fail(Outcome::error(OpStatus::NoFenceDevice, self.why_no_device())),
+        }
+    }
+
+    fn executor(&self) -> Option<&str> {
+        let worst = match (self.query, self.op.phase) {
+            (Query::Open, _) => Class::Verified,
+            (_, Phase::On) => Class::Unverified,
+            _ => Class::Target,
+        };
+        // The answers are kept in the order that ranks them within a class.
+        let candidates =
+            self.op.answers.iter().filter_map(|answer| Some((self.class(answer)?, answer.host.as_str())));
+        candidates.filter(|(class, _)| *class <= worst).min_by_key(|(class, _)| *class).map(|(_, host)| host)
+    }
+
+    /// `None` if the node is not a candidate (FC5.2).
+    fn class(&self, answer: &Answer) -> Option<Class> {
+        let op = self.op;
+        let is_wanted = |device: &&String| match op.route.device() {
+            current if op.uses_levels() => current == Some(device),
+            _ => !answer.is_tried && (op.required.contains(device) || !op.lacks_unfencing()),
+        };
+        let offers = answer.devices.keys().filter(is_wanted).filter_map(|device| op.offer(answer, device));
+        let best =
+            offers.map(|offer| if offer.is_verified { Class::Verified } else { Class::Unverified }).min()?;
+        Some(if self.is_target(answer) { Class::Target } else { best })
+    }
+
+    fn is_target(&self, answer: &Answer) -> bool {
+        answer.host.eq_ignore_ascii_case(&self.op.target)
+    }
+
+    fn level_devices(&self) -> impl Iterator<Item = &str> {
+        self.levels.into_iter().flat_map(Levels::all_devices)
+    }
+
+    /// Whether this node's answer lets the operation proceed (FC4.3).
+    pub fn proceeds_after(&self, host: &str) -> bool {
+        let op = self.op;
+        let is_sufficient = if op.uses_levels() {
+            let answers = || op.answers.iter().filter(|answer| !(op.isolates() && self.is_target(answer)));
+            self.levels.is_some()
+                && self
+                    .level_devices()
+                    .all(|device| answers().any(|answer| op.offer(answer, device).is_some()))
+        } else {
+            op.answers.iter().any(|answer| answer.host == host && self.class(answer) == Some(Class::Verified))
+        };
+        op.awaits_answers() && (self.query != Query::Open || (is_sufficient && op.action != "on"))
+    }
+
+    /// The watchdog timeout, if the watchdog applies (FC7.4).
+    fn watchdog_s(&self) -> Option<i64> {
+        let is_due =
+            !self.op.uses_levels() || self.op.route.device().is_some_and(|device| device == WATCHDOG);
+        self.self_fence_s.filter(|_| is_due && self.op.isolates())
+    }
+
+    /// FC7.3.
+    pub fn total_timeout_s(&self) -> i64 {
+        let op = self.op;
+        let sum = if op.uses_levels() {
+            let is_extra =
+                |device: &&str| op.action == "on" && self.level_devices().all(|listed| listed != *device);
+            op.levels_timeout_s(
+                self.level_devices().chain(op.required.iter().map(String::as_str).filter(is_extra)),
+            )
+        } else {
+            self.executor().map_or(0, |host| op.host_timeout_s(host))
+        };
+        let sum = if sum == 0 { op.base_timeout_s } else { sum };
+        with_margin(sum.max(self.watchdog_s().unwrap_or(0)).saturating_add(op.delay_s.max(0)))
+    }
+
+    fn why_no_device(&self) -> String {
+        let Operation { target, answers, replies, .. } = self.op;
+        let is_missing = |device: &&str| answers.iter().all(|answer| !answer.devices.contains_key(*device));
+        let missing: Vec<&str> = self.level_devices().filter(is_missing).collect();
+        let objections: Vec<String> =
+            self.devices.values().filter_map(|device| device.objection(target)).collect();
+        if !missing.is_empty() {
+            let missing = missing.join(", ");
+            format!(
+                "the fencing levels for {target} refer to {missing}, which cannot fence it: pcs stonith level config"
+            )
+        } else if !objections.is_empty() {
+            format!("no device can fence {target}: {}", objections.join("; "))
+        } else {
+            format!(
+                "no device on {replies} nodes can fence {target}: check pcmk_host_list and pcmk_host_map with pcs stonith config"
+            )
+        }
+    }
+}
+
+/// Why the on phase omits a device, given the coordinator's registration of it (FC6.4).
+pub fn reason_to_stay_off(op: &Operation, id: &String, device: Option<&Device>) -> Option<&'static str> {
+    match device {
+        _ if op.required.contains(id) => Some("the node is unfenced when it joins"),
+        None => Some("the device is not registered on this node"),
+        Some(device) if device.parameter("pcmk_reboot_action") == Some("off") => {
+            Some("the device is configured to stay off")
+        }
+        Some(device) => (!device.abilities.on).then_some("the agent doesn't support 'on'"),
+    }
+}

@@ -1,0 +1,147 @@
+//! The order in which resources are decided (P1, P2).
+//!
+//! A decision can need another one first, and that a third, along a chain of any length. Each decision is therefore a
+//! [`Job`] that pauses when it needs another, and the paused jobs wait in a list rather than on the call stack.
+
+use std::cmp::{Ordering, Reverse};
+
+use base::Score;
+
+use super::Draft;
+use super::blend::{Mode, blend, followers};
+use super::collective::{BundleJob, CloneJob, GroupJob};
+use super::colocations::Direction;
+use super::primitive::PrimitiveJob;
+use crate::config::{Details, PlacementStrategy};
+use crate::ids::IndexVec;
+use crate::node_map::Scores;
+use crate::{NodeIdx, ResourceIdx};
+
+/// I6.4.
+const NESTED_BUNDLE_PASSES_MAX: u32 = 4;
+
+/// The need for a resource's decision.
+#[derive(Clone, Copy)]
+pub(super) struct Need {
+    pub resource: ResourceIdx,
+    /// P3.5.
+    pub preferred: Option<NodeIdx>,
+    /// I3.3.
+    pub on_trial: bool,
+    /// A primitive's parent is decided first (P2.2).
+    pub parent_first: bool,
+}
+
+impl Need {
+    pub fn of(resource: ResourceIdx) -> Need {
+        Need { resource, preferred: None, on_trial: false, parent_first: true }
+    }
+}
+
+pub(super) trait Job {
+    /// Continues until another decision is needed, which is made before the next call. Returns `None` when finished.
+    fn resume(&mut self, draft: &mut Draft<'_>) -> Option<Need>;
+}
+
+enum Item<'a> {
+    Need(Need),
+    Job(ResourceIdx, Box<dyn Job + 'a>),
+}
+
+/// Decides all resources (P1.4). Returns the resource order.
+pub(super) fn decide_all(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
+    let (state, order) = (draft.state, resource_order(draft));
+    let (connections, others): (Vec<_>, Vec<_>) =
+        order.iter().partition(|resource| state.resource(**resource).is_connection);
+    let has_remote_nodes = state.config.nodes.iter().any(|node| !node.is_cluster_node());
+    let connections = connections.into_iter().filter(|_| has_remote_nodes).map(|connection| Need {
+        preferred: state.resource_state(connection).partial_migration.map(|migration| migration.target),
+        ..Need::of(connection)
+    });
+    let mut agenda: Vec<_> =
+        connections.chain(others.into_iter().map(Need::of)).rev().map(Item::Need).collect();
+    let mut open_jobs = IndexVec::filled(0, state.config.resources.len());
+    while let Some(item) = agenda.pop() {
+        match item {
+            Item::Need(need) => {
+                let resource = state.resource(need.resource);
+                let parent = resource.parent.filter(|_| need.parent_first && resource.is_primitive());
+                if let Some(parent) = parent.filter(|parent| !draft.decisions[*parent].in_progress) {
+                    agenda.extend(
+                        [Need { parent_first: false, ..need }, Need { resource: parent, ..need }]
+                            .map(Item::Need),
+                    );
+                } else if let Some(job) = begin(draft, need, open_jobs[need.resource]) {
+                    draft.decisions[need.resource].in_progress = true;
+                    open_jobs[need.resource] += 1;
+                    agenda.push(Item::Job(need.resource, job));
+                }
+            }
+            Item::Job(resource, mut job) => match job.resume(draft) {
+                Some(need) => agenda.extend([Item::Job(resource, job), Item::Need(need)]),
+                None => {
+                    draft.decisions.conclude(resource);
+                    open_jobs[resource] -= 1;
+                }
+            },
+        }
+    }
+    order
+}
+
+/// `None` if the need is met without doing anything (P2.3).
+fn begin<'a>(draft: &mut Draft<'a>, need: Need, open_jobs: u32) -> Option<Box<dyn Job + 'a>> {
+    Some(match &draft.state.resource(need.resource).details {
+        Details::Bundle(_) if open_jobs >= NESTED_BUNDLE_PASSES_MAX => return None,
+        Details::Bundle(bundle) => Box::new(BundleJob::new(draft, need, bundle)),
+        _ if !draft.decisions[need.resource].is_waiting() => return None,
+        Details::Primitive => Box::new(PrimitiveJob::new(draft, need)),
+        Details::Group(_) => Box::new(GroupJob::new(need)),
+        Details::Clone(settings) => Box::new(CloneJob::new(draft, need, *settings)),
+    })
+}
+
+/// P1.2.
+fn resource_order(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
+    let (state, config) = (draft.state, &draft.state.config);
+    if config.options.placement_strategy == PlacementStrategy::Default {
+        return config.top_level.clone();
+    }
+    let base_scores = state.observed.nodes.iter().map(|node| Some(node.base_score)).collect();
+    let nodes = draft.nodes.sorted(state, config.node_order.clone(), &base_scores, None);
+    let mut entries = Vec::new();
+    for &resource in &config.top_level {
+        // An absent node ranks like one with `-INFINITY`.
+        let outlook =
+            outlook(draft, resource).map(|score| score.filter(|score| *score > Score::MINUS_INFINITY));
+        let on_current = state.current_node(resource).and_then(|node| outlook.get(node));
+        entries.push((Reverse((state.resource(resource).priority, on_current)), outlook, resource));
+    }
+    let by_nodes = |a: &Scores, b: &Scores| {
+        if a.zip(b).all(|(_, a, b)| a == b) {
+            return Ordering::Equal;
+        }
+        nodes.iter().map(|node| b.get(*node)).cmp(nodes.iter().map(|node| a.get(*node)))
+    };
+    entries.sort_by(|(a_key, a, _), (b_key, b, _)| a_key.cmp(b_key).then_with(|| by_nodes(a, b)));
+    entries.into_iter().map(|(_, _, resource)| resource).collect()
+}
+
+/// P1.3.
+fn outlook(draft: &mut Draft<'_>, index: ResourceIdx) -> Scores {
+    let resource = draft.state.resource(index);
+    let owner = resource.as_group().and(resource.children.last().copied()).unwrap_or(index);
+    let mut scores = draft.tables[owner].scores().clone();
+    if draft.nodes.any_eligible(&scores) {
+        let mode = Mode {
+            first: Direction::Outgoing,
+            followers: Direction::Outgoing,
+            owner_on_chain: true,
+            ..Mode::PLAIN
+        };
+        for colocation in followers(draft, owner, Direction::Outgoing) {
+            scores = blend(draft, owner, scores, colocation, mode);
+        }
+    }
+    scores
+}

@@ -1,0 +1,247 @@
+//! Adds the preferences of colocated resources to a table (L5).
+
+use base::{INFINITY, Score};
+
+use super::colocations::{Direction, has_influence};
+use super::matching::{Side, may_use_host};
+use super::table::sum;
+use super::{Draft, ScoreReason, permits, sums};
+use crate::constraints::{Colocation, ColocationIdx};
+use crate::ids::IndexVec;
+use crate::node_map::{NodeMask, Scores};
+use crate::{ClusterState, ResourceIdx};
+
+/// The bound of L5.7.
+const STEPS_PER_PAIR: usize = 100;
+const STEPS_MIN: usize = 10_000_000;
+const STEPS_MAX: usize = 100_000_000;
+const STEPS_PER_BLEND: usize = 16;
+
+/// What the blends of one run share.
+pub(super) struct Blender {
+    /// All false between blends.
+    on_chain: IndexVec<ResourceIdx, bool>,
+    steps_left: usize,
+}
+
+impl Blender {
+    pub fn new(state: &ClusterState) -> Blender {
+        let (resources, nodes) = (state.config.resources.len(), state.config.nodes.len());
+        let steps_left =
+            resources.saturating_mul(nodes).saturating_mul(STEPS_PER_PAIR).clamp(STEPS_MIN, STEPS_MAX);
+        Blender { on_chain: IndexVec::filled(false, resources), steps_left }
+    }
+}
+
+/// The variants of a blend.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Mode {
+    /// Which end of the given colocation is blended.
+    pub first: Direction,
+    /// Where the followers are found.
+    pub followers: Direction,
+    /// L5.6.
+    pub protective: bool,
+    /// The preferences of the first resource are never dropped (I2.3).
+    pub keeps_first: bool,
+    pub owner_on_chain: bool,
+}
+
+impl Mode {
+    pub const PLAIN: Mode = Mode {
+        first: Direction::Incoming,
+        followers: Direction::Incoming,
+        protective: false,
+        keeps_first: false,
+        owner_on_chain: false,
+    };
+    pub const PROTECTIVE: Mode = Mode { protective: true, ..Mode::PLAIN };
+}
+
+enum Visit {
+    Enter { colocation: ColocationIdx, weight: f32, is_first: bool },
+    Leave(ResourceIdx),
+}
+
+/// Blends the dependent of a colocation into the table of `owner`, if the colocation has influence.
+pub(super) fn add_dependent(
+    draft: &mut Draft<'_>,
+    owner: ResourceIdx,
+    colocation: ColocationIdx,
+    mode: Mode,
+) {
+    if is_influential(draft, &draft.colocations[colocation]) {
+        let scores = blend(draft, owner, draft.tables[owner].scores().clone(), colocation, mode);
+        draft.tables[owner].replace(&scores, ScoreReason::Dependent(colocation));
+    }
+}
+
+/// L5.1.
+pub(super) fn blend(
+    draft: &mut Draft<'_>,
+    owner: ResourceIdx,
+    mut scores: Scores,
+    colocation: ColocationIdx,
+    mode: Mode,
+) -> Scores {
+    let may_use_sums = mode == Mode::PLAIN && !may_use_host(draft.state, owner);
+    let mut suspended = NodeMask::default();
+    let mut visits = vec![Visit::Enter { colocation, weight: 1.0, is_first: true }];
+    draft.blender.on_chain[owner] = mode.owner_on_chain;
+    while let Some(visit) = visits.pop() {
+        let (index, weight, is_first) = match visit {
+            Visit::Enter { colocation, weight, is_first } => (colocation, weight, is_first),
+            Visit::Leave(resource) => {
+                draft.blender.on_chain[resource] = false;
+                if mode.protective {
+                    scores = resume(&scores, &std::mem::take(&mut suspended));
+                }
+                continue;
+            }
+        };
+        let direction = if is_first { mode.first } else { mode.followers };
+        let named = direction.far_end(&draft.colocations[index]);
+        let resource = representative(draft.state, named);
+        // The owner of a group's outlook is its last member (P1.3).
+        let is_own_group =
+            mode.owner_on_chain && named != resource && draft.state.resource(owner).parent == Some(named);
+        if draft.blender.on_chain[resource] || is_own_group {
+            continue;
+        }
+        let may_continue = spend(draft, resource);
+        if may_use_sums
+            && weight == 1.0
+            && let Some(total) = sums::add(draft, owner, &scores, index)
+        {
+            scores = total;
+            continue;
+        }
+        let colocation = &draft.colocations[index];
+        let weight = weight * colocation.score.value() as f32 / INFINITY as f32;
+        let mut result = add_weighted(
+            draft,
+            colocation,
+            &scores,
+            &preferences(draft, owner, colocation, resource),
+            weight,
+        );
+        let newly_suspended =
+            if mode.protective { protect(&scores, &mut result) } else { NodeMask::default() };
+        if !draft.nodes.any_eligible(&result) {
+            // L5.5.
+            if is_first && mode.keeps_first {
+                scores = resume(&result, &newly_suspended);
+            }
+            continue;
+        }
+        scores = result;
+        suspended = suspended.combine(&newly_suspended, |old, new| old || new);
+        draft.blender.on_chain[resource] = true;
+        visits.push(Visit::Leave(resource));
+        if may_continue {
+            let followers = followers(draft, resource, mode.followers).into_iter().rev();
+            visits.extend(followers.map(|colocation| Visit::Enter { colocation, weight, is_first: false }));
+        }
+    }
+    draft.blender.on_chain[owner] = false;
+    scores
+}
+
+/// Counts one blend against the bound of L5.7. Returns whether followers may still be blended.
+fn spend(draft: &mut Draft<'_>, resource: ResourceIdx) -> bool {
+    let cost = draft.state.config.nodes.len()
+        + draft.colocations.own(resource, Direction::Incoming).len()
+        + STEPS_PER_BLEND;
+    if (1..=cost).contains(&draft.blender.steps_left) {
+        draft.messages.warning(
+            "Too many interdependent colocations: some resources consider only their direct dependents. \
+             Check the colocation constraints for loops",
+        );
+    }
+    draft.blender.steps_left = draft.blender.steps_left.saturating_sub(cost);
+    draft.blender.steps_left > 0
+}
+
+/// A group is represented by its first member.
+pub(super) fn representative(state: &ClusterState, index: ResourceIdx) -> ResourceIdx {
+    let resource = state.resource(index);
+    resource.as_group().and(resource.children.first().copied()).unwrap_or(index)
+}
+
+fn is_influential(draft: &Draft<'_>, colocation: &Colocation) -> bool {
+    has_influence(draft.state, &draft.decisions, colocation, colocation.primary)
+}
+
+pub(super) fn followers(
+    draft: &Draft<'_>,
+    resource: ResourceIdx,
+    direction: Direction,
+) -> Vec<ColocationIdx> {
+    let mut list = draft.colocations_of(resource, direction).into_owned();
+    list.retain(|index| {
+        direction == Direction::Outgoing || is_influential(draft, &draft.colocations[*index])
+    });
+    list
+}
+
+/// L5.2. A missing value stands for `-INFINITY`.
+pub(super) fn preferences(
+    draft: &Draft<'_>,
+    owner: ResourceIdx,
+    colocation: &Colocation,
+    resource: ResourceIdx,
+) -> Scores {
+    let is_named = colocation.is_explicit() && colocation.dependent == resource;
+    let group = draft
+        .state
+        .resource(resource)
+        .parent
+        .filter(|group| is_named && representative(draft.state, *group) != resource);
+    let scores = match group.and_then(|group| draft.locations.of_groups.get(&group)) {
+        Some(of_group) => &draft.tables[resource].scores().combine(of_group, sum),
+        None => draft.tables[resource].scores(),
+    };
+    let available = scores.combine(draft.nodes.available(), |score, available| score.filter(|_| available));
+    Side::new(draft, colocation, owner).highest(&Side::new(draft, colocation, resource), available)
+}
+
+/// L5.3 and L5.4.
+fn add_weighted(
+    draft: &Draft<'_>,
+    colocation: &Colocation,
+    scores: &Scores,
+    preferences: &Scores,
+    weight: f32,
+) -> Scores {
+    let permitted =
+        draft.tables[colocation.dependent].scores().entries().filter(|(_, score)| permits(Some(*score)));
+    let may_attract = weight < 0.0 && is_influential(draft, colocation) && permitted.take(2).count() == 1;
+    let stickiness = draft.state.resource(colocation.primary).stickiness;
+    scores.combine(preferences, |score, preference| {
+        let preference = preference.unwrap_or(Score::MINUS_INFINITY);
+        if weight < 0.0 && preference < Score::ZERO && !(may_attract && stickiness < -preference) {
+            return score;
+        }
+        let amount = match (weight * preference.value() as f32).round() as i64 {
+            0 if preference != Score::ZERO && weight != 0.0 => weight.signum() as i64,
+            amount => amount,
+        };
+        Some(score? + Score::new(amount))
+    })
+}
+
+/// L5.6. Returns the entries that become suspended. They hold `-INFINITY` meanwhile, which no amount can change.
+fn protect(before: &Scores, after: &mut Scores) -> NodeMask {
+    let suspended = before.combine(after, |before, after| before > Some(Score::ZERO) && !permits(after));
+    *after = before.combine(after, |before, after| match before {
+        _ if permits(after) || !permits(before) => after,
+        Some(Score::ZERO) => before,
+        _ => Some(Score::MINUS_INFINITY),
+    });
+    suspended
+}
+
+/// Ends the suspension of entries (L5.6).
+fn resume(scores: &Scores, suspended: &NodeMask) -> Scores {
+    scores.combine(suspended, |score, suspended| if suspended { Some(Score::new(1)) } else { score })
+}

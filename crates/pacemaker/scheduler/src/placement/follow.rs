@@ -1,0 +1,267 @@
+//! The effect of a primary's placement on its dependent (L3, L4).
+
+use base::Score;
+use cib_model::fast_hash::FastMap;
+
+use super::colocations::replica_of;
+use super::matching::Side;
+use super::{Draft, ScoreReason, Verdict};
+use crate::config::{Bundle, Details, Resource};
+use crate::constraints::{Colocation, ColocationIdx};
+use crate::node_map::{NodeMask, Scores};
+use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
+
+/// Applies a colocation to a primitive. Returns what it adds to the primitive's promotion priority.
+pub(super) fn apply(draft: &mut Draft<'_>, dependent: ResourceIdx, index: ColocationIdx) -> Score {
+    let colocation = draft.colocations[index].clone();
+    let primary = colocation.primary;
+    let mut link = Link { draft, dependent, index, colocation, for_promotion: Score::ZERO };
+    link.follow(primary);
+    link.for_promotion
+}
+
+/// The second row of L3.2.
+pub(super) fn affects_promotion(draft: &Draft<'_>, colocation: &Colocation, dependent: ResourceIdx) -> bool {
+    let dependent = role_holder(draft.state, dependent);
+    colocation.dependent_role >= Some(Role::Unpromoted)
+        && draft.decisions[dependent].is_decided
+        && draft.state.resource(dependent).parent.is_some()
+        && draft.state.config.can_be_promoted(dependent)
+}
+
+/// Whether a resource has the next role that one side of a colocation asks for.
+pub(super) fn has_role(draft: &Draft<'_>, resource: ResourceIdx, role: Option<Role>) -> bool {
+    role.is_none_or(|role| role == draft.decisions[role_holder(draft.state, resource)].next_role)
+}
+
+/// A container has the role of the instance in it.
+fn role_holder(state: &ClusterState, resource: ResourceIdx) -> ResourceIdx {
+    replica_of(state, resource).and_then(|replica| replica.instance).unwrap_or(resource)
+}
+
+/// The node limit of a clone or bundle.
+fn instances_per_node(resource: &Resource) -> Option<u32> {
+    resource
+        .as_clone()
+        .map(|clone| clone.node_max)
+        .or(resource.as_bundle().map(|bundle| bundle.replicas_per_host))
+}
+
+/// One colocation, as it applies to one primitive.
+struct Link<'a, 'b> {
+    draft: &'b mut Draft<'a>,
+    dependent: ResourceIdx,
+    index: ColocationIdx,
+    colocation: Colocation,
+    for_promotion: Score,
+}
+
+impl Link<'_, '_> {
+    fn is_required(&self) -> bool {
+        self.colocation.score == Score::INFINITY
+    }
+
+    fn side(&self, resource: ResourceIdx) -> Side<'_> {
+        Side::new(self.draft, &self.colocation, resource)
+    }
+
+    /// `primary` is the colocation's primary or a part of it.
+    fn follow(&mut self, primary: ResourceIdx) {
+        if !self.draft.decisions[primary].is_decided {
+            return;
+        }
+        let resource = self.draft.state.resource(primary);
+        match &resource.details {
+            Details::Primitive => self.follow_primitive(primary),
+            // L4.1.
+            Details::Group(group) if group.colocated => {
+                if let Some(member) = if self.is_required() { resource.children.last() } else { resource.children.first() } {
+                    self.follow(*member);
+                }
+            }
+            Details::Group(_) if self.is_required() => self.draft.messages.error(format!(
+                "Cannot perform mandatory colocation of {} with {}, because the members of that group are not colocated",
+                self.draft.state.resource(self.dependent).id,
+                resource.id
+            )),
+            Details::Group(_) => resource.children.iter().for_each(|member| self.follow(*member)),
+            Details::Clone(_) => self.follow_clone(primary),
+            Details::Bundle(bundle) => self.follow_bundle(bundle),
+        }
+    }
+
+    /// L3.2.
+    fn follow_primitive(&mut self, primary: ResourceIdx) {
+        if affects_promotion(self.draft, &self.colocation, self.dependent) {
+            self.for_promotion += self.promotion_amount(primary);
+        } else if !self.draft.decisions[self.dependent].is_decided
+            && has_role(self.draft, self.dependent, self.colocation.dependent_role)
+            && has_role(self.draft, primary, self.colocation.primary_role)
+        {
+            self.change_scores(primary);
+        }
+    }
+
+    /// L3.3.
+    fn change_scores(&mut self, primary: ResourceIdx) {
+        let (amount, node) = (self.colocation.score, self.draft.decisions[primary].node);
+        let (if_matching, otherwise) = match node {
+            _ if self.is_required() => (Score::ZERO, Score::MINUS_INFINITY),
+            Some(_) => (amount, Score::ZERO),
+            None => (Score::ZERO, -amount.max(Score::ZERO)),
+        };
+        let matching =
+            node.map(|node| self.side(self.dependent).matches(&self.side(primary), node)).unwrap_or_default();
+        let table = &mut self.draft.tables[self.dependent];
+        let scores = table.scores().combine(&matching, |score, matches| {
+            Some(score? + if matches { if_matching } else { otherwise })
+        });
+        if self.colocation.is_mandatory() || self.draft.nodes.any_eligible(&scores) {
+            table.replace(&scores, ScoreReason::Primary(self.index));
+        }
+    }
+
+    /// L3.4.
+    fn promotion_amount(&self, primary: ResourceIdx) -> Score {
+        let (own, theirs) = (self.draft.decisions[self.dependent].node, self.draft.decisions[primary].node);
+        if own.is_none() || theirs.is_some() && !has_role(self.draft, primary, self.colocation.primary_role) {
+            return Score::ZERO;
+        }
+        self.amount_if(self.side(self.dependent).class(own) == self.side(primary).class(theirs))
+    }
+
+    /// The table of L3.4.
+    fn amount_if(&self, nodes_match: bool) -> Score {
+        match (nodes_match, self.colocation.dependent_role == Some(Role::Promoted)) {
+            (true, true) => self.colocation.score,
+            (true, false) => -self.colocation.score,
+            (false, true) if self.is_required() => Score::MINUS_INFINITY,
+            (false, _) => Score::ZERO,
+        }
+    }
+
+    fn follow_clone(&mut self, index: ResourceIdx) {
+        let (clone, named) =
+            (self.draft.state.resource(index), self.draft.state.resource(self.colocation.dependent));
+        let mut instances = self.draft.decisions[index].children.clone();
+        let is_decided = self.draft.decisions[self.dependent].is_decided;
+        if let Some(role) = self.colocation.primary_role
+            && clone.is_promotable
+            && (!is_decided || self.colocation.dependent_role == Some(Role::Promoted))
+        {
+            instances.retain(|instance| self.draft.decisions.highest_next_role(*instance) == role);
+            if is_decided { self.promote_with(&instances) } else { self.run_with_role(&instances) }
+        } else if named.interleave && instances_per_node(named) == instances_per_node(clone) {
+            self.follow_partner(&instances, false);
+        } else {
+            if named.interleave && instances_per_node(named).is_some() {
+                let problem = "they allow different numbers of instances per node";
+                self.draft
+                    .messages
+                    .error(format!("Cannot interleave {} and {} because {problem}", named.id, clone.id));
+            }
+            self.follow_all(&instances);
+        }
+    }
+
+    /// L4.7.
+    fn follow_bundle(&mut self, bundle: &Bundle) {
+        let mut containers: Vec<_> = bundle.replicas.iter().map(|replica| replica.container).collect();
+        if instances_per_node(self.draft.state.resource(self.colocation.dependent)).is_some() {
+            return self.follow_partner(&containers, true);
+        }
+        if self.is_required() && self.colocation.primary_role == Some(Role::Promoted) {
+            containers.retain(|container| has_role(self.draft, *container, Some(Role::Promoted)));
+        }
+        self.follow_all(&containers);
+    }
+
+    /// L4.2.
+    fn run_with_role(&mut self, instances: &[ResourceIdx]) {
+        let (decisions, reason) = (&self.draft.decisions, ScoreReason::Primary(self.index));
+        let placed: Vec<_> = instances
+            .iter()
+            .filter_map(|instance| Some((decisions.sole_node(*instance)?, *instance)))
+            .collect();
+        if !self.is_required() {
+            for (node, instance) in placed {
+                let (matching, amount) =
+                    (self.side(self.dependent).matches(&self.side(instance), node), self.colocation.score);
+                self.draft.tables[self.dependent]
+                    .update(&matching, reason, |score, matches| if matches { score + amount } else { score });
+            }
+        } else if [self.colocation.dependent_role, self.colocation.primary_role] != [Some(Role::Promoted); 2]
+        {
+            let score = |instance| {
+                decisions
+                    .members(instance)
+                    .find(|member| member.node.is_some())
+                    .map(|member| member.placement_score)
+            };
+            let amounts =
+                Scores::from_pairs(placed.into_iter().map(|(node, instance)| (node, score(instance))));
+            self.draft.tables[self.dependent]
+                .update(&amounts, reason, |score, amount| score + amount.unwrap_or(Score::MINUS_INFINITY));
+        }
+    }
+
+    /// L4.3.
+    fn promote_with(&mut self, instances: &[ResourceIdx]) {
+        let own = self.nodes_to_try();
+        let has_partner = self.usable(instances).any(|(node, instance)| {
+            let side = self.side(instance);
+            own.iter().any(|own| side.class(Some(*own)) == side.class(Some(node)))
+        });
+        self.for_promotion += self.amount_if(has_partner);
+    }
+
+    /// L4.4 and L4.6.
+    fn follow_partner(&mut self, instances: &[ResourceIdx], are_containers: bool) {
+        let state = self.draft.state;
+        let partners: FastMap<NodeIdx, ResourceIdx> = self.usable(instances).rev().collect();
+        let host = |node| match state.config.node_launcher(node) {
+            Some(container) if are_containers && state.node(node).replica.is_some() => {
+                self.draft.decisions[container].node
+            }
+            _ => Some(node),
+        };
+        if let Some(partner) = self.nodes_to_try().into_iter().find_map(|node| partners.get(&host(node)?)) {
+            self.follow(*partner);
+        } else if self.is_required() {
+            self.draft.decisions.stop(
+                state,
+                &mut self.draft.nodes,
+                self.dependent,
+                Verdict::NoPartner(self.index),
+            );
+        }
+    }
+
+    /// L4.5.
+    fn follow_all(&mut self, instances: &[ResourceIdx]) {
+        if self.is_required() {
+            let nodes = NodeMask::from_pairs(self.usable(instances).map(|(node, _)| (node, true)));
+            self.draft.tables[self.dependent].confine(&nodes, ScoreReason::Primary(self.index));
+        } else {
+            instances.iter().for_each(|instance| self.follow(*instance));
+        }
+    }
+
+    /// The instances that are placed on one node and have no blocked part.
+    fn usable(&self, instances: &[ResourceIdx]) -> impl DoubleEndedIterator<Item = (NodeIdx, ResourceIdx)> {
+        let decisions = &self.draft.decisions;
+        let unblocked =
+            instances.iter().filter(|instance| !decisions.members(**instance).any(|member| member.blocked));
+        unblocked.filter_map(|instance| Some((decisions.sole_node(*instance)?, *instance)))
+    }
+
+    /// L4.6.
+    fn nodes_to_try(&self) -> Vec<NodeIdx> {
+        match self.draft.decisions[self.dependent].node {
+            Some(node) => vec![node],
+            None => {
+                self.draft.nodes.ranked(self.draft.state, self.draft.tables[self.dependent].scores(), None)
+            }
+        }
+    }
+}

@@ -1,0 +1,238 @@
+//! The specification's examples for actions, orderings and the graph.
+
+use std::collections::HashSet;
+
+use super::*;
+use crate::actions::{Action, Blocker, Cause, Operation};
+
+const AGENT: &str = "class='ocf' provider='pacemaker' type='Dummy'";
+/// The digest of an empty set of parameters (DG1.1).
+const NO_PARAMETERS: &str = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
+
+fn pairs(element: &str, pairs: &str) -> String {
+    let pairs = pairs.split(' ').filter_map(|pair| pair.split_once('='));
+    let pairs: String =
+        pairs.map(|(name, value)| format!("<nvpair id='p' name='{name}' value='{value}'/>")).collect();
+    format!("<{element} id='s'>{pairs}</{element}>")
+}
+
+/// A cluster of the nodes `n1` and `n2`, by default without fencing and probes.
+#[derive(Default)]
+struct Example {
+    options: &'static str,
+    has_lost_n2: bool,
+    resources: String,
+    constraints: String,
+    history: [String; 2],
+}
+
+impl Example {
+    fn primitive(mut self, id: &str, meta: &str) -> Example {
+        self.resources +=
+            &format!("<primitive id='{id}' {AGENT}>{}</primitive>", pairs("meta_attributes", meta));
+        self
+    }
+
+    fn cloned(mut self, id: &str, meta: &str) -> Example {
+        let meta = pairs("meta_attributes", meta);
+        self.resources += &format!("<clone id='{id}-clone'>{meta}<primitive id='{id}' {AGENT}/></clone>");
+        self
+    }
+
+    fn order(mut self, first: &str, then: &str) -> Example {
+        self.constraints += &format!("<rsc_order id='o' first='{first}' then='{then}'/>");
+        self
+    }
+
+    fn prefer(mut self, id: &str, node: &str) -> Example {
+        self.constraints += &format!("<rsc_location id='l' rsc='{id}' node='{node}' score='INFINITY'/>");
+        self
+    }
+
+    /// Records a start on `n1` or `n2` with this exit status.
+    fn started(mut self, id: &str, node: usize, exit: u8) -> Example {
+        self.history[node - 1] += &format!(
+            "<lrm_resource id='{id}' {AGENT}><lrm_rsc_op id='{id}_last_0' operation='start' interval='0' call-id='1' \
+             op-status='0' rc-code='{exit}' transition-key='1:1:0:dc' op-digest='{NO_PARAMETERS}'/></lrm_resource>"
+        );
+        self
+    }
+
+    fn state(&self) -> ClusterState {
+        let (mut nodes, mut states) = (String::new(), String::new());
+        for ((name, is_member), history) in
+            [("n1", true), ("n2", !self.has_lost_n2)].into_iter().zip(&self.history)
+        {
+            nodes += &format!("<node id='{name}' uname='{name}'/>");
+            states += &format!(
+                "<node_state id='{name}' uname='{name}' in_ccm='{is_member}' crmd='online' join='member' expected='member'>\
+                 <lrm id='{name}'><lrm_resources>{history}</lrm_resources></lrm></node_state>"
+            );
+        }
+        let options = pairs(
+            "cluster_property_set",
+            &format!("{} fencing-enabled=false enable-startup-probes=false", self.options),
+        );
+        let text = format!(
+            "<cib validate-with='pacemaker-4.0' have-quorum='1'><configuration><crm_config>{options}</crm_config>\
+             <nodes>{nodes}</nodes><resources>{}</resources><constraints>{}</constraints>{}</configuration>\
+             <status>{states}</status></cib>",
+            self.resources,
+            self.constraints,
+            format_args!(
+                "<rsc_defaults>{}</rsc_defaults>",
+                pairs("meta_attributes", "resource-stickiness=1")
+            ),
+        );
+        ClusterState::read(Document::parse(&text).unwrap(), &Settings::default())
+    }
+
+    fn schedule(&self) -> Schedule {
+        Schedule::of(self.state())
+    }
+}
+
+fn find(schedule: &Schedule, label: &str) -> ActionIdx {
+    schedule
+        .actions()
+        .ids()
+        .find(|id| schedule.label(*id) == label)
+        .unwrap_or_else(|| panic!("there is no {label}"))
+}
+
+fn action(schedule: &Schedule, label: &str) -> Action {
+    schedule.actions()[find(schedule, label)]
+}
+
+/// Asserts that each action is in the graph, and waits for the one before it.
+fn assert_sequence(schedule: &Schedule, labels: &[&str]) {
+    for pair in labels.windows(2) {
+        let (mut work, mut awaited) = (vec![find(schedule, pair[1])], HashSet::new());
+        while let Some(id) = work.pop() {
+            let synapse = schedule.graph.synapses().find(|synapse| synapse.action == id);
+            let synapse = synapse.unwrap_or_else(|| panic!("{} is not in the graph", schedule.label(id)));
+            work.extend(synapse.inputs.iter().filter(|input| awaited.insert(**input)));
+        }
+        assert!(awaited.contains(&find(schedule, pair[0])), "{pair:?}");
+    }
+}
+
+/// AC4.
+#[test]
+fn the_stop_and_start_of_an_active_resource_are_required_only_if_it_moves() {
+    for (node, cause) in [("n1", None), ("n2", Some(Cause::Move))] {
+        let state = Example::default().primitive("web", "").started("web", 1, 0).prefer("web", node).state();
+        let constraints = constraints::read(&state);
+        let placement = placement::place(&state, &constraints);
+        let table =
+            actions::plan(Inputs { state: &state, constraints: &constraints, placement: &placement }).table;
+        let found: Vec<_> = table
+            .ids()
+            .map(|id| table[id])
+            .map(|a| (a.operation, state.node_name(a.node.unwrap()), a.cause))
+            .collect();
+        assert_eq!(found, [(Operation::Stop, "n1", cause), (Operation::Start, node, cause)]);
+    }
+}
+
+/// PG3.
+#[test]
+fn a_dependent_restarts_with_a_failed_resource() {
+    let example = Example::default().primitive("db", "").primitive("web", "").order("db", "web");
+    let schedule = example.started("db", 1, 1).started("web", 1, 0).schedule();
+    assert_sequence(&schedule, &["web_stop_0 n1", "db_stop_0 n1", "db_start_0 n1", "web_start_0 n1"]);
+    assert_eq!(action(&schedule, "db_stop_0 n1").cause, Some(Cause::Failure));
+    assert_eq!(
+        action(&schedule, "web_start_0 n1").cause,
+        Some(Cause::Ordering(find(&schedule, "db_start_0 n1")))
+    );
+}
+
+/// OR2.3 and SM2.6.
+#[test]
+fn a_disabled_resource_stops_its_dependent() {
+    let example = Example::default().primitive("db", "target-role=Stopped").primitive("web", "");
+    let schedule = example.order("db", "web").started("web", 1, 0).schedule();
+    let placeholder = find(&schedule, "db_start_0 <none>");
+    assert_eq!(schedule.actions()[placeholder].blocker, Some(Blocker::NoNode));
+    assert_eq!(action(&schedule, "web_start_0 n1").blocker, Some(Blocker::Ordering(placeholder)));
+    assert_eq!(schedule.summary()[0].text, "Stop       web     (    n1 )  due to unrunnable db start");
+}
+
+/// PR3.3.
+#[test]
+fn a_restart_waits_for_the_probes_that_may_make_it_unnecessary() {
+    let example = Example { options: "enable-startup-probes=true", ..Example::default() };
+    let schedule =
+        example.primitive("db", "").primitive("web", "").order("db", "web").started("web", 1, 0).schedule();
+    assert_sequence(&schedule, &["db_monitor_0 n2", "web_stop_0 n1"]);
+}
+
+/// FN3.
+#[test]
+fn fencing_stands_for_the_stop_on_a_lost_node() {
+    let example = Example {
+        options: "fencing-enabled=true have-watchdog=true",
+        has_lost_n2: true,
+        ..Example::default()
+    };
+    let schedule = example.primitive("web", "").started("web", 2, 0).schedule();
+    assert_sequence(&schedule, &["stonith 'reboot' n2", "web_stop_0 n2", "web_start_0 n1"]);
+    assert!(action(&schedule, "web_stop_0 n2").is_pseudo());
+}
+
+/// MG4.
+#[test]
+fn a_resource_migrates_only_if_what_it_depends_on_does() {
+    let moved = |disk: bool, vm: bool| {
+        let mut example = Example::default().order("disk", "vm");
+        for (id, migrates) in [("disk", disk), ("vm", vm)] {
+            example = example
+                .primitive(id, &format!("allow-migrate={migrates}"))
+                .started(id, 1, 0)
+                .prefer(id, "n2");
+        }
+        example.schedule()
+    };
+    assert_sequence(&moved(true, true), &["disk_migrate_from_0 n2", "vm_migrate_to_0 n1"]);
+    assert_sequence(&moved(true, false), &["vm_stop_0 n1", "disk_migrate_to_0 n1", "vm_start_0 n2"]);
+    let schedule = moved(false, true);
+    assert_sequence(&schedule, &["vm_stop_0 n1", "disk_stop_0 n1", "disk_start_0 n2", "vm_start_0 n2"]);
+    assert_eq!(schedule.agent_calls().count(), 4);
+}
+
+/// PG4.
+#[test]
+fn interleaving_limits_a_restart_to_one_node() {
+    for interleave in [false, true] {
+        let example = Example::default().cloned("lock", "").cloned("fs", &format!("interleave={interleave}"));
+        let example = example.order("lock-clone", "fs-clone").started("lock", 1, 1).started("lock", 2, 0);
+        let schedule = example.started("fs", 1, 0).started("fs", 2, 0).schedule();
+        assert_sequence(&schedule, &["fs_stop_0 n1", "lock_stop_0 n1", "lock_start_0 n1", "fs_start_0 n1"]);
+        assert_eq!(action(&schedule, "fs_stop_0 n2").is_required(), !interleave);
+    }
+}
+
+/// NT2.
+#[test]
+fn notifications_surround_the_start_of_an_instance() {
+    let schedule = Example::default().cloned("db", "notify=true").started("db", 1, 0).schedule();
+    for after in ["db_post_notify_running_0 n1", "db:1_post_notify_start_0 n2"] {
+        assert_sequence(&schedule, &["db_pre_notify_start_0 n1", "db:1_start_0 n2", after]);
+    }
+    assert_eq!(schedule.agent_calls().count(), 4);
+}
+
+#[test]
+fn a_long_loop_of_orderings_is_followed_on_a_small_stack() {
+    const LENGTH: usize = 10_000;
+    const STACK_BYTES: usize = 256 * 1024;
+    let mut example = Example::default();
+    for number in 0..LENGTH {
+        let (id, next) = (format!("r{number}"), format!("r{}", (number + 1) % LENGTH));
+        example = example.primitive(&id, "").order(&id, &next).started(&id, 1, u8::from(number == 0));
+    }
+    let count_stops = move || example.schedule().agent_calls().filter(|call| call.task == Task::Stop).count();
+    let thread = std::thread::Builder::new().stack_size(STACK_BYTES).spawn(count_stops).unwrap();
+    assert_eq!(thread.join().unwrap(), LENGTH);
+}

@@ -1,0 +1,9 @@
+//! The integration tests of this crate, linked into one program to save build time.
+
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+
+mod cib_files;
+mod commands;
+mod common;
+mod completion;
+mod crm_shell;

@@ -1,0 +1,37 @@
+//! The tests that run daemons in namespaces. `cargo xtask test` runs several of these modules at a time.
+
+#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
+
+mod access;
+mod agents;
+mod browser;
+mod cluster;
+mod common;
+mod configuration;
+mod crashes;
+mod crm_cluster;
+mod crm_configure;
+mod crm_suite;
+mod detection;
+mod devices;
+mod doctor;
+mod dry_run;
+mod faults;
+mod fenced_faults;
+mod fencing;
+mod fencing_suite;
+mod guides;
+mod knet;
+mod mixed;
+mod moves;
+mod pacemaker;
+mod predict;
+mod protect;
+mod remote;
+mod remote_suite;
+mod resources;
+mod ring;
+mod sbd;
+mod schema;
+mod web_actions;
+mod web_ui;
