@@ -250,22 +250,26 @@ pub(crate) struct Graph {
 }
 
 impl Graph {
-    /// Parses the wanted actions of a `<transition_graph>`. Other actions are not waited for, and malformed synapses are
-    /// skipped.
+    /// Parses the wanted actions of a `<transition_graph>`. Its other actions are not waited for, and malformed synapses
+    /// are skipped.
     pub fn read_some(graph: &Document, id: i32, is_wanted: impl Fn(&Action) -> bool) -> Graph {
         let root = graph.root_element();
         let delay = root.attr("cluster-delay").and_then(base::configured_interval_ms);
         let mut actions = BTreeMap::new();
         let mut inputs: Vec<(i32, BTreeSet<i32>)> = Vec::new();
+        let mut unwanted = BTreeSet::new();
         for (place, synapse) in root.children_named("synapse").enumerate() {
             let element = synapse.child("action_set").and_then(|set| set.children().next());
             let action = element.and_then(|element| Action::read(element, place));
-            let is_new = |action: &Action| !actions.contains_key(&action.id) && is_wanted(action);
-            let Some(mut action) = action.filter(is_new) else { continue };
+            let Some(mut action) = action.filter(|action| !actions.contains_key(&action.id)) else { continue };
+            if !is_wanted(&action) {
+                unwanted.insert(action.id);
+                continue;
+            }
             // A resource's priority is included here too, and does not make an action promised.
-            let is_tale = action.kind == Kind::Pseudo || action.operation == Task::Notify;
+            let may_be_promised = action.kind == Kind::Pseudo || action.operation == Task::Notify;
             let priority = synapse.attr("priority").and_then(|text| text.parse::<i32>().ok());
-            action.is_promised |= is_tale && priority.is_some_and(|priority| priority >= base::INFINITY);
+            action.is_promised |= may_be_promised && priority.is_some_and(|priority| priority >= base::INFINITY);
             let triggers = synapse.child("inputs").into_iter().flat_map(|inputs| inputs.children());
             let ids = triggers.filter_map(|trigger| trigger.children().next()?.attr("id")?.parse().ok());
             inputs.push((action.id, ids.collect()));
@@ -307,21 +311,20 @@ impl Graph {
             #[cfg(test)]
             visits: Default::default(),
         };
-        read.connect(&inputs);
+        read.connect(&inputs, &unwanted);
         read
     }
 
-    /// Records the dependencies. Inputs that are not in the graph are ignored.
-    fn connect(&mut self, inputs: &[(i32, BTreeSet<i32>)]) {
+    /// Records the dependencies. An input that the scheduler left out of the graph cannot run, so its dependents never start.
+    fn connect(&mut self, inputs: &[(i32, BTreeSet<i32>)], unwanted: &BTreeSet<i32>) {
         for (id, inputs) in inputs {
-            let there: Vec<i32> =
-                inputs.iter().copied().filter(|input| self.actions.contains_key(input)).collect();
+            let awaited: Vec<i32> = inputs.difference(unwanted).copied().collect();
             let Some(action) = self.actions.get_mut(id) else { continue };
-            action.missing = there.len();
-            if there.is_empty() {
+            action.missing = awaited.len();
+            if awaited.is_empty() {
                 self.ready.insert((action.place, *id));
             }
-            for input in there {
+            for input in awaited {
                 self.followers.entry(input).or_default().push(*id);
             }
         }

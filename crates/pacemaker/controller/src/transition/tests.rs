@@ -1,6 +1,21 @@
 use super::*;
 
 #[test]
+fn an_action_whose_input_is_not_in_the_graph_never_starts() {
+    let text = "<transition_graph>\
+        <synapse><action_set><rsc_op id='1' operation='stop' on_node='n1'/></action_set>\
+        <inputs><trigger><rsc_op id='9'/></trigger></inputs></synapse>\
+        <synapse><action_set><rsc_op id='2' operation='stop' on_node='n1'/></action_set>\
+        <inputs><trigger><rsc_op id='3'/></trigger></inputs></synapse>\
+        <synapse><action_set><rsc_op id='3' operation='start' on_node='n2'/></action_set></synapse>\
+        </transition_graph>";
+    let mut graph = Graph::read_some(&Document::parse(text).unwrap(), 1, Action::gives_up);
+    assert_eq!(graph.fire(0), [2], "only an input that the caller has filtered out is ignored");
+    graph.confirm(2, false);
+    assert!(graph.is_over() && !graph.is_complete());
+}
+
+#[test]
 fn a_node_shuts_down_after_its_probes() {
     let text = "<transition_graph>\
         <synapse id='0'><action_set><crm_event id='1' operation='do_shutdown' on_node='n1'/></action_set>\
