@@ -26,7 +26,7 @@ pub fn read(path: &Path) -> HashMap<String, Expected> {
             let (title, text) = open.take().unwrap();
             let status = end.rsplit_once('(').and_then(|(_, s)| s.split_once(')')).unwrap().0;
             cases.insert(title, Expected { text, status: status.parse().unwrap() });
-        } else if let Some((_, lines)) = open.as_mut().filter(|_| !is_log(line)) {
+        } else if let Some((_, lines)) = open.as_mut().filter(|_| !is_log(line) && !is_intermediate_score(line)) {
             lines.push(normal(reason(line)));
         }
     }
@@ -37,6 +37,11 @@ pub fn read(path: &Path) -> HashMap<String, Expected> {
 fn is_log(line: &str) -> bool {
     let by_function = line.starts_with("unpack_") || line.starts_with("pcmk__");
     (by_function && line.contains(" \t")) || line.contains(" has extra content: ")
+}
+
+/// Whether a line has a score of a group, clone or bundle. Upstream prints those before it has finished with them.
+fn is_intermediate_score(line: &str) -> bool {
+    line.contains("<node_weight ") && !line.contains("pcmk__primitive_assign")
 }
 
 /// Strips upstream's function name from a message, since Relevo prints none.
@@ -114,7 +119,7 @@ impl Expected {
 
     /// The difference, if any: missing lines (`-`) and unexpected lines (`+`).
     pub fn difference(&self, found: &str, status: i32) -> Option<String> {
-        let found: Vec<String> = found.lines().map(normal).collect();
+        let found: Vec<String> = found.lines().filter(|line| !is_intermediate_score(line)).map(normal).collect();
         if found == self.text && status == self.status {
             return None;
         }

@@ -131,11 +131,11 @@ impl<'a> View<'a> {
         let cluster = self.cluster;
         let Some(resource) = cluster.find(id) else { return };
         let mut is_first = true;
-        // Upstream lists the last constraint first.
+        // Upstream lists the last constraint first, and the last node of a rule.
         for location in
             self.constraints.locations.iter().rev().filter(|location| location.resource == resource)
         {
-            for node in &cluster.config.node_order {
+            for node in cluster.config.node_order.iter().rev() {
                 let Some(score) = location.scores.get(*node) else { continue };
                 if std::mem::take(&mut is_first) {
                     lines.push(title(depth, "Locations"));

@@ -46,9 +46,8 @@ pub(super) fn place(parsed: &Parsed, id: &str, is_ban: bool) -> Result<(), ExitC
             let what = if *promoted_only { "being promoted" } else { "running" };
             out(&format!(
                 "WARNING: Creating rsc_location constraint '{constraint_id}' with a score of -INFINITY for resource {id} \
-                 on {node}.\n\tThis will prevent {id} from {what} on {node} until the constraint is removed using \
-                 the clear option or by editing the CIB with an appropriate tool.\n\tThis will be the case even if \
-                 {node} is the last node in the cluster"
+                 on {node}.\n\tThe ban keeps {id} from {what} on {node}, even when no other node is available.\n\
+                 \tTo lift it, run 'crm_resource --clear -r {id} -N {node}'"
             ));
         }
     }
