@@ -467,8 +467,10 @@ impl Controller {
             self.delay_takeover(env);
         }
         if self.role == Role::Starting && running.contains(&self.config.id) {
+            self.log("Pacemaker controller successfully started and accepting connections");
             self.start_seeking(env);
         }
+        self.log_departures(env, &left);
         self.peers_left(env, &left);
         self.peers_joined(env, &joined);
         self.progress(env);

@@ -3,6 +3,7 @@
 use base::{OcfExit, OpStatus};
 use xml::Element;
 
+use crate::Env;
 use crate::core::{Controller, Output};
 use crate::event::OperationResult;
 use crate::transition::Graph;
@@ -39,6 +40,20 @@ impl Controller {
         }
     }
 
+    /// Only the DC knows which nodes a transition is bringing down.
+    pub(crate) fn log_departures(&mut self, env: &Env<'_>, left: &[base::NodeId]) {
+        for id in left {
+            let Some(peer) = self.peers.0.get(id).filter(|_| self.is_dc()) else { continue };
+            let is_planned = self.graphs.iter().any(|graph| graph.downs(&id.to_string()));
+            if !is_planned && !self.is_expected_to_go(env, *id) {
+                self.log_at(
+                    Level::Warning,
+                    format!("Stonith/shutdown of node {} was not expected", peer.name),
+                );
+            }
+        }
+    }
+
     /// Logs the DC's state if it has changed since the last call.
     pub(crate) fn log_state(&mut self) {
         let state = self.state_name();
@@ -65,7 +80,9 @@ impl Controller {
             (false, None) => (Level::Warning, "Terminated"),
         };
         let (complete, incomplete) = (graph.len() - graph.incomplete(), graph.incomplete());
-        let text = format!("Transition {} (Complete={complete}, Incomplete={incomplete}): {end}", graph.id);
+        let source = graph.source().map(|path| format!(", Source={path}")).unwrap_or_default();
+        let text =
+            format!("Transition {} (Complete={complete}, Incomplete={incomplete}{source}): {end}", graph.id);
         self.log_at(level, text);
     }
 }

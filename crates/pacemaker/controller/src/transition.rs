@@ -261,7 +261,9 @@ impl Graph {
         for (place, synapse) in root.children_named("synapse").enumerate() {
             let element = synapse.child("action_set").and_then(|set| set.children().next());
             let action = element.and_then(|element| Action::read(element, place));
-            let Some(mut action) = action.filter(|action| !actions.contains_key(&action.id)) else { continue };
+            let Some(mut action) = action.filter(|action| !actions.contains_key(&action.id)) else {
+                continue;
+            };
             if !is_wanted(&action) {
                 unwanted.insert(action.id);
                 continue;
@@ -269,7 +271,8 @@ impl Graph {
             // A resource's priority is included here too, and does not make an action promised.
             let may_be_promised = action.kind == Kind::Pseudo || action.operation == Task::Notify;
             let priority = synapse.attr("priority").and_then(|text| text.parse::<i32>().ok());
-            action.is_promised |= may_be_promised && priority.is_some_and(|priority| priority >= base::INFINITY);
+            action.is_promised |=
+                may_be_promised && priority.is_some_and(|priority| priority >= base::INFINITY);
             let triggers = synapse.child("inputs").into_iter().flat_map(|inputs| inputs.children());
             let ids = triggers.filter_map(|trigger| trigger.children().next()?.attr("id")?.parse().ok());
             inputs.push((action.id, ids.collect()));
@@ -328,6 +331,11 @@ impl Graph {
                 self.followers.entry(input).or_default().push(*id);
             }
         }
+    }
+
+    /// The file in which the daemon has saved the scheduler's input.
+    pub fn source(&self) -> Option<&str> {
+        self.text.root_element().attr("source")
     }
 
     pub fn len(&self) -> usize {

@@ -272,6 +272,12 @@ impl Executor {
         self.settle(&id);
     }
 
+    /// The operation of a call whose agent is running.
+    pub fn running(&self, call_id: i32) -> Option<&Operation> {
+        let mut all = self.resources.values().filter_map(|resource| resource.running.as_ref());
+        all.find(|running| running.call_id == call_id).map(|running| &running.operation)
+    }
+
     /// The non-recurring operations that are running or queued, each with the time that it may still take once it has begun.
     pub fn unfinished(&self, now_ms: u64) -> impl Iterator<Item = (&Operation, u64)> {
         let all = self.resources.values().flat_map(move |resource| {

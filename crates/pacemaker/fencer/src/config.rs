@@ -167,7 +167,7 @@ impl Fencer {
         }
     }
 
-    /// An unknown node in the host map is a typo, which leaves the intended node unfenceable.
+    /// An unknown node in the host map may be a typo, or a node that is added later. The status warns of unfenceable nodes.
     fn check_names(&mut self, device: &Device) {
         if self.config.nodes.is_empty() {
             return;
@@ -177,15 +177,14 @@ impl Fencer {
         let is_unknown = |name: &&String| !known.contains(&name.to_ascii_lowercase());
         let strangers: Vec<String> = device.plugs.keys().filter(is_unknown).cloned().collect();
         let nodes: Vec<String> = self.names.values().cloned().collect();
-        for name in strangers {
+        if !strangers.is_empty() {
             let text = format!(
-                "pcmk_host_map of {} contains {name}, which is not a cluster node ({}). If this is a \
-                 typo, run: pcs stonith update {} pcmk_host_map=…",
+                "pcmk_host_map of {} contains names that are not cluster nodes: {} (the nodes are {})",
                 device.id(),
+                strangers.join(", "),
                 nodes.join(", "),
-                device.id()
             );
-            self.log(Level::Warning, text);
+            self.log(Level::Info, text);
         }
     }
 

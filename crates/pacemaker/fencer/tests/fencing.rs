@@ -419,10 +419,7 @@ fn another_node_replaces_a_lost_delegate() {
 fn fencing_without_a_device_fails_at_once() {
     let mut c = Cluster::new(2, ends(0, 0));
     c.configure(&[("f", &[("pcmk_host_map", "n2:1;nx:2;n1")])], "");
-    assert!(
-        c.logged(NodeId(2), "'n1' is not NODE:PORT")
-            && c.logged(NodeId(2), "contains nx, which is not a cluster node")
-    );
+    assert!(c.logged(NodeId(2), "'n1' is not NODE:PORT") && c.logged(NodeId(2), "not cluster nodes: nx"));
     c.lose(NodeId(1));
     c.fence(NodeId(2), "dc", "n1", "off", 60);
     c.run(1);

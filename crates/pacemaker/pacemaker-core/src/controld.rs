@@ -182,6 +182,13 @@ impl Pacemaker {
     }
 
     fn answer_ping(&mut self, request: Element<'_>, to: &str) {
+        // Commands that wait for the cluster poll the DC, which would flood the log.
+        if to != "dc" {
+            self.log.notice(
+                "pacemaker-controld",
+                &format!("Current ping state: {}", self.controller.state_name()),
+            );
+        }
         let mut content = Document::new("ping_response");
         let root = content.root();
         content.set_attr(root, "crm_subsystem", to);

@@ -63,6 +63,10 @@ impl Pacemaker {
             let text = |name: &str| root.attr(name).unwrap_or("?").to_string();
             let (user, client, node) = (text("cib_user"), text("cib_clientname"), text("cib_delegated_from"));
             self.note(Event::Changed { user, client, node, changes });
+            let secrets = cib_model::secrets::Secrets::of(&self.cib);
+            for line in patch.map(|patch| crate::change_log::lines(patch, &secrets)).unwrap_or_default() {
+                self.log.line("pacemaker-based", crate::Level::Info, &line);
+            }
         }
     }
 }

@@ -9,6 +9,7 @@
 mod acl;
 mod alerts;
 mod attrd;
+mod change_log;
 mod cib_service;
 mod cib_sync;
 mod clients;
@@ -26,6 +27,7 @@ mod malformed;
 mod metadata_cache;
 mod migration;
 mod mixed_versions;
+mod operation_log;
 mod options;
 mod orphans;
 mod output;

@@ -11,6 +11,7 @@ use xml::{Document, Element};
 use crate::core::{Now, Pacemaker, env};
 use crate::metadata_cache::Admission;
 use crate::migration::after_migration_to;
+use crate::operation_log;
 use crate::orphans::is_configured;
 use crate::output::Level;
 use crate::output::Output;
@@ -207,6 +208,7 @@ impl Pacemaker {
         match output {
             Effect::Run { call_id, operation } => {
                 self.save_before(call_id, &operation);
+                operation_log::begun(&mut self.log, call_id, &operation);
                 if operation.agent.class == "stonith" {
                     self.operate_device(call_id, &operation);
                 } else if operation.agent.is_remote_connection() {
@@ -217,15 +219,17 @@ impl Pacemaker {
             }
             Effect::Kill { call_id, why } if self.give_up_connection(call_id, why) => {}
             Effect::Kill { call_id, why } => {
-                if why == Kill::TooLong {
-                    let text = format!("Operation {call_id} timed out: killing its agent");
-                    self.log.error("pacemaker-execd", &text);
+                if why == Kill::TooLong
+                    && let Some(operation) = self.executor.running(call_id)
+                {
+                    operation_log::timed_out(&mut self.log, operation);
                 }
                 if !self.give_up_device(call_id) {
                     self.outputs.push_back(Output::Kill { call_id });
                 }
             }
             Effect::Report(report) => {
+                operation_log::ended(&mut self.log, &report);
                 if let Some(report) = self.restart.admit(*report) {
                     self.record(&report);
                 }
@@ -283,13 +287,13 @@ impl Pacemaker {
         if report.cancelled || record.operation == Task::Notify {
             if record.status != OpStatus::Pending {
                 self.forget_beginning(&record);
-                let record = self.without_failed_notification(record);
+                let record = self.without_failed_notification(record, report.operation.timeout_ms);
                 self.send_to_dc(&record);
             }
             return;
         }
         if record.status != OpStatus::Pending {
-            self.log_result(&record);
+            self.log_result(&record, report.operation.timeout_ms);
             if is_local {
                 self.restart.note_result(&record.resource, record.call_id);
             }
@@ -300,11 +304,11 @@ impl Pacemaker {
 
     /// A failed notification is only logged. If it were reported, the DC would compute the same transition repeatedly, and
     /// the announced stop or promotion would never run.
-    fn without_failed_notification(&mut self, record: Record) -> Record {
+    fn without_failed_notification(&mut self, record: Record, timeout_ms: u64) -> Record {
         if record.operation != Task::Notify || !record.is_failure() {
             return record;
         }
-        self.log_result(&record);
+        self.log_result(&record, timeout_ms);
         Record { status: OpStatus::Done, rc: OcfExit::OK.0, exit_reason: String::new(), ..record }
     }
 
@@ -332,13 +336,13 @@ impl Pacemaker {
         }
     }
 
-    fn log_result(&mut self, record: &Record) {
+    fn log_result(&mut self, record: &Record, timeout_ms: u64) {
         let reason =
             if record.exit_reason.is_empty() { String::new() } else { format!(" ({})", record.exit_reason) };
         let (level, result) = match record.status {
             OpStatus::Done => (Level::Notice, base::OcfExit(record.rc).text()),
             OpStatus::Cancelled | OpStatus::Pending => (Level::Notice, record.status.text()),
-            OpStatus::Timeout => (Level::Error, "Timed Out"),
+            OpStatus::Timeout => (Level::Error, &*format!("Timed Out after {}s", timeout_ms as f64 / 1000.0)),
             status => (Level::Error, status.text()),
         };
         let Record { resource, operation, interval_ms, call_id, rc, exec_ms, .. } = record;

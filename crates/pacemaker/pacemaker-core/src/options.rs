@@ -46,8 +46,9 @@ impl Pacemaker {
         let throttle = Throttle { load, maximum: self.agents_at_once() };
         if self.controller.throttle().is_some_and(|old| old.load != load) {
             let (jobs, maximum) = (throttle.job_limit(), throttle.maximum);
+            let lead = if load == Load::High { "High CPU load detected:" } else { "Load average is" };
             let text = format!(
-                "Load average is {average:.2}: running up to {jobs} of {maximum} actions at a time (load-threshold)"
+                "{lead} {average:.2}; running up to {jobs} of {maximum} actions at a time (load-threshold)"
             );
             self.log.notice("pacemaker-controld", &text);
         }

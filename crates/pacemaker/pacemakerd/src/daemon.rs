@@ -163,6 +163,7 @@ impl Daemon {
         poller.add(cfg.fd(), TOKEN_CFG, Interest::READ)?;
         let node_list = crate::node::track_node_list()?;
         poller.add(node_list.fd(), TOKEN_NODE_LIST, Interest::READ)?;
+        log.notice("pacemaker-controld", "Connecting to Corosync cluster layer");
         let mut bus = Vec::new();
         for (index, group) in Group::ALL.into_iter().enumerate() {
             let member = Member::join(group, &identity.name)?;
@@ -280,7 +281,9 @@ impl Daemon {
             self.remote_links.flush();
             self.cib_server.links.flush();
             if let Some(status) = self.exit {
-                self.log.notice("pacemakerd", "Stopped");
+                if status != crate::reconnect::COROSYNC_IS_BACK {
+                    self.log.notice("pacemakerd", &format!("Shutdown complete | exit status {status}"));
+                }
                 return status;
             }
             if let Err(error) = self.poller.wait(&mut ready, Some(self.timeout())) {
@@ -386,7 +389,7 @@ impl Daemon {
         while let Some(notice) = self.signals.next_notice() {
             match notice {
                 Notice::Shutdown(signal) => {
-                    self.log.notice("pacemakerd", &format!("Caught signal {signal}: shutting down"));
+                    self.log.notice("pacemakerd", &format!("Shutting down Pacemaker on signal {signal}"));
                     self.handle_input(Input::ShutdownRequest);
                 }
                 Notice::Adopted => {

@@ -9,7 +9,7 @@ use xml::Document;
 
 use crate::log::Log;
 use crate::pe_inputs::{DIRECTORY, Inputs, Series};
-use crate::scheduling::{Answer, schedule};
+use crate::scheduling::{Answer, Logged, schedule};
 
 /// The result of a scheduler run.
 #[derive(Debug)]
@@ -45,9 +45,9 @@ impl SchedulerThread {
         let wake = Arc::new(EventFd::new()?);
         let bell = Arc::clone(&wake);
         std::thread::spawn(move || {
-            let mut inputs = Inputs::start(DIRECTORY);
+            let (mut inputs, mut logged) = (Inputs::start(DIRECTORY), Logged::default());
             while let Ok(question) = inbox.recv() {
-                let decision = decide(question, &mut inputs, &log);
+                let decision = decide(question, &mut inputs, &mut logged, &log);
                 if outbox.send(decision).is_err() {
                     return;
                 }
@@ -72,15 +72,16 @@ impl SchedulerThread {
 }
 
 /// A scheduler bug must not crash the daemon, so it is turned into an error.
-fn decide(question: Question, inputs: &mut Inputs, log: &Log) -> Decision {
+fn decide(question: Question, inputs: &mut Inputs, logged: &mut Logged, log: &Log) -> Decision {
     let Question { id, cib, now_s } = question;
     let cib = Arc::new(cib);
-    let outcome = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| schedule(cib.clone(), now_s)));
+    let outcome =
+        std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| schedule(cib.clone(), now_s, logged)));
     let refused = |reason: String| {
         let most = Series::Error.default_max();
         (Err(reason), None, Series::Error, most)
     };
-    let (graph, recheck_ms, series, most) = match outcome {
+    let (mut graph, recheck_ms, series, most) = match outcome {
         Ok(Ok(Answer { graph, recheck_ms, series, most, log: lines })) => {
             lines.iter().for_each(|(level, text)| log.line("pacemaker-schedulerd", *level, text));
             (Ok(graph), recheck_ms, series, most)
@@ -89,5 +90,8 @@ fn decide(question: Question, inputs: &mut Inputs, log: &Log) -> Decision {
         Err(_) => refused("the scheduler failed on this configuration".into()),
     };
     let input = inputs.keep(&cib, now_s, series, most);
+    if let (Ok(graph), Some(input)) = (&mut graph, &input) {
+        graph.set_attr(graph.root(), "source", &input.to_string_lossy());
+    }
     Decision { id, graph, recheck_ms, input, series }
 }

@@ -1,15 +1,16 @@
 //! The scheduler's interface as the daemon uses it.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use base::iso8601::Zone;
 use pacemaker_core::Level as LogLevel;
-use scheduler::{Level, Schedule, Settings};
+use scheduler::{Level, Role, Schedule, Settings, Topic};
 use xml::Document;
 
 use crate::pe_inputs::Series;
 
-/// The most scheduler messages that one run logs. They are repeated by every run for as long as their cause remains.
+/// The most scheduler messages that one run logs. Most are repeated by every run for as long as their cause remains.
 const MESSAGES_MAX: usize = 100;
 
 /// The result of a scheduler run.
@@ -25,11 +26,15 @@ pub struct Answer {
     pub log: Vec<(LogLevel, String)>,
 }
 
+/// The lines of the previous run that are logged only once. An old failure would otherwise look like a new one.
+#[derive(Default)]
+pub struct Logged(HashSet<String>);
+
 /// Runs the scheduler.
 ///
 /// # Errors
 /// If the scheduler fails.
-pub fn schedule(cib: Arc<Document>, now_s: i64) -> Result<Answer, scheduler::Error> {
+pub fn schedule(cib: Arc<Document>, now_s: i64, logged: &mut Logged) -> Result<Answer, scheduler::Error> {
     let options = Settings { now_s, zone: Zone::Local(sys::clock::utc_offset_s), ..Settings::default() };
     let decision = scheduler::schedule(cib, &options)?;
     let recheck_ms =
@@ -50,23 +55,48 @@ pub fn schedule(cib: Arc<Document>, now_s: i64) -> Result<Answer, scheduler::Err
         .unwrap_or_default()
         .parse()
         .unwrap_or(series.default_max());
-    Ok(Answer { graph: decision.graph_xml(), recheck_ms, series, most, log: log_lines(&decision) })
+    Ok(Answer { graph: decision.graph_xml(), recheck_ms, series, most, log: log_lines(&decision, logged) })
 }
 
-fn log_lines(schedule: &Schedule) -> Vec<(LogLevel, String)> {
+fn log_lines(schedule: &Schedule, logged: &mut Logged) -> Vec<(LogLevel, String)> {
     let level = |level| match level {
         Level::Situation | Level::Warning => LogLevel::Warning,
         Level::Error => LogLevel::Error,
     };
-    let messages = schedule.messages().take(MESSAGES_MAX);
+    let previous = std::mem::take(&mut logged.0);
+    let mut is_new = |text: &String| logged.0.insert(text.clone()) && !previous.contains(text);
+    let messages =
+        schedule.messages().filter(|message| message.topic != Topic::FailedAction || is_new(&message.text));
     let mut lines: Vec<_> = messages.map(|message| (level(message.level), message.text.clone())).collect();
-    let more = schedule.messages().skip(MESSAGES_MAX).count();
+    let more = lines.len().saturating_sub(MESSAGES_MAX);
     if more > 0 {
+        lines.truncate(MESSAGES_MAX);
         lines.push((LogLevel::Warning, format!("Omitted {more} more messages; see crm_verify -LV")));
     }
+    let conditions: Vec<_> = conditions(schedule).into_iter().filter(|(_, text)| is_new(text)).collect();
+    lines.extend(conditions.into_iter().take(MESSAGES_MAX));
     lines.extend(schedule.summary().into_iter().map(|line| {
         let prefix = if line.is_node_action() { " *" } else { "Actions:" };
         (LogLevel::Notice, format!("{prefix} {}", line.text))
     }));
+    lines
+}
+
+/// Lasting conditions for which the transition summary has no line.
+fn conditions(Schedule { state, placement, .. }: &Schedule) -> Vec<(LogLevel, String)> {
+    let primitives = || placement.resource_order().iter().flat_map(|top| state.config.primitives(*top));
+    if !primitives().any(|primitive| placement.is_managed(primitive)) {
+        return vec![(LogLevel::Notice, "No fencing will be done while no resource is managed".into())];
+    }
+    let mut lines = Vec::new();
+    for index in primitives().filter(|index| placement.is_managed(*index) && placement.node(*index).is_none())
+    {
+        let resource = state.resource(index);
+        if !resource.is_orphan && resource.role_limit != Some(Role::Stopped) {
+            let text =
+                format!("{} cannot run anywhere; see: relevo why {}", resource.id, resource.configured_id());
+            lines.push((LogLevel::Info, text));
+        }
+    }
     lines
 }

@@ -75,6 +75,7 @@ pub fn run(verbose: bool) -> i32 {
     }
     let settings = Arc::new(Settings::load());
     let log = Log::start(settings.clone(), &crate::node::host_name(), verbose);
+    log.notice(NAME, &format!("Starting Pacemaker {}", base::PACEMAKER_VERSION));
     let mut supervisor =
         Supervisor { settings, log, signals, verbose, wants_shutdown: false, stand_in: None };
     let status = supervisor.supervise(running).unwrap_or_else(|error| {

@@ -14,6 +14,7 @@ pub enum Level {
 pub enum Topic {
     General,
     NoFenceDevices,
+    FailedAction,
     FatalFailure,
 }
 

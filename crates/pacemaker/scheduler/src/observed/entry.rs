@@ -309,7 +309,11 @@ impl<'a> Entry<'a> {
         self.latest_failure = Some(report.record);
         // F6.1
         if state.config.options.symmetric || report.exit != OcfExit::NOT_INSTALLED {
-            state.observed.messages.situation(report.unexpected_result(state));
+            state.observed.messages.push(
+                crate::Level::Situation,
+                crate::Topic::FailedAction,
+                report.unexpected_result(state),
+            );
             report.list(state);
         }
         if policy == Policy::Ignore {
