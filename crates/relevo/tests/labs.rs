@@ -14,6 +14,7 @@ mod crm_configure;
 mod crm_suite;
 mod detection;
 mod devices;
+mod diagnostics;
 mod doctor;
 mod dry_run;
 mod faults;

@@ -16,7 +16,7 @@ reports! {
         AlreadyAuthorized { node: String } = Other("{node}: Already authorized"),
         NotAuthorized { node: String } = Other("{node}: Not authorized"),
         IncorrectCredentials { node: String } = IncorrectCredentials("{node}: Username and/or password is incorrect"),
-        Unreachable { node: String } = NodeCommunicationError("Unable to communicate with {node}"),
+        Unreachable { node: String, reason: String } = NodeCommunicationError("Unable to communicate with {node}\n  {reason}"),
         NotFound { host_list: Vec<String> } = Other("Following hosts were not found: {}", quoted_list(host_list)),
         NotSynchronized { node_list: Vec<String>, is_removal: bool } = Other(
             "Unable to synchronize and save known-hosts on nodes: {}. Run 'pcs host {}' there.",
@@ -101,7 +101,13 @@ pub fn auth(env: &mut Env<'_>, hosts: &[Host], credentials: &Credentials) -> Res
         }
         Ok(_) => env.report(Report::new(HostReport::IncorrectCredentials { node })),
         Err(error @ ReplyError::InvalidResponse { .. }) => env.report(Report::new(error.clone())),
-        Err(_) => env.report(Report::new(HostReport::Unreachable { node })),
+        Err(ReplyError::Unreachable { cause, .. }) => {
+            let reason = format!(
+                "{cause}. Check the address, that pcsd runs there, and that a firewall admits its port"
+            );
+            env.report(Report::new(HostReport::Unreachable { node, reason }));
+        }
+        Err(error) => env.report(Report::new(HostReport::Unreachable { node, reason: error.to_string() })),
     })?;
     let is_complete = new.len() == hosts.len();
     if !new.is_empty() {

@@ -57,7 +57,15 @@ pub fn run(action: Action, service: &str) -> Result<(), Error> {
             _ => {}
         }
     } else if !output.status.success() {
-        return Err(failed(String::from_utf8_lossy(&output.stderr).trim().into()));
+        let mut reason = String::from_utf8_lossy(&output.stderr).trim().to_string();
+        // The service manager reports only an exit status.
+        if (action, service) == (Action::Start, "corosync")
+            && let Ok(check) = program::run("corosync", &["-t"])
+            && check.code != 0
+        {
+            reason = format!("{reason}\n'corosync -t' reports: {}", check.output());
+        }
+        return Err(failed(reason));
     }
     Ok(())
 }

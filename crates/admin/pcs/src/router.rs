@@ -491,6 +491,7 @@ pub fn main_usage() -> String {
     for (topic, _, about) in TOPICS {
         text.push_str(&format!("    {topic:<11} {about}\n"));
     }
+    text.push_str("\nTo diagnose a problem, run relevo why RESOURCE, relevo events or relevo doctor.\n");
     text
 }
 

@@ -35,8 +35,8 @@ pub const PORT: u16 = 2224;
 pub enum Error {
     #[error("Failed to connect to {address} port {port}: {source}")]
     Connect { address: String, port: u16, source: io::Error },
-    #[error("Connection timed out after {} milliseconds", .0.as_millis())]
-    ConnectTimeout(Duration),
+    #[error("Connection timed out after {} milliseconds: no answer from {address} port {port}", after.as_millis())]
+    ConnectTimeout { address: String, port: u16, after: Duration },
     #[error("Operation timed out after {} milliseconds", .0.as_millis())]
     Timeout(Duration),
     #[error("TLS: {0}")]
@@ -126,9 +126,10 @@ pub async fn send_on(
         {
             return open.send(&host, cookies, request).await.inspect(|_| *connection = Some(open));
         }
-        let connecting = tokio::time::timeout(timeout / CONNECT_TIMEOUT_DIVISOR, connect(address, port));
+        let after = timeout / CONNECT_TIMEOUT_DIVISOR;
+        let connecting = tokio::time::timeout(after, connect(address, port));
         let stream =
-            connecting.await.map_err(|_| Error::ConnectTimeout(timeout / CONNECT_TIMEOUT_DIVISOR))?;
+            connecting.await.map_err(|_| Error::ConnectTimeout { address: address.into(), port, after })?;
         let stream = stream.map_err(|source| Error::Connect { address: address.into(), port, source })?;
         let name = ServerName::try_from(address.to_string()).or_else(|_| ServerName::try_from("pcsd"))?;
         let stream = CONNECTOR.clone()?.connect(name, stream).await.map_err(Error::Tls)?;

@@ -192,7 +192,11 @@ impl fmt::Display for Warning {
                 write!(f, "This partition has no quorum: resources that require quorum cannot run")
             }
             WarningKind::WaitForAll => {
-                write!(f, "No resources start until all nodes have joined at least once (wait_for_all)")
+                write!(
+                    f,
+                    "No resources start until all nodes have joined at least once (wait_for_all). If they \
+                     are running, check the firewall (UDP port 5405) and corosync-cfgtool -s"
+                )
             }
             WarningKind::Unprotected(verdict) => verdict.fmt(f),
             WarningKind::PendingFencing(pending) => pending.fmt(f),

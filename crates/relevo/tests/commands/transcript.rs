@@ -26,7 +26,9 @@ pub fn read(path: &Path) -> HashMap<String, Expected> {
             let (title, text) = open.take().unwrap();
             let status = end.rsplit_once('(').and_then(|(_, s)| s.split_once(')')).unwrap().0;
             cases.insert(title, Expected { text, status: status.parse().unwrap() });
-        } else if let Some((_, lines)) = open.as_mut().filter(|_| !is_log(line) && !is_intermediate_score(line)) {
+        } else if let Some((_, lines)) =
+            open.as_mut().filter(|_| !is_log(line) && !is_intermediate_score(line))
+        {
             lines.push(normal(reason(line)));
         }
     }
@@ -119,7 +121,8 @@ impl Expected {
 
     /// The difference, if any: missing lines (`-`) and unexpected lines (`+`).
     pub fn difference(&self, found: &str, status: i32) -> Option<String> {
-        let found: Vec<String> = found.lines().filter(|line| !is_intermediate_score(line)).map(normal).collect();
+        let found: Vec<String> =
+            found.lines().filter(|line| !is_intermediate_score(line)).map(normal).collect();
         if found == self.text && status == self.status {
             return None;
         }

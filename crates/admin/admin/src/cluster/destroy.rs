@@ -96,9 +96,10 @@ fn release_remote_nodes(env: &mut Env<'_>) {
 fn is_state_file(entry: &std::fs::DirEntry) -> bool {
     let name = entry.file_name();
     let name = name.to_string_lossy();
-    let is_named =
-        ["cib-", "cib.", "core.", "cts.", "hostcache"].iter().any(|prefix| name.starts_with(prefix))
-            || (name.starts_with("pe") && name.ends_with(".bz2"));
+    let is_named = ["cib-", "cib.", "core.", "cts.", "hostcache", "story."]
+        .iter()
+        .any(|prefix| name.starts_with(prefix))
+        || (name.starts_with("pe") && name.ends_with(".bz2"));
     is_named && !entry.file_type().is_ok_and(|kind| kind.is_dir())
 }
 
@@ -117,9 +118,8 @@ fn remove_files(paths: &Paths) -> Result<(), Error> {
     {
         remove(path);
     }
-    for directory in
-        [paths.cib_dir.clone()].into_iter().chain(paths.cib_dir.parent().map(|state| state.join("pengine")))
-    {
+    let beside_cib = ["pengine", "story"].map(|name| paths.cib_dir.with_file_name(name));
+    for directory in [paths.cib_dir.clone()].into_iter().chain(beside_cib) {
         let found: Vec<_> =
             std::fs::read_dir(&directory).into_iter().flatten().flatten().filter(is_state_file).collect();
         // There may be thousands, so a dry run only counts them.

@@ -47,6 +47,10 @@ reports! {
         ),
         UnresolvableAddresses { address_list: Vec<String> } =
             NodeAddressesUnresolvable("Unable to resolve addresses: {}", quoted_list(address_list)),
+        ResolvesToLoopback { name: String, address: String } = Other(
+            "'{name}' resolves to the loopback address {address}, which other nodes cannot reach. Remove the name from that \
+             line of /etc/hosts on each node, or give the addresses with addr="
+        ),
         DuplicateAddresses { address_list: Vec<String> } =
             NodeAddressesDuplication("Node addresses must be unique, duplicate addresses: {}", quoted_list(address_list)),
         AddressesInUse { address_list: Vec<String> } = NodeAddressesAlreadyExist(
@@ -227,6 +231,22 @@ impl Plan {
     }
 }
 
+/// Debian's installer maps a host's own name to 127.0.1.1. Only a cluster on a single host can work with that.
+fn loopback_names(resolved: &[(&str, Vec<IpAddr>)]) -> Vec<Report> {
+    let is_local = |found: &[IpAddr]| found.iter().all(IpAddr::is_loopback);
+    if resolved.iter().all(|(_, found)| is_local(found)) {
+        return Vec::new();
+    }
+    let mut reports = Vec::new();
+    for (name, found) in resolved {
+        if let Some(address) = found.first().filter(|_| is_local(found) && IpVersion::of(name).is_none()) {
+            let (name, address) = (name.to_string(), address.to_string());
+            reports.push(Report::forceable(PlanReport::ResolvesToLoopback { name, address }));
+        }
+    }
+    reports
+}
+
 pub(super) fn node_section(node: &NewNode, id: usize, links: impl IntoIterator<Item = usize>) -> Section {
     let mut section = Section::new("node");
     links
@@ -301,7 +321,11 @@ pub(super) fn check_nodes(nodes: &[NewNode], transport: &str, issues: &mut Repor
     if !node_name_list.is_empty() {
         issues.push(Report::new(PlanReport::EmptyAddresses { node_name_list }));
     }
-    let address_list = strings(all().filter(|address| (*address, 0u16).to_socket_addrs().is_err()));
+    let resolve =
+        |name: &str| (name, 0u16).to_socket_addrs().into_iter().flatten().map(|found| found.ip()).collect();
+    let resolved: Vec<(&str, Vec<IpAddr>)> = all().map(|name| (name, resolve(name))).collect();
+    issues.extend(loopback_names(&resolved));
+    let address_list = strings(resolved.iter().filter(|(_, found)| found.is_empty()).map(|(name, _)| *name));
     if !address_list.is_empty() {
         issues.push(Report::forceable(PlanReport::UnresolvableAddresses { address_list }));
     }

@@ -5,11 +5,15 @@ use std::time::{Duration, Instant};
 use cib_model::status;
 
 use super::Progress;
+use crate::quorum::state::QuorumState;
 use crate::remote::{self, Body, Host, Remedy, ReplyError, Step};
 use crate::{Env, Error, Report, Wait, dry_run, reports};
 
 /// The limit for [`Wait::Forever`], as in upstream.
 const MAX_WAIT: Duration = Duration::from_secs(15 * 60);
+/// Nodes that start at different times form their own partitions first, and merge within this time.
+const MERGE_WAIT: Duration = Duration::from_secs(10);
+const MERGE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 
 reports! {
@@ -17,6 +21,11 @@ reports! {
         WaitWithoutStart = WaitForNodeStartupWithoutStart("Cannot specify 'wait' without specifying 'start'"),
         TimedOut = WaitForNodeStartupTimedOut("Waiting timeout"),
         NotVerified = WaitForNodeStartupError("unable to verify all nodes have started"),
+        Partitioned { node_list: Vec<String> } = Other(
+            "The nodes are running, but have not formed one cluster: other nodes are missing on {}. Check that firewalls \
+             admit Corosync's packets (UDP port 5405 by default), and the addresses that 'corosync-cfgtool -s' shows on each node",
+            crate::report::quoted_list(node_list)
+        ),
     }
 }
 
@@ -107,7 +116,34 @@ pub(super) fn wait_for(env: &mut Env<'_>, hosts: &[Host], wait: Wait) -> Result<
             std::thread::sleep(POLL_INTERVAL);
         }
     }
-    if has_failed { Err(Error::failed(StartupReport::NotVerified)) } else { Ok(()) }
+    if has_failed {
+        return Err(Error::failed(StartupReport::NotVerified));
+    }
+    if hosts.len() > 1 {
+        warn_if_partitioned(env, hosts, deadline.min(Instant::now() + MERGE_WAIT))?;
+    }
+    Ok(())
+}
+
+/// A node also counts as started if it is alone in its partition.
+fn warn_if_partitioned(env: &mut Env<'_>, hosts: &[Host], deadline: Instant) -> Result<(), Error> {
+    loop {
+        let mut node_list = Vec::new();
+        for (node, reply) in remote::query(env, hosts, "remote/get_quorum_info", &Body::None)? {
+            let state = reply.ok().and_then(|text| QuorumState::parse(&text));
+            if state.is_some_and(|state| state.member_count() < hosts.len()) {
+                node_list.push(node);
+            }
+        }
+        if node_list.is_empty() {
+            return Ok(());
+        }
+        if Instant::now() > deadline {
+            env.warn(StartupReport::Partitioned { node_list });
+            return Ok(());
+        }
+        std::thread::sleep(MERGE_POLL_INTERVAL);
+    }
 }
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use cib_model::status::is_member;
 use scheduler::{ClusterState, Role, Settings};
-use simulate::what_if::{keeps_quorum, live_quorum};
+use simulate::what_if::{keeps_quorum, live_quorum, node_named};
 use status::protection::protection;
 use xml::Document;
 
@@ -108,7 +108,10 @@ fn check(env: &mut Env<'_>, cib: &Document, name: &str) -> Result<(), Error> {
 /// If the test would not be safe, there is no confirmation, or fencing fails.
 pub fn drill(env: &mut Env<'_>, name: &str) -> Result<Option<Drill>, Error> {
     env.need_live()?;
-    let (cib, node) = (env.load()?, name.to_string());
+    let cib = env.load()?;
+    let cluster = ClusterState::read(cib.clone(), &Settings::default());
+    let name = node_named(&cluster, name).unwrap_or(name);
+    let node = name.to_string();
     check(env, &cib, name)?;
     if !env.confirm(DrillReport::Risk { node: node.clone() })? {
         return Ok(None);

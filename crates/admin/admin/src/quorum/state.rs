@@ -113,6 +113,10 @@ impl QuorumState {
         (!nodes.is_empty()).then_some(QuorumState { is_quorate, needed, device_votes, nodes })
     }
 
+    pub fn member_count(&self) -> usize {
+        self.nodes.len()
+    }
+
     pub fn has(&self, name: &str) -> bool {
         self.nodes.iter().any(|node| node.name == name)
     }

@@ -1,9 +1,10 @@
 //! Predicting what the cluster would do with a CIB before it is saved.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 use base::iso8601::Zone;
+use scheduler::constraints::ColocationOrigin;
 use scheduler::{AgentCall, Schedule};
 use simulate::{record, sim};
 use xml::Document;
@@ -37,6 +38,25 @@ impl Forecast {
     /// The actions that start, stop, promote, demote or migrate a resource.
     pub fn state_changes(&self) -> impl Iterator<Item = AgentCall<'_>> {
         self.actions().filter(|action| super::state::changes_state(&action.task))
+    }
+
+    /// The ids of the location and colocation constraints of a resource, and of the group or clone that it is in.
+    pub fn placement_constraints(&self, id: &str) -> Vec<String> {
+        let Schedule { state, constraints, .. } = &self.0;
+        let top = state.find(id).map(|resource| state.config.outermost(resource));
+        let is_own = |resource| Some(state.config.outermost(resource)) == top;
+        let locations = constraints.locations.iter().filter(|location| is_own(location.resource));
+        let mut elements: Vec<_> = locations.map(|location| location.constraint).collect();
+        for colocation in constraints.colocations.iter() {
+            if let ColocationOrigin::Constraint(element) = colocation.origin
+                && (is_own(colocation.dependent) || is_own(colocation.primary))
+            {
+                elements.push(element);
+            }
+        }
+        let ids: BTreeSet<&str> =
+            elements.into_iter().filter_map(|element| state.config.cib.attr(element, "id")).collect();
+        ids.into_iter().map(str::to_string).collect()
     }
 
     /// The actions on resources.

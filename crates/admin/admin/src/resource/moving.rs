@@ -13,6 +13,9 @@ use super::{ANY, ResourceReport, Roles, State, fence_device_deprecated, invalid,
 use crate::report::{common, plural, quoted_list, strings};
 use crate::{Env, Error, Report, Reports, Wait, reports};
 
+/// The most constraints that are tried as the cause of a refused move. Each costs a simulation.
+const OBSTACLES_MAX: usize = 16;
+
 reports! {
     pub enum MoveReport {
         InvalidLifetime { lifetime: String } =
@@ -65,9 +68,10 @@ reports! {
             plural(affected_resources.len()),
             quoted_list(affected_resources)
         ),
-        WouldNotMove { resource_id: String } = ResourceMoveNotAffectingResource(
+        WouldNotMove { resource_id: String, constraint_ids: Vec<String> } = ResourceMoveNotAffectingResource(
             "Unable to move resource '{resource_id}' using a location constraint. Current location of the resource may be \
-             affected by some other constraint."
+             affected by some other constraint.{}",
+            if constraint_ids.is_empty() { String::new() } else { format!("\nThe move conflicts with: {}", quoted_list(constraint_ids)) }
         ),
         WouldNotStay { resource_id: String, others_affected: bool, move_constraint_left_in_cib: bool } =
             ResourceMoveAutocleanSimulationFailure(
@@ -466,13 +470,40 @@ impl TemporaryMove<'_> {
         }
         let arrived = settled(moved)?;
         if !self.is_done(&arrived) {
-            return Err(Error::failed(MoveReport::WouldNotMove { resource_id }));
+            let constraint_ids = self.obstacles(moved)?;
+            return Err(Error::failed(MoveReport::WouldNotMove { resource_id, constraint_ids }));
         }
         // Agents update their promotion scores when roles change, so the result cannot be predicted for promoted resources.
         if self.from.promoted.is_empty() && !self.stays(&arrived)? {
             return Err(self.would_not_stay(false));
         }
         Ok(())
+    }
+
+    /// A minimal set of constraints without which the resource would move; empty if none is found.
+    fn obstacles(&self, moved: &Document) -> Result<Vec<String>, Error> {
+        let moves_without = |ids: &[String]| {
+            let mut doc = moved.clone();
+            let section = find::constraints(&mut doc);
+            for id in ids {
+                if let Some(constraint) = doc.find_id(section, id) {
+                    doc.remove(constraint);
+                }
+            }
+            settled(&doc).map(|doc| self.is_done(&doc))
+        };
+        let mut ids = Forecast::of(moved)?.placement_constraints(&self.request.id);
+        ids.retain(|id| *id != self.constraint);
+        if ids.is_empty() || ids.len() > OBSTACLES_MAX || !moves_without(&ids)? {
+            return Ok(Vec::new());
+        }
+        for index in (0..ids.len()).rev() {
+            let id = ids.remove(index);
+            if !moves_without(&ids)? {
+                ids.insert(index, id);
+            }
+        }
+        Ok(ids)
     }
 
     fn would_not_stay(&self, move_constraint_left_in_cib: bool) -> Error {

@@ -46,7 +46,13 @@ pub struct FullStatus {
 /// If Pacemaker does not answer, or the CIB file cannot be read.
 pub fn overview(env: &Env<'_>) -> Result<Overview, Error> {
     pacemaker_client::overview("pcs", &env.store.place()).map_err(|error| match error {
-        pacemaker_client::Error::NotConnected => Error::failed(StatusReport::NotRunning),
+        pacemaker_client::Error::NotConnected => {
+            let next = match env.paths.corosync_conf.exists() {
+                true => "pcs cluster start",
+                false => "pcs host auth NODE... && pcs cluster setup NAME NODE... --start (this host has no cluster yet)",
+            };
+            Error::Failed(crate::Report::new(StatusReport::NotRunning).try_next(next))
+        }
         other => Error::failed(StatusReport::Unavailable { reason: other.to_string() }),
     })
 }

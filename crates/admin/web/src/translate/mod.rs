@@ -71,7 +71,8 @@ impl Translate for Warning {
                 "Esta partición no tiene quórum: los recursos que lo requieren están detenidos".into()
             }
             WarningKind::WaitForAll => {
-                "No se inicia ningún recurso hasta que todos los nodos se hayan unido una vez (wait_for_all)"
+                "No se inicia ningún recurso hasta que todos los nodos se hayan unido una vez (wait_for_all). Si están \
+                 en marcha, revise el cortafuegos (puerto UDP 5405) y corosync-cfgtool -s"
                     .into()
             }
             WarningKind::Unprotected(verdict) => verdict.spanish(),
