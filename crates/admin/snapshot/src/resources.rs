@@ -130,7 +130,7 @@ type Instances<'a> = HashMap<&'a str, Vec<ResourceIdx>>;
 pub(crate) fn all(cluster: &ClusterState) -> Vec<Resource> {
     let mut instances = Instances::new();
     for rsc in cluster.config.resources.indices() {
-        instances.entry(&*cluster.resource(rsc).configured_id()).or_default().push(rsc);
+        instances.entry(cluster.resource(rsc).configured_id()).or_default().push(rsc);
     }
     let resources = cluster.config.cib.root_element().path(&["configuration", "resources"]);
     let configured = resources.into_iter().flat_map(|all| all.children());

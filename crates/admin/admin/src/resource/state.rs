@@ -203,7 +203,7 @@ impl State {
         let instance = |(rsc, node): (ResourceIdx, NodeIdx)| {
             let resource = self.cluster.resource(rsc);
             Instance {
-                id: &resource.configured_id(),
+                id: resource.configured_id(),
                 node: self.cluster.node_name(node),
                 is_managed: self.cluster.resource_state(rsc).managed,
             }

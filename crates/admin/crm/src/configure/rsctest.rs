@@ -102,7 +102,7 @@ impl Tester<'_> {
             .config
             .resources
             .indices()
-            .find(|rsc| &*cluster.resource(*rsc).configured_id() == subject.id);
+            .find(|rsc| cluster.resource(*rsc).configured_id() == subject.id);
         let rsc = rsc.ok_or(TestError::Untestable {
             resource: subject.id.into(),
             reason: "its definition is invalid",

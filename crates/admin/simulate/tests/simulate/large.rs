@@ -50,7 +50,7 @@ fn constraint(kind: &str, first: usize, then: usize) -> String {
 
 /// The number of scheduled starts, and whether the bound on following colocations was reached.
 fn decide(doc: &Document) -> (usize, bool) {
-    let request = Request { process: true, quiet: true, now_s: 1_7810_000_000, ..Request::default() };
+    let request = Request { process: true, quiet: true, now_s: 17_810_000_000, ..Request::default() };
     let run = sim::run(doc, &request).expect("a CIB");
     let schedule = run.decided.expect("a decision");
     let starts = schedule.agent_calls().filter(|call| call.task == base::Task::Start).count();

@@ -359,13 +359,13 @@ fn find_configured(doc: &Document, id: &str) -> Result<NodeId, ExitCode> {
         return Ok(found.id());
     }
     let cluster = ClusterState::read(doc.clone(), &session::options());
-    find(doc, &cluster.resource(unpacked(&cluster, id)?).configured_id())
+    find(doc, cluster.resource(unpacked(&cluster, id)?).configured_id())
 }
 
 /// The scheduler's resource. The configured id of a cloned resource stands for its first instance.
 fn unpacked(cluster: &ClusterState, id: &str) -> Result<ResourceIdx, ExitCode> {
     let by_name =
-        || cluster.config.resources.indices().find(|rsc| &*cluster.resource(*rsc).configured_id() == id);
+        || cluster.config.resources.indices().find(|rsc| cluster.resource(*rsc).configured_id() == id);
     cluster.find(id).or_else(by_name).ok_or_else(|| unknown_resource(id))
 }
 

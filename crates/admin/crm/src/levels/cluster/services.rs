@@ -154,7 +154,7 @@ fn active_nodes(cib: &Document, matches: impl Fn(Resource<'_>) -> bool) -> Vec<S
 /// In maintenance mode, Pacemaker leaves DLM running, and DLM has its node fenced when Corosync stops.
 fn dlm_in_maintenance(cib: &Document, nodes: &[String]) -> Option<String> {
     if !cib_model::text::is_true(Some(
-        &unpack(cib).config.options.text("maintenance-mode").unwrap_or_default(),
+        unpack(cib).config.options.text("maintenance-mode").unwrap_or_default(),
     )) {
         return None;
     }

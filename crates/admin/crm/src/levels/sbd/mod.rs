@@ -117,7 +117,7 @@ pub(super) static LEVEL: Level = Level::new(
 
 /// The value of a cluster property that is a duration, in seconds.
 fn property_s(cib: &Document, name: &str) -> u64 {
-    base::parse_interval_ms(&unpack(cib).config.options.text(name).unwrap_or_default()).unwrap_or(0) / 1000
+    base::parse_interval_ms(unpack(cib).config.options.text(name).unwrap_or_default()).unwrap_or(0) / 1000
 }
 
 /// This node's configuration, with the timeouts on its disks.
