@@ -48,7 +48,7 @@ pub(super) fn take_nodes_down(inputs: Inputs<'_>, plan: &mut Actions) {
                 if is_dc { of_dc = Some(shutdown) } else { shutdowns.push(shutdown) }
             }
             if condition.unclean {
-                plan.messages.situation(format!("Node {} is unclean but cannot be fenced", configured.name));
+                plan.messages.warning(format!("Node {} is unclean but cannot be fenced", configured.name));
             }
         }
     }

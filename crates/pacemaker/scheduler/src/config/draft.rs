@@ -59,8 +59,9 @@ pub(super) fn read(
         // C1.4
         config.has_fence_device |= definition.agent.has_class("stonith");
         let (id, class) = (&definition.id, definition.agent.class.as_deref().unwrap_or("unknown"));
+        // Upstream's message names the first instance.
         config.messages.error(format!(
-            "Resource {id} is of type {class} and therefore cannot be used as a promotable clone resource"
+            "Resource {id}:0 is of type {class} and therefore cannot be used as a promotable clone resource"
         ));
         return None;
     }

@@ -108,14 +108,19 @@ impl<'a> Report<'a> {
 
     /// Log analysis tools search for this message.
     fn unexpected_result(&self, state: &ClusterState) -> String {
-        let reason = self.record.exit_reason().map(|reason| format!(": {reason}")).unwrap_or_default();
+        let reason = self.record.exit_reason().filter(|reason| !reason.is_empty());
+        let reason = reason.map(|reason| format!(": {reason}")).unwrap_or_default();
         let time = self
             .record
             .changed_s()
             .map(|time_s| format!(" at {}", state.config.settings.zone.time(time_s).zoned_text()));
         format!(
             "Unexpected result ({}{reason}) was recorded for {}{}",
-            self.exit.text(),
+            if matches!(self.status, OpStatus::Done | OpStatus::Error) {
+                self.exit.text()
+            } else {
+                self.status.text()
+            },
             self.subject(state),
             time.unwrap_or_default()
         )
@@ -310,8 +315,8 @@ impl<'a> Entry<'a> {
         // F6.1
         if state.config.options.symmetric || report.exit != OcfExit::NOT_INSTALLED {
             state.observed.messages.push(
-                crate::Level::Situation,
-                crate::Topic::FailedAction,
+                Level::Situation,
+                Topic::FailedOperation,
                 report.unexpected_result(state),
             );
             report.list(state);
