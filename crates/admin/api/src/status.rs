@@ -1,4 +1,6 @@
-//! `status.resources_status`: how resources stand, as data.
+//! `status.resources_status`: the state of the resources as JSON.
+
+use std::collections::HashSet;
 
 use admin::status::FullStatus;
 use admin::{Env, Error, reports};
@@ -38,7 +40,7 @@ fn resources(env: &mut Env<'_>) -> Result<Value, Error> {
             "clone" => all.push(clone(resource)),
             "bundle" => match bundle(resource) {
                 Ok(found) => all.push(found),
-                // The others are told all the same.
+                // The other resources are still reported.
                 Err(report) => env.warn(report),
             },
             _ => {}
@@ -60,7 +62,7 @@ fn split(element: Element<'_>, is_instance: bool) -> (&str, Option<&str>) {
     }
 }
 
-/// The role that the resource is to have, under its name of today.
+/// The role that the resource is to have, by its current name.
 fn target_role(element: Element<'_>) -> Option<&'static str> {
     Some(match element.attr("target_role")?.to_lowercase().as_str() {
         "started" => "Started",
@@ -130,60 +132,105 @@ fn clone(element: Element<'_>) -> Value {
     })
 }
 
-fn bundle(element: Element<'_>) -> Result<Value, StatusReport> {
-    let id = element.attr("id").unwrap_or_default();
-    let kind = element.attr("type").unwrap_or_default();
-    let is_unique = is(element, "unique");
-    let ids = |replica: Element<'_>| -> Vec<String> {
-        replica.children_named("resource").map(|part| split(part, is_unique).0.to_string()).collect()
-    };
-    for ids in element.children_named("replica").map(ids) {
-        if let Some(twice) = ids.iter().find(|one| ids.iter().filter(|other| other == one).count() > 1) {
-            return Err(StatusReport::MemberIdIsImplicit {
-                bundle_id: id.into(),
-                bad_ids: vec![twice.clone()],
-            });
+/// The place of a primitive in a bundle's replica.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Part {
+    Container,
+    Address,
+    Connection,
+    Member,
+}
+
+impl Part {
+    /// An implicit resource has both the generated ID and the matching agent.
+    fn of(bundle: Element<'_>, replica: Element<'_>, resource: Element<'_>) -> Part {
+        let (engine, number) = (text(bundle, "type"), text(replica, "id"));
+        let suffix = text(resource, "id").strip_prefix(text(bundle, "id")).unwrap_or_default();
+        match text(resource, "resource_agent").rsplit_once(':') {
+            Some(("ocf:heartbeat", agent)) if agent == engine && suffix == format!("-{engine}-{number}") => {
+                Part::Container
+            }
+            Some(("ocf:heartbeat", "IPaddr2")) if suffix.starts_with("-ip-") => Part::Address,
+            Some(("ocf:pacemaker", "remote")) if suffix == format!("-{number}") => Part::Connection,
+            _ => Part::Member,
         }
     }
-    let replicas: Result<Vec<Value>, StatusReport> = element
-        .children_named("replica")
-        .map(|replica| {
-            let number = replica.attr("id").unwrap_or_default();
-            let mut parts: Vec<Value> =
-                replica.children_named("resource").map(|part| primitive(part, is_unique)).collect();
-            let mut take = |fits: &dyn Fn(&str) -> bool, agent: &str| {
-                let own = |part: &Value| {
-                    part["resource_id"].as_str().is_some_and(fits) && part["resource_agent"] == agent
-                };
-                parts.iter().position(own).map(|at| parts.remove(at))
-            };
-            let container =
-                take(&|found| found == format!("{id}-{kind}-{number}"), &format!("ocf:heartbeat:{kind}"));
-            let remote = take(&|found| found == format!("{id}-{number}"), "ocf:pacemaker:remote");
-            let address = take(&|found| found.starts_with(&format!("{id}-ip-")), "ocf:heartbeat:IPaddr2");
-            let Some(container) = container else {
-                let reason =
-                    format!("Replica '{number}' of bundle '{id}' is missing implicit container resource");
-                return Err(StatusReport::BadState { reason });
-            };
-            Ok(json!({
-                "replica_id": number,
-                "member": parts.pop(),
-                "remote": remote,
-                "container": container,
-                "ip_address": address,
-            }))
-        })
-        .collect();
+}
+
+fn text<'a>(element: Element<'a>, name: &str) -> &'a str {
+    element.attr(name).unwrap_or_default()
+}
+
+fn bundle(element: Element<'_>) -> Result<Value, StatusReport> {
+    let replicas = element.children_named("replica").map(|one| replica(element, one));
     Ok(json!({
-        "resource_id": id,
-        "type": kind,
+        "resource_id": element.attr("id"),
+        "type": element.attr("type"),
         "image": element.attr("image"),
-        "unique": is_unique,
+        "unique": is(element, "unique"),
         "maintenance": is(element, "maintenance"),
         "description": element.attr("description"),
         "managed": is(element, "managed"),
         "failed": is(element, "failed"),
-        "replicas": replicas?,
+        "replicas": replicas.collect::<Result<Vec<_>, _>>()?,
     }))
+}
+
+fn replica(bundle: Element<'_>, element: Element<'_>) -> Result<Value, StatusReport> {
+    let (bundle_id, number, is_unique) = (text(bundle, "id"), text(element, "id"), is(bundle, "unique"));
+    let resources = || element.children_named("resource");
+    let part = |part| {
+        resources().find(|one| Part::of(bundle, element, *one) == part).map(|one| primitive(one, is_unique))
+    };
+    // The generated IDs differ from each other, so a repeated ID is the member's.
+    let mut seen = HashSet::new();
+    let repeated = resources().map(|one| split(one, is_unique).0).find(|id| !seen.insert(*id));
+    match (repeated, part(Part::Container)) {
+        (Some(id), _) => {
+            Err(StatusReport::MemberIdIsImplicit { bundle_id: bundle_id.into(), bad_ids: vec![id.into()] })
+        }
+        (None, None) => Err(StatusReport::BadState {
+            reason: format!(
+                "Replica '{number}' of bundle '{bundle_id}' is missing implicit container resource"
+            ),
+        }),
+        (None, Some(container)) => Ok(json!({
+            "replica_id": number,
+            "member": part(Part::Member),
+            "remote": part(Part::Connection),
+            "container": container,
+            "ip_address": part(Part::Address),
+        })),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CONTAINER: &str = "<resource id='B-podman-0' resource_agent='ocf:heartbeat:podman'/>";
+
+    fn with_parts(parts: &str) -> Result<Value, StatusReport> {
+        let text = format!("<bundle id='B' type='podman'><replica id='0'>{parts}</replica></bundle>");
+        bundle(xml::Document::parse(&text).unwrap().root_element())
+    }
+
+    #[test]
+    fn a_member_may_use_the_agent_of_an_implicit_resource() {
+        let found =
+            with_parts(&format!("{CONTAINER}<resource id='vip' resource_agent='ocf:heartbeat:IPaddr2'/>"));
+        let replica = &found.unwrap()["replicas"][0];
+        assert_eq!(replica["member"]["resource_id"], "vip");
+        assert_eq!(replica["ip_address"], Value::Null);
+    }
+
+    #[test]
+    fn an_ambiguous_or_incomplete_replica_is_reported() {
+        let namesake = "<resource id='B-podman-0' resource_agent='ocf:pacemaker:Dummy'/>";
+        assert!(matches!(with_parts(namesake), Err(StatusReport::BadState { .. })));
+        let found = with_parts(&format!("{CONTAINER}{namesake}"));
+        assert!(
+            matches!(found, Err(StatusReport::MemberIdIsImplicit { bad_ids, .. }) if bad_ids == ["B-podman-0"])
+        );
+    }
 }
