@@ -6,6 +6,7 @@
 mod action;
 mod changes;
 mod collectives;
+mod course;
 mod declared;
 mod edges;
 mod fence_requests;

@@ -1,6 +1,7 @@
-//! The starts, stops, promotions, demotions and live migrations of a primitive (AC4, MG1 to MG3).
+//! Turns the course of a primitive into actions (AC4.7 to AC4.11, MG2).
 
 use super::Operation::{Demote, MigrateFrom, MigrateTo, Monitor, Promote, Start, Stop};
+use super::course::{Course, Part, Spread, Step};
 use super::declared::declare;
 use super::request::{Key, request, request_key};
 use super::{
@@ -18,59 +19,34 @@ pub(super) fn request_for(inputs: Inputs<'_>, plan: &mut Actions, id: ResourceId
     if !options.has_quorum && options.no_quorum_policy == QuorumPolicy::Demote && goal.role > Role::Started {
         goal.next_role = goal.next_role.min(Role::Unpromoted);
     }
-    let goal = *goal;
-    let current = plan.goals.current_node(inputs, id);
-    // AC4.2
-    let route = current.zip(goal.node).map(|(source, target)| Migration { source, target });
-    let route = route.filter(|route| route.source != route.target && goal.next_role >= Role::Started);
+    let course = Course::of(inputs, plan, id);
+    match course.spread {
+        Spread::Single | Spread::MigrationContinues => {}
+        Spread::MigrationAbandoned => plan.goals[id].partial_migration = None,
+        Spread::Multiple(policy) => {
+            let (name, count) = (&inputs.resource(id).id, inputs.active_nodes(id).len());
+            plan.messages.error(format!("Resource {name} might be active on {count} nodes"));
+            plan.goals[id].stops_unexpected = policy == MultipleActive::StopUnexpected;
+        }
+    }
 
     let mut primitive = Primitive { inputs, plan, id };
-    let mut migration = route.filter(|route| primitive.can_migrate(*route));
     for &source in inputs.state.resource_state(id).dangling_sources.iter().rev() {
         primitive.request(Stop, source, Some(Cause::UnfinishedMigration));
     }
-    let mut restart = None;
-    if goal.partial_migration.is_none() {
-        restart = primitive.check_multiply_active();
-    } else if migration != goal.partial_migration || inputs.active_nodes(id).len() != 2 {
-        // MG3.2
-        primitive.plan.goals[id].partial_migration = None;
-        (migration, restart) = (None, Some(Cause::UnfinishedMigration));
+    let is_pending = primitive.plan.goals[id].has_pending_start;
+    if is_pending || course.stays_on.is_some() {
+        let start = primitive.optional_start();
+        if is_pending {
+            primitive.plan.table[start].flags |= Flags::KEPT;
+        }
     }
-    if goal.has_pending_start {
-        let key = Key { resource: id, operation: Start, interval_ms: 0 };
-        let start = request_key(inputs, primitive.plan, key, goal.node, None);
-        primitive.plan.table[start].flags |= Flags::KEPT;
-    }
-    let restart = restart.or(primitive.restart_cause(route.is_some()));
-    let is_promoted_again = route.is_none() && goal.failed && !goal.must_stop;
-    primitive.cycle(restart, is_promoted_again);
-    for &phase in role_change(goal.role, goal.next_role) {
-        primitive.phase(phase, Some(Cause::RoleChange), None);
+    for step in course.steps.into_iter().flatten() {
+        primitive.step(step, course.spared);
     }
     recurring::request_for(inputs, primitive.plan, id);
-    if let Some(migration) = migration {
+    if let Some(migration) = course.migration {
         primitive.migrate(migration);
-    }
-}
-
-/// AC4.6.
-fn role_change(from: Role, to: Role) -> &'static [Phase] {
-    use Phase::{Demote, Promote, Start, Stop};
-
-    match (from, to) {
-        (Role::Unknown | Role::Started | Role::Unpromoted, Role::Stopped) => &[Stop],
-        (Role::Unknown, Role::Started | Role::Unpromoted) | (Role::Unpromoted, Role::Started) => {
-            &[Stop, Start]
-        }
-        (Role::Unknown, Role::Promoted) => &[Stop, Start, Promote],
-        (Role::Stopped, Role::Started | Role::Unpromoted) => &[Start],
-        (Role::Stopped, Role::Promoted) => &[Start, Promote],
-        (Role::Started | Role::Unpromoted, Role::Promoted) => &[Promote],
-        (Role::Promoted, Role::Stopped) => &[Demote, Stop],
-        (Role::Promoted, Role::Started) => &[Demote, Stop, Start],
-        (Role::Promoted, Role::Unpromoted) => &[Demote],
-        _ => &[],
     }
 }
 
@@ -85,82 +61,30 @@ impl Primitive<'_> {
         request(self.inputs, self.plan, self.id, operation, node, cause)
     }
 
-    /// MG1.2.
-    fn can_migrate(&self, Migration { source, target }: Migration) -> bool {
-        let (goal, nodes) = (&self.plan.goals[self.id], &self.plan.goals.nodes);
-        self.inputs.state.resource_state(self.id).allow_migrate
-            && goal.managed
-            && !(goal.failed || goal.has_pending_start || nodes[source].unclean || nodes[target].unclean)
+    /// A start on the assigned node, or without a node.
+    fn optional_start(&mut self) -> ActionIdx {
+        let (key, node) =
+            (Key { resource: self.id, operation: Start, interval_ms: 0 }, self.plan.goals[self.id].node);
+        request_key(self.inputs, self.plan, key, node, None)
     }
 
-    /// AC4.3. Returns the cause of a restart, if the policy calls for one.
-    fn check_multiply_active(&mut self) -> Option<Cause> {
-        self.plan.goals.counted_nodes(self.inputs, self.id).nth(1)?;
-        let resource = self.inputs.resource(self.id);
-        let count = self.inputs.active_nodes(self.id).len();
-        self.plan.messages.error(format!("Resource {} might be active on {count} nodes", resource.id));
-        self.plan.goals[self.id].stops_unexpected =
-            resource.multiple_active == MultipleActive::StopUnexpected;
-        matches!(resource.multiple_active, MultipleActive::StopStart | MultipleActive::StopUnexpected)
-            .then_some(Cause::MultiplyActive)
-    }
-
-    /// The other cases of AC4.4.
-    fn restart_cause(&mut self, moves: bool) -> Option<Cause> {
-        let goal = self.plan.goals[self.id];
-        if moves {
-            Some(Cause::Move)
-        } else if goal.failed {
-            goal.must_stop.then_some(Cause::Failure)
-        } else if goal.blocked {
-            Some(Cause::Blocked)
-        } else if goal.role > Role::Started && self.inputs.is_active(self.id) {
-            let start = self.request(Start, goal.node?, None);
-            self.plan.table[start].cause
-        } else {
-            None
+    /// AC4.7 and AC4.8.
+    fn step(&mut self, Step { phase, part, cause }: Step, spared: Option<NodeIdx>) {
+        let keeps_running = spared.is_some() && part == Part::Cycle;
+        let active = self.inputs.active_nodes(self.id);
+        let last = spared.filter(|node| !keeps_running && active.contains(node));
+        let nodes = active.iter().copied().filter(|node| Some(*node) != spared).chain(last);
+        let mut raising = None;
+        match (phase, self.plan.goals[self.id].node) {
+            (Phase::Demote, _) => nodes.for_each(|node| _ = self.request(Demote, node, cause)),
+            (Phase::Stop, _) => nodes.for_each(|node| self.stop(node, cause, keeps_running)),
+            (Phase::Start, Some(node)) => raising = Some(self.start(node, cause)),
+            (Phase::Start, None) => raising = Some(self.optional_start()),
+            (Phase::Promote, Some(node)) => raising = self.promote(node, cause),
+            (Phase::Promote, None) => {}
         }
-    }
-
-    /// AC4.5.
-    fn cycle(&mut self, restart: Option<Cause>, is_promoted_again: bool) {
-        let goal = self.plan.goals[self.id];
-        let spared = goal.node.filter(|_| goal.stops_unexpected && goal.next_role > Role::Stopped);
-        for &phase in role_change(goal.role, Role::Stopped) {
-            self.phase(phase, restart, spared);
-        }
-        if !goal.blocked && goal.next_role >= goal.role {
-            for &phase in role_change(Role::Stopped, goal.role) {
-                let recovery = (phase == Phase::Promote && is_promoted_again).then_some(Cause::Failure);
-                self.phase(phase, restart.or(recovery), spared);
-            }
-        }
-    }
-
-    /// AC4.7. The primitive keeps running on the `spared` node (AC4.8).
-    fn phase(&mut self, phase: Phase, cause: Option<Cause>, spared: Option<NodeIdx>) {
-        if phase.lowers_role() {
-            for &node in self.inputs.active_nodes(self.id).iter().filter(|node| Some(**node) != spared) {
-                if phase == Phase::Stop {
-                    self.stop(node, cause, spared.is_some());
-                } else {
-                    self.request(Demote, node, cause);
-                }
-            }
-        } else if let Some(node) = self.plan.goals[self.id].node {
-            let action =
-                if phase == Phase::Start { Some(self.start(node, cause)) } else { self.promote(node, cause) };
-            if let Some(action) = action.filter(|_| spared.is_some()) {
-                self.plan.table[action].flags |= Flags::PSEUDO;
-            }
-        } else if phase == Phase::Start {
-            request_key(
-                self.inputs,
-                self.plan,
-                Key { resource: self.id, operation: Start, interval_ms: 0 },
-                None,
-                None,
-            );
+        if let Some(action) = raising.filter(|_| keeps_running) {
+            self.plan.table[action].flags |= Flags::PSEUDO;
         }
     }
 

@@ -4,7 +4,7 @@ use cib_model::fast_hash::FastMap;
 
 use super::Operation::{Monitor, ReloadAgent, Start, Stop};
 use super::declared::declare;
-use super::remote::{self, Connection};
+use super::remote::Link;
 use super::request::{NOT_RUNNING, RUNNING_PROMOTED, assess};
 use super::{Action, ActionIdx, Actions, Cause, Inputs, Kind, Marks, fence_requests};
 use crate::config::{Bundle, Details, NodeKind};
@@ -20,13 +20,10 @@ pub(super) fn request_all(inputs: Inputs<'_>, plan: &mut Actions) {
     let mut prober =
         Prober { inputs, plan, assigned: FastMap::default(), has_unique_parts: FastMap::default() };
     for &node in inputs.nodes() {
-        let (condition, configured) = (prober.plan.goals.nodes[node], inputs.state.node(node));
+        let condition = prober.plan.goals.nodes[node];
         if !condition.online {
             // PR1.2
-            let connection = configured.connection.filter(|_| configured.kind == NodeKind::Remote);
-            if connection.is_some_and(|connection| {
-                remote::state(inputs, prober.plan, connection, node) == Connection::Lost
-            }) {
+            if Link::to(inputs, &prober.plan.goals, node) == Some(Link::Lost) {
                 fence_requests::request(inputs, prober.plan, node, FenceReason::ConnectionLost);
             }
         } else if !condition.unclean && inputs.state.node_state(node).allows_probes {

@@ -3,153 +3,212 @@
 use base::Task;
 
 use super::Operation::{ClearFailcount, Demote, MigrateFrom, MigrateTo, Promote, Start, Stop};
-use super::{Action, ActionIdx, Actions, Cause, Inputs, Marks, Operation, declared, fence_requests};
+use super::declared::{self, End};
+use super::{
+    Action, ActionIdx, ActionTable, Actions, Cause, Goals, Inputs, Marks, Operation, fence_requests,
+};
+use crate::ids::IndexVec;
 use crate::observed::FenceReason;
-use crate::{NodeIdx, ResourceIdx, Role};
+use crate::{NodeIdx, Role};
 
-/// The state of a remote node's connection.
+/// How a remote or guest node can be reached during the transition (RM1): the rows of RM2.1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Connection {
-    Up,
+pub(super) enum Link {
+    Kept,
+    Opening,
     Closing,
-    Absent,
+    Closed,
+    Paused,
     Lost,
+    Guest,
+    FailedGuest,
 }
 
-/// What an action needs of its node's connection.
+/// Where a connection is now.
+enum Holder {
+    Healthy,
+    Unusable,
+    Unclean,
+    Nowhere,
+}
+
+/// What is to become of a connection.
+enum Prospect {
+    Runs,
+    Ends,
+    Pauses,
+    Fails,
+}
+
+/// The columns of RM2.1.
+enum Purpose {
+    Activate,
+    Vacate,
+    Demote,
+    Probe,
+    Monitor,
+    OtherRecurring,
+    Other,
+}
+
+/// The cells of RM2.1.
+#[derive(Clone, Copy)]
 enum Need {
-    Nothing,
-    After(Marks),
-    Before(Marks),
+    AfterConnection(Marks),
+    BeforeConnection(Marks),
+    AfterLauncher,
+    Fencing,
 }
 
-/// RM1.1.
-pub(super) fn state(
-    inputs: Inputs<'_>,
-    plan: &Actions,
-    connection: ResourceIdx,
-    node: NodeIdx,
-) -> Connection {
-    let goal = &plan.goals[connection];
-    let holder = plan.goals.current_node(inputs, connection).map(|holder| plan.goals.nodes[holder]);
-    if goal.node.is_some() && goal.next_role != Role::Stopped {
+impl Link {
+    /// `None` for a node without a connection.
+    pub fn to(inputs: Inputs<'_>, goals: &Goals, node: NodeIdx) -> Option<Link> {
+        let connection = inputs.state.node(node).connection?;
+        if let Some(launcher) = inputs.launcher(connection) {
+            return Some(if goals[launcher].failed { Link::FailedGuest } else { Link::Guest });
+        }
+        let (goal, remote) = (&goals[connection], inputs.state.node_state(node));
         let is_migrating = goal.partial_migration.is_some() && inputs.active_nodes(connection).len() > 1;
-        let is_up = holder.is_some_and(|holder| holder.is_online_and_clean()) && !is_migrating;
-        return if is_up { Connection::Up } else { Connection::Absent };
-    }
-    let remote = inputs.state.node_state(node);
-    let awaits_reconnect = goal.next_role == Role::Stopped
-        && inputs.resource(connection).reconnect_interval_ms > 0
-        && remote.was_fenced
-        && remote.attribute("shutdown").is_none_or(|value| value == "0");
-    if holder.is_some_and(|holder| holder.unclean) {
-        Connection::Lost
-    } else if !goal.failed {
-        Connection::Closing
-    } else if awaits_reconnect {
-        Connection::Absent
-    } else {
-        Connection::Lost
-    }
-}
-
-pub(super) fn declare(inputs: Inputs<'_>, plan: &mut Actions) {
-    if inputs.state.config.nodes.iter().all(|node| node.connection.is_none()) {
-        return;
-    }
-    for id in plan.table.ids().rev() {
-        let action = plan.table[id];
-        let (Some(resource), Some(node)) = (action.resource, action.node) else { continue };
-        // RM4.2
-        if action.operation == ClearFailcount && inputs.resource(resource).is_connection {
-            declared::declare(inputs, plan, id, (resource, Start), Marks::PLAIN);
-            continue;
-        }
-        let Some(connection) = inputs.state.node(node).connection.filter(|_| !action.is_pseudo()) else {
-            continue;
+        let holder = match goals.current_node(inputs, connection).map(|holder| goals.nodes[holder]) {
+            None => Holder::Nowhere,
+            Some(holder) if holder.unclean => Holder::Unclean,
+            Some(holder) if holder.online && !is_migrating => Holder::Healthy,
+            Some(_) => Holder::Unusable,
         };
-        // RM4.1
-        if action.operation == Start {
-            let stops =
-                plan.table.matching(resource, Stop).rev().filter(|stop| plan.table[*stop].node != Some(node));
-            for stop in stops.collect::<Vec<_>>() {
-                declared::declare(inputs, plan, (connection, Start), stop, Marks::PLAIN);
-            }
-        }
-        let need = match inputs.launcher(connection) {
-            Some(launcher) => on_guest(inputs, plan, id, launcher),
-            None => on_remote(inputs, plan, &action, connection, node),
+        let may_return = inputs.resource(connection).reconnect_interval_ms > 0
+            && remote.was_fenced
+            && remote.attribute("shutdown").is_none_or(|value| value == "0");
+        let prospect = match (goal.node.is_some() && goal.next_role != Role::Stopped, goal.failed, may_return)
+        {
+            (true, _, _) => Prospect::Runs,
+            (false, false, _) => Prospect::Ends,
+            (false, true, true) => Prospect::Pauses,
+            (false, true, false) => Prospect::Fails,
         };
-        order(inputs, plan, id, connection, need);
+        let row = match holder {
+            Holder::Healthy => [Link::Kept, Link::Closing, Link::Paused, Link::Lost],
+            Holder::Unusable => [Link::Opening, Link::Closing, Link::Paused, Link::Lost],
+            Holder::Unclean => [Link::Opening, Link::Lost, Link::Lost, Link::Lost],
+            Holder::Nowhere => [Link::Opening, Link::Closed, Link::Paused, Link::Lost],
+        };
+        Some(row[prospect as usize])
+    }
+
+    /// RM2.1.
+    fn needs(self, purpose: Purpose) -> &'static [Need] {
+        const NONE: &[Need] = &[];
+        const AFTER: &[Need] = &[Need::AfterConnection(Marks::empty())];
+        const RENEW: &[Need] = &[Need::AfterConnection(Marks::TRIGGER)];
+        const RELAUNCH: &[Need] = &[Need::AfterLauncher, AFTER[0]];
+        const BEFORE: &[Need] = &[Need::BeforeConnection(Marks::empty())];
+        const DRAIN: &[Need] = &[Need::BeforeConnection(Marks::UNWIND)];
+        const HOLD: &[Need] = &[Need::BeforeConnection(Marks::GATE)];
+        const FENCE: &[Need] = &[Need::Fencing];
+        const FENCE_AFTER: &[Need] = &[Need::Fencing, AFTER[0]];
+
+        #[rustfmt::skip]
+        let row = match self {
+            //                    Activate  Vacate  Demote  Probe        Monitor OtherRecurring Other
+            Link::Kept =>        [AFTER,    DRAIN,  NONE,   AFTER,       RENEW,  RENEW,         AFTER],
+            Link::Opening =>     [AFTER,    AFTER,  AFTER,  AFTER,       RENEW,  RENEW,         AFTER],
+            Link::Closing =>     [AFTER,    DRAIN,  NONE,   HOLD,        RENEW,  RENEW,         HOLD],
+            Link::Closed =>      [AFTER,    DRAIN,  NONE,   AFTER,       RENEW,  RENEW,         AFTER],
+            Link::Paused =>      [AFTER,    DRAIN,  AFTER,  AFTER,       RENEW,  RENEW,         AFTER],
+            Link::Lost =>        [RENEW,    FENCE,  NONE,   FENCE_AFTER, RENEW,  RENEW,         AFTER],
+            Link::Guest =>       [RELAUNCH, BEFORE, BEFORE, AFTER,       RENEW,  NONE,          AFTER],
+            Link::FailedGuest => [RELAUNCH, NONE,   NONE,   AFTER,       RENEW,  NONE,          AFTER],
+        };
+        row[purpose as usize]
     }
 }
 
-fn order(inputs: Inputs<'_>, plan: &mut Actions, id: ActionIdx, other: ResourceIdx, need: Need) {
-    match need {
-        Need::Nothing => {}
-        Need::After(marks) => {
-            declared::declare(inputs, plan, (other, Start), id, marks | Marks::GATE | Marks::CROSS_GUEST)
-        }
-        Need::Before(marks) => declared::declare(inputs, plan, id, (other, Stop), marks | Marks::CROSS_GUEST),
-    }
-}
-
-/// RM2.
-fn on_remote(
-    inputs: Inputs<'_>,
-    plan: &mut Actions,
-    action: &Action,
-    connection: ResourceIdx,
-    node: NodeIdx,
-) -> Need {
-    let after = Need::After(Marks::empty());
-    if action.interval_ms > 0 {
-        return Need::After(Marks::TRIGGER);
-    }
-    match (action.operation, state(inputs, plan, connection, node)) {
-        (Start | Promote, state) => Need::After(Marks::TRIGGER.when(state == Connection::Lost)),
-        (Stop | MigrateTo | MigrateFrom, Connection::Lost) => {
-            fence_requests::request(inputs, plan, node, FenceReason::ConnectionLostWhileActive);
-            Need::Nothing
-        }
-        (Stop | MigrateTo | MigrateFrom, state) => {
-            let uses_current = state == Connection::Up || plan.goals[connection].next_role == Role::Stopped;
-            if uses_current { Need::Before(Marks::UNWIND) } else { after }
-        }
-        (Demote, Connection::Absent) => after,
-        (Demote, _) => Need::Nothing,
-        (_, Connection::Closing) if inputs.is_active(connection) => Need::Before(Marks::GATE),
-        (_, Connection::Lost) if action.is_probe() => {
-            fence_requests::request(inputs, plan, node, FenceReason::ConnectionLostWhileUnknown);
-            after
-        }
-        _ => after,
-    }
-}
-
-/// RM3.1.
-fn on_guest(inputs: Inputs<'_>, plan: &mut Actions, id: ActionIdx, launcher: ResourceIdx) -> Need {
-    if plan.table[id].interval_ms > 0 {
-        let counts_as_monitor = matches!(
-            plan.table.task(id),
-            Task::Monitor
+impl Purpose {
+    fn of(table: &ActionTable, id: ActionIdx) -> Purpose {
+        match (table[id].interval_ms, table[id].operation) {
+            (0, Start | Promote) => Purpose::Activate,
+            (0, Stop | MigrateTo | MigrateFrom) => Purpose::Vacate,
+            (0, Demote) => Purpose::Demote,
+            (0, Operation::Monitor) => Purpose::Probe,
+            (0, _) => Purpose::Other,
+            _ => match table.task(id) {
+                Task::Monitor
                 | Task::Notify
                 | Task::Notified
                 | Task::Running
                 | Task::Stopped
                 | Task::Promoted
-                | Task::Demoted
-        );
-        return if counts_as_monitor { Need::After(Marks::TRIGGER) } else { Need::Nothing };
-    }
-    match plan.table[id].operation {
-        Start | Promote => {
-            order(inputs, plan, id, launcher, Need::After(Marks::TRIGGER));
-            Need::After(Marks::empty())
+                | Task::Demoted => Purpose::Monitor,
+                _ => Purpose::OtherRecurring,
+            },
         }
-        Stop | Demote | MigrateTo | MigrateFrom if plan.goals[launcher].failed => Need::Nothing,
-        Stop | Demote | MigrateTo | MigrateFrom => Need::Before(Marks::empty()),
-        _ => Need::After(Marks::empty()),
+    }
+}
+
+/// What the actions on remote and guest nodes need, for the newest action first.
+#[derive(Default)]
+struct Requirements {
+    orderings: Vec<(End, End, Marks)>,
+    fencing: Vec<(NodeIdx, FenceReason)>,
+}
+
+impl Requirements {
+    fn of(inputs: Inputs<'_>, goals: &Goals, table: &ActionTable) -> Requirements {
+        let links: IndexVec<NodeIdx, _> =
+            goals.nodes.indices().map(|node| Link::to(inputs, goals, node)).collect();
+        let mut all = Requirements::default();
+        if links.iter().all(Option::is_none) {
+            return all;
+        }
+        for id in table.ids().rev() {
+            let (action, this) = (table[id], End::Action(id));
+            let (Some(resource), Some(node)) = (action.resource, action.node) else { continue };
+            // RM4.2
+            if action.operation == ClearFailcount && inputs.resource(resource).is_connection {
+                all.orderings.push((this, End::All(resource, Start), Marks::PLAIN));
+                continue;
+            }
+            let (Some(link), Some(connection), false) =
+                (links[node], inputs.state.node(node).connection, action.is_pseudo())
+            else {
+                continue;
+            };
+            // RM4.1
+            if action.operation == Start {
+                let elsewhere =
+                    table.matching(resource, Stop).rev().filter(|stop| table[*stop].node != Some(node));
+                all.orderings
+                    .extend(elsewhere.map(|stop| (End::All(connection, Start), stop.into(), Marks::PLAIN)));
+            }
+            let after = |first, marks: Marks| {
+                (End::All(first, Start), this, marks | Marks::GATE | Marks::CROSS_GUEST)
+            };
+            for need in link.needs(Purpose::of(table, id)) {
+                match *need {
+                    Need::AfterConnection(marks) => all.orderings.push(after(connection, marks)),
+                    Need::BeforeConnection(marks) => {
+                        all.orderings.push((this, End::All(connection, Stop), marks | Marks::CROSS_GUEST))
+                    }
+                    Need::AfterLauncher => all
+                        .orderings
+                        .extend(inputs.launcher(connection).map(|launcher| after(launcher, Marks::TRIGGER))),
+                    Need::Fencing if action.is_probe() => {
+                        all.fencing.push((node, FenceReason::ConnectionLostWhileUnknown))
+                    }
+                    Need::Fencing => all.fencing.push((node, FenceReason::ConnectionLostWhileActive)),
+                }
+            }
+        }
+        all
+    }
+}
+
+pub(super) fn declare(inputs: Inputs<'_>, plan: &mut Actions) {
+    let Requirements { orderings, fencing } = Requirements::of(inputs, &plan.goals, &plan.table);
+    for (first, then, marks) in orderings {
+        declared::declare(inputs, plan, first, then, marks);
+    }
+    for (node, reason) in fencing {
+        fence_requests::request(inputs, plan, node, reason);
     }
 }
 

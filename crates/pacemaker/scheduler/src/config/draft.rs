@@ -8,6 +8,7 @@ use xml::Element;
 
 use super::definition::Templates;
 use super::{CloneSettings, Configuration, Definition, Details, GroupSettings, Kind, Resource, meta};
+use crate::Messages;
 
 /// The most instances of a clone or replicas of a bundle, so that a typo cannot exhaust memory (C5.2, E2.1).
 pub(super) const INSTANCES_MAX: u32 = 1000;
@@ -142,7 +143,14 @@ pub(super) fn clone(
     let mut instance = read(config, content, templates, &[&[&resource], ancestors].concat())?;
     Arc::make_mut(&mut instance.resource.meta).add("clone-max", settings.max.to_string());
 
-    if instance.force_anonymous() {
+    // C4.3 also counts the members that C4.1 has rejected.
+    let has_rejected_member = resource.is_unique
+        && resource.is_promotable
+        && content.children_named("primitive").any(|member| {
+            Definition::read(member, templates, &mut Messages::default())
+                .is_some_and(|member| !member.agent.has_class("ocf") && !member.agent.has_class("stonith"))
+        });
+    if instance.force_anonymous() || has_rejected_member {
         config.messages.warning(format!("Ignoring globally-unique for {id} because only OCF and fence agents can tell their instances apart"));
         resource.is_unique = false;
         resource.details =

@@ -3,8 +3,9 @@
 use base::{OcfExit, OpStatus, Task};
 use cib_model::status::Record;
 
+use super::expiry::Expiry;
 use super::{
-    BlockReason, Failure, HistoryReason, PendingOperation, ScoreChange, expiry, migration, policy, resources,
+    BlockReason, Failure, HistoryReason, PendingOperation, ScoreChange, merge, migration, policy, resources,
 };
 use crate::config::Policy;
 use crate::{ClusterState, Level, Messages, NodeIdx, ResourceIdx, Role, Topic};
@@ -157,7 +158,8 @@ impl<'a> Entry<'a> {
         else {
             return;
         };
-        let has_expired = expiry::check(state, &report);
+        let expiry @ Expiry { has_expired, .. } = Expiry::of(state, &report);
+        merge::expiry(state, &report, expiry);
 
         // H4.2
         if report.exit != report.exit.effective() && !has_expired {
@@ -316,7 +318,7 @@ impl<'a> Entry<'a> {
         if state.config.options.symmetric || report.exit != OcfExit::NOT_INSTALLED {
             state.observed.messages.push(
                 Level::Situation,
-                Topic::FailedOperation,
+                Topic::FailedAction,
                 report.unexpected_result(state),
             );
             report.list(state);

@@ -1,73 +1,118 @@
-//! When a failure expires, and when failures are cleared (F2).
+//! Whether a record has expired, and whether it clears its resource's failures (F2). This module only reads the state.
 
 use base::{OcfExit, OpStatus, Score, Task};
 use cib_model::text::ms_to_s;
 
 use super::entry::Report;
-use super::{Demand, FailCount, fail_counts};
-use crate::ClusterState;
-use crate::digest::{Subject, Verdict};
+use super::{FailCount, fail_counts};
+use crate::{ClusterState, NodeIdx, ResourceIdx};
 
-/// Returns whether the record has expired, and clears the resource's failures if the record gives a reason to.
-pub(super) fn check(state: &mut ClusterState, report: &Report<'_>) -> bool {
-    if report.status == OpStatus::NotInstalled {
-        return false;
-    }
-    let Report { resource, node, record, .. } = *report;
-    let timeout_s =
-        |state: &ClusterState| i64::from(ms_to_s(state.resource_state(resource).failure_timeout_ms));
-    let reconnects = state.resource(resource).reconnect_interval_ms > 0;
-    let node_to_fence =
-        state.resource(resource).remote_node.filter(|_| reconnects && state.config.options.fencing_enabled);
-
-    let (mut is_old, mut count) = (false, FailCount::default());
-    if timeout_s(state) > 0
-        && let Some(changed_s) = record.changed_s()
-    {
-        let awaits_fencing = report.task == Task::Monitor
-            && report.interval_ms > 0
-            && node_to_fence.is_some_and(|remote| !state.node_state(remote).was_fenced);
-        is_old = !awaits_fencing && state.config.settings.now_s >= changed_s.saturating_add(timeout_s(state));
-        // The proposal uses the timeout as it is before F1.4 can reset it.
-        let lifetime_s = timeout_s(state) + 1;
-        count = fail_counts::consult(state, resource, node, std::iter::once(record));
-        if count.effective != Score::ZERO && count.last_failure_s > 0 {
-            let expiry_s = count.last_failure_s.saturating_add(lifetime_s);
-            state.observed.recheck.propose(expiry_s);
-        }
-    }
-    let has_timed_out = is_old && count.effective == Score::ZERO;
-
-    // F2.4
-    let clears = if has_timed_out {
-        count.total != Score::ZERO || (reconnects && record.is_last_failure())
-    } else {
-        record.is_last_failure()
-            && matches!(report.task, Task::Start | Task::Monitor)
-            && parameters_changed(state, report)
-    };
-    if clears {
-        let managed = state.resource_state(resource).managed;
-        state.observed.demands.push(Demand::ClearFailures {
-            resource,
-            node,
-            managed,
-            after_fencing: node_to_fence,
-        });
-    }
-    let shows_state = report.is_probe()
-        && matches!(report.exit.effective(), OcfExit::OK | OcfExit::NOT_RUNNING | OcfExit::RUNNING_PROMOTED);
-    has_timed_out && !shows_state
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Expiry {
+    pub has_expired: bool,
+    pub clearing: Clearing,
+    /// F1.4.
+    pub cancels_timeout: bool,
+    /// F2.5.
+    pub recheck_s: Option<i64>,
 }
 
-fn parameters_changed(state: &mut ClusterState, report: &Report<'_>) -> bool {
-    if state.resource(report.resource).uses_host_address {
-        state.observed.deferred_failures.push(report.failure());
-        return false;
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) enum Clearing {
+    #[default]
+    No,
+    /// Only if the resource's parameters have changed since the record.
+    IfChanged,
+    Yes,
+}
+
+#[derive(Clone, Copy)]
+enum Age {
+    Recent,
+    Old,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Counter {
+    Empty,
+    Frozen,
+    Running,
+    Lapsed,
+}
+
+/// The facts of F2.1.
+#[derive(Clone, Copy)]
+struct Timing {
+    age: Age,
+    counter: Counter,
+    /// The first second at which the last failure is older than the timeout.
+    lapses_s: Option<i64>,
+}
+
+impl Timing {
+    fn of(state: &ClusterState, report: &Report<'_>) -> Option<Timing> {
+        let timeout_s = i64::from(ms_to_s(state.resource_state(report.resource).failure_timeout_ms));
+        if timeout_s == 0 {
+            return None;
+        }
+        let is_due = state.config.settings.now_s >= report.record.changed_s()?.saturating_add(timeout_s);
+        let awaits_fencing = report.task == Task::Monitor
+            && report.interval_ms > 0
+            && fenced_before_reconnect(state, report.resource)
+                .is_some_and(|node| !state.node_state(node).was_fenced);
+        let FailCount { total, effective, last_failure_s } = state.fail_count(report.resource, report.node);
+        Some(Timing {
+            age: if is_due && !awaits_fencing { Age::Old } else { Age::Recent },
+            counter: match (total, effective) {
+                (Score::ZERO, _) => Counter::Empty,
+                _ if total > Score::ZERO && fail_counts::blocks(state, report.resource, report.record) => {
+                    Counter::Frozen
+                }
+                (_, Score::ZERO) => Counter::Lapsed,
+                _ => Counter::Running,
+            },
+            lapses_s: (last_failure_s > 0).then(|| last_failure_s.saturating_add(timeout_s + 1)),
+        })
     }
-    let (mut comparer, mut recheck) = (std::mem::take(&mut state.observed.comparer), state.observed.recheck);
-    let subject = Subject { resource: report.resource, node: report.node, host: None };
-    let verdict = comparer.compare(state, subject, report.record, &mut recheck).verdict;
-    (state.observed.comparer, state.observed.recheck) = (comparer, recheck);
-    matches!(verdict, Verdict::Changed | Verdict::Restart)
+}
+
+impl Expiry {
+    /// F2.2.
+    pub fn of(state: &ClusterState, report: &Report<'_>) -> Expiry {
+        if report.status == OpStatus::NotInstalled {
+            return Expiry::default();
+        }
+        let timing = Timing::of(state, report);
+        let last_failure = report.record.is_last_failure().then_some(&report.task);
+        let reconnects = state.resource(report.resource).reconnect_interval_ms > 0;
+        let (is_obsolete, clearing) = match (timing.map(|timing| (timing.age, timing.counter)), last_failure)
+        {
+            (Some((Age::Old, Counter::Lapsed)), _) => (true, Clearing::Yes),
+            (Some((Age::Old, Counter::Empty)), Some(_)) if reconnects => (true, Clearing::Yes),
+            (Some((Age::Old, Counter::Empty)), _) => (true, Clearing::No),
+            (_, Some(Task::Start | Task::Monitor)) => (false, Clearing::IfChanged),
+            _ => (false, Clearing::No),
+        };
+        let shows_state = report.is_probe()
+            && matches!(
+                report.exit.effective(),
+                OcfExit::OK | OcfExit::NOT_RUNNING | OcfExit::RUNNING_PROMOTED
+            );
+        Expiry {
+            has_expired: is_obsolete && !shows_state,
+            clearing,
+            cancels_timeout: timing.is_some_and(|timing| timing.counter == Counter::Frozen),
+            recheck_s: timing
+                .filter(|timing| timing.counter != Counter::Lapsed)
+                .and_then(|timing| timing.lapses_s),
+        }
+    }
+}
+
+/// The node of a connection with a reconnect interval, if fencing is enabled.
+pub(super) fn fenced_before_reconnect(state: &ClusterState, resource: ResourceIdx) -> Option<NodeIdx> {
+    let resource = state.resource(resource);
+    resource
+        .remote_node
+        .filter(|_| resource.reconnect_interval_ms > 0 && state.config.options.fencing_enabled)
 }

@@ -84,7 +84,7 @@ impl FailCount {
 }
 
 /// Returns the fail count, after cancelling the failure timeout if one of the records is a failure that blocks (F1.4).
-pub(super) fn consult<'a>(
+fn consult<'a>(
     state: &mut ClusterState,
     primitive: ResourceIdx,
     node: NodeIdx,
@@ -94,17 +94,22 @@ pub(super) fn consult<'a>(
         && state.fail_count(primitive, node).total > Score::ZERO
         && records.any(|record| blocks(state, primitive, record))
     {
-        state.observed.resources[primitive].failure_timeout_ms = 0;
-        let id = &state.config.resources[primitive].id;
-        state
-            .observed
-            .messages
-            .warning(format!("Ignoring failure timeout for {id} because it conflicts with on-fail=block"));
+        cancel_timeout(state, primitive);
     }
     state.fail_count(primitive, node)
 }
 
-fn blocks(state: &ClusterState, primitive: ResourceIdx, record: Record<'_>) -> bool {
+pub(super) fn cancel_timeout(state: &mut ClusterState, primitive: ResourceIdx) {
+    state.observed.resources[primitive].failure_timeout_ms = 0;
+    let id = &state.config.resources[primitive].id;
+    state
+        .observed
+        .messages
+        .warning(format!("Ignoring failure timeout for {id} because it conflicts with on-fail=block"));
+}
+
+/// Whether the record is a failure that blocks (F1.4).
+pub(super) fn blocks(state: &ClusterState, primitive: ResourceIdx, record: Record<'_>) -> bool {
     let resource = state.resource(primitive);
     resource.operations().iter().any(|op| {
         op.attributes.get("on-fail") == Some("block")

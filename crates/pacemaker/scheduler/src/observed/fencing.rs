@@ -57,6 +57,16 @@ pub(crate) fn can_be_fenced_as_observed(state: &ClusterState, node: NodeIdx) -> 
     })
 }
 
+/// Whether a request for fencing leaves the node unclean. A guest is recovered through a resource instead, even if its
+/// launcher has been removed (N5.2).
+pub(super) fn becomes_unclean(state: &ClusterState, node: NodeIdx) -> bool {
+    let connection = state.node(node).connection.map(|connection| state.resource(connection));
+    !state.node(node).is_guest()
+        && !connection.is_some_and(|connection| {
+            connection.is_orphan && connection.definition.attributes.contains("container")
+        })
+}
+
 /// The facts that decide the effect of a request for fencing. Each stage has its own revision of them.
 pub(crate) struct Standing<'a> {
     pub unclean: bool,
@@ -84,18 +94,12 @@ impl Effect {
             let outlook = if (standing.can_be_fenced)() { "will be fenced" } else { "is unclean" };
             format!("{label} node {name} {outlook}: {reason}")
         };
-        let has_lost_launcher = |connection| {
-            let connection = state.resource(connection);
-            connection.is_orphan && connection.definition.attributes.contains("container")
-        };
         let none = Effect::default();
         match (state.node(node).kind, state.config.node_launcher(node)) {
             (NodeKind::Cluster, _) if !standing.unclean => {
                 Effect { unclean: true, warning: Some(warning("Cluster")), ..none }
             }
-            (NodeKind::Remote, _) if connection.is_some_and(has_lost_launcher) => {
-                Effect { fails: connection, ..none }
-            }
+            (NodeKind::Remote, _) if !becomes_unclean(state, node) => Effect { fails: connection, ..none },
             (NodeKind::Remote, _) => {
                 let needs_reset = connection.is_none_or(standing.is_managed) && !standing.needs_reset;
                 Effect { unclean: true, needs_reset, warning: needs_reset.then(|| warning("Remote")), ..none }

@@ -5,6 +5,7 @@ mod expiry;
 mod facts;
 mod fail_counts;
 pub(crate) mod fencing;
+mod merge;
 mod migration;
 mod nodes;
 mod owner;

@@ -8,9 +8,8 @@ use cib_model::text::ms_to_s;
 use xml::Document;
 
 use super::entry::Entry;
-use super::{
-    Demand, Observed, ShutdownLock, Ticket, fail_counts, nodes, owner, records, recovery, resources,
-};
+use super::recovery::Diagnosis;
+use super::{Demand, Observed, ShutdownLock, Ticket, fail_counts, merge, nodes, owner, records, resources};
 use crate::config::{self, Configuration};
 use crate::ids::NodeSet;
 use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
@@ -162,7 +161,8 @@ impl<'a> Reader<'a> {
                 }
             }
         }
-        recovery::conclude(state, &entry, &mut self.failed_containers);
+        let diagnosis = Diagnosis::of(state, &entry);
+        self.failed_containers.extend(merge::entry(state, &entry, diagnosis));
     }
 
     fn finish(self) -> ClusterState {
