@@ -9,6 +9,8 @@ mod operations;
 mod options;
 mod policy;
 mod resource;
+#[cfg(test)]
+mod tests;
 mod tree;
 
 use std::sync::Arc;

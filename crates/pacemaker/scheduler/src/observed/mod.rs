@@ -14,6 +14,8 @@ mod reading;
 mod records;
 mod recovery;
 mod resources;
+#[cfg(test)]
+mod tests;
 
 use cib_model::fast_hash::FastMap;
 use cib_model::text::Str;

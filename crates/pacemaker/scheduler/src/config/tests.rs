@@ -1,0 +1,68 @@
+//! The specification's examples for the configuration.
+
+use super::*;
+use crate::Role;
+
+const DUMMY: &str = "<primitive id='p' class='ocf' provider='pacemaker' type='Dummy'/>";
+
+fn meta(name: &str, value: &str) -> String {
+    format!(
+        "<meta_attributes id='{name}-{value}'><nvpair id='n' name='{name}' value='{value}'/></meta_attributes>"
+    )
+}
+
+/// Two nodes with these resources and resource defaults.
+fn configured(resources: &str, defaults: &str) -> Configuration {
+    let text = format!(
+        "<cib validate-with='pacemaker-4.0'><configuration><nodes><node id='1' uname='a'/><node id='2' uname='b'/></nodes>\
+         <resources>{resources}</resources><rsc_defaults>{defaults}</rsc_defaults></configuration></cib>"
+    );
+    read(Document::parse(&text).unwrap().into(), &Settings::default())
+}
+
+fn resource<'a>(config: &'a Configuration, id: &str) -> &'a Resource {
+    &config.resources[config.resource_with_id(id).unwrap_or_else(|| panic!("there is no {id}"))]
+}
+
+/// V2.
+#[test]
+fn the_later_of_two_meta_attribute_sets_applies() {
+    for (roles, limit) in [(["Stopped", "Started"], None), (["Started", "Stopped"], Some(Role::Stopped))] {
+        let sets = roles.map(|role| meta("target-role", role)).concat();
+        let config = configured(&DUMMY.replace("/>", &format!(">{sets}</primitive>")), "");
+        assert_eq!(resource(&config, "p").role_limit, limit);
+    }
+}
+
+/// C5.1 and C5.3.
+#[test]
+fn a_clone_has_one_sticky_instance_per_node_by_default() {
+    for (defaults, stickiness) in [(String::new(), 1), (meta("resource-stickiness", "0"), 0)] {
+        let config = configured(&format!("<clone id='c'>{DUMMY}</clone>"), &defaults);
+        assert_eq!(resource(&config, "c").children.len(), 2);
+        assert_eq!(resource(&config, "p:1").stickiness.value(), stickiness);
+    }
+}
+
+/// C4.1 and C4.3.
+#[test]
+fn a_systemd_member_is_not_promotable_and_makes_its_clone_anonymous() {
+    let sets = meta("promotable", "true") + &meta("globally-unique", "true");
+    let unit = "<primitive id='unit' class='systemd' type='x'/>";
+    let config = configured(&format!("<clone id='c'>{sets}<group id='g'>{DUMMY}{unit}</group></clone>"), "");
+    assert_eq!(config.resource_with_id("unit:0"), None);
+    assert!(!resource(&config, "c").is_unique);
+}
+
+/// E2.4 and E2.6.
+#[test]
+fn a_replica_has_a_container_an_address_a_connection_and_an_instance() {
+    let settings = "<podman image='i' replicas='2'/><network ip-range-start='192.0.2.254'/>";
+    let config = configured(&format!("<bundle id='web'>{settings}{DUMMY}</bundle>"), "");
+    let replica = &resource(&config, "web").as_bundle().unwrap().replicas[1];
+    let parts = [Some(replica.container), replica.ip, replica.connection, replica.instance];
+    assert_eq!(
+        parts.map(|part| config.resources[part.unwrap()].id.as_str()),
+        ["web-podman-1", "web-ip-192.0.3.1", "web-1", "p:1"]
+    );
+}
