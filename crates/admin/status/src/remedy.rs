@@ -40,6 +40,8 @@ pub enum Remedy {
     EndStandby(String),
     EndMaintenance(String),
     /// For an unclean node, as the obstacle of a resource.
+    FenceNode(String),
+    /// The last resort after [`Remedy::FenceNode`].
     ConfirmUnclean(String),
     /// For a node whose fencing is pending.
     ConfirmPending(String),
@@ -120,6 +122,7 @@ impl Remedy {
             Self::StartNode(node) => format!("pcs cluster start {node}"),
             Self::EndStandby(node) => format!("pcs node unstandby {node}"),
             Self::EndMaintenance(node) => format!("pcs node unmaintenance {node}"),
+            Self::FenceNode(node) => format!("pcs stonith fence {node}"),
             Self::ConfirmUnclean(node) | Self::ConfirmPending(node) => format!("pcs stonith confirm {node}"),
             Self::SetProperty { name, value } => format!("pcs property set {name}={value}"),
             Self::UnifyProperty { name, value } => {
@@ -179,6 +182,7 @@ impl Remedy {
             Self::ShowMissingNodes => "shows the members and votes",
             Self::ShowMembers => "shows the members and the fencing history",
             Self::UnblockQuorum => "only after verifying that the missing nodes are powered off",
+            Self::FenceNode(_) => "if fencing has failed, after fixing the fence device",
             Self::ConfirmUnclean(_) => "only after verifying that it is powered off",
             Self::ConfirmPending(_) => "only after verifying that it is powered off",
             Self::CreateFenceDevice => {

@@ -9,7 +9,7 @@ use lexopt::{Arg, Parser, ValueExt};
 use scheduler::{Schedule, Settings};
 use serde_json::{Value, json};
 
-use super::{Answer, Reason, Roots, explain, explain_all, obstacles, text};
+use super::{Answer, Progress, Reason, Roots, explain, explain_all, obstacles, text};
 use crate::Live;
 use crate::query::{self, Failure};
 
@@ -170,6 +170,7 @@ fn answer_json(answer: &Answer) -> Value {
         "agent": answer.agent,
         "active_on": answer.active_on,
         "role": answer.role,
+        "progress": answer.progress.as_ref().map(Progress::to_json),
         "wanted_on": answer.wanted_on,
         "wanted_role": answer.wanted_role,
         "summary": text::headline(answer),

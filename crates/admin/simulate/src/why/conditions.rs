@@ -17,7 +17,7 @@ pub(super) fn of_node(schedule: &Schedule, node: NodeIdx) -> Option<Reason> {
     let name = state.node_name(node).to_string();
     let (cause, condition, remedy) = if status.unclean {
         let remedy =
-            if status::may_be_off(state, node) { Remedy::ConfirmUnclean(name) } else { Remedy::ShowMembers };
+            if status::may_be_off(state, node) { Remedy::FenceNode(name) } else { Remedy::ShowMembers };
         ("unclean", NodeCondition::Unclean, Some(remedy))
     } else if !state.node(node).is_cluster_node() && !status.online {
         ("offline", NodeCondition::Offline, None)

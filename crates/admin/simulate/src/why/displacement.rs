@@ -9,7 +9,7 @@ use scheduler::placement::{ScoreReason, ScoreStep};
 use scheduler::{NodeIdx, ResourceIdx, Role, Schedule};
 use status::Remedy;
 
-use super::{Reason, ReasonKind, causes, conditions, primitives, promotion};
+use super::{NodeCondition, Reason, ReasonKind, causes, conditions, primitives, promotion};
 use crate::what_if::list;
 
 /// A primitive, a group or a clone that is not where it is preferred, or a clone that is promoted nowhere.
@@ -178,7 +178,10 @@ fn cause(schedule: &Schedule, top: ResourceIdx, here: NodeIdx, best: NodeIdx) ->
     if let Some(reason @ Reason { kind: ReasonKind::Node(condition), .. }) =
         conditions::of_node(schedule, best)
     {
-        return Some(Reason { kind: ReasonKind::PreferredNode(condition), ..reason });
+        // A preference is no reason to fence a node.
+        let remedy =
+            if condition == NodeCondition::Unclean { Some(Remedy::ShowMembers) } else { reason.remedy };
+        return Some(Reason { kind: ReasonKind::PreferredNode(condition), remedy, ..reason });
     }
     let members = primitives(&schedule.state, top);
     if let Some(general) = conditions::of_resource(schedule, *members.first()?).into_iter().next() {

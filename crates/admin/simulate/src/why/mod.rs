@@ -7,17 +7,19 @@ mod command;
 mod conditions;
 mod displacement;
 mod obstacles;
+mod progress;
 mod promotion;
 pub mod reason;
 mod roots;
 mod text;
 mod waits;
 
-use base::{Score, Task};
+use base::Score;
 pub use causes::is_left_over;
 pub use command::main;
 pub use displacement::{Displaced, Displacement, displaced};
 pub use obstacles::{obstacle, obstacle_now};
+pub use progress::Progress;
 pub use reason::{NodeCondition, Reason, ReasonKind};
 pub use roots::{Root, Roots};
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Schedule};
@@ -33,8 +35,8 @@ pub struct Answer {
     /// Nodes on which it is active now.
     pub active_on: Vec<String>,
     pub role: &'static str,
-    /// The operation that is in progress.
-    pub pending: Option<Task>,
+    /// Qualifies `active_on` and `role`, which count a resource as active from the moment that it may be.
+    pub progress: Option<Progress>,
     /// The node and role that the scheduler has assigned.
     pub wanted_on: Option<String>,
     pub wanted_role: &'static str,
@@ -50,6 +52,8 @@ pub enum Outlook {
     Normal,
     /// It has failed, and is stopped before it starts again.
     Recovery,
+    /// It has not failed, but the transition stops it.
+    Interrupted,
     /// It is unmanaged or blocked.
     LeftAlone,
     /// It can neither stop nor start until other actions can run.
@@ -135,6 +139,7 @@ fn answers(schedule: &Schedule, resources: &[ResourceIdx]) -> impl Iterator<Item
     resources.iter().flat_map(|resource| primitives(&schedule.state, *resource)).map(move |primitive| {
         let mut answer = answer(schedule, primitive);
         answer.reasons.extend(waits.reason(schedule, primitive));
+        answer.progress = answer.progress.or_else(|| waits.progress(schedule, primitive));
         answer
     })
 }
@@ -183,7 +188,7 @@ fn answer(schedule: &Schedule, primitive: ResourceIdx) -> Answer {
         agent: agent.into_iter().filter_map(Option::as_deref).collect::<Vec<_>>().join(":"),
         active_on: observed.active_on.iter().copied().map(name).collect(),
         role: placement.role(primitive).as_str(),
-        pending: observed.pending.as_ref().map(|pending| pending.task.clone()),
+        progress: Progress::observed(state, primitive),
         wanted_on: target_node(schedule, primitive).map(name),
         wanted_role: schedule.order.next_role(primitive).as_str(),
         outlook: outlook(schedule, primitive),
@@ -197,7 +202,9 @@ fn outlook(schedule: &Schedule, primitive: ResourceIdx) -> Outlook {
         Outlook::LeftAlone
     } else if schedule.state.resource_state(primitive).failed {
         Outlook::Recovery
-    } else if waits::is_stuck(schedule, primitive) {
+    } else if waits::is_stopped_by_transition(schedule, primitive) {
+        Outlook::Interrupted
+    } else if target_node(schedule, primitive).is_none() {
         Outlook::Waiting
     } else {
         Outlook::Normal

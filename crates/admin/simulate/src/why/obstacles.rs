@@ -1,21 +1,34 @@
 //! Picks the one reason that best explains why a resource runs nowhere.
 
 use scheduler::config::QuorumPolicy;
-use scheduler::{ResourceIdx, Schedule};
+use scheduler::{ClusterState, ResourceIdx, Schedule};
 use status::Remedy;
 
+use super::reason::{Colocation, Failure};
 use super::waits::FencingWaits;
-use super::{Answer, Place, Reason, ReasonKind, answer, conditions, find, primitives, target_node};
+use super::{Answer, Place, Reason, ReasonKind, answer, conditions, primitives, target_node};
 
 /// Why a resource cannot run anywhere: a reason that applies on all nodes, or else a ban from a usable node, or else the
 /// state of the nodes.
 pub fn obstacle(schedule: &Schedule, id: &str) -> Option<Reason> {
-    first_obstacle(schedule, &idle(schedule, find(schedule, id)?)?)
+    first_obstacle(schedule, &idle(schedule, subject(schedule, id)?)?)
+}
+
+/// The resource with this ID. The configured ID of a cloned primitive stands for its stopped instance that comes closest
+/// to running.
+fn subject(schedule: &Schedule, id: &str) -> Option<ResourceIdx> {
+    let state = &schedule.state;
+    let of_clone = || {
+        let clone = state.config.outermost(state.config.resource_with_id(&format!("{id}:0"))?);
+        closest_to_running(schedule, clone, |part| state.resource(part).configured_id() == id)
+    };
+    state.config.resource_with_id(id).or_else(of_clone).or_else(|| state.find(id))
 }
 
 fn first_obstacle(schedule: &Schedule, answer: &Answer) -> Option<Reason> {
     let options = &schedule.state.config.options;
-    answer.reasons.first().cloned().or_else(|| ban(answer)).or_else(|| {
+    let general = answer.reasons.iter().find(|reason| reason.kind != ReasonKind::TargetUnpromoted);
+    general.cloned().or_else(|| ban(answer)).or_else(|| {
         if !options.has_quorum && options.no_quorum_policy != QuorumPolicy::Ignore {
             Some(conditions::no_quorum(false))
         } else if !options.symmetric && answer.nodes.iter().all(|place| place.score.is_none()) {
@@ -41,7 +54,7 @@ fn unusable_all(places: &[Place]) -> Option<Reason> {
 /// Like [`obstacle`], for the current state. If the constraints leave only an unusable node, that node is the reason: the
 /// constraints are the user's intent. A start that waits for fencing counts too.
 pub fn obstacle_now(schedule: &Schedule, id: &str) -> Option<Reason> {
-    let resource = find(schedule, id)?;
+    let resource = subject(schedule, id)?;
     if let Some(answer) = idle(schedule, resource) {
         return of_answer(schedule, &answer);
     }
@@ -79,23 +92,83 @@ pub(super) fn of_answer(schedule: &Schedule, answer: &Answer) -> Option<Reason> 
     awaited.or_else(|| first_obstacle(schedule, answer))
 }
 
-/// The first primitive of a resource that is to run nowhere.
+/// The primitives of each instance of a clone or replica of a bundle. Any other resource is its own only instance.
+pub(super) fn instances(state: &ClusterState, resource: ResourceIdx) -> Vec<Vec<ResourceIdx>> {
+    let configured = state.resource(resource);
+    if let Some(bundle) = configured.as_bundle() {
+        let parts = bundle
+            .replicas
+            .iter()
+            .map(|replica| [Some(replica.container), replica.ip, replica.connection, replica.instance]);
+        return parts.map(|parts| parts.into_iter().flatten().collect()).collect();
+    }
+    let all = primitives(state, resource);
+    all.chunk_by(|a, b| state.resource(*a).instance == state.resource(*b).instance)
+        .map(<[_]>::to_vec)
+        .collect()
+}
+
+/// A primitive of the resource that is to run nowhere.
 pub(super) fn idle(schedule: &Schedule, resource: ResourceIdx) -> Option<Answer> {
-    let found = primitives(&schedule.state, resource)
-        .into_iter()
-        .find(|part| target_node(schedule, *part).is_none())?;
-    Some(answer(schedule, found))
+    Some(answer(schedule, closest_to_running(schedule, resource, |_| true)?))
+}
+
+/// The first such primitive in the instance with the fewest unplaced ones. Another instance may be meant to be stopped.
+fn closest_to_running(
+    schedule: &Schedule,
+    resource: ResourceIdx,
+    counts: impl Fn(ResourceIdx) -> bool,
+) -> Option<ResourceIdx> {
+    let candidates = instances(&schedule.state, resource).into_iter().filter_map(|parts| {
+        let unplaced = parts.iter().filter(|part| schedule.placement.node(**part).is_none()).count();
+        Some((
+            unplaced,
+            parts.into_iter().find(|part| counts(*part) && target_node(schedule, *part).is_none())?,
+        ))
+    });
+    candidates.min().map(|(_, primitive)| primitive)
+}
+
+/// How well a ban from one node explains that a resource runs on none, the best first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Relevance {
+    /// It would rule out the other nodes too, so lifting their bans would not help.
+    Everywhere,
+    /// A failure, or another condition that nobody has configured to last.
+    Circumstance,
+    /// A rule, whose result can change by itself.
+    Rule,
+    /// A constraint that is meant to hold, such as one that keeps a database off a node without its data.
+    Intended,
+    Routine,
+}
+
+impl Relevance {
+    fn of(kind: &ReasonKind) -> Relevance {
+        match kind {
+            _ if kind.is_routine() => Relevance::Routine,
+            ReasonKind::Colocation(Colocation { missing: Some(_), .. })
+            | ReasonKind::Failure { failure: Failure::Fatal, .. }
+            | ReasonKind::TicketNotGranted
+            | ReasonKind::TicketInStandby
+            | ReasonKind::TicketLost => Relevance::Everywhere,
+            ReasonKind::Location { rule: Some(_), facts, .. } if !facts.is_empty() => Relevance::Rule,
+            ReasonKind::Location { .. }
+            | ReasonKind::Colocation(_)
+            | ReasonKind::ParentExcluded { .. }
+            | ReasonKind::InsideNode { .. }
+            | ReasonKind::NodeUnavailable
+            | ReasonKind::ExclusiveDiscovery => Relevance::Intended,
+            _ => Relevance::Circumstance,
+        }
+    }
 }
 
 /// Why a resource is banned from a usable node.
-fn ban<'a>(answer: &'a Answer) -> Option<Reason> {
+fn ban(answer: &Answer) -> Option<Reason> {
     let usable = answer.nodes.iter().filter(|place| place.unusable.is_none());
-    let last_ban = |place: &'a Place, is_cause: fn(&ReasonKind) -> bool| {
-        place.steps.iter().rfind(|step| step.to == Some(-base::INFINITY) && is_cause(&step.reason.kind))
-    };
-    // An instance of a clone finds the other nodes taken; what matters is why the remaining one is not available.
-    let specific = usable.clone().filter_map(|place| last_ban(place, |kind| !kind.is_routine()));
-    let mut bans = specific.chain(usable.filter_map(|place| last_ban(place, |_| true)));
+    let bans = usable.filter_map(|place| place.steps.last().filter(|step| step.to == Some(-base::INFINITY)));
+    let ban = bans.min_by_key(|step| Relevance::of(&step.reason.kind));
     // Any negative score keeps it off a node.
     let negative = answer
         .nodes
@@ -103,7 +176,7 @@ fn ban<'a>(answer: &'a Answer) -> Option<Reason> {
         .filter(|place| place.unusable.is_none() && place.score.is_some_and(|score| score < 0));
     let mut penalties = negative
         .filter_map(|place| place.steps.iter().rfind(|step| step.to.unwrap_or(0) < step.from.unwrap_or(0)));
-    let mut reason = bans.next().or_else(|| penalties.next())?.reason.clone();
+    let mut reason = ban.or_else(|| penalties.next())?.reason.clone();
     // The reason is shown on its own, so it has to name the nodes.
     let affected =
         answer.nodes.iter().filter(|place| place.steps.iter().any(|step| step.reason.kind == reason.kind));

@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 
-use scheduler::config::Kind;
 use scheduler::{ResourceIdx, Schedule};
 
 use super::reason::{Colocation, MissingPrimary};
@@ -95,12 +94,8 @@ impl<'a> Roots<'a> {
             });
         }
         // While one instance can run, another that is stopped may be meant to be, and is not the cause.
-        let runs = |instance: &ResourceIdx| {
-            state.config.primitives(*instance).all(|part| target_node(schedule, part).is_some())
-        };
-        if state.resource(resource).kind() == Kind::Clone
-            && state.resource(resource).children.iter().any(runs)
-        {
+        let runs = |parts: &Vec<ResourceIdx>| parts.iter().all(|part| target_node(schedule, *part).is_some());
+        if obstacles::instances(state, resource).iter().any(runs) {
             return None;
         }
         let answer = obstacles::idle(schedule, resource)?;

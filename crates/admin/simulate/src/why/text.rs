@@ -2,11 +2,12 @@
 
 use std::fmt::Write;
 
-use base::{INFINITY, Task};
+use base::INFINITY;
+use scheduler::actions::Phase;
 use status::Remedy;
 
 use super::reason::{Colocation, ColocationOrigin};
-use super::{Answer, NodeCondition, NodeGroup, Outlook, Place, Reason, ReasonKind, Root, Step};
+use super::{Answer, NodeGroup, Outlook, Place, Progress, Reason, ReasonKind, Root, Step};
 
 /// Width of a score.
 const SCORE_WIDTH: usize = 9;
@@ -20,35 +21,38 @@ fn score(value: Option<i32>) -> String {
     }
 }
 
-/// The unclean node on which the resource was active, if it has to be fenced first.
-fn awaited(answer: &Answer) -> Option<&Place> {
-    let is_unclean = |place: &&Place| place.condition() == Some(NodeCondition::Unclean);
-    answer.nodes.iter().filter(|place| answer.active_on.contains(&place.node)).find(is_unclean)
+/// What is the case and what is planned, in one sentence.
+pub(super) fn headline(answer: &Answer) -> String {
+    let condition = answer.reasons.iter().find_map(|reason| match &reason.kind {
+        ReasonKind::WaitsForFencing { node, .. } => Some(format!(" once {node} has been fenced")),
+        _ => None,
+    });
+    let (subject, condition) =
+        (format!("{} ({})", answer.resource, answer.agent), condition.unwrap_or_default());
+    match &answer.progress {
+        Some(progress @ Progress::Unknown { node: lost }) => {
+            let next = match &answer.wanted_on {
+                _ if answer.outlook == Outlook::LeftAlone => "is not under cluster control".to_string(),
+                Some(node) if answer.active_on.contains(node) => format!("is to run on {node}{condition}"),
+                Some(node) => format!("will start on {node}{condition}"),
+                None => "cannot start on any other node".to_string(),
+            };
+            format!("{subject}: {progress}. It was active on {lost}, which is unclean, and {next}.")
+        }
+        Some(Progress::InProgress { phase: Phase::Promote, node }) => {
+            format!("{subject} is being promoted on {node}.")
+        }
+        Some(Progress::InProgress { phase: Phase::Demote, node }) => {
+            format!("{subject} is being demoted on {node}.")
+        }
+        Some(progress @ Progress::InProgress { node, .. }) => format!("{subject} is {progress} on {node}."),
+        Some(Progress::WaitsForFencing { .. }) | None => {
+            format!("{subject} {}{condition}.", state_and_plan(answer))
+        }
+    }
 }
 
-/// What happens, in one sentence.
-pub(super) fn headline(answer: &Answer) -> String {
-    if let Some(lost) = awaited(answer).map(|place| &place.node) {
-        let next = match &answer.wanted_on {
-            Some(node) if answer.active_on.contains(node) => format!("is now running on {node}"),
-            Some(node) => format!("will start on {node} once {lost} has been fenced"),
-            None => "cannot start on any other node".to_string(),
-        };
-        return format!(
-            "{} ({}) was active on {lost}, which is unclean, and {next}.",
-            answer.resource, answer.agent
-        );
-    }
-    let in_progress = match answer.pending {
-        Some(Task::Start) => Some("starting"),
-        Some(Task::Stop) => Some("stopping"),
-        Some(Task::Promote) => Some("being promoted"),
-        Some(Task::Demote) => Some("being demoted"),
-        _ => None,
-    };
-    if let (Some(activity), [node]) = (in_progress, answer.active_on.as_slice()) {
-        return format!("{} ({}) is {activity} on {node}.", answer.resource, answer.agent);
-    }
+fn state_and_plan(answer: &Answer) -> String {
     let now = match answer.active_on.as_slice() {
         [] => "is stopped".to_string(),
         [node] if answer.outlook == Outlook::Recovery => format!("has failed on {node}"),
@@ -69,13 +73,14 @@ pub(super) fn headline(answer: &Answer) -> String {
         (Some(node), [here]) if node == here => match (answer.role == "Promoted", promoted) {
             (false, true) => "and will be promoted there".to_string(),
             (true, false) => "and will be demoted there".to_string(),
+            _ if answer.outlook == Outlook::Interrupted => "and will be restarted there".to_string(),
             _ => "and stays there".to_string(),
         },
         (Some(node), []) if promoted => format!("and will be promoted on {node}"),
         (Some(node), []) => format!("and will start on {node}"),
         (Some(node), _) => format!("and will move to {node}"),
     };
-    format!("{} ({}) {now} {next}.", answer.resource, answer.agent)
+    format!("{now} {next}")
 }
 
 /// The whole answer. `obstacle` is why the resource cannot run anywhere, and `root` the end of its chain of dependencies.
@@ -83,6 +88,11 @@ pub(super) fn answer(answer: &Answer, obstacle: Option<&Reason>, root: Option<&R
     let mut out = headline(answer) + "\n";
     for reason in answer.reasons.iter().chain(obstacle.filter(|_| answer.reasons.is_empty())) {
         let _ = writeln!(out, "  Reason: {reason}");
+    }
+    if let Some(Progress::WaitsForFencing { node, chain }) = &answer.progress
+        && chain.len() > 1
+    {
+        let _ = writeln!(out, "  Waits for: {} → the fencing of {node}", chain.join(" → "));
     }
     if let Some(root) = root {
         let _ = writeln!(out, "  Root cause: {} {}: {}", root.resource, root.problem(), root.reason);
@@ -158,12 +168,19 @@ pub(super) fn fixes(answer: &Answer) -> Vec<Remedy> {
             found.push(fix);
         }
     }
+    // Confirming the fencing of a node that still runs can destroy data, so it comes after everything else.
+    for index in 0..found.len() {
+        if let Remedy::FenceNode(node) = &found[index] {
+            found.push(Remedy::ConfirmUnclean(node.clone()));
+        }
+    }
     found
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::why::NodeCondition;
 
     /// `web` was on n1, which is unclean; the colocated `db` bans it from there.
     #[test]
@@ -187,26 +204,33 @@ mod tests {
             unusable,
             score: Some(0),
         };
-        let confirm = Remedy::ConfirmUnclean("n1".into());
-        let unclean = Reason::new("unclean", ReasonKind::Node(NodeCondition::Unclean), Some(confirm.clone()));
+        let fence = Remedy::FenceNode("n1".into());
+        let unclean = Reason::new("unclean", ReasonKind::Node(NodeCondition::Unclean), Some(fence.clone()));
         let found = Answer {
             resource: "web".into(),
             agent: "ocf:x:y".into(),
             active_on: vec!["n1".into()],
             role: "Started",
-            pending: None,
+            progress: Some(Progress::Unknown { node: "n1".into() }),
             wanted_on: Some("n2".into()),
             wanted_role: "Started",
             outlook: Outlook::Normal,
-            reasons: Vec::new(),
+            reasons: vec![Reason::new(
+                "fencing",
+                ReasonKind::WaitsForFencing { node: "n1".into(), through: None },
+                None,
+            )],
             nodes: vec![place("n1", Some(unclean)), place("n2", None)],
         };
-        let said =
-            "web (ocf:x:y) was active on n1, which is unclean, and will start on n2 once n1 has been fenced.";
+        let said = "web (ocf:x:y): state unknown. It was active on n1, which is unclean, and will start on n2 once n1 has been fenced.";
         assert_eq!(headline(&found), said);
-        assert_eq!(fixes(&found), [confirm]);
+        assert_eq!(fixes(&found), [fence, Remedy::ConfirmUnclean("n1".into())]);
 
-        let starting = Answer { active_on: vec!["n2".into()], pending: Some(Task::Start), ..found };
+        let starting = Answer {
+            active_on: vec!["n2".into()],
+            progress: Some(Progress::InProgress { phase: Phase::Start, node: "n2".into() }),
+            ..found
+        };
         assert_eq!(headline(&starting), "web (ocf:x:y) is starting on n2.");
     }
 }

@@ -2,15 +2,19 @@
 
 use std::collections::{HashMap, VecDeque};
 
+use base::Task;
 use scheduler::actions::{Action, ActionIdx, Blocker, Operation};
-use scheduler::{NodeIdx, ResourceIdx, Role, Schedule};
+use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 use status::Remedy;
 
 use super::conditions::{self, enable, is_disabled, no_quorum};
-use super::{NodeCondition, Reason, ReasonKind};
+use super::{NodeCondition, Progress, Reason, ReasonKind};
 
 /// How many pseudo-actions and own actions are passed over in search of the resource that blocks an action.
 const INDIRECTIONS_MAX: usize = 32;
+
+/// The most resources that are named between a start and the fencing for which it waits.
+const CHAIN_MAX: usize = 8;
 
 /// A primitive's action on its assigned node.
 fn own_action(schedule: &Schedule, primitive: ResourceIdx, operation: Operation) -> Option<ActionIdx> {
@@ -26,10 +30,12 @@ pub(crate) fn target_node(schedule: &Schedule, primitive: ResourceIdx) -> Option
     schedule.order.node(primitive).filter(|_| blocked_action(schedule, primitive, Operation::Start).is_none())
 }
 
-/// Whether a primitive cannot start, and does not stop either.
-pub(super) fn is_stuck(schedule: &Schedule, primitive: ResourceIdx) -> bool {
-    blocked_action(schedule, primitive, Operation::Start).is_some()
-        && !schedule.actions().matching(primitive, Operation::Stop).any(|stop| schedule.graph.contains(stop))
+/// Whether the transition stops a primitive on a node where it is active.
+pub(super) fn is_stopped_by_transition(schedule: &Schedule, primitive: ResourceIdx) -> bool {
+    let nodes = schedule.state.resource_state(primitive).active_on.iter();
+    nodes
+        .filter_map(|node| schedule.actions().on(primitive, Operation::Stop, *node))
+        .any(|stop| schedule.graph.contains(stop))
 }
 
 /// Why the start and the promotion cannot run.
@@ -61,7 +67,7 @@ fn of_blocked(schedule: &Schedule, primitive: ResourceIdx, blocked: ActionIdx) -
         let is_frame =
             matches!((action.operation, action.blocker), (Operation::Frame(..), Some(Blocker::Ordering(_))));
         if let Some(other) = other_resource(schedule, primitive, action).filter(|_| !is_frame) {
-            return of_ordering(schedule, other, first);
+            return ordered_after(state, other, actions.task(first));
         }
     }
     let id = |resource| state.resource(resource).id.to_string();
@@ -95,6 +101,11 @@ fn of_blocked(schedule: &Schedule, primitive: ResourceIdx, blocked: ActionIdx) -
         Some(Blocker::TooFewInputs) => {
             "too few of the resources that it is ordered after can start".to_string()
         }
+        Some(Blocker::NoPartner(clone))
+            if state.config.primitives(clone).all(|part| target_node(schedule, part).is_none()) =>
+        {
+            return ordered_after(state, clone, Task::Start);
+        }
         Some(Blocker::NoPartner(clone)) => {
             format!("it is interleaved with {}, which has no instance on its node", id(clone))
         }
@@ -108,24 +119,21 @@ fn of_blocked(schedule: &Schedule, primitive: ResourceIdx, blocked: ActionIdx) -
 }
 
 /// An ordering after an action of another resource that cannot run.
-fn of_ordering(schedule: &Schedule, other: ResourceIdx, first: ActionIdx) -> Reason {
-    let (state, task) = (&schedule.state, schedule.actions().task(first));
+fn ordered_after(state: &ClusterState, other: ResourceIdx, task: Task) -> Reason {
     let resource = state.resource(other).id.to_string();
     let (cause, remedy) =
         (format!("unrunnable {resource} {task}"), Remedy::ExplainResource(resource.clone()));
-    let kind = match schedule.actions()[first].operation {
-        Operation::Start | Operation::Running | Operation::Promote | Operation::Promoted
-            if is_disabled(state, other) =>
-        {
+    let kind = match task {
+        Task::Start | Task::Running | Task::Promote | Task::Promoted if is_disabled(state, other) => {
             return Reason::new(
                 &cause,
                 ReasonKind::OrderedAfterDisabled { resource },
                 Some(enable(state, other)),
             );
         }
-        Operation::Start | Operation::Running => ReasonKind::OrderedAfter { resource },
-        Operation::Promote | Operation::Promoted => ReasonKind::OrderedAfterPromotion { resource },
-        Operation::Stop | Operation::Demote => {
+        Task::Start | Task::Running => ReasonKind::OrderedAfter { resource },
+        Task::Promote | Task::Promoted => ReasonKind::OrderedAfterPromotion { resource },
+        Task::Stop | Task::Demote => {
             ReasonKind::WaitsFor { action: format!("the {task} operation of {resource}") }
         }
         _ => ReasonKind::WaitsFor { action: format!("an action of {resource}") },
@@ -136,8 +144,8 @@ fn of_ordering(schedule: &Schedule, other: ResourceIdx, first: ActionIdx) -> Rea
 #[derive(Clone, Copy)]
 struct Wait {
     node: NodeIdx,
-    /// The last other resource on the way from the fencing.
-    through: Option<ResourceIdx>,
+    /// The last action of another resource on the way from the fencing.
+    through: Option<ActionIdx>,
 }
 
 /// The actions of the transition that wait for a node to be fenced. Fencing can fail repeatedly, so the wait has no limit.
@@ -167,19 +175,33 @@ impl FencingWaits {
                 let other = actions[then]
                     .resource
                     .map_or(actions[first].resource, |own| other_resource(schedule, own, &actions[first]));
-                queue.push_back((then, Wait { through: other.or(wait.through), ..wait }));
+                queue.push_back((then, Wait { through: other.and(Some(first)).or(wait.through), ..wait }));
             }
         }
         FencingWaits(waits)
     }
 
-    /// The fencing for which a primitive's start or promotion waits.
-    pub fn reason(&self, schedule: &Schedule, primitive: ResourceIdx) -> Option<Reason> {
+    /// The node for whose fencing a primitive's start or promotion waits, and the resources in between.
+    fn chain(&self, schedule: &Schedule, primitive: ResourceIdx) -> Option<(NodeIdx, Vec<String>)> {
         let waiting = |operation| self.0.get(&own_action(schedule, primitive, operation)?);
         let Wait { node, through } = *waiting(Operation::Start).or(waiting(Operation::Promote))?;
-        let through = through
-            .filter(|other| *other != primitive)
-            .map(|other| schedule.state.resource(other).id.to_string());
+        let mut chain = Vec::new();
+        for action in std::iter::successors(through, |action| self.0.get(action)?.through).take(CHAIN_MAX) {
+            let other = other_resource(schedule, primitive, &schedule.actions()[action]);
+            let id = other.map(|other| schedule.state.resource(other).id.to_string());
+            chain.extend(id.filter(|id| !chain.contains(id)));
+        }
+        Some((node, chain))
+    }
+
+    pub fn progress(&self, schedule: &Schedule, primitive: ResourceIdx) -> Option<Progress> {
+        let (node, chain) = self.chain(schedule, primitive)?;
+        Some(Progress::WaitsForFencing { node: schedule.state.node_name(node).to_string(), chain })
+    }
+
+    pub fn reason(&self, schedule: &Schedule, primitive: ResourceIdx) -> Option<Reason> {
+        let (node, chain) = self.chain(schedule, primitive)?;
+        let through = chain.into_iter().next();
         let kind = ReasonKind::WaitsForFencing { node: schedule.state.node_name(node).to_string(), through };
         Some(Reason::new(
             "fencing",

@@ -1,7 +1,7 @@
 //! `relevo why` follows dependencies to their true cause, and tells the plan from the state.
 
 use scheduler::{Schedule, Settings, schedule};
-use simulate::why::{Roots, explain, obstacle_now};
+use simulate::why::{Progress, Roots, explain, obstacle_now};
 use xml::Document;
 
 const ONLINE: &str = "in_ccm='true' crmd='online' join='member' expected='member'";
@@ -78,4 +78,17 @@ fn a_start_that_waits_for_fencing_names_the_node() {
     assert_eq!(reason("db").as_deref(), Some("waiting for the fencing of n3"));
     assert_eq!(reason("app").as_deref(), Some("waiting for db, which waits for the fencing of n3"));
     assert_eq!(reason("other"), None);
+}
+
+#[test]
+fn the_progress_has_the_chain_to_the_fencing_and_no_state_for_the_lost_node() {
+    let resources = primitives("db app web old").replace("/>", " requires='quorum'/>");
+    let orders = "<rsc_order id='o' first='db' then='app'/><rsc_order id='p' first='app' then='web'/>";
+    let schedule = cluster(&resources, orders, LOST, &[("app", 7), ("web", 7), ("old", 0)]);
+    let progress = |id| explain(&schedule, id).expect("configured").remove(0).progress;
+    let chain = vec!["app".into(), "db".into()];
+    assert_eq!(progress("web"), Some(Progress::WaitsForFencing { node: "n3".into(), chain }));
+    assert_eq!(progress("old"), Some(Progress::Unknown { node: "n3".into() }));
+    let remedy = obstacle_now(&schedule, "web").and_then(|reason| reason.remedy).expect("advice");
+    assert_eq!(remedy.command(), "pcs stonith fence n3");
 }

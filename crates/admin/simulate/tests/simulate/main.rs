@@ -2,6 +2,7 @@
 
 mod dependencies;
 mod large;
+mod properties;
 mod shrunk_bundle;
 mod unusual;
 mod what_if;

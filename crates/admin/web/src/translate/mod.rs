@@ -189,6 +189,7 @@ pub(crate) fn note(language: Language, remedy: &Remedy) -> Option<String> {
                 "muestra las capacidades; para los requisitos: pcs resource utilization {id}"
             ));
         }
+        R::FenceNode(_) => "si el fencing ha fallado, después de reparar el dispositivo",
         R::ConfirmUnclean(_) | R::ConfirmPending(_) => "solo si ha comprobado que el nodo está apagado",
         R::UnblockQuorum => "solo si ha comprobado que los nodos que faltan están apagados",
         R::EnableAtBoot => "o, si es intencionado: relevo warnings silence boot",

@@ -21,12 +21,12 @@ mod words;
 
 pub use compare::{REFUSED, Reference, Verdict, compare, has_conflicting_options, installed};
 pub use config::cib;
+pub use dice::Dice;
 pub use evolve::Events;
 pub use minimise::minimise;
 pub use mutate::{Pool, inputs};
 
 use crate::meaning::Meaning;
-use dice::Dice;
 use xml::{Document, XmlError};
 
 /// One step of a history.
