@@ -37,6 +37,7 @@ const TARGETS: &[(&str, Target)] = &[
     ("fencer", messages::fencer),
     ("recording", messages::recording),
     ("crm", texts::crm),
+    ("events", texts::events),
     ("rule", texts::rule),
     ("files", texts::files),
 ];

@@ -52,6 +52,15 @@ pub fn rule(data: &[u8]) {
     assert_eq!(rule::string(second.element(element)), written);
 }
 
+/// Lines of the event log, which also come from other nodes.
+pub fn events(data: &[u8]) {
+    let Some(text) = text(data) else { return };
+    let entries = event_log::in_order(text.lines().filter_map(event_log::Entry::read).collect());
+    for incident in event_log::incident::find(&entries, true) {
+        assert!(!incident.headline(0).contains('\n'));
+    }
+}
+
 /// The first byte chooses the file.
 pub fn files(data: &[u8]) {
     let Some((kind, rest)) = data.split_first() else { return };

@@ -17,6 +17,7 @@ const LONGEST: &[&str] = &[
     "relevo/remote_suite",
     "relevo/web_actions",
     "relevo/mixed",
+    "relevo/incidents",
     "corosync/knet",
     "relevo/web_ui",
     "relevo/ring",

@@ -42,6 +42,8 @@ const WORDS: &[(&str, Entry)] = &[
     ("fence_lab", lab::fence_lab_main),
     ("status", tools::status),
     ("events", tools::events),
+    ("incidents", tools::incidents),
+    ("notify", tools::notify),
     ("warnings", tools::warnings),
     ("why", tools::why),
     ("what-if", |arguments| tools::what_if(arguments, pcs::router::refuses_file)),
@@ -59,6 +61,8 @@ const WORDS: &[(&str, Entry)] = &[
 const COMMANDS: &[(&str, &str)] = &[
     ("status", "Show the cluster status"),
     ("events", "Show the event log"),
+    ("incidents", "Show what went wrong, why, and what was affected"),
+    ("notify", "Send incidents by mail, webhook or script"),
     ("why", "Explain the placement of resources"),
     ("what-if", "Simulate a failure or a change"),
     ("failover-time", "Show the worst-case downtime when a node fails"),

@@ -49,7 +49,7 @@ fn a_lost_nodes_address_moves_only_once_the_node_is_off() {
             assert!(text.contains(part), "{tool}: {text}");
         }
     }
-    assert!(c.ok(&other, "relevo why").contains("each node can be fenced by plugs"));
+    assert!(c.ok(&other, "relevo why").contains(&format!("plugs could not fence {active}")));
 
     // The agent works again: the node is fenced, and the address moves.
     c.lab.strip("strip-a", "works").unwrap();

@@ -22,6 +22,7 @@ mod fenced_faults;
 mod fencing;
 mod fencing_suite;
 mod guides;
+mod incidents;
 mod knet;
 mod mixed;
 mod moves;

@@ -2,6 +2,7 @@
 
 use base::{OcfExit, OpStatus, Task};
 use cib_model::status::Record;
+use event_log::incident::FenceCause;
 use event_log::{Effect, Entry, Event as Logged, Formatter};
 use scheduler::ClusterState;
 use serde::Serialize;
@@ -26,6 +27,18 @@ pub enum EventKind {
         action: String,
         by: Option<String>,
         is_pending: bool,
+    },
+    #[serde(rename = "fencing-request")]
+    FencingRequest {
+        action: String,
+        cause: FenceCause,
+    },
+    /// The last errors that the agent of a failed operation wrote.
+    #[serde(rename = "agent-output")]
+    AgentOutput {
+        resource: String,
+        operation: String,
+        lines: Vec<String>,
     },
     /// A change of membership.
     Node {
@@ -107,7 +120,9 @@ pub(crate) fn of_entry(entry: &Entry, effect: &Effect) -> Option<Event> {
         Logged::Stopped { node } => of_node(node, Change::Stopped, None),
         Logged::Joined { node } => of_node(node, Change::Joined, None),
         Logged::Left { node } => of_node(node, Change::Left, None),
-        Logged::Lost { node, noticed_after_ms, .. } => of_node(node, Change::Lost, *noticed_after_ms),
+        Logged::Lost { node, noticed_after_ms, .. } => {
+            of_node(node, Change::Lost, noticed_after_ms.filter(|_| !effect.follows_fencing))
+        }
         Logged::Stalled { node } => of_node(node, Change::Stalled, None),
         Logged::Crashed { node } => of_node(node, Change::Crashed, None),
         Logged::Found { resource, node, promoted } => Some((
@@ -139,7 +154,19 @@ pub(crate) fn of_entry(entry: &Entry, effect: &Effect) -> Option<Event> {
             let (user, client, changes) = (user.clone(), client.clone(), changes.clone());
             Some((node.clone(), EventKind::Configuration { user, client, changes }, None))
         }
-        Logged::Unknown => None,
+        Logged::FencingRequested { node, action, .. } => {
+            let cause = effect.fence_cause.clone().unwrap_or(FenceCause::Unknown);
+            Some((node.clone(), EventKind::FencingRequest { action: action.clone(), cause }, None))
+        }
+        Logged::AgentOutput { resource, operation, node, lines } => {
+            let (resource, operation, lines) = (resource.clone(), operation.clone(), lines.clone());
+            Some((node.clone(), EventKind::AgentOutput { resource, operation, lines }, None))
+        }
+        Logged::Cleared { .. }
+        | Logged::TargetRoles { .. }
+        | Logged::Decided(_)
+        | Logged::Notified(_)
+        | Logged::Unknown => None,
     }?;
     Some(Event { at_s: entry.at_ms / 1_000, node, what, failure })
 }

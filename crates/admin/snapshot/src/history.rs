@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use event_log::history::{Current, History};
+use event_log::incident::{self, Incident};
 use event_log::{Entry, Formatter};
 
 use crate::{Change, Collection, Event, EventKind, Snapshot, State, events, log_files};
@@ -13,7 +14,10 @@ use crate::{Change, Collection, Event, EventKind, Snapshot, State, events, log_f
 pub struct EventLog {
     /// One item for each entry, oldest first. The steps of a failover are indexes into this list.
     pub events: Vec<Option<Event>>,
+    pub entries: Vec<Entry>,
     pub history: History,
+    /// Oldest first.
+    pub incidents: Vec<Incident>,
 }
 
 impl EventLog {
@@ -29,6 +33,8 @@ impl EventLog {
         let mut formatter = Formatter::default();
         EventLog {
             events: entries.iter().map(|entry| events::of_entry(entry, &formatter.track(entry))).collect(),
+            entries: entries.to_vec(),
+            incidents: incident::find(entries, snapshot.is_some()),
             history: History::new(entries, snapshot.map(current).as_ref()),
         }
     }
@@ -44,6 +50,7 @@ fn current(snapshot: &Snapshot) -> BTreeMap<String, Current> {
                 nodes: resource
                     .places
                     .iter()
+                    .chain(&resource.unclean_places)
                     .map(|place| (place.node.clone(), place.is_promoted()))
                     .collect(),
                 parents: parents.into_iter().map(str::to_string).collect(),
@@ -53,6 +60,7 @@ fn current(snapshot: &Snapshot) -> BTreeMap<String, Current> {
                 is_disabled: resource.is_disabled,
                 // A resource on an unclean node counts as active until the node has been fenced.
                 is_changing: !matches!(resource.state, State::Running | State::Stopped | State::Disabled)
+                    || !resource.unclean_places.is_empty()
                     || resource
                         .places
                         .iter()
@@ -84,7 +92,10 @@ impl Event {
             EventKind::Node { change: Change::Lost | Change::Crashed, .. }
             | EventKind::Quorum { has: false } => Severity::Error,
             EventKind::Fencing { action, .. } if action != "on" => Severity::Warning,
-            EventKind::Node { change: Change::Stalled, .. } => Severity::Warning,
+            EventKind::AgentOutput { .. } => Severity::Error,
+            EventKind::FencingRequest { .. } | EventKind::Node { change: Change::Stalled, .. } => {
+                Severity::Warning
+            }
             _ => Severity::Info,
         }
     }

@@ -8,6 +8,7 @@ mod constraints;
 mod events;
 pub mod hazards;
 pub mod history;
+pub mod incidents;
 pub mod live;
 pub mod log_files;
 mod missing_agents;
@@ -24,6 +25,8 @@ pub use causes::Cause;
 use cib_model::nvset::{self, NvSet, SetKind};
 use cib_model::secrets::Secrets;
 pub use constraints::{Constraint, Kind, Member};
+use event_log::incident::Incident;
+use event_log::notification::Target;
 pub use events::{Change, Event, EventKind};
 pub use missing_agents::MissingAgent;
 pub use nodes::{Link, Node, NodeKind, NodeState};
@@ -32,6 +35,7 @@ pub use ring_settings::{DeviceTimeouts, RingSettings};
 use scheduler::{ClusterState, Settings, schedule};
 use serde::{Serialize, Serializer};
 use status::Protection;
+use status::protection::Verdict;
 use status::silenced::{self, Key, Silenced};
 pub use warnings::{LeftOver, Obstacle, Warning, WarningKind, Weight};
 use xml::{Document, Element};
@@ -69,6 +73,11 @@ pub struct Snapshot {
     pub levels: Vec<Level>,
     /// Newest first.
     pub events: Vec<Event>,
+    /// The open incidents, newest first, and then the last one if it is recent.
+    pub incidents: Vec<Incident>,
+    /// Their channels have secrets.
+    #[serde(skip)]
+    pub notification_targets: Vec<Target>,
     #[serde(serialize_with = "protection_json")]
     pub protection: Option<Protection>,
     /// The warnings that are not silenced.
@@ -234,7 +243,9 @@ impl Snapshot {
             constraints: constraints::all(configuration),
             levels: levels(configuration),
             events: events::all(&cluster, &outside.fencing, &outside.log_entries),
-            protection: status::protection(&cluster),
+            incidents: incidents::current(&outside.log_entries, outside.now_s.saturating_mul(1_000)),
+            notification_targets: Target::all(cib),
+            protection: status::protection::observed(&cluster, &outside.fencing),
             warnings: Vec::new(),
             silenced_warnings: Vec::new(),
             silenced: silenced.keys().cloned().collect(),
@@ -245,6 +256,7 @@ impl Snapshot {
             access: access(configuration, ::cib::acl::are_enabled(cib)),
         };
         snapshot.properties.retain(|(name, _)| name != silenced::PROPERTY);
+        incidents::add_agent_errors(&mut snapshot.resources, &outside.log_entries);
         let mut displaced = Vec::new();
         if resources::wants_reasons(&snapshot.resources) || warnings::may_be_displaced(&snapshot) {
             let decision = schedule(cib.clone(), &options)?;
@@ -259,7 +271,9 @@ impl Snapshot {
             snapshot.warnings.extend(outside.stays_off.as_deref().map(warnings::boot));
         }
         snapshot.warnings.extend(risks::all(&snapshot, cib, &options));
+        snapshot.warnings.extend(warnings::failed_notifications(&snapshot, outside));
         warnings::drop_consequences(&mut snapshot.warnings);
+        snapshot.warnings.sort_by_key(|warning| warning.weight != Weight::Serious);
         (snapshot.silenced_warnings, snapshot.warnings) = std::mem::take(&mut snapshot.warnings)
             .into_iter()
             .partition(|warning| warning.is_silenced(&silenced));
@@ -269,6 +283,15 @@ impl Snapshot {
     /// Finds a resource at any depth.
     pub fn resource(&self, id: &str) -> Option<&Resource> {
         resources::find(&self.resources, id)
+    }
+
+    /// Whether a fence device has failed to fence a node, or cannot run anywhere.
+    pub fn is_failing_device(&self, id: &str) -> bool {
+        match self.protection.as_ref().map(|protection| &protection.verdict) {
+            Some(Verdict::Failing { devices, .. }) => devices.iter().any(|device| device == id),
+            Some(Verdict::DeviceFailed { device, .. }) => device == id,
+            _ => false,
+        }
     }
 
     pub fn node(&self, name: &str) -> Option<&Node> {

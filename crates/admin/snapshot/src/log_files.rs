@@ -9,19 +9,23 @@ use event_log::Entry;
 /// The older file first.
 const FILES: [&str; 2] = ["/var/lib/pacemaker/story/story.old.jsonl", "/var/lib/pacemaker/story/story.jsonl"];
 
-/// How many bytes of the newer file a snapshot reads: about 1,000 entries.
-const LATEST_BYTES: u64 = 128 << 10;
+/// How many bytes a snapshot reads: about 1,500 entries.
+const LATEST_BYTES: u64 = 256 << 10;
 
-/// The latest entries, oldest first. Empty if the file is not readable.
+/// The latest entries, oldest first. Empty if the files are not readable.
 pub fn latest() -> Vec<Entry> {
-    let open = || {
-        let mut file = File::open(FILES[1])?;
-        let start = file.metadata()?.len().saturating_sub(LATEST_BYTES);
-        file.seek(SeekFrom::Start(start))?;
-        Ok::<File, io::Error>(file)
+    let mut left = LATEST_BYTES;
+    let mut read_end = |path: &str| {
+        let mut file = File::open(path)?;
+        let length = file.metadata()?.len();
+        // The first line may be partial, and is then skipped.
+        file.seek(SeekFrom::Start(length.saturating_sub(left)))?;
+        left = left.saturating_sub(length);
+        Ok::<_, io::Error>(read_all(file))
     };
-    // The first line may be partial, and is then skipped.
-    event_log::in_order(open().map(read_all).unwrap_or_default())
+    let [newer, mut entries] = [FILES[1], FILES[0]].map(|path| read_end(path).unwrap_or_default());
+    entries.extend(newer);
+    event_log::in_order(entries)
 }
 
 /// All entries in file order. Empty if no cluster has run on this node.

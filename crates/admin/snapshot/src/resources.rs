@@ -29,6 +29,8 @@ pub enum State {
     Disabled,
     /// Stopped although it should run.
     Stopped,
+    /// It was active, or promoted, only on nodes that are now unclean.
+    Unknown,
     Failed,
     /// The cluster cannot recover it.
     Blocked,
@@ -73,6 +75,8 @@ pub struct Failure {
     pub at_s: Option<i64>,
     /// When the failure expires.
     pub until_s: Option<i64>,
+    /// The last errors that the agent wrote, if the event log has them.
+    pub stderr: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -83,7 +87,10 @@ pub struct Resource {
     pub agent: String,
     pub description: String,
     pub state: State,
+    /// Where it is known to be active.
     pub places: Vec<Place>,
+    /// Where it was active when those nodes became unclean.
+    pub unclean_places: Vec<Place>,
     pub is_disabled: bool,
     pub is_managed: bool,
     pub is_fence_device: bool,
@@ -101,9 +108,9 @@ pub struct Resource {
 }
 
 impl Resource {
-    /// Whether it is stopped unintentionally, failed or blocked.
+    /// Whether it is stopped unintentionally, failed, blocked or in an unknown state.
     pub fn is_in_trouble(&self) -> bool {
-        matches!(self.state, State::Stopped | State::Failed | State::Blocked)
+        matches!(self.state, State::Stopped | State::Unknown | State::Failed | State::Blocked)
     }
 
     pub fn option(&self, name: &str) -> Option<&str> {
@@ -173,21 +180,27 @@ fn resource(cluster: &ClusterState, instances: &Instances<'_>, element: Element<
     };
     let members: Vec<Resource> =
         element.children().filter_map(|member| resource(cluster, instances, member)).collect();
-    let mut places: Vec<Place> = members.iter().flat_map(|member| member.places.clone()).collect();
-    places.sort();
-    places.dedup_by(|next, kept| next.node == kept.node);
+    let merged = |of: fn(&Resource) -> &[Place]| {
+        let mut places: Vec<Place> = members.iter().flat_map(of).cloned().collect();
+        places.sort();
+        places.dedup_by(|next, kept| next.node == kept.node);
+        places
+    };
+    let (mut places, mut unclean_places) = (merged(|it| &it.places), merged(|it| &it.unclean_places));
     let is_disabled = own.iter().any(|rsc| cluster.resource(*rsc).role_limit.is_some());
     let mut worst = members.iter().map(|member| member.state).max();
     // A bundle runs where its containers run, and need not have a member.
     if let Some(bundle) = own.iter().find_map(|rsc| cluster.resource(*rsc).as_bundle()) {
         let containers: Vec<ResourceIdx> = bundle.replicas.iter().map(|replica| replica.container).collect();
         let containers = primitive(cluster, &containers, element);
-        (places, worst) = (containers.places, worst.max(Some(containers.state)));
+        (places, unclean_places) = (containers.places, containers.unclean_places);
+        worst = worst.max(Some(containers.state));
     }
     Some(Resource {
         collection,
         state: worst.unwrap_or(if is_disabled { State::Disabled } else { State::Stopped }),
         places,
+        unclean_places,
         is_disabled,
         is_managed: own.iter().all(|rsc| cluster.resource_state(*rsc).managed),
         members,
@@ -211,6 +224,7 @@ fn bare(element: Element<'_>) -> Resource {
         description: text("description"),
         state: State::Stopped,
         places: Vec::new(),
+        unclean_places: Vec::new(),
         is_disabled: false,
         is_managed: true,
         is_fence_device: element.attr("class") == Some("stonith"),
@@ -245,12 +259,21 @@ fn primitive(cluster: &ClusterState, own: &[ResourceIdx], element: Element<'_>) 
     }
     places.sort();
     places.dedup();
+    let (unclean_places, places): (Vec<Place>, Vec<Place>) = places.into_iter().partition(|place| {
+        cluster.config.node_named(&place.node).is_some_and(|node| cluster.node_state(node).unclean)
+    });
+    // The other instances of a promotable clone do not provide the service of the promoted one.
+    let is_unknown = match unclean_places.iter().any(Place::is_promoted) {
+        true => !places.iter().any(Place::is_promoted),
+        false => places.is_empty() && !unclean_places.is_empty(),
+    };
     let states = || own.iter().map(|rsc| cluster.resource_state(*rsc));
     let is_disabled = own.iter().any(|rsc| cluster.resource(*rsc).role_limit.is_some()) && !own.is_empty();
     let pending = states().find_map(|state| Some(&state.pending.as_ref()?.task));
     let state = match pending {
         _ if states().any(|state| state.blocked.is_some()) => State::Blocked,
         _ if states().any(|state| state.failed) => State::Failed,
+        _ if is_unknown => State::Unknown,
         Some(Task::Start) => State::Starting,
         Some(Task::Stop) => State::Stopping,
         Some(Task::Promote) => State::Promoting,
@@ -264,6 +287,7 @@ fn primitive(cluster: &ClusterState, own: &[ResourceIdx], element: Element<'_>) 
     Resource {
         state,
         places,
+        unclean_places,
         is_disabled,
         is_managed: own.iter().all(|rsc| cluster.resource_state(*rsc).managed),
         is_removed: own.iter().any(|rsc| cluster.resource(*rsc).is_orphan),
@@ -289,6 +313,7 @@ fn failures(cluster: &ClusterState, own: &[ResourceIdx]) -> Vec<Failure> {
             node: cluster.node_name(failed.node).to_string(),
             text: said.unwrap_or_else(|| base::ExitCode(code).text().to_string()),
             at_s,
+            stderr: Vec::new(),
             until_s: at_s.filter(|_| timeout_s > 0).map(|at| at + timeout_s),
         }
     };

@@ -145,15 +145,22 @@ fn the_event_log_extends_the_operation_history() {
     let operation = |at_ms, resource: &str, node: &str| {
         let [resource, operation, node] = [resource, "start", node].map(str::to_string);
         {
-            let event =
-                Event::Operation { resource, operation, node, took_ms: 10, failure: None, is_address: false };
-            Entry { at_ms, event, is_late: false }
+            let event = Event::Operation {
+                resource,
+                operation,
+                node,
+                took_ms: 10,
+                failure: None,
+                is_address: false,
+                active: None,
+            };
+            Entry::new(at_ms, event)
         }
     };
     let lost = Event::Lost { node: "n2".into(), noticed_after_ms: Some(300), resources: Default::default() };
     let log_entries = vec![
         operation(905_000, "web", "n2"),
-        Entry { at_ms: 960_000, event: lost, is_late: false },
+        Entry { at_ms: 960_000, event: lost, is_late: false, id: None },
         operation(960_200, "web", "n1"),
     ];
     let cib = Arc::new(Document::parse(CIB).unwrap());
@@ -441,4 +448,13 @@ fn json_has_the_text_of_reasons_and_warnings() {
     );
     let text = "Fencing is disabled, so nothing prevents split brain; no fence device is configured";
     assert_eq!(json["protection"], serde_json::json!({"text": text, "next": "pcs stonith list"}));
+}
+
+#[test]
+fn an_unmanaged_group_gives_one_warning() {
+    let meta = "<group id='g'><meta_attributes id='u'><nvpair id='u1' name='is-managed' value='false'/></meta_attributes>";
+    let cib = Arc::new(Document::parse(&CIB.replace("<group id='g'>", meta)).unwrap());
+    let warnings = Snapshot::new(&cib, &Outside::default()).unwrap().warnings;
+    let unmanaged: Vec<_> = warnings.iter().filter(|it| it.code() == "unmanaged").map(Warning::about).collect();
+    assert_eq!(unmanaged, ["g"]);
 }

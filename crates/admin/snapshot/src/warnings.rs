@@ -4,14 +4,14 @@ use std::fmt;
 
 use scheduler::{ClusterState, Schedule, config, observed};
 use serde::{Serialize, Serializer};
-use simulate::why::{Displaced, ReasonKind};
+use simulate::why::{Displaced, Displacement, ReasonKind};
 use status::fencing::Known;
 use status::protection::{PendingFencing, Verdict};
 use status::silenced::{Key, Silenced, Topic};
 use status::{Notice, Remedy};
 
 use crate::hazards::{self, Hazard};
-use crate::{Kind, MissingAgent, RingSettings, Snapshot, State};
+use crate::{Kind, MissingAgent, Outside, Resource, RingSettings, Snapshot, State};
 
 /// The most warnings about displaced resources. One offline node may displace hundreds.
 const DISPLACED_MAX: usize = 20;
@@ -57,6 +57,14 @@ pub enum WarningKind {
     },
     Blocked {
         resource: String,
+    },
+    Unmanaged {
+        resource: String,
+    },
+    /// The last attempt to send an incident to this target has failed.
+    NotificationFailed {
+        target: String,
+        reason: String,
     },
     Displaced(Displaced),
     NotEnabledAtBoot {
@@ -125,6 +133,8 @@ impl Warning {
 
             WarningKind::LeftOver { .. } => "left-over",
             WarningKind::Blocked { .. } => "blocked",
+            WarningKind::Unmanaged { .. } => "unmanaged",
+            WarningKind::NotificationFailed { .. } => "notification",
             WarningKind::Displaced(_) => "displaced",
             WarningKind::NotEnabledAtBoot { .. } => "boot",
             WarningKind::LastVote => "last-vote",
@@ -144,6 +154,7 @@ impl Warning {
             | WarningKind::NotEnabledAtBoot { node } => node,
             WarningKind::LeftOver { resource, .. }
             | WarningKind::Blocked { resource }
+            | WarningKind::Unmanaged { resource }
             | WarningKind::Displaced(Displaced { resource, .. })
             | WarningKind::MissingAgent(MissingAgent { resource, .. })
             | WarningKind::ShortTimeout { resource, .. } => resource,
@@ -160,6 +171,12 @@ impl Warning {
 
     pub(crate) fn is_silenced(&self, silenced: &Silenced) -> bool {
         self.key().is_some_and(|key| silenced.covers(&key))
+    }
+
+    /// A dangerous step, for the case that the remedy does not help.
+    pub fn last_resort(&self) -> Option<Remedy> {
+        let WarningKind::PendingFencing(pending) = &self.kind else { return None };
+        pending.last_resort()
     }
 
     /// The scheduler's reason, if the warning is about placement.
@@ -181,6 +198,7 @@ impl Warning {
                 | WarningKind::StopAllResources
                 | WarningKind::LeftOver { .. }
                 | WarningKind::Blocked { .. }
+                | WarningKind::Unmanaged { .. }
         )
     }
 }
@@ -243,6 +261,12 @@ impl fmt::Display for Warning {
             WarningKind::Blocked { resource } => {
                 write!(f, "{resource} is blocked after a failure: the cluster will not recover it")
             }
+            WarningKind::Unmanaged { resource } => {
+                write!(f, "{resource} is not managed: the cluster will not recover it")
+            }
+            WarningKind::NotificationFailed { target, reason } => {
+                write!(f, "The last notification to {target} could not be sent: {reason}")
+            }
             WarningKind::Displaced(displaced) => displaced.fmt(f),
             WarningKind::NotEnabledAtBoot { node } => {
                 write!(f, "Cluster services are not enabled at boot on {node}")
@@ -267,7 +291,7 @@ impl Serialize for Warning {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let (text, fix) = (self.to_string(), self.remedy.as_ref().map(Remedy::to_string));
         serde_json::json!({"code": self.code(), "weight": self.weight, "about": self.about(), "text": text, "fix": fix,
-            "key": self.key().as_ref().map(Key::to_string)})
+            "last_resort": self.last_resort().as_ref().map(Remedy::to_string), "key": self.key().as_ref().map(Key::to_string)})
             .serialize(serializer)
     }
 }
@@ -286,10 +310,21 @@ pub(crate) fn all(snapshot: &Snapshot, cluster: &ClusterState, fencing: &Known) 
             remedy: protection.remedy,
         },
         Notice::Pending(pending) => {
-            let remedy = pending.may_be_off.then(|| Remedy::ConfirmPending(pending.node.clone()));
+            let remedy = pending.remedy();
             Warning::serious(WarningKind::PendingFencing(pending), remedy)
         }
     }));
+    // A pending fencing reports its failed attempts itself.
+    if let Some(protection) = &snapshot.protection
+        && let Verdict::Failing { node, .. } = &protection.verdict
+        && !found.iter().any(|warning| warning.about() == node)
+    {
+        found.push(Warning::serious(
+            WarningKind::Unprotected(protection.verdict.clone()),
+            protection.remedy.clone(),
+        ));
+    }
+    unmanaged(&snapshot.resources, &mut found);
     let switch_off = |name| Remedy::SetProperty { name, value: false };
     if snapshot.is_maintenance {
         found.push(Warning::notice(WarningKind::MaintenanceMode, switch_off("maintenance-mode")));
@@ -319,6 +354,37 @@ pub(crate) fn all(snapshot: &Snapshot, cluster: &ClusterState, fencing: &Known) 
     found
 }
 
+/// One warning for each resource that has been set to unmanaged, or for its group or clone if all its members have.
+fn unmanaged(resources: &[Resource], found: &mut Vec<Warning>) {
+    fn is_set(resource: &Resource) -> bool {
+        resource
+            .meta
+            .iter()
+            .any(|(name, value)| name == "is-managed" && !resource.is_managed && !base::is_true(value))
+            || (!resource.members.is_empty() && resource.members.iter().all(is_set))
+    }
+    for resource in resources {
+        if is_set(resource) {
+            let kind = WarningKind::Unmanaged { resource: resource.id.clone() };
+            found.push(Warning::notice(kind, Remedy::ManageResource(resource.id.clone())));
+        } else {
+            unmanaged(&resource.members, found);
+        }
+    }
+}
+
+/// The targets that have missed a notification within the last day.
+pub(crate) fn failed_notifications(snapshot: &Snapshot, outside: &Outside) -> Vec<Warning> {
+    const DAY_S: i64 = 86_400;
+    let failed = snapshot.notification_targets.iter().filter_map(|target| {
+        let (at_ms, attempt) = target.last_attempt(&outside.log_entries)?;
+        let reason = attempt.failure.clone().filter(|_| outside.now_s - at_ms / 1_000 < DAY_S)?;
+        let kind = WarningKind::NotificationFailed { target: target.id.clone(), reason };
+        Some(Warning::notice(kind, Remedy::TestNotification(target.id.clone())))
+    });
+    failed.collect()
+}
+
 pub(crate) fn hazards(cluster: &ClusterState, ring: Option<&RingSettings>) -> Vec<Warning> {
     let found = hazards::find(cluster, ring, &hazards::published(cluster)).into_iter();
     found.map(|(hazard, remedy)| Warning::serious(WarningKind::Hazard(hazard), remedy)).collect()
@@ -338,14 +404,25 @@ pub(crate) fn may_be_displaced(snapshot: &Snapshot) -> bool {
         })
 }
 
-/// The resources that are not on their preferred nodes.
+/// The resources that are not on their preferred nodes, unless stickiness or a colocation keeps them away as configured,
+/// and the clones without a promoted instance.
 pub(crate) fn displaced(decision: &Schedule) -> Vec<Warning> {
-    let all = simulate::why::displaced(decision).take(DISPLACED_MAX);
-    all.map(|one| {
+    let all = simulate::why::displaced(decision).filter_map(|one| {
         let remedy = one.remedy.clone();
-        Warning::notice(WarningKind::Displaced(one), remedy)
-    })
-    .collect()
+        match (&one.displacement, &one.reason) {
+            (Displacement::NotPromoted { .. }, reason) if *reason != ReasonKind::TargetUnpromoted => {
+                Some(Warning::serious(WarningKind::Displaced(one), remedy))
+            }
+            (
+                _,
+                ReasonKind::HeldByStickiness { .. }
+                | ReasonKind::Colocation(_)
+                | ReasonKind::Dependent { .. },
+            ) => None,
+            _ => Some(Warning::notice(WarningKind::Displaced(one), remedy)),
+        }
+    });
+    all.take(DISPLACED_MAX).collect()
 }
 
 /// Removes the warning that a failure has displaced a resource, if another one says that its agent is missing there.

@@ -1,7 +1,7 @@
 //! The fencing history, as text and as XML.
 
-use base::ExitCode;
 use base::iso8601::Zone;
+use base::{ExitCode, OpStatus};
 use fencer::wait;
 use xml::{Document, Element, NodeId};
 
@@ -35,6 +35,8 @@ pub struct FenceEvent {
     pub exit_reason: Option<String>,
     /// The target received the notification of its own fencing, so it was still running.
     pub is_survived: bool,
+    /// It has ended, and was neither cancelled, abandoned nor confirmed by hand.
+    pub has_tried_devices: bool,
     /// Set if the target is unclean and waiting to be fenced.
     pub wait: Option<Wait>,
 }
@@ -76,6 +78,14 @@ impl FenceEvent {
             state,
             completed: (number("st_date"), u32::try_from(number("st_date_nsec")).unwrap_or(0)),
             exit_reason: text("exit-reason"),
+            has_tried_devices: match state {
+                FenceState::Pending(_) => false,
+                FenceState::Done => entry.attr("st_delegate") != Some(fencer::MANUAL_DELEGATE),
+                FenceState::Failed => !matches!(
+                    OpStatus::from_code(number("op-status")),
+                    Some(OpStatus::Cancelled | OpStatus::Invalid)
+                ),
+            },
             is_survived: text(fencer::SURVIVED).is_some(),
             wait: text(wait::SINCE).and_then(|since| since.parse().ok()).map(|since_s| Wait {
                 since_s,

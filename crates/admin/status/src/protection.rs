@@ -5,6 +5,7 @@
 //! not report that fencing is disabled. Output that programs read is unaffected: the lists, XML, HTML, `crm_mon -s`, and the
 //! status of a CIB file.
 
+mod attempts;
 mod verdict;
 
 use base::{OcfExit, OpStatus, Task};
@@ -15,6 +16,7 @@ use fencer::lint::{self, Fix};
 use scheduler::config::Resource;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role};
 
+pub use attempts::observed;
 pub use verdict::{Gap, Means, Notice, PendingFencing, Progress, Protection, Verdict};
 use xml::Element;
 
@@ -196,8 +198,18 @@ pub fn protection(cluster: &ClusterState) -> Option<Protection> {
         return Some(unprotected(Verdict::Misconfigured(finding.problem), Remedy::FixFencing(finding.fix)));
     }
     let unfenceable = nodes.iter().find_map(|node| {
-        let (gap, remedy) = gap(cluster, node, &nodes, &all)?;
-        Some(unprotected(Verdict::Unfenceable { node: node.clone(), gap }, remedy))
+        let (found, remedy) = gap(cluster, node, &nodes, &all)?;
+        let has_same =
+            |other: &&String| gap(cluster, other, &nodes, &all).is_some_and(|(own, _)| own == found);
+        let verdict = match found.clone() {
+            Gap::Failed { device, exit_reason } => Verdict::DeviceFailed {
+                device,
+                nodes: nodes.iter().filter(has_same).cloned().collect(),
+                exit_reason,
+            },
+            gap => Verdict::Unfenceable { node: node.clone(), gap },
+        };
+        Some(unprotected(verdict, remedy))
     });
     Some(unfenceable.or_else(|| wrong_port(&nodes, &usable)).unwrap_or_else(|| {
         let means = |node: &str| {

@@ -40,6 +40,8 @@ pub enum Remedy {
     EndStandby(String),
     EndMaintenance(String),
     /// For an unclean node, as the obstacle of a resource.
+    FenceNode(String),
+    /// The last resort after [`Remedy::FenceNode`].
     ConfirmUnclean(String),
     /// For a node whose fencing is pending.
     ConfirmPending(String),
@@ -64,6 +66,11 @@ pub enum Remedy {
     ShowFenceDevice(String),
     EnableFenceDevice(String),
     RecheckFenceDevice(String),
+    /// For a device that has failed to fence this node.
+    RepairFenceDevice {
+        device: String,
+        node: String,
+    },
     RaiseFenceTimeout {
         device: String,
         operation: String,
@@ -89,6 +96,7 @@ pub enum Remedy {
     RemoveTwoNode,
     Protect,
     ProtectWithWitness,
+    TestNotification(String),
 }
 
 impl Remedy {
@@ -120,6 +128,7 @@ impl Remedy {
             Self::StartNode(node) => format!("pcs cluster start {node}"),
             Self::EndStandby(node) => format!("pcs node unstandby {node}"),
             Self::EndMaintenance(node) => format!("pcs node unmaintenance {node}"),
+            Self::FenceNode(node) => format!("pcs stonith fence {node}"),
             Self::ConfirmUnclean(node) | Self::ConfirmPending(node) => format!("pcs stonith confirm {node}"),
             Self::SetProperty { name, value } => format!("pcs property set {name}={value}"),
             Self::UnifyProperty { name, value } => {
@@ -135,6 +144,9 @@ impl Remedy {
             Self::EnableFenceDevice(id) => format!("pcs stonith enable {id}"),
             Self::RecheckFenceDevice(id) => {
                 format!("pcs stonith config {id}; after fixing it: pcs stonith cleanup {id}")
+            }
+            Self::RepairFenceDevice { device, node } => {
+                format!("pcs stonith config {device}; after fixing it: pcs stonith history cleanup {node}")
             }
             Self::RaiseFenceTimeout { device, operation } => {
                 format!("if it only needs more time: pcs stonith update {device} op {operation} timeout=60s")
@@ -154,6 +166,7 @@ impl Remedy {
             Self::RemoveTwoNode => {
                 "sed -i '/^[[:space:]]*two_node:/d' /etc/corosync/corosync.conf; pcs cluster sync".into()
             }
+            Self::TestNotification(id) => format!("relevo notify test {id}"),
             Self::Protect => "relevo protect".into(),
             Self::ProtectWithWitness => "relevo protect --witness HOST".into(),
         }
@@ -168,6 +181,7 @@ impl Remedy {
                 ));
             }
             Self::EnableAtBoot => "or, if this is intended: relevo warnings silence boot",
+            Self::CleanUpResource(_) => "after fixing the cause",
             Self::ListWatchdogs => "on that node; load the watchdog's driver if none is listed",
             Self::ShowDisk(_) => "on that node; then reconnect the disk",
             Self::SetUpSbdDisks { .. } => "while the cluster is stopped",
@@ -179,6 +193,7 @@ impl Remedy {
             Self::ShowMissingNodes => "shows the members and votes",
             Self::ShowMembers => "shows the members and the fencing history",
             Self::UnblockQuorum => "only after verifying that the missing nodes are powered off",
+            Self::FenceNode(_) => "if fencing has failed, after fixing the fence device",
             Self::ConfirmUnclean(_) => "only after verifying that it is powered off",
             Self::ConfirmPending(_) => "only after verifying that it is powered off",
             Self::CreateFenceDevice => {

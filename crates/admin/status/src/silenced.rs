@@ -28,6 +28,7 @@ pub enum Topic {
     Pcsd,
     Protection,
     ShortTimeout,
+    Unmanaged,
 }
 
 /// What a warning is about.
@@ -39,7 +40,7 @@ pub enum Scope {
 }
 
 impl Topic {
-    pub const ALL: [Topic; 16] = [
+    pub const ALL: [Topic; 17] = [
         Self::AgentMissing,
         Self::Boot,
         Self::Clocks,
@@ -56,6 +57,7 @@ impl Topic {
         Self::Pcsd,
         Self::Protection,
         Self::ShortTimeout,
+        Self::Unmanaged,
     ];
 
     fn facts(self) -> (&'static str, Scope, &'static str) {
@@ -77,6 +79,7 @@ impl Topic {
             Self::Pcsd => ("pcsd", Node, "pcsd is not running or not authenticated"),
             Self::Protection => ("protection", Cluster, "Fencing is disabled"),
             Self::ShortTimeout => ("short-timeout", Resource, "An operation came close to its timeout"),
+            Self::Unmanaged => ("unmanaged", Resource, "A resource is not managed"),
         }
     }
 

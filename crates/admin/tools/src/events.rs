@@ -19,6 +19,7 @@ Usage: relevo events [OPTIONS] [WORD…]
 
   WORD…          Show only entries that contain these words, such as a node or resource
   --since WHEN   Start at this time: '2h', '3d', '2026-12-24' or '2026-12-24 18:00'
+  --failures     Show only failures and fencing
   --follow       Keep printing new entries
   --summary      Show availability, downtime and failovers (default period: 30 days);
                  WORD then selects resources
@@ -26,6 +27,7 @@ Usage: relevo events [OPTIONS] [WORD…]
   -?, --help     Show this help
 
 Every node keeps the same log. A node that rejoins receives the entries that it missed.
+For the same events grouped by their cause: relevo incidents
 
 Examples: relevo events --since 1h
           relevo events vip
@@ -40,6 +42,7 @@ struct Request {
     words: Vec<String>,
     since_ms: Option<i64>,
     follows: bool,
+    only_failures: bool,
     is_json: bool,
     is_summary: bool,
 }
@@ -67,6 +70,7 @@ fn read(words: &[String], now: Timestamp, zone: &TimeZone) -> Result<Request, St
     while let Some(word) = rest.next() {
         match word.as_str() {
             "--follow" | "-f" => request.follows = true,
+            "--failures" => request.only_failures = true,
             "--summary" => request.is_summary = true,
             "--json" => request.is_json = true,
             "--since" | "-S" => {
@@ -83,6 +87,9 @@ fn read(words: &[String], now: Timestamp, zone: &TimeZone) -> Result<Request, St
     if request.is_summary && request.follows {
         return Err("--summary cannot be combined with --follow".into());
     }
+    if request.is_summary && request.only_failures {
+        return Err("--summary cannot be combined with --failures".into());
+    }
     if request.is_summary && request.since_ms > Some(now.as_millisecond()) {
         return Err("the time of --since is in the future".into());
     }
@@ -90,7 +97,7 @@ fn read(words: &[String], now: Timestamp, zone: &TimeZone) -> Result<Request, St
 }
 
 /// Parses an age, or a date with an optional time, into Unix time in ms.
-fn moment(text: &str, now: Timestamp, zone: &TimeZone) -> Result<i64, String> {
+pub(crate) fn moment(text: &str, now: Timestamp, zone: &TimeZone) -> Result<i64, String> {
     let days = text.strip_suffix('d').and_then(|days| days.parse::<u64>().ok());
     let ago = days.and_then(|days| days.checked_mul(86_400_000)).or_else(|| parse_interval_ms(text));
     if let Some(ago) = ago.filter(|_| text.ends_with(|last: char| last.is_ascii_alphabetic())) {
@@ -150,7 +157,9 @@ fn empty() -> ExitCode {
 
 fn matches(request: &Request, entry: &Entry, text: &str) -> bool {
     let text = text.to_lowercase();
-    request.since_ms.is_none_or(|since_ms| entry.at_ms >= since_ms)
+    !entry.event.is_internal()
+        && (!request.only_failures || entry.event.is_failure())
+        && request.since_ms.is_none_or(|since_ms| entry.at_ms >= since_ms)
         && request.words.iter().all(|word| text.contains(word.as_str()))
 }
 

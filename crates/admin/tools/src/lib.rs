@@ -14,9 +14,12 @@ mod dates;
 mod diff;
 mod events;
 mod fence_agent;
+mod incidents;
 mod list_options;
 mod mon;
 mod node;
+mod notify;
+mod operation;
 mod output;
 mod relevo_status;
 mod resource;
@@ -62,6 +65,8 @@ pub const ENTRIES: &[(&str, Entry)] = &[
 ];
 
 pub use events::main as events;
+pub use incidents::main as incidents;
+pub use notify::main as notify;
 use output::{err, out, out_raw};
 pub use relevo_status::main as status;
 pub use warnings::main as warnings;

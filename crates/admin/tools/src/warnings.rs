@@ -3,16 +3,14 @@
 use std::ffi::OsString;
 use std::fmt::Write;
 
-use admin::client_store::ClientStore;
 use admin::warnings::{self, Listing};
-use admin::{Env, Paths, Report};
 use base::ExitCode;
-use pacemaker_client::{Cib, Place};
 use status::silenced::{Scope, Topic};
 
+use crate::operation::run;
 use crate::{err, out_raw};
 
-const CLIENT: &str = "relevo";
+const NAME: &str = "relevo warnings";
 const USAGE: &str = "\
 relevo warnings - list warnings, and silence those that you accept
 
@@ -35,37 +33,16 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
         words.split_first().map_or(("list", &[][..]), |(first, rest)| (first.as_str(), rest));
     let are_keys = !keys.is_empty() && !keys.iter().any(|key| key.starts_with('-'));
     match command {
-        "list" if keys.is_empty() => run(|env| warnings::list(env).map(|listing| out_raw(&text(&listing)))),
-        "silence" if are_keys => run(|env| warnings::silence(env, keys)),
-        "unsilence" if are_keys => run(|env| warnings::unsilence(env, keys)),
-        "unsilence" if keys == ["--all"] => run(warnings::unsilence_all),
+        "list" if keys.is_empty() => run(NAME, |env| warnings::list(env).map(|listing| out_raw(&text(&listing)))),
+        "silence" if are_keys => run(NAME, |env| warnings::silence(env, keys)),
+        "unsilence" if are_keys => run(NAME, |env| warnings::unsilence(env, keys)),
+        "unsilence" if keys == ["--all"] => run(NAME, warnings::unsilence_all),
         _ => {
             err("relevo warnings: expected 'silence KEY…' or 'unsilence KEY… | --all' (relevo warnings --help)");
             ExitCode::USAGE
         }
     }
     .0
-}
-
-fn run(operation: impl FnOnce(&mut Env<'_>) -> Result<(), admin::Error>) -> ExitCode {
-    let open = Place::chosen(None).and_then(|place| Ok(ClientStore::new(Cib::open(CLIENT, &place)?, place)));
-    let mut store = match open {
-        Ok(store) => store,
-        Err(error) => {
-            err(&format!("relevo warnings: cannot connect to the cluster: {error}"));
-            return error.exit();
-        }
-    };
-    let (paths, mut reports) = (Paths::default(), Vec::<Report>::new());
-    let result = operation(&mut Env::new(&paths, &mut store, &mut reports));
-    let status = if result.is_ok() { ExitCode::OK } else { ExitCode::ERROR };
-    reports.extend(result.err().into_iter().flat_map(admin::Error::into_reports));
-    for report in reports {
-        let near = report.near.as_ref().map(|near| format!(" (did you mean '{near}'?)"));
-        let next = report.next.as_ref().map(|next| format!(" ({next})"));
-        err(&format!("relevo warnings: {report}{}", near.or(next).unwrap_or_default()));
-    }
-    status
 }
 
 fn help() -> String {

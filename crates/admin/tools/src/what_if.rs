@@ -20,7 +20,12 @@ pub fn crm_simulate(arguments: Vec<OsString>) -> i32 {
 
 /// Runs `relevo why` and returns its exit status.
 pub fn why(arguments: Vec<OsString>) -> i32 {
-    simulate::why::main(arguments, &|| live("relevo why"))
+    const CLIENT: &str = "relevo why";
+    simulate::why::main(arguments, &|| live(CLIENT), || {
+        let overview =
+            pacemaker_client::overview(CLIENT, &pacemaker_client::Place::chosen(None).ok()?).ok()?;
+        status::fencing::known(overview.fence_history(CLIENT))
+    })
 }
 
 /// Runs `relevo what-if` and returns its exit status.

@@ -53,6 +53,7 @@ pub fn resource_state(l: Language, state: State) -> (Tone, &'static str) {
         State::Disabled => (Tone::Quiet, l.say("Disabled", "Deshabilitado")),
         State::Stopped => (Tone::Bad, l.say("Stopped", "Detenido")),
         State::Failed => (Tone::Bad, l.say("Failed", "Con fallo")),
+        State::Unknown => (Tone::Bad, l.say("State unknown", "Estado desconocido")),
         State::Blocked => (Tone::Bad, l.say("Blocked", "Bloqueado")),
     }
 }
@@ -262,6 +263,21 @@ pub fn event(l: Language, event: &Event) -> String {
             }
         }
         EventKind::Node { change, noticed_after_ms } => membership(l, node, *change, *noticed_after_ms),
+        EventKind::FencingRequest { cause, .. } => {
+            say!(
+                l,
+                "Fencing of {node} was requested ({cause}).",
+                "Se solicitó el fencing de {node} ({cause})."
+            )
+        }
+        EventKind::AgentOutput { resource: id, lines, .. } => {
+            let text = lines.join(" | ");
+            say!(
+                l,
+                "The agent of {id} on {node} reported: {text}",
+                "El agente de {id} en {node} informó: {text}"
+            )
+        }
         EventKind::Found { resource: id, is_promoted: true } => {
             say!(l, "A probe found {id} promoted on {node}.", "Un sondeo encontró {id} promovido en {node}.")
         }

@@ -18,6 +18,22 @@ pub struct Active {
     pub promoted: Vec<String>,
 }
 
+impl Active {
+    /// Where the instances of a primitive are active, on the nodes that are members.
+    #[must_use]
+    pub fn of(cib: &Document, primitive: &str) -> Active {
+        let mut found = Active::default();
+        for state in status::nodes(cib).filter(|state| state.controller() != Presence::Absent) {
+            let name = state.name().unwrap_or_default();
+            if let Some((_, is_promoted)) = active_among(state, |id| id == primitive).next() {
+                found.nodes.push(name.to_string());
+                found.promoted.extend(is_promoted.then(|| name.to_string()));
+            }
+        }
+        found
+    }
+}
+
 /// The resources that are active on `node`, by id. The event log alone does not know those that were started before it
 /// begins.
 #[must_use]
@@ -42,7 +58,11 @@ pub fn active_on(cib: &Document, node: &str) -> BTreeMap<String, Active> {
 
 /// The resources whose last completed operation left them active, and whether they are promoted.
 fn active(state: NodeState<'_>) -> impl Iterator<Item = (&str, bool)> {
-    state.histories().filter_map(|history| {
+    active_among(state, |_| true)
+}
+
+fn active_among(state: NodeState<'_>, select: impl Fn(&str) -> bool) -> impl Iterator<Item = (&str, bool)> {
+    state.histories().filter(move |history| history.id().is_some_and(&select)).filter_map(|history| {
         let last =
             history.records().filter(|record| !record.is_pending()).max_by_key(|record| record.call_id())?;
         let is_promoted = match last.activity() {

@@ -9,6 +9,7 @@ use cib_model::nvset::{self, NvPair, SetKind};
 use xml::{Document, Element};
 
 use crate::changes::shown;
+use crate::decision::{Action, Occasion, Verb};
 use crate::{Entry, Event};
 
 /// An operation that begins more than this many ms after a change is not attributed to it.
@@ -42,7 +43,10 @@ impl Pending {
             for name in new.keys().chain(removed).filter(|name| old.get(*name) != new.get(*name)) {
                 let [from, to] = [&old, &new].map(|values| values.get(name).map(|value| shown(name, value)));
                 let event = Event::Attribute { node: node.into(), name: name.to_string(), from, to };
-                self.remember((node.into(), name.to_string()), Entry { at_ms, event, is_late: true });
+                self.remember(
+                    (node.into(), name.to_string()),
+                    Entry { at_ms, event, is_late: true, id: None },
+                );
             }
         }
     }
@@ -82,6 +86,51 @@ impl Pending {
         });
         found.sort_by_key(|entry| entry.at_ms);
         found
+    }
+}
+
+/// The transient attributes in an input of the scheduler, by node and name.
+#[derive(Debug, Default)]
+pub struct Attributes(BTreeMap<String, BTreeMap<String, String>>);
+
+impl Attributes {
+    #[must_use]
+    pub fn of(cib: &Document) -> Attributes {
+        let of_node = |state: Element<'_>| {
+            let values = attributes(state).map(|(name, value)| (name.to_string(), value.to_string()));
+            (state.attr("uname").unwrap_or_default().to_string(), values.collect())
+        };
+        Attributes(node_states(cib).map(of_node).collect())
+    }
+
+    /// A change since `before` that the scheduler reads, on a node that one of these actions takes a resource or its
+    /// promoted role away from. Standby and maintenance are requests, and so are routine.
+    #[must_use]
+    pub fn cause_of(&self, actions: &[Action], before: &Attributes, cib: &Document) -> Option<Occasion> {
+        let mut named = None;
+        for (node, new) in &self.0 {
+            let Some(old) = before.0.get(node) else { continue };
+            let has = |is_meant: &dyn Fn(&Action) -> bool| {
+                actions.iter().any(|action| action.from.as_ref() == Some(node) && is_meant(action))
+            };
+            for name in new.keys().chain(old.keys()).filter(|name| old.get(*name) != new.get(*name)) {
+                let is_cause = match name.strip_prefix(PROMOTION_SCORE).map(crate::history::primitive_id) {
+                    Some(resource) => {
+                        has(&|action| action.verb == Verb::Demote && action.subject == resource)
+                    }
+                    None => {
+                        has(&|action| matches!(action.verb, Verb::Stop | Verb::Move | Verb::Demote))
+                            && named.get_or_insert_with(|| Named::in_cib(cib)).has(name)
+                    }
+                };
+                if is_cause {
+                    let [from, to] =
+                        [old, new].map(|values| values.get(name).map(|value| shown(name, value)));
+                    return Some(Occasion::Attribute { node: node.clone(), name: name.clone(), from, to });
+                }
+            }
+        }
+        None
     }
 }
 

@@ -1,13 +1,15 @@
 //! Short descriptions of the configuration changes in a patch.
 
 use std::cell::LazyCell;
+use std::collections::BTreeSet;
 use std::ops::Deref;
 
 use cib_model::nvset::{NvPair, NvSet, SetKind};
+use cib_model::resource::{Kind, Resource};
 use cib_model::secrets::Secrets;
 use xml::{Document, Element};
 
-use crate::{Change, ChangeAction, ChangedElement};
+use crate::{Change, ChangeAction, ChangedElement, Event};
 
 /// The most changes that are listed. Any others are only counted.
 const LISTED_MAX: usize = 20;
@@ -32,6 +34,7 @@ fn described(patch: Element<'_>, cib: &Document, secrets: &impl Deref<Target = S
     let in_configuration =
         all.filter(|change| change.attr("path").is_some_and(|path| path.starts_with("/cib/configuration")));
     let mut found: Vec<Change> = in_configuration.flat_map(|change| of_change(change, cib)).collect();
+    merge_moves(&mut found, cib);
     for change in &mut found {
         if let Change::Pair { name, value: Some(value), .. } = change
             && secrets.private.contains(name)
@@ -45,6 +48,36 @@ fn described(patch: Element<'_>, cib: &Document, secrets: &impl Deref<Target = S
         found.push(Change::More(more));
     }
     found.iter().map(Change::to_stored).collect()
+}
+
+/// A patch deletes and creates a resource in order to move it into or out of a group or clone.
+fn merge_moves(changes: &mut Vec<Change>, cib: &Document) {
+    let (existing, mut moved) = (LazyCell::new(|| cib_model::find::by_id(cib)), Vec::new());
+    for change in changes.iter_mut() {
+        if let Change::Element { element, action: action @ ChangeAction::Removed } = change
+            && cib_model::find::is_resource(&element.name)
+            && element.id.as_deref().is_some_and(|id| existing.contains_key(id))
+        {
+            *action = ChangeAction::Moved;
+            moved.push(Change::Element { element: element.clone(), action: ChangeAction::Created });
+        }
+    }
+    changes.retain(|change| !moved.contains(change));
+}
+
+/// The event for a change that decides which primitives are meant to run.
+#[must_use]
+pub fn target_roles(before: &Document, after: &Document) -> Option<Event> {
+    let [before, after] = [before, after].map(|cib| {
+        let is_enabled = |resource: &Resource<'_>| {
+            !std::iter::successors(Some(*resource), |it| it.parent()).any(Resource::is_disabled)
+        };
+        let primitives = Resource::all(cib).filter(|resource| resource.is(Kind::Primitive));
+        primitives.filter(is_enabled).map(Resource::id).collect::<BTreeSet<_>>()
+    });
+    let [disabled, enabled] = [before.difference(&after), after.difference(&before)]
+        .map(|ids| ids.map(ToString::to_string).collect());
+    (before != after).then_some(Event::TargetRoles { disabled, enabled })
 }
 
 fn of_change(change: Element<'_>, cib: &Document) -> Vec<Change> {
@@ -185,6 +218,23 @@ mod tests {
             </meta_attributes></primitive>";
         assert_eq!(texts(&[("<primitive id='db' class='ocf'/>", set)]), ["db: target-role=Stopped"]);
         assert_eq!(texts(&[("id='db' class='ocf'", "id='db' class='lsb'")]), ["primitive db: class=lsb"]);
+    }
+
+    #[test]
+    fn regrouping_neither_removes_nor_disables_a_resource() {
+        const DB: &str = "<primitive id='db' class='ocf'/>";
+        let cib = |db: &str| Document::parse(&CIB.replace(DB, db)).unwrap();
+        for wrapper in ["group", "clone"] {
+            let wrapped = format!("<{wrapper} id='w'>{DB}</{wrapper}>");
+            assert_eq!(
+                texts(&[(DB, &wrapped)]),
+                ["primitive db moved".into(), format!("{wrapper} w created")]
+            );
+            assert_eq!(target_roles(&cib(DB), &cib(&wrapped)), None);
+            assert_eq!(target_roles(&cib(&wrapped), &cib(DB)), None);
+        }
+        let renamed = Event::TargetRoles { disabled: vec!["db".into()], enabled: vec!["pg".into()] };
+        assert_eq!(target_roles(&cib(DB), &cib("<primitive id='pg'/>")), Some(renamed));
     }
 
     #[test]

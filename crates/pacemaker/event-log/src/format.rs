@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{Change, ChangeAction, Entry, Event};
+use crate::decision::Verb;
+use crate::incident::FenceCause;
+use crate::notification::Attempt;
+use crate::{Change, ChangeAction, DC_CLIENT, Entry, Event};
 
 /// Formats entries in order. It must see all of them from the first one, in order to compute downtimes.
 #[derive(Debug, Default)]
@@ -16,6 +19,10 @@ pub struct Formatter {
     unpromoted_since_ms: BTreeMap<String, i64>,
     /// Nodes on which Pacemaker has crashed and has not come back.
     crashed: BTreeSet<String>,
+    /// The scheduler's reason for fencing each unclean node.
+    fence_reasons: BTreeMap<String, String>,
+    /// Nodes that were members when their fencing was requested.
+    fence_targets: BTreeSet<String>,
 }
 
 /// The effect of an entry on resources.
@@ -31,15 +38,16 @@ pub struct Effect {
     pub is_reload: bool,
     /// Pacemaker runs again on a node on which it had crashed.
     pub is_back: bool,
+    /// Why the fencing was requested.
+    pub fence_cause: Option<FenceCause>,
+    /// The lost node was being fenced.
+    pub follows_fencing: bool,
 }
 
 impl Formatter {
     /// Formats an entry as one line.
     pub fn format(&mut self, entry: &Entry) -> String {
-        let text = self.sentence(entry);
-        // A line break in a value or an exit reason would look like another entry.
-        let shown = |c: char| if c.is_control() { c.escape_default().to_string() } else { c.to_string() };
-        if text.contains(char::is_control) { text.chars().map(shown).collect() } else { text }
+        one_line(&self.sentence(entry))
     }
 
     fn sentence(&mut self, entry: &Entry) -> String {
@@ -55,19 +63,17 @@ impl Formatter {
                 format!("{resource} was found {} on {node}", if *promoted { "promoted" } else { "running" })
             }
             Event::Attribute { node, name, from, to } => {
-                let change = match (from, to) {
-                    (Some(from), Some(to)) => format!("changed from {from} to {to}"),
-                    (None, Some(to)) => format!("was set to {to}"),
-                    (from, None) => format!("was deleted (it was {})", from.as_deref().unwrap_or_default()),
-                };
-                format!("node attribute {name} on {node} {change}")
+                attribute_change(node, name, from.as_deref(), to.as_deref())
             }
             Event::Started { node } => format!("the cluster was started on {node}"),
             Event::Stopped { node } => format!("the cluster was stopped on {node}"),
             Event::Joined { node } => format!("{node} joined the cluster"),
             Event::Left { node } => format!("{node} left the cluster"),
             Event::Lost { node, noticed_after_ms, .. } => {
-                let noticed = noticed_after_ms.map(|ms| format!(", detected after {}", seconds(ms)));
+                let noticed = match effect.follows_fencing {
+                    true => Some(" after its fencing had been requested".to_string()),
+                    false => noticed_after_ms.map(|ms| format!(", detected after {}", seconds(ms))),
+                };
                 let ran =
                     (!effect.ran.is_empty()).then(|| format!("; it was running {}", effect.ran.join(", ")));
                 format!("{node} was lost{}{}", noticed.unwrap_or_default(), ran.unwrap_or_default())
@@ -94,7 +100,21 @@ impl Formatter {
                     changes.iter().map(|change| Change::from_stored(change).to_string()).collect();
                 format!("{user} on {node} ({client}) changed: {}", changes.join(", "))
             }
-            Event::Unknown => String::new(),
+            Event::FencingRequested { node, action, .. } => {
+                let cause = effect.fence_cause.unwrap_or(FenceCause::Unknown);
+                format!("fencing ({action}) of {node} was requested ({cause})")
+            }
+            Event::AgentOutput { resource, operation, node, lines } => {
+                format!("{operation} of {resource} on {node} reported: {}", lines.join(" | "))
+            }
+            Event::Notified(Attempt { incident, target, failure: Some(failure), .. }) => {
+                format!("could not notify {target} of incident {incident}: {failure}")
+            }
+            Event::Notified(_)
+            | Event::Cleared { .. }
+            | Event::TargetRoles { .. }
+            | Event::Decided(_)
+            | Event::Unknown => String::new(),
         }
     }
 
@@ -106,6 +126,7 @@ impl Formatter {
             // Resources that seemed down may have run in the other partition.
             Event::Joined { node } => {
                 let is_back = self.crashed.remove(node);
+                self.fence_targets.remove(node);
                 // Its probes will show what runs there.
                 self.lost(node, at_ms);
                 self.away_since_ms.clear();
@@ -125,10 +146,33 @@ impl Formatter {
                     self.places.insert(resource.clone(), active.nodes.clone());
                     self.promoted.insert(resource.clone(), active.promoted.clone());
                 }
-                self.lost(node, before(noticed_after_ms.unwrap_or(0)))
+                let follows_fencing = self.fence_targets.remove(node);
+                Effect { follows_fencing, ..self.lost(node, before(noticed_after_ms.unwrap_or(0))) }
+            }
+            Event::Decided(decision) => {
+                for action in decision.actions.iter().filter(|action| action.verb == Verb::Fence) {
+                    self.fence_reasons
+                        .extend(action.reason.clone().map(|text| (action.subject.clone(), text)));
+                }
+                Effect::default()
+            }
+            Event::FencingRequested { node, client, origin, is_member, .. } => {
+                self.fence_targets.extend(is_member.then(|| node.clone()));
+                let fence_cause = match client == DC_CLIENT {
+                    true => {
+                        self.fence_reasons.get(node).cloned().map(|reason| FenceCause::Scheduler { reason })
+                    }
+                    false => Some(FenceCause::Request { client: client.clone(), origin: origin.clone() }),
+                };
+                Effect { fence_cause, ..Effect::default() }
+            }
+            Event::Fenced { node, failure: Some(_), .. } => {
+                self.fence_targets.remove(node);
+                Effect::default()
             }
             Event::Fenced { node, action, failure: None, .. } if action != "on" => {
                 self.crashed.remove(node);
+                self.fence_reasons.remove(node);
                 self.lost(node, at_ms)
             }
             Event::Found { resource, node, promoted } => {
@@ -238,6 +282,22 @@ impl Formatter {
     }
 }
 
+/// Escapes control characters. A line break in a value or an exit reason would look like another entry.
+#[must_use]
+pub fn one_line(text: &str) -> String {
+    let shown = |c: char| if c.is_control() { c.escape_default().to_string() } else { c.to_string() };
+    if text.contains(char::is_control) { text.chars().map(shown).collect() } else { text.to_string() }
+}
+
+pub(crate) fn attribute_change(node: &str, name: &str, from: Option<&str>, to: Option<&str>) -> String {
+    let change = match (from, to) {
+        (Some(from), Some(to)) => format!("changed from {from} to {to}"),
+        (None, Some(to)) => format!("was set to {to}"),
+        (from, None) => format!("was deleted (it was {})", from.unwrap_or_default()),
+    };
+    format!("node attribute {name} on {node} {change}")
+}
+
 fn done(resource: &str, operation: &str, node: &str, took: &str, effect: &Effect) -> String {
     let away = effect.away_ms.and_then(|ms| u64::try_from(ms).ok()).map(seconds);
     match operation {
@@ -283,7 +343,15 @@ mod tests {
 
     fn operation(resource: &str, operation: &str, node: &str, took_ms: u64) -> Event {
         let [resource, operation, node] = [resource, operation, node].map(str::to_string);
-        Event::Operation { resource, operation, node, took_ms, failure: None, is_address: false }
+        Event::Operation {
+            resource,
+            operation,
+            node,
+            took_ms,
+            failure: None,
+            is_address: false,
+            active: None,
+        }
     }
 
     #[test]
@@ -301,7 +369,7 @@ mod tests {
             (20_150, operation("web", "start", "n2", 15_000)),
         ];
         let mut formatter = Formatter::default();
-        let texts = all.map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }));
+        let texts = all.map(|(at_ms, event)| formatter.format(&Entry::new(at_ms, event)));
         assert_eq!(
             texts,
             [
@@ -323,7 +391,7 @@ mod tests {
             resources: BTreeMap::new(),
         };
         let mut formatter = Formatter::default();
-        let entry = |at_ms, event| Entry { at_ms, event, is_late: false };
+        let entry = |at_ms, event| Entry::new(at_ms, event);
         for node in ["n1", "n2", "n3", "n4"] {
             formatter.track(&entry(0, operation("db", "start", node, 1)));
         }
@@ -345,7 +413,7 @@ mod tests {
         let changes =
             ["primitive web removed", "rsc_order o1 created", "vip: ip=10.0.0.7"].map(str::to_string);
         let event = Event::Changed { user, client, node, changes: changes.to_vec() };
-        let texts = Formatter::default().format(&Entry { at_ms: 0, event, is_late: false });
+        let texts = Formatter::default().format(&Entry { at_ms: 0, event, is_late: false, id: None });
         let expected = "ana on n1 (cibadmin) changed: resource web removed, order constraint o1 created, vip: ip=10.0.0.7";
         assert_eq!(texts, expected);
         assert_eq!([seconds(0), seconds(3), seconds(12)], ["less than 1 ms", "3 ms", "0.01 s"]);
@@ -362,6 +430,7 @@ mod tests {
             took_ms: 5,
             failure,
             is_address: false,
+            active: None,
         };
         let all = [
             (1_000, operation("vip", "stop", "n2", 200)),
@@ -371,7 +440,7 @@ mod tests {
             (9_300, operation("vip", "start", "n1", 100)),
         ];
         let mut formatter = Formatter::default();
-        let texts = all.map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }));
+        let texts = all.map(|(at_ms, event)| formatter.format(&Entry::new(at_ms, event)));
         assert_eq!(texts[1], "vip was started on n1 in 0.30 s; downtime 0.60 s");
         assert_eq!(texts[2], "vip failed on n1: not running");
         assert_eq!(texts[4], "vip was started on n1 in 0.10 s; downtime 0.30 s");
@@ -389,7 +458,7 @@ mod tests {
             (21_000, operation("vip", "start", "n1", 20)),
         ];
         let mut formatter = Formatter::default();
-        let texts = all.map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }));
+        let texts = all.map(|(at_ms, event)| formatter.format(&Entry::new(at_ms, event)));
         assert_eq!(
             (texts[4].as_str(), texts[5].as_str()),
             ("n2 was lost", "vip was started on n1 in 0.02 s")
@@ -398,9 +467,7 @@ mod tests {
 
     fn format_all(all: impl IntoIterator<Item = (i64, Event)>) -> Vec<String> {
         let mut formatter = Formatter::default();
-        all.into_iter()
-            .map(|(at_ms, event)| formatter.format(&Entry { at_ms, event, is_late: false }))
-            .collect()
+        all.into_iter().map(|(at_ms, event)| formatter.format(&Entry::new(at_ms, event))).collect()
     }
 
     #[test]
@@ -424,6 +491,7 @@ mod tests {
             took_ms: 0,
             failure: Some(reason.into()),
             is_address: false,
+            active: None,
         }
     }
 

@@ -1,6 +1,7 @@
 //! The cluster's event log.
 //!
-//! Every node receives the same messages in the same order, so each writes the same log without further communication.
+//! Every node receives the same messages in the same order, so each writes the same log. What only one node knows, such as
+//! the DC's decisions or an agent's errors, that node announces to the others.
 //! [`Observer`] finds the [`Event`]s in those messages, an [`Entry`] is an event with its time as stored in the file, and
 //! [`Formatter`] turns entries into sentences with downtimes.
 
@@ -8,8 +9,12 @@ mod active;
 mod attributes;
 mod change;
 mod changes;
+pub mod decision;
 mod format;
 pub mod history;
+pub mod incident;
+mod mask;
+pub mod notification;
 mod observer;
 mod remotes;
 
@@ -18,10 +23,15 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 pub use active::{Active, active_on};
+pub use attributes::Attributes;
 pub use change::{Change, ChangeAction, ChangedElement};
-pub use changes::{changes, changes_hiding};
-pub use format::{Effect, Formatter, seconds};
+pub use changes::{changes, changes_hiding, target_roles};
+pub use format::{Effect, Formatter, one_line, seconds};
+pub use mask::Mask;
 pub use observer::Observer;
+
+/// The client name under which the DC requests fencing.
+pub const DC_CLIENT: &str = "pacemaker-controld";
 
 /// An event. Its serialised form is stored on disk and must not change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,6 +86,17 @@ pub enum Event {
     Quorum {
         has: bool,
     },
+    /// The program `client` on the node `origin` has asked for a node to be fenced.
+    #[serde(rename = "fencing-requested")]
+    FencingRequested {
+        node: String,
+        action: String,
+        client: String,
+        origin: String,
+        /// The node was still a member.
+        #[serde(rename = "member")]
+        is_member: bool,
+    },
     /// An attempt to fence or unfence a node.
     Fenced {
         node: String,
@@ -93,7 +114,31 @@ pub enum Event {
         /// Whether the resource is a virtual IP, which answers as soon as its start has completed.
         #[serde(default, rename = "address", skip_serializing_if = "std::ops::Not::not")]
         is_address: bool,
+        /// For a failure of a clone instance: where the clone was active.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        active: Option<Active>,
     },
+    /// The last errors that the agent of a failed operation wrote. The entry has the id of that operation's.
+    #[serde(rename = "agent-output")]
+    AgentOutput {
+        resource: String,
+        operation: String,
+        node: String,
+        lines: Vec<String>,
+    },
+    /// A probe found a failed resource stopped.
+    Cleared {
+        resource: String,
+        node: String,
+    },
+    /// The primitives that a configuration change has disabled or deleted, and those that it has enabled or created.
+    #[serde(rename = "target-roles")]
+    TargetRoles {
+        disabled: Vec<String>,
+        enabled: Vec<String>,
+    },
+    Decided(decision::Decision),
+    Notified(notification::Attempt),
     /// The configuration was changed.
     Changed {
         user: String,
@@ -107,6 +152,42 @@ pub enum Event {
     Unknown,
 }
 
+impl Event {
+    /// Whether it only serves to derive incidents, and is omitted from lists of events.
+    #[must_use]
+    pub fn is_internal(&self) -> bool {
+        match self {
+            Event::Cleared { .. } | Event::TargetRoles { .. } | Event::Decided(_) | Event::Unknown => true,
+            Event::Notified(attempt) => attempt.failure.is_none(),
+            _ => false,
+        }
+    }
+
+    /// Whether it reports that something went wrong, or fencing.
+    #[must_use]
+    pub fn is_failure(&self) -> bool {
+        match self {
+            Event::Operation { failure, .. } => failure.is_some(),
+            Event::Notified(attempt) => attempt.failure.is_some(),
+            Event::Fenced { action, failure, .. } => action != "on" || failure.is_some(),
+            Event::Lost { .. }
+            | Event::Crashed { .. }
+            | Event::Stalled { .. }
+            | Event::Quorum { has: false }
+            | Event::FencingRequested { .. }
+            | Event::AgentOutput { .. } => true,
+            _ => false,
+        }
+    }
+}
+
+/// An [`Entry::id`] from facts that all nodes know alike.
+#[must_use]
+pub fn short_id(facts: &str) -> String {
+    const DIGITS: usize = 8;
+    xml::md5_hex(facts.as_bytes()).chars().take(DIGITS).collect()
+}
+
 /// An event with its Unix time in ms, by the local clock.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
@@ -117,6 +198,10 @@ pub struct Entry {
     /// be the cause of an operation.
     #[serde(default, rename = "late", skip_serializing_if = "std::ops::Not::not")]
     pub is_late: bool,
+    /// Identifies the failure, membership change, fencing or decision alike on all nodes. For a configuration change, it is
+    /// the epoch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
 }
 
 /// Sorts late entries into place. The others keep their order, even if the clock was set back.
@@ -137,6 +222,11 @@ pub fn in_order(entries: Vec<Entry>) -> Vec<Entry> {
 }
 
 impl Entry {
+    #[must_use]
+    pub fn new(at_ms: i64, event: Event) -> Entry {
+        Entry { at_ms, event, is_late: false, id: None }
+    }
+
     /// The entry as a line of the file.
     #[must_use]
     pub fn to_line(&self) -> String {
@@ -157,7 +247,7 @@ mod tests {
 
     #[test]
     fn late_events_are_sorted_by_time() {
-        let entry = |at_ms, is_late| Entry { at_ms, event: Event::Quorum { has: true }, is_late };
+        let entry = |at_ms, is_late| Entry { at_ms, event: Event::Quorum { has: true }, is_late, id: None };
         // The clock was set back between the second and the third.
         let file = vec![
             entry(10, false),
@@ -176,7 +266,7 @@ mod tests {
         let changes = vec!["stonith-enabled=false".to_string()];
         let (user, client, node) = ("root".into(), "cibadmin".into(), "n1".into());
         let event = Event::Changed { user, client, node, changes };
-        let entry = Entry { at_ms: 17, event, is_late: false };
+        let entry = Entry { at_ms: 17, event, is_late: false, id: None };
         let line = entry.to_line();
         assert!(line.starts_with("{\"at_ms\":17,\"event\":\"changed\""), "{line}");
         assert_eq!(Entry::read(&line), Some(entry));

@@ -9,19 +9,26 @@ use xml::{Document, Element};
 use crate::active::found_promoted;
 use crate::attributes::Pending;
 use crate::remotes::Remotes;
-use crate::{Entry, Event};
+use crate::{Active, Entry, Event, short_id};
 
 /// The `crm-debug-origin` of the old history that the DC writes when a node joins.
 const JOIN_ORIGIN: &str = "controld_query_executor_state";
+/// The attributes that tell one result of an operation from another.
+const RESULT: [&str; 3] = ["call-id", "transition-magic", "last-rc-change"];
 const NOT_RUNNING: i32 = base::OcfExit::NOT_RUNNING.0;
 /// Beyond this many operations the table is cleared. At worst, an event is then logged twice.
 const SEEN_MAX: usize = 200_000;
+
+/// An event, and the id of its entry.
+type Found = (Event, Option<String>);
 
 /// Remembers operations, because nodes report some results more than once.
 #[derive(Debug, Default)]
 pub struct Observer {
     /// The last result of each operation. Both are hashed to save memory.
     seen: HashMap<u64, u64>,
+    /// The interval of the operation with which a resource has failed on a node, until it has a good result there.
+    failed: HashMap<(String, String), Option<String>>,
     attributes: Pending,
     remotes: Remotes,
 }
@@ -41,7 +48,7 @@ impl Observer {
             self.attributes.compare(before, after, at_ms);
         }
         let mut entries = Vec::new();
-        for event in self.operations(message, before) {
+        for (event, id) in self.operations(message, before) {
             if let Event::Operation { operation, took_ms, .. } = &event {
                 entries.extend(self.attributes.causes(
                     operation,
@@ -49,13 +56,13 @@ impl Observer {
                     after,
                 ));
             }
-            entries.push(Entry { at_ms, event, is_late: false });
+            entries.push(Entry { id, ..Entry::new(at_ms, event) });
         }
         entries
     }
 
     /// The events for the operation results in a message.
-    fn operations(&mut self, message: &Document, before: &Document) -> Vec<Event> {
+    fn operations(&mut self, message: &Document, before: &Document) -> Vec<Found> {
         let root = message.root_element();
         let is_change = root.attr("cib_op") == Some("cib_modify");
         let Some(data) = root.child("cib_calldata").filter(|_| is_change) else { return Vec::new() };
@@ -72,11 +79,11 @@ impl Observer {
         found
     }
 
-    fn state(&mut self, state: Element<'_>, before: &Document, found: &mut Vec<Event>) {
+    fn state(&mut self, state: Element<'_>, before: &Document, found: &mut Vec<Found>) {
         if state.attr("crm-debug-origin") == Some(JOIN_ORIGIN) {
             return;
         }
-        found.extend(self.remotes.updated(state, before));
+        found.extend(self.remotes.updated(state, before).map(|event| (event, None)));
         let node = state.attr("uname").unwrap_or_default();
         // The id of a remote node is its name. Its `on_node` names the host of the connection.
         let remote = state.attr("id").filter(|id| id.parse::<base::NodeId>().is_err());
@@ -84,14 +91,44 @@ impl Observer {
             let id = history.id().unwrap_or_default();
             for operation in history.records().map(Record::element) {
                 let node = remote.or(operation.attr("on_node")).unwrap_or(node);
-                if self.is_new(node, id, operation)
-                    && let Some(event) = event(node, id, operation)
-                {
-                    let lost = self.remotes.lost_by(history.element(), &event, before);
-                    found.extend([event].into_iter().chain(lost));
+                if !self.is_new(node, id, operation) {
+                    continue;
                 }
+                let Some(mut event) =
+                    event(node, id, operation).or_else(|| self.recovery(node, id, operation))
+                else {
+                    continue;
+                };
+                let (key, mut entry_id) = ((node.to_string(), id.to_string()), None);
+                if let Event::Operation { failure: Some(_), active, .. } = &mut event {
+                    let is_clone =
+                        |it: &Active| !it.promoted.is_empty() || it.nodes.iter().any(|own| own != node);
+                    *active = Some(Active::of(before, id)).filter(is_clone);
+                    let result = RESULT.map(|name| operation.attr(name).unwrap_or_default()).join(" ");
+                    entry_id = Some(short_id(&format!("{node} {id} {result}")));
+                    self.failed.insert(key, operation.attr("interval").map(str::to_string));
+                } else {
+                    self.failed.remove(&key);
+                }
+                let lost = self.remotes.lost_by(history.element(), &event, before);
+                found.push((event, entry_id));
+                found.extend(lost.map(|event| (event, None)));
             }
         }
+    }
+
+    /// The event for a good monitor result that ends a failure without a restart, as with `on-fail=ignore` or a cleanup.
+    fn recovery(&self, node: &str, resource: &str, record: Element<'_>) -> Option<Event> {
+        let (result, key) = (Record::new(record), (node.to_string(), resource.to_string()));
+        let failed_interval = self.failed.get(&key).filter(|_| !result.is_pending())?.as_deref();
+        let (node, resource) = key;
+        if result.is_probe() {
+            return Some(Event::Cleared { resource, node });
+        }
+        // Another monitor of the resource may check less.
+        let is_conclusive = failed_interval == record.attr("interval") || failed_interval == Some("0");
+        let promoted = found_promoted(result.exit()?).filter(|_| is_conclusive)?;
+        Some(Event::Found { resource, node, promoted })
     }
 
     /// A failure appears twice in the history: as the last operation and as the last failure.
@@ -103,9 +140,10 @@ impl Observer {
             hasher.finish()
         };
         let key = hash(&["operation", "interval"], &[node, resource]);
-        let result = hash(&["call-id", "transition-magic", "last-rc-change"], &[]);
+        let result = hash(&RESULT, &[]);
         if self.seen.len() >= SEEN_MAX {
             self.seen.clear();
+            self.failed.clear();
         }
         self.seen.insert(key, result) != Some(result)
     }
@@ -149,6 +187,7 @@ fn event(node: &str, resource: &str, record: Element<'_>) -> Option<Event> {
             record.parent().and_then(|it| it.attr("type")),
             Some("IPaddr" | "IPaddr2" | "IPv6addr")
         ),
+        active: None,
     })
 }
 
@@ -175,7 +214,7 @@ mod tests {
     fn texts(observer: &mut Observer, operations: &[String]) -> Vec<String> {
         let found =
             observer.operations(&message("do_update_resource", &operations.concat()), &Document::new("cib"));
-        let words = found.into_iter().map(|event| match event {
+        let words = found.into_iter().map(|(event, _)| match event {
             Event::Operation { operation, failure, .. } => format!("{operation} {failure:?}"),
             other => format!("{other:?}"),
         });
@@ -206,6 +245,20 @@ mod tests {
         };
         assert_eq!([[9, 8], [0, 8], [8, 0]].map(has_failed), [true; 3]);
         assert_eq!([[8, 8], [190, 0], [191, 8], [7, 7]].map(has_failed), [false; 4]);
+    }
+
+    #[test]
+    fn a_failure_that_ends_without_a_restart_is_logged_as_ended() {
+        let mut observer = Observer::default();
+        let mut monitor = |interval, call, result| {
+            texts(&mut observer, &[operation("vip_op", "monitor", interval, call, result)]).concat()
+        };
+        monitor(10_000, 7, [0, 7, 0]);
+        assert_eq!(monitor(60_000, 8, [0, 0, 0]), "");
+        assert!(monitor(10_000, 7, [0, 0, 0]).starts_with("Found"));
+        monitor(10_000, 7, [0, 1, 0]);
+        assert!(monitor(0, 9, [0, 7, 7]).starts_with("Cleared"));
+        assert_eq!(monitor(0, 10, [0, 7, 7]), "");
     }
 
     #[test]

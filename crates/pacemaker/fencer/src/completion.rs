@@ -9,7 +9,7 @@ use crate::outcome::Outcome;
 use crate::timer::Timer;
 
 /// The delegate recorded for a manual confirmation.
-pub(crate) const MANUAL_DELEGATE: &str = "a human";
+pub const MANUAL_DELEGATE: &str = "a human";
 
 impl Fencer {
     /// Finishes an operation that we coordinate. Peers and local clients learn the result from the broadcast.

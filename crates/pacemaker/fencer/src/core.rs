@@ -83,6 +83,16 @@ pub struct Conclusion {
     pub is_outdated: bool,
 }
 
+/// A fencing operation that has not ended, and who asked for it.
+#[derive(Debug, Clone, Copy)]
+pub struct PendingRequest<'a> {
+    pub id: &'a str,
+    pub target: &'a str,
+    pub action: &'a str,
+    pub client_name: &'a str,
+    pub client_node: &'a str,
+}
+
 /// An action for the caller to perform, in order.
 #[derive(Debug)]
 pub enum Output {
@@ -358,6 +368,17 @@ impl Fencer {
     pub fn pending_targets(&self) -> impl Iterator<Item = &str> {
         let pending = self.operations.values().filter(|op| !op.state.is_over() && op.isolates());
         pending.filter(|op| self.is_member(&op.originator)).map(|op| op.target.as_str())
+    }
+
+    /// All pending operations that fence a node.
+    pub fn pending_requests(&self) -> impl Iterator<Item = PendingRequest<'_>> {
+        self.operations.values().filter(|op| !op.state.is_over() && op.isolates()).map(|op| PendingRequest {
+            id: &op.id,
+            target: &op.target,
+            action: op.requested_action(),
+            client_name: &op.client_name,
+            client_node: op.client_node.as_deref().unwrap_or(&op.originator),
+        })
     }
 
     /// Whether a node has joined since the given time, which makes earlier actions against it obsolete.

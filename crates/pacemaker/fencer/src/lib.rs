@@ -36,9 +36,10 @@ mod timer;
 mod topology;
 mod unmapped_nodes;
 
-pub use core::{Conclusion, Config, Fencer, Level, Now, Output, Run};
+pub use core::{Conclusion, Config, Fencer, Level, Now, Output, PendingRequest, Run};
 
 pub use common_options::metadata;
+pub use completion::MANUAL_DELEGATE;
 pub use config::{Configuration, NO_WATCHDOG, Settings, WATCHED};
 pub use device::{HOST_CHECKS, Registration, WATCHDOG};
 pub use execute::{End, Ended};

@@ -133,7 +133,7 @@ impl Pacemaker {
             (crate::remote_nodes::SELF_FENCE, _) => self.self_fence_remote_node(root),
             ("maintenance_nodes", _) => self.set_remote_maintenance(root),
             ("noop", _) if root.attr(crate::restart::SUPERVISOR_RESTARTED).is_some() => {
-                self.note_supervisor_restart(from)
+                self.note_supervisor_restart(from, root.attr("reference").unwrap_or_default())
             }
             ("lrm_refresh" | "rm_node_cache" | "noop", _) => {}
             _ => {

@@ -14,7 +14,17 @@ impl Pacemaker {
     }
 
     pub(crate) fn note(&mut self, event: Event) {
-        self.outputs.push_back(Output::Note(Entry { at_ms: self.wall_ms(), event, is_late: false }));
+        self.outputs.push_back(Output::Note(Entry {
+            at_ms: self.wall_ms(),
+            event,
+            is_late: false,
+            id: None,
+        }));
+    }
+
+    /// Logs an event with an id that all nodes give it alike.
+    pub(crate) fn note_with_id(&mut self, id: String, event: Event) {
+        self.outputs.push_back(Output::Note(Entry { id: Some(id), ..Entry::new(self.wall_ms(), event) }));
     }
 
     /// Call before the controller receives the new membership. Nodes that are already present when this node joins are not
@@ -62,7 +72,13 @@ impl Pacemaker {
         if !changes.is_empty() {
             let text = |name: &str| root.attr(name).unwrap_or("?").to_string();
             let (user, client, node) = (text("cib_user"), text("cib_clientname"), text("cib_delegated_from"));
-            self.note(Event::Changed { user, client, node, changes });
+            self.note_with_id(
+                self.cib.epochs().1.to_string(),
+                Event::Changed { user, client, node, changes },
+            );
+            if let Some(event) = event_log::target_roles(before.document(), &self.cib) {
+                self.note(event);
+            }
             let secrets = cib_model::secrets::Secrets::of(&self.cib);
             for line in patch.map(|patch| crate::change_log::lines(patch, &secrets)).unwrap_or_default() {
                 self.log.line("pacemaker-based", crate::Level::Info, &line);

@@ -265,8 +265,11 @@ impl Pacemaker {
     }
 
     /// An idle DC rechecks the cluster, so that its log shows the outcome. A running transition is not disturbed.
-    pub(crate) fn note_supervisor_restart(&mut self, node: &str) {
-        self.note(event_log::Event::Crashed { node: node.to_string() });
+    pub(crate) fn note_supervisor_restart(&mut self, node: &str, reference: &str) {
+        self.note_with_id(
+            event_log::short_id(&format!("{node} {reference}")),
+            event_log::Event::Crashed { node: node.to_string() },
+        );
         self.note(event_log::Event::Joined { node: node.to_string() });
         if self.controller.is_dc() && self.controller.is_idle() {
             self.controller.request_transition(&format!("pacemakerd was restarted on {node}"));

@@ -33,6 +33,37 @@ pub struct Member {
     sent: usize,
     counter: u32,
     own_name: String,
+    pub departure: Departure,
+}
+
+/// What all members know alike about the latest change of a group's membership.
+#[derive(Debug, Clone, Default)]
+pub struct Departure {
+    /// Corosync reports a new ring after the departures that it caused, so while those are handled, this is the old one.
+    ring: String,
+    processes: String,
+}
+
+impl Departure {
+    /// The id of the event if nodes were lost. It is the same on both sides of a partition.
+    pub fn ring_id(&self) -> String {
+        event_log::short_id(&self.ring)
+    }
+
+    /// The id of the event if only a process has ended.
+    pub fn process_id(&self) -> String {
+        event_log::short_id(&format!("{}{}", self.ring, self.processes))
+    }
+
+    fn follow(&mut self, event: Option<&CpgEvent>) {
+        match event {
+            Some(CpgEvent::Ring { ring, .. }) => self.ring = format!("{}.{}", ring.node, ring.sequence),
+            Some(CpgEvent::Membership { left, .. }) => {
+                self.processes = left.iter().map(|it| format!(" {}.{}", it.node, it.pid)).collect();
+            }
+            _ => {}
+        }
+    }
 }
 
 /// What a group reports.
@@ -55,8 +86,16 @@ impl Member {
     /// Any Corosync error.
     pub fn join(group: Group, own_name: &str) -> Result<Member, Error> {
         let mut cpg = Cpg::open()?;
-        cpg.join(facts(group).0, false)?;
-        Ok(Member { group, cpg, queue: VecDeque::new(), sent: 0, counter: 0, own_name: own_name.to_string() })
+        cpg.join(facts(group).0, group == Group::Controller)?;
+        Ok(Member {
+            group,
+            cpg,
+            queue: VecDeque::new(),
+            sent: 0,
+            counter: 0,
+            own_name: own_name.to_string(),
+            departure: Departure::default(),
+        })
     }
 
     pub fn fd(&self) -> BorrowedFd<'_> {
@@ -105,6 +144,11 @@ impl Member {
         Ok(())
     }
 
+    /// Whether a message that is not essential may be queued.
+    pub fn has_room(&self) -> bool {
+        self.queue.len() < MAX_QUEUED / 2
+    }
+
     pub fn has_queue(&self) -> bool {
         !self.queue.is_empty()
     }
@@ -114,7 +158,7 @@ impl Member {
     /// # Errors
     /// Any Corosync error; the connection is then unusable.
     pub fn poll(&mut self) -> Result<Option<GroupEvent>, Error> {
-        next(|| self.cpg.poll_event())
+        next(|| self.cpg.poll_event().inspect(|event| self.departure.follow(event.as_ref())))
     }
 }
 

@@ -11,6 +11,7 @@ use base::iso8601::Zone;
 use cib::message::GROUPS;
 use controller::Age;
 use corosync_client::{Cfg, CfgEvent, Quorum, QuorumEvent};
+use event_log::{Entry, Event};
 use pacemaker_core::recording::Origin;
 use pacemaker_core::{Group, Identity, Input, Level, Now, Output, Pacemaker, Request, Restored};
 use remote_transport::Links;
@@ -21,9 +22,11 @@ use sys::rtnl::Watcher;
 use xml::Document;
 
 use crate::addresses::{Network, Vanished};
+use crate::agent_errors::AgentErrors;
 use crate::alerts::Alerts;
+use crate::announcements::{self, Announcements};
 use crate::cib_server::CibServer;
-use crate::cpg::{GroupEvent, Member};
+use crate::cpg::{Departure, GroupEvent, Member};
 use crate::endpoints::{Endpoints, SERVICES};
 use crate::event_store::{self, EventStore};
 use crate::event_sync::{self, Gap, SyncAction};
@@ -31,6 +34,7 @@ use crate::fence::agents::Agents;
 use crate::heartbeat::{self, Heartbeat, Serving};
 use crate::load::LoadSampler;
 use crate::log::Log;
+use crate::notifier::Notifier;
 use crate::pe_inputs::Series;
 use crate::peer_ports::PeerPorts;
 use crate::recording::Recording;
@@ -52,6 +56,7 @@ const TOKEN_REMOTE_NODES: u64 = 7;
 const TOKEN_REMOTE_CIB: u64 = 8;
 const TOKEN_NODE_LIST: u64 = 9;
 const TOKEN_GROUP: u64 = 10;
+const TOKEN_ANNOUNCEMENTS: u64 = 29;
 const TOKEN_SERVICE: u64 = 30;
 const TOKEN_AGENT: u64 = 1_000;
 /// Maximum outputs performed per iteration before other inputs are polled again.
@@ -91,6 +96,11 @@ pub struct Daemon {
     recording: Option<Recording>,
     pub(crate) saver: Saver,
     pub(crate) event_writer: EventStore,
+    pub(crate) announcements: Announcements,
+    pub(crate) agent_errors: AgentErrors,
+    pub(crate) notifier: Notifier,
+    /// The membership change that the core is handling.
+    pub(crate) departure: Option<Departure>,
     /// The gap in this node's event log, until a peer is asked to fill it.
     missed: Option<Gap>,
     pub(crate) runner: Runner,
@@ -170,7 +180,9 @@ impl Daemon {
             poller.add(member.fd(), TOKEN_GROUP + index as u64, Interest::READ)?;
             bus.push(member);
         }
-        let missed = Gap::before((sys::clock::realtime_ns() / 1_000_000) as i64, &event_store::file());
+        let (announcer, announcements) = announcements::channel()?;
+        poller.add(&*announcements.wake, TOKEN_ANNOUNCEMENTS, Interest::READ)?;
+        let missed = Gap::before(announcements::now_ms(), &event_store::file());
         let started = start_params::read_all(Path::new(start_params::DIRECTORY));
         let (now, config) = (now(), facts(&settings, uuid));
         let origin = Origin { now, identity: &identity, config: &config, state: &state, started: &started };
@@ -183,6 +195,10 @@ impl Daemon {
             runner: Runner::new(TOKEN_AGENT, settings.for_agents("pacemaker-execd"), nodes),
             fence_agents: Agents::new(settings.for_agents("pacemaker-fenced")),
             alerts: Alerts::new(log.clone()),
+            agent_errors: AgentErrors::start(settings.log_file().map(Into::into), announcer.clone()),
+            notifier: Notifier::start(log.clone(), announcer),
+            announcements,
+            departure: None,
             remote_links,
             cib_server,
             settings,
@@ -275,7 +291,11 @@ impl Daemon {
             if self.pacemaker.has_recorded_all_results() {
                 self.runner.discard_records();
             }
+            self.notifier.follow(&self.pacemaker);
             let controller = self.pacemaker.controller();
+            if !controller.is_dc() {
+                self.policy.forget_decisions();
+            }
             let has_upstream_dc = controller.dc_name().map(|_| controller.is_led_by_foreign());
             heartbeat.beat(Some(Serving { has_upstream_dc }));
             self.remote_links.flush();
@@ -357,6 +377,7 @@ impl Daemon {
                 let inputs = self.cib_server.dispatch(&self.poller, sys::clock::monotonic_ms());
                 self.client_inputs(inputs);
             }
+            TOKEN_ANNOUNCEMENTS => self.take_announcements(),
             TOKEN_POLICY => self.decisions(),
             TOKEN_ADDRESSES => self.note_address_changes(),
             TOKEN_SAVED => {
@@ -465,8 +486,21 @@ impl Daemon {
             let group = member.group;
             match member.poll() {
                 Ok(Some(event)) => {
+                    if group == Group::Controller && matches!(event, GroupEvent::Members(_)) {
+                        self.departure = Some(member.departure.clone());
+                    }
+                    // The event log must have a decision before the results of its actions.
+                    if matches!(group, Group::Cib | Group::Fencer)
+                        && let Some(manager) = self.bus.iter().position(|it| it.group == Group::Manager)
+                    {
+                        self.bus_events(manager);
+                        if self.orphan.is_some() {
+                            return;
+                        }
+                    }
                     self.bus_event(group, event);
                     self.pump();
+                    self.departure = None;
                 }
                 Ok(None) => return,
                 Err(error) => return self.lost_corosync(&error),
@@ -511,10 +545,11 @@ impl Daemon {
     fn receive_missed_events(&mut self, from: &str, message: &Document) {
         match event_sync::read(message.root_element(), self.identity.id, &event_store::file()) {
             Some(SyncAction::Answer(answer)) => self.send(Group::Manager, Some(from), answer),
-            Some(SyncAction::Entries(entries)) => {
-                entries.into_iter().for_each(|entry| self.event_writer.note(entry))
+            Some(SyncAction::Entries(entries)) => entries.into_iter().for_each(|entry| self.note(entry)),
+            Some(SyncAction::Announced(entry)) if from != self.identity.name => {
+                self.note(Entry { at_ms: announcements::now_ms(), ..*entry });
             }
-            None => {}
+            Some(SyncAction::Announced(_)) | None => {}
         }
     }
 
@@ -533,7 +568,11 @@ impl Daemon {
         self.policy.wake().clear();
         while let Some(decision) = self.policy.take() {
             self.log_scheduler_input(&decision);
-            let Decision { id, graph, recheck_ms, .. } = decision;
+            let Decision { id, graph, recheck_ms, news, .. } = decision;
+            if let Some(news) = news.filter(|_| self.pacemaker.controller().is_dc()) {
+                let id = Some(event_log::short_id(&random_uuid()));
+                self.announce(Entry { id, ..Entry::new(announcements::now_ms(), Event::Decided(news)) });
+            }
             self.handle_input(match graph {
                 Ok(graph) => Input::Decision { id, recheck_ms, graph },
                 Err(reason) => Input::NoDecision { id, reason },

@@ -118,14 +118,14 @@ mod tests {
     use super::*;
 
     fn line(at_ms: i64) -> String {
-        Entry { at_ms, event: Event::Joined { node: "n1".into() }, is_late: false }.to_line() + "\n"
+        Entry { at_ms, event: Event::Joined { node: "n1".into() }, is_late: false, id: None }.to_line() + "\n"
     }
 
     #[test]
     fn a_node_loss_reported_later_keeps_its_time() {
         let event =
             Event::Lost { node: "n1".into(), noticed_after_ms: Some(752), resources: Default::default() };
-        let entry = Entry { at_ms: 1, event, is_late: true };
+        let entry = Entry { at_ms: 1, event, is_late: true, id: None };
         assert_eq!(with_interruption(entry.clone(), None), entry);
     }
 

@@ -10,8 +10,8 @@ use xml::{Document, Element};
 
 /// Task name of these messages. Upstream Pacemaker ignores unknown tasks.
 const TASK: &str = "relevo_story";
-/// Bytes read from the end of the file: about 1,000 entries.
-const LATEST_BYTES: u64 = 128 << 10;
+/// Bytes read from the end of the file: about 1,500 entries.
+const LATEST_BYTES: u64 = 256 << 10;
 
 /// From the last entry of an earlier daemon to the start of this one, in ms since 1970.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,12 +51,25 @@ pub enum SyncAction {
     Answer(String),
     /// Append these to the local event log.
     Entries(Vec<Entry>),
+    /// The sender announces an event that has just happened.
+    Announced(Box<Entry>),
+}
+
+/// The message that announces an event. An earlier release reads it as an answer without entries.
+pub fn announcement(entry: &Entry) -> String {
+    let mut message = Document::new(TASK);
+    message.set_attr(message.root(), "crm_task", TASK);
+    message.set_attr(message.root(), "announced", &entry.to_line());
+    message.to_text()
 }
 
 /// Parses a message; `None` if it is of another kind or not for this node.
 pub fn read(message: Element<'_>, own: NodeId, file: &Path) -> Option<SyncAction> {
     if message.attr("crm_task") != Some(TASK) {
         return None;
+    }
+    if let Some(line) = message.attr("announced") {
+        return Some(SyncAction::Announced(Box::new(Entry::read(line)?)));
     }
     if let Some(gap) = Gap::asked(message, own) {
         let mut answer = Document::new(TASK);
@@ -99,7 +112,7 @@ mod tests {
     fn a_returning_node_receives_missed_events() {
         let file = std::env::temp_dir().join(format!("relevo-missed-{}", std::process::id()));
         let node = || "n1".to_string();
-        let entry = |at_ms, event| Entry { at_ms, event, is_late: false }.to_line() + "\n";
+        let entry = |at_ms, event| Entry::new(at_ms, event).to_line() + "\n";
         let all = [
             entry(10, Event::Joined { node: node() }),
             entry(20, Event::Left { node: "<n2>\"".into() }),

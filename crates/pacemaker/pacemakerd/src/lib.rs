@@ -6,7 +6,9 @@
 //! timer) is handled to completion, and then all of the core's outputs are performed (`outputs.rs`).
 
 mod addresses;
+mod agent_errors;
 mod alerts;
+mod announcements;
 mod certificates;
 mod cib_server;
 mod cluster_files;
@@ -23,6 +25,7 @@ mod heartbeat;
 mod load;
 mod log;
 mod node;
+mod notifier;
 mod outputs;
 mod pe_inputs;
 mod peer_ports;

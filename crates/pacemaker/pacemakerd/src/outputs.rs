@@ -70,7 +70,7 @@ impl Daemon {
             }
             Output::Save { number, state } => self.saver.save(number, state),
             Output::Keep(lost) => self.saver.keep(lost),
-            Output::Note(entry) => self.event_writer.note(entry),
+            Output::Note(entry) => self.note(entry),
             Output::EndHost => self.settings.self_fence(&self.log, "pacemaker-fenced"),
             Output::Part { is_asked } => self.disconnect_from_cluster(if is_asked { 0 } else { EXIT_FATAL }),
             Output::Leave => {
@@ -107,6 +107,7 @@ impl Daemon {
 
     pub(crate) fn agent_ended(&mut self, ended: runner::Ended) {
         self.log.agent_output("pacemaker-execd", &ended);
+        self.agent_errors.keep(&ended);
         self.operation_ended(ended.call_id, ended.finish);
     }
 

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 
+use pacemaker_core::Decisions;
 use sys::poll::EventFd;
 use xml::Document;
 
@@ -21,12 +22,15 @@ pub struct Decision {
     /// The file that holds its input, if saved.
     pub input: Option<PathBuf>,
     pub series: Series,
+    /// What the event log is to say about it.
+    pub news: Option<event_log::decision::Decision>,
 }
 
 struct Question {
     id: u32,
     cib: Document,
     now_s: i64,
+    is_first: bool,
 }
 
 /// The worker thread and its channels.
@@ -34,6 +38,8 @@ pub struct SchedulerThread {
     questions: Sender<Question>,
     answers: Receiver<Decision>,
     wake: Arc<EventFd>,
+    /// The next run is the first since this node became the DC.
+    is_first: bool,
 }
 
 impl SchedulerThread {
@@ -46,20 +52,26 @@ impl SchedulerThread {
         let bell = Arc::clone(&wake);
         std::thread::spawn(move || {
             let (mut inputs, mut logged) = (Inputs::start(DIRECTORY), Logged::default());
+            let mut decisions = Decisions::default();
             while let Ok(question) = inbox.recv() {
-                let decision = decide(question, &mut inputs, &mut logged, &log);
+                let decision = decide(question, &mut inputs, &mut decisions, &mut logged, &log);
                 if outbox.send(decision).is_err() {
                     return;
                 }
                 bell.notify();
             }
         });
-        Ok(SchedulerThread { questions, answers, wake })
+        Ok(SchedulerThread { questions, answers, wake, is_first: true })
     }
 
     /// Requests a scheduler run; `false` if the worker is gone.
-    pub fn ask(&self, id: u32, cib: Document, now_s: i64) -> bool {
-        self.questions.send(Question { id, cib, now_s }).is_ok()
+    pub fn ask(&mut self, id: u32, cib: Document, now_s: i64) -> bool {
+        self.questions.send(Question { id, cib, now_s, is_first: std::mem::take(&mut self.is_first) }).is_ok()
+    }
+
+    /// Another DC may run the scheduler meanwhile, so the next run cannot be compared with the last one.
+    pub fn forget_decisions(&mut self) {
+        self.is_first = true;
     }
 
     pub fn wake(&self) -> &EventFd {
@@ -72,19 +84,29 @@ impl SchedulerThread {
 }
 
 /// A scheduler bug must not crash the daemon, so it is turned into an error.
-fn decide(question: Question, inputs: &mut Inputs, logged: &mut Logged, log: &Log) -> Decision {
-    let Question { id, cib, now_s } = question;
+fn decide(
+    question: Question,
+    inputs: &mut Inputs,
+    decisions: &mut Decisions,
+    logged: &mut Logged,
+    log: &Log,
+) -> Decision {
+    let Question { id, cib, now_s, is_first } = question;
+    if is_first {
+        *decisions = Decisions::default();
+    }
     let cib = Arc::new(cib);
-    let outcome =
-        std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| schedule(cib.clone(), now_s, logged)));
+    let outcome = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
+        schedule(cib.clone(), now_s, logged, decisions)
+    }));
     let refused = |reason: String| {
         let most = Series::Error.default_max();
-        (Err(reason), None, Series::Error, most)
+        (Err(reason), None, Series::Error, most, None)
     };
-    let (mut graph, recheck_ms, series, most) = match outcome {
-        Ok(Ok(Answer { graph, recheck_ms, series, most, log: lines })) => {
+    let (mut graph, recheck_ms, series, most, news) = match outcome {
+        Ok(Ok(Answer { graph, recheck_ms, series, most, log: lines, news })) => {
             lines.iter().for_each(|(level, text)| log.line("pacemaker-schedulerd", *level, text));
-            (Ok(graph), recheck_ms, series, most)
+            (Ok(graph), recheck_ms, series, most, news)
         }
         Ok(Err(error)) => refused(error.to_string()),
         Err(_) => refused("the scheduler failed on this configuration".into()),
@@ -93,5 +115,5 @@ fn decide(question: Question, inputs: &mut Inputs, logged: &mut Logged, log: &Lo
     if let (Ok(graph), Some(input)) = (&mut graph, &input) {
         graph.set_attr(graph.root(), "source", &input.to_string_lossy());
     }
-    Decision { id, graph, recheck_ms, input, series }
+    Decision { id, graph, recheck_ms, input, series, news }
 }

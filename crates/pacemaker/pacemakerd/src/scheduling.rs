@@ -4,7 +4,8 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use base::iso8601::Zone;
-use pacemaker_core::Level as LogLevel;
+use pacemaker_core::{Decisions, Level as LogLevel};
+use scheduler::graph::SummaryLine;
 use scheduler::{Level, Role, Schedule, Settings, Topic};
 use xml::Document;
 
@@ -24,6 +25,7 @@ pub struct Answer {
     pub most: i64,
     /// The scheduler's messages and the transition summary.
     pub log: Vec<(LogLevel, String)>,
+    pub news: Option<event_log::decision::Decision>,
 }
 
 /// The lines of the previous run that are logged only once. An old failure would otherwise look like a new one.
@@ -34,7 +36,12 @@ pub struct Logged(HashSet<String>);
 ///
 /// # Errors
 /// If the scheduler fails.
-pub fn schedule(cib: Arc<Document>, now_s: i64, logged: &mut Logged) -> Result<Answer, scheduler::Error> {
+pub fn schedule(
+    cib: Arc<Document>,
+    now_s: i64,
+    logged: &mut Logged,
+    decisions: &mut Decisions,
+) -> Result<Answer, scheduler::Error> {
     let options = Settings { now_s, zone: Zone::Local(sys::clock::utc_offset_s), ..Settings::default() };
     let decision = scheduler::schedule(cib, &options)?;
     let recheck_ms =
@@ -55,10 +62,19 @@ pub fn schedule(cib: Arc<Document>, now_s: i64, logged: &mut Logged) -> Result<A
         .unwrap_or_default()
         .parse()
         .unwrap_or(series.default_max());
-    Ok(Answer { graph: decision.graph_xml(), recheck_ms, series, most, log: log_lines(&decision, logged) })
+    let summary = decision.summary();
+    let news = decisions.next(&decision, &summary);
+    Ok(Answer {
+        news,
+        graph: decision.graph_xml(),
+        recheck_ms,
+        series,
+        most,
+        log: log_lines(&decision, &summary, logged),
+    })
 }
 
-fn log_lines(schedule: &Schedule, logged: &mut Logged) -> Vec<(LogLevel, String)> {
+fn log_lines(schedule: &Schedule, summary: &[SummaryLine], logged: &mut Logged) -> Vec<(LogLevel, String)> {
     let level = |level| match level {
         Level::Situation | Level::Warning => LogLevel::Warning,
         Level::Error => LogLevel::Error,
@@ -75,7 +91,7 @@ fn log_lines(schedule: &Schedule, logged: &mut Logged) -> Vec<(LogLevel, String)
     }
     let conditions: Vec<_> = conditions(schedule).into_iter().filter(|(_, text)| is_new(text)).collect();
     lines.extend(conditions.into_iter().take(MESSAGES_MAX));
-    lines.extend(schedule.summary().into_iter().map(|line| {
+    lines.extend(summary.iter().map(|line| {
         let prefix = if line.is_node_action() { " *" } else { "Actions:" };
         (LogLevel::Notice, format!("{prefix} {}", line.text))
     }));

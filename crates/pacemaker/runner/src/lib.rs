@@ -102,6 +102,8 @@ impl Running {
 #[derive(Debug)]
 pub struct Ended {
     pub call_id: i32,
+    pub operation: Operation,
+    pub pid: i32,
     pub finish: Finish,
     /// `resource_operation_interval[pid]`, as the log names it.
     pub label: String,
@@ -290,6 +292,8 @@ impl Runner {
             label: format!("{resource}_{task}_{interval_ms}[{}]", exit.pid),
             errors: exit.errors,
             output: exit.output,
+            pid: exit.pid,
+            operation: running.operation,
         }
     }
 

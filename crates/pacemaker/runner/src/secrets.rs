@@ -56,6 +56,13 @@ pub fn resolve_for(
     Ok(())
 }
 
+/// The values of all secrets that this user can read.
+pub fn all(directory: &Path) -> Vec<String> {
+    let below =
+        |directory: PathBuf| std::fs::read_dir(directory).into_iter().flatten().flatten().map(|it| it.path());
+    below(directory.into()).flat_map(below).filter_map(|file| std::fs::read_to_string(file).ok()).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -21,7 +21,7 @@ use base::NodeId;
 pub use cable_loss::{Parting, part};
 pub use cluster::{
     Broken, ClusterReport, Fault, Load, Played, REMOTE_SEEDS, STATEFUL_SEEDS, WATCHDOG_SEEDS, play_scenario,
-    record_cluster, run_cluster, run_overlaps, run_tie,
+    record_cluster, run_cluster, run_incidents, run_overlaps, run_tie,
 };
 pub use options::{Options, QuorumKind};
 use random::Random;

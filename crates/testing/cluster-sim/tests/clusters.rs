@@ -17,6 +17,12 @@ fn faults_that_overlap_with_slow_actions_do_no_harm() {
 }
 
 #[test]
+fn each_fault_is_one_incident_with_the_right_trigger() {
+    let reports = run_all(0, SEEDS / 2, cluster_sim::run_incidents);
+    assert!(reports.iter().any(|report| report.shots > 0), "no node was fenced");
+}
+
+#[test]
 fn clusters_survive_their_faults() {
     survive(0, SEEDS);
 }

@@ -8,6 +8,7 @@ use base::iso8601::Zone;
 use corosync_client::{Cmap, Value};
 use pacemaker_client::Overview;
 use scheduler::{ClusterState, Settings};
+use snapshot::incidents;
 use status::silenced::{Silenced, Topic};
 use status::{Notice, Outside, Sections, Show, tree};
 pub(crate) use warnings::risky_devices;
@@ -38,6 +39,8 @@ pub struct FullStatus {
     pub hide_inactive: bool,
     /// The caller has named a corosync.conf, so its cluster name counts even with a CIB file.
     pub has_own_corosync_conf: bool,
+    /// A person reads it, so it begins with the incidents.
+    pub is_on_terminal: bool,
 }
 
 /// The CIB and Pacemaker's state.
@@ -110,6 +113,9 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     let daemons = daemons
         .map(|[active, enabled]| active.finish().into_iter().zip(enabled.finish()).collect::<Vec<_>>());
     let has_sbd = daemons.as_ref().and_then(|all| all.last()).is_some_and(|(is_active, _)| *is_active);
+    let log = if is_live && request.is_on_terminal { snapshot::log_files::latest() } else { Vec::new() };
+    let now_ms = incidents::now_ms();
+    let incidents = incidents::status_lines(&incidents::current(&log, now_ms), now_ms);
     let cluster = unpack(&overview);
     let fencing = status::fencing::known(overview.fence_history("pcs"));
     let mut warnings = warnings::of_configuration(&overview.cib, has_sbd);
@@ -127,16 +133,18 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     if let Some(daemons) = &daemons {
         // Corosync and Pacemaker are the first two.
         let is_started = daemons.iter().take(2).all(|(_, is_enabled)| *is_enabled);
-        warnings.extend(warnings::of_running_cluster(env, &overview.cib, is_started, &notices));
+        warnings.extend(warnings::of_running_cluster(env, &overview.cib, is_started, &notices, log));
     }
     let keys: Vec<String> = silenced.keys().map(ToString::to_string).collect();
     if detail && !keys.is_empty() {
         warnings.push(format!("Silenced warnings: {} (see 'relevo warnings')", keys.join(", ")));
     }
-    if !warnings.is_empty() {
-        lines.push(String::new());
-        lines.push("WARNINGS:".into());
-        lines.extend(warnings);
+    for (title, section) in [("INCIDENTS:", &incidents), ("WARNINGS:", &warnings)] {
+        if !section.is_empty() {
+            lines.push(format!("\n{title}\n{}", section.join("\n")));
+        }
+    }
+    if !incidents.is_empty() || !warnings.is_empty() {
         lines.push(String::new());
     }
     lines.push(format!("{}{}", pacemakerd_line(&overview), tree::text(&items).trim_end()));

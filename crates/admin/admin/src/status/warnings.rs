@@ -9,7 +9,7 @@ use cib_model::nvset::{self, NvPair, SetKind};
 use pacemaker_client::LostChanges;
 use scheduler::{ClusterState, Level};
 use simulate::why::ReasonKind;
-use status::protection::{Gap, Verdict};
+use status::protection::Verdict;
 use status::silenced::{Key, Silenced, Topic};
 use status::{Notice, Remedy};
 use xml::Document;
@@ -115,11 +115,12 @@ pub(super) fn of_running_cluster(
     cib: &Document,
     is_started: bool,
     notices: &[Notice],
+    log_entries: Vec<event_log::Entry>,
 ) -> Vec<String> {
     let (votes, ring) = (snapshot::live::votes(), snapshot::live::ring());
     // A remote node has no Corosync to enable.
     let stays_off = if is_started || ring.is_none() { None } else { env.local_node().ok() };
-    let outside = snapshot::Outside { votes, ring, stays_off, ..snapshot::Outside::default() };
+    let outside = snapshot::Outside { votes, ring, stays_off, log_entries, ..snapshot::Outside::default() };
     let mut found = advice(cib, outside, notices);
     found.extend(silent_device(env));
     found.extend(pacemaker_client::lost_changes().iter().map(lost_changes));
@@ -141,7 +142,8 @@ fn advice(cib: &Document, outside: snapshot::Outside, notices: &[Notice]) -> Vec
     });
     let is_reported =
         |reason: &ReasonKind| verdict == Some(&Verdict::NoDevices) && *reason == ReasonKind::NoFenceDevices;
-    let is_failed_device = |ids: &[&str]| matches!(verdict, Some(Verdict::Unfenceable { gap: Gap::Failed { device, .. }, .. }) if ids == [device]);
+    let is_failed_device =
+        |ids: &[&str]| matches!(verdict, Some(Verdict::DeviceFailed { device, .. }) if ids == [device]);
     let causes: Vec<_> =
         snapshot.causes().into_iter().filter(|cause| !snapshot.is_lack_of_quorum(cause.reason)).collect();
     let next = |remedy: Option<&Remedy>| remedy.map(|remedy| format!(". Next: {remedy}")).unwrap_or_default();

@@ -8,6 +8,7 @@ use base::iso8601::Zone;
 use lexopt::{Arg, Parser, ValueExt};
 use scheduler::{Schedule, Settings};
 use serde_json::{Value, json};
+use status::fencing::Known;
 
 use super::{Answer, Reason, Roots, explain, explain_all, obstacles, text};
 use crate::Live;
@@ -34,8 +35,8 @@ struct Args {
 }
 
 /// Runs `relevo why` with these arguments and returns the exit status.
-pub fn main(words: Vec<OsString>, live: Live<'_>) -> i32 {
-    query::print("relevo why", parse(words).and_then(|args| run(&args, live)))
+pub fn main(words: Vec<OsString>, live: Live<'_>, fence_history: fn() -> Known) -> i32 {
+    query::print("relevo why", parse(words).and_then(|args| run(&args, live, fence_history)))
 }
 
 fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
@@ -64,7 +65,7 @@ fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
 const NO_DC: &str = "No DC has been elected yet, so all nodes are shown as offline, including those that have started. \
     Next: pcs status\n";
 
-fn run(args: &Args, live: Live<'_>) -> Result<String, Failure> {
+fn run(args: &Args, live: Live<'_>, fence_history: fn() -> Known) -> Result<String, Failure> {
     if args.help {
         return Ok(HELP.to_string());
     }
@@ -91,7 +92,9 @@ fn run(args: &Args, live: Live<'_>) -> Result<String, Failure> {
         }
         None => {
             let answers = explain_all(&schedule);
-            let protection = status::protection(&schedule.state).map(|found| format!("{found}\n"));
+            let fencing = if args.file.is_none() { fence_history() } else { None };
+            let protection =
+                status::protection::observed(&schedule.state, &fencing).map(|found| format!("{found}\n"));
             Ok(if args.json {
                 json_of(answers)
             } else {

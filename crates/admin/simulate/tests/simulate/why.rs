@@ -284,7 +284,10 @@ fn failures_point_to_cleanup() {
          call-id="6" rc-code="0" op-status="0" crm_feature_set="3.19.0" last-rc-change="1784999001"/></lrm_resource>"#;
     let answer = web(&Setup { history, failures: "INFINITY", ..PLAIN });
     assert_eq!(answer.wanted_on.as_deref(), Some("beta"));
-    assert!(fixes(&answer).contains(&"pcs resource cleanup web".into()), "{answer:#?}");
+    assert!(
+        fixes(&answer).contains(&"pcs resource cleanup web   (after fixing the cause)".into()),
+        "{answer:#?}"
+    );
 }
 
 #[test]
@@ -555,7 +558,10 @@ const NOT_ON_BETA: &str = r#"<rsc_location id="l" rsc="web" node="beta" score="-
 fn a_failed_start_is_not_described_as_reaching_a_threshold() {
     let setup =
         Setup { history: &failed("start", 0), failures: "INFINITY", constraints: NOT_ON_BETA, ..PLAIN };
-    assert_eq!(first_reason(&setup), "failed to start on alpha (disk full); pcs resource cleanup web");
+    assert_eq!(
+        first_reason(&setup),
+        "failed to start on alpha (disk full); pcs resource cleanup web   (after fixing the cause)"
+    );
 }
 
 #[test]

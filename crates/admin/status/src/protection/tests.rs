@@ -183,7 +183,7 @@ fn a_device_that_fails_everywhere_protects_nobody() {
         let slow = protection(&cluster("", &device("a", &[], ""), "", &slow)).unwrap().to_string();
         assert!(slow.ends_with("pcs stonith update a op start timeout=60s"), "{slow}");
     }
-    assert!(line.contains("n1 cannot be fenced: a has failed (wrong password)"), "{line}");
+    assert!(line.contains("n1, n2 cannot be fenced: a has failed (wrong password)"), "{line}");
     assert!(line.ends_with("pcs stonith cleanup a"), "{line}");
 }
 
@@ -300,4 +300,19 @@ fn confirming_is_not_suggested_for_a_node_that_may_be_running() {
     minority.config.options.has_quorum = false;
     let lines = notice_lines(&minority, || None);
     assert!(lines[0].ends_with("It may still be running") && !lines[0].contains("confirm"), "{lines:?}");
+}
+
+#[test]
+fn a_device_is_failing_until_it_has_fenced_the_node() {
+    let cluster = cluster("", &device("a", &[], ""), "", "");
+    let is_failing = |later: &str| {
+        let history = format!(
+            "<h><op st_target='n2' st_state='4' st_date='900' op-status='0' exit-reason='wrong password'/>\
+             <op st_target='n2' st_date='950' {later}/></h>"
+        );
+        let known = Some(Ok(FenceHistory::read(&Document::parse(&history).unwrap())));
+        matches!(observed(&cluster, &known).unwrap().verdict, Verdict::Failing { .. })
+    };
+    let later = ["st_state='1'", "st_state='2' st_delegate='a human'", "st_state='2' st_delegate='n1'"];
+    assert_eq!(later.map(is_failing), [true, true, false]);
 }

@@ -38,6 +38,18 @@ pub enum Verdict {
         node: String,
         gap: Gap,
     },
+    /// The device cannot run anywhere, and these nodes have no other.
+    DeviceFailed {
+        device: String,
+        nodes: Vec<String>,
+        exit_reason: Option<String>,
+    },
+    /// The last attempt to fence the node, which has these devices, has failed.
+    Failing {
+        devices: Vec<String>,
+        node: String,
+        exit_reason: Option<String>,
+    },
     /// Another device can fence the node, but this one will fail when it is tried.
     WrongPort {
         device: String,
@@ -66,6 +78,14 @@ impl fmt::Display for Verdict {
             }
             Self::Misconfigured(problem) => problem.fmt(f),
             Self::Unfenceable { node, gap } => write!(f, "{node} cannot be fenced: {gap}"),
+            Self::DeviceFailed { device, nodes, exit_reason } => {
+                let gap = Gap::Failed { device: device.clone(), exit_reason: exit_reason.clone() };
+                write!(f, "{} cannot be fenced: {gap}", nodes.join(", "))
+            }
+            Self::Failing { devices, node, exit_reason } => {
+                let reason = exit_reason.as_deref().unwrap_or("no reason given");
+                write!(f, "Fencing is failing: {} could not fence {node} ({reason})", devices.join(", "))
+            }
             Self::WrongPort { device, node, gap } => write!(f, "{device} cannot fence {node}: {gap}"),
         }
     }
@@ -134,6 +154,20 @@ pub struct PendingFencing {
     pub may_be_off: bool,
 }
 
+impl PendingFencing {
+    /// The safe next step, once an attempt has failed.
+    pub fn remedy(&self) -> Option<Remedy> {
+        let has_failed =
+            matches!(self.progress, Progress::Failed { .. } | Progress::Trying { last_failure: Some(_), .. });
+        (has_failed && self.may_be_off).then(|| Remedy::FenceNode(self.node.clone()))
+    }
+
+    /// The step that corrupts data if the node is still running.
+    pub fn last_resort(&self) -> Option<Remedy> {
+        self.may_be_off.then(|| Remedy::ConfirmPending(self.node.clone()))
+    }
+}
+
 impl fmt::Display for PendingFencing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { node, since, progress, may_be_off } = self;
@@ -180,11 +214,18 @@ impl fmt::Display for Notice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Unprotected(protection) => protection.fmt(f),
-            Self::Pending(pending) if pending.may_be_off => {
-                let confirm = Remedy::ConfirmPending(pending.node.clone()).command();
-                write!(f, "{pending}. If you have verified that it is powered off: {confirm}")
+            Self::Pending(pending) => {
+                pending.fmt(f)?;
+                if let Some(remedy) = pending.remedy() {
+                    write!(f, ". Next: fix the fence device, then {}", remedy.command())?;
+                }
+                match pending.last_resort() {
+                    Some(confirm) => {
+                        write!(f, ". If you have verified that it is powered off: {}", confirm.command())
+                    }
+                    None => Ok(()),
+                }
             }
-            Self::Pending(pending) => pending.fmt(f),
         }
     }
 }

@@ -30,6 +30,17 @@ impl Translate for Verdict {
             Self::Unfenceable { node, gap } => {
                 format!("No es posible el fencing de {node}: {}", gap.spanish())
             }
+            Self::DeviceFailed { device, nodes, exit_reason } => {
+                let gap = Gap::Failed { device: device.clone(), exit_reason: exit_reason.clone() };
+                format!("No es posible el fencing de {}: {}", nodes.join(", "), gap.spanish())
+            }
+            Self::Failing { devices, node, exit_reason } => {
+                let reason = exit_reason.as_deref().unwrap_or("sin motivo indicado");
+                format!(
+                    "El fencing está fallando: no se pudo hacer fencing de {node} con {} ({reason})",
+                    devices.join(", ")
+                )
+            }
             Self::WrongPort { device, node, gap } => {
                 format!("{device} no puede hacer fencing de {node}: {}", gap.spanish())
             }

@@ -107,6 +107,12 @@ impl Translate for Warning {
                     ),
                 }
             }
+            WarningKind::Unmanaged { resource } => {
+                format!("{resource} no está gestionado: el clúster no lo recuperará")
+            }
+            WarningKind::NotificationFailed { target, reason } => {
+                format!("No se pudo enviar la última notificación a {target}: {reason}")
+            }
             WarningKind::Blocked { resource } => {
                 format!("{resource} está bloqueado tras un fallo: el clúster no lo recuperará")
             }
@@ -174,6 +180,7 @@ pub(crate) fn topic(language: Language, topic: Topic) -> &'static str {
         Topic::Password => "hacluster no tiene contraseña",
         Topic::Pcsd => "pcsd no está en ejecución o no está autenticado",
         Topic::Protection => "El fencing está deshabilitado",
+        Topic::Unmanaged => "Un recurso no está gestionado",
         Topic::ShortTimeout => "Una operación se ha acercado a su timeout",
     };
     language.say(topic.about(), spanish)
@@ -196,6 +203,7 @@ pub(crate) fn note(language: Language, remedy: &Remedy) -> Option<String> {
         R::ShowDisk(_) => "en ese nodo; después vuelva a conectar el disco",
         R::SetUpSbdDisks { .. } => "con el clúster detenido",
         R::SetSbdTimeout(_) => "después reinicie el clúster y vuelva a definir stonith-watchdog-timeout",
+        R::CleanUpResource(_) => "tras corregir la causa",
         R::ShowConstraints => "muestra las restricciones",
         R::ShowAttributes => "muestra los atributos de los nodos",
         R::ShowPromotionScores => "muestra las puntuaciones de promoción y los demás atributos del agente",

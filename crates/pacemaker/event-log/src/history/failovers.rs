@@ -1,19 +1,14 @@
-//! Groups a failure and the recovery that followed it, and divides them into phases.
-//!
-//! The log does not record which transition an operation belongs to. An operation is therefore assigned to a failover if it
-//! follows closely, or if it brings back a resource that the failure made unavailable.
+//! Divides the recovery from the failure of a node or resource into phases.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::Serialize;
 
-use super::placement::StatusChange;
-use super::{Action, Gap, Interval, OPEN, Status, Timed, primitive_id};
+use super::{Action, Interval, OPEN, SETTLE_MS, Timed};
 use crate::Event;
+use crate::incident::{Incident, Trigger};
 
-/// An operation that begins within this time after the latest step belongs to the same failover.
-const SETTLE_MS: i64 = 10_000;
 /// The most steps that are listed for one failover. Further ones still extend its phases.
 const STEPS_MAX: usize = 500;
 
@@ -89,10 +84,18 @@ pub struct Outage {
     /// Ends at [`OPEN`] if the resource is still unavailable.
     #[serde(skip)]
     pub time: Interval,
+    /// The resource is a promotable clone, and had no promoted instance.
+    #[serde(skip)]
+    pub is_promotion: bool,
+    /// This node could not see whether or for how long the resource was unavailable.
+    #[serde(skip)]
+    pub is_unobserved: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failover {
+    /// The id of its incident.
+    pub incident: String,
     /// The time of the entry that reports the failure.
     pub at_ms: i64,
     /// From the failure to the end of the last step.
@@ -106,6 +109,61 @@ pub struct Failover {
 }
 
 impl Failover {
+    /// `None` for an incident in which nothing failed or was fenced.
+    pub(super) fn of(incident: Incident, entries: &[Timed<'_>]) -> Option<Failover> {
+        let cause = match incident.trigger {
+            Trigger::NodeLost { nodes, .. } => Cause::NodeLost { node: nodes.into_iter().next()? },
+            Trigger::OperationFailed { resource, operation, node, .. } => {
+                Cause::OperationFailed { resource, operation, node }
+            }
+            _ => match incident.failures.into_iter().next() {
+                Some(it) => {
+                    Cause::OperationFailed { resource: it.resource, operation: it.operation, node: it.node }
+                }
+                None => Cause::NodeFenced {
+                    node: incident.fencing.iter().find(|it| it.fenced_by.is_some())?.node.clone(),
+                },
+            },
+        };
+        let mut failover = Failover {
+            incident: incident.id,
+            at_ms: incident.began_ms,
+            time: Interval { from_ms: incident.began_ms, to_ms: incident.began_ms },
+            cause,
+            phases: BTreeMap::new(),
+            steps: Vec::new(),
+            outages: incident.outages,
+        };
+        // Since when each node has waited for its fencing.
+        let mut waiting: BTreeMap<&str, i64> = BTreeMap::new();
+        for entry in incident.entries {
+            let timed = entries[entry];
+            let (phase, from_ms) = match &timed.entry.event {
+                Event::FencingRequested { node, .. } => {
+                    waiting.entry(node).or_insert(timed.at_ms);
+                    continue;
+                }
+                // Otherwise the loss is the result of the fencing.
+                Event::Lost { node, .. } if matches!(failover.cause, Cause::NodeLost { .. }) => {
+                    waiting.insert(node, timed.at_ms);
+                    (Phase::Detection, timed.began_ms())
+                }
+                Event::Fenced { node, .. } => {
+                    (Phase::Fencing, waiting.insert(node, timed.at_ms).unwrap_or(failover.time.to_ms))
+                }
+                Event::Operation { operation, .. } => match Action::of(operation) {
+                    Action::Stop | Action::Demote => (Phase::Stop, timed.began_ms()),
+                    Action::Start | Action::Promote => (Phase::Start, timed.began_ms()),
+                    Action::Monitor => (Phase::Detection, timed.at_ms),
+                    Action::WhileActive | Action::Other => continue,
+                },
+                _ => continue,
+            };
+            failover.add(Step { entry, phase, time: Interval { from_ms, to_ms: timed.at_ms } });
+        }
+        Some(failover)
+    }
+
     fn add(&mut self, step: Step) {
         let extend = |time: &mut Interval| {
             *time = Interval {
@@ -116,7 +174,13 @@ impl Failover {
         extend(&mut self.time);
         // Only the loss of the first node has a measured detection time.
         if step.phase != Phase::Detection || (self.steps.is_empty() && step.time.length_ms() > 0) {
-            extend(self.phases.entry(step.phase).or_insert(step.time));
+            let phase = self.phases.entry(step.phase).or_insert(step.time);
+            // A pause, such as the wait for a repair, is part of no phase. The first stops and the last starts count.
+            if step.phase == Phase::Fencing || step.time.from_ms.saturating_sub(phase.to_ms) <= SETTLE_MS {
+                extend(phase);
+            } else if step.phase == Phase::Start {
+                *phase = step.time;
+            }
         }
         if self.steps.len() < STEPS_MAX {
             self.steps.push(step);
@@ -138,148 +202,12 @@ impl Failover {
 
 impl Outage {
     #[must_use]
+    pub fn is_ongoing(&self) -> bool {
+        self.time.to_ms == OPEN
+    }
+
+    #[must_use]
     pub fn downtime_ms(&self, now_ms: i64) -> u64 {
         self.time.within(Interval { from_ms: i64::MIN, to_ms: now_ms }).map_or(0, Interval::length_ms)
-    }
-}
-
-#[derive(Default)]
-struct Finder<'a> {
-    all: Vec<Failover>,
-    /// Whether further operations may belong to the latest failover.
-    is_open: bool,
-    /// The failover and the outage of each resource that is unavailable.
-    down: BTreeMap<&'a str, (usize, usize)>,
-    /// The failover of each node that was lost or fenced and has not rejoined, and since when it has waited for fencing.
-    absent: BTreeMap<&'a str, (usize, i64)>,
-}
-
-pub(super) fn find<'a>(entries: &[Timed<'a>], changes: &[StatusChange<'a>], gaps: &[Gap]) -> Vec<Failover> {
-    let mut finder = Finder::default();
-    let (mut changes, mut gaps) = (changes.iter().peekable(), gaps.iter().peekable());
-    for (index, timed) in entries.iter().enumerate() {
-        while let Some(gap) = gaps.next_if(|gap| gap.time.from_ms < timed.at_ms) {
-            finder.end_outages(gap.time.from_ms);
-        }
-        let failover = finder.assign(index, *timed);
-        while let Some(change) = changes.next_if(|change| change.entry == index) {
-            finder.track(change, failover);
-        }
-    }
-    gaps.for_each(|gap| finder.end_outages(gap.time.from_ms));
-    finder.all
-}
-
-impl<'a> Finder<'a> {
-    /// The latest failover, if an entry that begins at this time follows it closely.
-    fn recent(&self, began_ms: i64) -> Option<usize> {
-        let latest = self.all.last().filter(|_| self.is_open)?;
-        (began_ms.saturating_sub(latest.time.to_ms) <= SETTLE_MS).then(|| self.all.len() - 1)
-    }
-
-    /// The same, if that failover still has unavailable resources. A further failure then belongs to it.
-    fn unfinished(&self, began_ms: i64) -> Option<usize> {
-        self.recent(began_ms).filter(|recent| self.down.values().any(|(own, _)| own == recent))
-    }
-
-    fn begin(&mut self, cause: Cause, time: Interval) -> usize {
-        let (phases, steps, outages) = Default::default();
-        self.all.push(Failover { at_ms: time.to_ms, time, cause, phases, steps, outages });
-        self.is_open = true;
-        self.all.len() - 1
-    }
-
-    /// Adds the entry to the failover to which it belongs, if any.
-    fn assign(&mut self, entry: usize, timed: Timed<'a>) -> Option<usize> {
-        let mut time = Interval { from_ms: timed.began_ms(), to_ms: timed.at_ms };
-        let (failover, phase) = match &timed.entry.event {
-            Event::Lost { node, .. } => {
-                let known =
-                    self.absent.get(node.as_str()).map(|(own, _)| *own).or(self.unfinished(time.from_ms));
-                let failover =
-                    known.unwrap_or_else(|| self.begin(Cause::NodeLost { node: node.clone() }, time));
-                self.absent.insert(node, (failover, timed.at_ms));
-                (failover, Phase::Detection)
-            }
-            Event::Fenced { node, action, failure, .. } if action != "on" => {
-                let after_failure = self.unfinished(time.from_ms).map(|own| (own, self.all[own].time.to_ms));
-                let (failover, since_ms) = match self.absent.get(node.as_str()).copied().or(after_failure) {
-                    Some(known) => known,
-                    None if failure.is_some() => return None,
-                    None => (self.begin(Cause::NodeFenced { node: node.clone() }, time), timed.at_ms),
-                };
-                self.absent.insert(node, (failover, timed.at_ms));
-                self.is_open |= failover + 1 == self.all.len();
-                time.from_ms = since_ms;
-                (failover, Phase::Fencing)
-            }
-            Event::Operation { resource, operation, node, failure, .. } => {
-                let action = Action::of(operation);
-                let phase = match action {
-                    Action::Stop | Action::Demote => Phase::Stop,
-                    Action::Start | Action::Promote => Phase::Start,
-                    Action::Monitor => Phase::Detection,
-                    Action::WhileActive | Action::Other => return None,
-                };
-                if action == Action::Monitor {
-                    time.from_ms = time.to_ms;
-                }
-                let waiting = self.down.get(primitive_id(resource)).map(|(own, _)| *own);
-                let recent = if action == Action::Monitor {
-                    self.unfinished(time.from_ms)
-                } else {
-                    self.recent(time.from_ms)
-                };
-                let failover = match waiting.or(recent) {
-                    Some(known) => known,
-                    None => {
-                        failure.as_ref()?;
-                        let operation = if action == Action::Monitor { "monitor" } else { operation };
-                        let [resource, operation, node] = [resource, operation, node].map(str::to_string);
-                        self.begin(Cause::OperationFailed { resource, operation, node }, time)
-                    }
-                };
-                self.is_open |= failover + 1 == self.all.len();
-                (failover, phase)
-            }
-            // Operations that follow have another cause.
-            Event::Joined { node } | Event::Started { node } => {
-                self.absent.remove(node.as_str());
-                self.is_open = false;
-                return None;
-            }
-            Event::Changed { .. } => {
-                self.is_open = false;
-                return None;
-            }
-            _ => return None,
-        };
-        self.all[failover].add(Step { entry, phase, time });
-        Some(failover)
-    }
-
-    fn track(&mut self, change: &StatusChange<'a>, failover: Option<usize>) {
-        if let Some((failover, outage)) = self.down.remove(change.resource) {
-            let outage = &mut self.all[failover].outages[outage];
-            outage.time.to_ms = change.at_ms;
-            outage.to_node = (change.status == Some(Status::Up)).then(|| change.node.to_string());
-        } else if let (Some(Status::Down), Some(failover)) = (change.status, failover) {
-            let outages = &mut self.all[failover].outages;
-            self.down.insert(change.resource, (failover, outages.len()));
-            let time = Interval { from_ms: change.at_ms, to_ms: OPEN };
-            outages.push(Outage {
-                resource: change.resource.into(),
-                from_node: change.node.into(),
-                to_node: None,
-                time,
-            });
-        }
-    }
-
-    /// Downtime is not counted in a gap.
-    fn end_outages(&mut self, at_ms: i64) {
-        for (failover, outage) in std::mem::take(&mut self.down).into_values() {
-            self.all[failover].outages[outage].time.to_ms = at_ms;
-        }
     }
 }

@@ -27,6 +27,12 @@ pub enum GapReason {
     Partitioned,
 }
 
+impl GapReason {
+    pub(crate) fn is_downtime_of_node(self) -> bool {
+        self == GapReason::NotRunning
+    }
+}
+
 impl fmt::Display for GapReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {

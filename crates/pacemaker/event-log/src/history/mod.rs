@@ -7,7 +7,7 @@ mod failovers;
 mod gaps;
 mod placement;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use std::collections::BTreeMap;
 
@@ -17,6 +17,10 @@ use crate::{Entry, Event};
 
 pub use failovers::{Cause, Failover, Outage, Phase, Step};
 pub use gaps::{Gap, GapReason};
+pub(crate) use placement::StatusChange;
+
+/// Operations with a longer pause between them are not part of one recovery.
+pub(crate) const SETTLE_MS: i64 = 10_000;
 
 /// The end of an interval that has not ended.
 pub const OPEN: i64 = i64::MAX;
@@ -133,24 +137,46 @@ pub struct Summary<'a> {
     pub failovers: Vec<&'a Failover>,
 }
 
-impl History {
-    /// `entries` are [in order](crate::in_order). `current` has the configured primitives by id, or is `None` if the cluster
-    /// is not running on this node.
-    #[must_use]
-    pub fn new(entries: &[Entry], current: Option<&BTreeMap<String, Current>>) -> History {
+/// The entries, and what follows from them about each resource.
+pub(crate) struct Replayed<'a> {
+    pub entries: Vec<Timed<'a>>,
+    pub gaps: Vec<Gap>,
+    pub changes: Vec<StatusChange<'a>>,
+    resources: BTreeMap<String, ResourceHistory>,
+}
+
+impl<'a> Replayed<'a> {
+    pub fn new(
+        entries: &'a [Entry],
+        current: Option<&'a BTreeMap<String, Current>>,
+        is_running: bool,
+    ) -> Self {
         // If the clock was set back, the entries that follow keep the latest time until the clock has caught up.
         let times = entries.iter().scan(i64::MIN, |latest_ms, entry| {
             *latest_ms = entry.at_ms.max(*latest_ms);
             Some(*latest_ms)
         });
-        let timed: Vec<Timed<'_>> =
+        let entries: Vec<_> =
             entries.iter().zip(times).map(|(entry, at_ms)| Timed { at_ms, entry }).collect();
-        let gaps = gaps::find(&timed, current.is_some());
-        let (mut resources, changes) = placement::replay(&timed, &gaps, current);
+        let gaps = gaps::find(&entries, is_running);
+        let (resources, changes) = placement::replay(&entries, &gaps, current);
+        Replayed { entries, gaps, changes, resources }
+    }
+}
+
+impl History {
+    /// `entries` are [in order](crate::in_order). `current` has the configured primitives by id, or is `None` if the cluster
+    /// is not running on this node.
+    #[must_use]
+    pub fn new(entries: &[Entry], current: Option<&BTreeMap<String, Current>>) -> History {
+        let log = Replayed::new(entries, current, current.is_some());
+        let incidents = crate::incident::finder::find(&log);
+        let failovers = incidents.into_iter().filter_map(|it| Failover::of(it, &log.entries)).collect();
+        let Replayed { mut resources, gaps, .. } = log;
         if let Some(current) = current {
             resources.retain(|id, _| current.contains_key(id));
         }
-        History { resources, failovers: failovers::find(&timed, &changes, &gaps), gaps }
+        History { resources, gaps, failovers }
     }
 
     #[must_use]
@@ -218,14 +244,14 @@ pub fn duration(ms: u64) -> String {
 
 /// An entry with a time that never precedes that of the previous entry.
 #[derive(Debug, Clone, Copy)]
-struct Timed<'a> {
-    at_ms: i64,
-    entry: &'a Entry,
+pub(crate) struct Timed<'a> {
+    pub at_ms: i64,
+    pub entry: &'a Entry,
 }
 
 impl Timed<'_> {
     /// When the operation began or the node failed.
-    fn began_ms(self) -> i64 {
+    pub fn began_ms(self) -> i64 {
         self.at_ms.saturating_sub_unsigned(match self.entry.event {
             Event::Operation { took_ms, .. } => took_ms,
             Event::Lost { noticed_after_ms, .. } => noticed_after_ms.unwrap_or(0),
@@ -242,7 +268,7 @@ pub fn primitive_id(instance: &str) -> &str {
 
 /// The operations that the history distinguishes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Action {
+pub(crate) enum Action {
     Start,
     Stop,
     Promote,
@@ -254,7 +280,7 @@ enum Action {
 }
 
 impl Action {
-    fn of(operation: &str) -> Action {
+    pub fn of(operation: &str) -> Action {
         match operation {
             "start" | "migrate_from" => Action::Start,
             "stop" => Action::Stop,

@@ -5,19 +5,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Action, Current, Gap, Interval, OPEN, ResourceHistory, Run, Status, Timed, primitive_id};
-use crate::{Change, ChangeAction, Event};
+use crate::{Active, Change, ChangeAction, Event};
 
 /// How long a resource may take to start after it has been enabled.
 const START_MS: i64 = 120_000;
 
 /// A resource became available or unavailable because of the entry with this index.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct StatusChange<'a> {
+pub(crate) struct StatusChange<'a> {
     pub entry: usize,
     pub resource: &'a str,
     pub node: &'a str,
     pub at_ms: i64,
     pub status: Option<Status>,
+    pub is_promotable: bool,
 }
 
 /// An instance: its id with the clone suffix, and its node.
@@ -31,7 +32,7 @@ enum Fact {
     Found {
         is_promoted: bool,
     },
-    /// It was active when some node was lost.
+    /// It was active at the time of a failure.
     Listed {
         is_promoted: bool,
     },
@@ -62,7 +63,16 @@ pub(super) fn replay<'a>(
     for (id, inputs) in inputs {
         let current = current.and_then(|all| all.get(id));
         let has_roles = |(_, _, input): &(usize, i64, Input<'_>)| {
-            matches!(input, Input::Instance(_, Fact::Done(Action::Promote | Action::Demote)))
+            matches!(
+                input,
+                Input::Instance(
+                    _,
+                    Fact::Done(Action::Promote | Action::Demote)
+                        | Fact::Failed(Action::Promote | Action::Demote)
+                        | Fact::Listed { is_promoted: true }
+                        | Fact::Found { is_promoted: true }
+                )
+            )
         };
         let is_promotable = current.map_or_else(|| inputs.iter().any(has_roles), |now| now.is_promotable);
         let mut history = ResourceHistory { is_promotable, ..ResourceHistory::default() };
@@ -107,7 +117,8 @@ fn inputs<'a>(
         let mut facts: Vec<(Key<'_>, i64, Fact)> = Vec::new();
         let mut gone = None;
         match &timed.entry.event {
-            Event::Operation { resource, operation, node, failure, .. } => {
+            Event::Operation { resource, operation, node, failure, active, .. } => {
+                facts.extend(active.iter().flat_map(|active| listed(resource, active, timed.began_ms())));
                 let action = Action::of(operation);
                 // A resource is unavailable from the beginning of its stop until the end of its start.
                 let at_ms = if matches!(action, Action::Stop | Action::Demote) {
@@ -123,15 +134,25 @@ fn inputs<'a>(
             }
             Event::Lost { node, resources, .. } => {
                 for (resource, active) in resources {
-                    facts.extend(active.nodes.iter().map(|node| {
-                        let listed = Fact::Listed { is_promoted: active.promoted.contains(node) };
-                        ((resource.as_str(), node.as_str()), timed.began_ms(), listed)
-                    }));
+                    facts.extend(listed(resource, active, timed.began_ms()));
                 }
                 gone = Some(node.as_str());
             }
             Event::Fenced { node, action, failure: None, .. } if action != "on" => gone = Some(node),
-            Event::Changed { changes, .. } => {
+            Event::Decided(decision) => {
+                for (resource, active) in &decision.clones {
+                    facts.extend(listed(resource, active, timed.at_ms));
+                }
+            }
+            Event::TargetRoles { disabled, enabled } => {
+                for (ids, is_disabled) in [(disabled, true), (enabled, false)] {
+                    for id in ids {
+                        all.entry(id).or_default().push((index, timed.at_ms, Input::Disabled(is_disabled)));
+                    }
+                }
+            }
+            // A change with an id is followed by the event above if it needs one.
+            Event::Changed { changes, .. } if timed.entry.id.is_none() => {
                 for (id, is_disabled) in changes.iter().filter_map(|change| disabled_by(change)) {
                     for id in members.get(&*id).map_or(&[&*id][..], Vec::as_slice) {
                         all.get_mut(*id)
@@ -158,6 +179,16 @@ fn inputs<'a>(
     all
 }
 
+fn listed<'a>(
+    resource: &'a str,
+    active: &'a Active,
+    at_ms: i64,
+) -> impl Iterator<Item = (Key<'a>, i64, Fact)> {
+    active.nodes.iter().map(move |node| {
+        ((resource, node.as_str()), at_ms, Fact::Listed { is_promoted: active.promoted.contains(node) })
+    })
+}
+
 /// The resource that a stored configuration change disables (`true`) or enables. Deleting a resource disables it.
 fn disabled_by(change: &str) -> Option<(String, bool)> {
     match Change::from_stored(change) {
@@ -165,6 +196,7 @@ fn disabled_by(change: &str) -> Option<(String, bool)> {
             Some((owner?, value.is_some_and(|role| role.eq_ignore_ascii_case("Stopped"))))
         }
         Change::Element { element, action: ChangeAction::Removed } => Some((element.id?, true)),
+        Change::Element { element, action: ChangeAction::Created } => Some((element.id?, false)),
         _ => None,
     }
 }
@@ -239,13 +271,15 @@ impl<'a> Replay<'a, '_> {
             let (node, has_failed) = self.apply(*input);
             let status =
                 self.evaluate(has_failed).filter(|status| *status != Status::Down || !may_miss_instances);
-            if self.set_status(status) {
+            // A resource that fails to start was down before, but only the failure makes that an incident.
+            if self.set_status(status) || (has_failed && status == Some(Status::Down)) {
                 self.changes.push(StatusChange {
                     entry: *entry,
                     resource: self.id,
                     node,
                     at_ms: self.now_ms,
                     status,
+                    is_promotable: self.history.is_promotable,
                 });
             }
         }

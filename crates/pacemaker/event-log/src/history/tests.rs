@@ -1,8 +1,9 @@
 use super::*;
 use crate::Active;
 
-/// Builds a log from lines such as `5000 start vip n1 30`. A leading `+` marks an entry that a peer supplied.
-fn log(text: &str) -> Vec<Entry> {
+/// Builds a log from lines such as `5000 start vip n1 30`. A leading `+` marks an entry that a peer supplied, and
+/// `#ID` may follow the time.
+pub(crate) fn log(text: &str) -> Vec<Entry> {
     let entry = |line: &str| {
         let words: Vec<&str> = line.trim_start_matches('+').split(' ').collect();
         let word = |index: usize| words[index].to_string();
@@ -20,6 +21,7 @@ fn log(text: &str) -> Vec<Entry> {
             "fenced" => {
                 Event::Fenced { node: word(2), action: "reboot".into(), by: "peer".into(), failure: None }
             }
+            "json" => serde_json::from_str(&words[2..].join(" ").replace('\'', "\"")).unwrap(),
             "found" => Event::Found { resource: word(2), node: word(3), promoted: false },
             "changed" => Event::Changed {
                 user: "u".into(),
@@ -34,9 +36,12 @@ fn log(text: &str) -> Vec<Entry> {
                 took_ms: words[4].parse().unwrap(),
                 failure: operation.ends_with('!').then(|| "error".into()),
                 is_address: false,
+                active: None,
             },
         };
-        Entry { at_ms: words[0].parse().unwrap(), event, is_late: line.starts_with('+') }
+        let (time, id) =
+            words[0].split_once('#').map_or((words[0], None), |(time, id)| (time, Some(id.into())));
+        Entry { at_ms: time.parse().unwrap(), event, id, is_late: line.starts_with('+') }
     };
     text.split(';').map(str::trim).map(entry).collect()
 }

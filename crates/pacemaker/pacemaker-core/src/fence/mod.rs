@@ -48,6 +48,8 @@ pub(crate) struct Fences {
     unrecorded: BTreeSet<String>,
     /// Pending operations may have begun or ended since the controller was last told.
     has_news: bool,
+    /// The ids of the pending operations that are in the event log.
+    logged: BTreeSet<String>,
 }
 
 impl Fences {
@@ -66,6 +68,7 @@ impl Fences {
             just_confirmed: None,
             unrecorded: BTreeSet::new(),
             has_news: false,
+            logged: BTreeSet::new(),
         }
     }
 
@@ -159,7 +162,35 @@ impl Pacemaker {
         true
     }
 
+    fn note_fencing_requests(&mut self) {
+        let (logged, fencer) = (std::mem::take(&mut self.fences.logged), &self.fences.service.core);
+        let mut events = Vec::new();
+        for request in fencer.pending_requests() {
+            self.fences.logged.insert(request.id.to_string());
+            if logged.contains(request.id) {
+                continue;
+            }
+            let event = event_log::Event::FencingRequested {
+                node: request.target.into(),
+                action: request.action.into(),
+                // The name ends with the client's process id.
+                client: request
+                    .client_name
+                    .rsplit_once('.')
+                    .map_or(request.client_name, |(name, _)| name)
+                    .into(),
+                origin: request.client_node.into(),
+                is_member: fencer.is_member(request.target),
+            };
+            events.push((event_log::short_id(request.id), event));
+        }
+        for (id, event) in events {
+            self.note_with_id(id, event);
+        }
+    }
+
     fn report_fencing_targets(&mut self) {
+        self.note_fencing_requests();
         let targets = self.fences.service.core.pending_targets().map(str::to_string).collect();
         self.controller.handle_fencing_targets(&env!(self), &targets);
     }
@@ -169,12 +200,15 @@ impl Pacemaker {
         let Conclusion { target, action, outcome, client_name, originator, .. } = conclusion;
         let by = conclusion.delegate.as_deref().unwrap_or("the cluster");
         let is_success = outcome.is_success();
-        self.note(event_log::Event::Fenced {
-            node: target.clone(),
-            action: action.clone(),
-            by: by.to_string(),
-            failure: (!is_success).then(|| outcome.text()),
-        });
+        self.note_with_id(
+            event_log::short_id(&conclusion.id),
+            event_log::Event::Fenced {
+                node: target.clone(),
+                action: action.clone(),
+                by: by.to_string(),
+                failure: (!is_success).then(|| outcome.text()),
+            },
+        );
         let what = match (is_fencing(action), is_success) {
             (true, true) => "was terminated",
             (true, false) => "was not terminated",

@@ -10,7 +10,7 @@ use xml::Document;
 use crate::core::{Pacemaker, env};
 
 /// The DC's client name for the fencer.
-pub const CLIENT: &str = "pacemaker-controld";
+pub const CLIENT: &str = event_log::DC_CLIENT;
 /// Delay before a failure is reported, in ms, because the scheduler retries immediately.
 const RETRY_MS: u64 = 2_000;
 /// Defaults of `stonith-timeout` and `stonith-max-attempts`.

@@ -258,7 +258,12 @@ impl Cluster {
             Output::Dial { link, server, .. } => self.dial(id, life, link, &server),
             Output::SendRemote { link, text } => self.send_to_remote(life, link, Some(text)),
             Output::CloseLink(link) => self.send_to_remote(life, link, None),
-            Output::Alert { .. } | Output::Keep(_) | Output::Note(_) => {}
+            Output::Alert { .. } | Output::Keep(_) => {}
+            Output::Note(entry) => {
+                if let Some(logs) = &mut self.event_logs {
+                    logs.entries.entry(id).or_default().push(entry);
+                }
+            }
             Output::Schedule { id: number, cib, now_s } => {
                 let after = self.random.micros(500, 30_000);
                 let cib = Box::new(cib);
@@ -391,6 +396,7 @@ impl Cluster {
         let options = scheduler::Settings { now_s, ..scheduler::Settings::default() };
         let cib = self.spoil_input(cib);
         let decision = scheduler::schedule(cib.into_owned(), &options).map(|decision| {
+            self.announce_decision(host, &decision);
             let wait_s = decision.recheck_by().and_then(|by_s| u64::try_from(by_s - now_s).ok());
             (decision.graph_xml(), wait_s.map(|wait_s| wait_s.saturating_mul(1_000)))
         });

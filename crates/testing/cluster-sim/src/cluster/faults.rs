@@ -117,7 +117,7 @@ impl Cluster {
     }
 
     /// Partitions one node from the others.
-    fn split(&mut self, id: NodeId) {
+    pub(super) fn split(&mut self, id: NodeId) {
         self.tell(format!("FAULT {} is cut off", name(id)));
         self.ring.cut.clear();
         self.ring.cut_off(id);

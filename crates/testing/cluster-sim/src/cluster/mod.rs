@@ -16,6 +16,7 @@ mod faults;
 mod fence_race;
 mod hangs;
 mod host;
+mod incidents;
 mod load;
 mod mutants;
 mod overlaps;
@@ -37,6 +38,7 @@ use configuration::{Layout, initial, name};
 use devices::{AgentEnd, Cut};
 pub use fence_race::run_tie;
 use host::Host;
+pub use incidents::run_incidents;
 pub use load::Load;
 pub use mutants::Broken;
 use overlaps::{Agents, Judge};
@@ -186,6 +188,8 @@ struct Cluster {
     incarnations: u64,
     /// The recordings of Pacemaker daemons that have exited, if recording is enabled.
     tapes: Option<Vec<Tape>>,
+    /// The nodes' event logs, if incidents are checked.
+    event_logs: Option<incidents::EventLogs>,
     messages: Vec<Posted>,
     changes: u32,
     checks: Checks,
@@ -284,6 +288,7 @@ impl Cluster {
             count: 0,
             incarnations: 0,
             tapes: None,
+            event_logs: None,
             messages: Vec::new(),
             changes: 0,
             checks: Checks::default(),

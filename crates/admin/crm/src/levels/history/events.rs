@@ -26,7 +26,8 @@ pub(super) fn read(shell: &Shell) -> Result<Vec<Line>, Error> {
     let mut formatter = Formatter::default();
     let lines = entries.into_iter().map(|entry| Line { text: formatter.format(&entry), entry });
     let is_shown = |line: &Line| {
-        session.period.contains(line.entry.at_ms)
+        !line.entry.event.is_internal()
+            && session.period.contains(line.entry.at_ms)
             && !session.excluded.iter().any(|pattern| pattern.is_match(&line.text))
     };
     Ok(lines.filter(is_shown).collect())
@@ -61,6 +62,8 @@ fn node_of(event: &Event) -> Option<&str> {
         | Event::Lost { node, .. }
         | Event::Found { node, .. }
         | Event::Attribute { node, .. }
+        | Event::FencingRequested { node, .. }
+        | Event::AgentOutput { node, .. }
         | Event::Fenced { node, .. }
         | Event::Operation { node, .. }
         | Event::Changed { node, .. } => Some(node),
@@ -86,7 +89,9 @@ pub(super) fn of_resources(shell: &mut Shell, words: &[String]) -> Result<(), Er
     let patterns = name_patterns(&words, r":\d+")?;
     let matches = |id: &String| patterns.iter().any(|pattern| pattern.is_match(id));
     shell.page(&text(shell, |entry| match &entry.event {
-        Event::Found { resource, .. } | Event::Operation { resource, .. } => matches(resource),
+        Event::Found { resource, .. }
+        | Event::AgentOutput { resource, .. }
+        | Event::Operation { resource, .. } => matches(resource),
         Event::Lost { resources, .. } => resources.keys().any(matches),
         _ => false,
     })?)

@@ -131,6 +131,7 @@ fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
         verbose: context.options.has("--full"),
         hide_inactive: context.options.has("--hide-inactive"),
         has_own_corosync_conf: context.options.has("--corosync_conf"),
+        is_on_terminal: std::io::IsTerminal::is_terminal(&std::io::stdout()),
     };
     let text = admin::status::full(&mut context.env(), request)?;
     context.output(text);

@@ -1,0 +1,191 @@
+//! Incidents: a failure, what the cluster did about it, and what was unavailable, as one record.
+//!
+//! [`find`] derives them from the event log alone, so the commands, the web UI and the notifications agree.
+
+pub(crate) mod finder;
+mod report;
+#[cfg(test)]
+mod tests;
+
+use serde::Serialize;
+
+use crate::Entry;
+use crate::decision::Action;
+use crate::history::{Outage, Replayed};
+
+/// For how long after its end an incident is mentioned in the status.
+const RECENT_MS: i64 = 3_600_000;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Incident {
+    /// The [id](Entry::id) of the entry that opened it.
+    pub id: String,
+    /// When the cluster noticed it, as Unix time in ms.
+    pub began_ms: i64,
+    /// The time of the last thing that happened in it, which is its end unless it is open.
+    pub updated_ms: i64,
+    pub state: State,
+    pub trigger: Trigger,
+    /// Its failed operations, oldest first.
+    pub failures: Vec<Failure>,
+    /// One item for each node that was to be fenced.
+    pub fencing: Vec<Fencing>,
+    /// What the scheduler decided, oldest first. Empty if the DC does not record its decisions.
+    pub decisions: Vec<Action>,
+    pub outages: Vec<Outage>,
+    /// What keeps it open, apart from outages.
+    pub waits: Vec<Wait>,
+    /// The nodes that it has cost the cluster and that have not rejoined.
+    pub absent_nodes: Vec<String>,
+    /// The indexes of its entries in the list from which it was derived, in ascending order.
+    pub entries: Vec<usize>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum State {
+    Open,
+    /// Each affected resource is available again or has been disabled, and no fencing is pending.
+    Resolved,
+    /// This node was down or separated from the others, and did not see how it ended.
+    Unobserved,
+}
+
+/// What began an incident. `Display` gives the English text.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case", tag = "kind")]
+pub enum Trigger {
+    /// Nodes stopped answering. The cluster cannot tell a power failure from a hang or a network fault.
+    NodeLost {
+        nodes: Vec<String>,
+        quorum_lost: bool,
+    },
+    /// Quorum was lost although no node was, for example with a quorum device.
+    QuorumLost,
+    /// The other nodes went on without this one.
+    NodeStalled {
+        node: String,
+    },
+    PacemakerCrashed {
+        node: String,
+    },
+    OperationFailed {
+        resource: String,
+        operation: String,
+        node: String,
+        reason: String,
+    },
+    /// A node was to be fenced although neither it nor a resource had been seen to fail.
+    Fencing {
+        node: String,
+        cause: FenceCause,
+    },
+    /// A node attribute, such as `pingd`, drove resources off a node.
+    AttributeChanged {
+        node: String,
+        name: String,
+        from: Option<String>,
+        to: Option<String>,
+    },
+    /// A change left a resource without a node or without a promoted instance. `changes` are in the stored form of
+    /// [`Change`](crate::Change).
+    ConfigurationChanged {
+        user: String,
+        node: String,
+        changes: Vec<String>,
+    },
+    /// The same happened for a reason that the log does not have, such as a date rule or a ticket.
+    Unknown,
+}
+
+/// Why a node is fenced.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case", tag = "kind")]
+pub enum FenceCause {
+    /// The reason is in the scheduler's words, such as `web failed there`.
+    Scheduler {
+        reason: String,
+    },
+    /// The program `client` on the node `origin` asked for it.
+    Request {
+        client: String,
+        origin: String,
+    },
+    Unknown,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Fencing {
+    pub node: String,
+    pub cause: FenceCause,
+    /// Who fenced it; `None` unless an attempt has succeeded.
+    pub fenced_by: Option<String>,
+    pub failed_attempts: usize,
+    pub last_failure: Option<String>,
+}
+
+/// A failed resource operation.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Failure {
+    pub at_ms: i64,
+    pub resource: String,
+    pub operation: String,
+    pub node: String,
+    pub reason: String,
+    /// The last lines that the agent wrote to standard error, without secrets.
+    pub stderr: Vec<String>,
+}
+
+/// What an open incident waits for.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case", tag = "kind")]
+pub enum Wait {
+    Fencing {
+        node: String,
+    },
+    Quorum,
+    /// Pacemaker has not come back after a crash.
+    Restart {
+        node: String,
+    },
+    /// A failed resource is not known to be stopped.
+    Stop {
+        resource: String,
+        node: String,
+    },
+}
+
+impl Incident {
+    #[must_use]
+    pub fn is_open(&self) -> bool {
+        self.state == State::Open
+    }
+
+    /// The longest observed downtime of a resource, up to `now_ms`.
+    #[must_use]
+    pub fn downtime_ms(&self, now_ms: i64) -> u64 {
+        self.outages.iter().map(|outage| outage.downtime_ms(now_ms)).max().unwrap_or(0)
+    }
+
+    /// The resources that are still unavailable.
+    pub fn unavailable(&self) -> impl Iterator<Item = &str> {
+        self.outages.iter().filter(|outage| outage.is_ongoing()).map(|outage| outage.resource.as_str())
+    }
+}
+
+/// All incidents, oldest first. `entries` are [in order](crate::in_order). `is_running` tells whether the cluster runs on
+/// this node; if not, no incident is known to be open.
+#[must_use]
+pub fn find(entries: &[Entry], is_running: bool) -> Vec<Incident> {
+    finder::find(&Replayed::new(entries, None, is_running))
+}
+
+/// The incidents that a status shows: the open ones, newest first, and then the one that ended last if it is recent.
+#[must_use]
+pub fn current(all: Vec<Incident>, now_ms: i64) -> Vec<Incident> {
+    let (mut shown, ended): (Vec<_>, Vec<_>) = all.into_iter().partition(Incident::is_open);
+    shown.reverse();
+    let last = ended.into_iter().max_by_key(|incident| incident.updated_ms);
+    shown.extend(last.filter(|incident| now_ms.saturating_sub(incident.updated_ms) <= RECENT_MS));
+    shown
+}

@@ -1,0 +1,309 @@
+//! Incidents as English text and as JSON.
+
+use std::fmt;
+
+use serde::{Serialize, Serializer};
+use serde_json::json;
+
+use super::{Failure, FenceCause, Fencing, Incident, State, Trigger, Wait};
+use crate::format::{attribute_change, one_line};
+use crate::history::{Outage, duration};
+use crate::{Change, Entry, Formatter};
+
+/// The most resources that one sentence names.
+const NAMED_MAX: usize = 5;
+/// The most lines in a section of a report.
+const LINES_MAX: usize = 100;
+
+/// The names with the verb that agrees with them.
+fn subject(names: &[&str], singular: &str, plural: &str) -> String {
+    match names {
+        [one] => format!("{one} {singular}"),
+        _ if names.len() <= NAMED_MAX => format!("{} {plural}", names.join(", ")),
+        _ => format!("{} and {} more {plural}", names[..NAMED_MAX].join(", "), names.len() - NAMED_MAX),
+    }
+}
+
+impl fmt::Display for Trigger {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Trigger::NodeLost { nodes, quorum_lost: true } => {
+                write!(f, "this partition lost contact with {} and lost quorum", nodes.join(", "))
+            }
+            Trigger::NodeLost { nodes, .. } => match nodes.as_slice() {
+                [node] => write!(f, "node {node} was lost"),
+                _ => write!(f, "nodes {} were lost", nodes.join(", ")),
+            },
+            Trigger::QuorumLost => f.write_str("this partition lost quorum"),
+            Trigger::NodeStalled { node } => write!(f, "the other nodes formed a membership without {node}"),
+            Trigger::PacemakerCrashed { node } => write!(f, "Pacemaker exited unexpectedly on {node}"),
+            Trigger::OperationFailed { resource, operation, node, reason } => {
+                write!(f, "{operation} of {resource} failed on {node}: {reason}")
+            }
+            Trigger::Fencing { node, cause } => write!(f, "fencing of {node} was requested ({cause})"),
+            Trigger::AttributeChanged { node, name, from, to } => {
+                f.write_str(&attribute_change(node, name, from.as_deref(), to.as_deref()))
+            }
+            Trigger::ConfigurationChanged { user, node, changes } => {
+                let changes: Vec<String> =
+                    changes.iter().map(|it| Change::from_stored(it).to_string()).collect();
+                write!(f, "{user} on {node} changed the configuration: {}", changes.join(", "))
+            }
+            Trigger::Unknown => {
+                f.write_str("resources were stopped for a reason that the event log does not record")
+            }
+        }
+    }
+}
+
+impl fmt::Display for FenceCause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            FenceCause::Scheduler { reason } => write!(f, "reason: {reason}"),
+            FenceCause::Request { client, origin } => write!(f, "on behalf of {client} on {origin}"),
+            FenceCause::Unknown => f.write_str("reason not recorded"),
+        }
+    }
+}
+
+impl fmt::Display for Wait {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Wait::Fencing { node } => write!(f, "waiting for the fencing of {node}"),
+            Wait::Quorum => f.write_str("waiting for quorum"),
+            Wait::Restart { node } => write!(f, "waiting for Pacemaker on {node}"),
+            Wait::Stop { resource, node } => write!(f, "{resource} is not confirmed stopped on {node}"),
+        }
+    }
+}
+
+impl fmt::Display for State {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            State::Open => "open",
+            State::Resolved => "resolved",
+            State::Unobserved => "unobserved",
+        })
+    }
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} of {} failed on {}: {}", self.operation, self.resource, self.node, self.reason)
+    }
+}
+
+impl fmt::Display for Fencing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.fenced_by {
+            Some(by) => write!(f, "{} was fenced by {by} ({})", self.node, self.cause)?,
+            None => write!(f, "{} was to be fenced ({})", self.node, self.cause)?,
+        }
+        match &self.last_failure {
+            Some(last) => write!(f, "; failed attempts: {}, the last one: {last}", self.failed_attempts),
+            None => Ok(()),
+        }
+    }
+}
+
+impl Incident {
+    /// The trigger and the outcome in one line.
+    #[must_use]
+    pub fn headline(&self, now_ms: i64) -> String {
+        one_line(&format!("{}; {}", self.trigger.to_string().trim_end_matches('.'), self.outcome(now_ms)))
+    }
+
+    /// What has come of it so far.
+    #[must_use]
+    pub fn outcome(&self, now_ms: i64) -> String {
+        let mut parts = Vec::new();
+        for fencing in &self.fencing {
+            match (&fencing.fenced_by, &fencing.last_failure) {
+                (Some(_), _) => parts.push(format!("{} was fenced", fencing.node)),
+                (None, Some(failure)) => parts.push(format!("fencing of {} failed: {failure}", fencing.node)),
+                (None, None) => {}
+            }
+        }
+        parts.extend(self.waits.iter().take(NAMED_MAX).map(Wait::to_string));
+        let had_no_quorum =
+            matches!(self.trigger, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. });
+        match self.state {
+            State::Open => {
+                parts.extend(self.sentence(
+                    |it| it.is_ongoing() && !it.is_promotion,
+                    "is",
+                    "are",
+                    "unavailable",
+                ));
+                parts.extend(self.sentence(
+                    |it| it.is_ongoing() && it.is_promotion,
+                    "has",
+                    "have",
+                    "no promoted instance",
+                ));
+            }
+            State::Unobserved => {
+                parts.push("this node was down or cut off, and did not observe the outcome".into())
+            }
+            State::Resolved if had_no_quorum => {
+                parts.push("quorum has returned; downtime was not observed".into())
+            }
+            State::Resolved if self.outages.is_empty() => parts.push("no downtime was observed".into()),
+            State::Resolved => {
+                let within = format!("recovered within {}", duration(self.downtime_ms(now_ms)));
+                parts.extend(self.sentence(
+                    |it| it.to_node.is_some() && !it.is_unobserved,
+                    "was",
+                    "were",
+                    &within,
+                ));
+                parts.extend(self.sentence(|it| it.is_unobserved, "was", "were", "found still running"));
+                parts.extend(self.sentence(|it| it.to_node.is_none(), "was", "were", "disabled or deleted"));
+            }
+        }
+        if self.state == State::Resolved && !self.absent_nodes.is_empty() {
+            let nodes: Vec<&str> = self.absent_nodes.iter().map(String::as_str).collect();
+            parts.push(subject(&nodes, "has", "have") + " not rejoined");
+        }
+        parts.join("; ")
+    }
+
+    /// A sentence about the resources whose outages are selected.
+    fn sentence(
+        &self,
+        select: fn(&Outage) -> bool,
+        singular: &str,
+        plural: &str,
+        rest: &str,
+    ) -> Option<String> {
+        let mut names: Vec<&str> =
+            self.outages.iter().filter(|it| select(it)).map(|it| &*it.resource).collect();
+        names.sort_unstable();
+        names.dedup();
+        (!names.is_empty()).then(|| format!("{} {rest}", subject(&names, singular, plural)))
+    }
+
+    /// The failure that best explains why a resource is still not working: its latest one.
+    #[must_use]
+    pub fn unresolved_failure(&self) -> Option<&Failure> {
+        self.failures.iter().rfind(|failure| {
+            let is_stuck =
+                |wait: &Wait| matches!(wait, Wait::Stop { resource, .. } if *resource == failure.resource);
+            self.waits.iter().any(is_stuck) || self.unavailable().any(|id| id == failure.resource)
+        })
+    }
+
+    /// What an administrator can safely do about an open incident, the most urgent first.
+    #[must_use]
+    pub fn next_steps(&self) -> Vec<String> {
+        if self.waits.contains(&Wait::Quorum) {
+            return vec![
+                "check the network and the missing nodes, which may still be running: corosync-quorumtool"
+                    .into(),
+            ];
+        }
+        let mut steps = Vec::new();
+        for Fencing { node, last_failure, .. } in &self.fencing {
+            if last_failure.is_some() && self.waits.contains(&Wait::Fencing { node: node.clone() }) {
+                steps.push(format!("fix the fence device, then: pcs stonith fence {node}"));
+            }
+        }
+        if let Some(Failure { resource, node, .. }) = self.unresolved_failure() {
+            steps.push(format!(
+                "see the log on {node}; after fixing the cause: pcs resource cleanup {resource}"
+            ));
+        }
+        steps.extend(self.unavailable().next().map(|resource| format!("relevo why {resource}")));
+        steps
+    }
+
+    /// The whole record as plain text that is also valid Markdown. `entries` are those from which it was derived, and `time`
+    /// formats a Unix time in ms.
+    #[must_use]
+    pub fn report(&self, entries: &[Entry], now_ms: i64, time: &dyn Fn(i64) -> String) -> String {
+        let mut facts = vec![format!("Trigger: {}", self.trigger), format!("Began: {}", time(self.began_ms))];
+        if self.state == State::Resolved {
+            facts.push(format!("Ended: {}", time(self.updated_ms)));
+        }
+        facts.push(format!("Outcome: {}", self.outcome(now_ms)));
+        let mut text = section(&format!("Incident {} ({})", self.id, self.state), facts);
+        text += &section("Next steps", self.next_steps());
+        text += &section("Affected resources", self.outages.iter().map(|outage| impact(outage, now_ms)));
+        if !self.failures.is_empty() {
+            text += "Failed operations\n";
+            for failure in &self.failures {
+                text += &format!("- {}\n", one_line(&failure.to_string()));
+                text.extend(failure.stderr.iter().map(|line| format!("  > {}\n", one_line(line))));
+            }
+            text += "\n";
+        }
+        text += &section("Fencing", self.fencing.iter().map(ToString::to_string));
+        text += &section("Decisions", self.decisions.iter().map(ToString::to_string));
+        let timeline =
+            self.timeline(entries).into_iter().map(|(at_ms, text)| format!("{} {text}", time(at_ms)));
+        text += &section("Timeline", timeline);
+        text.trim_end().to_string() + "\n"
+    }
+
+    /// The times and texts of its events.
+    #[must_use]
+    pub fn timeline(&self, entries: &[Entry]) -> Vec<(i64, String)> {
+        let (mut formatter, mut lines) = (Formatter::default(), Vec::new());
+        for (index, entry) in entries.iter().enumerate().take(self.entries.last().map_or(0, |last| last + 1))
+        {
+            if self.entries.binary_search(&index).is_ok() && !entry.event.is_internal() {
+                lines.push((entry.at_ms, formatter.format(entry)));
+            } else {
+                formatter.track(entry);
+            }
+        }
+        lines
+    }
+}
+
+/// A title and a list; nothing if the list is empty.
+fn section(title: &str, lines: impl IntoIterator<Item = String>) -> String {
+    let mut lines = lines.into_iter();
+    let listed: String =
+        lines.by_ref().take(LINES_MAX).map(|line| format!("- {}\n", one_line(&line))).collect();
+    match lines.count() {
+        _ if listed.is_empty() => listed,
+        0 => format!("{title}\n{listed}\n"),
+        more => format!("{title}\n{listed}- and {more} more\n\n"),
+    }
+}
+
+fn impact(outage: &Outage, now_ms: i64) -> String {
+    let Outage { resource, from_node, .. } = outage;
+    let time = duration(outage.downtime_ms(now_ms));
+    let (missing, back) =
+        if outage.is_promotion { ("no promoted instance", "promoted") } else { ("unavailable", "running") };
+    let course = match &outage.to_node {
+        _ if outage.is_unobserved => "downtime not observed".to_string(),
+        _ if outage.is_ongoing() => format!("{missing} for {time} so far"),
+        Some(node) => format!("{missing} for {time}, then {back} on {node}"),
+        None => format!("{missing} for {time}, then disabled or deleted"),
+    };
+    format!("{resource} on {from_node}: {course}")
+}
+
+impl Serialize for Incident {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let outage = |outage: &Outage| {
+            let end_ms = Some(outage.time.to_ms).filter(|_| !outage.is_ongoing() && !outage.is_unobserved);
+            json!({
+                "resource": outage.resource, "from_node": outage.from_node, "to_node": outage.to_node,
+                "began_ms": outage.time.from_ms, "ended_ms": end_ms, "is_ongoing": outage.is_ongoing(),
+                "is_promotion": outage.is_promotion,
+            })
+        };
+        json!({
+            "id": self.id, "state": self.state, "summary": self.headline(self.updated_ms), "trigger": self.trigger,
+            "began_ms": self.began_ms, "ended_ms": (self.state == State::Resolved).then_some(self.updated_ms),
+            "outages": self.outages.iter().map(outage).collect::<Vec<_>>(), "failures": self.failures,
+            "fencing": self.fencing, "decisions": self.decisions, "waits": self.waits,
+            "absent_nodes": self.absent_nodes, "next_steps": self.next_steps(),
+        })
+        .serialize(serializer)
+    }
+}

@@ -1,0 +1,76 @@
+//! Events that only one node knows, and that it therefore sends to the event logs of the others.
+
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+
+use event_log::{Entry, Event};
+use pacemaker_core::Group;
+use sys::poll::EventFd;
+
+use crate::daemon::Daemon;
+use crate::event_sync;
+
+/// The most events that wait for the event loop. A thread with a further one waits.
+const WAITING_MAX: usize = 100;
+
+pub fn now_ms() -> i64 {
+    (sys::clock::realtime_ns() / 1_000_000) as i64
+}
+
+/// Lets other threads have events announced.
+#[derive(Clone)]
+pub struct Announcer {
+    entries: SyncSender<Entry>,
+    wake: Arc<EventFd>,
+}
+
+impl Announcer {
+    pub fn announce(&self, entry: Entry) {
+        // Otherwise the daemon has ended.
+        if self.entries.send(entry).is_ok() {
+            self.wake.notify();
+        }
+    }
+}
+
+/// The event loop's end of the [`Announcer`]s.
+pub struct Announcements {
+    entries: Receiver<Entry>,
+    pub wake: Arc<EventFd>,
+}
+
+pub fn channel() -> Result<(Announcer, Announcements), sys::Errno> {
+    let ((sender, receiver), wake) = (sync_channel(WAITING_MAX), Arc::new(EventFd::new()?));
+    Ok((Announcer { entries: sender, wake: wake.clone() }, Announcements { entries: receiver, wake }))
+}
+
+impl Daemon {
+    pub(crate) fn take_announcements(&mut self) {
+        self.announcements.wake.clear();
+        while let Ok(entry) = self.announcements.entries.try_recv() {
+            self.announce(entry);
+        }
+    }
+
+    pub(crate) fn announce(&mut self, entry: Entry) {
+        // A full queue would count as the loss of Corosync, which the event log must never cause.
+        if self.bus.iter().any(|member| member.group == Group::Manager && member.has_room()) {
+            self.send(Group::Manager, None, event_sync::announcement(&entry));
+        }
+        self.note(entry);
+    }
+
+    /// Adds an entry to this node's event log.
+    pub(crate) fn note(&mut self, mut entry: Entry) {
+        if entry.id.is_none() && !entry.is_late {
+            entry.id = match (&entry.event, &self.departure) {
+                (Event::Lost { .. } | Event::Stalled { .. }, Some(departure)) => Some(departure.ring_id()),
+                (Event::Crashed { .. }, Some(departure)) => Some(departure.process_id()),
+                _ => None,
+            };
+        }
+        self.agent_errors.follow(&entry, &self.identity.name, self.pacemaker.copy());
+        self.notifier.note_event();
+        self.event_writer.note(entry);
+    }
+}
