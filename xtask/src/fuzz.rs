@@ -33,6 +33,7 @@ const TARGETS: &[&str] = &[
     "recording",
     "fencer",
     "crm",
+    "events",
     "rule",
     "files",
 ];
