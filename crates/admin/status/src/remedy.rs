@@ -66,6 +66,11 @@ pub enum Remedy {
     ShowFenceDevice(String),
     EnableFenceDevice(String),
     RecheckFenceDevice(String),
+    /// For a device that has failed to fence this node.
+    RepairFenceDevice {
+        device: String,
+        node: String,
+    },
     RaiseFenceTimeout {
         device: String,
         operation: String,
@@ -91,6 +96,7 @@ pub enum Remedy {
     RemoveTwoNode,
     Protect,
     ProtectWithWitness,
+    TestNotification(String),
 }
 
 impl Remedy {
@@ -139,6 +145,9 @@ impl Remedy {
             Self::RecheckFenceDevice(id) => {
                 format!("pcs stonith config {id}; after fixing it: pcs stonith cleanup {id}")
             }
+            Self::RepairFenceDevice { device, node } => {
+                format!("pcs stonith config {device}; after fixing it: pcs stonith history cleanup {node}")
+            }
             Self::RaiseFenceTimeout { device, operation } => {
                 format!("if it only needs more time: pcs stonith update {device} op {operation} timeout=60s")
             }
@@ -157,6 +166,7 @@ impl Remedy {
             Self::RemoveTwoNode => {
                 "sed -i '/^[[:space:]]*two_node:/d' /etc/corosync/corosync.conf; pcs cluster sync".into()
             }
+            Self::TestNotification(id) => format!("relevo notify test {id}"),
             Self::Protect => "relevo protect".into(),
             Self::ProtectWithWitness => "relevo protect --witness HOST".into(),
         }
@@ -171,6 +181,7 @@ impl Remedy {
                 ));
             }
             Self::EnableAtBoot => "or, if this is intended: relevo warnings silence boot",
+            Self::CleanUpResource(_) => "after fixing the cause",
             Self::ListWatchdogs => "on that node; load the watchdog's driver if none is listed",
             Self::ShowDisk(_) => "on that node; then reconnect the disk",
             Self::SetUpSbdDisks { .. } => "while the cluster is stopped",
