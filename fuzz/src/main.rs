@@ -38,6 +38,7 @@ const TARGETS: &[(&str, Target)] = &[
     ("recording", messages::recording),
     ("crm", texts::crm),
     ("rule", texts::rule),
+    ("vip", texts::vip),
     ("files", texts::files),
 ];
 

@@ -81,3 +81,14 @@ pub fn files(data: &[u8]) {
         }
     }
 }
+
+/// The address, the check and the service of `relevo vip add`, one on each line.
+pub fn vip(data: &[u8]) {
+    let Some(text) = text(data) else { return };
+    let mut lines = text.split('\n').map(str::to_string);
+    let (address, check, service) = (lines.next().unwrap_or_default(), lines.next(), lines.next());
+    let request = admin::vip::Request { address, check, service, ..Default::default() };
+    if request.question().is_ok() {
+        assert!(!request.command().contains(char::is_control));
+    }
+}

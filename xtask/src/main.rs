@@ -49,7 +49,7 @@ cargo xtask COMMAND
   soak [--minutes N] [--nodes N] [--seed N] [--transport T] [--corosync relevo|upstream] [--load N]
                               clusters recover from each of many random faults (needs root)
   split [--rounds N]          two nodes with fencing lose each other: one survives, each time (50 rounds; needs root)
-  bench failover|cli|memory|page|quorum-device|remotes|ring|scheduler|all [--program PATH]
+  bench failover|cli|memory|page|quorum-device|remotes|ring|scheduler|vip|all [--program PATH]
                               compare with upstream, side by side (all but scheduler need root)
 ";
 

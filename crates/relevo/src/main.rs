@@ -51,6 +51,7 @@ const WORDS: &[(&str, Entry)] = &[
     ("complete", complete::main),
     ("capabilities", pcs::capabilities::main),
     ("doctor", doctor::main),
+    ("vip", pcs::vip::main),
     ("protect", pcs::protect::main),
     ("metrics-token", pcsd::metrics_token_main),
 ];
@@ -63,6 +64,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("what-if", "Simulate a failure or a change"),
     ("failover-time", "Show the worst-case downtime when a node fails"),
     ("doctor", "Check the nodes for problems"),
+    ("vip", "Put a virtual IP in front of a service"),
     ("protect", "Find out how the nodes can be fenced, set that up, and test it"),
     ("warnings", "List warnings, and silence those that you accept"),
     ("metrics-token", "Issue a token that can only read this node's metrics"),

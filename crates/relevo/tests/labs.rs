@@ -34,5 +34,6 @@ mod resources;
 mod ring;
 mod sbd;
 mod schema;
+mod vip;
 mod web_actions;
 mod web_ui;

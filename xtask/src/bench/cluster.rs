@@ -20,15 +20,18 @@ impl Drop for Cluster {
     }
 }
 
+fn names(members: u8) -> Vec<String> {
+    (1..=members).map(|n| format!("nodo{n}.example.com")).collect()
+}
+
 impl Cluster {
-    /// A lab whose first `members` nodes form a cluster without resources.
-    pub fn formed(options: LabOptions, members: u8) -> Result<Cluster, String> {
+    /// A lab whose first `members` nodes are authenticated to pcsd, and the arguments that name them to pcs.
+    pub fn authenticated(options: LabOptions, members: u8) -> Result<(Cluster, String), String> {
         let dir = Some(std::env::temp_dir().join(format!("relevo-bench-{}", std::process::id())));
-        let names: Vec<String> = (1..=members).map(|n| format!("nodo{n}.example.com")).collect();
         let cluster =
             Cluster { lab: Lab::up(&LabOptions { dir, ..options }).map_err(|error| error.to_string())? };
         let mut nodes = String::new();
-        for (name, last) in names.iter().zip(11..) {
+        for (name, last) in names(members).iter().zip(11..) {
             cluster.must(name, "echo hacluster:hapass | chpasswd")?;
             nodes.push_str(&format!("{name} addr=172.31.0.{last} "));
         }
@@ -42,10 +45,16 @@ impl Cluster {
             }
             std::thread::sleep(Duration::from_millis(200));
         }
+        Ok((cluster, nodes))
+    }
+
+    /// A lab whose first `members` nodes form a cluster without resources.
+    pub fn formed(options: LabOptions, members: u8) -> Result<Cluster, String> {
+        let (cluster, nodes) = Cluster::authenticated(options, members)?;
         cluster.must("nodo1", &format!("pcs cluster setup cluster1 {nodes} transport udp --force"))?;
         cluster.must("nodo1", "pcs cluster start --all")?;
         cluster.until("all nodes are online", |c| {
-            c.says("crm_mon -1", &format!("Online: [ {} ]", names.join(" ")))
+            c.says("crm_mon -1", &format!("Online: [ {} ]", names(members).join(" ")))
         })?;
         Ok(cluster)
     }

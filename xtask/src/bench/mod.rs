@@ -10,6 +10,7 @@ mod remotes;
 pub mod ring;
 mod scheduler;
 mod table;
+mod vip;
 
 use std::path::{Path, PathBuf};
 
@@ -57,6 +58,12 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         table::write_section(&root().join(PAGE), "page", &text)
             .map_err(|error| format!("{PAGE}: {error}"))?;
     }
+    if matches!(wanted, "vip" | "all") {
+        eprintln!("\n▸ bench vip: Relevo and keepalived (two to three minutes)");
+        let text = vip::run(&program)?;
+        println!("{text}");
+        table::write_section(&root().join(PAGE), "vip", &text).map_err(|error| format!("{PAGE}: {error}"))?;
+    }
     type Bench = fn(&Path) -> Result<Table, String>;
     let all: [(&str, Bench); 5] = [
         ("failover", failover::run),
@@ -66,9 +73,9 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         ("remotes", remotes::run),
     ];
     let chosen: Vec<_> = all.iter().filter(|(name, _)| wanted == "all" || wanted == *name).collect();
-    if chosen.is_empty() && !matches!(wanted, "scheduler" | "ring" | "page") {
+    if chosen.is_empty() && !matches!(wanted, "scheduler" | "ring" | "page" | "vip") {
         return Err(
-            "bench failover, cli, memory, page, quorum-device, remotes, ring, scheduler or all".into()
+            "bench failover, cli, memory, page, quorum-device, remotes, ring, scheduler, vip or all".into()
         );
     }
     for (name, bench) in chosen {

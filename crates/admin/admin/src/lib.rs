@@ -39,6 +39,7 @@ pub mod node;
 mod paths;
 pub mod pcsd;
 pub mod platform;
+mod procedure;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod program;
 pub mod property;
@@ -61,6 +62,7 @@ pub mod tag;
 pub mod validation;
 pub mod values;
 pub mod verify;
+pub mod vip;
 pub mod warnings;
 
 pub use env::{Env, EnvReport, REQUEST_TIMEOUT_S, Wait};

@@ -18,8 +18,10 @@ pub mod options;
 pub mod protect;
 pub mod report;
 pub mod router;
+mod standalone;
 #[cfg(test)]
 mod testing;
+pub mod vip;
 pub mod words;
 
 use std::ffi::OsString;

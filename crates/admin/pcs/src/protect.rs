@@ -2,16 +2,14 @@
 
 use std::ffi::OsString;
 
+use admin::host;
 use admin::protect::{self, Refusal, Request};
-use admin::store::{FileStore, Store};
-use admin::{Paths, host, live};
 use base::ExitCode;
 use lexopt::{Arg, Parser, ValueExt};
-use pacemaker_client::Place;
 
 use crate::context::Context;
-use crate::options::Options;
-use crate::report::{Console, Failure, Outcome};
+use crate::report::{Failure, Outcome};
+use crate::standalone;
 
 const HELP: &str = "\
 relevo protect - find out how the nodes can be fenced, set that up, and test it
@@ -84,26 +82,11 @@ pub fn main(words: Vec<OsString>) -> i32 {
             return ExitCode::USAGE.0;
         }
     };
-    let store: Box<dyn Store> = match Place::chosen(None) {
-        Ok(Place::Live) => Box::new(live::LiveStore::for_client("relevo protect")),
-        Ok(place) => Box::new(FileStore::new(place)),
-        Err(error) => {
-            sys::errln!("relevo protect: {error}");
-            return crate::FAILED;
-        }
-    };
-    let (mut options, sink) = (Options::default(), &mut Console::default());
-    if arguments.yes {
-        options.give("--yes", "");
-    }
-    let mut context = Context { options, paths: Paths::default(), store, sink, command: "" };
-    run(&mut context, &arguments).map_or_else(|failure| crate::finish(&mut context, failure), |()| 0)
+    standalone::run("relevo protect", arguments.yes, |context| run(context, &arguments))
 }
 
 fn run(context: &mut Context<'_>, arguments: &Arguments) -> Outcome {
-    if !rustix::process::geteuid().is_root() {
-        return Err(Failure::error("Run this command as root"));
-    }
+    standalone::require_root()?;
     if let Some(node) = &arguments.test {
         let Some(drill) = protect::drill(&mut context.env(), node)? else { return Ok(()) };
         context.lines(&drill.lines());
@@ -131,12 +114,7 @@ fn authenticate(context: &mut Context<'_>, witness: &str) -> Outcome {
     if !context.sink.is_for_people() || host::known(&context.paths)?.hosts.contains_key(witness) {
         return Ok(());
     }
-    let words = ["host", "auth", witness, "-u", "hacluster"].map(str::to_string);
-    context.info(format!("+ pcs {}", words.join(" ")));
-    match crate::run(&words, context.paths.clone(), context.sink) {
-        0 => Ok(()),
-        status => Err(Failure::Exit(status)),
-    }
+    standalone::authenticate(context, &[witness.into()])
 }
 
 #[cfg(test)]

@@ -48,6 +48,11 @@ pub enum WarningKind {
     NetworkdRemovesAddresses {
         node: String,
     },
+    /// This interface has a virtual IP and is down.
+    InterfaceDown {
+        node: String,
+        interface: String,
+    },
 
     /// A constraint from a move or ban. `node` is `None` if the constraint has a rule.
     LeftOver {
@@ -121,6 +126,7 @@ impl Warning {
             WarningKind::MaintenanceMode => "maintenance-mode",
             WarningKind::StopAllResources => "stop-all-resources",
             WarningKind::ClockSkew { .. } => "clocks",
+            WarningKind::InterfaceDown { .. } => "interface-down",
             WarningKind::NetworkdRemovesAddresses { .. } => "network",
 
             WarningKind::LeftOver { .. } => "left-over",
@@ -140,6 +146,7 @@ impl Warning {
         match &self.kind {
             WarningKind::PendingFencing(PendingFencing { node, .. })
             | WarningKind::ClockSkew { node, .. }
+            | WarningKind::InterfaceDown { node, .. }
             | WarningKind::NetworkdRemovesAddresses { node }
             | WarningKind::NotEnabledAtBoot { node } => node,
             WarningKind::LeftOver { resource, .. }
@@ -215,6 +222,10 @@ impl fmt::Display for Warning {
                  failure timeouts",
                 ahead_s.unsigned_abs(),
                 if *ahead_s > 0 { "ahead of" } else { "behind" }
+            ),
+            WarningKind::InterfaceDown { node, interface } => write!(
+                f,
+                "A virtual IP is on {interface} of {node}, which is down: repair the link, or move the address"
             ),
             WarningKind::NetworkdRemovesAddresses { node } => write!(
                 f,
@@ -298,6 +309,12 @@ pub(crate) fn all(snapshot: &Snapshot, cluster: &ClusterState, fencing: &Known) 
         found.push(Warning::serious(WarningKind::StopAllResources, switch_off("stop-all-resources")));
     }
     found.extend(cluster.nodes().filter_map(|node| clock(cluster, node)));
+    for (node, state) in cluster.nodes().filter(|(_, state)| state.online) {
+        for name in state.attribute(base::INTERFACES_DOWN_ATTRIBUTE).unwrap_or_default().split_whitespace() {
+            let kind = WarningKind::InterfaceDown { node: node.name.to_string(), interface: name.into() };
+            found.push(Warning::serious(kind, None));
+        }
+    }
     found.extend(cluster.nodes().filter_map(network));
 
     for constraint in snapshot.constraints.iter().filter(|constraint| constraint.is_left_over) {

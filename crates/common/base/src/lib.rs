@@ -42,6 +42,8 @@ pub const CLOCK_ATTRIBUTE: &str = "#clock-ahead";
 pub const FOREIGN_MARK: &str = "relevo_foreign";
 /// Transient node attribute: the configuration file that will cause the node's network manager to remove virtual IPs.
 pub const NETWORK_ATTRIBUTE: &str = "#network-forgets";
+/// Transient node attribute: the interfaces that have a virtual IP and are down, separated by spaces.
+pub const INTERFACES_DOWN_ATTRIBUTE: &str = "#interfaces-down";
 /// Schema that new configurations are validated with.
 pub const CURRENT_SCHEMA: &str = "pacemaker-3.9";
 /// The Pacemaker version that Relevo emulates, followed by its own. Reported in tools, the CIB and alerts.

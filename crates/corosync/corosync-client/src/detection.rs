@@ -7,7 +7,7 @@ use crate::{Cmap, Error, Map};
 pub enum TimeoutReason {
     /// corosync.conf sets a timeout.
     Configured,
-    /// The short timeouts: fencing is disabled and all resources are virtual IPs.
+    /// The short timeouts: fencing is disabled and only virtual IPs can move.
     VirtualIpsOnly,
     /// Corosync's default, because the short timeouts are not requested on every member.
     Default,

@@ -70,7 +70,7 @@ impl Totem {
             return;
         }
         let reason = match after.source {
-            TimeoutSource::Short => "fencing is disabled and all resources are virtual IPs",
+            TimeoutSource::Short => "fencing is disabled and only virtual IPs can move",
             TimeoutSource::Configured | TimeoutSource::Default => "the default",
         };
         self.note(Level::Notice, format!("Token timeout is now {} ms ({reason})", after.token.as_millis()));

@@ -100,7 +100,7 @@ mod tests {
         assert!(command.get_envs().any(|(_, value)| value.is_some_and(|value| value == "pacemaker")));
         let listed = all(&usual);
         assert!(listed.contains(&("heartbeat".into(), "IPaddr2".into())));
-        assert!(!listed.iter().any(|(provider, _)| provider == OWN_PROVIDER));
+        assert!(!listed.iter().any(|(provider, name)| provider == OWN_PROVIDER && name != "healthcheck"));
         for (provider, name) in
             [("heartbeat", "../heartbeat/IPaddr2"), ("", "IPaddr2"), ("heartbeat", "Nothing")]
         {

@@ -7,11 +7,12 @@
 mod dummy;
 mod environment;
 pub mod glue;
+pub mod healthcheck;
 pub mod installed;
 pub mod ipaddr2;
 mod remote;
 mod stateful;
-mod systemd;
+pub mod systemd;
 
 use std::ffi::OsString;
 
@@ -62,8 +63,14 @@ impl Agent {
 }
 
 /// All agents.
-pub const AGENTS: &[Agent] =
-    &[ipaddr2::AGENT, dummy::OF_HEARTBEAT, dummy::OF_PACEMAKER, stateful::AGENT, remote::AGENT];
+pub const AGENTS: &[Agent] = &[
+    ipaddr2::AGENT,
+    dummy::OF_HEARTBEAT,
+    dummy::OF_PACEMAKER,
+    stateful::AGENT,
+    remote::AGENT,
+    healthcheck::AGENT,
+];
 
 /// The built-in agent for `ocf:provider:name`.
 pub fn find(provider: &str, name: &str) -> Option<&'static Agent> {
@@ -79,6 +86,7 @@ pub const ENTRIES: &[(&str, Entry)] = &[
     ("Dummy", |arguments| run_as_program(dummy_of_caller(), &arguments)),
     ("Stateful", |arguments| run_as_program(&stateful::AGENT, &arguments)),
     ("remote", |arguments| run_as_program(&remote::AGENT, &arguments)),
+    ("healthcheck", |arguments| run_as_program(&healthcheck::AGENT, &arguments)),
     ("systemd-unit", |arguments| systemd::main(&arguments)),
 ];
 

@@ -422,6 +422,14 @@ impl Pacemaker {
         self.virtual_ips.addresses()
     }
 
+    /// Most changes of the network leave all interfaces up, and need no message.
+    pub(crate) fn handle_interfaces_down(&mut self, now: Now, names: Option<&str>) {
+        let own = self.attributes.entries(|node| node == self.identity.name);
+        if names.is_some() || own.iter().any(|entry| entry.name == base::INTERFACES_DOWN_ATTRIBUTE) {
+            self.publish(now, base::INTERFACES_DOWN_ATTRIBUTE, names);
+        }
+    }
+
     /// Publishes a fact about this host to all nodes, because the cluster status may be viewed from any of them.
     pub(crate) fn publish(&mut self, now: Now, attribute: &str, value: Option<&str>) {
         self.begin(now);

@@ -58,6 +58,8 @@ pub enum Input {
     Request(Request),
     /// The list of configured nodes has changed.
     Nodes(Vec<(NodeId, String)>),
+    /// Whether Corosync's `two_node` is in effect, so that each node keeps quorum without the other.
+    TwoNode(bool),
     /// Corosync's membership and quorum state.
     Membership {
         members: Vec<NodeId>,
@@ -118,6 +120,8 @@ pub enum Input {
     AddressesGone(Option<BTreeSet<IpAddr>>),
     /// This host's network manager will remove a virtual IP because of this configuration file; `None` if it no longer will.
     NetworkForgets(Option<String>),
+    /// The value of [`base::INTERFACES_DOWN_ATTRIBUTE`]; `None` once all are up.
+    InterfacesDown(Option<String>),
     /// The value of [`fencer::sbd::SBD_ATTRIBUTE`]; `None` once sbd has stopped.
     SbdState(Option<String>),
     /// The host's one-minute load average, in hundredths.
@@ -187,6 +191,8 @@ impl Pacemaker {
             }
             Input::AddressesGone(gone) => self.handle_addresses_gone(now, gone.as_ref()),
             Input::NetworkForgets(file) => self.publish(now, base::NETWORK_ATTRIBUTE, file.as_deref()),
+            Input::TwoNode(is_on) => self.handle_two_node(now, is_on),
+            Input::InterfacesDown(names) => self.handle_interfaces_down(now, names.as_deref()),
             Input::SbdState(state) => self.publish(now, fencer::sbd::SBD_ATTRIBUTE, state.as_deref()),
             Input::Load(load) => self.handle_load(now, load),
             Input::Saved { number, kept } => self.handle_saved(now, number, kept),

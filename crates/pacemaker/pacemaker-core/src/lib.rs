@@ -27,6 +27,7 @@ mod malformed;
 mod metadata_cache;
 mod migration;
 mod mixed_versions;
+mod node_loss;
 mod operation_log;
 mod options;
 mod orphans;

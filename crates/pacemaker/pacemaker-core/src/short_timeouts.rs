@@ -1,17 +1,13 @@
 //! Whether this node asks Corosync for the short failure-detection timeouts.
 //!
 //! With the short timeouts a node that stalls for a second is declared failed. That is acceptable only while fencing is
-//! disabled and every resource is a virtual IP. If the configuration stops being of that kind just after such a verdict,
+//! disabled and only virtual IPs can move. If the configuration stops being of that kind just after such a verdict,
 //! scheduling waits until the default token timeout has passed too, so that the node can still return unharmed.
 
-use xml::{Document, Element};
-
-use crate::core::Pacemaker;
+use crate::core::{Now, Pacemaker};
+use crate::node_loss::affects_only_virtual_ips;
 use crate::output::Output;
 
-/// Agents that only assign an address, as provider and type.
-const VIRTUAL_IP_AGENTS: [(&str, &str); 4] =
-    [("heartbeat", "IPaddr2"), ("heartbeat", "IPaddr"), ("heartbeat", "IPv6addr"), ("relevo", "IPaddr2")];
 /// Corosync's default `token` and `token_coefficient`. The short timeouts apply only if neither is configured.
 const DEFAULT_TOKEN_MS: u64 = 3_000;
 const TOKEN_COEFFICIENT_MS: u64 = 650;
@@ -21,6 +17,8 @@ const QUORATE_DELAY_MS: u64 = 500;
 #[derive(Debug, Default)]
 pub(crate) struct ShortTimeouts {
     is_wanted: bool,
+    /// See [`crate::Input::TwoNode`].
+    is_two_node: bool,
     /// Until this time, a member that has not learned that we disabled the short timeouts may still use them.
     possible_until_ms: u64,
     /// Until then a node that was declared failed might still be a member under the default timeouts.
@@ -68,8 +66,17 @@ impl Pacemaker {
     }
 
     pub(crate) fn review_short_timeouts(&mut self) {
-        let is_harmless = has_only_virtual_ips(&self.cib) && is_node_loss_harmless(&self.options());
+        let options = self.options();
+        let is_quorate_alone = self.short_timeouts.is_two_node && self.identity.nodes.len() == 2;
+        let is_harmless = is_node_loss_harmless(&options)
+            && affects_only_virtual_ips(&self.cib, &options, is_quorate_alone);
         self.short_timeouts.set_wanted(self.now.ms, is_harmless);
+    }
+
+    pub(crate) fn handle_two_node(&mut self, now: Now, is_two_node: bool) {
+        self.now = now;
+        self.short_timeouts.is_two_node = is_two_node;
+        self.review_short_timeouts();
     }
 
     /// Nodes have left the ring without a clean shutdown.
@@ -110,47 +117,10 @@ fn is_node_loss_harmless(options: &cib_model::ClusterOptions) -> bool {
     !options.is_on("fencing-enabled") && !options.is_on("have-watchdog")
 }
 
-/// True if there is at least one resource, and all of them are virtual IPs.
-fn has_only_virtual_ips(cib: &Document) -> bool {
-    let Some(resources) = cib.root_element().path(&["configuration", "resources"]) else { return false };
-    let is_resource = |element: &Element<'_>| matches!(element.name(), "primitive" | "bundle");
-    let mut found = resources.descendants().filter(is_resource).peekable();
-    found.peek().is_some() && found.all(|resource| is_virtual_ip(resource, resources))
-}
-
-fn is_virtual_ip(resource: Element<'_>, resources: Element<'_>) -> bool {
-    let template = |id| resources.children_named("template").find(|template| template.attr("id") == Some(id));
-    let definition = resource.attr("template").and_then(template).unwrap_or(resource);
-    let agent = definition.attr("provider").zip(definition.attr("type"));
-    definition.attr("class") == Some("ocf") && agent.is_some_and(|agent| VIRTUAL_IP_AGENTS.contains(&agent))
-}
-
 #[cfg(test)]
 #[allow(clippy::unwrap_used, reason = "tests report failure by panicking")]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_addresses_count_as_virtual_ips() {
-        let only = |resources: &str| {
-            let text =
-                format!("<cib><configuration><resources>{resources}</resources></configuration></cib>");
-            has_only_virtual_ips(&Document::parse(&text).unwrap())
-        };
-        let vip = "<primitive id='a' class='ocf' provider='heartbeat' type='IPaddr2'/>";
-        let from_template = |kind: &str| {
-            format!(
-                "<template id='t' class='ocf' provider='heartbeat' type='{kind}'/><primitive id='b' template='t'/>"
-            )
-        };
-        assert!(only(vip));
-        assert!(only(&format!("<group id='g'>{vip}</group>{}", from_template("IPv6addr"))));
-        assert!(!only(""));
-        assert!(!only(&format!("{vip}{}", from_template("Filesystem"))));
-        assert!(!only(&format!("{vip}<primitive id='f' class='stonith' type='fence_ipmilan'/>")));
-        assert!(!only(&format!("<bundle id='b'>{vip}</bundle>")));
-        assert!(!only("<primitive id='a' class='ocf' provider='acme' type='IPaddr2'/>"));
-    }
 
     #[test]
     fn a_short_verdict_is_not_acted_on_under_a_configuration_that_it_could_harm() {
@@ -186,7 +156,7 @@ mod tests {
                  </configuration></cib>"
             );
             let now = base::iso8601::Moment { epoch_s: 0, zone: base::iso8601::Zone::Fixed(0) };
-            is_node_loss_harmless(&cib_model::ClusterOptions::of(&Document::parse(&text).unwrap(), now))
+            is_node_loss_harmless(&cib_model::ClusterOptions::of(&xml::Document::parse(&text).unwrap(), now))
         };
         assert_eq!(["false", "true"].map(is_harmless), [true, false]);
     }

@@ -120,6 +120,16 @@ impl Network {
     }
 }
 
+/// The interfaces that have one of these addresses and are down.
+fn down_interfaces(held: &BTreeSet<IpAddr>) -> Option<String> {
+    let mut kernel = Rtnl::open().ok()?;
+    let (links, addresses) = (kernel.links().ok()?, kernel.addresses().ok()?);
+    let has_held =
+        |index| addresses.iter().any(|address| address.index == index && held.contains(&address.ip));
+    let down = links.into_iter().filter(|link| !link.is_running() && has_held(link.index));
+    down.map(|link| link.name).reduce(|all, name| format!("{all} {name}"))
+}
+
 /// Whether an interface with carrier has one of these addresses; `None` if the kernel does not say.
 fn has_carrier(own: &[IpAddr]) -> Option<bool> {
     let mut kernel = Rtnl::open().ok()?;
@@ -144,6 +154,7 @@ impl Daemon {
         let now_ms = sys::clock::monotonic_ms();
         for change in self.watcher.as_mut().and_then(|watcher| watcher.changes().ok()).unwrap_or_default() {
             self.vanished.note(now_ms, &change);
+            self.interface_check_ms.get_or_insert(now_ms + SETTLE_MS);
         }
     }
 
@@ -154,6 +165,10 @@ impl Daemon {
             if !gone.is_empty() {
                 self.handle_input(Input::AddressesGone(Some(gone)));
             }
+        }
+        if self.interface_check_ms.take_if(|at| *at <= now_ms).is_some() {
+            let down = down_interfaces(&self.pacemaker.virtual_ips().copied().collect());
+            self.handle_input(Input::InterfacesDown(down));
         }
         if let Some(file) = self.network.news(now_ms, self.pacemaker.virtual_ips()) {
             self.handle_input(Input::NetworkForgets(file));

@@ -104,6 +104,8 @@ pub struct Daemon {
     pub(crate) vanished: Vanished,
     pub(crate) network: Network,
     sbd: crate::sbd::Watch,
+    /// When to look for virtual IPs on interfaces that are down.
+    pub(crate) interface_check_ms: Option<u64>,
     short_timeouts: ShortTimeouts,
     pub(crate) leave_at_ms: Option<u64>,
     /// When the node list is to be read again.
@@ -205,6 +207,7 @@ impl Daemon {
             vanished: Vanished::default(),
             network: Network::default(),
             sbd: crate::sbd::Watch::default(),
+            interface_check_ms: Some(0),
             short_timeouts: ShortTimeouts::default(),
             leave_at_ms: None,
             learn_at_ms: None,
@@ -305,6 +308,7 @@ impl Daemon {
             self.learn_at_ms,
             Some(self.load.next_ms),
             self.alerts.poll_timeout(),
+            self.interface_check_ms,
             self.short_timeouts.poll_timeout(),
             self.vanished.poll_timeout(),
             self.orphan.as_ref().and_then(crate::reconnect::Reconnect::poll_timeout),

@@ -92,8 +92,16 @@ fn configured_addresses(index: usize) -> Vec<IpAddr> {
 pub(crate) fn track_node_list() -> Result<Cmap, Error> {
     use corosync_client::track::{ADD, DELETE, MODIFY, PREFIX};
     let mut cmap = Cmap::open()?;
-    cmap.track("nodelist.node.", ADD | DELETE | MODIFY | PREFIX, 0)?;
+    for prefix in ["nodelist.node.", "quorum."] {
+        cmap.track(prefix, ADD | DELETE | MODIFY | PREFIX, 0)?;
+    }
     Ok(cmap)
+}
+
+/// A quorum device or a tie breaker overrides `two_node`.
+fn is_two_node(cmap: &mut Cmap) -> Result<bool, Error> {
+    let mut is_set = |key| cmap.find(key).map(|value| value.is_some_and(|value| value.as_u64() != Some(0)));
+    Ok(is_set("quorum.two_node")? && !is_set("quorum.auto_tie_breaker")? && !is_set("quorum.device.model")?)
 }
 
 impl Daemon {
@@ -136,6 +144,8 @@ impl Daemon {
             self.identity.nodes = identity.nodes;
             self.handle_input(Input::Nodes(self.identity.nodes.clone()));
         }
+        let is_two_node = is_two_node(&mut self.node_list).unwrap_or(false);
+        self.handle_input(Input::TwoNode(is_two_node));
     }
 }
 

@@ -1,5 +1,6 @@
 //! `relevo doctor`: checks this host and its peers as cluster nodes, and suggests a command to fix each problem.
 
+mod addresses;
 mod cluster;
 mod others;
 mod resources;
@@ -125,6 +126,7 @@ pub fn main(args: Vec<OsString>) -> i32 {
         false => machine(cib.as_ref(), &silenced, !has("--no-pcs")),
     };
     findings.extend(expiring_certificates().filter(|_| !has("--resources")).map(Found::from));
+    findings.extend(cib.iter().filter(|_| is_live).flat_map(addresses::conflicts).map(Found::from));
     let timeouts = Detection::read().ok().flatten().filter(|_| !has("--resources"));
     let own_sbd = (!has("--resources")).then(|| admin::sbd::local::state(&admin::Paths::default()));
     let mut sbd = Vec::from_iter(own_sbd.clone().map(|state| (here(), state)));

@@ -139,6 +139,15 @@ pub(crate) fn services(stack: Stack, role: Role) -> Vec<Service> {
             stop_timeout: Duration::from_secs(30 * 60),
         });
     }
+    all.push(Service {
+        name: "nginx",
+        description: "Web server",
+        programs: vec![program(&["/usr/sbin/nginx", "-g", "daemon off;"])],
+        requires: &[],
+        ready: Ready::Started,
+        restart_after: None,
+        stop_timeout: Duration::from_secs(10),
+    });
     all.extend(add_ons());
     all
 }

@@ -12,6 +12,7 @@ use super::survey::{self, DiskContent};
 use super::{Method, Plan, Step};
 use crate::cluster::conf::{self, Nameless};
 use crate::cluster::{self, Component, Target};
+use crate::procedure::{self, attempt, without};
 use crate::quorum::device::{self, DeviceOptions};
 use crate::remote::{self, Body};
 use crate::sbd::timeouts::MAX_START_DELAY_S;
@@ -31,10 +32,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 reports! {
     enum ApplyReport {
         Risk { risk: String } = Other("{risk}"),
-        Running { command: String } = Other("+ {command}"),
         DiskDiffers { path: String, node: String } = Other("{node} does not see the disk that was formatted at {path}"),
         Unprotected { reason: String } = Other("{reason}"),
-        Undoing = Other("Undoing the changes, because a step has failed"),
         Undone = Other("Fencing was not set up. The cluster is running with its previous fencing settings"),
         NotUndone = Other("Fencing was not set up, and not all changes could be undone"),
         Done = Other("Fencing is set up. To test it: relevo protect --test NODE"),
@@ -53,16 +52,9 @@ pub fn apply(env: &mut Env<'_>, plan: &Plan) -> Result<bool, Error> {
     env.force = Force::flags([ForceFlag::Confirm]);
     env.request_timeout_s += MAX_START_DELAY_S;
     let before = env.load()?;
-    let mut begun = Vec::new();
-    let outcome = plan.steps.iter().try_for_each(|step| {
-        env.info(ApplyReport::Running { command: step.to_string() });
-        begun.push(step);
-        run(env, plan, step)
-    });
-    if let Err(error) = outcome.and_then(|()| require_protection(env)) {
-        error.into_reports().into_iter().for_each(|report| env.report(report));
-        env.info(ApplyReport::Undoing);
-        let is_undone = undo(env, &begun, &before);
+    if let Err(begun) = procedure::run(env, &plan.steps, |env, step| run(env, plan, step), require_protection)
+    {
+        let is_undone = undo(env, begun, &before);
         let report = Report::new(if is_undone { ApplyReport::Undone } else { ApplyReport::NotUndone });
         return Err(Error::Failed(report.try_next("relevo doctor")));
     }
@@ -107,18 +99,6 @@ fn run(env: &mut Env<'_>, plan: &Plan, step: &Step) -> Result<(), Error> {
             without(env, |report| report.severity == Severity::Deprecation, |env| property::set(env, pairs))
         }
     }
-}
-
-/// Runs an operation, and drops the reports that concern only someone who runs it by hand.
-fn without(
-    env: &mut Env<'_>,
-    is_dropped: fn(&Report) -> bool,
-    operation: impl FnOnce(&mut Env<'_>) -> Result<(), Error>,
-) -> Result<(), Error> {
-    let mut reports = Vec::new();
-    let result = operation(&mut env.reporting_to(&mut reports));
-    reports.into_iter().filter(|report| !is_dropped(report)).for_each(|report| env.report(report));
-    result
 }
 
 fn start(env: &mut Env<'_>, target: &Target) -> Result<(), Error> {
@@ -175,15 +155,6 @@ fn require_working(env: &mut Env<'_>, method: Method) -> Result<(), Error> {
     }
 }
 
-/// Reports a failure as a warning, since undoing goes on. Returns whether there was none.
-fn attempt(env: &mut Env<'_>, action: impl FnOnce(&mut Env<'_>) -> Result<(), Error>) -> bool {
-    let Err(error) = action(env) else { return true };
-    for report in error.into_reports() {
-        env.report(Report { severity: Severity::Warning, ..report });
-    }
-    false
-}
-
 /// Gives these properties the values that they have in an earlier CIB.
 fn restore_properties(env: &mut Env<'_>, pairs: &Pairs, before: &xml::Document) -> Result<(), Error> {
     let (now, mut old) = (env.load()?, Pairs::default());
@@ -200,9 +171,9 @@ fn restore_properties(env: &mut Env<'_>, pairs: &Pairs, before: &xml::Document) 
 }
 
 /// Undoes the steps that were begun. A formatted disk and the service on the witness stay, since they affect nothing.
-fn undo(env: &mut Env<'_>, begun: &[&Step], before: &xml::Document) -> bool {
+fn undo(env: &mut Env<'_>, begun: &[Step], before: &xml::Document) -> bool {
     env.force = Force::flags([ForceFlag::Force, ForceFlag::SkipOffline]);
-    let has = |test: fn(&Step) -> bool| begun.iter().any(|step| test(step));
+    let has = |test: fn(&Step) -> bool| begun.iter().any(test);
     let mut is_undone = true;
     for step in begun.iter().rev() {
         if let Step::SetProperties(pairs) = step {

@@ -5,6 +5,7 @@ use std::fmt;
 use cib_model::Pairs;
 use snapshot::hazards::DISK_AGENT;
 
+use crate::procedure::words;
 use crate::quorum::device::DeviceOptions;
 use crate::sbd::Enable;
 use crate::sbd::fencing::{device_operations, device_parameters};
@@ -38,10 +39,6 @@ pub enum Step {
 pub(super) fn header_options(timeouts: Timeouts) -> Pairs {
     let all = [("watchdog-timeout", timeouts.watchdog_s), ("msgwait-timeout", timeouts.fencing_s())];
     Pairs(all.map(|(name, seconds)| (name.to_string(), seconds.to_string())).into())
-}
-
-fn words(pairs: &Pairs) -> String {
-    pairs.iter().map(|(name, value)| format!(" {name}={}", base::shell::word(value))).collect()
 }
 
 impl fmt::Display for Step {

@@ -11,22 +11,16 @@ use snapshot::hazards::DISK_AGENT;
 use crate::agent::Library;
 use crate::platform::Platform;
 use crate::qdevice::certificates;
-use crate::remote::{self, Body, Host, ReplyError};
+use crate::remote::{self, Body, Host};
 use crate::sbd::timeouts::header_field;
 use crate::sbd::{config, local};
 use crate::service::{self, State};
-use crate::{Env, Error, Paths, Report, Reports, program, reports};
+use crate::{Env, Error, Paths, procedure, program};
 
 /// The pcsd call that returns a [`Survey`]. Its parameter `disk` names a disk to examine.
 pub const CALL: &str = "relevo_survey";
 /// File systems, LVM, RAID and partition tables all leave a signature within this many bytes.
 const SIGNATURE_BYTES: u64 = 1 << 20;
-
-reports! {
-    enum SurveyReport {
-        Unsupported { node: String } = Other("{node} cannot be inspected, because it runs another pcsd or an older Relevo"),
-    }
-}
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -190,19 +184,7 @@ pub(super) fn of_hosts(
     disk: Option<&str>,
 ) -> Result<Vec<(String, Survey)>, Error> {
     let body = Body::form([("disk", disk.unwrap_or_default())]);
-    let mut replies = remote::query(env, hosts, &format!("remote/{CALL}"), &body)?;
-    let (mut found, mut issues) = (Vec::new(), Reports::default());
-    for (node, reply) in hosts.iter().filter_map(|host| replies.remove_entry(&host.name)) {
-        match reply.map(|text| serde_json::from_str(&text)) {
-            Ok(Ok(survey)) => found.push((node, survey)),
-            Ok(Err(_)) | Err(ReplyError::Status { status: 404, .. }) => {
-                let next = format!("install this release of Relevo's pcs on {node}");
-                issues.push(Report::new(SurveyReport::Unsupported { node }).try_next(next));
-            }
-            Err(error) => issues.push(error.report()),
-        }
-    }
-    env.settle(issues).map(|()| found)
+    procedure::inspect(env, hosts, CALL, &body)
 }
 
 /// The survey of a host that need not run Relevo; `None` if it gives none.

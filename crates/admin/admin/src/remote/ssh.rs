@@ -77,10 +77,13 @@ pub fn host_name() -> String {
     rustix::system::uname().nodename().to_string_lossy().into_owned()
 }
 
+fn short(name: &str) -> String {
+    name.split('.').next().unwrap_or(name).to_ascii_lowercase()
+}
+
 /// The name under which corosync.conf lists this host.
 fn local_node(conf: &Section) -> Option<&str> {
     let host = host_name();
-    let short = |name: &str| name.split('.').next().unwrap_or(name).to_ascii_lowercase();
     let own = sys::rtnl::Rtnl::open().and_then(|mut rtnl| rtnl.addresses()).unwrap_or_default();
     let is_own = |address: &str| address.parse::<IpAddr>().is_ok_and(|ip| own.iter().any(|own| own.ip == ip));
     let by_address = conf.nodes().find(|node| node.addresses().any(|(_, address)| is_own(address)));
@@ -107,6 +110,27 @@ impl Ssh {
         }
         ssh.addresses.insert(ssh.local.clone(), ssh.local.clone());
         ssh
+    }
+
+    /// Hosts that are in no cluster yet, of which this host may be one.
+    pub fn of_hosts(names: &[String]) -> Ssh {
+        let host = host_name();
+        let by_short_name = || names.iter().find(|name| short(name) == short(&host));
+        let local = names.iter().find(|name| **name == host).or_else(by_short_name).unwrap_or(&host).clone();
+        Ssh {
+            local,
+            addresses: names.iter().map(|name| (name.clone(), name.clone())).collect(),
+            ..Ssh::default()
+        }
+    }
+
+    /// Why a login without a password fails, if it does.
+    pub fn login_failure(&self, host: &str) -> Option<String> {
+        match self.command(host, "true", Prompts::Never).output() {
+            Ok(output) if output.status.success() => None,
+            Ok(output) => Some(String::from_utf8_lossy(&output.stderr).trim().into()),
+            Err(error) => Some(Failure::Start(error).to_string()),
+        }
     }
 
     pub fn add(&mut self, name: &str, address: &str) {

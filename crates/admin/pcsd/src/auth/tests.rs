@@ -18,6 +18,7 @@ fn remote_calls() -> Vec<&'static str> {
     let constants = [
         crate::node::logs::CALL,
         admin::protect::survey::CALL,
+        admin::vip::survey::CALL,
         admin::qdevice::ENSURE_CALL,
         admin::qdevice::LIST_CALL,
     ];

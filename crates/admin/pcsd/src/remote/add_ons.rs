@@ -60,6 +60,12 @@ pub async fn call(name: &str, form: &HashMap<String, String>, user: &User) -> Op
             let disk = form.get("disk").filter(|path| !path.is_empty()).cloned();
             local(user, LocalOperation::Survey(disk), "").await
         }
+        admin::vip::survey::CALL => {
+            match form.get("data_json").and_then(|text| serde_json::from_str(text).ok()) {
+                Some(question) => local(user, LocalOperation::VipSurvey(question), "").await,
+                None => Answer::bad("Invalid input data format"),
+            }
+        }
         admin::qdevice::ENSURE_CALL => local(user, LocalOperation::EnsureQnetd, "").await,
         admin::qdevice::LIST_CALL => local(user, LocalOperation::ListQnetdClients, "").await,
         "check_sbd" => check_sbd(form, user).await,

@@ -275,6 +275,8 @@ pub enum LocalOperation {
     ListWatchdogs,
     /// Returns what this host offers for fencing, including the disk at this path.
     Survey(Option<String>),
+    /// Returns whether this host can serve a virtual IP. It runs the check as root.
+    VipSurvey(admin::vip::survey::Question),
     EnsureQnetd,
     /// Returns the clients of qnetd, in base64.
     ListQnetdClients,

@@ -80,7 +80,7 @@ fn of_local(operation: &LocalOperation) -> Privilege {
         L::SetStoredProperties(_) => Privilege::Configure,
         // Listing the watchdogs opens them, which can reset the host.
         L::SetSbdConfig(_) | L::ListWatchdogs | L::SignQdeviceRequest { .. } => Privilege::SetUpAddOns,
-        L::Survey(_) | L::EnsureQnetd => Privilege::ChangeMembership,
+        L::Survey(_) | L::VipSurvey(_) | L::EnsureQnetd => Privilege::ChangeMembership,
         L::InitQdeviceCertificates(_) | L::ImportQdeviceCertificate(_) | L::DestroyQdeviceCertificates => {
             Privilege::ManageKeys
         }

@@ -18,7 +18,7 @@ pub fn timeout(detection: &Detection) -> String {
     let reason = match detection.reason {
         TimeoutReason::Configured => "set in corosync.conf",
         TimeoutReason::VirtualIpsOnly => {
-            "shortened because fencing is disabled and all resources are virtual IPs"
+            "shortened because fencing is disabled and only virtual IPs can move"
         }
         TimeoutReason::Default => {
             "the default; it is shortened only while Pacemaker runs on all members, fencing is disabled and all \

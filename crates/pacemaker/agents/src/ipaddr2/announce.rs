@@ -12,7 +12,7 @@ use super::config::Config;
 use super::{place, served};
 use crate::Outcome;
 
-const BROADCAST: [u8; 6] = [0xff; 6];
+pub(super) const BROADCAST: [u8; 6] = [0xff; 6];
 const MAC_BYTES: usize = 6;
 
 /// Sends `count` announcements, one per `interval`. The first is sent immediately and the rest from a background thread, so
@@ -69,7 +69,7 @@ fn frames(mac: [u8; 6], ip: IpAddr) -> Vec<Vec<u8>> {
     }
 }
 
-fn ethernet(destination: [u8; 6], source: [u8; 6], kind: u16) -> Vec<u8> {
+pub(super) fn ethernet(destination: [u8; 6], source: [u8; 6], kind: u16) -> Vec<u8> {
     let mut frame = Vec::with_capacity(96);
     frame.extend(destination);
     frame.extend(source);
@@ -96,14 +96,20 @@ fn advertisement(mac: [u8; 6], ip: Ipv6Addr) -> Vec<u8> {
     body.extend(ip.octets());
     body.extend([2, 1]);
     body.extend(mac);
-    let sum = checksum(ip, ALL_NODES, &body);
+    icmpv6(mac, ip, ALL_NODES, body)
+}
+
+/// The frame for a neighbour discovery message to a multicast group.
+pub(super) fn icmpv6(mac: [u8; 6], source: Ipv6Addr, group: Ipv6Addr, mut body: Vec<u8>) -> Vec<u8> {
+    let [.., a, b, c, d] = group.octets();
+    let sum = checksum(source, group, &body);
     body[2..4].copy_from_slice(&sum.to_be_bytes());
-    let mut frame = ethernet([0x33, 0x33, 0, 0, 0, 1], mac, ETHERTYPE_IPV6);
+    let mut frame = ethernet([0x33, 0x33, a, b, c, d], mac, ETHERTYPE_IPV6);
     frame.extend([0x60, 0, 0, 0]);
     frame.extend((body.len() as u16).to_be_bytes());
     frame.extend([58, 255]);
-    frame.extend(ip.octets());
-    frame.extend(ALL_NODES.octets());
+    frame.extend(source.octets());
+    frame.extend(group.octets());
     frame.extend(body);
     frame
 }

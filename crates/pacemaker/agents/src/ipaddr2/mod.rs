@@ -5,6 +5,7 @@
 
 mod announce;
 mod config;
+mod conflict;
 mod describe;
 mod place;
 
@@ -14,6 +15,7 @@ use std::time::{Duration, Instant};
 pub use announce::announce_in_background;
 use base::{OcfExit, Task};
 use config::Config;
+pub use conflict::other_owner;
 use place::Place;
 pub use place::contains;
 use sys::rtnl::{Address, AddressOptions, Link, Rtnl};

@@ -23,6 +23,8 @@ const JOBS_END: &str = "type='signal',sender='org.freedesktop.systemd1',interfac
 const PACEMAKER_UNIT: &str = "pacemaker.service";
 /// A job that takes longer than this may have to be abandoned.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long systemd may take to tell a unit's state, and how often it is asked in case a signal was lost.
+const FOLLOW_TIMEOUT: Duration = Duration::from_secs(30);
 /// The error returned for a unit that is masked on this host.
 const MASKED: &str = "org.freedesktop.systemd1.UnitMasked";
 /// Errors that mean that there is no such unit.
@@ -39,6 +41,34 @@ pub(super) fn run(action: &Task, unit: &Unit) -> Option<Outcome> {
         let connection = Connection::system().await.ok()?;
         Some(on_bus(&connection, action, unit).await)
     })
+}
+
+/// Reports whether the unit is active, at first and after each change. Returns when the bus fails.
+pub(super) fn follow(unit: &Unit, report: impl FnMut(bool)) -> Option<()> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
+    runtime.block_on(async { follow_on(&Connection::system().await.ok()?, unit, report).await.ok() })
+}
+
+async fn follow_on(connection: &Connection, unit: &Unit, mut report: impl FnMut(bool)) -> zbus::Result<()> {
+    let path: OwnedObjectPath =
+        call(connection, "LoadUnit", &unit.name.as_str()).await?.body().deserialize()?;
+    let rule = format!("type='signal',interface='{PROPERTIES}',path='{}'", path.as_str());
+    let mut changes = MessageStream::for_match_rule(rule.as_str(), connection, None).await?;
+    call(connection, "Subscribe", &()).await?;
+    let mut previous = None;
+    while let Ok(state) =
+        tokio::time::timeout(FOLLOW_TIMEOUT, text_of(connection, &path, (UNIT, "ActiveState"))).await
+    {
+        let is_active = State::read(&state?) == State::Running;
+        if previous.replace(is_active) != Some(is_active) {
+            report(is_active);
+        }
+        let next = poll_fn(|context| Pin::new(&mut changes).poll_next(context));
+        if let Ok(None) = tokio::time::timeout(FOLLOW_TIMEOUT, next).await {
+            break;
+        }
+    }
+    Ok(())
 }
 
 async fn on_bus(connection: &Connection, action: &Task, unit: &Unit) -> Outcome {
@@ -229,6 +259,11 @@ mod tests {
                     } else {
                         running.remove(&path)
                     };
+                    let path = format!("/unit/{}", name.split('.').next().unwrap());
+                    connection
+                        .emit_signal(None::<&str>, path.as_str(), PROPERTIES, "PropertiesChanged", &UNIT)
+                        .await
+                        .unwrap();
                     // An unrelated job completes first.
                     for (number, result) in [(6, "canceled"), (7, result)] {
                         let end = (number, job(number), name.as_str(), result);
@@ -239,6 +274,28 @@ mod tests {
                 _ => connection.reply(&header, &()).await.unwrap(),
             }
         }
+    }
+
+    #[test]
+    fn a_change_of_state_is_reported_without_polling() {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        runtime.block_on(async {
+            let (ours, theirs) = UnixStream::pair().unwrap();
+            tokio::spawn(systemd(theirs));
+            let connection = Builder::unix_stream(ours).p2p().build().await.unwrap();
+            let (unit, (sender, mut states)) = (Unit::new("good", "/nowhere"), tokio::sync::mpsc::channel(4));
+            let changes = async {
+                assert_eq!(states.recv().await, Some(false));
+                for (action, is_active) in [(Task::Start, true), (Task::Stop, false)] {
+                    on_bus(&connection, &action, &unit).await;
+                    assert_eq!(states.recv().await, Some(is_active));
+                }
+            };
+            tokio::select! {
+                ended = follow_on(&connection, &unit, |state| sender.try_send(state).unwrap()) => panic!("{ended:?}"),
+                done = tokio::time::timeout(FOLLOW_TIMEOUT, changes) => done.unwrap(),
+            }
+        });
     }
 
     #[test]

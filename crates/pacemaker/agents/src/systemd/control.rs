@@ -52,6 +52,17 @@ fn monitor(unit: &Unit) -> Outcome {
     }
 }
 
+pub(super) fn is_active(unit: &Unit) -> bool {
+    ask("is-active", unit).is_ok_and(|answer| answer.status.success())
+}
+
+/// For a missing unit, systemd before version 253 prints nothing.
+pub(super) fn is_available(unit: &Unit) -> bool {
+    ask("is-enabled", unit).is_ok_and(|answer| {
+        !matches!(answer.stdout.trim_ascii(), b"" | b"not-found" | b"masked" | b"masked-runtime")
+    })
+}
+
 fn ask(word: &str, unit: &Unit) -> std::io::Result<Output> {
     Command::new("systemctl").args([word, &unit.name]).stdin(Stdio::null()).output()
 }

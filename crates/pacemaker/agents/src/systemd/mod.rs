@@ -7,12 +7,14 @@
 
 mod bus;
 mod control;
+mod watch;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use base::{OcfExit, Task};
+pub(crate) use watch::UnitWatch;
 
 use crate::Outcome;
 
@@ -40,6 +42,31 @@ pub(crate) fn main(arguments: &[OsString]) -> i32 {
         sys::errln!("ocf-exit-reason:{reason}");
     }
     exit.0
+}
+
+/// Whether the text can be the name of a unit, and of a resource's agent.
+pub fn is_unit_name(name: &str) -> bool {
+    name.starts_with(|c: char| c.is_ascii_alphanumeric())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.@".contains(c))
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum UnitStatus {
+    /// Not installed, or masked.
+    Unavailable,
+    Inactive,
+    Active,
+}
+
+pub fn status(name: &str) -> UnitStatus {
+    let unit = Unit::new(name, RUNTIME_UNITS);
+    if !is_unit_name(name) || !control::is_available(&unit) {
+        UnitStatus::Unavailable
+    } else if control::is_active(&unit) {
+        UnitStatus::Active
+    } else {
+        UnitStatus::Inactive
+    }
 }
 
 /// A unit and the location of its drop-in.

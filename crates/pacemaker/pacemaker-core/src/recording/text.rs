@@ -187,6 +187,10 @@ pub(crate) fn of_input(input: &Input) -> Option<String> {
         Input::NetworkForgets(Some(file)) => format!("systemd-networkd will remove addresses: {file}"),
         Input::Load(load) => format!("the load average is {}.{:02}", load / 100, load % 100),
         Input::NetworkForgets(None) => "systemd-networkd keeps addresses".into(),
+        Input::TwoNode(is_on) => format!("two_node is {}", if *is_on { "on" } else { "off" }),
+        Input::InterfacesDown(names) => {
+            format!("interfaces with a virtual IP that are down: {}", names.as_deref().unwrap_or("none"))
+        }
         Input::SbdState(state) => format!("SBD settings: {}", state.as_deref().unwrap_or("none")),
         Input::Saved { number, .. } => format!("CIB state {number} is on disk"),
         Input::Link { link, event } => match event {

@@ -61,7 +61,7 @@ pub(crate) enum Behaviour {
 #[derive(Debug, Clone)]
 pub(crate) struct Resource {
     pub name: String,
-    /// The agent type, for readability only: all agents are simulated.
+    /// The agent type. All agents are simulated alike, but `IPaddr2` counts as a virtual IP.
     pub agent: String,
     /// Preferred nodes, best first.
     pub prefers: Vec<NodeId>,
@@ -75,6 +75,8 @@ pub(crate) struct Resource {
     pub is_exclusive: bool,
     /// The guest node that runs in this resource.
     pub guest: Option<NodeId>,
+    /// Further meta attributes.
+    pub meta: Vec<(String, String)>,
     pub behaviour: Behaviour,
     /// The durations of its slow operations.
     pub slow: BTreeMap<&'static str, Duration>,
@@ -91,6 +93,7 @@ impl Resource {
             needs: None,
             is_exclusive: false,
             guest: None,
+            meta: Vec::new(),
             behaviour: Behaviour::Plain,
             slow: BTreeMap::new(),
         }
@@ -133,11 +136,13 @@ impl Resource {
         let priority = self.priority.map(|priority| ("priority", priority.to_string()));
         let migrates =
             (self.behaviour == Behaviour::Migrating).then(|| ("allow-migrate", "true".to_string()));
+        let provider = if agent == "IPaddr2" { "heartbeat" } else { "sim" };
         let on_fail = if self.behaviour == Behaviour::Blocking { " on-fail='block'" } else { "" };
         let changes = self.operations(&["start", "stop"]);
         let pairs: String = (priority
             .into_iter()
             .chain(migrates)
+            .chain(self.meta.iter().map(|(name, value)| (name.as_str(), value.clone())))
             .chain(self.guest.map(|guest| ("remote-node", name(guest)))))
         .map(|(name, value)| format!("<nvpair id='{id}-{name}' name='{name}' value='{value}'/>"))
         .collect();
@@ -147,7 +152,7 @@ impl Resource {
             format!("<meta_attributes id='{id}-m'>{pairs}</meta_attributes>")
         };
         format!(
-            "<primitive id='{id}' class='ocf' provider='sim' type='{agent}'>{meta}<operations>{changes}\
+            "<primitive id='{id}' class='ocf' provider='{provider}' type='{agent}'>{meta}<operations>{changes}\
              <op id='{id}-monitor' name='monitor' interval='10s' timeout='4s'{on_fail}/>{operations}</operations></primitive>"
         )
     }

@@ -117,6 +117,7 @@ impl Cluster {
         if let Some(turns) = turns {
             self.with(id, Input::FenceRace(turns));
         }
+        self.with(id, Input::TwoNode(self.ring.options.quorum == crate::options::QuorumKind::TwoNode));
         if let Some(since) = self.ring.ring_since.get(&id) {
             self.with(id, Input::Ring { since_ms: since.0 / 1_000_000 });
         }

@@ -29,6 +29,8 @@ pub(super) enum Fact {
     Calls(String, NodeId),
     /// Which nodes have this transient attribute.
     Attribute(String),
+    /// Whether all nodes ask for the short token timeout.
+    Timeouts,
     Fenced,
     Quorum,
     /// Whether the cluster reports clock skew between nodes.
@@ -75,6 +77,11 @@ impl Cluster {
                 let nodes = self.ring.nodes.values().filter(|node| !self.ring.paused.contains_key(&node.id));
                 let quorate = nodes.filter(|node| node.is_settled() && node.core.engine.is_quorate());
                 list("quorum", quorate.map(|node| name(node.id)), "nobody")
+            }
+            Fact::Timeouts => {
+                let mut daemons = self.hosts.values().filter_map(|host| host.pacemaker.as_ref());
+                let is_short = daemons.all(pacemaker_core::Pacemaker::wants_short_timeouts);
+                format!("timeouts {}", if is_short { "short" } else { "default" })
             }
             Fact::Clocks => {
                 let mut copies = self.hosts.values().filter_map(|host| host.pacemaker.as_ref());

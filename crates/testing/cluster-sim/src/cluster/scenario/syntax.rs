@@ -11,7 +11,7 @@ use crate::cluster::configuration::{Behaviour, FENCE_AGENTS, Layout, Resource, n
 use crate::node_ids;
 
 /// The keywords of lines that describe the cluster, which must precede all other lines.
-const SETUP: [&str; 19] = [
+const SETUP: [&str; 20] = [
     "nodes",
     "fencing",
     "second",
@@ -20,6 +20,7 @@ const SETUP: [&str; 19] = [
     "database",
     "migrating",
     "blocking",
+    "clone",
     "cloned",
     "slow",
     "ticket",
@@ -64,7 +65,8 @@ const EVENTS: [&str; 28] = [
 ];
 /// The operations that can be slow.
 const OPERATIONS: [&str; 7] = ["start", "stop", "promote", "demote", "notify", "migrate_to", "migrate_from"];
-const FACTS: [&str; 10] = [
+const FACTS: [&str; 11] = [
+    "timeouts",
     "promoted",
     "calls",
     "attribute",
@@ -237,6 +239,12 @@ impl<'a> Words<'a> {
                 let name = self.name("an attribute")?;
                 self.places().map(|()| Fact::Attribute(name))
             }
+            "timeouts" => {
+                if !self.ends_with("default") {
+                    self.one_of(&["default", "short"])?;
+                }
+                Ok(Fact::Timeouts)
+            }
             "clocks" => {
                 if !self.ends_with("equal") {
                     self.one_of(&["equal", "differ"])?;
@@ -344,6 +352,13 @@ impl Scenario {
                 layout
                     .resources
                     .push(Resource { behaviour, ..Resource::new(&words.new_resource()?, "Dummy") });
+            }
+            "clone" => {
+                let mut clone = Resource::new(&words.new_resource()?, "Dummy");
+                while !words.rest.is_empty() {
+                    clone.meta.push(words.option()?);
+                }
+                layout.clones.push(clone);
             }
             "cloned" => {
                 words.one_of(&["group"])?;

@@ -1,0 +1,64 @@
+//! Finds out whether another host uses an address (RFC 5227 section 2.1, RFC 4862 section 5.4). The probes have no source
+//! address, so they change no neighbour's cache.
+
+use std::net::{IpAddr, Ipv6Addr};
+use std::time::{Duration, Instant};
+
+use sys::packet::{ETHERTYPE_ARP, ETHERTYPE_IPV6, FrameSocket};
+use sys::poll::{Interest, wait_one};
+use sys::rtnl::{Link, Rtnl};
+
+use super::announce::{BROADCAST, ethernet, icmpv6};
+
+const PROBES: u32 = 3;
+const PROBE_WAIT: Duration = Duration::from_millis(100);
+
+/// The hardware address of another host that answers for `ip` on an Ethernet link. Takes 0.3 s if there is none.
+///
+/// # Errors
+/// If the probes cannot be sent, for example without root privileges.
+pub fn other_owner(link: &Link, ip: IpAddr) -> sys::Result<Option<String>> {
+    let Ok(mac) = <[u8; 6]>::try_from(link.mac.as_slice()) else { return Ok(None) };
+    let own = Rtnl::open()?.links()?;
+    let socket = FrameSocket::open(link.index, if ip.is_ipv4() { ETHERTYPE_ARP } else { ETHERTYPE_IPV6 })?;
+    for _ in 0..PROBES {
+        socket.send(&probe(mac, ip))?;
+        let deadline = Instant::now() + PROBE_WAIT;
+        while let Some(left) = deadline.checked_duration_since(Instant::now()) {
+            wait_one(&socket, Interest::READ, Some(left))?;
+            let mut frame = [0; 128];
+            socket.receive(&mut frame)?;
+            let sender = &frame[6..12];
+            if claims(&frame, ip) && own.iter().all(|link| link.mac != sender) {
+                return Ok(Some(
+                    sender.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(":"),
+                ));
+            }
+        }
+    }
+    Ok(None)
+}
+
+fn probe(mac: [u8; 6], ip: IpAddr) -> Vec<u8> {
+    match ip {
+        IpAddr::V4(ip) => {
+            // A request in which the sender's IP address and the target's hardware address are zero.
+            let header = ethernet(BROADCAST, mac, ETHERTYPE_ARP);
+            [&header[..], &[0, 1, 8, 0, 6, 4, 0, 1], &mac, &[0; 10], &ip.octets()].concat()
+        }
+        IpAddr::V6(ip) => {
+            let [.., high, low] = ip.segments();
+            let solicited_node = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 1, 0xff00 | high, low);
+            let solicitation = [&[135, 0, 0, 0, 0, 0, 0, 0][..], &ip.octets()].concat();
+            icmpv6(mac, Ipv6Addr::UNSPECIFIED, solicited_node, solicitation)
+        }
+    }
+}
+
+/// Whether the frame is an ARP packet from this address, or a neighbour advertisement for it.
+fn claims(frame: &[u8; 128], ip: IpAddr) -> bool {
+    match ip {
+        IpAddr::V4(ip) => frame[28..32] == ip.octets(),
+        IpAddr::V6(ip) => frame[20] == 58 && frame[54] == 136 && frame[62..78] == ip.octets(),
+    }
+}

@@ -1,0 +1,162 @@
+//! A virtual IP in front of nginx on two nodes: what `relevo vip add` sets up, beside keepalived.
+
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use lab::LabOptions;
+
+use super::cluster::Cluster;
+use super::table::median;
+
+/// The address is on a second interface, so that its link can fail alone.
+const VIP: &str = "172.30.0.100";
+const NGINX: &str = "master_process off; pid /run/nginx.pid; error_log stderr; events {} \
+                     http { access_log off; server { listen 80; return 200 $hostname; } }";
+const KEEPALIVED: &str = "/usr/sbin/keepalived";
+/// Prints a line at the first page from nodo1. At the first from nodo2, it prints the longest time without a page.
+const CLIENT: &str = r#"
+import socket, sys, time
+end, last, longest = time.monotonic() + 20, 0.0, 0.0
+while time.monotonic() < end:
+    time.sleep(0.005)
+    try:
+        with socket.create_connection((sys.argv[1], 80), 0.02) as connection:
+            connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
+            page = connection.recv(4096)
+    except OSError:
+        continue
+    now = time.monotonic()
+    if not last and b"nodo1" in page:
+        print("ready", flush=True)
+        last = now
+    elif last and page:
+        longest, last = max(longest, now - last), now
+        if b"nodo2" in page:
+            print(longest)
+            break
+"#;
+
+#[derive(Clone, Copy)]
+enum Product {
+    Relevo { options: &'static str },
+    Keepalived { interval_s: &'static str },
+}
+
+#[derive(Clone, Copy)]
+enum Fault {
+    Move,
+    Link,
+    Service,
+    Power,
+}
+
+const PRODUCTS: [(&str, Product); 4] = [
+    ("Relevo", Product::Relevo { options: "" }),
+    ("keepalived", Product::Keepalived { interval_s: "1" }),
+    ("Relevo, `--fast`", Product::Relevo { options: "--fast" }),
+    ("keepalived, 0.1 s interval", Product::Keepalived { interval_s: "0.1" }),
+];
+/// Each fault with its number of rounds. The power cut is last, because it is not repaired.
+const FAULTS: [(&str, Fault, u32); 4] = [
+    ("planned move", Fault::Move, 1),
+    ("the interface of the address goes down", Fault::Link, 1),
+    ("nginx is killed (median of 3)", Fault::Service, 3),
+    ("power cut", Fault::Power, 1),
+];
+
+/// Returns the table as Markdown.
+pub fn run(program: &Path) -> Result<String, String> {
+    if let Some(missing) = [KEEPALIVED, "/usr/sbin/nginx"].iter().find(|path| !Path::new(path).exists()) {
+        return Err(format!("{missing} is not installed"));
+    }
+    let mut rows = FAULTS.map(|(name, ..)| format!("| {name} |"));
+    for (_, product) in PRODUCTS {
+        let cluster = set_up(program, product)?;
+        for (row, (_, fault, rounds)) in rows.iter_mut().zip(FAULTS) {
+            let mut outages = Vec::new();
+            for round in 0..rounds {
+                restore(&cluster, product)?;
+                // The rounds strike at different moments between two checks.
+                std::thread::sleep(Duration::from_secs(1) * (2 * round + 1) / (2 * rounds));
+                outages.push(outage_s(&cluster, product, fault)?);
+            }
+            row.push_str(&format!(" {:.2} |", median(&outages).unwrap_or(f64::NAN)));
+        }
+    }
+    let names = PRODUCTS.map(|(name, _)| name).join(" | ");
+    Ok(format!(
+        "### Longest time without a page\n\n| s | {names} |\n|---|---|---|---|---|\n{}\n",
+        rows.join("\n")
+    ))
+}
+
+fn start_keepalived() -> String {
+    format!("test -e /run/k.pid || {KEEPALIVED} -f /run/k.conf -p /run/k.pid -r /run/v.pid --vrrp")
+}
+
+fn set_up(program: &Path, product: Product) -> Result<Cluster, String> {
+    let (cluster, _) = Cluster::authenticated(LabOptions::new(program), 2)?;
+    cluster.must("host", "ip addr add 172.30.0.1/24 dev eth0")?;
+    for (node, last, priority) in [("nodo1", 21, 150), ("nodo2", 22, 100)] {
+        let script = format!(
+            "set -e; ip link add up0 link eth0 type macvlan mode bridge
+             sysctl -qw net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.rp_filter=0
+             ip addr add 172.30.0.{last}/24 dev up0; ip link set up0 up
+             mount -t tmpfs conf /etc/nginx; echo '{NGINX}' >/etc/nginx/nginx.conf; systemctl restart nginx"
+        );
+        cluster.must(node, &script)?;
+        cluster.until("nginx answers", |c| c.must(node, "curl -sf http://127.0.0.1/").is_ok())?;
+        if let Product::Keepalived { interval_s } = product {
+            let conf = format!(
+                "global_defs {{\n vrrp_version 3\n script_user root\n}}\n\
+                 vrrp_script web {{\n script \"/usr/bin/curl -sf -o /dev/null http://127.0.0.1/\"\n interval 1\n}}\n\
+                 vrrp_instance v {{\n interface up0\n virtual_router_id 7\n priority {priority}\n advert_int {interval_s}\n\
+                 virtual_ipaddress {{\n {VIP}/24\n }}\n track_script {{\n web\n }}\n}}"
+            );
+            cluster.must(node, &format!("echo '{conf}' >/run/k.conf; {}", start_keepalived()))?;
+        }
+    }
+    if let Product::Relevo { options } = product {
+        let line = format!(
+            "relevo vip add {VIP}/24 --nodes nodo1.example.com,nodo2.example.com --service systemd:nginx \
+             --check http://127.0.0.1/ --yes {options}"
+        );
+        cluster.must("nodo1", &line)?;
+    }
+    Ok(cluster)
+}
+
+/// Repairs nodo1, and waits until it alone has the address.
+fn restore(cluster: &Cluster, product: Product) -> Result<(), String> {
+    cluster.must("nodo1", "ip link set up0 up && systemctl start nginx")?;
+    match product {
+        Product::Relevo { .. } => drop(
+            cluster.until("nodo1 is healthy", |c| c.must("nodo1", "relevo vip move vip nodo1").is_ok())?,
+        ),
+        Product::Keepalived { .. } => drop(cluster.must("nodo1", &start_keepalived())?),
+    }
+    let has_it = |node| cluster.must(node, "ip -o addr").is_ok_and(|text| text.contains(VIP));
+    cluster.until("the address is on nodo1", |_| has_it("nodo1") && !has_it("nodo2")).map(drop)
+}
+
+fn outage_s(cluster: &Cluster, product: Product, fault: Fault) -> Result<f64, String> {
+    let mut command = cluster.lab.command("host", &["python3", "-c", CLIENT, VIP]);
+    let mut client = command.stdout(Stdio::piped()).spawn().map_err(|error| error.to_string())?;
+    let mut lines = BufReader::new(client.stdout.take().ok_or("the client has no output")?).lines();
+    lines.next().and_then(Result::ok).ok_or("nodo1 serves no page")?;
+    let run = |line| cluster.must("nodo1", line).map(drop);
+    match (fault, product) {
+        (Fault::Move, Product::Relevo { .. }) => run("relevo vip move vip nodo2"),
+        (Fault::Move, Product::Keepalived { .. }) => {
+            run("kill $(cat /run/k.pid); timeout 10 sh -c 'while test -e /run/k.pid; do sleep 0.1; done'")
+        }
+        (Fault::Link, _) => run("ip link set up0 down"),
+        (Fault::Service, _) => run("kill -9 $(cat /run/nginx.pid)"),
+        (Fault::Power, _) => cluster.lab.kill("nodo1").map_err(|error| error.to_string()),
+    }?;
+    let outage = lines.next().and_then(|line| line.ok()?.parse().ok());
+    client.wait().map_err(|error| error.to_string())?;
+    outage.ok_or_else(|| "the address did not fail over".into())
+}
