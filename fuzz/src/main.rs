@@ -39,6 +39,7 @@ const TARGETS: &[(&str, Target)] = &[
     ("crm", texts::crm),
     ("events", texts::events),
     ("rule", texts::rule),
+    ("vip", texts::vip),
     ("files", texts::files),
 ];
 

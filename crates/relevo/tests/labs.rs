@@ -35,5 +35,6 @@ mod resources;
 mod ring;
 mod sbd;
 mod schema;
+mod vip;
 mod web_actions;
 mod web_ui;

@@ -40,6 +40,7 @@ pub mod notification;
 mod paths;
 pub mod pcsd;
 pub mod platform;
+mod procedure;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod program;
 pub mod property;
@@ -62,6 +63,7 @@ pub mod tag;
 pub mod validation;
 pub mod values;
 pub mod verify;
+pub mod vip;
 pub mod warnings;
 
 pub use env::{Env, EnvReport, REQUEST_TIMEOUT_S, Wait};
