@@ -21,7 +21,7 @@ use crate::auth::user::User;
 use crate::http::connections::Peer;
 use crate::http::identity::{Posted, posted};
 use crate::state::{App, AppState};
-use crate::ui::context::{set_flash, shown, viewer_of};
+use crate::ui::context::{read, set_flash, viewer_of};
 use crate::ui::jobs::{Ended, QUICK};
 use crate::ui::live_state::Observed;
 use crate::ui::requests;
@@ -230,7 +230,8 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
     };
     let view = View::at(form.text("back")).unwrap_or_default();
     let Some(action) = find(form.text("do")) else { return Redirect::to(&view.address()).into_response() };
-    let shown = shown(&shared, &user).await;
+    // The cached state lags behind the CIB, so it could hide a concurrent change.
+    let shown = read("", &user).await;
     let viewer = viewer_of(&shared, &user, &headers, &shown, &view).await;
     if !viewer.rights.permit(action) {
         shared.log.info(&format!("'{}' from {}: {}: not permitted", user.name, peer.address, action.name));

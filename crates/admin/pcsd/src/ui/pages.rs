@@ -86,7 +86,8 @@ async fn show(
             format!("{LANGUAGE_COOKIE}={}; Path=/; Secure; SameSite=Lax; Max-Age=31536000", language.code());
         return ([(header::SET_COOKIE, cookie)], Redirect::to(&view.address())).into_response();
     }
-    let shown = shown(&shared, &user).await;
+    // With a cached state, a form could take the user's own previous change for a concurrent one.
+    let shown = if query.has("do") { read("", &user).await } else { shown(&shared, &user).await };
     if let View::Job(id) = &view
         && let Some(ended) = shared.jobs.ended(&user, id)
     {
