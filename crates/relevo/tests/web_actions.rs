@@ -1,23 +1,83 @@
 //! Actions in the web UI, in a real browser, on live clusters.
 
+use std::collections::HashMap;
+
 use crate::browser::scripts;
 use crate::common::{Cluster, PASSWORD, cluster, machines};
 
 /// The timeout of a script on a busy machine.
 const LONG: std::time::Duration = std::time::Duration::from_secs(300);
 
+const BOTH: &str = "nodo1.example.com nodo2.example.com";
+
+fn new_hosts(name: &str, count: u8) -> Option<Cluster> {
+    let c = machines(name, count)?;
+    for n in 1..=count {
+        let node = format!("nodo{n}");
+        c.ok(&node, &format!("echo hacluster:{PASSWORD} | chpasswd"));
+        c.until("pcsd answers", |c| c.run(&node, "curl -sk https://127.0.0.1:2224/login").0 == 0);
+    }
+    Some(c)
+}
+
+fn authenticate(c: &Cluster, nodes: &str) {
+    c.ok("nodo1", &format!("pcs host auth {nodes} -u hacluster -p {PASSWORD}"));
+}
+
+/// Types the displayed commands into a new cluster, which must end up with the same configuration.
+fn assert_commands_are_equivalent(clicked: Cluster, output: &str, prepare: fn(&Cluster)) {
+    let configuration = |c: &Cluster| {
+        let text = c.ok("nodo1", "cibadmin -Q -o configuration");
+        text.lines().filter(|line| !line.contains("last-lrm-refresh")).collect::<Vec<_>>().join("\n")
+    };
+    let expected = configuration(&clicked);
+    drop(clicked);
+    let typed = cluster("page-typed", 2).unwrap();
+    prepare(&typed);
+    typed.type_commands(output);
+    assert_eq!(configuration(&typed), expected, "{output}");
+}
+
+#[test]
+fn common_tasks_are_completed_by_clicking() {
+    let Some(scripts) = scripts() else { return };
+    let Some(c) = cluster("page-tasks", 2) else { return };
+    let prepare = |c: &Cluster| {
+        c.lab.strip("strip-a", "password=right").unwrap();
+    };
+    prepare(&c);
+    let output = c.browse(&scripts, "tasks.mjs");
+    assert_eq!(c.ok("nodo1", "pcs resource group list"), "SITE: IP WEB\n");
+    let config = c.ok("nodo1", "cibadmin -Q -o configuration");
+    for part in [
+        r#"name="ip" value="172.31.0.101""#,
+        r#"interval="45s" timeout="33s""#,
+        r#"name="OCF_CHECK_LEVEL" value="10""#,
+        r#"score="100""#,
+        "cli-prefer-SITE",
+        &format!(r#"name="pcmk_host_list" value="{BOTH}""#),
+    ] {
+        assert!(config.contains(part), "{part} is missing\n{config}");
+    }
+    assert!(!config.contains("WEB-monitor-interval-10s"), "{config}");
+    assert_commands_are_equivalent(c, &output, prepare);
+}
+
 #[test]
 fn a_cluster_is_created_in_the_web_ui_alone() {
     let Some(scripts) = scripts() else { return };
-    let Some(c) = machines("page-new", 2) else { return };
-    for node in ["nodo1", "nodo2"] {
-        c.ok(node, &format!("echo hacluster:{PASSWORD} | chpasswd"));
-    }
+    let Some(c) = new_hosts("page-new", 2) else { return };
     let told = c.browse(&scripts, "newcomer.mjs");
-    let ms: u64 = told.split_whitespace().filter_map(|word| word.parse().ok()).next().unwrap();
+    let ms: u64 =
+        told.lines().last().unwrap().split_whitespace().filter_map(|word| word.parse().ok()).next().unwrap();
     // The time limit does not apply with `RELEVO_LOOK`, which inspects each form in six variants.
     assert!(ms < 120_000 || std::env::var_os("RELEVO_LOOK").is_some(), "{told}");
     assert_eq!(c.holders().len(), 1, "{}", c.state());
+    drop(c);
+    let c = new_hosts("page-new-typed", 2).unwrap();
+    authenticate(&c, BOTH);
+    c.type_commands(&told);
+    c.until("a node has the address", |c| c.holders().len() == 1);
 }
 
 #[test]
@@ -25,7 +85,7 @@ fn actions_do_what_they_say() {
     let Some(scripts) = scripts() else { return };
     let Some(c) = cluster("page-act", 2) else { return };
     c.ok("nodo1", r#"sed -i 's/"token": *"/&spoilt/g' /var/lib/pcsd/known-hosts"#);
-    c.browse(&scripts, "actions.mjs");
+    let output = c.browse(&scripts, "actions.mjs");
     // The cluster's configuration matches what the web UI showed.
     let config = c.ok("nodo1", "cibadmin -Q -o configuration");
     for part in [
@@ -45,35 +105,42 @@ fn actions_do_what_they_say() {
         "{permissions}"
     );
     assert!(!permissions.contains("eva"), "{permissions}");
+    assert_commands_are_equivalent(c, &output, |_| ());
 }
 
 /// A third node is added and removed, and the cluster is then destroyed, all from the web UI.
 #[test]
 fn nodes_and_the_whole_cluster() {
     let Some(scripts) = scripts() else { return };
-    let Some(c) = machines("page-whole", 3) else { return };
-    for node in ["nodo1", "nodo2", "nodo3"] {
-        c.ok(node, &format!("echo hacluster:{PASSWORD} | chpasswd"));
-    }
-    let both = "nodo1.example.com nodo2.example.com";
-    c.until("pcsd answers", |c| {
-        c.run("nodo1", &format!("pcs host auth {both} -u hacluster -p {PASSWORD}")).0 == 0
+    let Some(c) = new_hosts("page-whole", 3) else { return };
+    let mut outputs = HashMap::new();
+    grow_and_destroy(c, |c, part| {
+        outputs.insert(part, c.browse(&scripts, &format!("whole.mjs {part}")));
     });
-    c.ok("nodo1", &format!("pcs cluster setup whole {both} --start --enable --wait=60"));
+    let typed = new_hosts("page-whole-typed", 3).unwrap();
+    authenticate(&typed, "nodo3.example.com");
+    grow_and_destroy(typed, |c, part| c.type_commands(&outputs[part]));
+}
+
+/// `act` performs the actions before and after a power cut.
+fn grow_and_destroy(c: Cluster, mut act: impl FnMut(&Cluster, &'static str)) {
+    authenticate(&c, BOTH);
+    c.ok("nodo1", &format!("pcs cluster setup whole {BOTH} --start --enable --wait=60"));
     c.ok("nodo1", "pcs property set stonith-enabled=false");
     c.ok("nodo1", "pcs resource create CLUSTER_IP IPaddr2 ip=172.31.0.100 cidr_netmask=16 --wait=30");
     let (active, _) = c.active_and_other();
     c.ok(&active, "crm_resource --fail -r CLUSTER_IP -N $(crm_node -n)");
     let failed = |c: &Cluster| c.run("nodo1", "crm_mon -1").1.contains("Failed Resource Actions");
     c.until("the failure is seen", failed);
-    c.browse(&scripts, "whole.mjs before");
+    act(&c, "before");
     assert!(!failed(&c), "{}", c.state());
     c.until("the fenced node is back", |c| {
         c.run("nodo1", "crm_mon -1").1.contains("nodo2.example.com nodo3.example.com ]")
     });
     c.lab.strip("strip-a", "jammed").unwrap();
     c.lab.kill("nodo3").unwrap();
-    c.browse(&scripts, "whole.mjs after");
+    c.until("the node is unclean", |c| c.status().contains("UNCLEAN"));
+    act(&c, "after");
     assert!(c.run("nodo2", "test -e /etc/corosync/corosync.conf").0 != 0);
 }
 
@@ -148,11 +215,12 @@ fn sbd_is_set_up_and_switched_off() {
     for node in ["nodo1", "nodo2"] {
         c.ok(node, SBD);
     }
-    c.browse(&scripts, "sbd.mjs");
+    let output = c.browse(&scripts, "sbd.mjs");
     for node in ["nodo1", "nodo2"] {
         assert!(c.ok(node, "cat /etc/default/sbd").contains("SBD_WATCHDOG_TIMEOUT=7"));
         assert_eq!(c.run(node, "systemctl is-enabled sbd").1, "disabled\n");
     }
+    c.type_commands(&output);
 }
 
 #[test]

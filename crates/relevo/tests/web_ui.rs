@@ -207,6 +207,42 @@ fn history_and_logs_disclose_nothing_that_acls_hide() {
     assert_eq!(direct("ana").trim(), "Permission denied");
 }
 
+#[test]
+fn the_health_check_answers_for_a_resource_on_this_node() {
+    let Some(c) = cluster("healthz", 2) else { return };
+    let answers = |node: &str, query: &str, expected: &str| {
+        let line = format!("curl -sk -w '%{{http_code}}' 'https://127.0.0.1:2224/healthz?resource={query}'");
+        c.until(&format!("{node}, {query}: {expected}"), |c| c.run(node, &line).1 == expected);
+    };
+    let (ok, absent) = ("ok\n200", "not running here\n503");
+    for line in [
+        "pcs resource group add SITE CLUSTER_IP",
+        "pcs resource create WEB ocf:pacemaker:Dummy --group SITE",
+        "pcs constraint location SITE prefers nodo1.example.com",
+        "pcs resource create DB ocf:pacemaker:Stateful promotable",
+        "pcs resource ban DB-clone nodo2.example.com --promoted",
+        "pcs resource create PROXY ocf:pacemaker:Dummy op monitor interval=1s on-fail=block clone --wait=60",
+    ] {
+        c.ok("nodo1", line);
+    }
+    answers("nodo1", "SITE", ok);
+    answers("nodo1", "DB-clone&role=promoted", ok);
+    answers("nodo2", "DB&role=unpromoted", ok);
+    answers("nodo2", "DB-clone&role=promoted", "other role\n503");
+    answers("nodo2", "DB&role=primary", "role must be promoted or unpromoted\n400");
+    for id in ["SITE", "UNKNOWN", ""] {
+        answers("nodo2", id, absent);
+    }
+    // A failed instance of a clone does not count against the other node, and a group needs all its members.
+    answers("nodo2", "PROXY-clone", ok);
+    c.ok("nodo2", "crm_resource --force-stop -r PROXY --force");
+    answers("nodo2", "PROXY-clone", absent);
+    c.ok("nodo1", "pcs resource disable WEB");
+    answers("nodo1", "SITE", absent);
+    answers("nodo1", "CLUSTER_IP", ok);
+    answers("nodo1", "PROXY-clone", ok);
+}
+
 /// Saves the exporter's metrics and Relevo's for an idle cluster.
 const METRICS: &str = "crm_resource --wait; rm -f /run/theirs; \
     (timeout 20 ha_cluster_exporter --web.listen-address=127.0.0.1:9664 > /run/exporter.log 2>&1 & echo $! > /run/exporter.pid); \

@@ -16,6 +16,11 @@ const FENCING_CLIENT: &str = "stonith_admin";
 /// The timeout of a fencing action and of each query to the fencer.
 const FENCING_TIMEOUT_S: u32 = 120;
 
+/// Runs the monitor action of a fence device on this node. It changes nothing.
+pub fn monitor_fence_device(id: &str) -> Result<(), Error> {
+    Fencer::open(FENCING_CLIENT)?.execute(id, "monitor", FENCING_TIMEOUT_S).map(drop)
+}
+
 /// `action` is `reboot` or `off`.
 pub fn fence(node: &str, action: &str) -> Result<(), Error> {
     let mut fencer = Fencer::open(FENCING_CLIENT)?;

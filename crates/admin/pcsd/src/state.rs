@@ -1,18 +1,18 @@
 //! The state that all request handlers share.
 
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Instant;
 
 use axum::extract::State;
-use axum::http::StatusCode;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 
 use crate::api::tasks::Tasks;
 use crate::auth::sessions::Sessions;
 use crate::auth::tokens::Tokens;
 use crate::http::certificate::TlsConfig;
 use crate::log::Log;
+use crate::monitoring::node_health::NodeHealth;
 use crate::peers::clusters::OtherClusters;
 use crate::peers::daemons::Watchdogs;
 use crate::ui::jobs::Jobs;
@@ -38,6 +38,6 @@ pub struct AppState {
 
 pub type App = State<Arc<AppState>>;
 
-/// The cached result of `/healthz`.
+/// The node's health, and when it was read.
 #[derive(Default)]
-pub struct Health(pub Mutex<Option<(Instant, StatusCode, &'static str)>>);
+pub struct Health(pub Mutex<Option<(Instant, NodeHealth)>>);

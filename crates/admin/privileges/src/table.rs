@@ -130,13 +130,14 @@ pub static TABLE: &[Rule] = &[
             device-delete device-update disable enable group level-add level-remove location-rule maintenance manage
             meta move op-default order-set prefer promotable property restart rule-delete silence standby ticket
             ticket-set together together-set unclone ungroup unmaintenance unmanage unsilence unstandby update
-            utilization",
+            utilization disable-many enable-many manage-many unmanage-many member-down member-up move-keep op-add
+            op-delete op-update",
         ..rule(Privilege::Configure)
     },
     Rule { remote: "resource_cleanup resource_refresh", actions: "cleanup refresh", ..rule(Privilege::CleanUp) },
     Rule {
         api: "scsi.unfence_node scsi.unfence_node_mpath",
-        actions: "confirm fence fence-test",
+        actions: "confirm device-test fence fence-test",
         ..rule(Privilege::Fence)
     },
     Rule {

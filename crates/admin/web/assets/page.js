@@ -26,6 +26,8 @@ function morph(old, fresh) {
     if (old.nodeValue !== fresh.nodeValue) old.nodeValue = fresh.nodeValue;
     return;
   }
+  // A selection must not pass to another resource that takes the place of its row.
+  if (old.type === "checkbox" && old.value !== fresh.value) old.checked = false;
   for (const { name, value } of fresh.attributes) {
     if (old.getAttribute(name) !== value) old.setAttribute(name, value);
   }
@@ -119,11 +121,48 @@ if (age) {
   for (const here of document.querySelectorAll("nav [aria-current]")) {
     if (here instanceof HTMLElement) here.parentElement.scrollLeft = here.offsetLeft - here.parentElement.clientWidth / 2;
   }
+  // Without a script, the dialog is open but not modal.
+  const dialog = document.querySelector("dialog");
+  if (dialog.open) {
+    dialog.close();
+    dialog.showModal();
+    dialog.addEventListener("cancel", () => history.replaceState(null, "", at));
+    showPositions();
+  }
   // Move the focus to the form or the result, so that a screen reader announces it.
-  const panel = document.querySelector("section#panel");
-  const first = panel ? panel.querySelector("label input, label select, button") : document.querySelector("#told .notice");
+  const first = dialog.open ? dialog.querySelector("label input, label select, button") : document.querySelector("#told .notice");
   if (first instanceof HTMLElement) first.focus();
+  dialog.querySelector(".outcome:not(:empty)")?.scrollIntoView({ block: "center" });
 }
+
+// Offers only the positions in the group that is entered.
+function showPositions() {
+  const [group, position] = ["input[name=group]", "select[name=before]"].map((selector) => document.querySelector(selector));
+  if (!(group instanceof HTMLInputElement && position instanceof HTMLSelectElement)) return;
+  for (const members of position.querySelectorAll("optgroup")) members.hidden = members.label !== group.value.trim();
+  if (position.querySelector("[hidden] > :checked")) position.value = "";
+  position.parentElement.hidden = !position.querySelector("optgroup:not([hidden])");
+}
+document.querySelector("input[name=group]")?.addEventListener("input", showPositions);
+
+const parameterSearch = document.getElementById("parameter-search");
+if (parameterSearch instanceof HTMLInputElement) {
+  parameterSearch.addEventListener("input", () => {
+    const wanted = parameterSearch.value.toLowerCase();
+    for (const label of parameterSearch.parentElement.querySelectorAll("label")) label.hidden = !label.textContent.toLowerCase().includes(wanted);
+  });
+  // Enter would apply the form.
+  parameterSearch.addEventListener("keydown", (event) => event.key === "Enter" && event.preventDefault());
+}
+
+/** @param {EventTarget | null} clicked The menu that contains it stays open. */
+function closeMenus(clicked) {
+  for (const menu of document.querySelectorAll("details.more[open]")) {
+    if (!(clicked instanceof Node && menu.contains(clicked))) menu.removeAttribute("open");
+  }
+}
+document.addEventListener("click", ({ target }) => closeMenus(target));
+document.addEventListener("keydown", ({ key }) => key === "Escape" && closeMenus(null));
 
 // A filter is part of the view's address, so a new event stream delivers the filtered list.
 let filterTimer = 0;

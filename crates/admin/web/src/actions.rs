@@ -37,12 +37,17 @@ pub struct Action {
     pub title: (&'static str, &'static str),
     /// The field that names the object of the action. The link that opens the form fills it in.
     pub about: &'static str,
-    /// The template of the command, which is one of pcs unless it begins with `relevo`; see [`Action::command`]. Empty for an action that only shows a preview.
+    /// The template of the command, which is one of pcs unless it begins with another program; see [`Action::command`].
+    /// Empty for an action that only shows a preview.
     pub words: &'static str,
     /// A warning or explanation, in English and Spanish.
     pub note: (&'static str, &'static str),
     /// The field with the nodes to which pcsd must authenticate first.
     pub logs_in_to: &'static str,
+    /// Further fields that the link fills in.
+    pub given: &'static [&'static str],
+    /// Initial values that differ from those of the fields.
+    pub presets: &'static [(&'static str, &'static str)],
 }
 
 /// The equivalent pcs command, for display.
@@ -151,7 +156,12 @@ impl Command {
             base::shell::word(&base::shown_argument(word))
         };
         let all: Vec<String> = self.words.iter().chain(&self.options).map(quoted).collect();
-        let program = if self.words.first().is_some_and(|first| first == "relevo") { "" } else { "pcs " };
+        let program =
+            if self.words.first().is_some_and(|first| matches!(first.as_str(), "relevo" | "stonith_admin")) {
+                ""
+            } else {
+                "pcs "
+            };
         format!("{program}{}", all.join(" "))
     }
 }
@@ -211,7 +221,9 @@ impl Action {
     pub fn command(&self, form: &Form) -> Result<Command, Gap> {
         let mut command = Command::fill(self.words, form)?;
         let changes = self.slots().into_iter().rfind(|slot| slot.kind == SlotKind::Pairs);
-        if changes.is_some_and(|slot| !self.creates() && form.starting(slot.name).next().is_none()) {
+        if changes.is_some_and(|slot| {
+            !self.creates() && self.name != "op-add" && form.starting(slot.name).next().is_none()
+        }) {
             return Err(Gap::Unchanged);
         }
         command.options.extend(Override::given(form).into_iter().map(|one| one.option().to_string()));
@@ -221,6 +233,15 @@ impl Action {
     /// Whether its object is the whole configuration.
     pub fn replaces_configuration(&self) -> bool {
         self.name == "restore"
+    }
+
+    pub fn is_for_fence_device(&self) -> bool {
+        self.name.starts_with("device-")
+    }
+
+    /// Whether it cannot be undone, or can destroy data.
+    pub(crate) fn is_dangerous(&self) -> bool {
+        ["delete", "destroy", "remove", "confirm"].iter().any(|word| self.name.contains(word))
     }
 
     /// Whether it creates a resource or fence device from an agent.

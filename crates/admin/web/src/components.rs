@@ -2,14 +2,13 @@
 
 use maud::{Markup, html};
 use snapshot::history::Severity;
-use snapshot::{Place, Resource, Warning, WarningKind, Weight};
+use snapshot::{Place, Resource};
 use status::Remedy;
-use status::silenced::Topic;
 
 use crate::actions::find;
 use crate::language::say;
 use crate::phrases::{self, Tone};
-use crate::translate::{self, Translate};
+use crate::translate;
 use crate::{Filter, Language, View, Viewer};
 
 /// A label with the colour and symbol of a state.
@@ -30,24 +29,51 @@ pub fn act(viewer: &Viewer, view: &View, name: &str, fields: &[(&str, &str)]) ->
     }
 }
 
+/// Like [`act`], for an action that needs only its object.
+pub fn act_on(viewer: &Viewer, view: &View, name: &str, object: &str) -> Markup {
+    html! { @if let Some(action) = find(name) { (act(viewer, view, name, &[(action.about, object)])) } }
+}
+
 /// Like [`act`], with another label.
 pub fn act_named(viewer: &Viewer, view: &View, name: &str, fields: &[(&str, &str)], text: &str) -> Markup {
     let Some(action) = find(name).filter(|action| viewer.rights.permit(action)) else { return html! {} };
     let mut query = vec![("do", name)];
     query.extend(fields);
-    // These actions cannot be undone.
-    let is_final = ["delete", "destroy", "remove"].iter().any(|word| name.contains(word));
     // A list has the same button in every row, so a screen reader needs the object's name.
     let object = fields
         .iter()
         .find(|(field, _)| *field == action.about)
         .map(|(_, object)| format!("{text}: {object}"));
-    html! { a.a.danger[is_final] href=(view.with(&query)) aria-label=[object] { (text) } }
+    html! { a.a.danger[action.is_dangerous()] href=(view.with(&query)) aria-label=[object] { (text) } }
 }
 
-/// A button that reveals further buttons; empty if there are none.
-pub fn menu(title: &str, buttons: Markup) -> Markup {
-    html! { @if !buttons.0.is_empty() { details.more { summary.a { (title) } div.acts { (buttons) } } } }
+/// A drop-down menu with a line between its sections; empty if they are.
+pub fn menu(title: &str, sections: &[Markup]) -> Markup {
+    drop_down(html! { summary.a { (title) } }, sections)
+}
+
+/// The menu at the end of the row of an object.
+pub fn row_menu(l: Language, object: &str, sections: &[Markup]) -> Markup {
+    drop_down(
+        html! { summary.dots aria-label=(say!(l, "Actions: {object}", "Acciones: {object}")) { "⋮" } },
+        sections,
+    )
+}
+
+fn drop_down(summary: Markup, sections: &[Markup]) -> Markup {
+    let sections: Vec<_> = sections.iter().filter(|section| !section.0.is_empty()).collect();
+    html! { @if !sections.is_empty() { details.more { (summary) div.menu { @for section in sections { div { (section) } } } } } }
+}
+
+/// A list whose rows are folded after the first few.
+pub fn folded_rows(l: Language, rows: &[Markup]) -> Markup {
+    const UNFOLDED_MAX: usize = 10;
+    let (first, rest) = rows.split_at(rows.len().min(UNFOLDED_MAX));
+    let more = rest.len();
+    html! {
+        ul.rows { @for row in first { li { (row) } } }
+        @if more > 0 { details { summary { (say!(l, "{more} more", "{more} más")) } ul.rows { @for row in rest { li { (row) } } } } }
+    }
 }
 
 pub fn link(view: &View, text: &str) -> Markup {
@@ -132,16 +158,16 @@ pub fn match_count(l: Language, shown: usize, all: usize) -> Markup {
     html! { small role="status" { (say!(l, "{shown} of {all}", "{shown} de {all}")) } }
 }
 
-/// Links to the neighbouring pages of a list that is sorted newest first.
+/// Links to the neighbouring pages of a list.
 pub fn pager(l: Language, filter: &Filter, pages: usize, view: fn(Filter) -> View) -> Markup {
     let to = |page| view(Filter { page, ..filter.clone() }).address();
     let number = filter.page + 1;
     html! {
         @if pages > 1 || filter.page > 0 {
             div.acts.pager {
-                @if filter.page > 0 { a.a href=(to(filter.page.min(pages.max(1)) - 1)) { (l.say("Newer", "Más recientes")) } }
+                @if filter.page > 0 { a.a href=(to(filter.page.min(pages.max(1)) - 1)) { (l.say("Previous", "Anterior")) } }
                 small { (say!(l, "Page {number} of {pages}", "Página {number} de {pages}")) }
-                @if number < pages { a.a href=(to(number)) { (l.say("Older", "Anteriores")) } }
+                @if number < pages { a.a href=(to(number)) { (l.say("Next", "Siguiente")) } }
             }
         }
     }
@@ -164,7 +190,8 @@ pub fn remedy(l: Language, remedy: &Remedy) -> Markup {
 }
 
 /// The nodes on which a resource runs, grouped by role.
-pub fn places(l: Language, places: &[Place]) -> Markup {
+pub fn places(l: Language, resource: &Resource) -> Markup {
+    let places = &resource.places;
     html! {
         @for role in ["Started", "Promoted", "Unpromoted"] {
             @let own: Vec<&Place> = places.iter().filter(|place| place.role == role).collect();
@@ -191,36 +218,6 @@ pub fn pairs(title: &str, pairs: &[(String, String)]) -> Markup {
 
 pub fn masked(name: &str, value: &str) -> String {
     base::shown_value(name, value).replace(base::HIDDEN_VALUE, "••••••")
-}
-
-/// A warning, with a button for its remedy if there is one.
-pub fn warning(viewer: &Viewer, view: &View, warning: &Warning) -> Markup {
-    let l = viewer.language;
-    let about = warning.about();
-    let tone = if warning.weight == Weight::Serious { Tone::Bad } else { Tone::Warn };
-    let unset = |name, text| act_named(viewer, view, "property", &[("name", name), ("value", "false")], text);
-    html! {
-        li class={ "notice " (tone.class()) } {
-            p {
-                strong { (warning.text(l)) "." }
-                @if let Some(next) = &warning.remedy { " " (remedy(l, next)) }
-            }
-            @match warning.kind {
-                WarningKind::Unprotected(_) => a.a href=(View::Fencing.address()) { (l.say("Configure fencing", "Configurar el fencing")) },
-                WarningKind::LeftOver { .. } => (act(viewer, view, "clear", &[("resource", about)])),
-                WarningKind::Blocked { .. } => (act(viewer, view, "cleanup", &[("resource", about)])),
-                WarningKind::PendingFencing(_) => (act(viewer, view, "confirm", &[("node", about)])),
-                WarningKind::NotEnabledAtBoot { .. } => (act(viewer, view, "enable-all", &[])),
-                WarningKind::MaintenanceMode => (unset("maintenance-mode", l.say("End maintenance mode", "Salir del modo de mantenimiento"))),
-                WarningKind::StopAllResources => (unset("stop-all-resources", l.say("Allow resources to start", "Permitir iniciar los recursos"))),
-                _ => {}
-            }
-            // Each node reports only its own start at boot, so that warning is silenced for all of them.
-            @if let Some(key) = warning.key().map(|key| if key.topic == Topic::Boot { key.for_all() } else { key }) {
-                (act(viewer, view, "silence", &[("warning", &key.to_string())]))
-            }
-        }
-    }
 }
 
 /// Durations below this many ms are not shown.

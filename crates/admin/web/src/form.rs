@@ -9,9 +9,21 @@ const FIELDS_MAX: usize = 1_000;
 pub struct Form(BTreeMap<String, String>);
 
 impl Form {
+    /// The values of check boxes named `NAME[]` become the [list](Form::list) `NAME`.
     pub fn parse(text: &str) -> Form {
-        let pairs = form_urlencoded::parse(text.as_bytes()).take(FIELDS_MAX);
-        Form(pairs.map(|(name, value)| (name.into_owned(), value.into_owned())).collect())
+        let mut form = Form::default();
+        for (name, value) in form_urlencoded::parse(text.as_bytes()).take(FIELDS_MAX) {
+            match name.strip_suffix("[]") {
+                Some(list) => form.0.entry(list.into()).or_default().extend([" ", &value]),
+                None => form.set(&name, &value),
+            }
+        }
+        form
+    }
+
+    /// Whether the field was sent, even if empty.
+    pub fn contains(&self, name: &str) -> bool {
+        self.0.contains_key(name)
     }
 
     /// The trimmed value; empty if the field is missing.

@@ -3,7 +3,7 @@
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use snapshot::{Snapshot, State, WarningKind};
 
-use crate::components::pill;
+use crate::components::{act_on, pill};
 use crate::language::say;
 use crate::phrases::Tone;
 use crate::{
@@ -26,7 +26,7 @@ fn head(title: &str, is_waiting: bool) -> Markup {
     }
 }
 
-/// A form above a view.
+/// A form in a dialog over a view.
 #[derive(Debug, Clone, Copy)]
 pub enum Sheet<'a> {
     Action(&'a Panel),
@@ -82,21 +82,24 @@ fn content(
         (header(state, view, viewer))
         main #content tabindex="-1" {
             div #told data-keep="" {
-                @if let Some(flash) = flash { (outcome(viewer.language, flash)) }
+                @if let Some(flash) = flash { (outcome(flash, view, viewer)) }
             }
             // The element is always there, so that a live update finds those after it in their places.
             div.notices { @if !matches!(view, View::Job(_)) { (views::notices(viewer)) } }
-            @match sheet {
-                Some(Sheet::Action(panel)) => (panel::render(panel, view, viewer, snapshot)),
-                Some(Sheet::Permit(draft)) => (permits::render(draft, viewer)),
-                None => div #panel data-keep="" {},
+            dialog #sheet data-keep="" open[sheet.is_some()] aria-labelledby=[sheet.map(|_| "panel-title")] {
+                @match sheet {
+                    Some(Sheet::Action(panel)) => (panel::render(panel, view, viewer, snapshot)),
+                    Some(Sheet::Permit(draft)) => (permits::render(draft, viewer)),
+                    None => {}
+                }
             }
             (views::render(state, view, viewer))
         }
     }
 }
 
-fn outcome(l: Language, flash: &Flash) -> Markup {
+fn outcome(flash: &Flash, view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
     let tone = if flash.is_good { Tone::Good } else { Tone::Bad };
     html! {
         div class={ "notice " (tone.class()) } role="status" tabindex="-1" {
@@ -109,6 +112,7 @@ fn outcome(l: Language, flash: &Flash) -> Markup {
                     _ => details { summary { (l.say("Output", "Salida")) } pre { (flash.text) } },
                 }
             }
+            @if let Some((action, object)) = &flash.next { (act_on(viewer, view, action, object)) }
         }
     }
 }
@@ -176,10 +180,10 @@ fn summary(l: Language, snapshot: &Snapshot) -> Markup {
         @if down > 0 {
             (pill(Tone::Bad, &say!(l, "Resources down: {down}", "Recursos caídos: {down}")))
         } @else if all > 0 {
-            (pill(Tone::Good, l.say("Resources OK", "Recursos OK")))
+            span.wide-only { (pill(Tone::Good, l.say("Resources OK", "Recursos OK"))) }
         }
         @if snapshot.warnings.iter().any(|warning| matches!(warning.kind, WarningKind::Unprotected(_))) {
-            (pill(Tone::Warn, if snapshot.is_fencing_off { l.say("Fencing disabled", "Fencing deshabilitado") } else { l.say("Fencing incomplete", "Fencing incompleto") }))
+            span.wide-only { (pill(Tone::Warn, if snapshot.is_fencing_off { l.say("Fencing disabled", "Fencing deshabilitado") } else { l.say("Fencing incomplete", "Fencing incompleto") })) }
         }
     }
 }

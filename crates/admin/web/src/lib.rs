@@ -5,6 +5,7 @@
 //! permission that it requires. All text passes through `maud`, which escapes it, so user input cannot become markup.
 
 pub mod actions;
+mod advice;
 mod components;
 mod effects;
 mod form;
@@ -190,4 +191,6 @@ pub struct Flash {
     pub is_good: bool,
     pub command: String,
     pub text: String,
+    /// The action that usually follows, and its object.
+    pub next: Option<(&'static str, String)>,
 }

@@ -130,8 +130,8 @@ pub(crate) fn render(draft: &Draft, viewer: &Viewer) -> Markup {
     let permit = &draft.permit;
     let title = l.say("Permissions", "Permisos");
     html! {
-        section #panel .panel.preview data-keep="" aria-label=(title) {
-            h2 { (title) @if draft.is_fixed { ": " (permit.title(l)) } }
+        section #panel .preview {
+            h2 #panel-title { (title) @if draft.is_fixed { ": " (permit.title(l)) } }
             form method="post" action="/manage/permit" {
                 input type="hidden" name="seen" value=(draft.seen);
                 @if draft.is_fixed {

@@ -522,3 +522,47 @@ fn remote_nodes_guest_nodes_and_bundles_are_identified() {
         "a remote node does not run the cluster services"
     );
 }
+
+fn started_cluster(resources: &str, status: &str) -> ClusterState {
+    let text = format!(
+        "<cib crm_feature_set='3.16.1' have-quorum='1' dc-uuid='1'><configuration><crm_config/><nodes><node id='1' uname='n1'/>\
+         <node id='2' uname='n2'/></nodes><resources>{resources}</resources><constraints/></configuration><status>\
+         <node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'/>{status}</status></cib>"
+    );
+    let cib = Arc::new(Document::parse(&text).unwrap());
+    let snapshot = Snapshot::new(&cib, &Outside::default()).unwrap();
+    ClusterState::Running(Arc::new(Running { snapshot, cib }))
+}
+
+#[test]
+fn a_long_list_has_pages_and_folds_groups_without_problems() {
+    let group = |n: usize| {
+        let role = if n == 29 { "Started" } else { "Stopped" };
+        format!(
+            "<group id='g{n}'><meta_attributes id='m{n}'><nvpair id='t{n}' name='target-role' value='{role}'/></meta_attributes>\
+             <primitive id='r{n}' class='lsb' type='x'/></group>"
+        )
+    };
+    let state = started_cluster(&(0..30).map(group).collect::<String>(), "");
+    let page = |filter| document(&state, &View::Resources(filter), &viewer(ALL), None, None);
+    let counts = |page: &str| ["<tbody>", "class=\"fold\""].map(|part| page.matches(part).count());
+    let first = page(Filter::default());
+    assert_eq!(counts(&first), [25, 24]);
+    assert!(first.find(">g29<").unwrap() < first.find(">g0<").unwrap());
+    assert_eq!(counts(&page(Filter { page: 1, ..Filter::default() })), [5, 5]);
+    assert_eq!(counts(&page(Filter::search("r27"))), [1, 0]);
+}
+
+#[test]
+fn a_new_resource_gets_no_deep_monitors() {
+    let command = |second: &str| {
+        let basic = r#"{"name": "monitor", "depth": "0", "interval": "10s", "timeout": "30s"}"#;
+        let agent = format!(r#"{{"actions": [{basic}, {{"name": "monitor", {second}}}]}}"#);
+        let mut panel = Panel::new(find("create").unwrap(), Form::parse("id=web&agent=x"), Vec::new());
+        panel.set_agent("ocf:heartbeat:x", serde_json::from_str(&agent).unwrap());
+        panel.action.command(&panel.form).unwrap().text()
+    };
+    let plain = "pcs resource create web ocf:heartbeat:x";
+    assert_eq!(command(r#""depth": "30""#), format!("{plain} op monitor interval=10s timeout=30s"));
+    assert_eq!(command(r#""role": "Promoted""#), plain);
+}

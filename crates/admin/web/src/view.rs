@@ -1,6 +1,9 @@
 //! The views of the web UI, and their URLs.
 
+use snapshot::history::Severity;
+
 use crate::Form;
+use crate::views::log;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub enum View {
@@ -49,6 +52,8 @@ pub struct Filter {
     /// The view's main choice, such as a state, a severity or a period.
     pub show: String,
     pub node: String,
+    /// The lowest severity of a log's lines: `warning` or `error`.
+    pub level: String,
     /// Counted from zero.
     pub page: usize,
 }
@@ -64,7 +69,7 @@ impl Filter {
             query.text(name).chars().take(FILTER_CHARS_MAX).collect::<String>().trim_end().to_string()
         };
         let page = query.text("page").parse::<u32>().map_or(0, |page| page.saturating_sub(1) as usize);
-        Filter { text: text("q"), show: text("show"), node: text("on"), page }
+        Filter { text: text("q"), show: text("show"), node: text("on"), level: text("level"), page }
     }
 
     fn pairs(&self) -> impl Iterator<Item = (&'static str, String)> {
@@ -73,6 +78,7 @@ impl Filter {
             ("q", self.text.clone()),
             ("show", self.show.clone()),
             ("on", self.node.clone()),
+            ("level", self.level.clone()),
             ("page", page),
         ];
         all.into_iter().filter(|(_, value)| !value.is_empty())
@@ -87,6 +93,15 @@ impl Filter {
         self.text.is_empty() || {
             let text = text().as_ref().to_lowercase();
             self.text.to_lowercase().split_whitespace().all(|word| text.contains(word))
+        }
+    }
+
+    /// Whether a line of a log is severe enough.
+    pub fn matches_level(&self, line: &str) -> bool {
+        match self.level.as_str() {
+            "error" => log::severity(line) == Severity::Error,
+            "warning" => log::severity(line) >= Severity::Warning,
+            _ => true,
         }
     }
 
@@ -183,7 +198,7 @@ impl View {
         format!("{ROOT}{}", self.path())
     }
 
-    fn query(&self) -> Vec<(&'static str, String)> {
+    pub(crate) fn query(&self) -> Vec<(&'static str, String)> {
         match self {
             View::Resource(id) | View::Node(id) | View::Constraint(id) | View::Job(id) => {
                 vec![("id", id.clone())]
@@ -241,7 +256,13 @@ mod tests {
 
     #[test]
     fn a_view_is_parsed_from_its_address() {
-        let filter = Filter { text: "a&b c".into(), show: "error".into(), node: "n1".into(), page: 2 };
+        let filter = Filter {
+            text: "a&b c".into(),
+            show: "error".into(),
+            node: "n1".into(),
+            level: "warning".into(),
+            page: 2,
+        };
         let all = [
             View::Overview,
             View::Resource("a b&c=d/é".into()),

@@ -10,7 +10,7 @@ mod failover;
 mod fencing;
 mod graph;
 mod job;
-mod log;
+pub(crate) mod log;
 mod nodes;
 mod overview;
 mod resource;

@@ -45,8 +45,8 @@ await does(node(two), "standby", {}, /CLUSTER_IP moves from nodo2.example.com to
 await sees("/manage", "Virtual IP 172.31.0.100 on nodo1");
 await does(node(two), "unstandby", {});
 await does(resource("CLUSTER_IP"), "ban", { node: one }, /CLUSTER_IP moves/);
-await sees("/manage", "pcs resource clear CLUSTER_IP");
-await does(resource("CLUSTER_IP"), "clear", {});
+await sees("/manage", "Clear moves and bans");
+await does("/manage", "clear", {});
 await does("/manage", "silence", {});
 // The change reaches the open page as a live update, which can arrive after the confirmation.
 const warning = page.getByRole("link", { name: "Configure fencing" });
@@ -114,8 +114,9 @@ await sees(node(two), "offline");
 await sees("/manage/daemons", /corosync enabled at boot\s*Stopped/);
 await does(node(two), "node-start", {});
 await sees(node(two), "online");
-await does("/manage/nodes", "disable-all", {});
-await does("/manage/nodes", "enable-all", {});
+await does("/manage/daemons", "disable-all", {});
+await does("/manage/daemons", "enable-all", {});
+check((await page.locator('a[href*="do=enable-all"]').count()) === 0, "services that start at boot can be enabled again");
 await does("/manage/resources", "create", { id: "ONE", agent: "ocf:pacemaker:Dummy" });
 await does("/manage/resources", "create", { id: "TWO", agent: "ocf:pacemaker:Dummy" });
 await does("/manage/constraints", "order-set", { resources: "ONE TWO" });

@@ -41,12 +41,21 @@ export async function act({ page, open }, path, action, fields = {}, name) {
   const general = name ? page.getByRole("link", { name }) : page.locator(`a[href$="do=${action}"]`);
   const control = ((await general.count()) > 0 ? general : page.locator(`a[href*="do=${action}&"]`)).first();
   await control.waitFor({ state: "attached" });
-  if (!(await control.isVisible())) await page.locator("details.more > summary").first().click();
+  if (!(await control.isVisible())) await control.locator("xpath=ancestor::details/summary").click();
   await control.click();
+  return complete(page, action, fields);
+}
+
+// The same for a form that is open. A list stands for check boxes. The displayed command is printed, so that the test can type it.
+export async function complete(page, action, fields = {}) {
   const panel = page.locator("section#panel");
   await panel.waitFor();
   const fill = async () => {
     for (const [name, value] of Object.entries(fields).filter(([name]) => name !== "force")) {
+      if (Array.isArray(value)) {
+        for (const box of await panel.locator(`[name="${name}[]"]`).all()) await box.setChecked(value.includes(await box.inputValue()));
+        continue;
+      }
       const field = panel.locator(`[name="${name}"]`);
       if ((await field.count()) === 0 || (await field.getAttribute("type")) === "hidden") continue;
       if (!(await field.isVisible())) await panel.locator("details > summary").first().click();
@@ -74,11 +83,14 @@ export async function act({ page, open }, path, action, fields = {}, name) {
   }
   await inspect(page, `${action}-2-preview`);
   const effects = await panel.locator(".effects li").allTextContents();
-  await go.click();
+  await Promise.all([page.waitForEvent("domcontentloaded"), go.click()]);
   const told = page.locator("#told .notice.ok");
   const refused = page.locator("section#panel [role=alert]");
   await told.or(refused).first().waitFor();
   await inspect(page, "result");
   if ((await told.count()) === 0) throw new Error(`${action} ${JSON.stringify(fields)}: ${await refused.first().textContent()}`);
+  const secret = fields.o_password ?? fields.url;
+  const command = await told.locator("code").textContent();
+  console.log(`command: ${secret ? command.replace("********", secret) : command}`);
   return effects;
 }

@@ -28,6 +28,17 @@ pub fn scripts() -> Option<(PathBuf, String)> {
 }
 
 impl Cluster {
+    /// Types the commands that the web UI displayed to a script, whose output this is.
+    pub fn type_commands(&self, output: &str) {
+        let commands: Vec<_> = output.lines().filter_map(|line| line.strip_prefix("command: ")).collect();
+        assert!(!commands.is_empty(), "{output}");
+        for command in commands {
+            self.ok("nodo1", command);
+            // This fails while the cluster is stopped.
+            self.run("nodo1", "crm_resource --wait --timeout=30s");
+        }
+    }
+
     /// Runs a script against the cluster from the client host.
     pub fn browse(&self, (place, chromium): &(PathBuf, String), script: &str) -> String {
         let given = |name: &str| std::env::var(name).unwrap_or_default();

@@ -7,7 +7,11 @@ const browser = await start();
 const begun = Date.now();
 const visit = await visitor(browser, "nodo1.example.com");
 const { page } = visit;
-await act(visit, "/manage", "setup", { name: "cluster1", nodes: "nodo1.example.com nodo2.example.com", password: PASSWORD });
+const cluster = { name: "cluster1", nodes: "nodo1.example.com nodo2.example.com" };
+// A wrong password is reported without a reload.
+const refusal = await act(visit, "/manage", "setup", { ...cluster, password: "wrong" }).catch((error) => error.message);
+check(await page.getByRole("alert").getByText(/password/).isVisible(), String(refusal));
+await act(visit, "/manage", "setup", { ...cluster, password: PASSWORD });
 await page.getByText("No resources are configured").waitFor();
 await inspect(page, "new-cluster");
 await act(visit, "/manage/fencing", "property", {}, "Disable fencing");

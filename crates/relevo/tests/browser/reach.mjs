@@ -57,6 +57,7 @@ await page.keyboard.press("Enter");
 await page.locator("section#panel").waitFor();
 // The first field of the form has the focus.
 await page.waitForFunction(() => document.activeElement.getAttribute("name") === "id");
+await page.keyboard.press("Escape");
 // The other language stays chosen.
 await page.getByRole("link", { name: "Español" }).click();
 await page.getByRole("heading", { name: "Recursos" }).waitFor();

@@ -1,7 +1,7 @@
 //! Fencing on request, the fencing history, and fencing levels.
 
 pub mod level;
-pub(crate) mod lint;
+pub mod lint;
 
 use pacemaker_client::HistoryOf;
 use status::fencing::FenceHistory;
@@ -13,6 +13,9 @@ reports! {
         Fenced { node: String } = Other("Node: {node} fenced"),
         NoDevice { node: String } = Other("unable to fence '{node}'\nNo fence device targets it"),
         FenceFailed { node: String, reason: String } = Other("unable to fence '{node}'\n{reason}"),
+        DeviceAnswers { id: String } = Other("Fence device '{id}' answers. No node was fenced."),
+        DeviceTestFailed { id: String, reason: String } =
+            Other("The test of fence device '{id}' from this node failed: {reason}"),
         ConfirmRisk { node: String } = Other(
             "If node '{node}' is not powered off or it does have access to shared resources, data corruption and/or \
              cluster failure may occur"
@@ -53,6 +56,21 @@ pub fn fence(env: &mut Env<'_>, node: &str, action: Action) -> Result<(), Error>
         Error::failed(FencingReport::FenceFailed { node: node.into(), reason: reason(&error) })
     })?;
     env.info(FencingReport::Fenced { node: node.into() });
+    Ok(())
+}
+
+/// Checks that this node can use a fence device, without fencing any node.
+pub fn test_device(env: &mut Env<'_>, id: &str) -> Result<(), Error> {
+    env.need_live()?;
+    // The fencer does not apply ACLs, so the device must be in the part of the CIB that the user may read.
+    let cib = env.load()?;
+    if !level::device_ids(&cib).contains(&id) {
+        return Err(Error::Failed(crate::resource::missing(&cib, id, "stonith resource")));
+    }
+    daemon_calls::monitor_fence_device(id).map_err(|error| {
+        Error::failed(FencingReport::DeviceTestFailed { id: id.into(), reason: reason(&error) })
+    })?;
+    env.info(FencingReport::DeviceAnswers { id: id.into() });
     Ok(())
 }
 

@@ -371,27 +371,8 @@ pub fn move_autoclean(env: &mut Env<'_>, request: &MoveAutoclean) -> Result<(), 
     env.need_live()?;
     let wait = if request.wait == Wait::No { Wait::Forever } else { request.wait };
     let (id, node) = (request.id.as_str(), request.node.as_deref());
-    let step = Move {
-        id: id.into(),
-        node: request.node.clone(),
-        promoted_only: request.promoted_only,
-        ..Move::default()
-    };
     let before = env.load()?;
-    env.settle(step.check(&before, Verb::Move))?;
-    let from = check_movable(&before, id)?;
-    let mut moved = before.clone();
-    let constraint = match node {
-        Some(node) => {
-            step.check_source(&before, node)?;
-            placement::bring(&mut moved, &step.placement(&before, node))
-        }
-        None => {
-            placement::ban(&mut moved, &step.placement(&before, &step.current_node(&before, Verb::Move)?))
-        }
-    };
-    let plan = TemporaryMove { request, constraint, from };
-    plan.simulate(&moved)?;
+    let (plan, moved) = plan_move(env, &before, request)?;
     env.save(&before, &moved)?;
     env.info(MoveReport::ConstraintCreated { resource_id: id.into() });
     env.wait(wait)?;
@@ -406,6 +387,41 @@ pub fn move_autoclean(env: &mut Env<'_>, request: &MoveAutoclean) -> Result<(), 
     })?;
     env.info(MoveReport::ConstraintRemoved { resource_id: id.into() });
     wait_until(env, wait, id, |after| has_moved(&plan.from, after, node))
+}
+
+/// Makes the checks of [`move_autoclean`], and returns the CIB with the temporary constraint. Nothing is changed.
+///
+/// # Errors
+/// If validation fails, or the resource would not move or would move back.
+pub fn simulate_move(env: &mut Env<'_>, cib: &Document, request: &MoveAutoclean) -> Result<Document, Error> {
+    plan_move(env, cib, request).map(|(_, moved)| moved)
+}
+
+fn plan_move<'a>(
+    env: &mut Env<'_>,
+    before: &Document,
+    request: &'a MoveAutoclean,
+) -> Result<(TemporaryMove<'a>, Document), Error> {
+    let (id, node) = (request.id.as_str(), request.node.as_deref());
+    let step = Move {
+        id: id.into(),
+        node: request.node.clone(),
+        promoted_only: request.promoted_only,
+        ..Move::default()
+    };
+    env.settle(step.check(before, Verb::Move))?;
+    let from = check_movable(before, id)?;
+    let mut moved = before.clone();
+    let constraint = match node {
+        Some(node) => {
+            step.check_source(before, node)?;
+            placement::bring(&mut moved, &step.placement(before, node))
+        }
+        None => placement::ban(&mut moved, &step.placement(before, &step.current_node(before, Verb::Move)?)),
+    };
+    let plan = TemporaryMove { request, constraint, from };
+    plan.simulate(&moved)?;
+    Ok((plan, moved))
 }
 
 /// Returns where the resource runs.

@@ -24,6 +24,7 @@ reports! {
         ),
         SameAction { resource_id: String, action: String, existing: Vec<String> } =
             Other("operation {action} already specified for {resource_id}:\n{}", existing.join("\n")),
+        NotEditable { option: String } = Other("'{option}' of an operation cannot be changed; delete the operation and add another"),
         IdNotFound { id: String } = Other("unable to find operation id: {id}"),
         NoMatch { action: String, options: Vec<(String, String)> } = Other(
             "Unable to find operation matching: {action}{}",
@@ -54,6 +55,8 @@ pub(super) enum Mode {
     Add,
     /// Insert it where the replaced operation was.
     Replace { before: Option<NodeId> },
+    /// Change this operation in place.
+    Update(NodeId),
 }
 
 fn find_primitive<'a>(doc: &'a Document, id: &str) -> Result<Resource<'a>, Error> {
@@ -145,7 +148,8 @@ fn check_duplicates(
     options: &Pairs,
     mode: Mode,
 ) -> Result<(), Error> {
-    let same_action = || primitive.operations().filter(|operation| operation.name() == action);
+    let same_action =
+        || primitive.operations().filter(|old| old.name() == action && mode != Mode::Update(old.node()));
     let (resource_id, interval) = (primitive.id().to_string(), options.value("interval").and_then(seconds));
     let existing: Vec<String> = same_action()
         .filter(|operation| seconds(operation.interval().unwrap_or("0")) == interval)
@@ -181,12 +185,57 @@ fn text(operation: Operation<'_>) -> String {
     format!("{}{} ({})", operation.name(), options.concat(), operation.id())
 }
 
+/// Changes options of one operation, and keeps its other options and its name-value sets. An empty value removes an option.
+///
+/// # Errors
+/// If no resource has an operation with this id, an option is invalid, or another operation has the new interval.
+pub fn update_operation(env: &mut Env<'_>, id: &str, changes: &Pairs) -> Result<(), Error> {
+    if let Some(option) = ["id", "name", "OCF_CHECK_LEVEL"].into_iter().find(|name| changes.has(name)) {
+        return Err(Error::failed(OperationReport::NotEditable { option: option.into() }));
+    }
+    env.change(|env, doc| {
+        if changes.value("on-fail") == Some("demote") {
+            schema::require(env, doc, schema::DEMOTE, schema::UPGRADED_OLD)?;
+        }
+        let (primitive, old) = find_operation(doc, id)?;
+        let mut options = Pairs::default();
+        for (name, value) in old.properties().into_iter().chain(changes.iter()) {
+            options.set(name, value);
+        }
+        options.0.retain(|(_, value)| !value.is_empty());
+        if !options.has("interval") {
+            options.set("interval", default_interval(old.name()));
+        }
+        // The action stays the same, so the agent need not be asked whether it has it.
+        let metadata = Metadata::unknown(&primitive.agent());
+        let options = normalized(env, &metadata, &NewOperation { action: old.name().into(), options })?;
+        let node = old.node();
+        check_duplicates(env, primitive, old.name(), &options, Mode::Update(node))?;
+        let new_roles = role::new_names(doc);
+        for (name, _) in changes.iter() {
+            match options.value(name) {
+                Some(value) if name == "role" => doc.set_attr(node, name, role::for_cib(value, new_roles)),
+                Some(value) => doc.set_attr(node, name, value),
+                None => {
+                    doc.remove_attr(node, name);
+                }
+            }
+        }
+        Ok(())
+    })
+}
+
+fn find_operation<'a>(doc: &'a Document, id: &str) -> Result<(Resource<'a>, Operation<'a>), Error> {
+    Resource::all(doc)
+        .find_map(|resource| Some((resource, resource.operations().find(|operation| operation.id() == id)?)))
+        .ok_or_else(|| Error::failed(OperationReport::IdNotFound { id: id.into() }))
+}
+
 /// # Errors
 /// If no resource has an operation with this id.
 pub fn remove_operation_by_id(env: &mut Env<'_>, id: &str) -> Result<(), Error> {
     env.change(|_, doc| {
-        let found = Resource::all(doc).flat_map(Resource::operations).find(|operation| operation.id() == id);
-        let node = found.ok_or_else(|| Error::failed(OperationReport::IdNotFound { id: id.into() }))?.node();
+        let node = find_operation(doc, id)?.1.node();
         doc.remove(node);
         Ok(())
     })

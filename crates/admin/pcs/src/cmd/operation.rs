@@ -21,6 +21,13 @@ pub const COMMANDS: &[Command] = &[
         },
     },
     Command {
+        path: "resource op update",
+        synopsis: "<operation id> <name>=[<value>]...",
+        about: "Change options of one operation. An empty value removes the option.",
+        options: &["-f", "--force"],
+        run: update,
+    },
+    Command {
         path: "resource op delete",
         synopsis: "<resource> <action> [<name>=<value>]... | <operation id>",
         about: "Remove an operation. The action and properties must match exactly; if only the action is \
@@ -50,6 +57,11 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     without_closing_line(context, result, |_| false)
 }
 
+fn update(context: &mut Context<'_>, words: &[String]) -> Outcome {
+    let [id, _, ..] = words else { return Err(Failure::USAGE) };
+    Ok(resource::update_operation(&mut context.env(), id, &words::pairs(&words[1..])?)?)
+}
+
 pub(super) fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let env = &mut context.env();
     match words {
@@ -64,6 +76,21 @@ pub(super) fn delete(context: &mut Context<'_>, words: &[String]) -> Outcome {
 #[cfg(test)]
 mod tests {
     use crate::testing::{cib, dummy, run};
+
+    #[test]
+    fn update_changes_one_of_several_monitors() {
+        let (doc, _) = run(&cib(&dummy("A")), "resource op add A monitor interval=10 timeout=5").unwrap();
+        let add = "resource op add A monitor id=deep interval=60 timeout=9 OCF_CHECK_LEVEL=10";
+        let (doc, _) = run(&doc, add).unwrap();
+        for wrong in ["deep interval=10s", "deep on-fail=never", "deep name=stop", "deep", "other timeout=1"]
+        {
+            assert!(run(&doc, &format!("resource op update {wrong}")).is_err(), "{wrong}");
+        }
+        let (changed, _) = run(&doc, "resource op update deep interval=30 timeout=").unwrap();
+        let expected = doc.to_text().replace(r#"interval="60" timeout="9""#, r#"interval="30""#);
+        let resources = |text: &str| text.split_once("<resources").unwrap().1.to_string();
+        assert_eq!(resources(&changed.to_text()), resources(&expected));
+    }
 
     #[test]
     fn add_and_delete() {

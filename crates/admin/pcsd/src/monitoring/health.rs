@@ -2,17 +2,18 @@
 
 use std::time::{Duration, Instant};
 
-use axum::extract::State;
+use axum::extract::{RawQuery, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use privileges::Privilege;
-use web::ClusterState;
+use web::Form;
 
 use crate::auth::user::User;
 use crate::auth::{access, user};
 use crate::http::request::cookie;
 use crate::http::routes::Routes;
+use crate::monitoring::node_health::NodeHealth;
 use crate::monitoring::{metrics, token};
 use crate::state::App;
 use crate::ui::live_state;
@@ -26,27 +27,29 @@ pub fn routes() -> Routes {
     Routes::default().route("/metrics", get(metrics)).route("/healthz", get(healthz))
 }
 
-/// Status 200 if the cluster runs on this node and has quorum, otherwise 503 with the reason.
-async fn healthz(State(shared): App) -> Response {
-    let kept = shared.health.0.lock().ok().and_then(|kept| *kept).filter(|(at, ..)| at.elapsed() < KEPT);
-    let (_, code, text) = match kept {
-        Some(kept) => kept,
-        None => {
-            let read = tokio::task::spawn_blocking(|| live_state::read("")).await;
-            let (code, text) = match read.as_ref().map(|shown| &shown.scene) {
-                Ok(ClusterState::Running(running)) if running.snapshot.has_quorum => (StatusCode::OK, "ok\n"),
-                Ok(ClusterState::Running(_)) => (StatusCode::SERVICE_UNAVAILABLE, "no quorum\n"),
-                Ok(ClusterState::New) => (StatusCode::SERVICE_UNAVAILABLE, "no cluster\n"),
-                _ => (StatusCode::SERVICE_UNAVAILABLE, "stopped\n"),
-            };
-            let fresh = (Instant::now(), code, text);
-            if let Ok(mut kept) = shared.health.0.lock() {
-                *kept = Some(fresh);
-            }
-            fresh
+/// Status 200 if the cluster runs on this node and has quorum, and `resource`, if given, runs here in `role`. Otherwise 503
+/// with the reason.
+async fn healthz(State(shared): App, RawQuery(query): RawQuery) -> (StatusCode, &'static str) {
+    let query = Form::parse(&query.unwrap_or_default());
+    let resource = query.contains("resource").then(|| query.text("resource"));
+    let promoted = match (resource, query.text("role").to_ascii_lowercase().as_str()) {
+        (None, _) | (_, "") => None,
+        (_, "promoted") => Some(true),
+        (_, "unpromoted") => Some(false),
+        _ => return (StatusCode::BAD_REQUEST, "role must be promoted or unpromoted\n"),
+    };
+    let mut kept = shared.health.0.lock().await;
+    let (_, health) = match &*kept {
+        Some(fresh) if fresh.0.elapsed() < KEPT => fresh,
+        _ => {
+            let read = tokio::task::spawn_blocking(|| NodeHealth::of(&live_state::read(""))).await;
+            &*kept.insert((Instant::now(), read.unwrap_or(NodeHealth::Stopped)))
         }
     };
-    (code, text).into_response()
+    match health.problem(resource, promoted) {
+        Some(text) => (StatusCode::SERVICE_UNAVAILABLE, text),
+        None => (StatusCode::OK, "ok\n"),
+    }
 }
 
 /// Requires a metrics token or that of a user, in the header `Authorization: Bearer` or in the cookie `token`.

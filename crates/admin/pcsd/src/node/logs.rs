@@ -88,7 +88,7 @@ fn lines(text: &str, filter: &Filter) -> Vec<String> {
     let shown = text
         .lines()
         .rev()
-        .filter(|line| !line.is_empty())
+        .filter(|line| !line.is_empty() && filter.matches_level(line))
         .map(|line| masked(&line.chars().take(LINE_CHARS_MAX).collect::<String>()));
     let mut lines: Vec<String> = shown.filter(|line| filter.matches(|| line)).take(LINES_MAX).collect();
     lines.reverse();
@@ -137,6 +137,14 @@ mod tests {
         );
         assert_eq!(lines(text, &Filter::search("hush")), [""; 0]);
         assert_eq!(lines(text, &Filter::search("IP 10.0")).len(), 1);
+    }
+
+    #[test]
+    fn the_severity_filter_reaches_beyond_the_last_page() {
+        let text = format!("x error: a\nx warning: b\n{}", "x notice: error\n".repeat(LINES_MAX));
+        let of = |level: &str| lines(&text, &Filter { level: level.into(), ..Filter::default() });
+        assert_eq!(of("error"), ["x error: a"]);
+        assert_eq!(of("warning"), ["x error: a", "x warning: b"]);
     }
 
     #[test]

@@ -185,7 +185,12 @@ async fn log(form: &HashMap<String, String>, user: &User) -> Answer {
         return Answer::denied();
     }
     let text = |name: &str| form.get(name).cloned().unwrap_or_default();
-    let filter = web::Filter { show: text("source"), text: text("words"), ..web::Filter::default() };
+    let filter = web::Filter {
+        show: text("source"),
+        text: text("words"),
+        level: text("level"),
+        ..web::Filter::default()
+    };
     logs::read(&filter).await.map_or_else(Answer::bad, |log| Answer::ok(json!(log).to_string()))
 }
 

@@ -1,20 +1,18 @@
 //! The actions of the web UI. Each is an operation that a worker runs as the logged-in user, after that user has seen its
 //! preview and the equivalent pcs command.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use admin::constraint::Editable;
-use admin::{Force, ForceFlag};
+use admin::{Code, ForceFlag, Severity};
 use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use serde_json::{Value, json};
 use snapshot::{NodeKind, Snapshot};
 use web::actions::{Command, Override, find};
-use web::panel::{Parameter, Stage, fingerprint};
-use web::{Agent, ClusterState, Filter, Flash, Form, Job, Language, Panel, Sheet, View, Viewer};
+use web::panel::{Stage, fingerprint};
+use web::{ClusterState, Filter, Flash, Form, Job, Language, Panel, Sheet, View, Viewer};
 
 use crate::auth::access;
 use crate::auth::user::User;
@@ -24,14 +22,14 @@ use crate::state::{App, AppState};
 use crate::ui::context::{read, set_flash, viewer_of};
 use crate::ui::jobs::{Ended, QUICK};
 use crate::ui::live_state::Observed;
-use crate::ui::requests;
+use crate::ui::{form_data, requests};
 use crate::worker::client;
 use crate::worker::client::{Call, Outcome};
 use crate::worker::operation::{ClusterOperation, NodeOperation, Operation};
 use crate::worker::protocol::Request as WorkerRequest;
 
 /// The timeout of a preview.
-const PREVIEW_TIMEOUT: Duration = Duration::from_secs(20);
+pub const PREVIEW_TIMEOUT: Duration = Duration::from_secs(20);
 /// The timeout of an operation.
 const LIMIT: Duration = Duration::from_secs(300);
 /// The same for setting up and testing fencing, which limit each of their steps themselves and must be able to undo them.
@@ -61,77 +59,8 @@ fn now(shown: &Observed, panel: &Panel) -> String {
     }
 }
 
-/// The options of the constraint that a form names.
-fn constraint_options(shown: &Observed, form: &Form) -> Option<Vec<Editable>> {
-    let ClusterState::Running(running) = &shown.scene else { return None };
-    admin::constraint::editable(&running.cib, form.text("constraint"))
-}
-
-/// The present options of the constraint, or parameters of the resource, that a form names.
-pub fn current(shown: &Observed, form: &Form) -> Vec<(String, String)> {
-    if let Some(options) = constraint_options(shown, form) {
-        return options.into_iter().map(|option| (option.name.into(), option.value)).collect();
-    }
-    let Some(snapshot) = snapshot(shown) else { return Vec::new() };
-    let mut options =
-        snapshot.resource(form.text("resource")).map(|one| one.options.clone()).unwrap_or_default();
-    // The form recognizes the other secrets by itself.
-    for (name, value) in options.iter_mut().filter(|(name, _)| snapshot.secrets.private.contains(name)) {
-        *value = snapshot.secrets.shown(name, value).into();
-    }
-    options
-}
-
-fn parameter(option: Editable) -> Parameter {
-    Parameter {
-        name: option.name.into(),
-        default: option.default.map(str::to_string),
-        enum_values: Some(option.choices.iter().map(ToString::to_string).collect()),
-        required: option.default.is_none(),
-        ..Parameter::default()
-    }
-}
-
 fn short(text: &str) -> String {
     text.trim().chars().take(OUTPUT_MAX).collect()
-}
-
-async fn call(shared: &AppState, user: &User, name: &str, params: Value) -> Option<Value> {
-    let ended = client::call(&shared.directory, user, &Call::new(name, params)).await;
-    ended.is_success().then_some(ended.result)
-}
-
-async fn agents(shared: &AppState, user: &User, devices: bool) -> Vec<String> {
-    let all = call(shared, user, "resource_agent.get_agents_list", json!({})).await.unwrap_or_default();
-    let names = all["names"].as_array().into_iter().flatten();
-    names
-        .filter(|name| (name["standard"] == "stonith") == devices)
-        .map(|name| {
-            let parts = if devices { vec!["type"] } else { vec!["standard", "provider", "type"] };
-            let parts: Vec<&str> = parts.iter().filter_map(|part| name[*part].as_str()).collect();
-            parts.join(":")
-        })
-        .collect()
-}
-
-/// The cluster properties, with their descriptions.
-async fn properties(user: &User) -> Vec<Parameter> {
-    let outcome = client::run(user, Operation::PropertyDefinitions, Force::default(), PREVIEW_TIMEOUT).await;
-    let all = serde_json::from_value::<BTreeMap<String, Parameter>>(outcome.result);
-    all.map(|all| all.into_values().collect()).unwrap_or_default()
-}
-
-async fn agent(shared: &AppState, user: &User, name: &str, is_device: bool) -> Option<Agent> {
-    let name = name.strip_prefix("stonith:").unwrap_or(name);
-    let parts: Vec<&str> = name.split(':').collect();
-    let named = match parts.as_slice() {
-        [kind] if is_device => json!({"standard": "stonith", "provider": null, "type": kind}),
-        [standard, provider, kind] => json!({"standard": standard, "provider": provider, "type": kind}),
-        [standard, kind] => json!({"standard": standard, "provider": null, "type": kind}),
-        _ => return None,
-    };
-    let found = call(shared, user, "resource_agent.get_agent_metadata", json!({"agent_name": named})).await?;
-    serde_json::from_value(found).ok()
 }
 
 /// The pcs command that a form stands for, if it is complete.
@@ -152,23 +81,9 @@ pub async fn prepare(
     language: Language,
     mut panel: Panel,
 ) -> Panel {
-    let is_device = panel.action.name.starts_with("device-");
     panel.seen = now(shown, &panel);
-    if panel.action.creates() {
-        panel.agents = agents(shared, user, is_device).await;
-    }
-    if let Some(name) = panel.agent_name(snapshot(shown)) {
-        panel.agent = agent(shared, user, &name, is_device).await;
-    }
-    if panel.action.name == "constraint-update" {
-        let options = constraint_options(shown, &panel.form);
-        panel.agent = options
-            .map(|all| Agent { shortdesc: None, parameters: all.into_iter().map(parameter).collect() });
-    }
-    if panel.action.name == "property" {
-        panel.names = properties(user).await;
-    }
-    if !panel.has_been_asked() {
+    form_data::load(shared, user, shown, &mut panel).await;
+    if !panel.has_been_asked() || matches!(panel.stage, Stage::NoAgent { .. }) {
         return panel;
     }
     let Some(command) = command_of(shown, &panel) else { return panel };
@@ -186,9 +101,18 @@ pub async fn prepare(
     let outcome = client::follow(user, &request, PREVIEW_TIMEOUT, |_| ()).await;
     // An operation that fails on a copy of the CIB would fail on the cluster too.
     panel.stage = match outcome.is_success() {
-        true => Stage::Ready { command, effects: serde_json::from_value(outcome.result).ok() },
+        true => Stage::Ready { command, effects: serde_json::from_value(outcome.result.clone()).ok() },
+        false if outcome.has_error(Code::ResourceMoveAutocleanSimulationFailure) => Stage::MovesBack,
         false => refused(command, &panel.form, &outcome),
     };
+    // Other operations warn of checks that they skip on a copy of the CIB.
+    if outcome.is_success() && panel.agent.is_some() {
+        // The omitted warning only describes an option of pcs.
+        let warnings = outcome.reports.iter().filter(|report| {
+            report.severity == Severity::Warning && report.code != Code::AgentSelfValidationAutoOnWithWarnings
+        });
+        panel.warnings = warnings.map(|report| short(&report.text)).collect();
+    }
     panel
 }
 
@@ -241,7 +165,7 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
         return (StatusCode::FORBIDDEN, text).into_response();
     }
     let is_confirmed = form.text("step") == "go" && !action.words.is_empty();
-    let current = current(&shown, &form);
+    let current = form_data::current(&shown, &form);
     let panel = Panel::new(action, form, current);
     let context = ActionContext { shared: &shared, user: &user, shown: &shown, viewer: &viewer, view: &view };
     if !is_confirmed {
@@ -386,7 +310,11 @@ pub async fn result(
 ) -> Response {
     if ended.outcome.is_success() {
         let text = short(&ended.outcome.output());
-        set_flash(shared, headers, Flash { is_good: true, command: ended.command, text });
+        set_flash(
+            shared,
+            headers,
+            Flash { is_good: true, command: ended.command, text, next: ended.panel.next_action() },
+        );
         return Redirect::to(&next(ended.view, &ended.panel).address()).into_response();
     }
     let viewer = viewer_of(shared, user, headers, shown, &ended.view).await;

@@ -83,7 +83,7 @@ where
     match done {
         _ if is_page => {
             let text = done.as_ref().err().cloned().unwrap_or_default();
-            set_flash(&shared, &headers, Flash { is_good: done.is_ok(), command: what, text });
+            set_flash(&shared, &headers, Flash { is_good: done.is_ok(), command: what, text, next: None });
             Redirect::to(&web::View::Clusters.address()).into_response()
         }
         Ok(()) => StatusCode::OK.into_response(),

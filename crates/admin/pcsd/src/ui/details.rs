@@ -73,7 +73,7 @@ async fn remote_log(
 ) -> Result<web::NodeLog, String> {
     let request = Request::form(
         format!("remote/{}", logs::CALL),
-        &[("source", filter.show.as_str()), ("words", &filter.text)],
+        &[("source", filter.show.as_str()), ("words", &filter.text), ("level", &filter.level)],
     );
     match forward::ask_node(&shared.directory, node, user, &request, NODE_TIMEOUT).await {
         Reply::Answer(answer) if answer.code == 200 => {

@@ -212,7 +212,8 @@ fn publish(state: &watch::Sender<Latest>, shown: Arc<Observed>) {
         _ => false,
     };
     state.send_modify(|seen| {
-        if !is_same {
+        // The state before the first read is `New` too, but lacks the name of the node.
+        if !is_same || seen.shown.here != shown.here {
             seen.shown = shown;
         }
         seen.at = Instant::now();

@@ -27,7 +27,7 @@ use crate::remote::status;
 use crate::state::{App, AppState};
 use crate::ui::context::{FRESH, LANGUAGE_COOKIE, language, read, shown, viewer, viewer_of};
 use crate::ui::live_state::{Latest, Observed};
-use crate::ui::{actions, details, permits};
+use crate::ui::{actions, details, form_data, permits};
 use crate::web_ui::assets;
 
 /// The heartbeat interval. A page that misses several heartbeats shows a warning.
@@ -99,7 +99,7 @@ async fn show(
     let action = find(query.text("do")).filter(|action| viewer.rights.permit(action));
     let panel = match action {
         Some(action) => {
-            let current = actions::current(&shown, &query);
+            let current = form_data::current(&shown, &query);
             let panel = Panel::open(action, query, current);
             Some(actions::prepare(&shared, &user, &shown, viewer.language, panel).await)
         }

@@ -68,7 +68,7 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
         shared.log.info(&format!("'{}' from {}: permissions of {text}: {result}", user.name, peer.address));
         match done {
             Ok(()) => {
-                set_flash(&shared, &headers, Flash { is_good: true, command: text, text: String::new() });
+                set_flash(&shared, &headers, Flash { is_good: true, command: text, ..Flash::default() });
                 // A user who can no longer see this list is redirected from there.
                 return Redirect::to(&View::Permissions.address()).into_response();
             }

@@ -55,7 +55,13 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
     Some(match panel.action.name {
         "create" => Operation::Resource(
             text("id"),
-            R::Create { agent: text("agent"), parameters: parameters(), group: form.optional("group") },
+            R::Create {
+                agent: text("agent"),
+                parameters: parameters(),
+                group: form.optional("group"),
+                before: form.optional("before"),
+                monitor: form.optional("interval").zip(form.optional("timeout")),
+            },
         ),
         "device-create" => Operation::Resource(
             text("id"),
@@ -80,7 +86,21 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
         "clone" => resource(R::Clone { promotable: false }),
         "promotable" => resource(R::Clone { promotable: true }),
         "unclone" => resource(R::Unclone),
-        "group" => resource(R::AddToGroup(text("group"))),
+        "group" | "member-up" => {
+            resource(R::AddToGroup { group: text("group"), before: form.optional("before"), after: None })
+        }
+        "member-down" => {
+            resource(R::AddToGroup { group: text("group"), before: None, after: form.optional("after") })
+        }
+        "move-keep" => resource(R::MoveWithConstraint { node: form.optional("node") }),
+        "op-add" => resource(R::AddOp { action: text("task"), options: parameters() }),
+        "op-update" => Operation::UpdateOp(text("operation"), parameters()),
+        "op-delete" => Operation::DeleteOp(text("operation")),
+        "enable-many" => Operation::SetEnabled(form.list("selected"), true),
+        "disable-many" => Operation::SetEnabled(form.list("selected"), false),
+        "manage-many" => Operation::SetManaged(form.list("selected"), true),
+        "unmanage-many" => Operation::SetManaged(form.list("selected"), false),
+        "device-test" => Operation::TestFenceDevice(text("resource")),
         "ungroup" => resource(R::RemoveFromGroup(text("group"))),
 
         "standby" => node(N::Standby(true)),
@@ -198,7 +218,8 @@ mod tests {
     #[test]
     fn each_operation_has_the_values_of_its_command() {
         let fields = "resource resources other node name value group id agent address nodes score ticket rule constraint level \
-            devices watchdog witness disk seconds description permission xpath role permission-id user checkpoint warning o_option";
+            devices watchdog witness disk seconds description permission xpath role permission-id user checkpoint warning o_option \
+            before after interval timeout task operation selected";
         let mut form = Form::default();
         fields.split(' ').for_each(|field| form.set(field, &format!("@{field}@")));
         for action in ACTIONS {

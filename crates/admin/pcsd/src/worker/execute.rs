@@ -10,6 +10,7 @@ use admin::protect::survey::Survey;
 use admin::protect::{self, Plan};
 use admin::qdevice::certificates;
 use admin::report::common;
+use admin::resource::Adjacent;
 use admin::store::FileStore;
 use admin::{Env, Error, ForceFlag, Report, Wait, defaults, node, property, reports, resource, sbd};
 use cib_model::Pairs;
@@ -32,6 +33,7 @@ reports! {
         IsFenceDevice { id: String } = Other("This command does not accept stonith resources."),
         IsNoFenceDevice { id: String } = Other("This command does not accept resources."),
         Placeholder { name: String } = Other("The value of {name} has a placeholder in place of a secret; enter the real value"),
+        NoGroup { member: String } = Other("To place the resource before {member}, enter the name of its group"),
         ConfirmedFenced { target: String } = Other("Node: {target} confirmed fenced"),
         /// A line that the equivalent pcs command prints.
         Output { text: String } = Other("{text}"),
@@ -41,6 +43,19 @@ reports! {
 pub(super) fn run(env: &mut Env<'_>, operation: Operation) -> Result<Value, Error> {
     match operation {
         Operation::Resource(id, operation) => on_resource(env, id, operation),
+        Operation::SetEnabled(ids, true) => resource::enable(env, &resource::Enable { ids, wait: Wait::No }),
+        Operation::SetEnabled(ids, false) => {
+            resource::disable(env, &resource::Enable { ids, wait: Wait::No })
+        }
+        Operation::SetManaged(ids, true) => {
+            resource::manage(env, &resource::Manage { ids, with_monitors: false })
+        }
+        Operation::SetManaged(ids, false) => {
+            resource::unmanage(env, &resource::Manage { ids, with_monitors: false })
+        }
+        Operation::UpdateOp(id, options) => resource::update_operation(env, &id, &Pairs(options)),
+        Operation::DeleteOp(id) => resource::remove_operation_by_id(env, &id),
+        Operation::TestFenceDevice(id) => fencing::test_device(env, &id),
         Operation::Node(name, operation) => on_node(env, name, operation),
         Operation::Constraint(operation) => on_constraints(env, operation),
         Operation::Acl(operation) => on_acls(env, operation),
@@ -88,13 +103,18 @@ fn on_resource(env: &mut Env<'_>, id: String, operation: ResourceOperation) -> R
     };
     let selection = |id, strict| resource::Selection { id: Some(id), strict, ..Default::default() };
     match operation {
-        R::Create { agent, parameters, group } => {
-            let place =
-                group.map_or(resource::Place::Top, |id| resource::Place::Group { id, adjacent: None });
-            resource::create(
-                env,
-                &resource::Create { primitive: primitive(id, agent, parameters), place, wait: Wait::No },
-            )
+        R::Create { agent, parameters, group, before, monitor } => {
+            let place = match (group, before) {
+                (Some(id), before) => resource::Place::Group { id, adjacent: before.map(Adjacent::Before) },
+                (None, None) => resource::Place::Top,
+                (None, Some(member)) => return Err(Error::failed(WorkerReport::NoGroup { member })),
+            };
+            let mut primitive = primitive(id, agent, parameters);
+            if let Some((interval, timeout)) = monitor {
+                let options = [("name", "monitor".into()), ("interval", interval), ("timeout", timeout)];
+                primitive.operations.push(Pairs(options.map(|(name, value)| (name.into(), value)).into()));
+            }
+            resource::create(env, &resource::Create { primitive, place, wait: Wait::No })
         }
         R::CreateFenceDevice { agent, parameters } => {
             resource::create_fence_device(env, &primitive(id, agent, parameters), Wait::No)
@@ -126,6 +146,9 @@ fn on_resource(env: &mut Env<'_>, id: String, operation: ResourceOperation) -> R
         R::Move { node } => {
             resource::move_autoclean(env, &resource::MoveAutoclean { id, node, ..Default::default() })
         }
+        R::MoveWithConstraint { node } => {
+            resource::move_with_constraint(env, &resource::Move { id, node, ..Default::default() }).map(drop)
+        }
         R::Ban { node } => resource::ban(env, &resource::Move { id, node, ..Default::default() }).map(drop),
         R::Clear => resource::clear(env, &resource::Clear { id: Some(id), ..Default::default() }),
         R::CleanUp { strict } => {
@@ -146,8 +169,12 @@ fn on_resource(env: &mut Env<'_>, id: String, operation: ResourceOperation) -> R
             resource::clone(env, &resource::CreateClone { id, promotable, ..Default::default() })
         }
         R::Unclone => resource::unclone(env, &id),
-        R::AddToGroup(group) => {
-            resource::group_add(env, &resource::GroupAdd { group, members: ids, ..Default::default() })
+        R::AddOp { action, options } => {
+            resource::add_operation(env, &id, &resource::NewOperation { action, options: Pairs(options) })
+        }
+        R::AddToGroup { group, before, after } => {
+            let adjacent = before.map(Adjacent::Before).or(after.map(Adjacent::After));
+            resource::group_add(env, &resource::GroupAdd { group, members: ids, adjacent, wait: Wait::No })
         }
         R::RemoveFromGroup(group) => resource::ungroup(env, &group, &ids),
         R::Ungroup => resource::ungroup(env, &id, &[]),

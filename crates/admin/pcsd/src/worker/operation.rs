@@ -8,6 +8,12 @@ pub type Pairs = Vec<(String, String)>;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Operation {
     Resource(String, ResourceOperation),
+    SetEnabled(Vec<String>, bool),
+    SetManaged(Vec<String>, bool),
+    /// Changes the options of the resource operation with this id.
+    UpdateOp(String, Pairs),
+    DeleteOp(String),
+    TestFenceDevice(String),
     Node(String, NodeOperation),
     Constraint(ConstraintOperation),
     Acl(AclOperation),
@@ -42,13 +48,17 @@ impl Operation {
             ),
             Self::Constraint(_)
             | Self::Acl(_)
+            | Self::SetEnabled(..)
+            | Self::SetManaged(..)
+            | Self::UpdateOp(..)
+            | Self::DeleteOp(_)
             | Self::RestoreCheckpoint(_)
             | Self::SilenceWarning(_)
             | Self::UnsilenceWarning(_)
             | Self::SetProperties(_)
             | Self::SetResourceDefaults(_)
             | Self::SetOperationDefaults(_) => true,
-            Self::Cluster(_) | Self::Local(_) | Self::PropertyDefinitions => false,
+            Self::Cluster(_) | Self::Local(_) | Self::TestFenceDevice(_) | Self::PropertyDefinitions => false,
         }
     }
 }
@@ -59,6 +69,10 @@ pub enum ResourceOperation {
         agent: String,
         parameters: Pairs,
         group: Option<String>,
+        /// The member of the group that follows it.
+        before: Option<String>,
+        /// The interval and timeout of a monitor that replaces those which the agent recommends.
+        monitor: Option<(String, String)>,
     },
     CreateFenceDevice {
         agent: String,
@@ -78,6 +92,9 @@ pub enum ResourceOperation {
     Move {
         node: Option<String>,
     },
+    MoveWithConstraint {
+        node: Option<String>,
+    },
     Ban {
         node: Option<String>,
     },
@@ -92,7 +109,16 @@ pub enum ResourceOperation {
         promotable: bool,
     },
     Unclone,
-    AddToGroup(String),
+    AddOp {
+        action: String,
+        options: Pairs,
+    },
+    /// Also moves a member within its group.
+    AddToGroup {
+        group: String,
+        before: Option<String>,
+        after: Option<String>,
+    },
     RemoveFromGroup(String),
     /// Dissolves a group.
     Ungroup,

@@ -1,5 +1,7 @@
 //! Predicts the effect of an operation: runs it on a copy of the CIB, and asks the scheduler.
 
+use admin::agent::Library;
+use admin::fencing::lint;
 use admin::store::{MemoryStore, Store, StoreError};
 use admin::{Env, Error, reports, resource};
 use base::iso8601::Zone;
@@ -13,6 +15,7 @@ use super::protocol::Preview;
 
 reports! {
     enum PreviewReport {
+        FencingMisconfigured { finding: String } = Other("{finding}"),
         SimulationFailed { reason: String } = Other("{reason}"),
     }
 }
@@ -50,6 +53,9 @@ fn changed<T>(
         is_strict: env.is_strict,
         ..Env::new(env.paths, &mut copy, &mut *env.reporter)
     })?;
+    for finding in lint::new_findings(trial.cib(), &copy.0.0, &Library::new(&env.paths.agents)) {
+        env.warn(PreviewReport::FencingMisconfigured { finding });
+    }
     Ok(copy.0.0)
 }
 
@@ -71,10 +77,11 @@ fn apply(env: &mut Env<'_>, trial: &mut Trial, operation: Operation) -> Result<(
         Operation::Resource(id, ResourceOperation::CleanUp { .. } | ResourceOperation::Refresh { .. }) => {
             return trial.clean_up(Some(&id)).map_err(failed);
         }
-        Operation::Resource(id, ResourceOperation::Move { node }) => {
-            let request = resource::Move { id, node, ..Default::default() };
-            changed(env, trial, |env| resource::move_with_constraint(env, &request))?
-        }
+        Operation::Resource(id, ResourceOperation::Move { node }) => resource::simulate_move(
+            env,
+            trial.cib(),
+            &resource::MoveAutoclean { id, node, ..Default::default() },
+        )?,
         Operation::Resource(id, ResourceOperation::Restart) => {
             let request = resource::Enable { ids: vec![id.clone()], ..Default::default() };
             let disabled = changed(env, trial, |env| resource::disable(env, &request))?;
@@ -121,7 +128,11 @@ mod tests {
         let web = |operation| preview(Preview::Operation(Operation::Resource("web".into(), operation)));
         assert_eq!(web(ResourceOperation::Disable), Ok(vec![Kind::Stop]));
         assert_eq!(web(ResourceOperation::Restart), Ok(vec![Kind::Restart]));
-        assert_eq!(web(ResourceOperation::Move { node: Some("n2".into()) }), Ok(vec![Kind::Move]));
+        let node = || Some("n2".into());
+        assert_eq!(web(ResourceOperation::MoveWithConstraint { node: node() }), Ok(vec![Kind::Move]));
+        // Without stickiness it would move back.
+        let refusal = web(ResourceOperation::Move { node: node() }).unwrap_err().into_reports();
+        assert_eq!(refusal[0].code(), admin::Code::ResourceMoveAutocleanSimulationFailure);
         assert_eq!(web(ResourceOperation::CleanUp { strict: false }), Ok(vec![]));
         assert_eq!(preview(Preview::NodeLoss("n1".into())), Ok(vec![Kind::Move]));
         assert!(preview(Preview::NodeLoss("n9".into())).is_err());

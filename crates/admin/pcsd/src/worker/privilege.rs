@@ -32,6 +32,10 @@ impl Operation {
                 Privilege::CleanUp
             }
             Self::Resource(..)
+            | Self::SetEnabled(..)
+            | Self::SetManaged(..)
+            | Self::UpdateOp(..)
+            | Self::DeleteOp(_)
             | Self::Constraint(_)
             | Self::SetResourceDefaults(_)
             | Self::SetOperationDefaults(_)
@@ -40,6 +44,7 @@ impl Operation {
             Self::Node(_, operation) => of_node(operation),
             Self::Cluster(operation) => of_cluster(operation),
             Self::Local(operation) => of_local(operation),
+            Self::TestFenceDevice(_) => Privilege::Fence,
             Self::Acl(_) => Privilege::ChangeAcls,
             Self::RestoreCheckpoint(_) => Privilege::Restore,
             Self::PropertyDefinitions => Privilege::View,

@@ -8,11 +8,16 @@ const fn action(
     about: &'static str,
     words: &'static str,
 ) -> Action {
-    Action { name, title, about, words, note: ("", ""), logs_in_to: "" }
+    Action { name, title, about, words, note: ("", ""), logs_in_to: "", given: &[], presets: &[] }
 }
 
 const fn noted(action: Action, english: &'static str, spanish: &'static str) -> Action {
     Action { note: (english, spanish), ..action }
+}
+
+/// A location constraint begins as a preference, because a mandatory one can override stickiness or prevent a failover.
+const fn preference(action: Action) -> Action {
+    Action { presets: &[("score", "100")], ..action }
 }
 
 pub fn find(name: &str) -> Option<&'static Action> {
@@ -22,6 +27,16 @@ pub fn find(name: &str) -> Option<&'static Action> {
 pub const ACTIONS: &[Action] = &[
     // Resources.
     action("move", ("Move", "Mover"), "resource", "resource move {resource} {node?}"),
+    noted(
+        action(
+            "move-keep",
+            ("Move and keep there", "Mover y mantener allí"),
+            "resource",
+            "resource move-with-constraint {resource} {node?}",
+        ),
+        "Adds a location constraint that stays until you clear it. If you choose no node, the constraint bans the resource from its current node, even if all others fail.",
+        "Añade una restricción de ubicación que permanece hasta que la quite. Si no elige un nodo, la restricción excluye el recurso de su nodo actual, aunque fallen todos los demás.",
+    ),
     action("ban", ("Ban", "Excluir de un nodo (ban)"), "resource", "resource ban {resource} {node?}"),
     action(
         "clear",
@@ -93,7 +108,7 @@ pub const ACTIONS: &[Action] = &[
         "group",
         ("Add to group", "Añadir a un grupo"),
         "resource",
-        "resource group add {group} {resource}",
+        "resource group add {group} {resource} --before={before?}",
     ),
     action(
         "ungroup",
@@ -105,7 +120,52 @@ pub const ACTIONS: &[Action] = &[
         "create",
         ("Create resource", "Crear recurso"),
         "agent",
-        "resource create {id} {agent} {o_*} group+{group?}",
+        "resource create {id} {agent} {o_*} op+monitor+interval={interval?}+timeout={timeout?} --group={group?} --before={before?}",
+    ),
+    Action {
+        given: &["group", "before"],
+        ..action(
+            "member-up",
+            ("Move up", "Subir"),
+            "resource",
+            "resource group add {group} {resource} --before={before}",
+        )
+    },
+    Action {
+        given: &["group", "after"],
+        ..action(
+            "member-down",
+            ("Move down", "Bajar"),
+            "resource",
+            "resource group add {group} {resource} --after={after}",
+        )
+    },
+    action(
+        "op-add",
+        ("Add operation", "Añadir operación"),
+        "resource",
+        "resource op add {resource} {task} {o_*}",
+    ),
+    action(
+        "op-update",
+        ("Edit operation", "Editar operación"),
+        "operation",
+        "resource op update {operation} {o_*}",
+    ),
+    action(
+        "op-delete",
+        ("Delete operation", "Eliminar operación"),
+        "operation",
+        "resource op delete {operation}",
+    ),
+    action("enable-many", ("Enable", "Habilitar"), "selected", "resource enable {selected...}"),
+    action("disable-many", ("Disable", "Deshabilitar"), "selected", "resource disable {selected...}"),
+    action("manage-many", ("Manage", "Gestionar"), "selected", "resource manage {selected...}"),
+    action(
+        "unmanage-many",
+        ("Unmanage", "Dejar de gestionar"),
+        "selected",
+        "resource unmanage {selected...}",
     ),
     // Nodes.
     action("standby", ("Standby", "Poner en standby"), "node", "node standby {node}"),
@@ -242,18 +302,18 @@ pub const ACTIONS: &[Action] = &[
         "Sustituye toda la configuración, incluidos los nodos y las ACL. La actual queda disponible como checkpoint.",
     ),
     // Constraints.
-    action(
+    preference(action(
         "prefer",
         ("Location: prefer a node", "Ubicación: preferir un nodo"),
         "resource",
         "constraint location {resource} prefers {node}={score}",
-    ),
-    action(
+    )),
+    preference(action(
         "avoid",
         ("Location: avoid a node", "Ubicación: evitar un nodo"),
         "resource",
         "constraint location {resource} avoids {node}={score}",
-    ),
+    )),
     action(
         "together",
         ("Colocation: run with a resource", "Colocación: ejecutar junto a un recurso"),
@@ -285,12 +345,12 @@ pub const ACTIONS: &[Action] = &[
         "",
         "constraint ticket set {resources...} setoptions ticket={ticket}",
     ),
-    action(
+    preference(action(
         "location-rule",
         ("Location: rule", "Ubicación: regla"),
         "resource",
         "constraint location {resource} rule score={score} {rule}",
-    ),
+    )),
     action(
         "rule-delete",
         ("Delete constraint", "Eliminar restricción"),
@@ -315,6 +375,16 @@ pub const ACTIONS: &[Action] = &[
         ("Edit parameters", "Editar parámetros"),
         "resource",
         "stonith update {resource} {o_*}",
+    ),
+    noted(
+        action(
+            "device-test",
+            ("Test connection", "Probar la conexión"),
+            "resource",
+            "stonith_admin --query={resource}",
+        ),
+        "Asks the device for its status from this node. No node is fenced; for that, use \"Test fencing\" on the page of a node.",
+        "Consulta el estado del dispositivo desde este nodo. No hace fencing de ningún nodo; para eso, use «Probar fencing» en la página de un nodo.",
     ),
     action("device-delete", ("Delete", "Eliminar"), "resource", "stonith delete {resource}"),
     action(

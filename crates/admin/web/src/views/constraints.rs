@@ -6,23 +6,13 @@ use snapshot::{Constraint, Kind, Snapshot};
 
 use super::missing;
 use crate::components::{
-    act, act_named, filter_form, link, match_count, menu, pill, places, resource_link, select, state_of,
+    act, act_named, filter_form, link, match_count, menu, pager, pill, places, resource_link, select,
+    state_of,
 };
 use crate::phrases::{self, Tone};
 use crate::{Filter, Language, Running, View, Viewer};
 
-/// The actions that create a constraint.
-const CREATE: [&str; 9] = [
-    "prefer",
-    "avoid",
-    "location-rule",
-    "together",
-    "together-set",
-    "after",
-    "order-set",
-    "ticket",
-    "ticket-set",
-];
+const PAGE_SIZE: usize = 40;
 const TYPES: [&str; 4] = ["location", "colocation", "order", "ticket"];
 
 fn type_of(constraint: &Constraint) -> &str {
@@ -69,16 +59,31 @@ pub(super) fn list(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: &V
         div.title {
             h1 { (l.say("Constraints", "Restricciones")) }
             a.a href=(View::Graph(Filter::default()).address()) { (l.say("Dependency graph", "Grafo de dependencias")) }
-            (menu(l.say("Add constraint", "Añadir restricción"), html! { @for name in CREATE { (act(viewer, view, name, &[])) } }))
+            (add_menu(None, view, viewer))
         }
         section.panel {
             div.tools {
                 (filter_form(l, view, filter, select("show", l.say("Type", "Tipo"), &filter.show, &types)))
                 (match_count(l, shown.len(), snapshot.constraints.len()))
             }
-            (table(&shown, view, viewer))
+            (table(shown.chunks(PAGE_SIZE).nth(filter.page).unwrap_or_default(), view, viewer))
+            (pager(l, filter, shown.len().div_ceil(PAGE_SIZE), View::Constraints))
         }
     }
+}
+
+/// The menu that creates a constraint, for this resource or for any.
+pub(super) fn add_menu(resource: Option<&str>, view: &View, viewer: &Viewer) -> Markup {
+    let fields = resource.map(|id| ("resource", id));
+    let section =
+        |names: &[&str]| html! { @for name in names { (act(viewer, view, name, fields.as_slice())) } };
+    let sets: &[&str] = if resource.is_none() { &["together-set", "order-set", "ticket-set"] } else { &[] };
+    let sections = [
+        section(&["prefer", "avoid", "location-rule"]),
+        section(&["together", "after", "ticket"]),
+        section(sets),
+    ];
+    menu(viewer.language.say("Add constraint", "Añadir restricción"), &sections)
 }
 
 pub(super) fn table(constraints: &[&Constraint], view: &View, viewer: &Viewer) -> Markup {
@@ -140,7 +145,7 @@ pub(super) fn one(running: &Running, id: &str, view: &View, viewer: &Viewer) -> 
                 h2.sub { (l.say("Resources", "Recursos")) }
                 ul.rows {
                     @for resource in element.resources().filter_map(|id| running.snapshot.resource(id)) {
-                        li { span { (resource_link(&resource.id)) " " (state_of(l, resource)) } span { (places(l, &resource.places)) } }
+                        li { span { (resource_link(&resource.id)) " " (state_of(l, resource)) } span { (places(l, resource)) } }
                     }
                 }
             }

@@ -9,6 +9,13 @@ use crate::{Daemon, Language, View, Viewer};
 pub(crate) fn render(view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let names: Vec<&str> = viewer.watchdogs.iter().map(|node| node.name.as_str()).collect();
+    // A node that has not answered may be in either state.
+    let any_is = |is_enabled: bool| {
+        let matches = |daemon: &Daemon| {
+            matches!(daemon.name.as_str(), "corosync" | "pacemaker") && daemon.is_enabled == is_enabled
+        };
+        viewer.watchdogs.iter().any(|node| !node.is_known || node.daemons.iter().any(matches))
+    };
     html! {
         div.title { h1 { (l.say("Nodes", "Nodos")) } (act(viewer, view, "auth", &[("nodes", &names.join(" "))])) }
         (tabs(viewer, view))
@@ -23,6 +30,10 @@ pub(crate) fn render(view: &View, viewer: &Viewer) -> Markup {
                     }
                 }
             }
+        }
+        div.acts {
+            @if any_is(false) { (act(viewer, view, "enable-all", &[])) }
+            @if any_is(true) { (act(viewer, view, "disable-all", &[])) }
         }
         @if names.is_empty() { p.soft { (l.say("No node has responded.", "Ningún nodo ha respondido.")) } }
     }

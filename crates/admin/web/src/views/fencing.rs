@@ -1,9 +1,11 @@
 //! Fence devices, fencing levels and the fencing history.
 
 use maud::{Markup, html};
-use snapshot::{Event, EventKind, Snapshot};
+use snapshot::{Event, EventKind, NodeState, Snapshot};
 
-use crate::components::{act, act_named, event_list, link, places, remedy, state_of, tabs};
+use super::resource::common_actions;
+use crate::advice::fix;
+use crate::components::{act, act_named, event_list, link, places, state_of, tabs};
 use crate::translate::Translate;
 use crate::{View, Viewer};
 
@@ -14,7 +16,9 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     let events: Vec<&Event> =
         snapshot.events.iter().filter(|event| matches!(event.what, EventKind::Fencing { .. })).collect();
     let is_off = snapshot.is_fencing_off;
-    let (switch, value) = ("stonith-enabled", if is_off { "true" } else { "false" });
+    let switch = |value, text| {
+        act_named(viewer, view, "property", &[("name", "stonith-enabled"), ("value", value)], text)
+    };
     html! {
         div.title { h1 { "Fencing" } div.acts { (act(viewer, view, "protect", &[])) (act(viewer, view, "device-create", &[])) } }
         (tabs(viewer, view))
@@ -26,10 +30,15 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
         }
         @if let Some(protection) = &snapshot.protection {
             div class={ "notice " (if protection.remedy.is_some() { "warn" } else { "ok" }) } {
-                p { strong { (protection.verdict.text(l)) "." } @if let Some(next) = &protection.remedy { " " (remedy(l, next)) } }
-                // Disabling fencing is not offered while it works.
-                @if protection.remedy.is_some() && (!devices.is_empty() || !is_off) {
-                    (act_named(viewer, view, "property", &[("name", switch), ("value", value)], if is_off { l.say("Enable fencing", "Habilitar el fencing") } else { l.say("Disable fencing (testing only)", "Deshabilitar el fencing (solo para pruebas)") }))
+                p { (protection.verdict.text(l)) "." }
+                @if is_off && !devices.is_empty() {
+                    (switch("true", l.say("Enable fencing", "Habilitar el fencing")))
+                } @else if let Some(next) = &protection.remedy {
+                    (fix(viewer, view, next))
+                    // With a device or an unclean node, disabling fencing would be the dangerous way out of a failure.
+                    @if !is_off && devices.is_empty() && snapshot.nodes.iter().all(|node| node.state != NodeState::Lost) {
+                        (switch("false", l.say("Disable fencing (testing only)", "Deshabilitar el fencing (solo para pruebas)")))
+                    }
                 }
             }
         }
@@ -39,7 +48,8 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
                 @for one in &devices {
                     li {
                         span { (link(&View::Resource(one.id.clone()), &one.id)) " " (state_of(l, one)) " " small { (one.agent) } }
-                        span { (places(l, &one.places)) }
+                        span { (places(l, one)) }
+                        div.acts { (common_actions(one, view, viewer)) }
                     }
                 }
             }

@@ -1,6 +1,7 @@
 //! The end of a node's log.
 
 use maud::{Markup, html};
+use snapshot::history::Severity;
 
 use super::unavailable;
 use crate::components::{filter_form, link, select};
@@ -9,22 +10,31 @@ use crate::{Details, Filter, View, Viewer};
 
 const SOURCES: [(&str, &str); 3] = [("", "Pacemaker"), ("corosync", "Corosync"), ("pcsd", "pcsd")];
 
-/// The colour of a line, by the syslog level that Pacemaker and Corosync write into it.
-fn class(line: &str) -> Option<&'static str> {
-    let mut words =
-        line.split_whitespace().take(9).map(|word| word.trim_end_matches(':').to_ascii_lowercase());
-    let level = words.find_map(|word| match word.as_str() {
-        "emerg" | "alert" | "crit" | "error" => Some(Some("bad")),
-        "warning" => Some(Some("warn")),
-        "notice" | "info" | "debug" => Some(None),
-        _ => None,
-    });
-    level.flatten()
+/// The severity of a line, by the level that the daemons write into it.
+pub(crate) fn severity(line: &str) -> Severity {
+    for word in line.split_whitespace().take(9) {
+        match word.trim_end_matches(':').to_ascii_lowercase().as_str() {
+            "emerg" | "alert" | "crit" | "error" => return Severity::Error,
+            "warning" => return Severity::Warning,
+            "notice" | "info" | "debug" => break,
+            _ => {}
+        }
+    }
+    Severity::Info
 }
 
 pub(super) fn render(node: &str, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let controls = html! { input type="hidden" name="id" value=(node); (select("show", l.say("Log", "Registro"), &filter.show, &SOURCES)) };
+    let levels = [
+        ("", l.say("All severities", "Cualquier gravedad")),
+        ("warning", l.say("Warnings and errors", "Avisos y errores")),
+        ("error", l.say("Errors", "Errores")),
+    ];
+    let controls = html! {
+        input type="hidden" name="id" value=(node);
+        (select("show", l.say("Log", "Registro"), &filter.show, &SOURCES))
+        (select("level", l.say("Severity", "Gravedad"), &filter.level, &levels))
+    };
     html! {
         div.title { h1 { (l.say("Log of ", "Registro de ")) (link(&View::Node(node.into()), node)) } }
         // Live updates leave the log alone, so that it does not move while it is being read.
@@ -40,7 +50,10 @@ pub(super) fn render(node: &str, filter: &Filter, view: &View, viewer: &Viewer) 
                     @let (count, source) = (log.lines.len(), &log.source);
                     section.panel {
                         h2.sub { (say!(l, "{source}, newest first. Lines: {count}", "{source}, de más reciente a más antigua. Líneas: {count}")) }
-                        pre.lines { @for line in log.lines.iter().rev() { span class=[class(line)] { (line) } } }
+                        pre.lines { @for line in log.lines.iter().rev() {
+                            @let severity = severity(line);
+                            span.bad[severity == Severity::Error].warn[severity == Severity::Warning] { (line) }
+                        } }
                     }
                 } @else { (unavailable(viewer)) }
             }

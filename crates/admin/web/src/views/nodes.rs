@@ -4,7 +4,9 @@ use maud::{Markup, html};
 use snapshot::{Collection, Node, NodeKind, NodeState, Resource, Snapshot};
 
 use super::missing;
-use crate::components::{act, link, menu, pairs, pill, recent_events, resource_link, state_of, tabs};
+use crate::components::{
+    act, folded_rows, link, menu, pairs, pill, recent_events, resource_link, state_of, tabs,
+};
 use crate::language::say;
 use crate::phrases::{self, Tone};
 use crate::{Filter, Language, View, Viewer};
@@ -76,7 +78,10 @@ pub(super) fn list(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Markup 
                 } }
             }
         }
-        div.acts { @for name in ["start-all", "stop-all", "enable-all", "disable-all"] { (act(viewer, view, name, &[])) } }
+        div.acts {
+            @if snapshot.nodes.iter().any(|node| node.kind == NodeKind::Member && !node.state.is_there()) { (act(viewer, view, "start-all", &[])) }
+            (act(viewer, view, "stop-all", &[]))
+        }
     }
 }
 
@@ -84,18 +89,18 @@ fn actions(node: &Node, view: &View, viewer: &Viewer) -> Markup {
     let act = |action: &str| act(viewer, view, action, &[("node", &node.name)]);
     // Other nodes do not run Corosync; their connection resource starts and stops them.
     let is_member = node.kind == NodeKind::Member;
-    let more = html! {
-        (act("attribute")) (act("utilization")) (act("fence")) (act("fence-test"))
-        @if node.state == NodeState::Lost { (act("confirm")) }
-        @if is_member { (act("node-remove")) }
-    };
+    let more = [
+        html! { (act("attribute")) (act("utilization")) },
+        html! { (act("fence")) (act("fence-test")) @if node.state == NodeState::Lost { (act("confirm")) } },
+        html! { @if is_member { (act("node-remove")) } },
+    ];
     html! {
         (act(if node.is_standby { "unstandby" } else { "standby" }))
         (act(if node.is_maintenance { "unmaintenance" } else { "maintenance" }))
         @if is_member { (act(if node.state.is_there() { "node-stop" } else { "node-start" })) }
         @if node.state.is_there() { (act("down")) }
         (log_button(node, viewer))
-        (menu(viewer.language.say("More", "Más"), more))
+        (menu(viewer.language.say("More", "Más"), &more))
     }
 }
 
@@ -104,7 +109,8 @@ pub(super) fn one(snapshot: &Snapshot, name: &str, view: &View, viewer: &Viewer)
     let Some(node) = snapshot.node(name) else { return missing(viewer, name, &View::Nodes) };
     let (tone, state) = phrases::node_state(l, node.state);
     let events: Vec<_> = snapshot.events.iter().filter(|event| event.node == name).collect();
-    let resources = resources(snapshot, node);
+    let row = |one: &Resource| html! { (resource_link(&one.id)) (state_of(l, one)) };
+    let resources: Vec<Markup> = resources(snapshot, node).into_iter().map(row).collect();
     html! {
         div.title { h1 { (node.name) } (pill(tone, state)) }
         p.soft { (facts(l, snapshot, node, true)) }
@@ -117,7 +123,7 @@ pub(super) fn one(snapshot: &Snapshot, name: &str, view: &View, viewer: &Viewer)
         div.columns {
             section.panel {
                 h2 { (l.say("Resources", "Recursos")) }
-                ul.rows { @for one in &resources { li { (resource_link(&one.id)) (state_of(l, one)) } } }
+                (folded_rows(l, &resources))
                 @if resources.is_empty() { p.soft { (l.say("No resources run on this node.", "No se ejecuta ningún recurso en este nodo.")) } }
             }
             section.panel {

@@ -5,17 +5,16 @@ use simulate::why::Reason;
 use snapshot::{Collection, Node, NodeKind, NodeState, Resource, Snapshot, State, Warning, Weight};
 use status::Remedy;
 
-use crate::components::{
-    act, act_named, link, pill, recent_events, remedy, resource_link, state_of, warning,
-};
+use crate::advice::{fix, warning};
+use crate::components::{act, act_named, link, pill, recent_events, resource_link, state_of};
 use crate::language::say;
 use crate::phrases::{self, Tone, resource_state};
 use crate::translate::Translate;
 use crate::{Filter, Language, View, Viewer};
 
 const EVENTS_MAX: usize = 8;
-/// Further warnings are collapsed.
-const WARNINGS_MAX: usize = 4;
+/// Further warnings are collapsed, unless they are serious.
+const WARNINGS_MAX: usize = 3;
 /// The most top-level resources on a node's card. The node's own page has them all.
 const CARD_RESOURCES_MAX: usize = 5;
 /// In a cluster with more primitives than this, the cards do not list the members of groups.
@@ -28,16 +27,16 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     let l = viewer.language;
     let services = super::services(snapshot);
     let events: Vec<_> = snapshot.events.iter().take(EVENTS_MAX).collect();
-    let warnings: Vec<_> = snapshot
-        .warnings
-        .iter()
-        .filter(|one| one.weight == Weight::Serious || !snapshot.is_repeated(one))
-        .collect();
+    let (serious, mut warnings): (Vec<&Warning>, Vec<_>) =
+        snapshot.warnings.iter().partition(|one| one.weight == Weight::Serious);
+    warnings.retain(|one| !snapshot.is_repeated(one));
     let (first, more) = warnings.split_at(warnings.len().min(WARNINGS_MAX));
     let is_detailed = services.len() <= DETAILED_MAX;
     html! {
         h1.unseen { (snapshot.cluster_name) }
         (tiles(l, snapshot, &services))
+        @if !serious.is_empty() { ul.notices { @for one in serious { (warning(viewer, view, one)) } } }
+        (problems(snapshot, &services, view, viewer))
         @if !first.is_empty() { ul.notices { @for one in first { (warning(viewer, view, one)) } } }
         @if !more.is_empty() {
             details {
@@ -47,7 +46,6 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
         }
         div.overview.small[is_detailed && snapshot.nodes.len() <= 3] {
             div.now {
-                (problems(snapshot, &services, view, viewer))
                 section.panel aria-label=(l.say("Nodes and their resources", "Nodos y sus recursos")) {
                     (addresses(l, &services))
                     // The replicas of a bundle appear on the cards of their hosts.
@@ -176,7 +174,7 @@ fn problems(snapshot: &Snapshot, services: &[&Resource], view: &View, viewer: &V
                                 (state_of(l, one)) " " (resource_link(&one.id))
                                 @if let Some(failure) = one.failures.first() { p { (phrases::failure(l, failure)) } }
                             }
-                            (act(viewer, view, "cleanup", &[("resource", &one.id)]))
+                            (fix(viewer, view, &Remedy::CleanUpResource(one.id.clone())))
                         }
                     }
                     @for cause in &causes {
@@ -184,17 +182,11 @@ fn problems(snapshot: &Snapshot, services: &[&Resource], view: &View, viewer: &V
                             div {
                                 (stopped()) " " (names(&cause.stopped))
                                 @if !is_stated_by_warning(snapshot, cause.reason) {
-                                    p { (l.say("Reason: ", "Motivo: ")) (cause.reason.kind.text(l)) "." @if let Some(fix) = cause.remedy() { " " (remedy(l, fix)) } }
+                                    p { (l.say("Reason: ", "Motivo: ")) (cause.reason.kind.text(l)) "." }
                                 }
                                 @if !cause.following.is_empty() { p { (l.say("Stopped as a result: ", "Detenidos como consecuencia: ")) (names(&cause.following)) } }
                             }
-                            @match cause.remedy() {
-                                Some(Remedy::CleanUpResource(id)) => (act(viewer, view, "cleanup", &[("resource", id)])),
-                                Some(Remedy::ClearResource(id)) => (act(viewer, view, "clear", &[("resource", id)])),
-                                Some(Remedy::EnableResource(id)) => (act(viewer, view, "enable", &[("resource", id)])),
-                                Some(Remedy::EndStandby(node)) => (act(viewer, view, "unstandby", &[("node", node)])),
-                                _ => {}
-                            }
+                            @if let Some(next) = cause.remedy().filter(|_| !is_stated_by_warning(snapshot, cause.reason)) { (fix(viewer, view, next)) }
                         }
                     }
                     @if !unexplained.is_empty() { li { div { (stopped()) " " (names(&unexplained)) } } }

@@ -10,8 +10,9 @@ use simulate::why::{self, Answer};
 use snapshot::{Collection, Event, EventKind, Resource, Snapshot};
 
 use super::{constraints, missing};
+use crate::advice::fix;
 use crate::components::{
-    act, link, menu, pairs, pill, places, recent_events, remedy, resource_link, state_of, time,
+    act, act_named, act_on, link, menu, pairs, pill, places, recent_events, resource_link, state_of, time,
 };
 use crate::graph::{self, Graph, subtree};
 use crate::language::say;
@@ -22,7 +23,7 @@ use crate::{Filter, Language, Running, View, Viewer};
 /// The most members or instances whose reasons are shown.
 const ANSWERS_MAX: usize = 16;
 const NEIGHBOURS_MAX: usize = 12;
-const EVENTS_MAX: usize = 20;
+const EVENTS_MAX: usize = 10;
 
 pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
@@ -61,7 +62,7 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
         div.beside {
             section.panel {
                 dl {
-                    dt { (l.say("Node", "Nodo")) } dd { (places(l, &resource.places)) }
+                    dt { (l.say("Node", "Nodo")) } dd { (places(l, resource)) }
                     (since(viewer, resource, &events))
                     @for failure in &resource.failures {
                         dt { (l.say("Failure", "Fallo")) }
@@ -75,16 +76,17 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
                         dt { (l.say("Availability", "Disponibilidad")) } dd { (link(&View::Timeline(Filter::search(id)), l.say("Timeline", "Cronología"))) }
                     }
                 }
-                (why(running, resource, viewer))
-                @if !resource.members.is_empty() {
-                    h2.sub { (l.say("Members", "Miembros")) }
-                    ul.rows { @for member in &resource.members { li { (resource_link(&member.id)) (state_of(l, member)) } } }
-                }
+                (why(running, resource, view, viewer))
+                (members(resource, view, viewer))
                 (configuration(l, resource, &running.snapshot.secrets))
             }
             (neighbourhood(l, running, id))
         }
-        section.panel { h2 { (l.say("Constraints", "Restricciones")) } (constraints::table(&constraints, view, viewer)) }
+        @if resource.collection == Collection::None { (operations(running, resource, view, viewer)) }
+        section.panel {
+            div.title { h2 { (l.say("Constraints", "Restricciones")) } (constraints::add_menu(Some(id), view, viewer)) }
+            (constraints::table(&constraints, view, viewer))
+        }
         (recent_events(viewer, &events, EVENTS_MAX, Filter::search(if resource.members.is_empty() { id } else { "" })))
     }
 }
@@ -94,13 +96,71 @@ fn configuration(l: Language, resource: &Resource, secrets: &Secrets) -> Markup 
         (pairs(l.say("Parameters", "Parámetros"), &resource.shown_options(secrets)))
         (pairs(l.say("Meta attributes", "Metaatributos"), &resource.meta))
         (pairs(l.say("Utilization", "Utilización"), &resource.utilization))
-        @if !resource.operations.is_empty() {
-            h2.sub { (l.say("Operations", "Operaciones")) }
-            dl { @for one in &resource.operations {
-                @let interval = (!matches!(one.interval.as_str(), "" | "0" | "0s")).then(|| format!("interval={}", one.interval));
-                @let timeout = (!one.timeout.is_empty()).then(|| format!("timeout={}", one.timeout));
-                dt { (one.name) } dd { (interval.into_iter().chain(timeout).collect::<Vec<_>>().join(" ")) }
+    }
+}
+
+fn members(resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
+    let (l, all) = (viewer.language, &resource.members);
+    let title = match resource.collection {
+        Collection::Group => {
+            l.say("Members, in the order in which they start", "Miembros, en el orden en que se inician")
+        }
+        _ => l.say("Members", "Miembros"),
+    };
+    let shift = |action, member: &Resource, side, neighbour: &Resource| {
+        act(viewer, view, action, &[("resource", &member.id), ("group", &resource.id), (side, &neighbour.id)])
+    };
+    html! {
+        @if !all.is_empty() {
+            h2.sub { (title) }
+            ul.rows { @for (at, member) in all.iter().enumerate() {
+                li {
+                    span { (resource_link(&member.id)) " " (state_of(l, member)) }
+                    span.buttons {
+                        @if let Some(previous) = all[..at].last() { (shift("member-up", member, "before", previous)) }
+                        @if let Some(next) = all.get(at + 1) { (shift("member-down", member, "after", next)) }
+                    }
+                }
             } }
+        }
+    }
+}
+
+fn operations(running: &Running, resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    let configured = cib_model::resource::Resource::find(&running.cib, &resource.id);
+    let own: Vec<_> = configured.into_iter().flat_map(|primitive| primitive.operations()).collect();
+    // These come from a template or from the cluster itself, and cannot be edited here.
+    let inherited = resource.operations.iter().filter(|one| {
+        !own.iter().any(|own| own.name() == one.name && own.interval().unwrap_or_default() == one.interval)
+    });
+    let text = |name: &str, options: &[(&str, &str)]| {
+        html! {
+            span {
+                strong { (name) }
+                @for (name, value) in options.iter().filter(|option| !matches!(option, (_, "") | ("interval", "0" | "0s"))) { " " span.soft { (name) "=" } (value) }
+            }
+        }
+    };
+    html! {
+        section.panel #operations {
+            div.title {
+                h2 { (l.say("Operations", "Operaciones")) }
+                @if configured.is_some() && !resource.is_fence_device { (act_on(viewer, view, "op-add", &resource.id)) }
+            }
+            ul.rows {
+                @for one in &own {
+                    @let level = ("OCF_CHECK_LEVEL", one.check_level().unwrap_or_default());
+                    li {
+                        (text(one.name(), &[one.properties(), vec![level]].concat()))
+                        span.buttons {
+                            (act_named(viewer, view, "op-update", &[("operation", one.id())], l.say("Edit", "Editar")))
+                            (act_named(viewer, view, "op-delete", &[("operation", one.id())], l.say("Delete", "Eliminar")))
+                        }
+                    }
+                }
+                @for one in inherited { li { (text(&one.name, &[("interval", &one.interval), ("timeout", &one.timeout)])) } }
+            }
         }
     }
 }
@@ -132,43 +192,59 @@ fn since(viewer: &Viewer, resource: &Resource, events: &[&Event]) -> Markup {
     html! { @if let Some(start) = events.iter().find(is_start) { dt { (viewer.language.say("Since", "Desde")) } dd { (time(viewer, start.at_s)) } } }
 }
 
-fn actions(resource: &Resource, parent: Option<&Resource>, view: &View, viewer: &Viewer) -> Markup {
-    let id = resource.id.as_str();
-    let own = |name: &str| act(viewer, view, name, &[("resource", id)]);
-    if resource.is_fence_device {
-        return html! {
-            (own("device-update")) (own(if resource.is_disabled { "enable" } else { "disable" })) (own("cleanup"))
-            (own("refresh")) (own("meta")) (own("device-delete"))
-        };
-    }
-    let is_primitive = resource.collection == Collection::None;
-    let more = html! {
-        (own("ban")) (own("clear")) (own("prefer")) (own("avoid")) (own("together")) (own("after"))
-        (own("location-rule")) (own("ticket")) (own("meta")) @if is_primitive { (own("demand")) } (own("refresh"))
-        (own(if resource.is_managed { "unmanage" } else { "manage" }))
-        @match (resource.collection, parent) {
-            (Collection::Clone | Collection::Promotable, _) => (own("unclone")),
-            (Collection::None | Collection::Group, None) => { (own("clone")) (own("promotable")) @if is_primitive { (own("group")) } }
-            (_, Some(group)) if group.collection == Collection::Group => (act(viewer, view, "ungroup", &[("resource", id), ("group", &group.id)])),
-            _ => {}
-        }
-        (own("delete"))
-    };
+/// The actions that both the resource's page and its row in a list offer.
+pub(super) fn common_actions(resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
+    let own = |name: &str| act_on(viewer, view, name, &resource.id);
     html! {
-        @if resource.is_disabled { (own("enable")) } @else { (own("move")) (own("disable")) (own("restart")) }
-        @if is_primitive { (own("update")) }
+        @if resource.is_fence_device {
+            (own("device-update")) (own(if resource.is_disabled { "enable" } else { "device-test" }))
+        } @else {
+            @if !resource.is_disabled && !resource.places.is_empty() { (own("move")) (own("restart")) }
+            (own(if resource.is_disabled { "enable" } else { "disable" }))
+            @if resource.collection == Collection::None { (own("update")) }
+        }
         @if subtree(resource).iter().any(|one| !one.failures.is_empty()) { (own("cleanup")) }
-        (menu(viewer.language.say("More", "Más"), more))
     }
 }
 
+fn actions(resource: &Resource, parent: Option<&Resource>, view: &View, viewer: &Viewer) -> Markup {
+    let id = resource.id.as_str();
+    let own = |name: &str| act_on(viewer, view, name, id);
+    let is_primitive = resource.collection == Collection::None;
+    let structure = match (resource.collection, parent) {
+        (Collection::Clone | Collection::Promotable, _) => own("unclone"),
+        (Collection::None | Collection::Group, None) => {
+            html! { @if is_primitive { (own("group")) } (own("clone")) (own("promotable")) }
+        }
+        (_, Some(group)) if group.collection == Collection::Group => {
+            act(viewer, view, "ungroup", &[("resource", id), ("group", &group.id)])
+        }
+        _ => html! {},
+    };
+    let more = if resource.is_fence_device {
+        vec![
+            html! { @if !resource.is_disabled { (own("disable")) } (own("refresh")) (own("meta")) },
+            own("device-delete"),
+        ]
+    } else {
+        vec![
+            html! { (own("ban")) (own("clear")) },
+            html! { (own(if resource.is_managed { "unmanage" } else { "manage" })) (own("refresh")) },
+            html! { (own("meta")) @if is_primitive { (own("demand")) } },
+            structure,
+            own("delete"),
+        ]
+    };
+    html! { (common_actions(resource, view, viewer)) (menu(viewer.language.say("More", "Más"), &more)) }
+}
+
 /// The scheduler's reasons for the resource's placement.
-fn why(running: &Running, resource: &Resource, viewer: &Viewer) -> Markup {
+fn why(running: &Running, resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
     let options = Settings { now_s: viewer.now_s, zone: viewer.zone, ..Settings::default() };
     let decision = schedule(Arc::clone(&running.cib), &options).ok();
     let answers = decision.and_then(|decision| why::explain(&decision, &resource.id)).unwrap_or_default();
     html! {
-        @for (index, answer) in answers.iter().take(ANSWERS_MAX).enumerate() { (placement(viewer.language, &running.snapshot, answer, index == 0)) }
+        @for (index, answer) in answers.iter().take(ANSWERS_MAX).enumerate() { (placement(&running.snapshot, answer, index == 0, view, viewer)) }
     }
 }
 
@@ -183,7 +259,8 @@ fn cause(l: Language, snapshot: &Snapshot, reason: &why::Reason) -> String {
 }
 
 /// The score on each node. Nodes with the same score and reasons share a line.
-fn placement(l: Language, snapshot: &Snapshot, answer: &Answer, is_first: bool) -> Markup {
+fn placement(snapshot: &Snapshot, answer: &Answer, is_first: bool, view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
     let explanation = |group: &why::NodeGroup<'_>| {
         // The default score of zero explains nothing.
         let steps = group
@@ -211,7 +288,7 @@ fn placement(l: Language, snapshot: &Snapshot, answer: &Answer, is_first: bool) 
                 }
             }
             ul {
-                @for reason in &answer.reasons { li { (reason.kind.text(l)) @if let Some(fix) = &reason.remedy { " " (remedy(l, fix)) } } }
+                @for reason in &answer.reasons { li { (reason.kind.text(l)) @if let Some(next) = &reason.remedy { " " (fix(viewer, view, next)) } } }
                 @for group in answer.node_groups() { li { strong { (group.nodes.join(", ")) } (explanation(&group)) } }
             }
         }

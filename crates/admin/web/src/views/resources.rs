@@ -4,19 +4,39 @@ use cib_model::secrets::Secrets;
 use maud::{Markup, html};
 use snapshot::{Collection, Resource, Snapshot, State};
 
+use super::resource::common_actions;
+use crate::actions::find;
 use crate::components::{
-    act, filter_form, match_count, node_select, pill, places, resource_link, select, state_of, tabs,
+    act, act_on, filter_form, match_count, node_select, pager, pill, places, resource_link, row_menu, select,
+    state_of, tabs,
 };
 use crate::graph::subtree;
+use crate::language::say;
 use crate::phrases::{self, Tone};
 use crate::translate::Translate;
 use crate::{Filter, Language, View, Viewer};
 
+/// With more primitives than this, groups and clones are folded and problems come first.
+const UNFOLDED_MAX: usize = 20;
+/// The top-level resources on one page.
+const PAGE_SIZE: usize = 25;
+/// The actions for the selected rows.
+const BULK_ACTIONS: [&str; 4] = ["enable-many", "disable-many", "manage-many", "unmanage-many"];
+
 pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let services = || snapshot.resources.iter().filter(|one| !one.is_fence_device);
-    let rows: Vec<(&Resource, usize)> =
-        services().flat_map(|top| rows(top, "", 0, filter, &snapshot.secrets)).collect();
+    let mut trees: Vec<_> = services()
+        .map(|top| rows(top, "", 0, filter, &snapshot.secrets))
+        .filter(|rows| !rows.is_empty())
+        .collect();
+    let matching = trees.iter().flatten().filter(|(one, _)| one.members.is_empty()).count();
+    let is_long = matching > UNFOLDED_MAX;
+    if is_long {
+        trees.sort_by_key(|rows| !needs_attention(rows[0].0));
+    }
+    let bulk: Vec<_> =
+        BULK_ACTIONS.into_iter().filter_map(find).filter(|action| viewer.rights.permit(action)).collect();
     let all = services().flat_map(subtree).filter(|one| one.members.is_empty()).count();
     let states = [
         ("", l.say("All states", "Todos los estados")),
@@ -30,12 +50,28 @@ pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: 
         div.title { h1 { (l.say("Resources", "Recursos")) } (act(viewer, view, "create", &[])) }
         (tabs(viewer, view))
         section.panel {
-            div.tools { (filter_form(l, view, filter, controls)) (match_count(l, rows.iter().filter(|(one, _)| one.members.is_empty()).count(), all)) }
-            table.resources {
-                thead { tr { th { (l.say("Name", "Nombre")) } th { (l.say("State", "Estado")) } th { (l.say("Node", "Nodo")) } th { (l.say("Type", "Tipo")) } } }
-                tbody { @for (one, depth) in &rows { (row(l, one, *depth)) } }
+            div.tools { (filter_form(l, view, filter, controls)) (match_count(l, matching, all)) }
+            form.selection action=(view.action()) {
+                @for (name, value) in view.query() { input type="hidden" name=(name) value=(value); }
+                table.resources {
+                    thead { tr {
+                        th { (l.say("Name", "Nombre")) } th { (l.say("State", "Estado")) } th { (l.say("Node", "Nodo")) } th { (l.say("Type", "Tipo")) }
+                        th { span.unseen { (l.say("Actions", "Acciones")) } }
+                    } }
+                    @for tree in trees.chunks(PAGE_SIZE).nth(filter.page).unwrap_or_default() {
+                        tbody { @for (one, depth) in tree {
+                            @let folded = if is_long && *depth == 0 && !needs_attention(one) { tree.len() - 1 } else { 0 };
+                            tr.member[*depth > 0] { (name_cell(l, one, *depth, folded, !bulk.is_empty())) (cells(one, view, viewer)) }
+                        } }
+                    }
+                }
+                div.acts.bulk {
+                    span { (l.say("Selected resources:", "Recursos seleccionados:")) }
+                    @for action in &bulk { button.a name="do" value=(action.name) { (action.title(l)) } }
+                }
             }
-            @if rows.is_empty() { p.soft { (l.say("No resources.", "No hay recursos.")) } }
+            (pager(l, filter, trees.len().div_ceil(PAGE_SIZE), View::Resources))
+            @if trees.is_empty() { p.soft { (l.say("No resources.", "No hay recursos.")) } }
         }
     }
 }
@@ -80,22 +116,33 @@ fn matches(resource: &Resource, names: &str, filter: &Filter, secrets: &Secrets)
         && filter.matches(|| format!("{names} {} {}", resource.agent, values()))
 }
 
-fn row(l: Language, resource: &Resource, depth: usize) -> Markup {
-    // The member of a clone shows the nodes.
-    let is_clone = matches!(resource.collection, Collection::Clone | Collection::Promotable);
+fn needs_attention(resource: &Resource) -> bool {
+    subtree(resource).iter().any(|one| one.is_in_trouble() || !one.failures.is_empty())
+}
+
+/// `folded` is the number of following rows that the style sheet hides until the user unfolds them.
+fn name_cell(l: Language, resource: &Resource, depth: usize, folded: usize, is_selectable: bool) -> Markup {
+    let id = &resource.id;
     html! {
-        tr.member[depth > 0] {
-            th scope="row" class={ "in" (depth.min(3)) } { (resource_link(&resource.id)) }
-            td {
-                (state_of(l, resource))
-                @if !resource.is_managed { " " (pill(Tone::Warn, l.say("Unmanaged", "No gestionado"))) }
-                @if !resource.failures.is_empty() && !resource.is_in_trouble() { " " (pill(Tone::Warn, l.say("Failures", "Fallos"))) }
-            }
-            td {
-                @if let Some(reason) = &resource.reason { small { (reason.kind.text(l)) } }
-                @else if !is_clone { (places(l, &resource.places)) }
-            }
-            td.soft { (phrases::kind(l, resource)) }
+        th scope="row" class={ "in" (depth.min(3)) } {
+            @if is_selectable { input type="checkbox" name="selected[]" value=(id) aria-label=(say!(l, "Select {id}", "Seleccionar {id}")); }
+            (resource_link(id))
+            @if folded > 0 { details.fold { summary { (folded) " " (if folded == 1 { l.say("member", "miembro") } else { l.say("members", "miembros") }) } } }
         }
+    }
+}
+
+fn cells(resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    let actions = [common_actions(resource, view, viewer), act_on(viewer, view, "delete", &resource.id)];
+    html! {
+        td {
+            (state_of(l, resource))
+            @if !resource.is_managed { " " (pill(Tone::Warn, l.say("Unmanaged", "No gestionado"))) }
+            @if !resource.failures.is_empty() && !resource.is_in_trouble() { " " (pill(Tone::Warn, l.say("Failures", "Fallos"))) }
+        }
+        td { @if let Some(reason) = &resource.reason { small { (reason.kind.text(l)) } } @else { (places(l, resource)) } }
+        td.soft { (phrases::kind(l, resource)) }
+        td.buttons { (row_menu(l, &resource.id, &actions)) }
     }
 }

@@ -1,0 +1,159 @@
+//! Loads what a form offers and edits: agents, their parameters, and the current values.
+
+use std::collections::BTreeMap;
+
+use admin::agent::Library;
+use admin::constraint::Editable;
+use admin::{AgentDirs, Force};
+use cib_model::resource::Resource;
+use serde_json::{Value, json};
+use web::panel::Stage;
+use web::{Agent, ClusterState, Form, Panel, Parameter};
+
+use crate::auth::user::User;
+use crate::state::AppState;
+use crate::ui::actions::{PREVIEW_TIMEOUT, snapshot};
+use crate::ui::live_state::Observed;
+use crate::worker::client::{self, Call};
+use crate::worker::operation::Operation;
+
+pub async fn load(shared: &AppState, user: &User, shown: &Observed, panel: &mut Panel) {
+    let options = |parameters| Agent { parameters, ..Agent::default() };
+    match panel.action.name {
+        "constraint-update" => {
+            panel.agent = constraint_options(shown, &panel.form)
+                .map(|all| options(all.into_iter().map(parameter).collect()));
+        }
+        "op-add" | "op-update" => {
+            panel.agent = Some(options(operation_options(panel.action.name == "op-add")))
+        }
+        "property" => panel.names = properties(user).await,
+        _ => load_agent(shared, user, shown, panel).await,
+    }
+}
+
+async fn load_agent(shared: &AppState, user: &User, shown: &Observed, panel: &mut Panel) {
+    let is_device = panel.action.is_for_fence_device();
+    if panel.action.creates() {
+        panel.agents = agents(shared, user, is_device).await;
+    }
+    let Some(mut name) = panel.agent_name(snapshot(shown)) else { return };
+    if is_device && panel.agents.contains(&format!("fence_{name}")) {
+        name = format!("fence_{name}");
+    }
+    match agent(shared, user, name, is_device).await {
+        Ok((name, agent)) => panel.set_agent(&name, agent),
+        Err(reason) if panel.action.creates() || panel.parameters().is_empty() => {
+            panel.stage = Stage::NoAgent { reason }
+        }
+        // The preview reports the error, which can be overridden.
+        Err(_) => {}
+    }
+}
+
+/// The full name and the metadata of an agent.
+async fn agent(
+    shared: &AppState,
+    user: &User,
+    name: String,
+    is_device: bool,
+) -> Result<(String, Agent), String> {
+    let (name, parts) = if is_device {
+        let kind = name.trim_start_matches("stonith:");
+        (kind.to_string(), json!({"standard": "stonith", "type": kind}))
+    } else {
+        let resolve =
+            move || Library::new(&AgentDirs::default()).resolve(&name).map_err(|report| report.to_string());
+        let full = tokio::task::spawn_blocking(resolve).await.map_err(|error| error.to_string())??;
+        (full.to_string(), json!({"standard": full.class, "provider": full.provider, "type": full.kind}))
+    };
+    let call = Call::new("resource_agent.get_agent_metadata", json!({"agent_name": parts}));
+    let outcome = client::call(&shared.directory, user, &call).await;
+    if !outcome.is_success() {
+        return Err(outcome.reasons());
+    }
+    Ok((name, serde_json::from_value(outcome.result).map_err(|error| error.to_string())?))
+}
+
+fn operation_options(is_new: bool) -> Vec<Parameter> {
+    let option = |name: &str, choices: &[&str]| Parameter {
+        name: name.into(),
+        enum_values: Some(choices.iter().map(ToString::to_string).collect()),
+        ..Parameter::default()
+    };
+    let mut options = vec![
+        option("interval", &[]),
+        option("timeout", &[]),
+        option("on-fail", admin::validation::ON_FAIL),
+        option("role", &["Started", "Stopped", "Promoted", "Unpromoted"]),
+        option("enabled", &["true", "false"]),
+        option("start-delay", &[]),
+    ];
+    if is_new {
+        options.push(option("OCF_CHECK_LEVEL", &[]));
+    }
+    options
+}
+
+/// The options of the constraint that a form names.
+fn constraint_options(shown: &Observed, form: &Form) -> Option<Vec<Editable>> {
+    let ClusterState::Running(running) = &shown.scene else { return None };
+    admin::constraint::editable(&running.cib, form.text("constraint"))
+}
+
+/// The present options of the constraint or operation, or parameters of the resource, that a form names.
+pub fn current(shown: &Observed, form: &Form) -> Vec<(String, String)> {
+    if let Some(options) = constraint_options(shown, form) {
+        return options.into_iter().map(|option| (option.name.into(), option.value)).collect();
+    }
+    if form.text("do").starts_with("op-")
+        && let ClusterState::Running(running) = &shown.scene
+    {
+        let all = Resource::all(&running.cib).flat_map(Resource::operations);
+        let options = all.filter(|one| one.id() == form.text("operation")).flat_map(|one| one.properties());
+        return options.map(|(name, value)| (name.into(), value.into())).collect();
+    }
+    let Some(snapshot) = snapshot(shown) else { return Vec::new() };
+    let mut options =
+        snapshot.resource(form.text("resource")).map(|one| one.options.clone()).unwrap_or_default();
+    // The form recognizes the other secrets by itself.
+    for (name, value) in options.iter_mut().filter(|(name, _)| snapshot.secrets.private.contains(name)) {
+        *value = snapshot.secrets.shown(name, value).into();
+    }
+    options
+}
+
+fn parameter(option: Editable) -> Parameter {
+    Parameter {
+        name: option.name.into(),
+        default: option.default.map(str::to_string),
+        enum_values: Some(option.choices.iter().map(ToString::to_string).collect()),
+        required: option.default.is_none(),
+        ..Parameter::default()
+    }
+}
+
+async fn call(shared: &AppState, user: &User, name: &str, params: Value) -> Option<Value> {
+    let ended = client::call(&shared.directory, user, &Call::new(name, params)).await;
+    ended.is_success().then_some(ended.result)
+}
+
+async fn agents(shared: &AppState, user: &User, devices: bool) -> Vec<String> {
+    let all = call(shared, user, "resource_agent.get_agents_list", json!({})).await.unwrap_or_default();
+    let names = all["names"].as_array().into_iter().flatten();
+    names
+        .filter(|name| (name["standard"] == "stonith") == devices)
+        .map(|name| {
+            let parts = if devices { vec!["type"] } else { vec!["standard", "provider", "type"] };
+            let parts: Vec<&str> = parts.iter().filter_map(|part| name[*part].as_str()).collect();
+            parts.join(":")
+        })
+        .collect()
+}
+
+/// The cluster properties, with their descriptions.
+async fn properties(user: &User) -> Vec<Parameter> {
+    let outcome = client::run(user, Operation::PropertyDefinitions, Force::default(), PREVIEW_TIMEOUT).await;
+    let all = serde_json::from_value::<BTreeMap<String, Parameter>>(outcome.result);
+    all.map(|all| all.into_values().collect()).unwrap_or_default()
+}

@@ -1,0 +1,107 @@
+//! Warnings, and the buttons that lead from a remedy to its form or view.
+
+use maud::{Markup, html};
+use snapshot::{Warning, WarningKind, Weight};
+use status::Remedy;
+use status::silenced::Topic;
+
+use crate::components::{act, act_named, act_on, remedy};
+use crate::language::say;
+use crate::phrases::Tone;
+use crate::translate::Translate;
+use crate::{Filter, View, Viewer};
+
+/// The button for a remedy. Its command is shown instead if it needs a shell, or the viewer lacks the permission.
+pub fn fix(viewer: &Viewer, view: &View, next: &Remedy) -> Markup {
+    match button(viewer, view, next).filter(|button| !button.0.is_empty()) {
+        Some(button) => button,
+        None => html! { small { (remedy(viewer.language, next)) } },
+    }
+}
+
+fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
+    use Remedy as R;
+    let l = viewer.language;
+    let on = |action, object| act_on(viewer, view, action, object);
+    let go =
+        |target: View, text: &str| html! { @if target != *view { a.a href=(target.address()) { (text) } } };
+    let property = |name: &str, value: &str| {
+        let text = match (name, value) {
+            ("maintenance-mode", "false") => {
+                say!(l, "End maintenance mode", "Salir del modo de mantenimiento")
+            }
+            ("stop-all-resources", "false") => {
+                say!(l, "Allow resources to start", "Permitir iniciar los recursos")
+            }
+            ("stonith-enabled" | "fencing-enabled", "true") => {
+                say!(l, "Enable fencing", "Habilitar el fencing")
+            }
+            _ => say!(l, "Set {name}", "Definir {name}"),
+        };
+        act_named(viewer, view, "property", &[("name", name), ("value", value)], &text)
+    };
+    Some(match next {
+        R::EnableResource(id) | R::EnableFenceDevice(id) => on("enable", id),
+        R::ManageResource(id) => on("manage", id),
+        R::CleanUpResource(id) => act_named(
+            viewer,
+            view,
+            "cleanup",
+            &[("resource", id)],
+            l.say("Clean up after fixing it", "Limpiar tras corregirlo"),
+        ),
+        R::ClearResource(id) => on("clear", id),
+        R::EndResourceMaintenance(id) => {
+            let fields = [("resource", id.as_str()), ("name", "maintenance"), ("value", "false")];
+            act_named(viewer, view, "meta", &fields, l.say("End maintenance", "Quitar de mantenimiento"))
+        }
+        R::ExplainResource(id) | R::ShowUtilization(id) => {
+            go(View::Resource(id.clone()), &say!(l, "View {id}", "Ver {id}"))
+        }
+        R::ShowFenceDevice(id) | R::RecheckFenceDevice(id) => {
+            go(View::Resource(id.clone()), &say!(l, "Check {id}", "Revisar {id}"))
+        }
+        R::RaiseTimeout { resource: id, .. } | R::RaiseFenceTimeout { device: id, .. } => html! {
+            a.a href={ (View::Resource(id.clone()).address()) "#operations" } { (l.say("View operations", "Ver las operaciones")) }
+        },
+        R::ShowConstraints => {
+            go(View::Constraints(Filter::default()), l.say("View constraints", "Ver las restricciones"))
+        }
+        R::ShowQuorum | R::ShowMissingNodes | R::ShowMembers => {
+            go(View::Nodes, l.say("View nodes", "Ver los nodos"))
+        }
+        R::StartNode(node) => on("node-start", node),
+        R::EndStandby(node) => on("unstandby", node),
+        R::EndMaintenance(node) => on("unmaintenance", node),
+        R::SetProperty { name, value } => property(name, &value.to_string()),
+        R::UnifyProperty { name, value } => property(name, value),
+        R::SetTimeout { name, seconds } => property(name, &seconds.to_string()),
+        R::EnableAtBoot => act(viewer, view, "enable-all", &[]),
+        R::CreateFenceDevice | R::ListFenceAgents => act(viewer, view, "device-create", &[]),
+        R::Protect | R::ProtectWithWitness => act(viewer, view, "protect", &[]),
+        R::ShowFenceDevices => {
+            go(View::Fencing, l.say("Check the fence devices", "Revisar los dispositivos de fencing"))
+        }
+        R::ShowSbd => go(View::Watchdogs, l.say("View SBD", "Ver SBD")),
+        _ => return None,
+    })
+}
+
+pub fn warning(viewer: &Viewer, view: &View, warning: &Warning) -> Markup {
+    let l = viewer.language;
+    let tone = if warning.weight == Weight::Serious { Tone::Bad } else { Tone::Warn };
+    html! {
+        li class={ "notice " (tone.class()) } {
+            p { span.symbol aria-hidden="true" { (tone.symbol()) } (warning.text(l)) "." }
+            @if matches!(warning.kind, WarningKind::Unprotected(_)) {
+                a.a href=(View::Fencing.address()) { (l.say("Configure fencing", "Configurar el fencing")) }
+            } @else if let Some(next) = &warning.remedy {
+                (fix(viewer, view, next))
+            }
+            // Each node reports only its own start at boot, so that warning is silenced for all of them.
+            @if let Some(key) = warning.key().map(|key| if key.topic == Topic::Boot { key.for_all() } else { key }) {
+                span.minor { (act_on(viewer, view, "silence", &key.to_string())) }
+            }
+        }
+    }
+}
