@@ -44,9 +44,15 @@ fn common_tasks_are_completed_by_clicking() {
     let Some(c) = cluster("page-tasks", 2) else { return };
     let prepare = |c: &Cluster| {
         c.lab.strip("strip-a", "password=right").unwrap();
+        c.ok(
+            "nodo1",
+            "mkdir -m 777 /run/notify && printf '#!/bin/sh\\ncat >> /run/notify/got\\n' > /run/notify/script",
+        );
+        c.ok("nodo1", "chmod 755 /run/notify/script");
     };
     prepare(&c);
     let output = c.browse(&scripts, "tasks.mjs");
+    assert!(c.ok("nodo1", "cat /run/notify/got").contains("test"));
     assert_eq!(c.ok("nodo1", "pcs resource group list"), "SITE: IP WEB\n");
     let config = c.ok("nodo1", "cibadmin -Q -o configuration");
     for part in [

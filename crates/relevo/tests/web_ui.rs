@@ -142,6 +142,8 @@ fn history_and_logs_disclose_nothing_that_acls_hide() {
         c.ok(node, "for u in ana eva; do useradd $u -G haclient; echo $u:pw | chpasswd; done");
     }
     c.ok("nodo1", RESTRICTED);
+    c.ok("nodo1", "crm_resource --fail -r HIDDEN -N $(crm_resource -W -r HIDDEN | sed 's/.*on: //')");
+    c.until("the failure is an incident", |c| c.ok("nodo1", "relevo incidents").contains("HIDDEN"));
     let ask = |user: &str, more: &str, path: &str| {
         let line = format!(
             "curl -skL -c /run/{user}.jar -b /run/{user}.jar {more} 'https://nodo1.example.com:2224/{path}'"
@@ -169,6 +171,8 @@ fn history_and_logs_disclose_nothing_that_acls_hide() {
     let views = [
         "manage/graph",
         "manage/resource?id=SHOWN",
+        "manage",
+        "manage/incidents",
         "manage/event-log",
         "manage/timeline",
         "manage/checkpoints",

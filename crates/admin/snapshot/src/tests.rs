@@ -455,6 +455,7 @@ fn an_unmanaged_group_gives_one_warning() {
     let meta = "<group id='g'><meta_attributes id='u'><nvpair id='u1' name='is-managed' value='false'/></meta_attributes>";
     let cib = Arc::new(Document::parse(&CIB.replace("<group id='g'>", meta)).unwrap());
     let warnings = Snapshot::new(&cib, &Outside::default()).unwrap().warnings;
-    let unmanaged: Vec<_> = warnings.iter().filter(|it| it.code() == "unmanaged").map(Warning::about).collect();
+    let unmanaged: Vec<_> =
+        warnings.iter().filter(|it| it.code() == "unmanaged").map(Warning::about).collect();
     assert_eq!(unmanaged, ["g"]);
 }

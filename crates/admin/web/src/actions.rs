@@ -57,6 +57,8 @@ pub struct Command {
     pub words: Vec<String>,
     /// The parameters that the agent marks as private.
     pub private: std::collections::BTreeSet<String>,
+    /// A word that is secret as a whole: anyone who has the URL of a webhook can post to it.
+    pub secret: Option<String>,
 }
 
 /// Why a form is not ready.
@@ -147,6 +149,9 @@ impl Command {
     /// The command as it would be typed, with secrets masked, because it is shown and logged.
     pub fn text(&self) -> String {
         let quoted = |word: &String| {
+            if self.secret.as_ref() == Some(word) {
+                return base::HIDDEN_VALUE.into();
+            }
             if let Some((name, value)) = word.split_once('=')
                 && (base::is_secret_name(name) || self.private.contains(name))
                 && !value.is_empty()
@@ -220,6 +225,9 @@ impl Action {
     /// See [`Gap`].
     pub fn command(&self, form: &Form) -> Result<Command, Gap> {
         let mut command = Command::fill(self.words, form)?;
+        if self.slots().iter().any(|slot| slot.name == "url") {
+            command.secret = form.optional("url");
+        }
         let changes = self.slots().into_iter().rfind(|slot| slot.kind == SlotKind::Pairs);
         if changes.is_some_and(|slot| {
             !self.creates() && self.name != "op-add" && form.starting(slot.name).next().is_none()

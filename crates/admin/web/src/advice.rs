@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use snapshot::{Warning, WarningKind, Weight};
 use status::Remedy;
+use status::protection::Verdict;
 use status::silenced::Topic;
 
 use crate::components::{act, act_named, act_on, remedy};
@@ -82,6 +83,13 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
         R::ShowFenceDevices => {
             go(View::Fencing, l.say("Check the fence devices", "Revisar los dispositivos de fencing"))
         }
+        R::RepairFenceDevice { device, .. } => {
+            go(View::Resource(device.clone()), &say!(l, "Check {device}", "Revisar {device}"))
+        }
+        R::FenceNode(node) => html! {
+            (go(View::Fencing, l.say("Check the fence devices", "Revisar los dispositivos de fencing")))
+            (act_named(viewer, view, "fence", &[("node", node)], l.say("Fence again after the repair", "Repetir el fencing tras reparar")))
+        },
         R::ShowSbd => go(View::Watchdogs, l.say("View SBD", "Ver SBD")),
         _ => return None,
     })
@@ -93,10 +101,19 @@ pub fn warning(viewer: &Viewer, view: &View, warning: &Warning) -> Markup {
     html! {
         li class={ "notice " (tone.class()) } {
             p { span.symbol aria-hidden="true" { (tone.symbol()) } (warning.text(l)) "." }
-            @if matches!(warning.kind, WarningKind::Unprotected(_)) {
+            @if matches!(&warning.kind, WarningKind::Unprotected(verdict) if !matches!(verdict, Verdict::Failing { .. } | Verdict::DeviceFailed { .. })) {
                 a.a href=(View::Fencing.address()) { (l.say("Configure fencing", "Configurar el fencing")) }
+            } @else if matches!(warning.kind, WarningKind::NotificationFailed { .. }) {
+                a.a href=(View::Notifications.address()) { (l.say("View notifications", "Ver las notificaciones")) }
             } @else if let Some(next) = &warning.remedy {
                 (fix(viewer, view, next))
+            }
+            @if let Some(Remedy::ConfirmPending(node)) = warning.last_resort() {
+                details.last-resort {
+                    summary { (l.say("If fencing cannot be repaired", "Si no se puede reparar el fencing")) }
+                    p { (say!(l, "Power off {node} yourself and verify that it is off. Only then confirm it.", "Apague {node} usted mismo y compruebe que está apagado. Confírmelo solo entonces.")) }
+                    (act_on(viewer, view, "confirm", &node))
+                }
             }
             // Each node reports only its own start at boot, so that warning is silenced for all of them.
             @if let Some(key) = warning.key().map(|key| if key.topic == Topic::Boot { key.for_all() } else { key }) {

@@ -21,6 +21,24 @@ pub fn state_of(l: Language, resource: &Resource) -> Markup {
     pill(tone, text)
 }
 
+/// Like [`state_of`]. A fence device can be started and still fail to fence.
+pub fn state_in(l: Language, snapshot: &snapshot::Snapshot, resource: &Resource) -> Markup {
+    if snapshot.is_failing_device(&resource.id) {
+        pill(Tone::Bad, l.say("Failing", "Fallando"))
+    } else {
+        state_of(l, resource)
+    }
+}
+
+/// The last lines that a failed agent wrote, and where to find more.
+pub fn agent_errors(viewer: &Viewer, resource: &str, node: &str, lines: &[String]) -> Markup {
+    let text = say!(viewer.language, "See the log on {node}", "Consulte el registro de {node}");
+    html! {
+        @if !lines.is_empty() { pre.output { (lines.join("\n")) } }
+        p { small { @if viewer.rights.may_read_logs() { (link(&View::Log(node.into(), Filter::search(resource)), &text)) } @else { (text) } } }
+    }
+}
+
 /// The button that opens the form of an action; empty if the viewer lacks the permission.
 pub fn act(viewer: &Viewer, view: &View, name: &str, fields: &[(&str, &str)]) -> Markup {
     match find(name) {
@@ -104,11 +122,13 @@ pub fn tabs(viewer: &Viewer, view: &View) -> Markup {
         ],
         View::Events(_) => vec![
             (View::Events(all()), l.say("Event log", "Registro de eventos")),
+            (View::Incidents(all()), l.say("Incidents", "Incidentes")),
             (View::Timeline(all()), l.say("Timeline", "Cronología")),
             (View::Checkpoints(all()), l.say("Configuration history", "Historial de configuración")),
         ],
         _ => vec![
             (View::Settings(all()), l.say("Properties", "Propiedades")),
+            (View::Notifications, l.say("Notifications", "Notificaciones")),
             (View::Permissions, l.say("Permissions", "Permisos")),
             (View::Access, l.say("ACLs", "ACL")),
             (View::Clusters, l.say("Other clusters", "Otros clústeres")),
@@ -116,6 +136,7 @@ pub fn tabs(viewer: &Viewer, view: &View) -> Markup {
     };
     let current = match view {
         View::Failover(_) => View::Timeline(all()).path(),
+        View::Incident(_) => View::Incidents(all()).path(),
         View::Diff(..) => View::Checkpoints(all()).path(),
         _ => view.path(),
     };
@@ -202,7 +223,10 @@ pub fn places(l: Language, resource: &Resource) -> Markup {
                 }
             }
         }
-        @if places.is_empty() { "–" }
+        @for place in &resource.unclean_places {
+            span.places { span.soft { (l.say("Unknown on ", "Desconocido en ")) } (link(&View::Node(place.node.clone()), &place.node)) }
+        }
+        @if places.is_empty() && resource.unclean_places.is_empty() { "–" }
     }
 }
 

@@ -179,10 +179,16 @@ fn summary(l: Language, snapshot: &Snapshot) -> Markup {
         @if offline > 0 { (pill(Tone::Warn, &say!(l, "{offline} of {nodes} nodes offline", "{offline} de {nodes} nodos fuera de línea"))) }
         @if down > 0 {
             (pill(Tone::Bad, &say!(l, "Resources down: {down}", "Recursos caídos: {down}")))
+        } @else if snapshot.incidents.iter().any(|incident| incident.is_open()) {
+            (pill(Tone::Bad, l.say("Open incident", "Incidente abierto")))
+        } @else if enabled().any(|one| one.state != State::Running || !one.unclean_places.is_empty()) {
+            span.wide-only { (pill(Tone::Busy, l.say("Resources in transition", "Recursos en transición"))) }
         } @else if all > 0 {
             span.wide-only { (pill(Tone::Good, l.say("Resources OK", "Recursos OK"))) }
         }
-        @if snapshot.warnings.iter().any(|warning| matches!(warning.kind, WarningKind::Unprotected(_))) {
+        @if views::is_fencing_failing(snapshot) {
+            (pill(Tone::Bad, l.say("Fencing is failing", "El fencing falla")))
+        } @else if snapshot.warnings.iter().any(|warning| matches!(warning.kind, WarningKind::Unprotected(_))) {
             span.wide-only { (pill(Tone::Warn, if snapshot.is_fencing_off { l.say("Fencing disabled", "Fencing deshabilitado") } else { l.say("Fencing incomplete", "Fencing incompleto") })) }
         }
     }

@@ -8,6 +8,7 @@ use snapshot::{
 
 use crate::Language;
 use crate::language::say;
+use crate::translate::Translate;
 
 /// The colour and symbol of a state. They are always accompanied by text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,6 +64,9 @@ pub fn overall_state(l: Language, resource: &Resource) -> (Tone, &'static str) {
     match (resource.state, resource.members.is_empty() || resource.places.is_empty()) {
         (State::Disabled, false) => (Tone::Quiet, l.say("Partly disabled", "Deshabilitado en parte")),
         (State::Stopped, false) => (Tone::Bad, l.say("Partly stopped", "Detenido en parte")),
+        (State::Running, _) if !resource.unclean_places.is_empty() => {
+            (Tone::Warn, l.say("Partly unknown", "Desconocido en parte"))
+        }
         (state, _) => resource_state(l, state),
     }
 }
@@ -105,7 +109,7 @@ pub fn failure(l: Language, Failure { operation, node, text, .. }: &Failure) -> 
 }
 
 /// The text with an initial capital.
-fn capitalized(text: &str) -> String {
+pub fn capitalized(text: &str) -> String {
     let mut chars = text.chars();
     chars.next().into_iter().flat_map(char::to_uppercase).chain(chars).collect()
 }
@@ -264,6 +268,7 @@ pub fn event(l: Language, event: &Event) -> String {
         }
         EventKind::Node { change, noticed_after_ms } => membership(l, node, *change, *noticed_after_ms),
         EventKind::FencingRequest { cause, .. } => {
+            let cause = cause.text(l);
             say!(
                 l,
                 "Fencing of {node} was requested ({cause}).",

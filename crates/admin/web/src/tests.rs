@@ -99,7 +99,7 @@ fn details(view: &View) -> Details {
         {"at_ms":505000,"event":"operation","resource":"ip","operation":"start","node":"n1","took_ms":100,"failure":null}"#;
     let entries: Vec<_> = log.lines().filter_map(event_log::Entry::read).collect();
     match view {
-        View::Events(_) | View::Timeline(_) | View::Failover(_) => {
+        View::Events(_) | View::Timeline(_) | View::Incidents(_) | View::Incident(_) | View::Failover(_) => {
             Details::Events(Arc::new(EventLog::new(&entries, Some(&running.snapshot))))
         }
         View::Checkpoints(_) => Details::Revisions(Arc::new(Revisions {
@@ -210,6 +210,9 @@ fn views() -> Vec<View> {
         View::Events(Filter::default()),
         View::Timeline(Filter::default()),
         View::Failover(FAILOVER_MS),
+        View::Incidents(Filter::default()),
+        incident(),
+        View::Notifications,
         View::Checkpoints(Filter::default()),
         View::Diff("1".into(), LIVE.into()),
         View::Settings(Filter::default()),
@@ -565,4 +568,55 @@ fn a_new_resource_gets_no_deep_monitors() {
     let plain = "pcs resource create web ocf:heartbeat:x";
     assert_eq!(command(r#""depth": "30""#), format!("{plain} op monitor interval=10s timeout=30s"));
     assert_eq!(command(r#""role": "Promoted""#), plain);
+}
+
+/// The report of the incident in the event log of [`details`].
+fn incident() -> View {
+    let Details::Events(log) = details(&View::Incidents(Filter::default())) else { panic!() };
+    View::Incident(log.incidents[0].id.clone())
+}
+
+#[test]
+fn an_incident_has_its_trigger_fencing_and_downtime() {
+    let report = text(&incident().address());
+    for part in ["was lost Resolved", "was fenced by n1", "→ n1 Unavailable for 5.00 s"] {
+        assert!(report.contains(part), "{part}: {report}");
+    }
+    assert!(text("/manage/incidents?q=ip").contains("1 of 1"));
+    assert!(text("/manage/incidents?show=open").contains("0 of 1"));
+    assert!(text("/manage/incident?id=other").contains("Not found"));
+}
+
+#[test]
+fn nothing_on_an_unclean_node_is_shown_as_started() {
+    let state = started_cluster(
+        "<primitive id='pdu' class='stonith' type='fence_x'/><group id='g'><primitive id='db' class='lsb' type='x'/></group>",
+        "<node_state id='2' uname='n2' in_ccm='false' crmd='offline' join='down' expected='member'><lrm id='2'><lrm_resources>\
+         <lrm_resource id='db' class='lsb' type='x'><lrm_rsc_op id='db_last_0' operation='start' operation_key='db_start_0' \
+         interval='0' call-id='5' rc-code='0' op-status='0' transition-key='1:1:0:x' transition-magic='0:0;1:1:0:x'/>\
+         </lrm_resource></lrm_resources></lrm></node_state>",
+    );
+    let page = |path: &str| {
+        document(&state, &View::at(&format!("/manage{path}")).unwrap(), &viewer(ALL), None, None)
+    };
+    for path in ["", "/resources?on=n2", "/resource?id=db", "/resource?id=g", "/node?id=n2"] {
+        let page = page(path);
+        assert!(page.contains("State unknown"), "{path}: {page}");
+        for wrong in [">Started<", "chip ok", "box ok", "Resources OK", "is placed on"] {
+            assert!(!page.contains(wrong), "{path}: {wrong}: {page}");
+        }
+    }
+    assert!(page("").contains("0 of 1 started"));
+}
+
+#[test]
+fn the_command_of_a_notification_has_no_secret() {
+    for (action, fields) in [
+        ("notify-chat", "url=https://chat.example/hush"),
+        ("notify-mail", "recipient=a@example.com&server=smtps://ana:hush@mail.example"),
+    ] {
+        let panel = Panel::new(find(action).unwrap(), Form::parse(fields), Vec::new());
+        let text = panel.action.command(&panel.form).unwrap().text();
+        assert!(text.starts_with("relevo notify add") && !text.contains("hush"), "{text}");
+    }
 }

@@ -20,6 +20,9 @@ pub enum View {
     Constraints(Filter),
     Constraint(String),
     Fencing,
+    Incidents(Filter),
+    Incident(String),
+    Notifications,
     Events(Filter),
     Timeline(Filter),
     /// The failover that was detected at this Unix time in ms.
@@ -120,6 +123,8 @@ impl View {
                 | View::Permissions
                 | View::Watchdogs
                 | View::Job(_)
+                | View::Incidents(_)
+                | View::Incident(_)
                 | View::Timeline(_)
                 | View::Failover(_)
                 | View::Checkpoints(_)
@@ -143,6 +148,9 @@ impl View {
             "event-log" | "story" => View::Events(filter),
             "constraint" => View::Constraint(id),
             "fencing" => View::Fencing,
+            "incidents" => View::Incidents(filter),
+            "incident" => View::Incident(id),
+            "notifications" => View::Notifications,
             "timeline" => View::Timeline(filter),
             "failover" => View::Failover(id.parse().unwrap_or_default()),
             "checkpoints" => View::Checkpoints(filter),
@@ -180,6 +188,9 @@ impl View {
             View::Constraint(_) => "/constraint",
             View::Fencing => "/fencing",
             View::Events(_) => "/event-log",
+            View::Incidents(_) => "/incidents",
+            View::Incident(_) => "/incident",
+            View::Notifications => "/notifications",
             View::Timeline(_) => "/timeline",
             View::Failover(_) => "/failover",
             View::Checkpoints(_) => "/checkpoints",
@@ -200,7 +211,11 @@ impl View {
 
     pub(crate) fn query(&self) -> Vec<(&'static str, String)> {
         match self {
-            View::Resource(id) | View::Node(id) | View::Constraint(id) | View::Job(id) => {
+            View::Resource(id)
+            | View::Node(id)
+            | View::Constraint(id)
+            | View::Incident(id)
+            | View::Job(id) => {
                 vec![("id", id.clone())]
             }
             View::Failover(at_ms) => vec![("id", at_ms.to_string())],
@@ -209,6 +224,7 @@ impl View {
             View::Resources(filter)
             | View::Graph(filter)
             | View::Constraints(filter)
+            | View::Incidents(filter)
             | View::Events(filter)
             | View::Timeline(filter)
             | View::Checkpoints(filter)
@@ -243,8 +259,12 @@ impl View {
             | View::Timeline(_)
             | View::Failover(_)
             | View::Checkpoints(_)
+            | View::Incidents(_)
+            | View::Incident(_)
             | View::Diff(..) => View::Events(all),
-            View::Settings(_) | View::Access | View::Permissions | View::Clusters => View::Settings(all),
+            View::Settings(_) | View::Notifications | View::Access | View::Permissions | View::Clusters => {
+                View::Settings(all)
+            }
             other => other.clone(),
         }
     }

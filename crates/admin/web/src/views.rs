@@ -9,9 +9,11 @@ mod events;
 mod failover;
 mod fencing;
 mod graph;
+mod incidents;
 mod job;
 pub(crate) mod log;
 mod nodes;
+mod notifications;
 mod overview;
 mod resource;
 mod resources;
@@ -22,6 +24,7 @@ mod watchdogs;
 
 use maud::{Markup, html};
 use snapshot::{Collection, Resource, Snapshot};
+use status::protection::Verdict;
 
 use crate::{ClusterState, Details, View, Viewer, permits};
 
@@ -52,6 +55,9 @@ pub(crate) fn render(state: &ClusterState, view: &View, viewer: &Viewer) -> Mark
             constraints::list(&running.snapshot, filter, view, viewer)
         }
         (View::Constraint(id), Running(running)) => constraints::one(running, id, view, viewer),
+        (View::Incidents(filter), Running(_)) => incidents::list(filter, view, viewer),
+        (View::Incident(id), Running(_)) => incidents::one(id, view, viewer),
+        (View::Notifications, Running(running)) => notifications::render(&running.snapshot, view, viewer),
         (View::Fencing, Running(running)) => fencing::render(&running.snapshot, view, viewer),
         (View::Events(filter), Running(running)) => events::render(&running.snapshot, filter, view, viewer),
         (View::Timeline(filter), Running(running)) => {
@@ -70,6 +76,12 @@ pub(crate) fn services(snapshot: &Snapshot) -> Vec<&Resource> {
     let all = snapshot.resources.iter().flat_map(crate::graph::subtree);
     all.filter(|one| one.members.is_empty() && one.collection != Collection::Group && !one.is_fence_device)
         .collect()
+}
+
+/// Whether fencing is configured, but a device does not work.
+pub(crate) fn is_fencing_failing(snapshot: &Snapshot) -> bool {
+    let verdict = snapshot.protection.as_ref().map(|protection| &protection.verdict);
+    matches!(verdict, Some(Verdict::Failing { .. } | Verdict::DeviceFailed { .. }))
 }
 
 /// The page for an object that does not exist.

@@ -68,6 +68,19 @@ await act(visit, "/manage/fencing", "device-update", { o_password: "right" });
 await follow("Test connection: power");
 await complete(page, "device-test");
 
+// Each kind of notification is set up, and the script receives a test message.
+const notifications = "/manage/notifications";
+const url = "http://127.0.0.1:9/hush";
+const channels = { script: { script: "/run/notify/script" }, chat: { url }, webhook: { url }, mail: { recipient: "ana@example.com", server: "smtp://127.0.0.1:9" } };
+for (const [kind, fields] of Object.entries(channels)) {
+  await act(visit, notifications, `notify-${kind}`, fields);
+  await page.locator("main li").getByText(`notify-${kind}`).waitFor();
+  check(!(await page.content()).includes("hush"), "the URL of a webhook is shown");
+  await inspect(page, "notifications");
+  if (kind === "script") await act(visit, notifications, "notify-test");
+  await act(visit, notifications, "notify-remove");
+}
+
 judge();
 check(visit.faults.length === 0, visit.faults.join("\n"));
 await browser.close();

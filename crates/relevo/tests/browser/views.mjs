@@ -18,6 +18,9 @@ const follow = (name) => main.getByRole("link", { name }).first().click();
 // The overview frames the members of a group.
 await main.locator("li.group").filter({ hasText: "SITE" }).getByRole("link", { name: "DATA" }).waitFor();
 
+// It also has a line for the recent incident.
+await page.locator("#incidents").getByText("nodo1.example.com was fenced").waitFor();
+
 // The timeline has the figures of the command line, and a failover opens into its phases.
 await open("/manage/timeline?show=hour");
 const row = main.getByRole("row").filter({ has: page.getByRole("link", { name: "CLUSTER_IP", exact: true }) });
@@ -97,7 +100,7 @@ await page.keyboard.press("Enter");
 await sees("Successful login by 'hacluster'");
 
 const spanish = await visitor(browser, "nodo2.example.com", { locale: "es-ES" });
-for (const view of ["timeline", "checkpoints", "graph"]) {
+for (const view of ["timeline", "checkpoints", "graph", "incidents", "notifications"]) {
   await spanish.open(`/manage/${view}`);
   await inspect(spanish.page, `${view}-es`);
 }

@@ -2,7 +2,7 @@
 // The test cuts the power between the two parts.
 
 import { PASSWORD, act, check, start, visitor } from "./browser.mjs";
-import { judge } from "./inspect.mjs";
+import { inspect, judge } from "./inspect.mjs";
 
 const browser = await start();
 const visit = await visitor(browser, "nodo1.example.com");
@@ -23,6 +23,18 @@ if (process.argv[2] === "before") {
   await sees("/manage/event-log", "nodo3.example.com was fenced");
 } else {
   await sees("/manage", "Unclean, not fenced");
+  // The incident comes first, fencing is shown as failing, and only the safe steps are in view.
+  await page.locator("#incidents").getByRole("heading", { name: "Node nodo3.example.com was lost" }).waitFor();
+  await page.locator(".tile.bad").getByText("Failing").waitFor();
+  await page.getByRole("link", { name: "Check the fence devices" }).first().waitFor();
+  check((await page.getByRole("link", { name: "Confirm fencing" }).count()) === 0, "the dangerous step is in view");
+  await inspect(page, "open-incident");
+  await page.getByRole("link", { name: "View incident" }).first().click();
+  await page.locator("dd").getByText("failed attempts").waitFor();
+  await inspect(page, "incident");
+  await sees("/manage/fencing", /^Failing$/);
+  check((await page.locator("main .ok").count()) === 0, "a failing device is shown as working");
+  await inspect(page, "failing-device");
   await act(visit, node(3), "confirm", {});
   await sees(node(3), "offline");
   await act(visit, node(3), "node-remove", { force: "yes" });

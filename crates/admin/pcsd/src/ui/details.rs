@@ -39,7 +39,15 @@ pub async fn load(shared: &AppState, user: &User, shown: &Observed, viewer: &Vie
             };
             log.map(|log| Details::NodeLog(Arc::new(log)))
         }
-        (View::Events(_) | View::Timeline(_) | View::Failover(_), ClusterState::Running(running)) => {
+        (
+            View::Events(_)
+            | View::Timeline(_)
+            | View::Failover(_)
+            | View::Incidents(_)
+            | View::Incident(_)
+            | View::Notifications,
+            ClusterState::Running(running),
+        ) => {
             let read = |running: &Running| {
                 EventLog::read(Some(&running.snapshot)).map(Arc::new).map_err(|error| error.to_string())
             };

@@ -1,5 +1,6 @@
 //! Turns the form of an action into a typed request for a worker.
 
+use admin::notification::Channel;
 use admin::{Force, ForceFlag};
 use web::actions::Override;
 use web::{Form, Panel};
@@ -50,6 +51,7 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
     let sets = |kind, options| {
         Operation::Constraint(K::Sets { kind, sets: resource_sets(&form.list("resources")), options })
     };
+    let notify = |channel| Operation::AddNotification(text("id"), channel);
     let unassign =
         |name, is_group| A::Unassign { role: text("role"), name: text(name), is_group, autodelete: false };
     Some(match panel.action.name {
@@ -140,6 +142,16 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
         "property" => Operation::SetProperties(pair()),
         "silence" => Operation::SilenceWarning(text("warning")),
         "unsilence" => Operation::UnsilenceWarning(text("warning")),
+        "notify-mail" => notify(Channel::Mail {
+            to: text("recipient"),
+            from: form.optional("sender"),
+            server: form.optional("server"),
+        }),
+        "notify-webhook" => notify(Channel::Webhook { url: text("url") }),
+        "notify-chat" => notify(Channel::Chat { url: text("url") }),
+        "notify-script" => notify(Channel::Script { path: text("script") }),
+        "notify-test" => Operation::TestNotification(text("target")),
+        "notify-remove" => Operation::RemoveNotification(text("target")),
         "restore" => Operation::RestoreCheckpoint(text("checkpoint")),
         "default" => Operation::SetResourceDefaults(pair()),
         "op-default" => Operation::SetOperationDefaults(pair()),
@@ -219,7 +231,7 @@ mod tests {
     fn each_operation_has_the_values_of_its_command() {
         let fields = "resource resources other node name value group id agent address nodes score ticket rule constraint level \
             devices watchdog witness disk seconds description permission xpath role permission-id user checkpoint warning o_option \
-            before after interval timeout task operation selected";
+            before after interval timeout task operation selected recipient sender server url script target";
         let mut form = Form::default();
         fields.split(' ').for_each(|field| form.set(field, &format!("@{field}@")));
         for action in ACTIONS {
@@ -227,7 +239,7 @@ mod tests {
             let operation = operation(&panel);
             assert_eq!(operation.is_none(), action.words.is_empty(), "{}", action.name);
             let (operation, command) =
-                (format!("{operation:?}"), action.command(&panel.form).unwrap().text());
+                (format!("{operation:?}"), format!("{:?}", action.command(&panel.form).unwrap()));
             for value in fields.split(' ').map(|field| format!("@{field}@")) {
                 assert_eq!(
                     operation.contains(&value),

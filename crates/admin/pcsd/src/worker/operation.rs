@@ -22,6 +22,9 @@ pub enum Operation {
     SetProperties(Pairs),
     SetResourceDefaults(Pairs),
     SetOperationDefaults(Pairs),
+    AddNotification(String, admin::notification::Channel),
+    RemoveNotification(String),
+    TestNotification(String),
     RestoreCheckpoint(String),
     SilenceWarning(String),
     UnsilenceWarning(String),
@@ -48,6 +51,8 @@ impl Operation {
             ),
             Self::Constraint(_)
             | Self::Acl(_)
+            | Self::AddNotification(..)
+            | Self::RemoveNotification(_)
             | Self::SetEnabled(..)
             | Self::SetManaged(..)
             | Self::UpdateOp(..)
@@ -58,7 +63,11 @@ impl Operation {
             | Self::SetProperties(_)
             | Self::SetResourceDefaults(_)
             | Self::SetOperationDefaults(_) => true,
-            Self::Cluster(_) | Self::Local(_) | Self::TestFenceDevice(_) | Self::PropertyDefinitions => false,
+            Self::Cluster(_)
+            | Self::Local(_)
+            | Self::TestFenceDevice(_)
+            | Self::TestNotification(_)
+            | Self::PropertyDefinitions => false,
         }
     }
 }

@@ -301,6 +301,50 @@ pub const ACTIONS: &[Action] = &[
         "Replaces the whole configuration, including nodes and ACLs. The current one remains available as a checkpoint.",
         "Sustituye toda la configuración, incluidos los nodos y las ACL. La actual queda disponible como checkpoint.",
     ),
+    // Notifications.
+    Action {
+        presets: &[("id", "notify-mail")],
+        ..action(
+            "notify-mail",
+            ("Notify by mail", "Notificar por correo"),
+            "",
+            "relevo notify add mail {recipient} --from={sender?} --server={server?} --id={id} --no-test",
+        )
+    },
+    Action {
+        presets: &[("id", "notify-chat")],
+        ..action(
+            "notify-chat",
+            ("Notify a chat", "Notificar a un chat"),
+            "",
+            "relevo notify add chat {url} --id={id} --no-test",
+        )
+    },
+    Action {
+        presets: &[("id", "notify-webhook")],
+        ..action(
+            "notify-webhook",
+            ("Call a webhook", "Llamar a un webhook"),
+            "",
+            "relevo notify add webhook {url} --id={id} --no-test",
+        )
+    },
+    Action {
+        presets: &[("id", "notify-script")],
+        ..action(
+            "notify-script",
+            ("Run a script", "Ejecutar un script"),
+            "",
+            "relevo notify add script {script} --id={id} --no-test",
+        )
+    },
+    action(
+        "notify-test",
+        ("Send test message", "Enviar mensaje de prueba"),
+        "target",
+        "relevo notify test {target}",
+    ),
+    action("notify-remove", ("Remove", "Quitar"), "target", "relevo notify remove {target}"),
     // Constraints.
     preference(action(
         "prefer",

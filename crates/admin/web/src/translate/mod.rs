@@ -4,6 +4,7 @@
 //! translation. Exit reasons of agents and the messages of pcs stay in English.
 
 mod fencing;
+mod incidents;
 mod properties;
 mod reasons;
 
@@ -15,6 +16,7 @@ use snapshot::{LeftOver, MissingAgent, Obstacle, Warning, WarningKind};
 use status::Remedy;
 use status::silenced::Topic;
 
+pub(crate) use incidents::outcome;
 pub(crate) use properties::property;
 
 use crate::Language;

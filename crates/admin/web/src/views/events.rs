@@ -24,7 +24,7 @@ pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: 
     let is_selected = |event: &Event| match filter.show.as_str() {
         "error" => event.severity() == Severity::Error,
         "warning" => event.severity() >= Severity::Warning,
-        "fencing" => matches!(event.what, EventKind::Fencing { .. }),
+        "fencing" => matches!(event.what, EventKind::Fencing { .. } | EventKind::FencingRequest { .. }),
         "configuration" => matches!(event.what, EventKind::Configuration { .. }),
         _ => true,
     };

@@ -49,6 +49,7 @@ pub(super) fn render(at_ms: i64, view: &View, viewer: &Viewer) -> Markup {
         div.title { h1 { (name) ": " (title(l, failover)) } }
         (tabs(viewer, view))
         p { (time(viewer, failover.time.from_ms / 1_000)) " · " (l.say("Longest downtime: ", "Inactividad máxima: ")) strong { (outcome(failover, viewer)) } }
+        p { a.a href=(View::Incident(failover.incident.clone()).address()) { (l.say("Incident report", "Informe del incidente")) } }
         (phases(l, failover))
         (outages(failover, viewer))
         (steps(l, log, failover))

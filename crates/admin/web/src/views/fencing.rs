@@ -5,7 +5,7 @@ use snapshot::{Event, EventKind, NodeState, Snapshot};
 
 use super::resource::common_actions;
 use crate::advice::fix;
-use crate::components::{act, act_named, event_list, link, places, state_of, tabs};
+use crate::components::{act, act_named, event_list, link, places, state_in, tabs};
 use crate::translate::Translate;
 use crate::{View, Viewer};
 
@@ -13,8 +13,11 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     let l = viewer.language;
     let devices: Vec<_> =
         snapshot.primitives().into_iter().map(|(one, _)| one).filter(|one| one.is_fence_device).collect();
-    let events: Vec<&Event> =
-        snapshot.events.iter().filter(|event| matches!(event.what, EventKind::Fencing { .. })).collect();
+    let events: Vec<&Event> = snapshot
+        .events
+        .iter()
+        .filter(|event| matches!(event.what, EventKind::Fencing { .. } | EventKind::FencingRequest { .. }))
+        .collect();
     let is_off = snapshot.is_fencing_off;
     let switch = |value, text| {
         act_named(viewer, view, "property", &[("name", "stonith-enabled"), ("value", value)], text)
@@ -29,7 +32,7 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
             ))
         }
         @if let Some(protection) = &snapshot.protection {
-            div class={ "notice " (if protection.remedy.is_some() { "warn" } else { "ok" }) } {
+            div class={ "notice " (if super::is_fencing_failing(snapshot) { "bad" } else if protection.remedy.is_some() { "warn" } else { "ok" }) } {
                 p { (protection.verdict.text(l)) "." }
                 @if is_off && !devices.is_empty() {
                     (switch("true", l.say("Enable fencing", "Habilitar el fencing")))
@@ -47,7 +50,7 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
             ul.rows {
                 @for one in &devices {
                     li {
-                        span { (link(&View::Resource(one.id.clone()), &one.id)) " " (state_of(l, one)) " " small { (one.agent) } }
+                        span { (link(&View::Resource(one.id.clone()), &one.id)) " " (state_in(l, snapshot, one)) " " small { (one.agent) } }
                         span { (places(l, one)) }
                         div.acts { (common_actions(one, view, viewer)) }
                     }

@@ -5,7 +5,7 @@ use snapshot::{Collection, Node, NodeKind, NodeState, Resource, Snapshot};
 
 use super::missing;
 use crate::components::{
-    act, folded_rows, link, menu, pairs, pill, recent_events, resource_link, state_of, tabs,
+    act, folded_rows, link, menu, pairs, pill, recent_events, resource_link, state_in, tabs,
 };
 use crate::language::say;
 use crate::phrases::{self, Tone};
@@ -37,7 +37,8 @@ pub(super) fn facts(l: Language, snapshot: &Snapshot, node: &Node, with_kind: bo
 fn resources<'a>(snapshot: &'a Snapshot, node: &Node) -> Vec<&'a Resource> {
     let bundles = snapshot.resources.iter().filter(|one| one.collection == Collection::Bundle);
     let all = snapshot.primitives().into_iter().map(|(one, _)| one).chain(bundles);
-    all.filter(|one| one.places.iter().any(|place| place.node == node.name)).collect()
+    all.filter(|one| one.places.iter().chain(&one.unclean_places).any(|place| place.node == node.name))
+        .collect()
 }
 
 fn log_button(node: &Node, viewer: &Viewer) -> Markup {
@@ -109,7 +110,13 @@ pub(super) fn one(snapshot: &Snapshot, name: &str, view: &View, viewer: &Viewer)
     let Some(node) = snapshot.node(name) else { return missing(viewer, name, &View::Nodes) };
     let (tone, state) = phrases::node_state(l, node.state);
     let events: Vec<_> = snapshot.events.iter().filter(|event| event.node == name).collect();
-    let row = |one: &Resource| html! { (resource_link(&one.id)) (state_of(l, one)) };
+    let (unknown_tone, unknown) = phrases::resource_state(l, snapshot::State::Unknown);
+    let row = |one: &Resource| {
+        html! {
+            (resource_link(&one.id))
+            @if one.unclean_places.iter().any(|place| place.node == name) { (pill(unknown_tone, unknown)) } @else { (state_in(l, snapshot, one)) }
+        }
+    };
     let resources: Vec<Markup> = resources(snapshot, node).into_iter().map(row).collect();
     html! {
         div.title { h1 { (node.name) } (pill(tone, state)) }

@@ -34,6 +34,7 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     let is_detailed = services.len() <= DETAILED_MAX;
     html! {
         h1.unseen { (snapshot.cluster_name) }
+        (super::incidents::current(&snapshot.incidents, viewer))
         (tiles(l, snapshot, &services))
         @if !serious.is_empty() { ul.notices { @for one in serious { (warning(viewer, view, one)) } } }
         (problems(snapshot, &services, view, viewer))
@@ -91,8 +92,11 @@ fn tiles(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
     let [started, stopped, disabled] =
         [State::Running, State::Stopped, State::Disabled].map(|wanted| resources(&|state| state == wanted));
     let (all, failed) = (services.len(), resources(&|state| matches!(state, State::Failed | State::Blocked)));
-    let resource_tone = if stopped + failed > 0 {
+    let unknown = resources(&|state| state == State::Unknown);
+    let resource_tone = if stopped + failed + unknown > 0 {
         Tone::Bad
+    } else if started + disabled < all {
+        Tone::Busy
     } else if started == 0 {
         Tone::Quiet
     } else {
@@ -101,6 +105,7 @@ fn tiles(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
     let resource_value = say!(l, "{started} of {all} started", "{started} de {all} iniciados");
     let resource_detail = counts(&[
         (failed, l.say("Failed", "Con fallos")),
+        (unknown, resource_state(l, State::Unknown).1),
         (stopped, l.say("Stopped", "Detenidos")),
         (disabled, l.say("Disabled", "Deshabilitados")),
     ]);
@@ -119,7 +124,9 @@ fn tiles(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
 
     let (fencing_tone, fencing) = match &snapshot.protection {
         _ if snapshot.is_fencing_off => (Tone::Warn, l.say("Disabled", "Deshabilitado")),
+        _ if super::is_fencing_failing(snapshot) => (Tone::Bad, l.say("Failing", "Fallando")),
         Some(protection) if protection.remedy.is_some() => (Tone::Bad, l.say("Incomplete", "Incompleto")),
+        _ if nodes(|state| state == NodeState::Lost) > 0 => (Tone::Warn, l.say("Pending", "Pendiente")),
         _ => (Tone::Good, l.say("Enabled", "Habilitado")),
     };
     let devices = snapshot.primitives().iter().filter(|(one, _)| one.is_fence_device).count();
@@ -160,14 +167,17 @@ fn problems(snapshot: &Snapshot, services: &[&Resource], view: &View, viewer: &V
             .collect::<Vec<_>>()
     };
     let (unexplained, disabled) = (ids(State::Stopped), ids(State::Disabled));
+    let unknown: Vec<&str> =
+        services.iter().filter(|one| one.state == State::Unknown).map(|one| one.id.as_str()).collect();
     let failed: Vec<_> =
         services.iter().filter(|one| matches!(one.state, State::Failed | State::Blocked)).collect();
     let stopped = || pill(Tone::Bad, resource_state(l, State::Stopped).1);
     html! {
-        @if !(causes.is_empty() && failed.is_empty() && unexplained.is_empty() && disabled.is_empty()) {
+        @if !(causes.is_empty() && failed.is_empty() && unknown.is_empty() && unexplained.is_empty() && disabled.is_empty()) {
             section.panel {
                 h2 { (l.say("Stopped and failed resources", "Recursos detenidos o con fallos")) }
                 ul.rows {
+                    @if !unknown.is_empty() { li { div { (pill(Tone::Bad, resource_state(l, State::Unknown).1)) " " (names(&unknown)) } } }
                     @for one in failed {
                         li {
                             div {
@@ -207,6 +217,7 @@ fn addresses(l: Language, services: &[&Resource]) -> Markup {
     let all: Vec<(&str, &str)> = services
         .iter()
         .filter(|one| one.agent.ends_with(":IPaddr2") || one.agent.ends_with(":IPaddr"))
+        .filter(|one| one.state == State::Running)
         .filter_map(|one| Some((one.option("ip")?, one.places.first()?.node.as_str())))
         .collect();
     html! {
@@ -246,7 +257,7 @@ fn card(l: Language, snapshot: &Snapshot, node: &Node, is_detailed: bool) -> Mar
 }
 
 fn runs_on(resource: &Resource, node: &Node) -> bool {
-    resource.places.iter().any(|place| place.node == node.name)
+    resource.places.iter().chain(&resource.unclean_places).any(|place| place.node == node.name)
 }
 
 /// A resource on a card. A group is a frame around its members; a clone is shown as its instance.
@@ -256,8 +267,13 @@ fn chip(l: Language, resource: &Resource, node: &Node, is_detailed: bool) -> Mar
         _ => (false, resource),
     };
     let place = resource.places.iter().find(|place| place.node == node.name);
-    let state =
-        if place.is_none() && resource.state == State::Running { State::Stopped } else { resource.state };
+    let state = if resource.unclean_places.iter().any(|place| place.node == node.name) {
+        State::Unknown
+    } else if place.is_none() && resource.state == State::Running {
+        State::Stopped
+    } else {
+        resource.state
+    };
     let (tone, state_text) = resource_state(l, state);
     let is_frame = resource.collection == Collection::Group && is_detailed;
     let count = resource.members.len();

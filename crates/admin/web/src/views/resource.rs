@@ -12,7 +12,8 @@ use snapshot::{Collection, Event, EventKind, Resource, Snapshot};
 use super::{constraints, missing};
 use crate::advice::fix;
 use crate::components::{
-    act, act_named, act_on, link, menu, pairs, pill, places, recent_events, resource_link, state_of, time,
+    act, act_named, act_on, agent_errors, link, menu, pairs, pill, places, recent_events, resource_link,
+    state_in, state_of, time,
 };
 use crate::graph::{self, Graph, subtree};
 use crate::language::say;
@@ -50,7 +51,7 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
         .collect();
     html! {
         div.title {
-            h1 { (resource.id) } (state_of(l, resource))
+            h1 { (resource.id) } (state_in(l, snapshot, resource))
             @if !resource.is_managed { (pill(Tone::Warn, l.say("Unmanaged", "No gestionado"))) }
         }
         p.soft {
@@ -63,6 +64,7 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
             section.panel {
                 dl {
                     dt { (l.say("Node", "Nodo")) } dd { (places(l, resource)) }
+                    @if let Some(reason) = &resource.reason { dt { (l.say("Reason", "Motivo")) } dd { (reason.kind.text(l)) } }
                     (since(viewer, resource, &events))
                     @for failure in &resource.failures {
                         dt { (l.say("Failure", "Fallo")) }
@@ -70,6 +72,7 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
                             (phrases::failure(l, failure))
                             @if let Some(at_s) = failure.at_s { ", " (time(viewer, at_s)) }
                             @if let Some(until_s) = failure.until_s { "; " (l.say("expires ", "caduca el ")) (time(viewer, until_s)) }
+                            (agent_errors(viewer, id, &failure.node, &failure.stderr))
                         }
                     }
                     @if viewer.rights.reads_whole_cib {
@@ -279,15 +282,29 @@ fn placement(snapshot: &Snapshot, answer: &Answer, is_first: bool, view: &View, 
         }
     };
     let id = &answer.resource;
+    let runs_on = |node: &str| {
+        answer.progress.is_none()
+            && snapshot
+                .resource(primitive_id(id))
+                .is_none_or(|one| one.places.iter().any(|place| place.node == node))
+    };
     html! {
         details.why open[is_first] {
             summary {
                 @match &answer.wanted_on {
+                    Some(node) if !runs_on(node) => (say!(l, "Plan: why {id} is to run on {node}", "Plan: por qué {id} debe ejecutarse en {node}")),
                     Some(node) => (say!(l, "Why {id} is placed on {node}", "Por qué {id} se asigna a {node}")),
                     None => (say!(l, "Why {id} is not placed on any node", "Por qué {id} no se asigna a ningún nodo")),
                 }
             }
             ul {
+                @if let Some(why::Progress::WaitsForFencing { node, chain }) = &answer.progress {
+                    li.bad {
+                        (id)
+                        @for other in chain { (l.say(" waits for ", " espera a ")) (resource_link(primitive_id(other))) (l.say(", which", ", que")) }
+                        (say!(l, " waits for the fencing of {node}.", " espera al fencing de {node}."))
+                    }
+                }
                 @for reason in &answer.reasons { li { (reason.kind.text(l)) @if let Some(next) = &reason.remedy { " " (fix(viewer, view, next)) } } }
                 @for group in answer.node_groups() { li { strong { (group.nodes.join(", ")) } (explanation(&group)) } }
             }

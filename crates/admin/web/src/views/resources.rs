@@ -112,7 +112,8 @@ fn matches(resource: &Resource, names: &str, filter: &Filter, secrets: &Secrets)
         resource.options.iter().map(|(name, value)| secrets.shown(name, value)).collect::<Vec<_>>().join(" ")
     };
     has_state
-        && (filter.node.is_empty() || resource.places.iter().any(|place| place.node == filter.node))
+        && (filter.node.is_empty()
+            || resource.places.iter().chain(&resource.unclean_places).any(|place| place.node == filter.node))
         && filter.matches(|| format!("{names} {} {}", resource.agent, values()))
 }
 

@@ -1,0 +1,163 @@
+//! Incidents in Spanish. The scheduler's and the agents' own words stay in English.
+
+use std::collections::BTreeSet;
+
+use event_log::decision::{Action, Verb};
+use event_log::history::{Outage, duration};
+use event_log::incident::{Failure, FenceCause, Fencing, Incident, State, Trigger, Wait};
+
+use super::Translate;
+use crate::{Language, phrases};
+
+/// The most resources that one sentence names.
+const NAMED_MAX: usize = 5;
+
+impl Translate for Trigger {
+    fn spanish(&self) -> String {
+        match self {
+            Self::NodeLost { nodes, quorum_lost: true } => {
+                format!("esta partición perdió el contacto con {} y el quórum", nodes.join(", "))
+            }
+            Self::NodeLost { nodes, .. } => match nodes.as_slice() {
+                [node] => format!("se perdió el nodo {node}"),
+                _ => format!("se perdieron los nodos {}", nodes.join(", ")),
+            },
+            Self::QuorumLost => "esta partición perdió el quórum".into(),
+            Self::NodeStalled { node } => format!("los demás nodos formaron una membresía sin {node}"),
+            Self::PacemakerCrashed { node } => format!("Pacemaker terminó inesperadamente en {node}"),
+            Self::OperationFailed { resource, operation, node, reason } => {
+                format!("la operación {operation} de {resource} falló en {node}: {reason}")
+            }
+            Self::Fencing { node, cause } => {
+                format!("se solicitó el fencing de {node} ({})", cause.spanish())
+            }
+            Self::AttributeChanged { node, name, to: Some(value), .. } => {
+                format!("el atributo {name} del nodo {node} cambió a {value}")
+            }
+            Self::AttributeChanged { node, name, .. } => {
+                format!("se eliminó el atributo {name} del nodo {node}")
+            }
+            Self::ConfigurationChanged { user, node, changes } => {
+                let changes: Vec<_> =
+                    changes.iter().map(|one| phrases::change(Language::Spanish, one)).collect();
+                format!("{user} cambió la configuración en {node}: {}", changes.join(", "))
+            }
+            Self::Unknown => {
+                "se detuvieron recursos por un motivo que no consta en el registro de eventos".into()
+            }
+        }
+    }
+}
+
+impl Translate for FenceCause {
+    fn spanish(&self) -> String {
+        match self {
+            Self::Scheduler { reason } => format!("motivo: {reason}"),
+            Self::Request { client, origin } => format!("a petición de {client} en {origin}"),
+            Self::Unknown => "motivo no registrado".into(),
+        }
+    }
+}
+
+impl Translate for Wait {
+    fn spanish(&self) -> String {
+        match self {
+            Self::Fencing { node } => format!("a la espera del fencing de {node}"),
+            Self::Quorum => "a la espera del quórum".into(),
+            Self::Restart { node } => format!("a la espera de Pacemaker en {node}"),
+            Self::Stop { resource, node } => format!("no se ha confirmado la parada de {resource} en {node}"),
+        }
+    }
+}
+
+impl Translate for Failure {
+    fn spanish(&self) -> String {
+        format!("{} de {} falló en {}: {}", self.operation, self.resource, self.node, self.reason)
+    }
+}
+
+impl Translate for Fencing {
+    fn spanish(&self) -> String {
+        let (node, cause) = (&self.node, self.cause.spanish());
+        let text = match &self.fenced_by {
+            Some(by) => format!("fencing de {node} completado por {by} ({cause})"),
+            None => format!("se solicitó el fencing de {node} ({cause})"),
+        };
+        match &self.last_failure {
+            Some(last) => format!("{text}; intentos fallidos: {}, el último: {last}", self.failed_attempts),
+            None => text,
+        }
+    }
+}
+
+impl Translate for Action {
+    fn spanish(&self) -> String {
+        let verb = match self.verb {
+            Verb::Fence => "hacer fencing de",
+            Verb::Start => "iniciar",
+            Verb::Stop => "detener",
+            Verb::Restart => "reiniciar",
+            Verb::Recover => "recuperar",
+            Verb::Move => "mover",
+            Verb::Promote => "promover",
+            Verb::Demote => "degradar",
+        };
+        let place = match (&self.from, &self.to) {
+            (Some(from), Some(to)) if from != to => format!(" de {from} a {to}"),
+            (Some(node), _) | (_, Some(node)) => format!(" en {node}"),
+            (None, None) => String::new(),
+        };
+        let reason = self.reason.as_ref().map(|reason| format!(" (motivo: {reason})")).unwrap_or_default();
+        let blocked = if self.is_blocked { "; la acción está bloqueada" } else { "" };
+        format!("{verb} {}{place}{reason}{blocked}", self.subject)
+    }
+}
+
+/// [`Incident::outcome`] in the viewer's language.
+pub(crate) fn outcome(language: Language, incident: &Incident, now_ms: i64) -> String {
+    if language == Language::English {
+        return incident.outcome(now_ms);
+    }
+    let named = |title: &str, select: fn(&Outage) -> bool| {
+        let all: BTreeSet<&str> =
+            incident.outages.iter().filter(|one| select(one)).map(|one| &*one.resource).collect();
+        let names = all.iter().copied().take(NAMED_MAX).collect::<Vec<_>>().join(", ");
+        match all.len() {
+            0 => None,
+            1..=NAMED_MAX => Some(format!("{title}: {names}")),
+            count => Some(format!("{title}: {names} y {} más", count - NAMED_MAX)),
+        }
+    };
+    let mut parts = Vec::new();
+    for Fencing { node, fenced_by, last_failure, .. } in &incident.fencing {
+        if fenced_by.is_some() {
+            parts.push(format!("fencing de {node} completado"));
+        } else if let Some(failure) = last_failure {
+            parts.push(format!("el fencing de {node} falló: {failure}"));
+        }
+    }
+    parts.extend(incident.waits.iter().take(NAMED_MAX).map(Wait::spanish));
+    let had_no_quorum =
+        matches!(incident.trigger, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. });
+    match incident.state {
+        State::Open => {
+            parts.extend(named("sin servicio", |one| one.is_ongoing() && !one.is_promotion));
+            parts.extend(named("sin instancia promovida", |one| one.is_ongoing() && one.is_promotion));
+        }
+        State::Unobserved => parts.push("este nodo estaba caído o aislado y no observó el resultado".into()),
+        State::Resolved if had_no_quorum => {
+            parts.push("ha vuelto el quórum; no se pudo medir la inactividad".into())
+        }
+        State::Resolved if incident.outages.is_empty() => parts.push("no se observó inactividad".into()),
+        State::Resolved => {
+            let title = format!("recuperación en {} como máximo", duration(incident.downtime_ms(now_ms)));
+            parts.extend(named(&title, |one| one.to_node.is_some() && !one.is_unobserved));
+            parts.extend(named("aún en ejecución", |one| one.is_unobserved));
+            parts.extend(named("deshabilitados o eliminados", |one| one.to_node.is_none()));
+        }
+    }
+    if incident.state == State::Resolved && !incident.absent_nodes.is_empty() {
+        parts.push(format!("aún fuera del clúster: {}", incident.absent_nodes.join(", ")));
+    }
+    parts.join("; ")
+}

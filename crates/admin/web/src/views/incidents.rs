@@ -1,0 +1,195 @@
+//! Incidents: on the overview, as a list, and as a report.
+
+use event_log::history::{Outage, duration};
+use event_log::incident::{Incident, State, Trigger, Wait};
+use maud::{Markup, html};
+use status::Remedy;
+
+use super::{missing, unavailable};
+use crate::advice::fix;
+use crate::components::{
+    agent_errors, event_list, filter_form, folded_rows, link, match_count, pager, pill, resource_link,
+    select, tabs, time,
+};
+use crate::language::say;
+use crate::phrases::{Tone, capitalized};
+use crate::translate::{Translate, outcome};
+use crate::{Details, Filter, Language, View, Viewer};
+
+/// The most open incidents on the overview.
+const OPEN_MAX: usize = 3;
+const PAGE_SIZE: usize = 25;
+/// A report folds a longer list of events.
+const UNFOLDED_EVENTS_MAX: usize = 20;
+
+fn title(l: Language, incident: &Incident) -> String {
+    let text = incident.trigger.text(l);
+    // The name of a user keeps its case.
+    if matches!(incident.trigger, Trigger::ConfigurationChanged { .. }) { text } else { capitalized(&text) }
+}
+
+fn state(l: Language, incident: &Incident) -> Markup {
+    match incident.state {
+        State::Open => pill(Tone::Bad, l.say("Open", "Abierto")),
+        State::Resolved => pill(Tone::Quiet, l.say("Resolved", "Resuelto")),
+        State::Unobserved => pill(Tone::Quiet, l.say("End not observed", "Final no observado")),
+    }
+}
+
+/// The open incidents, followed by one line for a recent one.
+pub(super) fn current(incidents: &[Incident], viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    let (open, ended): (Vec<_>, Vec<_>) = incidents.iter().partition(|incident| incident.is_open());
+    let more = open.len().saturating_sub(OPEN_MAX);
+    let report = |incident: &Incident| html! { a.a href=(View::Incident(incident.id.clone()).address()) { (l.say("View incident", "Ver el incidente")) } };
+    html! {
+        div.notices #incidents {
+            @for incident in open.iter().take(OPEN_MAX) {
+                div.notice.bad.incident {
+                    div {
+                        small { (l.say("Open incident, since ", "Incidente abierto desde ")) (time(viewer, incident.began_ms / 1_000)) }
+                        h2 { (title(l, incident)) }
+                        p { (outcome(l, incident, viewer.now_ms())) }
+                        @if let Some(failure) = incident.unresolved_failure() { (agent_errors(viewer, &failure.resource, &failure.node, &failure.stderr)) }
+                    }
+                    (report(incident))
+                }
+            }
+            @if more > 0 {
+                @let all = View::Incidents(Filter { show: "open".into(), ..Filter::default() });
+                p { (link(&all, &say!(l, "More open incidents: {more}", "Más incidentes abiertos: {more}"))) }
+            }
+            @for incident in ended {
+                div.notice.quiet {
+                    p { small { (time(viewer, incident.updated_ms / 1_000)) } " " (title(l, incident)) "; " (outcome(l, incident, viewer.now_ms())) }
+                    (report(incident))
+                }
+            }
+        }
+    }
+}
+
+pub(super) fn list(filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
+    let l = viewer.language;
+    let heading = html! {
+        div.title { h1 { (l.say("Incidents", "Incidentes")) } a.a href=(View::Notifications.address()) { (l.say("Notifications", "Notificaciones")) } }
+        (tabs(viewer, view))
+    };
+    let Details::Events(log) = &viewer.details else { return html! { (heading) (unavailable(viewer)) } };
+    let text = |one: &Incident| {
+        let resources: Vec<&str> = one.outages.iter().map(|outage| &*outage.resource).collect();
+        format!("{} {} {} {}", one.id, title(l, one), outcome(l, one, viewer.now_ms()), resources.join(" "))
+    };
+    let is_selected =
+        |one: &&Incident| (filter.show != "open" || one.is_open()) && filter.matches(|| text(one));
+    let mut shown: Vec<&Incident> = log.incidents.iter().rev().filter(is_selected).collect();
+    shown.sort_by_key(|one| !one.is_open());
+    let states = [("", l.say("All incidents", "Todos los incidentes")), ("open", l.say("Open", "Abiertos"))];
+    html! {
+        (heading)
+        section.panel {
+            div.tools {
+                (filter_form(l, view, filter, select("show", l.say("State", "Estado"), &filter.show, &states)))
+                (match_count(l, shown.len(), log.incidents.len()))
+            }
+            @if shown.is_empty() { p.soft { (l.say("No incidents.", "No hay incidentes.")) } } @else {
+                table {
+                    thead { tr { th { (l.say("Began", "Comienzo")) } th { (l.say("State", "Estado")) } th { (l.say("Incident", "Incidente")) } } }
+                    tbody { @for one in shown.chunks(PAGE_SIZE).nth(filter.page).unwrap_or_default() {
+                        tr {
+                            td.soft { (time(viewer, one.began_ms / 1_000)) }
+                            td { (state(l, one)) }
+                            td { strong { (link(&View::Incident(one.id.clone()), &title(l, one))) } p.soft { (outcome(l, one, viewer.now_ms())) } }
+                        }
+                    } }
+                }
+            }
+            (pager(l, filter, shown.len().div_ceil(PAGE_SIZE), View::Incidents))
+        }
+    }
+}
+
+pub(super) fn one(id: &str, view: &View, viewer: &Viewer) -> Markup {
+    let (l, now_ms) = (viewer.language, viewer.now_ms());
+    let name = l.say("Incident", "Incidente");
+    let Details::Events(log) = &viewer.details else { return html! { h1 { (name) } (unavailable(viewer)) } };
+    let Some(incident) = log.incidents.iter().find(|incident| incident.id == id) else {
+        return missing(viewer, name, &View::Incidents(Filter::default()));
+    };
+    let section = |title: &str, rows: Vec<Markup>| html! { @if !rows.is_empty() { section.panel { h2 { (title) } (folded_rows(l, &rows)) } } };
+    let failures = incident.failures.iter().map(|failure| html! {
+        div.whole { p { (failure.text(l)) } (agent_errors(viewer, &failure.resource, &failure.node, &failure.stderr)) }
+    });
+    let outages = incident.outages.iter().map(|outage| impact(l, outage, now_ms));
+    let decisions = incident.decisions.iter().map(|action| html! { span { (capitalized(&action.text(l))) } });
+    let events: Vec<_> =
+        incident.entries.iter().filter_map(|index| log.events.get(*index)?.as_ref()).collect();
+    html! {
+        div.title { h1 { (title(l, incident)) } (state(l, incident)) }
+        (tabs(viewer, view))
+        section.panel {
+            dl {
+                dt { (l.say("Began", "Comienzo")) } dd { (time(viewer, incident.began_ms / 1_000)) }
+                @if incident.state == State::Resolved { dt { (l.say("Ended", "Final")) } dd { (time(viewer, incident.updated_ms / 1_000)) } }
+                dt { (l.say("Outcome", "Resultado")) } dd { (outcome(l, incident, now_ms)) }
+                @for fencing in &incident.fencing { dt { "Fencing" } dd { (fencing.text(l)) } }
+            }
+            div.acts {
+                @if let Some(next) = next_step(incident) { (fix(viewer, view, &next)) }
+                @if let Some(failover) = log.history.failovers.iter().find(|failover| failover.incident == id) {
+                    a.a href=(View::Failover(failover.at_ms).address()) { (l.say("Phases of the failover", "Fases de la conmutación")) }
+                }
+            }
+        }
+        (section(l.say("Failed operations", "Operaciones fallidas"), failures.collect()))
+        div.columns {
+            (section(l.say("Affected resources", "Recursos afectados"), outages.collect()))
+            (section(l.say("Decisions of the scheduler", "Decisiones del planificador"), decisions.collect()))
+        }
+        details.panel open[events.len() <= UNFOLDED_EVENTS_MAX] {
+            summary { (l.say("Events", "Eventos")) " (" (events.len()) ")" }
+            (event_list(viewer, &events))
+        }
+        details.panel {
+            summary { (l.say("Text for a post-mortem", "Texto para un post mortem (en inglés)")) }
+            pre.output.copy lang="en" { (incident.report(&log.entries, now_ms, &snapshot::incidents::zoned_time)) }
+        }
+    }
+}
+
+/// The most urgent step that is safe.
+fn next_step(incident: &Incident) -> Option<Remedy> {
+    if !incident.is_open() {
+        return None;
+    }
+    if incident.waits.contains(&Wait::Quorum) {
+        return Some(Remedy::ShowMissingNodes);
+    }
+    for fencing in &incident.fencing {
+        if incident.waits.contains(&Wait::Fencing { node: fencing.node.clone() }) {
+            return fencing.last_failure.is_some().then(|| Remedy::FenceNode(fencing.node.clone()));
+        }
+    }
+    match incident.unresolved_failure() {
+        Some(failure) => Some(Remedy::CleanUpResource(failure.resource.clone())),
+        None => incident.unavailable().next().map(|id| Remedy::ExplainResource(id.into())),
+    }
+}
+
+fn impact(l: Language, outage: &Outage, now_ms: i64) -> Markup {
+    let time = duration(outage.downtime_ms(now_ms));
+    let loss = if outage.is_promotion {
+        say!(l, "Not promoted for {time}", "Sin promover durante {time}")
+    } else {
+        say!(l, "Unavailable for {time}", "Sin servicio durante {time}")
+    };
+    html! {
+        span { (resource_link(&outage.resource)) " " small { (outage.from_node) @if let Some(node) = &outage.to_node { " → " (node) } } }
+        span {
+            @if outage.is_unobserved { (l.say("Downtime not observed", "Inactividad no observada")) }
+            @else if outage.is_ongoing() { (loss) (l.say(" so far", " hasta ahora")) }
+            @else if outage.to_node.is_none() { (loss) (l.say(", then disabled or deleted", "; después se deshabilitó o eliminó")) }
+            @else { (loss) }
+        }
+    }
+}
