@@ -10,11 +10,13 @@ const LONG: std::time::Duration = std::time::Duration::from_secs(300);
 
 const BOTH: &str = "nodo1.example.com nodo2.example.com";
 
+/// Hosts without a cluster, which have the systemd service `site`.
 fn new_hosts(name: &str, count: u8) -> Option<Cluster> {
     let c = machines(name, count)?;
     for n in 1..=count {
         let node = format!("nodo{n}");
         c.ok(&node, &format!("echo hacluster:{PASSWORD} | chpasswd"));
+        c.ok(&node, r"printf '[Service]\nExecStart=/bin/sleep 1000\n' > /run/systemd/system/site.service");
         c.until("pcsd answers", |c| c.run(&node, "curl -sk https://127.0.0.1:2224/login").0 == 0);
     }
     Some(c)
@@ -79,6 +81,7 @@ fn a_cluster_is_created_in_the_web_ui_alone() {
     // The time limit does not apply with `RELEVO_LOOK`, which inspects each form in six variants.
     assert!(ms < 120_000 || std::env::var_os("RELEVO_LOOK").is_some(), "{told}");
     assert_eq!(c.holders().len(), 1, "{}", c.state());
+    c.until("the service runs", |c| c.everywhere("systemctl is-active site") == "active\nactive\n");
     drop(c);
     let c = new_hosts("page-new-typed", 2).unwrap();
     authenticate(&c, BOTH);

@@ -174,13 +174,13 @@ pub static TABLE: &[Rule] = &[
         ..rule(Privilege::ChangeAcls)
     },
     Rule { remote: "get_permissions set_permissions", routes: "/manage/permit", ..rule(Privilege::ChangePermissions) },
-    // `protect` belongs here because it may add a quorum device, and formats a disk.
+    // `protect` belongs here because it may add a quorum device, and formats a disk. `vip` runs its check on every node.
     Rule {
         commands: "cluster destroy, cluster destroy ..., cluster node, cluster node ..., cluster sync, cluster sync ...",
         remote: "cluster_add_nodes cluster_destroy relevo_qnetd_ensure relevo_survey set_corosync_conf",
         files: "corosync_conf",
         api: "cluster.add_nodes cluster.remove_nodes cluster.rename",
-        actions: "destroy node-add node-remove protect setup",
+        actions: "destroy node-add node-remove protect setup vip",
         ..rule(Privilege::ChangeMembership)
     },
     // Without the settings file every member of haclient can grant permissions, so removing it belongs here too.

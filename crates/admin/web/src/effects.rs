@@ -14,6 +14,14 @@ pub struct Effect {
     pub is_loss: bool,
 }
 
+/// The preview of an action that consists of several commands.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Plan {
+    pub steps: Vec<String>,
+    /// What the user should know, in English.
+    pub notes: Vec<String>,
+}
+
 pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {
     let Outlook { scenario, found, protection, .. } = outlook;
     let mut effects = Vec::new();

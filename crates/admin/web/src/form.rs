@@ -53,6 +53,10 @@ impl Form {
         self.0.insert(name.to_string(), value.to_string());
     }
 
+    pub fn retain(&mut self, keeps: fn(&str) -> bool) {
+        self.0.retain(|name, _| keeps(name));
+    }
+
     /// The fields with this prefix, with the prefix removed.
     pub fn starting<'a>(&'a self, start: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.0.iter().filter_map(move |(name, value)| Some((name.strip_prefix(start)?, value.trim())))

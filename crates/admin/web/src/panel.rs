@@ -13,7 +13,7 @@ pub use parameters::{Agent, Parameter};
 use crate::actions::{Action, Override, Slot, SlotKind};
 use crate::components::act_named;
 use crate::language::say;
-use crate::{Effect, Form, View, Viewer};
+use crate::{Effect, Form, Plan, View, Viewer};
 
 /// The most agents that are suggested for an unknown name.
 const SUGGESTIONS_MAX: usize = 12;
@@ -39,6 +39,7 @@ pub struct Panel {
     pub seen: String,
     /// The warnings of a successful preview.
     pub warnings: Vec<String>,
+    pub plan: Option<Plan>,
 }
 
 #[derive(Debug, Clone)]
@@ -80,6 +81,8 @@ fn value_of<'a>(pairs: &'a [(String, String)], name: &str) -> Option<&'a str> {
 impl Panel {
     /// A form opened from a button. The object that the button names is not asked for again.
     pub fn open(action: &'static Action, mut form: Form, current: Vec<(String, String)>) -> Panel {
+        // A preview runs the health check and the agent's validation, so a link from another site must not supply their input.
+        form.retain(|name| name != "check" && !name.starts_with("o_"));
         if form.has(action.about) {
             form.set(FIXED, "yes");
         }
@@ -127,6 +130,7 @@ impl Panel {
             names: Vec::new(),
             seen: String::new(),
             warnings: Vec::new(),
+            plan: None,
         }
     }
 
@@ -319,6 +323,12 @@ fn outcome(panel: &Panel, view: &View, viewer: &Viewer) -> Markup {
             Stage::Ready { command, effects } => {
                 input type="hidden" name="looked" value=(command);
                 @for text in &panel.warnings { p.caution { strong { (l.say("Warning: ", "Aviso: ")) } (text) } }
+                @if let Some(plan) = &panel.plan {
+                    ul.effects { @for note in &plan.notes { li { (note) } } }
+                    @if plan.steps.is_empty() { p { (l.say("This is already set up.", "Ya está configurado.")) } } @else {
+                        details { summary { (l.say("Steps", "Pasos")) " (" (plan.steps.len()) ")" } pre.output { (plan.steps.join("\n")) } }
+                    }
+                }
                 @if let Some(effects) = effects {
                     ul.effects {
                         @for one in effects { li class=(if one.is_loss { "bad" } else { "" }) { (one.text) } }

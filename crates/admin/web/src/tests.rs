@@ -620,3 +620,12 @@ fn the_command_of_a_notification_has_no_secret() {
         assert!(text.starts_with("relevo notify add") && !text.contains("hush"), "{text}");
     }
 }
+
+#[test]
+fn a_link_cannot_supply_a_program_for_the_preview_to_run() {
+    for action in ["vip", "update"] {
+        let form = Form::parse("ip=192.0.2.1&resource=web&check=/bin/x&o_httpd=/bin/x");
+        let panel = Panel::open(find(action).unwrap(), form, Vec::new());
+        assert!(panel.form.has("ip") && panel.form.pairs().all(|(_, value)| value != "/bin/x"));
+    }
+}

@@ -1,4 +1,4 @@
-// Creates a two-node cluster with a virtual IP, using only the web UI.
+// Creates a two-node cluster with a virtual IP in front of a service, using only the web UI.
 
 import { PASSWORD, act, check, start, visitor } from "./browser.mjs";
 import { inspect, judge } from "./inspect.mjs";
@@ -15,7 +15,7 @@ await act(visit, "/manage", "setup", { ...cluster, password: PASSWORD });
 await page.getByText("No resources are configured").waitFor();
 await inspect(page, "new-cluster");
 await act(visit, "/manage/fencing", "property", {}, "Disable fencing");
-await act(visit, "/manage", "create", { o_ip: "172.31.0.100", o_cidr_netmask: "16" }, "Add a virtual IP");
+await act(visit, "/manage", "vip", { ip: "172.31.0.100/16", service: "site", check: "tcp://127.0.0.1:2224" }, "Add a virtual IP");
 await page.goto(`${visit.root}/manage`);
 await page.getByText("Virtual IP 172.31.0.100").waitFor();
 judge();

@@ -32,8 +32,8 @@ use crate::worker::protocol::Request as WorkerRequest;
 pub const PREVIEW_TIMEOUT: Duration = Duration::from_secs(20);
 /// The timeout of an operation.
 const LIMIT: Duration = Duration::from_secs(300);
-/// The same for setting up and testing fencing, which limit each of their steps themselves and must be able to undo them.
-const FENCING_LIMIT: Duration = Duration::from_secs(4 * 60 * 60);
+/// The same for operations that limit each of their steps themselves and must be able to undo them.
+const STEPWISE_LIMIT: Duration = Duration::from_secs(4 * 60 * 60);
 /// The maximum number of characters shown of an operation's output.
 const OUTPUT_MAX: usize = 2_000;
 
@@ -92,6 +92,9 @@ pub async fn prepare(
         (Some(Operation::Cluster(ClusterOperation::Protect(request))), _) => {
             WorkerRequest::PlanProtection(request)
         }
+        (Some(Operation::Cluster(ClusterOperation::AddVirtualIp(request))), _) => {
+            WorkerRequest::PlanVirtualIp(request)
+        }
         (_, Some(preview)) => WorkerRequest::Preview(preview, requests::force(&panel.form), language),
         (_, None) => {
             panel.stage = Stage::Ready { command, effects: None };
@@ -101,12 +104,16 @@ pub async fn prepare(
     let outcome = client::follow(user, &request, PREVIEW_TIMEOUT, |_| ()).await;
     // An operation that fails on a copy of the CIB would fail on the cluster too.
     panel.stage = match outcome.is_success() {
+        true if matches!(request, WorkerRequest::PlanVirtualIp(_)) => {
+            panel.plan = serde_json::from_value(outcome.result.clone()).ok();
+            Stage::Ready { command, effects: None }
+        }
         true => Stage::Ready { command, effects: serde_json::from_value(outcome.result.clone()).ok() },
         false if outcome.has_error(Code::ResourceMoveAutocleanSimulationFailure) => Stage::MovesBack,
         false => refused(command, &panel.form, &outcome),
     };
     // Other operations warn of checks that they skip on a copy of the CIB.
-    if outcome.is_success() && panel.agent.is_some() {
+    if outcome.is_success() && (panel.agent.is_some() || panel.plan.is_some()) {
         // The omitted warning only describes an option of pcs.
         let warnings = outcome.reports.iter().filter(|report| {
             report.severity == Severity::Warning && report.code != Code::AgentSelfValidationAutoOnWithWarnings
@@ -245,8 +252,8 @@ impl ActionContext<'_> {
         let (number, address) = (id.clone(), peer.address);
         tokio::spawn(async move {
             let limit = match operation {
-                Operation::Cluster(ClusterOperation::Protect(_))
-                | Operation::Node(_, NodeOperation::TestFencing) => FENCING_LIMIT,
+                Operation::Cluster(ClusterOperation::Protect(_) | ClusterOperation::AddVirtualIp(_))
+                | Operation::Node(_, NodeOperation::TestFencing) => STEPWISE_LIMIT,
                 _ => LIMIT,
             };
             let request = WorkerRequest::Run(operation, requests::force(&panel.form));

@@ -139,6 +139,14 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
             disk: form.optional("disk"),
             watchdog: false,
         })),
+        "vip" => Operation::Cluster(C::AddVirtualIp(Box::new(admin::vip::Request {
+            address: text("ip"),
+            service: form.optional("service"),
+            check: form.optional("check"),
+            gateway: form.optional("gateway"),
+            prefer: form.optional("prefer"),
+            ..Default::default()
+        }))),
         "property" => Operation::SetProperties(pair()),
         "silence" => Operation::SilenceWarning(text("warning")),
         "unsilence" => Operation::UnsilenceWarning(text("warning")),
@@ -231,7 +239,8 @@ mod tests {
     fn each_operation_has_the_values_of_its_command() {
         let fields = "resource resources other node name value group id agent address nodes score ticket rule constraint level \
             devices watchdog witness disk seconds description permission xpath role permission-id user checkpoint warning o_option \
-            before after interval timeout task operation selected recipient sender server url script target";
+            before after interval timeout task operation selected recipient sender server url script target \
+            ip service check gateway prefer";
         let mut form = Form::default();
         fields.split(' ').for_each(|field| form.set(field, &format!("@{field}@")));
         for action in ACTIONS {

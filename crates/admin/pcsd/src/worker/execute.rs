@@ -367,6 +367,10 @@ fn on_cluster(env: &mut Env<'_>, operation: ClusterOperation) -> Result<(), Erro
             )
         }
         C::DisableSbd => sbd::disable(env),
+        C::AddVirtualIp(request) => {
+            let plan = admin::vip::plan(env, &request)?;
+            admin::vip::apply(env, &plan)
+        }
         C::Protect(request) => {
             let (plan, _) = plan_protection(env, &request)?;
             env.force.flags.push(ForceFlag::Confirm);

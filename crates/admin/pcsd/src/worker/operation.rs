@@ -276,6 +276,7 @@ pub enum ClusterOperation {
     DisableSbd,
     /// Sets up fencing. The caller has obtained the user's confirmation.
     Protect(admin::protect::Request),
+    AddVirtualIp(Box<admin::vip::Request>),
 }
 
 impl ClusterOperation {

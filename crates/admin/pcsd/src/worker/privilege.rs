@@ -11,7 +11,7 @@ impl Request {
             Request::Run(operation, _) => return operation.privileges(),
             // The API knows the privileges of its calls.
             Request::Call(_) => Privilege::Forward,
-            Request::PlanProtection(_) => Privilege::ChangeMembership,
+            Request::PlanProtection(_) | Request::PlanVirtualIp(_) => Privilege::ChangeMembership,
             Request::Metrics => Privilege::ReadMetrics,
             // A preview changes only a copy of the CIB.
             Request::Preview(..)
@@ -74,7 +74,9 @@ fn of_cluster(operation: &ClusterOperation) -> Privilege {
     use ClusterOperation as C;
     match operation {
         C::Start { .. } | C::Stop { .. } | C::Enable { .. } | C::Disable { .. } => Privilege::ControlServices,
-        C::Destroy { .. } | C::Setup { .. } | C::Protect(_) => Privilege::ChangeMembership,
+        C::Destroy { .. } | C::Setup { .. } | C::Protect(_) | C::AddVirtualIp(_) => {
+            Privilege::ChangeMembership
+        }
         C::RemoveNodesFromCib(_) => Privilege::Configure,
         C::CheckPcsd(_) => Privilege::AuthenticateHosts,
         C::EnableSbd { .. } | C::DisableSbd => Privilege::SetUpAddOns,

@@ -99,6 +99,13 @@ fn serve(request: Request) -> Result<Value, Error> {
             let findings = lines.into_iter().map(|text| web::Effect { text, is_loss: false });
             Ok(json!(findings.chain([web::Effect { text: plan.risk(), is_loss: true }]).collect::<Vec<_>>()))
         }
+        Request::PlanVirtualIp(request) => {
+            let plan = admin::vip::plan(&mut Env { is_strict: true, ..env }, &request)?;
+            Ok(json!(web::Plan {
+                steps: plan.steps.iter().map(ToString::to_string).collect(),
+                notes: plan.notes
+            }))
+        }
         Request::ClusterState => Ok(status::cluster(&place)),
         Request::NodeStatus { with_operations } => Ok(json!(status::node(&paths, &place, with_operations))),
         Request::PacemakerNodeStatus => Ok(status::local_node(&place)),

@@ -21,6 +21,8 @@ pub enum Request {
     Preview(Preview, Force, Language),
     /// Returns the findings and commands of `relevo protect` as a list of [`web::Effect`].
     PlanProtection(admin::protect::Request),
+    /// Returns the [`web::Plan`] of `relevo vip add`.
+    PlanVirtualIp(Box<admin::vip::Request>),
     /// Returns the body of `/manage/state.json`.
     ClusterState,
     /// Returns a [`NodeStatus`].

@@ -167,6 +167,16 @@ pub const ACTIONS: &[Action] = &[
         "selected",
         "resource unmanage {selected...}",
     ),
+    noted(
+        action(
+            "vip",
+            ("Add a virtual IP", "Añadir una IP virtual"),
+            "",
+            "relevo vip add {ip} --service={service?} --check={check?} --gateway={gateway?} --prefer={prefer?}",
+        ),
+        "The address runs on one healthy node, and moves to another when that node, its network link or the service fails.",
+        "La dirección está en un nodo sano y pasa a otro cuando falla ese nodo, su enlace de red o el servicio.",
+    ),
     // Nodes.
     action("standby", ("Standby", "Poner en standby"), "node", "node standby {node}"),
     action("unstandby", ("Unstandby", "Quitar de standby"), "node", "node unstandby {node}"),

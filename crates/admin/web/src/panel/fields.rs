@@ -122,6 +122,30 @@ const FIELDS: &[Field] = &[
         Input::Text,
     ),
     field_of("target", ("Notification target", "Destino de las notificaciones"), Input::Text),
+    hinted(
+        field_of("ip", ("Address", "Dirección"), Input::Text),
+        "An unused address in the network of the nodes, such as 192.0.2.10/24.",
+        "Una dirección libre de la red de los nodos, como 192.0.2.10/24.",
+    ),
+    hinted(
+        field_of("service", ("Service (optional)", "Servicio (opcional)"), Input::Text),
+        "A systemd unit that is installed on every node, such as haproxy.",
+        "Una unidad de systemd instalada en todos los nodos, como haproxy.",
+    ),
+    hinted(
+        field_of("check", ("Health check (optional)", "Comprobación de salud (opcional)"), Input::Text),
+        "http://localhost/health, tcp://localhost:443 or the path of a script. The preview runs it on every node.",
+        "http://localhost/health, tcp://localhost:443 o la ruta de un script. La vista previa la ejecuta en todos los nodos.",
+    ),
+    field_of(
+        "gateway",
+        (
+            "Gateway that the node must reach (optional)",
+            "Puerta de enlace que el nodo debe alcanzar (opcional)",
+        ),
+        Input::Text,
+    ),
+    field_of("prefer", ("Preferred node", "Nodo preferido"), Input::Node),
     field_of("ticket", ("Ticket", "Ticket"), Input::Text),
     field_of("rule", ("Rule, such as: rack eq b", "Regla, por ejemplo: rack eq b"), Input::Text),
     field_of("constraint", ("Constraint ID", "ID de la restricción"), Input::Text),

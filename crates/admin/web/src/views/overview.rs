@@ -306,7 +306,11 @@ fn first_steps(view: &View, viewer: &Viewer) -> Markup {
                 "La mayoría de los clústeres empiezan con una IP virtual: una dirección que pasa a otro nodo cuando falla el suyo.",
             )) }
             div.acts {
-                (act_named(viewer, view, "create", &[("agent", "ocf:heartbeat:IPaddr2"), ("id", "CLUSTER_IP")], l.say("Add a virtual IP", "Añadir una IP virtual")))
+                // The guided form needs more permissions than the generic one.
+                @let guided = act(viewer, view, "vip", &[]);
+                @if guided.0.is_empty() {
+                    (act_named(viewer, view, "create", &[("agent", "ocf:heartbeat:IPaddr2"), ("id", "CLUSTER_IP")], l.say("Add a virtual IP", "Añadir una IP virtual")))
+                } @else { (guided) }
                 (act(viewer, view, "create", &[]))
             }
         }

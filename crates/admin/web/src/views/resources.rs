@@ -47,7 +47,7 @@ pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: 
     ];
     let controls = html! { (select("show", l.say("State", "Estado"), &filter.show, &states)) (node_select(l, filter, &snapshot.nodes)) };
     html! {
-        div.title { h1 { (l.say("Resources", "Recursos")) } (act(viewer, view, "create", &[])) }
+        div.title { h1 { (l.say("Resources", "Recursos")) } div.acts { (act(viewer, view, "create", &[])) (act(viewer, view, "vip", &[])) } }
         (tabs(viewer, view))
         section.panel {
             div.tools { (filter_form(l, view, filter, controls)) (match_count(l, matching, all)) }
