@@ -130,13 +130,14 @@ pub static TABLE: &[Rule] = &[
             device-delete device-update disable enable group level-add level-remove location-rule maintenance manage
             meta move op-default order-set prefer promotable property restart rule-delete silence standby ticket
             ticket-set together together-set unclone ungroup unmaintenance unmanage unsilence unstandby update
-            utilization",
+            utilization disable-many enable-many manage-many unmanage-many member-down member-up move-keep op-add
+            op-delete op-update notify-chat notify-mail notify-remove notify-script notify-test notify-webhook",
         ..rule(Privilege::Configure)
     },
     Rule { remote: "resource_cleanup resource_refresh", actions: "cleanup refresh", ..rule(Privilege::CleanUp) },
     Rule {
         api: "scsi.unfence_node scsi.unfence_node_mpath",
-        actions: "confirm fence fence-test",
+        actions: "confirm device-test fence fence-test",
         ..rule(Privilege::Fence)
     },
     Rule {
@@ -173,14 +174,14 @@ pub static TABLE: &[Rule] = &[
         ..rule(Privilege::ChangeAcls)
     },
     Rule { remote: "get_permissions set_permissions", routes: "/manage/permit", ..rule(Privilege::ChangePermissions) },
-    // `protect` belongs here because it may add a quorum device, and formats a disk.
+    // `protect` belongs here because it may add a quorum device, and formats a disk. `vip` runs its check on every node.
     Rule {
         commands: "cluster destroy, cluster destroy ..., cluster node, cluster node ..., cluster sync, cluster sync ...",
         remote: "cluster_add_nodes cluster_destroy relevo_qnetd_ensure relevo_survey relevo_vip_survey
             set_corosync_conf",
         files: "corosync_conf",
         api: "cluster.add_nodes cluster.remove_nodes cluster.rename",
-        actions: "destroy node-add node-remove protect setup",
+        actions: "destroy node-add node-remove protect setup vip",
         ..rule(Privilege::ChangeMembership)
     },
     // Without the settings file every member of haclient can grant permissions, so removing it belongs here too.

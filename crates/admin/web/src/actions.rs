@@ -37,12 +37,17 @@ pub struct Action {
     pub title: (&'static str, &'static str),
     /// The field that names the object of the action. The link that opens the form fills it in.
     pub about: &'static str,
-    /// The template of the command, which is one of pcs unless it begins with `relevo`; see [`Action::command`]. Empty for an action that only shows a preview.
+    /// The template of the command, which is one of pcs unless it begins with another program; see [`Action::command`].
+    /// Empty for an action that only shows a preview.
     pub words: &'static str,
     /// A warning or explanation, in English and Spanish.
     pub note: (&'static str, &'static str),
     /// The field with the nodes to which pcsd must authenticate first.
     pub logs_in_to: &'static str,
+    /// Further fields that the link fills in.
+    pub given: &'static [&'static str],
+    /// Initial values that differ from those of the fields.
+    pub presets: &'static [(&'static str, &'static str)],
 }
 
 /// The equivalent pcs command, for display.
@@ -52,6 +57,8 @@ pub struct Command {
     pub words: Vec<String>,
     /// The parameters that the agent marks as private.
     pub private: std::collections::BTreeSet<String>,
+    /// A word that is secret as a whole: anyone who has the URL of a webhook can post to it.
+    pub secret: Option<String>,
 }
 
 /// Why a form is not ready.
@@ -142,6 +149,9 @@ impl Command {
     /// The command as it would be typed, with secrets masked, because it is shown and logged.
     pub fn text(&self) -> String {
         let quoted = |word: &String| {
+            if self.secret.as_ref() == Some(word) {
+                return base::HIDDEN_VALUE.into();
+            }
             if let Some((name, value)) = word.split_once('=')
                 && (base::is_secret_name(name) || self.private.contains(name))
                 && !value.is_empty()
@@ -151,7 +161,12 @@ impl Command {
             base::shell::word(&base::shown_argument(word))
         };
         let all: Vec<String> = self.words.iter().chain(&self.options).map(quoted).collect();
-        let program = if self.words.first().is_some_and(|first| first == "relevo") { "" } else { "pcs " };
+        let program =
+            if self.words.first().is_some_and(|first| matches!(first.as_str(), "relevo" | "stonith_admin")) {
+                ""
+            } else {
+                "pcs "
+            };
         format!("{program}{}", all.join(" "))
     }
 }
@@ -210,8 +225,13 @@ impl Action {
     /// See [`Gap`].
     pub fn command(&self, form: &Form) -> Result<Command, Gap> {
         let mut command = Command::fill(self.words, form)?;
+        if self.slots().iter().any(|slot| slot.name == "url") {
+            command.secret = form.optional("url");
+        }
         let changes = self.slots().into_iter().rfind(|slot| slot.kind == SlotKind::Pairs);
-        if changes.is_some_and(|slot| !self.creates() && form.starting(slot.name).next().is_none()) {
+        if changes.is_some_and(|slot| {
+            !self.creates() && self.name != "op-add" && form.starting(slot.name).next().is_none()
+        }) {
             return Err(Gap::Unchanged);
         }
         command.options.extend(Override::given(form).into_iter().map(|one| one.option().to_string()));
@@ -221,6 +241,15 @@ impl Action {
     /// Whether its object is the whole configuration.
     pub fn replaces_configuration(&self) -> bool {
         self.name == "restore"
+    }
+
+    pub fn is_for_fence_device(&self) -> bool {
+        self.name.starts_with("device-")
+    }
+
+    /// Whether it cannot be undone, or can destroy data.
+    pub(crate) fn is_dangerous(&self) -> bool {
+        ["delete", "destroy", "remove", "confirm"].iter().any(|word| self.name.contains(word))
     }
 
     /// Whether it creates a resource or fence device from an agent.

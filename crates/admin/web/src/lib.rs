@@ -5,6 +5,7 @@
 //! permission that it requires. All text passes through `maud`, which escapes it, so user input cannot become markup.
 
 pub mod actions;
+mod advice;
 mod components;
 mod effects;
 mod form;
@@ -26,7 +27,7 @@ mod tests;
 use std::sync::Arc;
 
 use base::iso8601::Zone;
-pub use effects::{Effect, effects};
+pub use effects::{Effect, Plan, effects};
 pub use form::Form;
 pub use graph::prepare_graph;
 pub use job::{Job, Progress};
@@ -190,4 +191,6 @@ pub struct Flash {
     pub is_good: bool,
     pub command: String,
     pub text: String,
+    /// The action that usually follows, and its object.
+    pub next: Option<(&'static str, String)>,
 }

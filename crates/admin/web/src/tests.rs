@@ -99,7 +99,7 @@ fn details(view: &View) -> Details {
         {"at_ms":505000,"event":"operation","resource":"ip","operation":"start","node":"n1","took_ms":100,"failure":null}"#;
     let entries: Vec<_> = log.lines().filter_map(event_log::Entry::read).collect();
     match view {
-        View::Events(_) | View::Timeline(_) | View::Failover(_) => {
+        View::Events(_) | View::Timeline(_) | View::Incidents(_) | View::Incident(_) | View::Failover(_) => {
             Details::Events(Arc::new(EventLog::new(&entries, Some(&running.snapshot))))
         }
         View::Checkpoints(_) => Details::Revisions(Arc::new(Revisions {
@@ -210,6 +210,9 @@ fn views() -> Vec<View> {
         View::Events(Filter::default()),
         View::Timeline(Filter::default()),
         View::Failover(FAILOVER_MS),
+        View::Incidents(Filter::default()),
+        incident(),
+        View::Notifications,
         View::Checkpoints(Filter::default()),
         View::Diff("1".into(), LIVE.into()),
         View::Settings(Filter::default()),
@@ -521,4 +524,108 @@ fn remote_nodes_guest_nodes_and_bundles_are_identified() {
         !page(View::Node("far".into())).contains("do=node-"),
         "a remote node does not run the cluster services"
     );
+}
+
+fn started_cluster(resources: &str, status: &str) -> ClusterState {
+    let text = format!(
+        "<cib crm_feature_set='3.16.1' have-quorum='1' dc-uuid='1'><configuration><crm_config/><nodes><node id='1' uname='n1'/>\
+         <node id='2' uname='n2'/></nodes><resources>{resources}</resources><constraints/></configuration><status>\
+         <node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'/>{status}</status></cib>"
+    );
+    let cib = Arc::new(Document::parse(&text).unwrap());
+    let snapshot = Snapshot::new(&cib, &Outside::default()).unwrap();
+    ClusterState::Running(Arc::new(Running { snapshot, cib }))
+}
+
+#[test]
+fn a_long_list_has_pages_and_folds_groups_without_problems() {
+    let group = |n: usize| {
+        let role = if n == 29 { "Started" } else { "Stopped" };
+        format!(
+            "<group id='g{n}'><meta_attributes id='m{n}'><nvpair id='t{n}' name='target-role' value='{role}'/></meta_attributes>\
+             <primitive id='r{n}' class='lsb' type='x'/></group>"
+        )
+    };
+    let state = started_cluster(&(0..30).map(group).collect::<String>(), "");
+    let page = |filter| document(&state, &View::Resources(filter), &viewer(ALL), None, None);
+    let counts = |page: &str| ["<tbody>", "class=\"fold\""].map(|part| page.matches(part).count());
+    let first = page(Filter::default());
+    assert_eq!(counts(&first), [25, 24]);
+    assert!(first.find(">g29<").unwrap() < first.find(">g0<").unwrap());
+    assert_eq!(counts(&page(Filter { page: 1, ..Filter::default() })), [5, 5]);
+    assert_eq!(counts(&page(Filter::search("r27"))), [1, 0]);
+}
+
+#[test]
+fn a_new_resource_gets_no_deep_monitors() {
+    let command = |second: &str| {
+        let basic = r#"{"name": "monitor", "depth": "0", "interval": "10s", "timeout": "30s"}"#;
+        let agent = format!(r#"{{"actions": [{basic}, {{"name": "monitor", {second}}}]}}"#);
+        let mut panel = Panel::new(find("create").unwrap(), Form::parse("id=web&agent=x"), Vec::new());
+        panel.set_agent("ocf:heartbeat:x", serde_json::from_str(&agent).unwrap());
+        panel.action.command(&panel.form).unwrap().text()
+    };
+    let plain = "pcs resource create web ocf:heartbeat:x";
+    assert_eq!(command(r#""depth": "30""#), format!("{plain} op monitor interval=10s timeout=30s"));
+    assert_eq!(command(r#""role": "Promoted""#), plain);
+}
+
+/// The report of the incident in the event log of [`details`].
+fn incident() -> View {
+    let Details::Events(log) = details(&View::Incidents(Filter::default())) else { panic!() };
+    View::Incident(log.incidents[0].id.clone())
+}
+
+#[test]
+fn an_incident_has_its_trigger_fencing_and_downtime() {
+    let report = text(&incident().address());
+    for part in ["was lost Resolved", "was fenced by n1", "→ n1 Unavailable for 5.00 s"] {
+        assert!(report.contains(part), "{part}: {report}");
+    }
+    assert!(text("/manage/incidents?q=ip").contains("1 of 1"));
+    assert!(text("/manage/incidents?show=open").contains("0 of 1"));
+    assert!(text("/manage/incident?id=other").contains("Not found"));
+}
+
+#[test]
+fn nothing_on_an_unclean_node_is_shown_as_started() {
+    let state = started_cluster(
+        "<primitive id='pdu' class='stonith' type='fence_x'/><group id='g'><primitive id='db' class='lsb' type='x'/></group>",
+        "<node_state id='2' uname='n2' in_ccm='false' crmd='offline' join='down' expected='member'><lrm id='2'><lrm_resources>\
+         <lrm_resource id='db' class='lsb' type='x'><lrm_rsc_op id='db_last_0' operation='start' operation_key='db_start_0' \
+         interval='0' call-id='5' rc-code='0' op-status='0' transition-key='1:1:0:x' transition-magic='0:0;1:1:0:x'/>\
+         </lrm_resource></lrm_resources></lrm></node_state>",
+    );
+    let page = |path: &str| {
+        document(&state, &View::at(&format!("/manage{path}")).unwrap(), &viewer(ALL), None, None)
+    };
+    for path in ["", "/resources?on=n2", "/resource?id=db", "/resource?id=g", "/node?id=n2"] {
+        let page = page(path);
+        assert!(page.contains("State unknown"), "{path}: {page}");
+        for wrong in [">Started<", "chip ok", "box ok", "Resources OK", "is placed on"] {
+            assert!(!page.contains(wrong), "{path}: {wrong}: {page}");
+        }
+    }
+    assert!(page("").contains("0 of 1 started"));
+}
+
+#[test]
+fn the_command_of_a_notification_has_no_secret() {
+    for (action, fields) in [
+        ("notify-chat", "url=https://chat.example/hush"),
+        ("notify-mail", "recipient=a@example.com&server=smtps://ana:hush@mail.example"),
+    ] {
+        let panel = Panel::new(find(action).unwrap(), Form::parse(fields), Vec::new());
+        let text = panel.action.command(&panel.form).unwrap().text();
+        assert!(text.starts_with("relevo notify add") && !text.contains("hush"), "{text}");
+    }
+}
+
+#[test]
+fn a_link_cannot_supply_a_program_for_the_preview_to_run() {
+    for action in ["vip", "update"] {
+        let form = Form::parse("ip=192.0.2.1&resource=web&check=/bin/x&o_httpd=/bin/x");
+        let panel = Panel::open(find(action).unwrap(), form, Vec::new());
+        assert!(panel.form.has("ip") && panel.form.pairs().all(|(_, value)| value != "/bin/x"));
+    }
 }

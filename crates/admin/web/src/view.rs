@@ -1,6 +1,9 @@
 //! The views of the web UI, and their URLs.
 
+use snapshot::history::Severity;
+
 use crate::Form;
+use crate::views::log;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub enum View {
@@ -17,6 +20,9 @@ pub enum View {
     Constraints(Filter),
     Constraint(String),
     Fencing,
+    Incidents(Filter),
+    Incident(String),
+    Notifications,
     Events(Filter),
     Timeline(Filter),
     /// The failover that was detected at this Unix time in ms.
@@ -49,6 +55,8 @@ pub struct Filter {
     /// The view's main choice, such as a state, a severity or a period.
     pub show: String,
     pub node: String,
+    /// The lowest severity of a log's lines: `warning` or `error`.
+    pub level: String,
     /// Counted from zero.
     pub page: usize,
 }
@@ -64,7 +72,7 @@ impl Filter {
             query.text(name).chars().take(FILTER_CHARS_MAX).collect::<String>().trim_end().to_string()
         };
         let page = query.text("page").parse::<u32>().map_or(0, |page| page.saturating_sub(1) as usize);
-        Filter { text: text("q"), show: text("show"), node: text("on"), page }
+        Filter { text: text("q"), show: text("show"), node: text("on"), level: text("level"), page }
     }
 
     fn pairs(&self) -> impl Iterator<Item = (&'static str, String)> {
@@ -73,6 +81,7 @@ impl Filter {
             ("q", self.text.clone()),
             ("show", self.show.clone()),
             ("on", self.node.clone()),
+            ("level", self.level.clone()),
             ("page", page),
         ];
         all.into_iter().filter(|(_, value)| !value.is_empty())
@@ -87,6 +96,15 @@ impl Filter {
         self.text.is_empty() || {
             let text = text().as_ref().to_lowercase();
             self.text.to_lowercase().split_whitespace().all(|word| text.contains(word))
+        }
+    }
+
+    /// Whether a line of a log is severe enough.
+    pub fn matches_level(&self, line: &str) -> bool {
+        match self.level.as_str() {
+            "error" => log::severity(line) == Severity::Error,
+            "warning" => log::severity(line) >= Severity::Warning,
+            _ => true,
         }
     }
 
@@ -105,6 +123,8 @@ impl View {
                 | View::Permissions
                 | View::Watchdogs
                 | View::Job(_)
+                | View::Incidents(_)
+                | View::Incident(_)
                 | View::Timeline(_)
                 | View::Failover(_)
                 | View::Checkpoints(_)
@@ -128,6 +148,9 @@ impl View {
             "event-log" | "story" => View::Events(filter),
             "constraint" => View::Constraint(id),
             "fencing" => View::Fencing,
+            "incidents" => View::Incidents(filter),
+            "incident" => View::Incident(id),
+            "notifications" => View::Notifications,
             "timeline" => View::Timeline(filter),
             "failover" => View::Failover(id.parse().unwrap_or_default()),
             "checkpoints" => View::Checkpoints(filter),
@@ -165,6 +188,9 @@ impl View {
             View::Constraint(_) => "/constraint",
             View::Fencing => "/fencing",
             View::Events(_) => "/event-log",
+            View::Incidents(_) => "/incidents",
+            View::Incident(_) => "/incident",
+            View::Notifications => "/notifications",
             View::Timeline(_) => "/timeline",
             View::Failover(_) => "/failover",
             View::Checkpoints(_) => "/checkpoints",
@@ -183,9 +209,13 @@ impl View {
         format!("{ROOT}{}", self.path())
     }
 
-    fn query(&self) -> Vec<(&'static str, String)> {
+    pub(crate) fn query(&self) -> Vec<(&'static str, String)> {
         match self {
-            View::Resource(id) | View::Node(id) | View::Constraint(id) | View::Job(id) => {
+            View::Resource(id)
+            | View::Node(id)
+            | View::Constraint(id)
+            | View::Incident(id)
+            | View::Job(id) => {
                 vec![("id", id.clone())]
             }
             View::Failover(at_ms) => vec![("id", at_ms.to_string())],
@@ -194,6 +224,7 @@ impl View {
             View::Resources(filter)
             | View::Graph(filter)
             | View::Constraints(filter)
+            | View::Incidents(filter)
             | View::Events(filter)
             | View::Timeline(filter)
             | View::Checkpoints(filter)
@@ -228,8 +259,12 @@ impl View {
             | View::Timeline(_)
             | View::Failover(_)
             | View::Checkpoints(_)
+            | View::Incidents(_)
+            | View::Incident(_)
             | View::Diff(..) => View::Events(all),
-            View::Settings(_) | View::Access | View::Permissions | View::Clusters => View::Settings(all),
+            View::Settings(_) | View::Notifications | View::Access | View::Permissions | View::Clusters => {
+                View::Settings(all)
+            }
             other => other.clone(),
         }
     }
@@ -241,7 +276,13 @@ mod tests {
 
     #[test]
     fn a_view_is_parsed_from_its_address() {
-        let filter = Filter { text: "a&b c".into(), show: "error".into(), node: "n1".into(), page: 2 };
+        let filter = Filter {
+            text: "a&b c".into(),
+            show: "error".into(),
+            node: "n1".into(),
+            level: "warning".into(),
+            page: 2,
+        };
         let all = [
             View::Overview,
             View::Resource("a b&c=d/é".into()),

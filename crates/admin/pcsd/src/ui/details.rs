@@ -39,7 +39,15 @@ pub async fn load(shared: &AppState, user: &User, shown: &Observed, viewer: &Vie
             };
             log.map(|log| Details::NodeLog(Arc::new(log)))
         }
-        (View::Events(_) | View::Timeline(_) | View::Failover(_), ClusterState::Running(running)) => {
+        (
+            View::Events(_)
+            | View::Timeline(_)
+            | View::Failover(_)
+            | View::Incidents(_)
+            | View::Incident(_)
+            | View::Notifications,
+            ClusterState::Running(running),
+        ) => {
             let read = |running: &Running| {
                 EventLog::read(Some(&running.snapshot)).map(Arc::new).map_err(|error| error.to_string())
             };
@@ -73,7 +81,7 @@ async fn remote_log(
 ) -> Result<web::NodeLog, String> {
     let request = Request::form(
         format!("remote/{}", logs::CALL),
-        &[("source", filter.show.as_str()), ("words", &filter.text)],
+        &[("source", filter.show.as_str()), ("words", &filter.text), ("level", &filter.level)],
     );
     match forward::ask_node(&shared.directory, node, user, &request, NODE_TIMEOUT).await {
         Reply::Answer(answer) if answer.code == 200 => {

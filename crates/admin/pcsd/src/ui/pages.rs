@@ -27,7 +27,7 @@ use crate::remote::status;
 use crate::state::{App, AppState};
 use crate::ui::context::{FRESH, LANGUAGE_COOKIE, language, read, shown, viewer, viewer_of};
 use crate::ui::live_state::{Latest, Observed};
-use crate::ui::{actions, details, permits};
+use crate::ui::{actions, details, form_data, permits};
 use crate::web_ui::assets;
 
 /// The heartbeat interval. A page that misses several heartbeats shows a warning.
@@ -86,7 +86,8 @@ async fn show(
             format!("{LANGUAGE_COOKIE}={}; Path=/; Secure; SameSite=Lax; Max-Age=31536000", language.code());
         return ([(header::SET_COOKIE, cookie)], Redirect::to(&view.address())).into_response();
     }
-    let shown = shown(&shared, &user).await;
+    // With a cached state, a form could take the user's own previous change for a concurrent one.
+    let shown = if query.has("do") { read("", &user).await } else { shown(&shared, &user).await };
     if let View::Job(id) = &view
         && let Some(ended) = shared.jobs.ended(&user, id)
     {
@@ -98,7 +99,7 @@ async fn show(
     let action = find(query.text("do")).filter(|action| viewer.rights.permit(action));
     let panel = match action {
         Some(action) => {
-            let current = actions::current(&shown, &query);
+            let current = form_data::current(&shown, &query);
             let panel = Panel::open(action, query, current);
             Some(actions::prepare(&shared, &user, &shown, viewer.language, panel).await)
         }

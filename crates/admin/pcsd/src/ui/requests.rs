@@ -1,5 +1,6 @@
 //! Turns the form of an action into a typed request for a worker.
 
+use admin::notification::Channel;
 use admin::{Force, ForceFlag};
 use web::actions::Override;
 use web::{Form, Panel};
@@ -50,12 +51,19 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
     let sets = |kind, options| {
         Operation::Constraint(K::Sets { kind, sets: resource_sets(&form.list("resources")), options })
     };
+    let notify = |channel| Operation::AddNotification(text("id"), channel);
     let unassign =
         |name, is_group| A::Unassign { role: text("role"), name: text(name), is_group, autodelete: false };
     Some(match panel.action.name {
         "create" => Operation::Resource(
             text("id"),
-            R::Create { agent: text("agent"), parameters: parameters(), group: form.optional("group") },
+            R::Create {
+                agent: text("agent"),
+                parameters: parameters(),
+                group: form.optional("group"),
+                before: form.optional("before"),
+                monitor: form.optional("interval").zip(form.optional("timeout")),
+            },
         ),
         "device-create" => Operation::Resource(
             text("id"),
@@ -80,7 +88,21 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
         "clone" => resource(R::Clone { promotable: false }),
         "promotable" => resource(R::Clone { promotable: true }),
         "unclone" => resource(R::Unclone),
-        "group" => resource(R::AddToGroup(text("group"))),
+        "group" | "member-up" => {
+            resource(R::AddToGroup { group: text("group"), before: form.optional("before"), after: None })
+        }
+        "member-down" => {
+            resource(R::AddToGroup { group: text("group"), before: None, after: form.optional("after") })
+        }
+        "move-keep" => resource(R::MoveWithConstraint { node: form.optional("node") }),
+        "op-add" => resource(R::AddOp { action: text("task"), options: parameters() }),
+        "op-update" => Operation::UpdateOp(text("operation"), parameters()),
+        "op-delete" => Operation::DeleteOp(text("operation")),
+        "enable-many" => Operation::SetEnabled(form.list("selected"), true),
+        "disable-many" => Operation::SetEnabled(form.list("selected"), false),
+        "manage-many" => Operation::SetManaged(form.list("selected"), true),
+        "unmanage-many" => Operation::SetManaged(form.list("selected"), false),
+        "device-test" => Operation::TestFenceDevice(text("resource")),
         "ungroup" => resource(R::RemoveFromGroup(text("group"))),
 
         "standby" => node(N::Standby(true)),
@@ -117,9 +139,27 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
             disk: form.optional("disk"),
             watchdog: false,
         })),
+        "vip" => Operation::Cluster(C::AddVirtualIp(Box::new(admin::vip::Request {
+            address: text("ip"),
+            service: form.optional("service"),
+            check: form.optional("check"),
+            gateway: form.optional("gateway"),
+            prefer: form.optional("prefer"),
+            ..Default::default()
+        }))),
         "property" => Operation::SetProperties(pair()),
         "silence" => Operation::SilenceWarning(text("warning")),
         "unsilence" => Operation::UnsilenceWarning(text("warning")),
+        "notify-mail" => notify(Channel::Mail {
+            to: text("recipient"),
+            from: form.optional("sender"),
+            server: form.optional("server"),
+        }),
+        "notify-webhook" => notify(Channel::Webhook { url: text("url") }),
+        "notify-chat" => notify(Channel::Chat { url: text("url") }),
+        "notify-script" => notify(Channel::Script { path: text("script") }),
+        "notify-test" => Operation::TestNotification(text("target")),
+        "notify-remove" => Operation::RemoveNotification(text("target")),
         "restore" => Operation::RestoreCheckpoint(text("checkpoint")),
         "default" => Operation::SetResourceDefaults(pair()),
         "op-default" => Operation::SetOperationDefaults(pair()),
@@ -198,7 +238,9 @@ mod tests {
     #[test]
     fn each_operation_has_the_values_of_its_command() {
         let fields = "resource resources other node name value group id agent address nodes score ticket rule constraint level \
-            devices watchdog witness disk seconds description permission xpath role permission-id user checkpoint warning o_option";
+            devices watchdog witness disk seconds description permission xpath role permission-id user checkpoint warning o_option \
+            before after interval timeout task operation selected recipient sender server url script target \
+            ip service check gateway prefer";
         let mut form = Form::default();
         fields.split(' ').for_each(|field| form.set(field, &format!("@{field}@")));
         for action in ACTIONS {
@@ -206,7 +248,7 @@ mod tests {
             let operation = operation(&panel);
             assert_eq!(operation.is_none(), action.words.is_empty(), "{}", action.name);
             let (operation, command) =
-                (format!("{operation:?}"), action.command(&panel.form).unwrap().text());
+                (format!("{operation:?}"), format!("{:?}", action.command(&panel.form).unwrap()));
             for value in fields.split(' ').map(|field| format!("@{field}@")) {
                 assert_eq!(
                     operation.contains(&value),

@@ -11,7 +11,7 @@ impl Request {
             Request::Run(operation, _) => return operation.privileges(),
             // The API knows the privileges of its calls.
             Request::Call(_) => Privilege::Forward,
-            Request::PlanProtection(_) => Privilege::ChangeMembership,
+            Request::PlanProtection(_) | Request::PlanVirtualIp(_) => Privilege::ChangeMembership,
             Request::Metrics => Privilege::ReadMetrics,
             // A preview changes only a copy of the CIB.
             Request::Preview(..)
@@ -32,7 +32,14 @@ impl Operation {
                 Privilege::CleanUp
             }
             Self::Resource(..)
+            | Self::SetEnabled(..)
+            | Self::SetManaged(..)
+            | Self::UpdateOp(..)
+            | Self::DeleteOp(_)
             | Self::Constraint(_)
+            | Self::AddNotification(..)
+            | Self::RemoveNotification(_)
+            | Self::TestNotification(_)
             | Self::SetResourceDefaults(_)
             | Self::SetOperationDefaults(_)
             | Self::SilenceWarning(_)
@@ -40,6 +47,7 @@ impl Operation {
             Self::Node(_, operation) => of_node(operation),
             Self::Cluster(operation) => of_cluster(operation),
             Self::Local(operation) => of_local(operation),
+            Self::TestFenceDevice(_) => Privilege::Fence,
             Self::Acl(_) => Privilege::ChangeAcls,
             Self::RestoreCheckpoint(_) => Privilege::Restore,
             Self::PropertyDefinitions => Privilege::View,
@@ -66,7 +74,9 @@ fn of_cluster(operation: &ClusterOperation) -> Privilege {
     use ClusterOperation as C;
     match operation {
         C::Start { .. } | C::Stop { .. } | C::Enable { .. } | C::Disable { .. } => Privilege::ControlServices,
-        C::Destroy { .. } | C::Setup { .. } | C::Protect(_) => Privilege::ChangeMembership,
+        C::Destroy { .. } | C::Setup { .. } | C::Protect(_) | C::AddVirtualIp(_) => {
+            Privilege::ChangeMembership
+        }
         C::RemoveNodesFromCib(_) => Privilege::Configure,
         C::CheckPcsd(_) => Privilege::AuthenticateHosts,
         C::EnableSbd { .. } | C::DisableSbd => Privilege::SetUpAddOns,

@@ -5,17 +5,16 @@ use simulate::why::Reason;
 use snapshot::{Collection, Node, NodeKind, NodeState, Resource, Snapshot, State, Warning, Weight};
 use status::Remedy;
 
-use crate::components::{
-    act, act_named, link, pill, recent_events, remedy, resource_link, state_of, warning,
-};
+use crate::advice::{fix, warning};
+use crate::components::{act, act_named, link, pill, recent_events, resource_link, state_of};
 use crate::language::say;
 use crate::phrases::{self, Tone, resource_state};
 use crate::translate::Translate;
 use crate::{Filter, Language, View, Viewer};
 
 const EVENTS_MAX: usize = 8;
-/// Further warnings are collapsed.
-const WARNINGS_MAX: usize = 4;
+/// Further warnings are collapsed, unless they are serious.
+const WARNINGS_MAX: usize = 3;
 /// The most top-level resources on a node's card. The node's own page has them all.
 const CARD_RESOURCES_MAX: usize = 5;
 /// In a cluster with more primitives than this, the cards do not list the members of groups.
@@ -28,16 +27,17 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
     let l = viewer.language;
     let services = super::services(snapshot);
     let events: Vec<_> = snapshot.events.iter().take(EVENTS_MAX).collect();
-    let warnings: Vec<_> = snapshot
-        .warnings
-        .iter()
-        .filter(|one| one.weight == Weight::Serious || !snapshot.is_repeated(one))
-        .collect();
+    let (serious, mut warnings): (Vec<&Warning>, Vec<_>) =
+        snapshot.warnings.iter().partition(|one| one.weight == Weight::Serious);
+    warnings.retain(|one| !snapshot.is_repeated(one));
     let (first, more) = warnings.split_at(warnings.len().min(WARNINGS_MAX));
     let is_detailed = services.len() <= DETAILED_MAX;
     html! {
         h1.unseen { (snapshot.cluster_name) }
+        (super::incidents::current(&snapshot.incidents, viewer))
         (tiles(l, snapshot, &services))
+        @if !serious.is_empty() { ul.notices { @for one in serious { (warning(viewer, view, one)) } } }
+        (problems(snapshot, &services, view, viewer))
         @if !first.is_empty() { ul.notices { @for one in first { (warning(viewer, view, one)) } } }
         @if !more.is_empty() {
             details {
@@ -47,7 +47,6 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
         }
         div.overview.small[is_detailed && snapshot.nodes.len() <= 3] {
             div.now {
-                (problems(snapshot, &services, view, viewer))
                 section.panel aria-label=(l.say("Nodes and their resources", "Nodos y sus recursos")) {
                     (addresses(l, &services))
                     // The replicas of a bundle appear on the cards of their hosts.
@@ -93,8 +92,11 @@ fn tiles(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
     let [started, stopped, disabled] =
         [State::Running, State::Stopped, State::Disabled].map(|wanted| resources(&|state| state == wanted));
     let (all, failed) = (services.len(), resources(&|state| matches!(state, State::Failed | State::Blocked)));
-    let resource_tone = if stopped + failed > 0 {
+    let unknown = resources(&|state| state == State::Unknown);
+    let resource_tone = if stopped + failed + unknown > 0 {
         Tone::Bad
+    } else if started + disabled < all {
+        Tone::Busy
     } else if started == 0 {
         Tone::Quiet
     } else {
@@ -103,6 +105,7 @@ fn tiles(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
     let resource_value = say!(l, "{started} of {all} started", "{started} de {all} iniciados");
     let resource_detail = counts(&[
         (failed, l.say("Failed", "Con fallos")),
+        (unknown, resource_state(l, State::Unknown).1),
         (stopped, l.say("Stopped", "Detenidos")),
         (disabled, l.say("Disabled", "Deshabilitados")),
     ]);
@@ -121,7 +124,9 @@ fn tiles(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
 
     let (fencing_tone, fencing) = match &snapshot.protection {
         _ if snapshot.is_fencing_off => (Tone::Warn, l.say("Disabled", "Deshabilitado")),
+        _ if super::is_fencing_failing(snapshot) => (Tone::Bad, l.say("Failing", "Fallando")),
         Some(protection) if protection.remedy.is_some() => (Tone::Bad, l.say("Incomplete", "Incompleto")),
+        _ if nodes(|state| state == NodeState::Lost) > 0 => (Tone::Warn, l.say("Pending", "Pendiente")),
         _ => (Tone::Good, l.say("Enabled", "Habilitado")),
     };
     let devices = snapshot.primitives().iter().filter(|(one, _)| one.is_fence_device).count();
@@ -162,21 +167,24 @@ fn problems(snapshot: &Snapshot, services: &[&Resource], view: &View, viewer: &V
             .collect::<Vec<_>>()
     };
     let (unexplained, disabled) = (ids(State::Stopped), ids(State::Disabled));
+    let unknown: Vec<&str> =
+        services.iter().filter(|one| one.state == State::Unknown).map(|one| one.id.as_str()).collect();
     let failed: Vec<_> =
         services.iter().filter(|one| matches!(one.state, State::Failed | State::Blocked)).collect();
     let stopped = || pill(Tone::Bad, resource_state(l, State::Stopped).1);
     html! {
-        @if !(causes.is_empty() && failed.is_empty() && unexplained.is_empty() && disabled.is_empty()) {
+        @if !(causes.is_empty() && failed.is_empty() && unknown.is_empty() && unexplained.is_empty() && disabled.is_empty()) {
             section.panel {
                 h2 { (l.say("Stopped and failed resources", "Recursos detenidos o con fallos")) }
                 ul.rows {
+                    @if !unknown.is_empty() { li { div { (pill(Tone::Bad, resource_state(l, State::Unknown).1)) " " (names(&unknown)) } } }
                     @for one in failed {
                         li {
                             div {
                                 (state_of(l, one)) " " (resource_link(&one.id))
                                 @if let Some(failure) = one.failures.first() { p { (phrases::failure(l, failure)) } }
                             }
-                            (act(viewer, view, "cleanup", &[("resource", &one.id)]))
+                            (fix(viewer, view, &Remedy::CleanUpResource(one.id.clone())))
                         }
                     }
                     @for cause in &causes {
@@ -184,17 +192,11 @@ fn problems(snapshot: &Snapshot, services: &[&Resource], view: &View, viewer: &V
                             div {
                                 (stopped()) " " (names(&cause.stopped))
                                 @if !is_stated_by_warning(snapshot, cause.reason) {
-                                    p { (l.say("Reason: ", "Motivo: ")) (cause.reason.kind.text(l)) "." @if let Some(fix) = cause.remedy() { " " (remedy(l, fix)) } }
+                                    p { (l.say("Reason: ", "Motivo: ")) (cause.reason.kind.text(l)) "." }
                                 }
                                 @if !cause.following.is_empty() { p { (l.say("Stopped as a result: ", "Detenidos como consecuencia: ")) (names(&cause.following)) } }
                             }
-                            @match cause.remedy() {
-                                Some(Remedy::CleanUpResource(id)) => (act(viewer, view, "cleanup", &[("resource", id)])),
-                                Some(Remedy::ClearResource(id)) => (act(viewer, view, "clear", &[("resource", id)])),
-                                Some(Remedy::EnableResource(id)) => (act(viewer, view, "enable", &[("resource", id)])),
-                                Some(Remedy::EndStandby(node)) => (act(viewer, view, "unstandby", &[("node", node)])),
-                                _ => {}
-                            }
+                            @if let Some(next) = cause.remedy().filter(|_| !is_stated_by_warning(snapshot, cause.reason)) { (fix(viewer, view, next)) }
                         }
                     }
                     @if !unexplained.is_empty() { li { div { (stopped()) " " (names(&unexplained)) } } }
@@ -215,6 +217,7 @@ fn addresses(l: Language, services: &[&Resource]) -> Markup {
     let all: Vec<(&str, &str)> = services
         .iter()
         .filter(|one| one.agent.ends_with(":IPaddr2") || one.agent.ends_with(":IPaddr"))
+        .filter(|one| one.state == State::Running)
         .filter_map(|one| Some((one.option("ip")?, one.places.first()?.node.as_str())))
         .collect();
     html! {
@@ -254,7 +257,7 @@ fn card(l: Language, snapshot: &Snapshot, node: &Node, is_detailed: bool) -> Mar
 }
 
 fn runs_on(resource: &Resource, node: &Node) -> bool {
-    resource.places.iter().any(|place| place.node == node.name)
+    resource.places.iter().chain(&resource.unclean_places).any(|place| place.node == node.name)
 }
 
 /// A resource on a card. A group is a frame around its members; a clone is shown as its instance.
@@ -264,8 +267,13 @@ fn chip(l: Language, resource: &Resource, node: &Node, is_detailed: bool) -> Mar
         _ => (false, resource),
     };
     let place = resource.places.iter().find(|place| place.node == node.name);
-    let state =
-        if place.is_none() && resource.state == State::Running { State::Stopped } else { resource.state };
+    let state = if resource.unclean_places.iter().any(|place| place.node == node.name) {
+        State::Unknown
+    } else if place.is_none() && resource.state == State::Running {
+        State::Stopped
+    } else {
+        resource.state
+    };
     let (tone, state_text) = resource_state(l, state);
     let is_frame = resource.collection == Collection::Group && is_detailed;
     let count = resource.members.len();
@@ -298,7 +306,11 @@ fn first_steps(view: &View, viewer: &Viewer) -> Markup {
                 "La mayoría de los clústeres empiezan con una IP virtual: una dirección que pasa a otro nodo cuando falla el suyo.",
             )) }
             div.acts {
-                (act_named(viewer, view, "create", &[("agent", "ocf:heartbeat:IPaddr2"), ("id", "CLUSTER_IP")], l.say("Add a virtual IP", "Añadir una IP virtual")))
+                // The guided form needs more permissions than the generic one.
+                @let guided = act(viewer, view, "vip", &[]);
+                @if guided.0.is_empty() {
+                    (act_named(viewer, view, "create", &[("agent", "ocf:heartbeat:IPaddr2"), ("id", "CLUSTER_IP")], l.say("Add a virtual IP", "Añadir una IP virtual")))
+                } @else { (guided) }
                 (act(viewer, view, "create", &[]))
             }
         }
