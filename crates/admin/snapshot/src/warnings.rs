@@ -430,12 +430,9 @@ pub(crate) fn displaced(decision: &Schedule) -> Vec<Warning> {
             (Displacement::NotPromoted { .. }, reason) if *reason != ReasonKind::TargetUnpromoted => {
                 Some(Warning::serious(WarningKind::Displaced(one), remedy))
             }
-            (
-                _,
-                ReasonKind::HeldByStickiness { .. }
-                | ReasonKind::Colocation(_)
-                | ReasonKind::Dependent { .. },
-            ) => None,
+            (_, ReasonKind::HeldByStickiness | ReasonKind::Colocation(_) | ReasonKind::Dependent { .. }) => {
+                None
+            }
             _ => Some(Warning::notice(WarningKind::Displaced(one), remedy)),
         }
     });

@@ -145,9 +145,7 @@ impl Remedy {
             Self::RecheckFenceDevice(id) => {
                 format!("pcs stonith config {id}; after fixing it: pcs stonith cleanup {id}")
             }
-            Self::RepairFenceDevice { device, node } => {
-                format!("pcs stonith config {device}; after fixing it: pcs stonith history cleanup {node}")
-            }
+            Self::RepairFenceDevice { device, .. } => format!("pcs stonith config {device}"),
             Self::RaiseFenceTimeout { device, operation } => {
                 format!("if it only needs more time: pcs stonith update {device} op {operation} timeout=60s")
             }
@@ -186,6 +184,9 @@ impl Remedy {
             Self::ShowDisk(_) => "on that node; then reconnect the disk",
             Self::SetUpSbdDisks { .. } => "while the cluster is stopped",
             Self::SetSbdTimeout(_) => "then restart the cluster and set stonith-watchdog-timeout again",
+            Self::RepairFenceDevice { node, .. } => {
+                return Some(format!("after fixing it: pcs stonith history cleanup {node}"));
+            }
             Self::ShowConstraints => "shows the constraints",
             Self::ShowAttributes => "shows the node attributes",
             Self::ShowPromotionScores => "shows the promotion scores and other node attributes",

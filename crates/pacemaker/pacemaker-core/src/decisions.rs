@@ -134,7 +134,7 @@ fn action(schedule: &Schedule, line: &SummaryLine) -> Option<Action> {
     let change = match line.subject {
         Subject::Fencing(id) => {
             let fencing = &schedule.actions()[id];
-            fencing.operation.fence_action().filter(|action| action.to_string() != "on")?;
+            fencing.operation.fence_action().filter(|action| *action != "on")?;
             let subject = name(fencing.node.filter(|node| !state.node(*node).is_guest())?);
             return Some(Action {
                 verb: Verb::Fence,

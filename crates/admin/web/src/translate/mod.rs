@@ -199,6 +199,9 @@ pub(crate) fn note(language: Language, remedy: &Remedy) -> Option<String> {
                 "muestra las capacidades; para los requisitos: pcs resource utilization {id}"
             ));
         }
+        R::RepairFenceDevice { node, .. } => {
+            return Some(format!("tras repararlo: pcs stonith history cleanup {node}"));
+        }
         R::FenceNode(_) => "si el fencing ha fallado, después de reparar el dispositivo",
         R::ConfirmUnclean(_) | R::ConfirmPending(_) => "solo si ha comprobado que el nodo está apagado",
         R::UnblockQuorum => "solo si ha comprobado que los nodos que faltan están apagados",
@@ -217,7 +220,7 @@ pub(crate) fn note(language: Language, remedy: &Remedy) -> Option<String> {
         R::CreateFenceDevice => "o, con riesgo de split brain, pcs property set stonith-enabled=false",
         R::EnableResource(_)
         | R::ManageResource(_)
-        | R::CleanUpResource(_)
+        | R::TestNotification(_)
         | R::ClearResource(_)
         | R::ExplainResource(_)
         | R::RaiseTimeout { .. }

@@ -58,8 +58,8 @@ pub(super) fn entry(
 fn into_nodes(state: &mut ClusterState, resource: ResourceIdx, node: NodeIdx, diagnosis: Diagnosis) {
     let id = || state.resource(resource).id.clone();
     let reason = match (diagnosis.stranded, diagnosis.consequence) {
-        (Some(Stranded::OnReconnectable), _) => Some(FenceReason::ResourceActiveUnconfirmed(id())),
-        (Some(Stranded::OnGuest | Stranded::OnLost), _) => Some(FenceReason::ResourceActive(id())),
+        (Some(Stranded::Reconnectable), _) => Some(FenceReason::ResourceActiveUnconfirmed(id())),
+        (Some(Stranded::Guest | Stranded::Lost), _) => Some(FenceReason::ResourceActive(id())),
         (None, Some(Consequence::Fence)) => Some(FenceReason::ResourceFailed(id())),
         (None, _) => None,
     };
@@ -67,7 +67,7 @@ fn into_nodes(state: &mut ClusterState, resource: ResourceIdx, node: NodeIdx, di
         fencing::request(state, node, reason);
     }
     let own = &mut state.observed.nodes[node];
-    own.unconfirmed |= diagnosis.stranded == Some(Stranded::OnReconnectable);
+    own.unconfirmed |= diagnosis.stranded == Some(Stranded::Reconnectable);
     if matches!(diagnosis.consequence, Some(Consequence::Standby)) {
         (own.standby, own.standby_on_fail) = (true, true);
     }

@@ -16,9 +16,9 @@ pub(super) enum Health {
 /// The kind of offline node on which a resource is active (H6.1).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Stranded {
-    OnGuest,
-    OnReconnectable,
-    OnLost,
+    Guest,
+    Reconnectable,
+    Lost,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -61,9 +61,9 @@ impl Stranded {
         let may_reconnect =
             node.connection.is_some_and(|connection| !state.resource_state(connection).failed);
         match (node.is_guest(), state.config.options.fencing_enabled, may_reconnect) {
-            (true, _, _) => Some(Stranded::OnGuest),
-            (false, true, true) => Some(Stranded::OnReconnectable),
-            (false, true, false) => Some(Stranded::OnLost),
+            (true, _, _) => Some(Stranded::Guest),
+            (false, true, true) => Some(Stranded::Reconnectable),
+            (false, true, false) => Some(Stranded::Lost),
             (false, false, _) => None,
         }
     }
@@ -94,7 +94,7 @@ impl Diagnosis {
             Some((Policy::Fence, _)) => (MustStop, Sound, None, Some(Fence)),
         };
         let health = match (stranded, is_active) {
-            (Some(Stranded::OnGuest), _) => MustStop,
+            (Some(Stranded::Guest), _) => MustStop,
             (_, true) => if_active,
             (_, false) => if_inactive,
         };
