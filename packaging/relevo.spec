@@ -23,7 +23,8 @@ Keeps services available on two or more servers: when a node fails, its resource
 contains the executable; corosync, pacemaker, pacemaker-remote, pacemaker-cli, pcs and crmsh provide the usual command names
 and services.
 
-Parts of Relevo are translated from Pacemaker, Corosync and pcs. Their notices are in /usr/share/licenses/relevo/copyright.
+Relevo reproduces the behaviour and messages of Pacemaker, Corosync and pcs. Their notices are in
+/usr/share/licenses/relevo/copyright.
 
 %package -n corosync
 Version: %{corosync_version}
@@ -34,6 +35,7 @@ Requires: relevo = 1:%{own_version}
 Provides cluster membership, quorum and totally ordered messaging between the nodes of a cluster.
 
 %package -n pacemaker
+Recommends: curl
 Version: %{pacemaker_version}
 Summary: Cluster resource manager (Relevo)
 Requires: relevo = 1:%{own_version}
