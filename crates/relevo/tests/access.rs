@@ -328,7 +328,7 @@ fn incomplete_requests_do_not_block_other_clients() {
         return;
     }
     let Some(c) = cluster("half", 2) else { return };
-    let wait = "for i in $(seq 100); do test -s /run/held && break; sleep 0.2; done; cat /run/held";
+    let wait = "for i in $(seq 300); do test -s /run/held && break; sleep 0.2; done; cat /run/held";
     let held = c.ok("host", &format!("python3 -c '{HOLD}' >/dev/null 2>&1 & {wait}"));
     assert!(held.trim().parse::<u32>().unwrap() > 250, "only {held} requests were held open");
     let begun = Instant::now();

@@ -8,23 +8,29 @@ fn mistakes_during_setup_are_named() {
         return;
     }
     let Some(c) = machines("mistakes", 2) else { return };
-    c.refused(
+    let refused = |line: &str, cause: &str| {
+        let (status, text) = c.run("nodo1", line);
+        assert!(status == 1 && text.contains(cause), "{line}: {text}");
+    };
+    c.everywhere(&format!("echo hacluster:{PASSWORD} | chpasswd"));
+    refused(
         "pcs host auth nodo2 addr=172.31.0.12:1 -u hacluster -p x",
         "172.31.0.12 port 1: Connection refused",
     );
-    c.ok("nodo1", &format!("pcs host auth nodo1 nodo2 -u hacluster -p {PASSWORD}"));
+    let auth = format!("pcs host auth nodo1 nodo2 -u hacluster -p {PASSWORD}");
+    c.until("pcsd answers", |c| c.run("nodo1", &auth).0 == 0);
 
     let misresolve = "cp /etc/hosts /run/hosts && echo \"127.0.1.1 $(hostname -s)\" > /etc/hosts && \
                       grep -v $(hostname -s) /run/hosts >> /etc/hosts";
     let repair = "cat /run/hosts > /etc/hosts";
     c.ok("nodo1", misresolve);
-    c.refused("pcs cluster setup c nodo1 nodo2", "resolves to the loopback address 127.0.1.1");
+    refused("pcs cluster setup c nodo1 nodo2", "resolves to the loopback address 127.0.1.1");
     c.ok("nodo1", &format!("{repair} && test ! -e /etc/corosync/corosync.conf"));
 
     // How another node resolves its own name shows only when it starts.
     c.ok("nodo1", "pcs cluster setup c nodo1 nodo2");
     c.ok("nodo2", misresolve);
-    c.refused("pcs cluster start nodo2", "resolves to the loopback address 127.0.1.1");
+    refused("pcs cluster start nodo2", "resolves to the loopback address 127.0.1.1");
     c.ok("nodo2", repair);
 
     c.ok(
@@ -50,7 +56,7 @@ fn mistakes_during_setup_are_named() {
 fn the_log_has_changed_values_and_each_failure_once() {
     let Some(c) = cluster("post-mortem", 2) else { return };
     for line in [
-        "pcs resource create vip ocf:heartbeat:IPaddr2 ip=172.31.0.100",
+        "pcs resource create vip ocf:heartbeat:IPaddr2 ip=172.31.0.101",
         "pcs constraint location add pinned vip nodo1.example.com INFINITY",
         "pcs resource create slow ocf:pacemaker:Dummy op_sleep=2 op start timeout=1s",
         "crm_resource --wait",
@@ -73,7 +79,7 @@ fn the_log_has_changed_values_and_each_failure_once() {
         "<rsc_location id=\"pinned\"",
         "maintenance-mode']:  @value=false",
         "executing - rsc:vip action:start",
-        "IPaddr2(vip): INFO: Adding inet address 172.31.0.100",
+        "IPaddr2(vip): INFO: Adding inet address 172.31.0.101",
         "finished - rsc:vip action:start",
         "Timed Out after 1s",
         "slow cannot run anywhere",
