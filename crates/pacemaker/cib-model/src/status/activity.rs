@@ -50,7 +50,9 @@ impl Record<'_> {
     /// Returns `None` if the record says nothing about the state, as a notification or a pending monitor does.
     pub fn activity(self) -> Option<Activity> {
         let (status, exit) = (self.status()?, self.exit());
-        let found_nothing = status == OpStatus::Done && exit == Some(OcfExit::NOT_RUNNING);
+        // Old versions of Pacemaker recorded every exit status but 0 as an error.
+        let found_nothing =
+            matches!(status, OpStatus::Done | OpStatus::Error) && exit == Some(OcfExit::NOT_RUNNING);
         let may_be_stopped = || self.is_probe() || self.expected_exit() == Some(OcfExit::NOT_RUNNING);
         Some(match Activity::after(&self.task()?, status, exit)? {
             Activity::Failed | Activity::StopFailed if found_nothing && may_be_stopped() => Activity::Stopped,
