@@ -106,17 +106,31 @@ impl ClusterState {
 
     /// H6.4.
     pub fn current_node(&self, resource: ResourceIdx) -> Option<NodeIdx> {
+        self.current_node_if(resource, |node| self.node_state(node).is_online_and_clean())
+    }
+
+    /// The current node, with a later stage's revision of which nodes are online and clean.
+    pub(crate) fn current_node_if(
+        &self,
+        resource: ResourceIdx,
+        is_sound: impl Fn(NodeIdx) -> bool,
+    ) -> Option<NodeIdx> {
         let Some(bundle) = self.resource(resource).as_bundle() else {
-            return self.current_among(resource, self.resource_state(resource).active_on.iter().copied());
+            return self.current_among(
+                resource,
+                is_sound,
+                self.resource_state(resource).active_on.iter().copied(),
+            );
         };
         let hosts =
             bundle.replicas.iter().flat_map(|replica| &self.resource_state(replica.container).active_on);
-        self.current_among(resource, hosts.copied())
+        self.current_among(resource, is_sound, hosts.copied())
     }
 
     fn current_among(
         &self,
         resource: ResourceIdx,
+        is_sound: impl Fn(NodeIdx) -> bool,
         mut active: impl Iterator<Item = NodeIdx> + Clone,
     ) -> Option<NodeIdx> {
         let first = active.clone().next()?;
@@ -126,7 +140,7 @@ impl ClusterState {
         } else if self.resource(resource).requires_fencing() {
             Some(first)
         } else {
-            active.find(|node| self.node_state(*node).is_online_and_clean()).or(Some(first))
+            active.find(|node| is_sound(*node)).or(Some(first))
         }
     }
 

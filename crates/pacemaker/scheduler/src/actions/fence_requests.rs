@@ -34,16 +34,18 @@ pub(super) fn action(
     node: NodeIdx,
     operation: Operation,
 ) -> ActionIdx {
-    find_or_add(inputs, plan, node, operation, inputs.resource_count())
+    find_or_add(inputs, plan, node, operation, inputs.resource_count(), true)
 }
 
-/// A new action has the digests of the devices among the first `resource_count` resources.
+/// A new action has the digests of the devices among the first `resource_count` resources. With `may_demand`, a
+/// changed digest demands it (FN5.2).
 fn find_or_add(
     inputs: Inputs<'_>,
     plan: &mut Actions,
     node: NodeIdx,
     operation: Operation,
     resource_count: usize,
+    may_demand: bool,
 ) -> ActionIdx {
     if let Some(id) = plan.fencing.actions.get(&(node, operation)) {
         return *id;
@@ -53,7 +55,10 @@ fn find_or_add(
     let mut fencing = Fencing::default();
     for device in unfencing_devices(inputs, plan).into_iter().filter(|device| device.index() < resource_count)
     {
-        if add_digests(inputs, plan, device, node, &mut fencing) && plan.goals.can_be_fenced(inputs, node) {
+        if add_digests(inputs, plan, device, node, &mut fencing)
+            && may_demand
+            && plan.goals.can_be_fenced(inputs, node)
+        {
             plan.table[id].require(Cause::DefinitionChange);
         }
     }
@@ -84,8 +89,9 @@ pub(super) fn propose(
     node: NodeIdx,
     reason: FenceReason,
     resource_count: usize,
+    may_demand: bool,
 ) {
-    let id = find_or_add(inputs, plan, node, fencing_operation(inputs), resource_count);
+    let id = find_or_add(inputs, plan, node, fencing_operation(inputs), resource_count, may_demand);
     give_reason(plan, id, reason);
 }
 
@@ -118,7 +124,7 @@ pub(super) fn request(inputs: Inputs<'_>, plan: &mut Actions, node: NodeIdx, rea
         plan.messages.situation(warning);
     }
     if effect.unclean {
-        propose(inputs, plan, node, reason, inputs.resource_count());
+        propose(inputs, plan, node, reason, inputs.resource_count(), true);
     }
 }
 

@@ -43,8 +43,8 @@ pub(super) fn request_demanded(inputs: Inputs<'_>, plan: &mut Actions) {
                 let action = find_or_add(plan, key, Some(node));
                 assess(inputs, plan, action);
             }
-            Demand::Fence { node, ref reason, resource_count } => {
-                fence_requests::propose(inputs, plan, node, reason.clone(), resource_count)
+            Demand::Fence { node, ref reason, resource_count, can_be_fenced } => {
+                fence_requests::propose(inputs, plan, node, reason.clone(), resource_count, can_be_fenced)
             }
         }
     }

@@ -76,6 +76,8 @@ pub fn plan(inputs: Inputs<'_>) -> Actions {
     for primitive in plan.goals.primitives(inputs) {
         if inputs.placement.is_unplaced(primitive) {
             unassign(plan, primitive, Blocker::NoNode);
+        } else if inputs.placement.was_unplaced(primitive) {
+            request::block_recurring(plan, primitive, Blocker::NoNode);
         }
     }
     changes::check_deferred(inputs, plan, deferred);

@@ -77,7 +77,9 @@ impl Primitive<'_> {
         let mut raising = None;
         match (phase, self.plan.goals[self.id].node) {
             (Phase::Demote, _) => nodes.for_each(|node| _ = self.request(Demote, node, cause)),
-            (Phase::Stop, _) => nodes.for_each(|node| self.stop(node, cause, keeps_running)),
+            (Phase::Stop, _) => {
+                nodes.for_each(|node| self.stop(node, cause, spared.is_some_and(|spared| spared != node)))
+            }
             (Phase::Start, Some(node)) => raising = Some(self.start(node, cause)),
             (Phase::Start, None) => raising = Some(self.optional_start()),
             (Phase::Promote, Some(node)) => raising = self.promote(node, cause),

@@ -119,9 +119,18 @@ pub(crate) fn unassign(plan: &mut Actions, primitive: ResourceIdx, blocker: Bloc
         let action = &mut plan.table[id];
         if action.operation == Operation::Stop {
             action.require(Cause::Unplaced);
-        } else if action.operation == Operation::Start
-            || (action.interval_ms > 0 && action.expected != NOT_RUNNING)
-        {
+        } else if action.operation == Operation::Start {
+            action.block(blocker);
+        }
+    }
+    block_recurring(plan, primitive, blocker);
+}
+
+/// Blocks the recurring operations that need the primitive to be active.
+pub(super) fn block_recurring(plan: &mut Actions, primitive: ResourceIdx, blocker: Blocker) {
+    for id in plan.table.of(primitive).to_vec() {
+        let action = &mut plan.table[id];
+        if action.operation != Operation::Stop && action.interval_ms > 0 && action.expected != NOT_RUNNING {
             action.block(blocker);
         }
     }

@@ -82,7 +82,11 @@ impl Definition {
                 messages.error(format!("No template named '{name}'"));
                 return None;
             };
-            let mut inherited = Operation::read_all(*found);
+            // C2.2
+            let lists = element.child("operations").zip(found.child("operations"));
+            let inherits =
+                lists.is_none_or(|(own, other)| own.attr("id-ref").or(other.attr("id-ref")).is_none());
+            let mut inherited = if inherits { Operation::read_all(*found) } else { Vec::new() };
             inherited.retain(|other| !operations.iter().any(|own| own.overrides(other)));
             operations.append(&mut inherited);
             template = Some(*found);

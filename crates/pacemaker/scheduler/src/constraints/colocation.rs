@@ -46,7 +46,7 @@ pub struct Colocation {
 
 impl Colocation {
     /// A mandatory colocation on the same node, with influence and without roles.
-    pub(crate) fn new(origin: ColocationOrigin, dependent: ResourceIdx, primary: ResourceIdx) -> Colocation {
+    pub fn new(origin: ColocationOrigin, dependent: ResourceIdx, primary: ResourceIdx) -> Colocation {
         Colocation {
             origin,
             dependent,

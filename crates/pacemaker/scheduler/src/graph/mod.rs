@@ -10,12 +10,13 @@ pub(crate) mod summary;
 pub(crate) mod xml;
 
 use std::cmp::Reverse;
+use std::sync::OnceLock;
 
 use cib_model::fast_hash::FastMap;
 
 pub use summary::{Change, ResourceChange, Subject, SummaryLine};
 
-use crate::actions::{Action, ActionIdx, Actions, Inputs, Marks, Operation};
+use crate::actions::{Action, ActionIdx, ActionTable, Actions, Inputs, Marks, Operation};
 use crate::config::Details;
 use crate::ids::Idx;
 use crate::order::{Order, waiting};
@@ -36,6 +37,8 @@ pub struct Graph {
     synapses: Vec<(ActionIdx, u32)>,
     inputs: Vec<ActionIdx>,
     is_included: Vec<bool>,
+    /// The results of [`Graph::stalled_by`], which only explanations need.
+    stalled: OnceLock<FastMap<ActionIdx, ActionIdx>>,
     /// The time for the attribute `recheck-by`, which leaves out some rules (GR6.3).
     published_recheck: Recheck,
     pub(crate) recheck: Recheck,
@@ -55,6 +58,41 @@ impl Graph {
         self.is_included[action.index()]
     }
 
+    /// The unrunnable start or promotion for which an action of the graph waits, directly or not (GR2.4).
+    pub fn stalled_by(&self, table: &ActionTable, action: ActionIdx) -> Option<ActionIdx> {
+        self.stalled.get_or_init(|| self.find_stalled(table)).get(&action).copied()
+    }
+
+    fn find_stalled(&self, table: &ActionTable) -> FastMap<ActionIdx, ActionIdx> {
+        let stalls = |input: &Action| {
+            !input.is_runnable()
+                && input.operation.unframed().phase().is_some_and(|phase| !phase.lowers_role())
+        };
+        let mut work: Vec<_> = self
+            .inputs
+            .iter()
+            .filter(|input| stalls(&table[**input]))
+            .map(|input| (*input, *input))
+            .collect();
+        let mut stalled = FastMap::default();
+        if work.is_empty() {
+            return stalled;
+        }
+        let mut successors: FastMap<ActionIdx, Vec<ActionIdx>> = FastMap::default();
+        for synapse in self.synapses() {
+            for &input in synapse.inputs {
+                successors.entry(input).or_default().push(synapse.action);
+            }
+        }
+        while let Some((first, origin)) = work.pop() {
+            for then in successors.remove(&first).unwrap_or_default() {
+                stalled.entry(then).or_insert(origin);
+                work.push((then, origin));
+            }
+        }
+        stalled
+    }
+
     pub fn is_empty(&self) -> bool {
         self.synapses.is_empty()
     }
@@ -67,6 +105,7 @@ pub fn build(inputs: Inputs<'_>, order: &Order) -> Graph {
         synapses: Vec::new(),
         inputs: Vec::new(),
         is_included: vec![false; plan.table.ids().len()],
+        stalled: OnceLock::new(),
         published_recheck: plan.recheck,
         recheck: plan.recheck,
     };

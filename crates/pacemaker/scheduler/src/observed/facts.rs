@@ -230,6 +230,8 @@ pub enum Demand {
         node: NodeIdx,
         reason: FenceReason,
         resource_count: usize,
+        /// N5.1 at the time of the request (FN5.2).
+        can_be_fenced: bool,
     },
 }
 

@@ -140,10 +140,12 @@ pub(super) fn request(state: &mut ClusterState, node: NodeIdx, reason: FenceReas
     if (effect.unclean || effect.needs_reset) && target.fence_reason.is_none() {
         target.fence_reason = Some(reason.clone());
         if effect.unclean {
+            let can_be_fenced = state.can_be_fenced(node);
             state.observed.demands.push(Demand::Fence {
                 node,
                 reason,
                 resource_count: state.config.resources.len(),
+                can_be_fenced,
             });
         }
     }

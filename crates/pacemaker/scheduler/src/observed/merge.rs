@@ -63,7 +63,8 @@ fn into_nodes(state: &mut ClusterState, resource: ResourceIdx, node: NodeIdx, di
         (None, Some(Consequence::Fence)) => Some(FenceReason::ResourceFailed(id())),
         (None, _) => None,
     };
-    if let Some(reason) = reason {
+    let is_in_own_guest = diagnosis.stranded.is_some() && state.config.node_launcher(node) == Some(resource);
+    if let Some(reason) = reason.filter(|_| !is_in_own_guest) {
         fencing::request(state, node, reason);
     }
     let own = &mut state.observed.nodes[node];

@@ -116,11 +116,8 @@ fn add_orphan(state: &mut ClusterState, history: ResourceHistory<'_>) -> Resourc
     if state.config.options.stop_removed_resources {
         resources::change_score(state, orphan, ScoreChange::BanEverywhere, HistoryReason::Orphan);
     }
-    // CH1.1 must find the orphan even if another resource has its ID.
-    let id = state.resource(orphan).id.clone();
-    if state.config.resource_with_id(&id) != Some(orphan) {
-        register(state, orphan, id);
-    }
+    // CH1.1 must find the orphan even if another resource has its ID, now or later.
+    register(state, orphan, state.resource(orphan).id.clone());
     orphan
 }
 

@@ -97,6 +97,7 @@ pub fn entries_to_check(state: &ClusterState, node: NodeIdx) -> Vec<EntryToCheck
         );
         owners.extend(state.observed.history_names.get(name).into_iter().flatten());
         owners.sort_unstable_by_key(|owner| Reverse(*owner));
+        owners.dedup();
         for resource in owners.drain(..) {
             let agent = state.resource(resource).agent();
             let agent_changed =

@@ -114,7 +114,7 @@ fn resource_order(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
         // An absent node ranks like one with `-INFINITY`.
         let outlook =
             outlook(draft, resource).map(|score| score.filter(|score| *score > Score::MINUS_INFINITY));
-        let on_current = state.current_node(resource).and_then(|node| outlook.get(node));
+        let on_current = draft.current_node(resource).and_then(|node| outlook.get(node));
         entries.push((Reverse((state.resource(resource).priority, on_current)), outlook, resource));
     }
     let by_nodes = |a: &Scores, b: &Scores| {

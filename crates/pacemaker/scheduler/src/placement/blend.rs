@@ -19,8 +19,8 @@ const STEPS_PER_BLEND: usize = 16;
 
 /// What the blends of one run share.
 pub(super) struct Blender {
-    /// All false between blends.
-    on_chain: IndexVec<ResourceIdx, bool>,
+    /// All false between blends, except during the sorting of I5.4.
+    pub on_chain: IndexVec<ResourceIdx, bool>,
     steps_left: usize,
 }
 

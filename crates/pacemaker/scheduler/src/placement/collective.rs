@@ -132,7 +132,10 @@ impl Job for BundleJob<'_> {
             return Some(Need::of(part));
         }
         // I6.3.
-        let clone = self.bundle.inner_clone.filter(|clone| draft.decisions[*clone].is_waiting())?;
+        let clone = self.bundle.inner_clone.filter(|clone| !draft.decisions[*clone].in_progress)?;
+        if std::mem::replace(&mut draft.decisions[clone].is_confined, true) {
+            return None;
+        }
         let own = NodeMask::from_pairs(
             self.bundle.replicas.iter().filter_map(|replica| Some((replica.node?, true))),
         );

@@ -4,8 +4,8 @@ use std::ops::{Index, IndexMut};
 
 use base::Score;
 
-use super::Promotion;
 use super::nodes::Nodes;
+use super::{Promotion, ScoreTable};
 use crate::constraints::ColocationIdx;
 use crate::ids::IndexVec;
 use crate::node_map::{NodeMap, Scores};
@@ -32,6 +32,8 @@ pub struct Decision {
     pub promotion: Option<Box<Promotion>>,
     /// The primitive has become unmanaged because the cluster has no fence device (P3.4).
     pub lacks_fence_device: bool,
+    /// The table behind a decision that has outlasted its trial (I3.4).
+    pub(super) trial_table: Option<Box<ScoreTable>>,
     pub(super) node: Option<NodeIdx>,
     pub(super) placement_score: Score,
     pub(super) role: Role,
@@ -51,6 +53,8 @@ pub struct Decision {
     pub(super) counts: NodeMap<u32>,
     /// A clone has reached I5.3.
     pub(super) has_bids: bool,
+    /// An inner clone has reached I6.3.
+    pub(super) is_confined: bool,
     is_in_order: bool,
 }
 

@@ -34,7 +34,7 @@ struct TieBreak {
 }
 
 fn claim(draft: &mut Draft<'_>, parent: ResourceIdx, instance: ResourceIdx) -> Claim {
-    let current = draft.state.current_node(instance);
+    let current = draft.current_node(instance);
     let kept = current.filter(|node| permits(draft.tables[instance].score(*node)));
     let in_parent = kept.filter(|node| draft.tables[parent].score(*node).is_some());
     let has_failed = draft.decisions.members(instance).any(|member| member.failed);
@@ -193,7 +193,7 @@ impl Distribution {
 
     /// The current node of an instance that takes part in the first round (I3.2).
     fn node_to_keep(&self, draft: &Draft<'_>, instance: ResourceIdx) -> Option<NodeIdx> {
-        draft.state.current_node(instance).filter(|&node| {
+        draft.current_node(instance).filter(|&node| {
             self.remaining > 0
                 && draft.decisions[instance].is_waiting()
                 && !draft.decisions[instance].failed
@@ -219,10 +219,12 @@ impl Distribution {
         } else {
             draft.decisions[trial.instance].is_decided = false;
             for (part, table) in &trial.tables {
-                draft.tables[*part] = table.clone();
+                let tried = std::mem::replace(&mut draft.tables[*part], table.clone());
                 if chosen.is_some() {
                     draft.decisions.set_node(draft.state, &mut draft.nodes, *part, None);
                     draft.decisions[*part].is_decided = false;
+                } else if *part != trial.instance {
+                    draft.decisions[*part].trial_table = Some(Box::new(tried));
                 }
             }
             if let Some(node) = chosen {

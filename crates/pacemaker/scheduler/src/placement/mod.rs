@@ -205,6 +205,11 @@ impl Placement {
 
     /// Whether a primitive was finally left without a node, so that AC3.4 applies.
     pub fn is_unplaced(&self, primitive: ResourceIdx) -> bool {
+        self.was_unplaced(primitive) && self.node(primitive).is_none()
+    }
+
+    /// Also true for an unmanaged primitive that keeps its node in spite of L4.4 (P3.4).
+    pub(crate) fn was_unplaced(&self, primitive: ResourceIdx) -> bool {
         self.decisions[primitive].is_forced_to_stop
     }
 
@@ -245,6 +250,11 @@ impl Placement {
         self.nodes.ranked(state, self.tables[resource].scores(), None)
     }
 
+    /// The table that explains a primitive's node. It differs from [`Placement::scores`] only by I3.4.
+    pub fn deciding_scores(&self, primitive: ResourceIdx) -> &ScoreTable {
+        self.decisions[primitive].trial_table.as_deref().unwrap_or(self.scores(primitive))
+    }
+
     pub fn colocation(&self, colocation: ColocationIdx) -> &Colocation {
         &self.colocations[colocation]
     }
@@ -273,6 +283,13 @@ impl Placement {
 }
 
 impl Draft<'_> {
+    /// H6.4.
+    fn current_node(&self, resource: ResourceIdx) -> Option<NodeIdx> {
+        self.state.current_node_if(resource, |node| {
+            self.nodes.status(node).online && !self.nodes.status(node).unclean
+        })
+    }
+
     /// An effective list (L2.3).
     fn colocations_of(&self, resource: ResourceIdx, direction: Direction) -> Cow<'_, [ColocationIdx]> {
         self.colocations.effective(self.state, &self.decisions, resource, direction)

@@ -100,7 +100,7 @@ fn decide(draft: &mut Draft<'_>, need: Need) {
         decision.next_role = decision.role;
         (
             Verdict::Unmanaged,
-            state.current_node(primitive).map(|node| (node, state.node_state(node).base_score)),
+            draft.current_node(primitive).map(|node| (node, state.node_state(node).base_score)),
         )
     } else if state.config.options.stop_all_resources {
         (Verdict::StopAllResources, None)
@@ -113,8 +113,6 @@ fn decide(draft: &mut Draft<'_>, need: Need) {
     match choice {
         Some((node, score)) => {
             draft.decisions.set_node(state, &mut draft.nodes, primitive, Some(node));
-            // An unmanaged primitive keeps its node even after L4.4.
-            draft.decisions[primitive].is_forced_to_stop = false;
             (draft.decisions[primitive].verdict, draft.decisions[primitive].placement_score) =
                 (verdict, score);
         }
@@ -127,7 +125,7 @@ fn decide(draft: &mut Draft<'_>, need: Need) {
 /// P3.5.
 fn choose(draft: &Draft<'_>, primitive: ResourceIdx, preferred: Option<NodeIdx>) -> Option<(NodeIdx, Score)> {
     let (state, nodes, scores) = (draft.state, &draft.nodes, draft.tables[primitive].scores());
-    let current = state.current_node(primitive);
+    let current = draft.current_node(primitive);
     let best = nodes.best(state, scores, current)?;
     let score = scores.get(best)?;
     let is_as_good = |node: &NodeIdx| nodes.is_eligible(scores, *node) && scores.get(*node) == Some(score);

@@ -149,9 +149,11 @@ pub(super) fn choose_roles(draft: &mut Draft<'_>, clone: ResourceIdx, settings: 
         };
         decision.promotion = Some(Box::new(promotion));
     }
+    draft.blender.on_chain[clone] = true;
     let order = instances::sorted(draft, clone, &instances, |draft, instance| {
         Reverse((score_of(draft, instance), draft.decisions.highest_role(instance)))
     });
+    draft.blender.on_chain[clone] = false;
     let mut promoted_on = Vec::new();
     for &instance in &order {
         let result = check(draft, clone, settings, instance, &promoted_on);

@@ -2,8 +2,8 @@
 
 use scheduler_tests::meaning::Meaning;
 use scheduler_tests::random::{
-    Pool, REFUSED, Reference, Start, Step, Verdict, has_conflicting_options, history, inputs, installed,
-    minimise, own_history,
+    Events, Pool, REFUSED, Reference, Start, Verdict, compare, has_conflicting_options, history, inputs,
+    installed, minimise, own_history,
 };
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -95,13 +95,21 @@ fn parse() -> Result<Args, lexopt::Error> {
     Ok(args)
 }
 
-/// Saves an input for which the results differ.
-fn keep(args: &Args, reference: &Reference, name: &str, step: &Step, found: &[(&'static str, String)]) {
+/// Prints the aspects in which the results differ, and saves the input if requested.
+fn report(
+    args: &Args,
+    reference: &Reference,
+    name: &str,
+    (cib, events): (&Document, &Events),
+    found: &[(&'static str, String)],
+) {
+    let kinds: Vec<&str> = found.iter().map(|(kind, _)| *kind).collect();
+    println!("DIFFERENT {name} ({})", kinds.join(" "));
     let wanted = args.only.as_ref().is_none_or(|only| only == name);
     let Some(dir) = args.keep.as_ref().filter(|_| wanted) else { return };
     let (cib, events) = match args.small {
-        true => minimise(reference, &step.cib, &step.events, found),
-        false => (step.cib.clone(), step.events.clone()),
+        true => minimise(reference, cib, events, found),
+        false => (cib.clone(), events.clone()),
     };
     let mut text = format!("{}\n", events.options().join(" "));
     for (kind, difference) in found {
@@ -125,9 +133,7 @@ impl Count {
                 Verdict::Same(_) => self.same += 1,
                 Verdict::Different(found, _) => {
                     self.different += 1;
-                    let kinds: Vec<&str> = found.iter().map(|(kind, _)| *kind).collect();
-                    println!("DIFFERENT {name} ({})", kinds.join(" "));
-                    keep(args, reference, &name, &step, found);
+                    report(args, reference, &name, (&step.cib, &step.events), found);
                 }
                 Verdict::Refused(why) => {
                     self.refused += 1;
@@ -200,7 +206,12 @@ fn record(args: &Args, starts: &Starts, reference: &Reference) -> String {
                 };
                 out += &format!("{seed}-{number} {theirs}\n");
                 if ours != theirs {
-                    println!("DIFFERENT {seed}-{number}");
+                    let (name, verdict) = (format!("{seed}-{number}"), compare(reference, cib, events));
+                    if let Verdict::Different(found, _) = &verdict {
+                        report(args, reference, &name, (cib, events), found);
+                    } else {
+                        println!("DIFFERENT {name} (only the digest)");
+                    }
                 }
             });
         }

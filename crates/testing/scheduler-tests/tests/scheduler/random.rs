@@ -10,7 +10,7 @@
 //!     --inputs SUITE/xml --mutate
 //! ```
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use scheduler_tests::meaning::Meaning;
 use scheduler_tests::random::{Pool, REFUSED, Start, inputs, own_history};
@@ -56,6 +56,16 @@ fn transitions_match_the_reference() {
     let answers = answers(include_str!("random-answers.txt"));
     let start = |seed| Start::random(seed).unwrap_or_else(|e| panic!("seed {seed}: {e}"));
     all_equal((1..=250).map(|seed| history(&answers, seed, start(seed), 4)), 850);
+}
+
+/// Seeds of larger runs that have found a bug. Each is recorded with `--first SEED --seeds 1 --steps 3`.
+#[test]
+fn transitions_that_once_differed_match_the_reference() {
+    let answers = answers(include_str!("regression-answers.txt"));
+    let seeds: BTreeSet<u64> =
+        answers.keys().filter_map(|name| name.split_once('-')?.0.parse().ok()).collect();
+    let start = |seed| Start::random(seed).unwrap_or_else(|e| panic!("seed {seed}: {e}"));
+    all_equal(seeds.into_iter().map(|seed| history(&answers, seed, start(seed), 3)), answers.len());
 }
 
 /// Rules in every context, at many dates.
