@@ -5,7 +5,7 @@ use cib_model::rules::{self, RuleInput};
 use cib_model::status::Record;
 use scheduler::constraints::{self, Colocation, Location, TicketConstraint};
 use scheduler::observed::{self, HistoryReason};
-use scheduler::placement::ScoreReason;
+use scheduler::placement::{ScoreReason, Verdict};
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 use status::Remedy;
 use xml::{Element, NodeId};
@@ -68,7 +68,12 @@ pub(super) fn of_score(
         ),
         ScoreReason::NodeUnavailable => plain(NO_ROOM, ReasonKind::NodeUnavailable),
         ScoreReason::ParentExcluded(parent) => {
-            plain(NO_ROOM, ReasonKind::ParentExcluded { resource: id(parent) })
+            let is_negative = |score: Option<Score>| score.is_some_and(|score| score < Score::ZERO);
+            let steps = placement.scores(parent).steps(node);
+            match steps.filter(|step| is_negative(step.to) && !is_negative(step.from)).last() {
+                Some(step) => of_score(schedule, parent, node, step.reason),
+                None => plain(NO_ROOM, ReasonKind::ParentExcluded { resource: id(parent) }),
+            }
         }
         ScoreReason::NodeLimit => plain(NO_ROOM, ReasonKind::NoRoomForInstance),
         ScoreReason::TotalLimit => plain("collective_limit_reached", ReasonKind::CloneMaxReached),
@@ -111,8 +116,12 @@ fn of_history(state: &ClusterState, resource: ResourceIdx, reason: HistoryReason
 }
 
 fn of_threshold(state: &ClusterState, primitive: ResourceIdx, node: NodeIdx) -> Reason {
+    // The failures of a launched resource count for its launcher (F3.1), and a cleanup of the launcher leaves them.
+    let launched =
+        state.resource(primitive).launched.iter().copied().filter(|_| !state.config.is_in_bundle(primitive));
+    let worst = launched.chain([primitive]).max_by_key(|counted| state.fail_count(*counted, node).effective);
+    let resource = state.resource(worst.unwrap_or(primitive));
     // The instances of an anonymous clone share their fail count.
-    let resource = state.resource(primitive);
     let is_counted = |failed: &observed::Failure| {
         failed.node == node && state.resource(failed.resource).display_id() == resource.display_id()
     };
@@ -214,15 +223,43 @@ fn of_health(state: &ClusterState, node: NodeIdx) -> Reason {
     )
 }
 
+/// Why a primitive runs nowhere although its scores may allow a node: its container cannot run, or it has no partner.
+pub(super) fn beyond_scores(schedule: &Schedule, primitive: ResourceIdx) -> Option<Reason> {
+    let Schedule { state, placement, .. } = schedule;
+    let bundle = state.resource(state.config.top(primitive)).as_bundle();
+    let replica =
+        bundle.and_then(|bundle| bundle.replicas.iter().find(|replica| replica.instance == Some(primitive)));
+    if let Some(replica) = replica.filter(|replica| placement.node(replica.container).is_none()) {
+        let implied = Colocation::new(constraints::ColocationOrigin::Launcher, primitive, replica.container);
+        return Some(of_colocation(state, &implied, missing_primary(schedule, &implied)));
+    }
+    let Verdict::NoPartner(index) = placement.decision(primitive).verdict else { return None };
+    // Otherwise the scores name the colocation.
+    let was_placed =
+        placement.deciding_scores(primitive).scores().entries().any(|(_, score)| score >= Score::ZERO);
+    let colocation = placement.colocation(index);
+    was_placed.then(|| of_colocation(state, colocation, missing_primary(schedule, colocation)))
+}
+
 /// Why the dependent of a colocation has nothing to follow.
 fn missing_primary(
     Schedule { state, placement, .. }: &Schedule,
     colocation: &Colocation,
 ) -> Option<MissingPrimary> {
     let primary = state.resource(colocation.primary);
-    // A mandatory colocation needs the whole of a group.
-    let last_member = primary.as_group().and(primary.children.last()).filter(|_| colocation.is_mandatory());
-    let parts = || state.config.primitives(*last_member.unwrap_or(&colocation.primary));
+    // A mandatory colocation needs the whole of a group, or of the cloned group that is its partner (L4.1, L4.4).
+    let needs_last = colocation.is_mandatory()
+        && (primary.as_group().is_some()
+            || primary.as_clone().is_some() && state.resource(colocation.dependent).interleave);
+    let counts = |part: &ResourceIdx| {
+        let group = state
+            .resource(*part)
+            .parent
+            .map(|parent| state.resource(parent))
+            .filter(|parent| parent.as_group().is_some());
+        !needs_last || group.is_none_or(|group| group.children.last() == Some(part))
+    };
+    let parts = || state.config.primitives(colocation.primary).filter(counts);
     if colocation.score < Score::ZERO {
         None
     } else if parts().all(|part| placement.node(part).is_none()) {
@@ -240,7 +277,11 @@ fn missing_primary(
     }
 }
 
-fn of_colocation(state: &ClusterState, colocation: &Colocation, missing: Option<MissingPrimary>) -> Reason {
+pub(super) fn of_colocation(
+    state: &ClusterState,
+    colocation: &Colocation,
+    missing: Option<MissingPrimary>,
+) -> Reason {
     let [dependent, primary] =
         [colocation.dependent, colocation.primary].map(|side| state.resource(side).id.to_string());
     let (cause, origin) = match colocation.origin {

@@ -5,7 +5,7 @@ use scheduler::observed::BlockReason;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 use status::Remedy;
 
-use super::{NodeCondition, Reason, ReasonKind, waits};
+use super::{NodeCondition, Reason, ReasonKind, causes, waits};
 
 /// Why nothing may run on a node.
 pub(super) fn of_node(schedule: &Schedule, node: NodeIdx) -> Option<Reason> {
@@ -61,6 +61,9 @@ pub(super) fn of_resource(schedule: &Schedule, primitive: ResourceIdx) -> Vec<Re
         found.push(Reason::new("target-role", ReasonKind::TargetUnpromoted, Some(enable(state, primitive))));
     }
     found.extend(waits::blocked(schedule, primitive));
+    if found.is_empty() && placement.node(primitive).is_none() {
+        found.extend(causes::beyond_scores(schedule, primitive));
+    }
     found
 }
 
@@ -79,8 +82,10 @@ fn owner_of(state: &ClusterState, resource: ResourceIdx, name: &str) -> String {
     let sets_it = |element| {
         nvset::own_pairs(config.cib.element(element), SetKind::Meta).any(|pair| pair.is_named(name))
     };
-    let owner =
-        config.lineage(resource).find(|owner| state.resource(*owner).definition.element.is_some_and(sets_it));
+    let owner = config.lineage(resource).find(|owner| {
+        let definition = &state.resource(*owner).definition;
+        definition.element.into_iter().chain(definition.template).any(sets_it)
+    });
     state.resource(owner.unwrap_or(config.top(resource))).configured_id().to_string()
 }
 

@@ -126,17 +126,22 @@ impl Place {
 
 /// One answer for each primitive in the resource; `None` if it does not exist.
 pub fn explain(schedule: &Schedule, id: &str) -> Option<Vec<Answer>> {
-    Some(answers(schedule, &[find(schedule, id)?]).collect())
+    Some(answers(schedule, [find(schedule, id)?]).collect())
 }
 
-/// Answers for everything that is configured.
+/// Answers for everything that is configured or active.
 pub fn explain_all(schedule: &Schedule) -> impl Iterator<Item = Answer> {
-    answers(schedule, schedule.placement.resource_order())
+    let exists =
+        |top: &ResourceIdx| !schedule.state.resource(*top).is_orphan || schedule.state.is_running(*top);
+    answers(schedule, schedule.placement.resource_order().iter().copied().filter(exists))
 }
 
-fn answers(schedule: &Schedule, resources: &[ResourceIdx]) -> impl Iterator<Item = Answer> {
+fn answers(
+    schedule: &Schedule,
+    resources: impl IntoIterator<Item = ResourceIdx>,
+) -> impl Iterator<Item = Answer> {
     let waits = FencingWaits::new(schedule);
-    resources.iter().flat_map(|resource| primitives(&schedule.state, *resource)).map(move |primitive| {
+    resources.into_iter().flat_map(|resource| primitives(&schedule.state, resource)).map(move |primitive| {
         let mut answer = answer(schedule, primitive);
         answer.reasons.extend(waits.reason(schedule, primitive));
         answer.progress = answer.progress.or_else(|| waits.progress(schedule, primitive));
@@ -166,7 +171,7 @@ fn primitives(state: &ClusterState, resource: ResourceIdx) -> Vec<ResourceIdx> {
 fn answer(schedule: &Schedule, primitive: ResourceIdx) -> Answer {
     let Schedule { state, placement, .. } = schedule;
     let (resource, observed, table) =
-        (state.resource(primitive), state.resource_state(primitive), placement.scores(primitive));
+        (state.resource(primitive), state.resource_state(primitive), placement.deciding_scores(primitive));
     let agent = [&resource.agent().class, &resource.agent().provider, &resource.agent().kind];
     let name = |node| state.node_name(node).to_string();
     let place = |node: NodeIdx| {

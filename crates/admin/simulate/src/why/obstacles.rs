@@ -22,13 +22,21 @@ fn subject(schedule: &Schedule, id: &str) -> Option<ResourceIdx> {
         let clone = state.config.outermost(state.config.resource_with_id(&format!("{id}:0"))?);
         closest_to_running(schedule, clone, |part| state.resource(part).configured_id() == id)
     };
-    state.config.resource_with_id(id).or_else(of_clone).or_else(|| state.find(id))
+    // An orphan can have the same ID.
+    of_clone().or_else(|| super::find(schedule, id))
 }
 
 fn first_obstacle(schedule: &Schedule, answer: &Answer) -> Option<Reason> {
     let options = &schedule.state.config.options;
-    let general = answer.reasons.iter().find(|reason| reason.kind != ReasonKind::TargetUnpromoted);
-    general.cloned().or_else(|| ban(answer)).or_else(|| {
+    let mut general = answer.reasons.iter().filter(|reason| reason.kind != ReasonKind::TargetUnpromoted);
+    // Being unmanaged does not stop an active resource, so what blocks its start says more.
+    let general = match general.next() {
+        Some(first) if first.kind == ReasonKind::Unmanaged && !answer.active_on.is_empty() => {
+            general.next().or(Some(first))
+        }
+        first => first,
+    };
+    general.cloned().or_else(|| stopped_guest(schedule, answer)).or_else(|| ban(answer)).or_else(|| {
         if !options.has_quorum && options.no_quorum_policy != QuorumPolicy::Ignore {
             Some(conditions::no_quorum(false))
         } else if !options.symmetric && answer.nodes.iter().all(|place| place.score.is_none()) {
@@ -37,6 +45,30 @@ fn first_obstacle(schedule: &Schedule, answer: &Answer) -> Option<Reason> {
             unusable_all(&answer.nodes)
         }
     })
+}
+
+/// Whether nothing but the condition of the node keeps the resource from it.
+fn is_awaited(place: &Place) -> bool {
+    let own = place.steps.iter().rfind(|step| step.reason.kind != ReasonKind::NodeUnavailable);
+    place.unusable.is_some() && own.is_some_and(|step| step.to > Some(-base::INFINITY))
+}
+
+/// A guest node to which the configuration confines the resource, and whose launcher cannot run.
+fn stopped_guest(schedule: &Schedule, answer: &Answer) -> Option<Reason> {
+    let config = &schedule.state.config;
+    let guests = answer.nodes.iter().filter(|place| is_awaited(place)).filter_map(|place| {
+        let launcher = config.node_launcher(config.node_named(&place.node)?)?;
+        target_node(schedule, launcher).is_none().then_some((place, launcher))
+    });
+    let (place, launcher) = guests.min_by_key(|(place, _)| !answer.active_on.contains(&place.node))?;
+    let is_confined = match ban(answer) {
+        Some(ban) => Relevance::of(&ban.kind) >= Relevance::Intended,
+        None => answer.nodes.iter().all(|other| other.node == place.node || !is_awaited(other)),
+    };
+    let reason =
+        place.unusable_as(|condition| ReasonKind::NamedNode { node: place.node.clone(), condition })?;
+    let remedy = Remedy::ExplainResource(config.resources[launcher].id.to_string());
+    is_confined.then_some(Reason { remedy: Some(remedy), ..reason })
 }
 
 /// Why no node is usable. The remedy is that of the first node.
@@ -67,7 +99,10 @@ pub(super) fn of_answer(schedule: &Schedule, answer: &Answer) -> Option<Reason> 
     if answer.wanted_on.is_some() {
         return None;
     }
-    let ban = ban(answer).filter(|_| answer.reasons.is_empty());
+    if !answer.reasons.is_empty() || stopped_guest(schedule, answer).is_some() {
+        return first_obstacle(schedule, answer);
+    }
+    let ban = ban(answer);
     // The only nodes that could take it are unusable.
     if ban.as_ref().is_some_and(|ban| ban.kind.is_routine())
         && let Some(place) = answer.nodes.iter().find(|place| place.unusable.is_some())
@@ -81,8 +116,7 @@ pub(super) fn of_answer(schedule: &Schedule, answer: &Answer) -> Option<Reason> 
     }
     let constraint = ban.filter(|ban| matches!(ban.kind, ReasonKind::Location { .. }));
     let awaited = constraint.and_then(|constraint| {
-        let may_run = |place: &&Place| place.score.is_some_and(|score| score > -base::INFINITY);
-        let place = answer.nodes.iter().filter(|place| place.unusable.is_some()).find(may_run)?;
+        let place = answer.nodes.iter().find(|place| is_awaited(place))?;
         place.unusable_as(|condition| ReasonKind::AllowedNode {
             node: place.node.clone(),
             condition,
@@ -121,8 +155,11 @@ fn closest_to_running(
 ) -> Option<ResourceIdx> {
     let candidates = instances(&schedule.state, resource).into_iter().filter_map(|parts| {
         let unplaced = parts.iter().filter(|part| schedule.placement.node(**part).is_none()).count();
+        let mut nodes = parts.iter().flat_map(|part| &schedule.state.resource_state(*part).active_on);
+        let is_on_lost_node =
+            nodes.any(|node| schedule.order.is_unclean(*node) || !schedule.state.node_state(*node).online);
         Some((
-            unplaced,
+            (unplaced, is_on_lost_node),
             parts.into_iter().find(|part| counts(*part) && target_node(schedule, *part).is_none())?,
         ))
     });
@@ -136,6 +173,8 @@ enum Relevance {
     Everywhere,
     /// A failure, or another condition that nobody has configured to last.
     Circumstance,
+    /// A manual move or ban.
+    LeftOver,
     /// A rule, whose result can change by itself.
     Rule,
     /// A constraint that is meant to hold, such as one that keeps a database off a node without its data.
@@ -152,6 +191,7 @@ impl Relevance {
             | ReasonKind::TicketNotGranted
             | ReasonKind::TicketInStandby
             | ReasonKind::TicketLost => Relevance::Everywhere,
+            ReasonKind::LeftOver { .. } => Relevance::LeftOver,
             ReasonKind::Location { rule: Some(_), facts, .. } if !facts.is_empty() => Relevance::Rule,
             ReasonKind::Location { .. }
             | ReasonKind::Colocation(_)
@@ -168,7 +208,7 @@ impl Relevance {
 fn ban(answer: &Answer) -> Option<Reason> {
     let usable = answer.nodes.iter().filter(|place| place.unusable.is_none());
     let bans = usable.filter_map(|place| place.steps.last().filter(|step| step.to == Some(-base::INFINITY)));
-    let ban = bans.min_by_key(|step| Relevance::of(&step.reason.kind));
+    let ban = bans.min_by_key(|step| (Relevance::of(&step.reason.kind), step.from.is_none()));
     // Any negative score keeps it off a node.
     let negative = answer
         .nodes

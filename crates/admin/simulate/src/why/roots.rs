@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use scheduler::{ResourceIdx, Schedule};
+use status::Remedy;
 
 use super::reason::{Colocation, MissingPrimary};
 use super::{Reason, ReasonKind, obstacles, promotion, target_node};
@@ -78,6 +79,11 @@ impl<'a> Roots<'a> {
                 (resource, false)
             }
             ReasonKind::OrderedAfterPromotion { resource } => (resource, true),
+            ReasonKind::Unrunnable { .. } | ReasonKind::NamedNode { .. }
+                if let Some(Remedy::ExplainResource(resource)) = &reason.remedy =>
+            {
+                (resource, false)
+            }
             _ => return None,
         };
         Some(Dependency { resource: self.schedule.state.config.resource_with_id(id)?, needs_promotion })

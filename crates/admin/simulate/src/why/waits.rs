@@ -3,12 +3,13 @@
 use std::collections::{HashMap, VecDeque};
 
 use base::Task;
-use scheduler::actions::{Action, ActionIdx, Blocker, Operation};
+use scheduler::actions::{Action, ActionIdx, Blocker, Operation, Phase};
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 use status::Remedy;
 
 use super::conditions::{self, enable, is_disabled, no_quorum};
-use super::{NodeCondition, Progress, Reason, ReasonKind};
+use super::reason::MissingPrimary;
+use super::{NodeCondition, Progress, Reason, ReasonKind, causes};
 
 /// How many pseudo-actions and own actions are passed over in search of the resource that blocks an action.
 const INDIRECTIONS_MAX: usize = 32;
@@ -21,8 +22,14 @@ fn own_action(schedule: &Schedule, primitive: ResourceIdx, operation: Operation)
     schedule.actions().on(primitive, operation, schedule.order.node(primitive)?)
 }
 
+/// An action that waits for ever is blocked too, although the scheduler counts it as runnable.
+fn blocker(schedule: &Schedule, action: ActionIdx) -> Option<Blocker> {
+    let actions = schedule.actions();
+    actions[action].blocker.or_else(|| schedule.graph.stalled_by(actions, action).map(Blocker::Ordering))
+}
+
 fn blocked_action(schedule: &Schedule, primitive: ResourceIdx, operation: Operation) -> Option<ActionIdx> {
-    own_action(schedule, primitive, operation).filter(|action| !schedule.actions()[*action].is_runnable())
+    own_action(schedule, primitive, operation).filter(|action| blocker(schedule, *action).is_some())
 }
 
 /// The node on which a primitive is going to run: its assigned node, unless it cannot start there.
@@ -60,34 +67,31 @@ fn other_resource(schedule: &Schedule, own: ResourceIdx, action: &Action) -> Opt
 
 fn of_blocked(schedule: &Schedule, primitive: ResourceIdx, blocked: ActionIdx) -> Reason {
     let (state, actions) = (&schedule.state, schedule.actions());
-    let mut action = &actions[blocked];
+    let (mut last, mut action) = (blocked, &actions[blocked]);
     for _ in 0..INDIRECTIONS_MAX {
-        let Some(Blocker::Ordering(first)) = action.blocker else { break };
-        action = &actions[first];
+        let Some(Blocker::Ordering(first)) = blocker(schedule, last) else { break };
+        (last, action) = (first, &actions[first]);
         let is_frame =
             matches!((action.operation, action.blocker), (Operation::Frame(..), Some(Blocker::Ordering(_))));
         if let Some(other) = other_resource(schedule, primitive, action).filter(|_| !is_frame) {
-            return ordered_after(state, other, actions.task(first));
+            let task = match action.operation {
+                Operation::Frame(_, Phase::Start) => Task::Start,
+                Operation::Frame(_, Phase::Promote) => Task::Promote,
+                _ => actions.task(first),
+            };
+            return ordered_after(state, other, task);
         }
     }
     let id = |resource| state.resource(resource).id.to_string();
     let of_node = |condition| {
         format!("{} is {condition}", action.node.map_or("its node", |node| state.node_name(node)))
     };
+    let mut remedy = None;
     let text = match action.blocker {
         Some(Blocker::NoQuorum) => return no_quorum(false),
         Some(Blocker::QuorumFreeze) => return no_quorum(true),
         Some(Blocker::Colocation(other)) if let Some(primary) = actions[other].resource => {
-            let resource = id(state.config.top(primary));
-            let (cause, remedy) =
-                (format!("colocation with {resource}"), Remedy::ExplainResource(resource.clone()));
-            let kind = match actions[other].operation {
-                Operation::Promote => {
-                    ReasonKind::WaitsFor { action: format!("the promote operation of {resource}") }
-                }
-                _ => ReasonKind::ColocatedWithBlocked { resource },
-            };
-            return Reason::new(&cause, kind, Some(remedy));
+            return colocated_with(schedule, primitive, state.config.top(primary), actions[other].operation);
         }
         Some(Blocker::NodeOffline | Blocker::NodeUnclean)
             if action.node.is_some_and(|node| schedule.order.is_unclean(node)) =>
@@ -99,6 +103,7 @@ fn of_blocked(schedule: &Schedule, primitive: ResourceIdx, blocked: ActionIdx) -
         Some(Blocker::HostLost) => "the host of its guest node is lost and cannot be fenced".to_string(),
         Some(Blocker::Unmanaged) => "it is unmanaged or blocked".to_string(),
         Some(Blocker::TooFewInputs) => {
+            remedy = missing_input(schedule, last).map(|other| Remedy::ExplainResource(id(other)));
             "too few of the resources that it is ordered after can start".to_string()
         }
         Some(Blocker::NoPartner(clone))
@@ -114,8 +119,43 @@ fn of_blocked(schedule: &Schedule, primitive: ResourceIdx, blocked: ActionIdx) -
     Reason::new(
         &text,
         ReasonKind::Unrunnable { task: actions.task(blocked).to_string(), reason: text.clone() },
-        None,
+        remedy,
     )
+}
+
+/// One of the resources that a threshold counts and that cannot start, preferably one that is meant to run.
+fn missing_input(schedule: &Schedule, threshold: ActionIdx) -> Option<ResourceIdx> {
+    let inputs = schedule.order.predecessors(threshold).map(|input| &schedule.actions()[input]);
+    let missing = inputs.filter(|input| !input.is_runnable()).filter_map(|input| input.resource);
+    missing
+        .min_by_key(|&other| (!schedule.state.is_running(other), is_disabled(&schedule.state, other), other))
+}
+
+/// A mandatory colocation with a resource whose start or promotion cannot run (PG5).
+fn colocated_with(
+    schedule: &Schedule,
+    own: ResourceIdx,
+    primary: ResourceIdx,
+    operation: Operation,
+) -> Reason {
+    let state = &schedule.state;
+    let resource = state.resource(primary).id.to_string();
+    let (cause, remedy) = (format!("colocation with {resource}"), Remedy::ExplainResource(resource.clone()));
+    if operation != Operation::Promote {
+        return Reason::new(&cause, ReasonKind::ColocatedWithBlocked { resource }, Some(remedy));
+    }
+    let colocation = schedule.placement.incoming(state, primary).find(|colocation| {
+        (colocation.score, colocation.primary_role) == (base::Score::INFINITY, Some(Role::Promoted))
+            && state.config.lineage(own).any(|part| part == colocation.dependent)
+    });
+    match colocation {
+        Some(colocation) => causes::of_colocation(state, colocation, Some(MissingPrimary::NotPromoted)),
+        None => Reason::new(
+            &cause,
+            ReasonKind::WaitsFor { action: format!("the promote operation of {resource}") },
+            Some(remedy),
+        ),
+    }
 }
 
 /// An ordering after an action of another resource that cannot run.

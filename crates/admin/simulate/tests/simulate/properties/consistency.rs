@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use base::Task;
+use base::{Score, Task};
+use scheduler::placement::ScoreReason;
 use scheduler::{ClusterState, ResourceIdx};
 use simulate::why::{
     Outlook, Progress, ReasonKind, Roots, displaced, explain_all, is_left_over, obstacle_now,
@@ -91,11 +92,19 @@ fn check(cases: &Cases) -> Findings {
         let schedule = decide(cib.clone());
         let (state, mut roots) = (&schedule.state, Roots::new(&schedule));
         let mut relations = Relations::of(state);
-        // A resource also depends on the connections of its nodes.
+        // A resource also depends on the connections of its nodes, and of the guests that it could use if they ran.
         for (index, resource) in state.config.resources.enumerate() {
+            let table = schedule.placement.scores(index);
+            let awaited = table.nodes().filter(|&node| {
+                state.node(node).is_guest()
+                    && !schedule.placement.is_available(node)
+                    && table.steps(node).all(|step| {
+                        step.to > Some(Score::MINUS_INFINITY) || step.reason == ScoreReason::NodeUnavailable
+                    })
+            });
             let nodes =
                 state.resource_state(index).active_on.iter().copied().chain(schedule.placement.node(index));
-            for connection in nodes.filter_map(|node| state.node(node).connection) {
+            for connection in nodes.chain(awaited).filter_map(|node| state.node(node).connection) {
                 relations.join(&resource.id, &state.resource(connection).id);
             }
         }

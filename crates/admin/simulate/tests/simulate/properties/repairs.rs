@@ -29,8 +29,24 @@ fn set_meta(cib: &mut Document, id: &str, name: &str, value: &str) {
     append(cib, |element| is_resource(element, id), &overriding("meta_attributes", name, value));
 }
 
-/// Follows the advice, or else removes what the reason names. Returns false for a cause that is not in the CIB's control,
-/// such as an offline node.
+/// Makes a cluster node a member without a history, as after a reboot. Returns false for any other node.
+fn rejoin(cib: &mut Document, name: &str) -> bool {
+    let is_named = |element: Element<'_>, kind| element.name() == kind && element.attr("uname") == Some(name);
+    let node = cib
+        .root_element()
+        .descendants()
+        .find(|node| is_named(*node, "node") && matches!(node.attr("type"), None | Some("member")));
+    let Some(id) = node.and_then(|node| node.attr("id")) else { return false };
+    let state = format!(
+        "<node_state id='{id}' uname='{name}' in_ccm='true' crmd='online' join='member' expected='member'/>"
+    );
+    remove(cib, |element| is_named(element, "node_state"));
+    append(cib, |element| element.name() == "status", &state);
+    true
+}
+
+/// Follows the advice, or else removes what the reason names. Returns false for a cause that the test cannot remove,
+/// such as a missing promotion score.
 fn repair(cib: &mut Document, reason: &Reason) -> bool {
     match (&reason.remedy, &reason.kind) {
         (Some(Remedy::EnableResource(id)), _) => set_meta(cib, id, "target-role", "Started"),
@@ -42,8 +58,14 @@ fn repair(cib: &mut Document, reason: &Reason) -> bool {
             let owner = if element.name() == "lrm_resource" { element.attr("id") } else { counted() };
             owner.map(clone_strip) == Some(id)
         }),
-        (Some(Remedy::EndStandby(node)), _) => remove(cib, |pair| {
-            pair.attr("name") == Some("standby")
+        (Some(Remedy::StartNode(node) | Remedy::FenceNode(node)), _) => return rejoin(cib, node),
+        (_, ReasonKind::Unrunnable { reason, .. })
+            if let Some(node) = reason.strip_suffix(" is still joining the cluster") =>
+        {
+            return rejoin(cib, node);
+        }
+        (Some(Remedy::EndStandby(node) | Remedy::EndMaintenance(node)), _) => remove(cib, |pair| {
+            pair.attr("name") == Some(&reason.cause)
                 && std::iter::successors(Some(pair), |element| element.parent())
                     .any(|owner| owner.attr("uname") == Some(node))
         }),
