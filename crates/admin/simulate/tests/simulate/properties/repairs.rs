@@ -36,11 +36,15 @@ fn rejoin(cib: &mut Document, name: &str) -> bool {
         .root_element()
         .descendants()
         .find(|node| is_named(*node, "node") && matches!(node.attr("type"), None | Some("member")));
-    let Some(id) = node.and_then(|node| node.attr("id")) else { return false };
+    let Some(id) = node.and_then(|node| node.attr("id")).map(str::to_string) else { return false };
     let state = format!(
         "<node_state id='{id}' uname='{name}' in_ccm='true' crmd='online' join='member' expected='member'/>"
     );
-    remove(cib, |element| is_named(element, "node_state"));
+    // The state of a pending node may lack its name.
+    remove(cib, |element| {
+        is_named(element, "node_state")
+            || (element.name() == "node_state" && element.attr("id") == Some(id.as_str()))
+    });
     append(cib, |element| element.name() == "status", &state);
     true
 }
