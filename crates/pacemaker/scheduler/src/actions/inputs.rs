@@ -99,13 +99,13 @@ impl<'a> Inputs<'a> {
         self.resource(resource).launched.iter().any(|launched| self.resource(*launched).is_connection)
     }
 
-    /// The node's connection, or else a top-level one with its name, which even a cluster node can have (N1.2).
+    /// The node's connection, or else a top-level or bundled one with its name, which even a cluster node can have (N1.2).
     pub(crate) fn connection_named_after(self, node: NodeIdx) -> Option<ResourceIdx> {
         let namesake = || {
             self.state
                 .config
                 .resource_with_id(self.state.node_name(node))
-                .filter(|found| self.parent(*found).is_none())
+                .filter(|found| self.parent(*found).is_none_or(|parent| self.kind(parent) == Kind::Bundle))
         };
         self.state.node(node).connection.or_else(namesake).filter(|found| self.resource(*found).is_connection)
     }

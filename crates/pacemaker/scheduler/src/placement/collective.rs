@@ -112,7 +112,7 @@ impl<'a> BundleJob<'a> {
 impl Job for BundleJob<'_> {
     fn resume(&mut self, draft: &mut Draft<'_>) -> Option<Need> {
         if let Some(clone) = self.held_clone.take() {
-            draft.decisions[clone].in_progress = false;
+            release(draft, clone);
         }
         if let Some(need) = self.containers.resume(draft) {
             return Some(need);
@@ -126,13 +126,19 @@ impl Job for BundleJob<'_> {
                     self.bundle.inner_clone.filter(|clone| !draft.decisions[*clone].in_progress);
                 if let Some(clone) = self.held_clone {
                     draft.decisions[clone].in_progress = true;
+                    draft.decisions[clone].is_held = true;
                 }
                 return Some(Need { preferred: Some(node), ..Need::of(part) });
             }
             return Some(Need::of(part));
         }
         // I6.3.
-        let clone = self.bundle.inner_clone.filter(|clone| !draft.decisions[*clone].in_progress)?;
+        let clone = self.bundle.inner_clone?;
+        // I6.5.
+        release(draft, clone);
+        if draft.decisions[clone].in_progress {
+            return None;
+        }
         if std::mem::replace(&mut draft.decisions[clone].is_confined, true) {
             return None;
         }
@@ -143,6 +149,13 @@ impl Job for BundleJob<'_> {
             if own { Score::ZERO } else { Score::MINUS_INFINITY }
         });
         Some(Need::of(clone))
+    }
+}
+
+/// Ends the hold of I6.2 on an inner clone.
+fn release(draft: &mut Draft<'_>, clone: ResourceIdx) {
+    if std::mem::take(&mut draft.decisions[clone].is_held) {
+        draft.decisions[clone].in_progress = false;
     }
 }
 

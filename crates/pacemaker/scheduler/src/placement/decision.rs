@@ -53,6 +53,8 @@ pub struct Decision {
     pub(super) counts: NodeMap<u32>,
     /// A clone has reached I5.3.
     pub(super) has_bids: bool,
+    /// An inner clone is in progress only for the sake of an instance (I6.2).
+    pub(super) is_held: bool,
     /// An inner clone has reached I6.3.
     pub(super) is_confined: bool,
     is_in_order: bool,
