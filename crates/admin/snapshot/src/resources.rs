@@ -80,6 +80,7 @@ pub struct Failure {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(remote = "Self")]
 pub struct Resource {
     pub id: String,
     pub collection: Collection,
@@ -88,6 +89,7 @@ pub struct Resource {
     pub description: String,
     pub state: State,
     /// Where it is known to be active.
+    #[serde(skip)]
     pub places: Vec<Place>,
     /// Where it was active when those nodes became unclean.
     pub unclean_places: Vec<Place>,
@@ -105,6 +107,21 @@ pub struct Resource {
     pub utilization: Vec<(String, String)>,
     pub operations: Vec<Operation>,
     pub members: Vec<Resource>,
+}
+
+impl Serialize for Resource {
+    /// In JSON, `places` includes the unclean nodes, because a program may take an empty list as proof of a stop.
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        #[derive(Serialize)]
+        struct Json<'a> {
+            #[serde(flatten, with = "Resource")]
+            resource: &'a Resource,
+            places: Vec<&'a Place>,
+        }
+        let mut places: Vec<&Place> = self.places.iter().chain(&self.unclean_places).collect();
+        places.sort();
+        Json { resource: self, places }.serialize(serializer)
+    }
 }
 
 impl Resource {

@@ -12,7 +12,7 @@ use xml::{Document, Element, NodeId};
 
 use crate::missing_agents::{self, MissingAgent};
 use crate::warnings::{Obstacle, Warning, WarningKind};
-use crate::{Collection, NodeKind, Operation, Resource, Snapshot, State};
+use crate::{Collection, NodeKind, NodeState, Operation, Resource, Snapshot, State};
 
 /// The limit of nodes × nodes × resources for the failover check, beyond which a status would take too long. `relevo
 /// what-if` has no limit.
@@ -70,7 +70,9 @@ fn failover_risks(
         })
         .collect();
     let size = usable.len() * usable.len() * primitives.len();
-    if usable.len() < 2 || size > SIZE_MAX {
+    // Nothing can start until a joining node has been probed, which is no lasting risk.
+    let is_joining = snapshot.nodes.iter().any(|node| node.state == NodeState::Pending);
+    if usable.len() < 2 || size > SIZE_MAX || is_joining {
         return Vec::new();
     }
     let mut found = Vec::new();

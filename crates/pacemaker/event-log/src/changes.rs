@@ -19,22 +19,27 @@ const VALUE_CHARS_MAX: usize = 80;
 /// Each change of a patch, such as `stonith-enabled=false`, `vip: ip=10.0.0.7`, or `primitive web removed`. `cib` is the state
 /// after it.
 #[must_use]
-pub fn changes(patch: Element<'_>, cib: &Document) -> Vec<String> {
-    described(patch, cib, &LazyCell::new(|| Secrets::of(cib)))
+pub fn changes(patch: Element<'_>, before: &Document, cib: &Document) -> Vec<String> {
+    described(patch, Some(before), cib, &LazyCell::new(|| Secrets::of(cib)))
 }
 
 /// The same for a CIB without an operation history, from which the private parameters could be known.
 #[must_use]
 pub fn changes_hiding(patch: Element<'_>, cib: &Document, secrets: &Secrets) -> Vec<String> {
-    described(patch, cib, &secrets)
+    described(patch, None, cib, &secrets)
 }
 
-fn described(patch: Element<'_>, cib: &Document, secrets: &impl Deref<Target = Secrets>) -> Vec<String> {
+fn described(
+    patch: Element<'_>,
+    before: Option<&Document>,
+    cib: &Document,
+    secrets: &impl Deref<Target = Secrets>,
+) -> Vec<String> {
     let all = patch.children_named("change");
     let in_configuration =
         all.filter(|change| change.attr("path").is_some_and(|path| path.starts_with("/cib/configuration")));
     let mut found: Vec<Change> = in_configuration.flat_map(|change| of_change(change, cib)).collect();
-    merge_moves(&mut found, cib);
+    merge_moves(&mut found, before, cib);
     for change in &mut found {
         if let Change::Pair { name, value: Some(value), .. } = change
             && secrets.private.contains(name)
@@ -51,7 +56,7 @@ fn described(patch: Element<'_>, cib: &Document, secrets: &impl Deref<Target = S
 }
 
 /// A patch deletes and creates a resource in order to move it into or out of a group or clone.
-fn merge_moves(changes: &mut Vec<Change>, cib: &Document) {
+fn merge_moves(changes: &mut Vec<Change>, before: Option<&Document>, cib: &Document) {
     let (existing, mut moved) = (LazyCell::new(|| cib_model::find::by_id(cib)), Vec::new());
     for change in changes.iter_mut() {
         if let Change::Element { element, action: action @ ChangeAction::Removed } = change
@@ -63,6 +68,17 @@ fn merge_moves(changes: &mut Vec<Change>, cib: &Document) {
         }
     }
     changes.retain(|change| !moved.contains(change));
+    // The members of a deleted group or clone have no deletion of their own.
+    let Some(before) = before else { return };
+    let existed = LazyCell::new(|| cib_model::find::by_id(before));
+    for change in changes {
+        if let Change::Element { element, action: action @ ChangeAction::Created } = change
+            && cib_model::find::is_resource(&element.name)
+            && element.id.as_deref().is_some_and(|id| existed.contains_key(id))
+        {
+            *action = ChangeAction::Moved;
+        }
+    }
 }
 
 /// The event for a change that decides which primitives are meant to run.
@@ -191,7 +207,7 @@ mod tests {
             text.replace(from, to)
         });
         let new = Document::parse(&new).unwrap();
-        changes(xml::patch::diff(&old, &new).unwrap().root_element(), &new)
+        changes(xml::patch::diff(&old, &new).unwrap().root_element(), &old, &new)
     }
 
     #[test]

@@ -156,13 +156,17 @@ impl Formatter {
                 }
                 Effect::default()
             }
-            Event::FencingRequested { node, client, origin, is_member, .. } => {
+            Event::FencingRequested { node, client, origin, user, is_member, .. } => {
                 self.fence_targets.extend(is_member.then(|| node.clone()));
                 let fence_cause = match client == DC_CLIENT {
                     true => {
                         self.fence_reasons.get(node).cloned().map(|reason| FenceCause::Scheduler { reason })
                     }
-                    false => Some(FenceCause::Request { client: client.clone(), origin: origin.clone() }),
+                    false => Some(FenceCause::Request {
+                        client: client.clone(),
+                        origin: origin.clone(),
+                        user: user.clone(),
+                    }),
                 };
                 Effect { fence_cause, ..Effect::default() }
             }
@@ -182,9 +186,10 @@ impl Formatter {
                 }
                 Effect::default()
             }
-            Event::Operation { resource, operation, node, failure: Some(_), .. } => {
+            Event::Operation { resource, operation, node, took_ms, failure: Some(_), .. } => {
                 // The outage begins with the failure, not with the recovery. Other instances of a clone are unaffected.
-                if matches!(operation.as_str(), "monitor" | "asyncmon") {
+                if matches!(operation.as_str(), "monitor" | "asyncmon" | "stop") {
+                    let at_ms = if operation == "stop" { before(*took_ms) } else { at_ms };
                     if self.places.get(resource).is_none_or(|places| places.iter().all(|place| place == node))
                     {
                         self.away_since_ms.entry(resource.clone()).or_insert(at_ms);

@@ -93,6 +93,9 @@ pub enum Event {
         action: String,
         client: String,
         origin: String,
+        /// Unknown for the DC, and for the clients of an upstream fencer.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        user: Option<String>,
         /// The node was still a member.
         #[serde(rename = "member")]
         is_member: bool,

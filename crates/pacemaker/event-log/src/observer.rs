@@ -140,7 +140,10 @@ impl Observer {
             hasher.finish()
         };
         let key = hash(&["operation", "interval"], &[node, resource]);
-        let result = hash(&RESULT, &[]);
+        // A DC that requests an operation which is already running gets the result of that call under its own transition key.
+        let is_success = operation.attr("rc-code") == Some("0") && operation.attr("op-status") == Some("0");
+        let may_be_shared = is_success && operation.attr("operation") != Some("monitor");
+        let result = hash(if may_be_shared { &["call-id", "last-rc-change"] } else { &RESULT }, &[]);
         if self.seen.len() >= SEEN_MAX {
             self.seen.clear();
             self.failed.clear();

@@ -10,6 +10,7 @@ use crate::operation::{Operation, Phase, State};
 use crate::outcome::{Outcome, exit};
 use crate::plan::with_margin;
 use crate::request::Sender;
+use crate::requester::Requester;
 use crate::route::Route;
 
 impl Operation {
@@ -27,6 +28,7 @@ impl Operation {
             client: text(message, "st_clientid"),
             client_name: text(message, "st_clientname"),
             client_node: owned(message, "st_clientnode"),
+            requester: Requester::read(message),
             request: copied(message),
             call_id: number(message, "st_callid").unwrap_or(0),
             options: call_options(message) & !options::NODE_ID,

@@ -27,6 +27,7 @@ fn request(kind: &str, op: &Operation, action: &str, timeout_s: i64) -> Document
     ] {
         message.set_attr(root, name, value);
     }
+    op.requester.write(&mut message);
     message
 }
 

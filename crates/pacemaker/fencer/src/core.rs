@@ -15,6 +15,7 @@ use crate::metadata::Questions;
 use crate::operation::Operation;
 use crate::outcome::{Outcome, exit};
 use crate::request::{Held, Sender, Trust};
+use crate::requester::Requester;
 use crate::rng::Rng;
 use crate::search::Search;
 use crate::timer::{Timer, Timers};
@@ -89,8 +90,7 @@ pub struct PendingRequest<'a> {
     pub id: &'a str,
     pub target: &'a str,
     pub action: &'a str,
-    pub client_name: &'a str,
-    pub client_node: &'a str,
+    pub requester: &'a Requester,
 }
 
 /// An action for the caller to perform, in order.
@@ -376,8 +376,7 @@ impl Fencer {
             id: &op.id,
             target: &op.target,
             action: op.requested_action(),
-            client_name: &op.client_name,
-            client_node: op.client_node.as_deref().unwrap_or(&op.originator),
+            requester: &op.requester,
         })
     }
 

@@ -7,6 +7,7 @@ use xml::Element;
 use crate::message::{number, options};
 use crate::outcome::Outcome;
 use crate::parameters::is_fencing;
+use crate::requester::Requester;
 use crate::route::Route;
 
 /// The state of an operation. The values are part of the wire protocol.
@@ -85,6 +86,7 @@ pub struct Operation {
     pub client: String,
     pub client_name: String,
     pub client_node: Option<String>,
+    pub requester: Requester,
     /// Request attributes to echo in the client's reply.
     pub request: Vec<(&'static str, String)>,
     pub call_id: i32,

@@ -161,7 +161,8 @@ fn action(schedule: &Schedule, line: &SummaryLine) -> Option<Action> {
         verb,
         subject: state.resource(change.resource).configured_id().to_string(),
         from: change.source.map(name),
-        to: change.destination.map(name),
+        // A recovery in place is the same action whether or not the summary repeats the node.
+        to: change.destination.filter(|node| verb != Verb::Recover || Some(*node) != change.source).map(name),
         reason,
         is_blocked: !schedule.actions()[change.action].is_runnable(),
     })

@@ -68,7 +68,8 @@ impl Pacemaker {
         }
         let own = if patch.is_none() { before.patch_to(&self.cib) } else { None };
         let patch = patch.or_else(|| own.as_ref().map(Document::root_element));
-        let changes = patch.map(|patch| event_log::changes(patch, &self.cib)).unwrap_or_default();
+        let changes =
+            patch.map(|patch| event_log::changes(patch, before.document(), &self.cib)).unwrap_or_default();
         if !changes.is_empty() {
             let text = |name: &str| root.attr(name).unwrap_or("?").to_string();
             let (user, client, node) = (text("cib_user"), text("cib_clientname"), text("cib_delegated_from"));

@@ -108,7 +108,8 @@ impl Call {
         let logged =
             log.lines().filter_map(|line| line.split_once(&tag)?.1.trim_start().strip_prefix("ERROR: "));
         let written = self.errors.lines().filter(|line| !line.contains(OCF_REASON));
-        mask.last_lines(logged.filter(|line| !self.errors.contains(line)).chain(written))
+        // What the agent itself calls an error comes last, where the noise of its commands cannot displace it.
+        mask.last_lines(written.chain(logged.filter(|line| !self.errors.contains(line))))
     }
 }
 

@@ -1,6 +1,7 @@
 //! The scheduler's interface as the daemon uses it.
 
 use std::collections::HashSet;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use base::iso8601::Zone;
@@ -63,7 +64,8 @@ pub fn schedule(
         .parse()
         .unwrap_or(series.default_max());
     let summary = decision.summary();
-    let news = decisions.next(&decision, &summary);
+    // A bug in the description must not cost the cluster its transition.
+    let news = catch_unwind(AssertUnwindSafe(|| decisions.next(&decision, &summary))).unwrap_or_default();
     Ok(Answer {
         news,
         graph: decision.graph_xml(),

@@ -3,7 +3,7 @@
 
 mod on_call;
 
-use on_call::{OnCall, SECRET, assert_says};
+use on_call::{OnCall, SECRET, WHY, assert_says};
 
 #[test]
 fn failures_of_resources() {
@@ -34,7 +34,14 @@ fn planned_work_is_no_incident(o: &OnCall) {
     assert!(after["outages"] == 2 && after["disabled_ms"] == before["disabled_ms"], "{before} {after}");
     o.configure("pcs constraint order CLUSTER_IP then app; pcs resource disable CLUSTER_IP");
     o.configure("pcs resource enable CLUSTER_IP");
-    assert_says(&o.c.ok("nodo1", "relevo events"), &["resource app moved", "!resource app removed"]);
+    assert_says(
+        &o.c.ok("nodo1", "relevo events"),
+        &[
+            "resource app moved, group site created",
+            "group site removed, resource app moved",
+            "!resource app removed",
+        ],
+    );
     assert_says(&o.c.ok("nodo1", "relevo incidents"), &["No incidents"]);
 }
 
@@ -62,7 +69,7 @@ fn start_fails(o: &OnCall) {
 }
 
 fn stop_fails_without_fencing(o: &OnCall) {
-    o.until_says("nodo1", "relevo why", &["mail is running on nodo2 and stays"]);
+    o.until_says("nodo1", WHY, &["mail is running on nodo2 and stays"]);
     o.c.ok("nodo2", "echo 'echo target is busy >&2' >/run/mail.stop; pcs resource disable mail");
     let details = ["> target is busy", "mail is not confirmed stopped on nodo2", "!fenc"];
     let id = o.expect("nodo1", "open", "stop of mail failed on nodo2", &details, &["blocked"]);
@@ -78,7 +85,7 @@ fn gateway_is_lost(o: &OnCall) {
     let trigger = "node attribute pingd on nodo2 changed from 1000 to 0";
     o.expect("nodo1", "resolved", trigger, &["move app from nodo2 to nodo1", "!failed"], &["pingd"]);
     o.c.ok("nodo2", "attrd_updater -n pingd -U 1000");
-    o.until_says("nodo1", "relevo why", &["app is running on nodo2 and stays"]);
+    o.until_says("nodo1", WHY, &["app is running on nodo2 and stays"]);
 }
 
 fn nginx_has_a_typo(o: &OnCall) {
@@ -133,7 +140,7 @@ fn failures_of_nodes() {
     {
         incident(&o);
         o.c.all_online();
-        o.until_says("nodo1", "relevo why", &["db is running on nodo3 and stays", "can be fenced by pdu"]);
+        o.until_says("nodo1", WHY, &["db is running on nodo3 and stays", "can be fenced by pdu"]);
     }
     o.assert_each_was_sent_once("nodo1");
     for node in ["nodo2", "nodo3"] {
@@ -155,7 +162,8 @@ fn fence_password_has_changed(o: &OnCall) {
     );
     let status = o.json("nodo1", "relevo status --json");
     let db = status["resources"].as_array().unwrap().iter().find(|it| it["id"] == "db").unwrap();
-    assert!(db["state"] == "unknown" && db["places"][0].is_null(), "{db}");
+    assert!(db["state"] == "unknown" && db["places"][0]["node"] == "nodo3.example.com", "{db}");
+    assert_eq!(db["places"], db["unclean_places"]);
     assert_says(&status["protection"].to_string(), &["failing", "wrong password"]);
     o.c.lab.strip("strip-a", &format!("password={SECRET}")).unwrap();
     o.until_resolved("nodo1", &id, &["nodo3 was fenced by", "no longer part of the cluster"]);
@@ -169,18 +177,19 @@ fn stop_times_out(o: &OnCall) {
     );
     let details =
         ["did not complete within 3s", "nodo3 was fenced by", "reason: fs failed there", "!detected after"];
-    let id = o.expect("nodo1", "resolved", "stop of fs failed on nodo3", &details, &["cli-ban-fs"]);
+    let id =
+        o.expect("nodo1", "resolved", "stop of fs failed on nodo3", &details, &["fs is running on nodo2"]);
     let summary = o.json("nodo1", "relevo events --summary --json");
     let causes: Vec<_> =
         summary["failovers"].as_array().unwrap().iter().map(|it| &it["cause"]["kind"]).collect();
     assert_eq!(causes, ["node-lost", "operation-failed"]);
-    o.until_resolved("nodo2", &id, &["> flushing"]);
+    o.until_resolved("nodo2", &id, &["> flushing", "!probe"]);
     o.c.ok("nodo1", "pcs resource delete fs");
 }
 
 fn administrator_fences(o: &OnCall) {
-    o.c.ok("nodo2", "pcs stonith fence nodo3.example.com");
-    let trigger = "fencing of nodo3 was requested (on behalf of stonith_admin on nodo2)";
+    o.c.ok("nodo2", "CIB_user=ana pcs stonith fence nodo3.example.com");
+    let trigger = "fencing of nodo3 was requested (on behalf of user ana on nodo2, client stonith_admin)";
     o.expect(
         "nodo1",
         "resolved",
@@ -215,18 +224,24 @@ fn both_sides_of_a_partition_report_what_they_see_under_one_id() {
     }
     let Some(o) = OnCall::new("incident-partition", 5) else { return };
     o.add_service("app", "nodo5", "");
-    for node in ["nodo4", "nodo5"] {
-        o.c.ok(
-            node,
-            "nft 'add table ip t; add chain ip t in { type filter hook input priority 0; }; \
-             add chain ip t out { type filter hook output priority 0; }; \
-             add rule ip t in ip saddr 172.31.0.11-172.31.0.13 drop; add rule ip t out ip daddr 172.31.0.11-172.31.0.13 drop'",
-        );
-    }
+    // Both sides must filter, because the cluster uses multicast.
+    std::thread::scope(|scope| {
+        for n in 1..=5 {
+            let others = if n <= 3 { "172.31.0.14-172.31.0.15" } else { "172.31.0.11-172.31.0.13" };
+            let line = format!(
+                "nft 'add table ip t; add chain ip t in {{ type filter hook input priority 0; }}; \
+                 add rule ip t in ip saddr {others} drop'"
+            );
+            let c = &o.c;
+            scope.spawn(move || c.ok(&format!("nodo{n}"), &line));
+        }
+    });
     let trigger = "this partition lost contact with nodo1, nodo2, nodo3 and lost quorum";
     let details = ["may still be running", "app was stopped on nodo5", "!unavailable", "!stonith confirm"];
     let id = o.expect("nodo5", "open", trigger, &details, &["quorum"]);
     o.until_resolved("nodo1", &id, &["nodes nodo4, nodo5 were lost", "app on nodo5: unavailable for"]);
+    let report = o.c.ok("nodo5", "relevo incidents last");
+    assert_eq!(report.matches("app was stopped").count(), 1, "{report}");
     o.c.everywhere("nft delete table ip t");
     o.until_resolved("nodo5", &id, &["quorum has returned"]);
 }

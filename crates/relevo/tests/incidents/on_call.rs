@@ -8,6 +8,8 @@ use crate::common::{Cluster, PASSWORD, cluster};
 
 /// The secret part of the webhook's URL, and the password of resources and fence devices.
 pub const SECRET: &str = "s3cr3t-w0rd";
+/// Explains all resources, without the agent after each id.
+pub const WHY: &str = r"relevo why | sed -E 's/ \([a-z]+:[^ )]*\)//'";
 const SCREEN_LINES: usize = 24;
 
 /// An init script that is running while /run/NAME.up exists. If /run/NAME.ACTION exists, that action runs it and fails.
@@ -131,10 +133,14 @@ impl OnCall {
         let is_open = if state == "open" { "Open for" } else { "!Open for" };
         assert_says(&self.first_screen(node), &["INCIDENTS:", trigger, &id, is_open]);
         assert_says(&self.c.ok(node, "pcs status"), &["!INCIDENTS"]);
-        self.until_says(node, "relevo why", why);
+        self.until_says(node, WHY, why);
         let (curl, root) = ("curl -sk -c /run/jar -b /run/jar", format!("https://{node}.example.com:2224"));
         self.c.ok("host", &format!("{curl} -d username=hacluster -d password={PASSWORD} {root}/login"));
-        self.until_says("host", &format!("{curl} {root}/manage | sed 's/<[^>]*>//g'"), &[trigger]);
+        self.until_says(
+            "host",
+            &format!("{curl} {root}/manage | sed -z 's/.*<main//; s/<[^>]*>//g'"),
+            &[trigger],
+        );
         if state == "open" {
             self.until_notified(node, &id, state);
         }

@@ -53,7 +53,10 @@ impl Translate for FenceCause {
     fn spanish(&self) -> String {
         match self {
             Self::Scheduler { reason } => format!("motivo: {reason}"),
-            Self::Request { client, origin } => format!("a petición de {client} en {origin}"),
+            Self::Request { client, origin, user: Some(user) } => {
+                format!("a petición del usuario {user} en {origin}, cliente {client}")
+            }
+            Self::Request { client, origin, user: None } => format!("a petición de {client} en {origin}"),
             Self::Unknown => "motivo no registrado".into(),
         }
     }

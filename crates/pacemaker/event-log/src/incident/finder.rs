@@ -141,8 +141,13 @@ impl<'a> Finder<'a> {
                 self.involve(node, incident);
                 Some(incident)
             }
-            Event::FencingRequested { node, client, origin, is_member, .. } => {
-                self.fencing_requested(timed, node, client, origin, *is_member)
+            Event::FencingRequested { node, client, origin, user, is_member, .. } => {
+                let request = (client != DC_CLIENT).then(|| FenceCause::Request {
+                    client: client.clone(),
+                    origin: origin.clone(),
+                    user: user.clone(),
+                });
+                self.fencing_requested(timed, node, request, *is_member)
             }
             Event::Fenced { node, action, by, failure } if action != "on" => {
                 self.fenced(timed, node, by, failure.as_ref())
@@ -274,10 +279,10 @@ impl<'a> Finder<'a> {
         reason: &str,
     ) -> Option<usize> {
         let is_monitor = Action::of(operation) == Action::Monitor;
-        let expecting = || self.expecting(resource, timed).filter(|_| !is_monitor);
+        let is_probe = operation == "probe";
+        let expecting = || self.expecting(resource, timed).filter(|_| !is_monitor && !is_probe);
         let known = self.responsible_for(resource).or_else(expecting);
         // Probes routinely fail on nodes that are not meant to run the resource.
-        let is_probe = operation == "probe";
         if is_probe && known.is_none() {
             return None;
         }
@@ -444,25 +449,24 @@ impl<'a> Finder<'a> {
         &mut all[index]
     }
 
+    /// `request` is `None` if the DC has asked.
     fn fencing_requested(
         &mut self,
         timed: Timed<'a>,
         node: &'a str,
-        client: &str,
-        origin: &str,
+        request: Option<FenceCause>,
         is_member: bool,
     ) -> Option<usize> {
-        let (known, is_by_dc) = (self.responsible_for_node(node, timed), client == DC_CLIENT);
-        let (incident, cause) = if is_by_dc {
+        let (known, is_by_dc) = (self.responsible_for_node(node, timed), request.is_none());
+        let (incident, cause) = if let Some(cause) = request {
+            let trigger = Trigger::Fencing { node: node.into(), cause: cause.clone() };
+            (known.unwrap_or_else(|| self.open(timed, trigger)), cause)
+        } else {
             let known = known.or_else(|| self.with_failure_on(node, timed).filter(|_| is_member));
             if known.is_none() && is_member {
                 self.targets.insert(node);
             }
             (known?, self.scheduler_cause(node))
-        } else {
-            let cause = FenceCause::Request { client: client.into(), origin: origin.into() };
-            let trigger = Trigger::Fencing { node: node.into(), cause: cause.clone() };
-            (known.unwrap_or_else(|| self.open(timed, trigger)), cause)
         };
         self.fencing(incident, node, cause);
         let involved = self.involve(node, incident);

@@ -110,6 +110,7 @@ pub enum FenceCause {
     Request {
         client: String,
         origin: String,
+        user: Option<String>,
     },
     Unknown,
 }

@@ -60,7 +60,12 @@ impl fmt::Display for FenceCause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             FenceCause::Scheduler { reason } => write!(f, "reason: {reason}"),
-            FenceCause::Request { client, origin } => write!(f, "on behalf of {client} on {origin}"),
+            FenceCause::Request { client, origin, user: Some(user) } => {
+                write!(f, "on behalf of user {user} on {origin}, client {client}")
+            }
+            FenceCause::Request { client, origin, user: None } => {
+                write!(f, "on behalf of {client} on {origin}")
+            }
             FenceCause::Unknown => f.write_str("reason not recorded"),
         }
     }
@@ -208,7 +213,10 @@ impl Incident {
                 steps.push(format!("fix the fence device, then: pcs stonith fence {node}"));
             }
         }
-        if let Some(Failure { resource, node, .. }) = self.unresolved_failure() {
+        // A cleanup would erase the failure for which the node is being fenced.
+        if let Some(Failure { resource, node, .. }) = self.unresolved_failure()
+            && !self.waits.contains(&Wait::Fencing { node: node.clone() })
+        {
             steps.push(format!(
                 "see the log on {node}; after fixing the cause: pcs resource cleanup {resource}"
             ));
@@ -221,7 +229,8 @@ impl Incident {
     /// formats a Unix time in ms.
     #[must_use]
     pub fn report(&self, entries: &[Entry], now_ms: i64, time: &dyn Fn(i64) -> String) -> String {
-        let mut facts = vec![format!("Trigger: {}", self.trigger), format!("Began: {}", time(self.began_ms))];
+        let mut facts =
+            vec![format!("Trigger: {}", self.trigger), format!("Detected: {}", time(self.began_ms))];
         if self.state == State::Resolved {
             facts.push(format!("Ended: {}", time(self.updated_ms)));
         }

@@ -23,6 +23,7 @@ fn a_failed_stop_its_fencing_and_the_recovery_are_one_incident_in_any_order_of_a
             headlines(&begun),
             ["open stop of db failed on n1: error; waiting for the fencing of n1; db is unavailable"]
         );
+        assert_eq!(find(&log(&begun), true)[0].next_steps(), ["relevo why db"]);
         let entries = log(&format!(
             "{begun}; 40000 fenced n1; 40100 stop app n2 0; 40200 stop other n2 0; 41000 start db n2 0; 42000 start app n2 0"
         ));
@@ -34,6 +35,7 @@ fn a_failed_stop_its_fencing_and_the_recovery_are_one_incident_in_any_order_of_a
         assert_eq!(incident.fencing[0].cause, FenceCause::Scheduler { reason: "db failed there".into() });
         let report = incident.report(&entries, 0, &|ms| ms.to_string());
         assert!(report.contains("30000 n1 was lost after its fencing had been requested"), "{report}");
+        assert!(report.contains("; downtime 40 s"), "{report}");
     }
 }
 

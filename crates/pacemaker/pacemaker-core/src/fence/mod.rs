@@ -173,13 +173,9 @@ impl Pacemaker {
             let event = event_log::Event::FencingRequested {
                 node: request.target.into(),
                 action: request.action.into(),
-                // The name ends with the client's process id.
-                client: request
-                    .client_name
-                    .rsplit_once('.')
-                    .map_or(request.client_name, |(name, _)| name)
-                    .into(),
-                origin: request.client_node.into(),
+                client: request.requester.client.clone(),
+                origin: request.requester.node.clone(),
+                user: request.requester.user.clone(),
                 is_member: fencer.is_member(request.target),
             };
             events.push((event_log::short_id(request.id), event));

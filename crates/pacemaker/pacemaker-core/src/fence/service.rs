@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use fencer::{Conclusion, Fencer, Now, Output, Run, Trust};
+use fencer::{Conclusion, Fencer, Now, Output, Requester, Run, Trust};
 use xml::Document;
 
+use crate::acl::user_of;
 use crate::clients::{Clients, DAEMON_USER, Request, Service};
 use crate::core::Identity;
 use crate::output::Level;
@@ -119,7 +120,9 @@ impl FenceService {
             None if client.uid == 0 || client.user == DAEMON_USER || client.proxied.is_some() => Trust::Full,
             None => Trust::Fences,
         };
-        self.core.handle_client(now, &client.uuid, &client.name, trust, message.clone());
+        let mut identified = message.clone();
+        Requester::identify(&mut identified, user_of(message, client));
+        self.core.handle_client(now, &client.uuid, &client.name, trust, identified);
     }
 }
 

@@ -62,18 +62,18 @@ fn remote_gist(message: Element<'_>) -> String {
 }
 
 /// The summary, plus a digest of the comparable content. Embedded digests are excluded, since they may cover redacted
-/// parameters.
+/// parameters. So is the requester of a fencing, which the recordings of earlier releases lack.
 fn gist_of_text(text: &str, secrets: &mut Secrets) -> String {
     let Ok(mut message) = Document::parse(text) else { return "no XML".into() };
     secrets.hide(&mut message);
     let top = message.root();
     let mut next = Some(top);
     while let Some(node) = next {
-        let digests: Vec<String> = (message.attrs(node))
+        let excluded: Vec<String> = (message.attrs(node))
             .map(|(name, _)| name.to_string())
-            .filter(|name| name.contains("digest"))
+            .filter(|name| name.contains("digest") || fencer::Requester::ATTRIBUTES.contains(&name.as_str()))
             .collect();
-        for name in digests {
+        for name in excluded {
             message.remove_attr(node, &name);
         }
         next = message.next_in_order(top, node);

@@ -154,7 +154,11 @@ impl Cluster {
                 self.ask_to_fence(other, victim);
                 Trigger::Fencing {
                     node,
-                    cause: FenceCause::Request { client: "sim".into(), origin: name(other) },
+                    cause: FenceCause::Request {
+                        client: "stonith_admin".into(),
+                        origin: name(other),
+                        user: Some("root".into()),
+                    },
                 }
             }
             Fault::ServiceDies | Fault::FailedStop => {
