@@ -45,8 +45,11 @@ fn calls(c: &Cluster, id: &str) -> String {
 
 /// Authenticated hosts on which nginx is stopped. It answers 503 while `/run/sick` exists.
 fn web_hosts(name: &str) -> Option<Cluster> {
-    let c =
-        test_support::has_upstream(&["/usr/sbin/nginx", "curl", "openssl"]).then(|| machines(name, 2))??;
+    // nginx gives its temporary directories to another user.
+    if !test_support::has_upstream(&["/usr/sbin/nginx", "openssl"]) || !test_support::has_root() {
+        return None;
+    }
+    let c = machines(name, 2)?;
     let script = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=web -keyout /run/web.key -out /run/web.crt &&
         mount -t tmpfs conf /etc/nginx &&
         echo 'master_process off; pid /run/nginx.pid; error_log stderr; events {} http { access_log off; server {
@@ -101,7 +104,10 @@ fn one_command_makes_a_pair_that_follows_its_service() {
     c.ok("nodo2", "kill -9 $(cat /run/nginx.pid)");
     c.until("the cluster restarts nginx", |c| c.run("nodo2", "curl -sf http://localhost/").0 == 0);
     await_listed(&c, ": healthy", 2);
-    c.ok("nodo1", &format!("relevo vip move vip nodo1 && {add} --fast --yes"));
+
+    c.refused(&format!("{add} --fast --yes"), "first run 'relevo vip remove vip'");
+    c.ok("nodo1", &format!("relevo vip remove vip && {add} --fast --prefer nodo1 --yes"));
+    await_on(&c, IP, "nodo1");
     c.until("the fast timeout applies", |c| {
         c.run("nodo1", "relevo failover-time").1.contains("timeout: 150 ms")
     });
@@ -164,6 +170,9 @@ fn the_printed_commands_make_an_address_that_follows_its_link_and_a_script() {
     c.ok("nodo2", "touch '/run/$sick;<&' && ip link set far down");
     await_on(&c, IP, "nodo1");
     await_listed(&c, "eth1 is down", 1);
+
+    c.ok("nodo1", "pcs node standby nodo2.example.com");
+    await_listed(&c, "nodo2.example.com: in standby\n", 1);
 
     // Without the checks, the status only warns.
     c.ok("nodo1", "pcs constraint delete vip-link-score vip-check-score && ip link set far down");

@@ -15,7 +15,8 @@ const VIP: &str = "172.30.0.100";
 const NGINX: &str = "master_process off; pid /run/nginx.pid; error_log stderr; events {} \
                      http { access_log off; server { listen 80; return 200 $hostname; } }";
 const KEEPALIVED: &str = "/usr/sbin/keepalived";
-/// Prints a line at the first page from nodo1. At the first from nodo2, it prints the longest time without a page.
+/// Prints a line at the first page from nodo1. At the first from nodo2, it prints the longest time without a page. It
+/// also does if nodo1 serves at the end, because a monitor can restart nginx before the address moves.
 const CLIENT: &str = r#"
 import socket, sys, time
 end, last, longest = time.monotonic() + 20, 0.0, 0.0
@@ -34,8 +35,9 @@ while time.monotonic() < end:
     elif last and page:
         longest, last = max(longest, now - last), now
         if b"nodo2" in page:
-            print(longest)
             break
+if time.monotonic() - last < 1:
+    print(longest)
 "#;
 
 #[derive(Clone, Copy)]

@@ -67,6 +67,11 @@ pub enum Refusal {
          tolerates would reset a node. Raise it to {least_s} s first"
     )]
     ShortWatchdog { watchdog_s: u64, least_s: u64 },
+    #[error(
+        "With a token timeout of {0} ms, a brief stall would get a healthy node fenced. Next: pcs cluster config update \
+         totem token= token_coefficient="
+    )]
+    ShortToken(u64),
     #[error("The timeouts on the SBD disks cannot be read. Next: pcs stonith sbd status --full")]
     UnknownMsgwait,
     #[error("Fencing is configured, but {0}")]
@@ -218,8 +223,11 @@ impl Planner<'_> {
     fn plan(&self, method: Method) -> Result<Plan, Refusal> {
         let mut plan = Plan { method, steps: Vec::new(), timeouts: None };
         let mut properties = Pairs::default();
+        let mut ring = RingSettings::of(&self.facts.conf);
+        if !self.cluster.config.options.fencing_enabled && ring.token_ms <= crate::vip::FAST_TOKEN_MS {
+            return Err(Refusal::ShortToken(ring.token_ms));
+        }
         if method != Method::Devices {
-            let mut ring = RingSettings::of(&self.facts.conf);
             let timeouts = self.set_up_sbd(method == Method::Disk, &mut ring, &mut plan.steps)?;
             properties = self.properties(timeouts, &ring);
             plan.timeouts = Some(timeouts);

@@ -90,6 +90,15 @@ fn two_nodes_and_a_witness_get_watchdog_fencing() {
     assert!(refusal(&bare, &witness("w")).ends_with("corosync-qnetd is not installed on w"));
 }
 
+#[test]
+fn fencing_is_not_enabled_with_the_token_timeout_of_a_fast_virtual_ip() {
+    let mut fast = pair(&machine());
+    fast.conf.ensure("totem").set("token", "150");
+    assert!(refusal(&fast, &witness("w")).contains("token timeout of 150 ms"));
+    fast.conf.ensure("totem").set("token", "500");
+    assert!(!commands(&fast, &witness("w")).is_empty());
+}
+
 /// sbd(8): the watchdog must outlast the device's sync_timeout, and the cluster must wait for twice the watchdog timeout.
 #[test]
 fn timeouts_follow_the_token_and_an_existing_device() {

@@ -75,8 +75,11 @@ pub(super) fn problem(cib: &Document, node: &str, id: &str) -> Option<String> {
         Some(Level::Failed) => {
             Some(attribute(&reason_attribute(id)).map_or_else(|| format!("{id} fails"), str::to_string))
         }
-        None if status::is_member(cib, node) => Some(format!("{id} has no result")),
-        None => Some("offline".into()),
+        None if !status::is_member(cib, node) => Some("offline".into()),
+        None if nodes::all(cib).any(|one| one.name() == Some(node) && one.flag("standby")) => {
+            Some("in standby".into())
+        }
+        None => Some(format!("{id} has no result")),
     }
 }
 

@@ -10,7 +10,7 @@ use xml::Document;
 use super::layout::{self, Layout, pairs};
 use super::manage::{self, node_named};
 use super::survey::{self, Problem, Question, Survey};
-use super::{Request, Step};
+use super::{FAST_TOKEN_MS, Request, Step};
 use crate::cluster::conf::{self, Nameless};
 use crate::cluster::{self, NewNode};
 use crate::remote::{self, Body, Host};
@@ -18,7 +18,6 @@ use crate::report::common;
 use crate::{Env, Error, Report, Reports, host, procedure, property, reports};
 
 const CLUSTER_NAME: &str = "relevo";
-const FAST_TOKEN_MS: u32 = 150;
 const NO_FENCING: &str = "This cluster has no fencing. If the nodes lose contact with each other, or one hangs, two of them can \
     hold the address until contact returns. Do not add shared storage or a database before you have run 'relevo protect'.";
 
