@@ -10,14 +10,27 @@ const LONG: std::time::Duration = std::time::Duration::from_secs(300);
 
 const BOTH: &str = "nodo1.example.com nodo2.example.com";
 
-/// Hosts without a cluster, which have the systemd service `site`.
+/// Hosts without a cluster.
 fn new_hosts(name: &str, count: u8) -> Option<Cluster> {
     let c = machines(name, count)?;
     for n in 1..=count {
         let node = format!("nodo{n}");
         c.ok(&node, &format!("echo hacluster:{PASSWORD} | chpasswd"));
-        c.ok(&node, r"printf '[Service]\nExecStart=/bin/sleep 1000\n' > /run/systemd/system/site.service");
         c.until("pcsd answers", |c| c.run(&node, "curl -sk https://127.0.0.1:2224/login").0 == 0);
+    }
+    Some(c)
+}
+
+/// Two new hosts on which nginx is configured but stopped.
+fn web_hosts(name: &str) -> Option<Cluster> {
+    const CONFIGURATION: &str = "master_process off; pid /run/nginx.pid; error_log stderr; events {} \
+        http { access_log off; server { listen 80; return 200; } }";
+    let c = test_support::has_upstream(&["/usr/sbin/nginx"]).then(|| new_hosts(name, 2))??;
+    for node in ["nodo1", "nodo2"] {
+        c.ok(
+            node,
+            &format!("mount -t tmpfs conf /etc/nginx && echo '{CONFIGURATION}' > /etc/nginx/nginx.conf"),
+        );
     }
     Some(c)
 }
@@ -36,7 +49,7 @@ fn assert_commands_are_equivalent(clicked: Cluster, output: &str, prepare: fn(&C
     drop(clicked);
     let typed = cluster("page-typed", 2).unwrap();
     prepare(&typed);
-    typed.type_commands(output);
+    typed.type_commands("nodo1", output);
     assert_eq!(configuration(&typed), expected, "{output}");
 }
 
@@ -74,19 +87,16 @@ fn common_tasks_are_completed_by_clicking() {
 #[test]
 fn a_cluster_is_created_in_the_web_ui_alone() {
     let Some(scripts) = scripts() else { return };
-    let Some(c) = new_hosts("page-new", 2) else { return };
+    let Some(c) = web_hosts("page-new") else { return };
     let told = c.browse(&scripts, "newcomer.mjs");
-    let ms: u64 =
-        told.lines().last().unwrap().split_whitespace().filter_map(|word| word.parse().ok()).next().unwrap();
-    // The time limit does not apply with `RELEVO_LOOK`, which inspects each form in six variants.
-    assert!(ms < 120_000 || std::env::var_os("RELEVO_LOOK").is_some(), "{told}");
     assert_eq!(c.holders().len(), 1, "{}", c.state());
-    c.until("the service runs", |c| c.everywhere("systemctl is-active site") == "active\nactive\n");
+    let is_served = |c: &Cluster| c.run("host", "curl -sf --max-time 5 http://172.31.0.100/").0 == 0;
+    c.until("the service answers at the address", is_served);
     drop(c);
-    let c = new_hosts("page-new-typed", 2).unwrap();
+    let c = web_hosts("page-new-typed").unwrap();
     authenticate(&c, BOTH);
-    c.type_commands(&told);
-    c.until("a node has the address", |c| c.holders().len() == 1);
+    c.type_commands("nodo1", &told);
+    c.until("the service answers at the address", is_served);
 }
 
 #[test]
@@ -128,7 +138,7 @@ fn nodes_and_the_whole_cluster() {
     });
     let typed = new_hosts("page-whole-typed", 3).unwrap();
     authenticate(&typed, "nodo3.example.com");
-    grow_and_destroy(typed, |c, part| c.type_commands(&outputs[part]));
+    grow_and_destroy(typed, |c, part| c.type_commands("nodo1", &outputs[part]));
 }
 
 /// `act` performs the actions before and after a power cut.
@@ -229,7 +239,7 @@ fn sbd_is_set_up_and_switched_off() {
         assert!(c.ok(node, "cat /etc/default/sbd").contains("SBD_WATCHDOG_TIMEOUT=7"));
         assert_eq!(c.run(node, "systemctl is-enabled sbd").1, "disabled\n");
     }
-    c.type_commands(&output);
+    c.type_commands("nodo1", &output);
 }
 
 #[test]

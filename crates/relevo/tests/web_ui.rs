@@ -12,6 +12,13 @@ fn the_web_ui_is_accessible() {
     c.browse(&scripts, "reach.mjs");
 }
 
+/// Reads the event stream of a view up to the heartbeat that follows its first update.
+fn first_update(c: &Cluster, cookies: &str, path: &str) -> String {
+    const FILTER: &str = r"sed '/<\/main>/,$ { /^data: [0-9][0-9]*$/q }'";
+    let url = format!("https://nodo1.example.com:2224/manage/live?at=/{}", path.replace('?', "%3F"));
+    c.ok("host", &format!("curl -skN --max-time 60 -b {cookies} '{url}' | {FILTER}"))
+}
+
 /// After a period without viewers, a newly opened page must not receive stale state.
 #[test]
 fn a_page_that_is_opened_is_live_at_once() {
@@ -20,8 +27,7 @@ fn a_page_that_is_opened_is_live_at_once() {
     let root = "https://nodo1.example.com:2224";
     c.ok("host", &format!("{LOOK} -d username=hacluster -d password={PASSWORD} {root}/login"));
     let first = || {
-        let line = format!("timeout 2 {LOOK} -N {root}/manage/live?at=/manage");
-        let text = c.run("host", &line).1;
+        let text = first_update(&c, "/run/jar", "manage");
         let age = text
             .split("event: beat\ndata: ")
             .nth(1)
@@ -96,7 +102,12 @@ fn views_and_pictures_after_a_failover() {
     let row = text.lines().find(|line| line.starts_with("CLUSTER_IP")).unwrap();
     let downtime = row.split("  ").map(str::trim).filter(|cell| !cell.is_empty()).nth(2).unwrap();
     c.browse(&scripts, "pictures.mjs");
-    c.browse(&scripts, &format!("views.mjs '{downtime}'"));
+    let output = c.browse(&scripts, &format!("views.mjs '{downtime}'"));
+    // The last of the displayed commands restores a checkpoint of nodo2, which undoes the others.
+    let configuration = || c.ok("nodo2", "cibadmin -Q -o configuration");
+    let restored = configuration();
+    c.type_commands("nodo2", &output);
+    assert_eq!(configuration(), restored, "{output}");
 
     let docs = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../docs");
     let made = scripts.0.join("pictures");
@@ -181,8 +192,7 @@ fn history_and_logs_disclose_nothing_that_acls_hide() {
     for path in views.into_iter().chain(logs) {
         let (all, part) = (ask("eva", "", path), ask("ana", "", path));
         assert!(all.contains("HIDDEN") && !all.contains("pulgar"), "{path}: {all}");
-        let live = format!("manage/live?at=/{}", path.replace('?', "%3F"));
-        for text in [part, ask("ana", "-N --max-time 1", &live)] {
+        for text in [part, first_update(&c, "/run/ana.jar", path)] {
             assert!(
                 text.contains("<main")
                     && ["HIDDEN", "hush", "GONE", "pulgar"].iter().all(|word| !text.contains(word)),

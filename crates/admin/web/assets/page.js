@@ -129,8 +129,8 @@ if (age) {
     dialog.addEventListener("cancel", () => history.replaceState(null, "", at));
     showPositions();
   }
-  // Move the focus to the form or the result, so that a screen reader announces it.
-  const first = dialog.open ? dialog.querySelector("label input, label select, button") : document.querySelector("#told .notice");
+  // Move the focus to the form or the result, so that a screen reader announces it. A stray Enter must not apply a dangerous action.
+  const first = dialog.open ? dialog.querySelector("label input, label select, button:not(.danger), form > .acts a") : document.querySelector("#told .notice");
   if (first instanceof HTMLElement) first.focus();
   dialog.querySelector(".outcome:not(:empty)")?.scrollIntoView({ block: "center" });
 }

@@ -150,6 +150,10 @@ await open(`${node(one)}&do=down&node=${one}`);
 await page.locator(".effects li").first().waitFor();
 check((await page.locator("button[value=go]").count()) === 0, "a question must not do anything");
 
+// Enter does not apply a dangerous action.
+await open(`${resource("ONE")}&do=delete&resource=ONE`);
+check((await page.locator(":focus").textContent()) === "Cancel", "a deletion has the focus");
+
 // A refusal is shown.
 await open("/manage/resources?do=create&agent=ocf:heartbeat:IPaddr2&id=CLUSTER_IP");
 await page.fill("[name=o_ip]", "172.31.0.101");

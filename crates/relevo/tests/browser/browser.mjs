@@ -71,8 +71,8 @@ export async function complete(page, action, fields = {}) {
   // An agent's parameters appear once the agent is chosen.
   for (let turns = 0; turns < 3 && (await look.count()) > 0; turns++) {
     await Promise.all([page.waitForEvent("domcontentloaded"), look.click()]);
+    if ((await go.count()) > 0) break;
     await fill();
-    if ((await go.count()) > 0 && turns > 0) break;
   }
   const force = panel.locator("[name=force]");
   await go.or(force).first().waitFor();

@@ -5,6 +5,9 @@ use std::process::Command;
 
 use crate::common::{Cluster, PASSWORD, PROGRAM};
 
+/// Ends a script whose browser hangs. Each of its steps has a much shorter timeout.
+const SCRIPT_TIMEOUT_S: u32 = 3_000;
+
 /// A directory with a copy of the scripts, below the npm packages that `cargo xtask test --install` installs, and the path of
 /// the browser. `None` if either is missing.
 pub fn scripts() -> Option<(PathBuf, String)> {
@@ -29,13 +32,13 @@ pub fn scripts() -> Option<(PathBuf, String)> {
 
 impl Cluster {
     /// Types the commands that the web UI displayed to a script, whose output this is.
-    pub fn type_commands(&self, output: &str) {
+    pub fn type_commands(&self, node: &str, output: &str) {
         let commands: Vec<_> = output.lines().filter_map(|line| line.strip_prefix("command: ")).collect();
         assert!(!commands.is_empty(), "{output}");
         for command in commands {
-            self.ok("nodo1", command);
+            self.ok(node, command);
             // This fails while the cluster is stopped.
-            self.run("nodo1", "crm_resource --wait --timeout=30s");
+            self.run(node, "crm_resource --wait --timeout=30s");
         }
     }
 
@@ -43,9 +46,8 @@ impl Cluster {
     pub fn browse(&self, (place, chromium): &(PathBuf, String), script: &str) -> String {
         let given = |name: &str| std::env::var(name).unwrap_or_default();
         let (shots, look) = (given("RELEVO_SCREENSHOTS"), given("RELEVO_LOOK"));
-        let limit_s = if look.is_empty() { 600 } else { 3_000 };
         let line = format!(
-            "cd {} && PASSWORD={PASSWORD} CHROMIUM={chromium} SHOTS={shots} LOOK={look} HOME=/tmp timeout {limit_s} node {script}",
+            "cd {} && PASSWORD={PASSWORD} CHROMIUM={chromium} SHOTS={shots} LOOK={look} HOME=/tmp timeout {SCRIPT_TIMEOUT_S} node {script}",
             place.display()
         );
         self.ok("host", &line)

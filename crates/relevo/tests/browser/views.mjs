@@ -82,7 +82,7 @@ await page.click("button[value=go]");
 await sees("The configuration was changed in the meantime");
 await page.click("button[value=look]");
 await page.click("button[value=go]");
-await page.locator("#told .notice.ok").waitFor();
+console.log(`command: ${await page.locator("#told .notice.ok code").textContent()}`);
 await open(constraint);
 await sees("Start CLUSTER_IP, then start SITE.");
 await open("/manage/settings?q=batch-limit");

@@ -172,7 +172,7 @@ pub const ACTIONS: &[Action] = &[
             "vip",
             ("Add a virtual IP", "Añadir una IP virtual"),
             "",
-            "relevo vip add {ip} --service={service?} --check={check?} --gateway={gateway?} --prefer={prefer?}",
+            "relevo vip add {ip} --service={service?} --check={check?} --gateway={gateway?} --prefer={prefer?} --yes",
         ),
         "The address runs on one healthy node, and moves to another when that node, its network link or the service fails.",
         "La dirección está en un nodo sano y pasa a otro cuando falla ese nodo, su enlace de red o el servicio.",

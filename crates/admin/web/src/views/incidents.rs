@@ -61,7 +61,7 @@ pub(super) fn current(incidents: &[Incident], viewer: &Viewer) -> Markup {
             }
             @for incident in ended {
                 div.notice.quiet {
-                    p { small { (time(viewer, incident.updated_ms / 1_000)) } " " (title(l, incident)) "; " (outcome(l, incident, viewer.now_ms())) }
+                    p { (state(l, incident)) " " small { (time(viewer, incident.updated_ms / 1_000)) } " " (title(l, incident)) "; " (outcome(l, incident, viewer.now_ms())) }
                     (report(incident))
                 }
             }
@@ -184,7 +184,7 @@ fn impact(l: Language, outage: &Outage, now_ms: i64) -> Markup {
         say!(l, "Unavailable for {time}", "Sin servicio durante {time}")
     };
     html! {
-        span { (resource_link(&outage.resource)) " " small { (outage.from_node) @if let Some(node) = &outage.to_node { " → " (node) } } }
+        span { (resource_link(&outage.resource)) " " small { (outage.from_node) @if let Some(node) = outage.to_node.as_ref().filter(|node| **node != outage.from_node) { " → " (node) } } }
         span {
             @if outage.is_unobserved { (l.say("Downtime not observed", "Inactividad no observada")) }
             @else if outage.is_ongoing() { (loss) (l.say(" so far", " hasta ahora")) }

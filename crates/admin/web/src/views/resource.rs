@@ -132,7 +132,9 @@ fn members(resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
 fn operations(running: &Running, resource: &Resource, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
     let configured = cib_model::resource::Resource::find(&running.cib, &resource.id);
-    let own: Vec<_> = configured.into_iter().flat_map(|primitive| primitive.operations()).collect();
+    let mut own: Vec<_> = configured.into_iter().flat_map(|primitive| primitive.operations()).collect();
+    // The operations that users tune come first.
+    own.sort_by_key(|one| !matches!(one.name(), "monitor" | "start" | "stop"));
     // These come from a template or from the cluster itself, and cannot be edited here.
     let inherited = resource.operations.iter().filter(|one| {
         !own.iter().any(|own| own.name() == one.name && own.interval().unwrap_or_default() == one.interval)

@@ -33,7 +33,7 @@ pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: 
     let matching = trees.iter().flatten().filter(|(one, _)| one.members.is_empty()).count();
     let is_long = matching > UNFOLDED_MAX;
     if is_long {
-        trees.sort_by_key(|rows| !needs_attention(rows[0].0));
+        trees.sort_by_key(|rows| (!rows[0].0.is_in_trouble(), !needs_attention(rows[0].0)));
     }
     let bulk: Vec<_> =
         BULK_ACTIONS.into_iter().filter_map(find).filter(|action| viewer.rights.permit(action)).collect();
