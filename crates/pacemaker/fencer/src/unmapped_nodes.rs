@@ -14,7 +14,7 @@ use crate::outcome::Outcome;
 use crate::parameters::hosts;
 
 /// Client name prefix of the executor, which starts devices; its PID follows.
-const STARTER: &str = "pacemaker-execd";
+pub(crate) const STARTER: &str = "pacemaker-execd";
 /// Maximum time that a start waits for each port query, in s. It is limited to a third of the start's remaining time, since
 /// there may be two queries.
 const PORT_CHECK_TIMEOUT_S: i64 = 5;

@@ -161,6 +161,14 @@ fn runs(c: &Cluster, action: &str) -> usize {
 }
 
 #[test]
+fn the_monitor_of_a_resource_fails_if_its_device_is_not_started() {
+    let mut c = Cluster::new(2, ends(0, 100));
+    c.configure(&[("f", HOSTS)], "");
+    assert!(c.ask_as_executor("st_execute", MONITOR).contains("not active"));
+    assert_eq!(runs(&c, "monitor"), 0);
+}
+
+#[test]
 fn device_start_reports_nodes_without_a_port() {
     let mut c = Cluster::new(2, ends(0, 100));
     c.printed = "n1\nweb7\n".into();

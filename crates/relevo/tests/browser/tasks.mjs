@@ -62,7 +62,7 @@ for (const action of ["Unmanage", "Manage", "Disable", "Enable"]) {
 await act(visit, "/manage/fencing", "device-create", { id: "power", agent: "lab", o_ip: "strip-a", o_password: "wrong", o_pcmk_host_list: [one, two] });
 await follow("Test connection: power");
 await press("Apply");
-await panel.getByRole("alert").getByText("The test of fence device 'power'").waitFor();
+await panel.getByRole("alert").getByText(/The test of fence device 'power'.*wrong password/).waitFor();
 await inspect(page, "device-test-failed");
 await act(visit, "/manage/fencing", "device-update", { o_password: "right" });
 await follow("Test connection: power");
@@ -84,6 +84,7 @@ for (const [kind, fields] of Object.entries(channels)) {
 // Fencing is enabled with the device, and tested on the other node.
 await act(visit, "/manage/fencing", "protect");
 await act(visit, `/manage/node?id=${two}`, "fence-test");
+await page.locator("#told summary").click();
 await page.locator("#told").getByText("fencing was confirmed").waitFor();
 
 judge();

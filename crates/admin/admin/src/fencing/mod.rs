@@ -3,7 +3,7 @@
 pub mod level;
 pub mod lint;
 
-use pacemaker_client::HistoryOf;
+use pacemaker_client::{FenceError, FenceFailure, HistoryOf};
 use status::fencing::FenceHistory;
 
 use crate::{Env, Error, daemon_calls, dry_run, reports};
@@ -14,6 +14,10 @@ reports! {
         NoDevice { node: String } = Other("unable to fence '{node}'\nNo fence device targets it"),
         FenceFailed { node: String, reason: String } = Other("unable to fence '{node}'\n{reason}"),
         DeviceAnswers { id: String } = Other("Fence device '{id}' answers. No node was fenced."),
+        DeviceNotUsableHere { id: String } = Other(
+            "Fence device '{id}' was not tested, because this node may not use it. If it is disabled, enable it; if a \
+             constraint bans it from this node, test it from another node"
+        ),
         DeviceTestFailed { id: String, reason: String } =
             Other("The test of fence device '{id}' from this node failed: {reason}"),
         ConfirmRisk { node: String } = Other(
@@ -68,7 +72,16 @@ pub fn test_device(env: &mut Env<'_>, id: &str) -> Result<(), Error> {
         return Err(Error::Failed(crate::resource::missing(&cib, id, "stonith resource")));
     }
     daemon_calls::monitor_fence_device(id).map_err(|error| {
-        Error::failed(FencingReport::DeviceTestFailed { id: id.into(), reason: reason(&error) })
+        let id = id.to_string();
+        Error::failed(match error {
+            pacemaker_client::Error::Fencing(FenceError { failure: FenceFailure::NoDevice, .. }) => {
+                FencingReport::DeviceNotUsableHere { id }
+            }
+            pacemaker_client::Error::Fencing(FenceError { reason: Some(reason), .. }) => {
+                FencingReport::DeviceTestFailed { id, reason }
+            }
+            other => FencingReport::DeviceTestFailed { id, reason: reason(&other) },
+        })
     })?;
     env.info(FencingReport::DeviceAnswers { id: id.into() });
     Ok(())
