@@ -64,8 +64,10 @@ def prepare():
         "ip link set lo up; mkdir -p /run/crm /run/sbin/up /run/sbin/work /var/log/pacemaker /var/lib/pacemaker/cib /var/lib/pacemaker/cores; chmod 777 /run/crm"
     )
     sh("chown -R hacluster:haclient /run/crm /var/lib/pacemaker /var/log/pacemaker 2>/dev/null; true")
+    # Some tests give the agent one second, so it must start quickly on a busy machine.
     for n in ("", "_auto_unfence", "_no_reboot", "_no_on"):
         sh(f"install {HERE}/fence_dummy.py /run/sbin/up/fence_dummy{n}")
+        sh(f"sed -i '1c#!{sys.executable} -IS' /run/sbin/up/fence_dummy{n}")
     sh("mount -t overlay none -o lowerdir=/usr/sbin,upperdir=/run/sbin/up,workdir=/run/sbin/work /usr/sbin")
     open("/etc/corosync/corosync.conf", "w").write(CONF % socket.gethostname())
     subprocess.Popen(["corosync", "-f"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)

@@ -349,7 +349,11 @@ fn wrong_devices_are_explained() {
     );
     told(
         STATUS,
-        &["nodo1.example.com cannot be fenced: x has failed (", "wrong password", "pcs stonith config x"],
+        &[
+            "nodo1.example.com, nodo2.example.com cannot be fenced: x has failed (",
+            "wrong password",
+            "pcs stonith config x",
+        ],
     );
     c.ok("nodo1", "pcs stonith delete x --force");
 

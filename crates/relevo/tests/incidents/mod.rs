@@ -72,7 +72,8 @@ fn stop_fails_without_fencing(o: &OnCall) {
     o.until_says("nodo1", WHY, &["mail is running on nodo2 and stays"]);
     o.c.ok("nodo2", "echo 'echo target is busy >&2' >/run/mail.stop; pcs resource disable mail");
     let details = ["> target is busy", "mail is not confirmed stopped on nodo2", "!fenc"];
-    let id = o.expect("nodo1", "open", "stop of mail failed on nodo2", &details, &["blocked"]);
+    let id =
+        o.expect("nodo1", "open", "stop of mail failed on nodo2", &details, &["blocked", "state unknown"]);
     o.c.ok("nodo2", "rm /run/mail.stop /run/mail.up; pcs resource cleanup mail");
     o.until_resolved("nodo1", &id, &[]);
 }

@@ -107,7 +107,8 @@ mod tests {
         have-quorum='1' dc-uuid='1'><configuration><crm_config><cluster_property_set id='o'>\
         <nvpair id='s' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
         <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes>\
-        <resources><primitive id='web' class='ocf' provider='pacemaker' type='Dummy'/></resources><constraints/></configuration>\
+        <resources><primitive id='web' class='ocf' provider='pacemaker' type='Dummy'/></resources>\
+        <constraints><rsc_location id='l' rsc='web' node='n1' score='10'/></constraints></configuration>\
         <status><node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'/>\
         <node_state id='2' uname='n2' in_ccm='true' crmd='online' join='member' expected='member'/></status></cib>";
 
@@ -130,7 +131,7 @@ mod tests {
         assert_eq!(web(ResourceOperation::Restart), Ok(vec![Kind::Restart]));
         let node = || Some("n2".into());
         assert_eq!(web(ResourceOperation::MoveWithConstraint { node: node() }), Ok(vec![Kind::Move]));
-        // Without stickiness it would move back.
+        // Without stickiness it would move back to its preferred node.
         let refusal = web(ResourceOperation::Move { node: node() }).unwrap_err().into_reports();
         assert_eq!(refusal[0].code(), admin::Code::ResourceMoveAutocleanSimulationFailure);
         assert_eq!(web(ResourceOperation::CleanUp { strict: false }), Ok(vec![]));

@@ -53,8 +53,10 @@ pub(super) fn headline(answer: &Answer) -> String {
 }
 
 fn state_and_plan(answer: &Answer) -> String {
+    let is_blocked = answer.reasons.iter().any(|reason| reason.kind == ReasonKind::Blocked);
     let now = match answer.active_on.as_slice() {
         [] => "is stopped".to_string(),
+        [node] if is_blocked => format!("has failed on {node} (state unknown)"),
         [node] if answer.outlook == Outlook::Recovery => format!("has failed on {node}"),
         [node] if answer.role == "Promoted" => format!("is promoted on {node}"),
         [node] => format!("is running on {node}"),

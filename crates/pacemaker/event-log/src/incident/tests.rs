@@ -29,11 +29,11 @@ fn a_failed_stop_its_fencing_and_the_recovery_are_one_incident_in_any_order_of_a
         ));
         let [incident] = &find(&entries, true)[..] else { panic!("{entries:?}") };
         assert_eq!(
-            incident.outcome(0),
+            incident.outcome(50_000),
             "n1 was fenced; app, db were recovered within 40 s; n1 has not rejoined"
         );
         assert_eq!(incident.fencing[0].cause, FenceCause::Scheduler { reason: "db failed there".into() });
-        let report = incident.report(&entries, 0, &|ms| ms.to_string());
+        let report = incident.report(&entries, 50_000, &|ms| ms.to_string());
         assert!(report.contains("30000 n1 was lost after its fencing had been requested"), "{report}");
         assert!(report.contains("; downtime 40 s"), "{report}");
     }
