@@ -119,6 +119,7 @@ pub(super) fn clone(
         promoted_node_max: limit("promoted-node-max").or(limit("master-node-max")).unwrap_or(1),
         ordered: meta.get("ordered").is_some_and(is_true),
         uniqueness_is_configured: meta.contains("globally-unique"),
+        is_forced_anonymous: false,
     };
     resource.is_unique = meta.get("globally-unique").map_or(settings.node_max > 1, is_true);
     if !resource.is_unique && settings.node_max > 1 {
@@ -153,8 +154,12 @@ pub(super) fn clone(
     if instance.force_anonymous() || has_rejected_member {
         config.messages.warning(format!("Ignoring globally-unique for {id} because only OCF and fence agents can tell their instances apart"));
         resource.is_unique = false;
-        resource.details =
-            Details::Clone(CloneSettings { max: settings.max.min(node_count), node_max: 1, ..settings });
+        resource.details = Details::Clone(CloneSettings {
+            max: settings.max.min(node_count),
+            node_max: 1,
+            is_forced_anonymous: true,
+            ..settings
+        });
     }
     Some(Draft { resource, parts: vec![instance] })
 }

@@ -52,6 +52,8 @@ pub struct CloneSettings {
     pub promoted_node_max: u32,
     /// Whether `globally-unique` is set, rather than implied (C4.2).
     pub uniqueness_is_configured: bool,
+    /// Whether an agent has made the clone anonymous (C4.3).
+    pub is_forced_anonymous: bool,
     pub ordered: bool,
 }
 

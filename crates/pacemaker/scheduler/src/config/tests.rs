@@ -44,6 +44,14 @@ fn a_clone_has_one_sticky_instance_per_node_by_default() {
     }
 }
 
+/// C4.2.
+#[test]
+fn a_primitive_that_is_marked_unique_is_unique_in_every_instance_of_an_anonymous_clone() {
+    let primitive = DUMMY.replace("/>", &format!(">{}</primitive>", meta("globally-unique", "true")));
+    let config = configured(&format!("<clone id='c'>{primitive}</clone>"), "");
+    assert_eq!(["c", "p:0", "p:1"].map(|id| resource(&config, id).is_unique), [false, true, true]);
+}
+
 /// C4.1 and C4.3.
 #[test]
 fn a_systemd_member_is_not_promotable_and_makes_its_clone_anonymous() {

@@ -150,7 +150,9 @@ pub(super) fn insert(
 /// In a clone that had to become anonymous, only one instance keeps its unique parts (C4.3).
 fn keep_one_unique_instance(config: &mut Configuration, parent: ResourceIdx) {
     let parent = &config.resources[parent];
-    if let (Some(clone), &[.., previous, newest]) = (parent.as_clone(), &parent.children[..]) {
+    if let (Some(clone), &[.., previous, newest]) = (parent.as_clone(), &parent.children[..])
+        && clone.is_forced_anonymous
+    {
         let instance = if clone.uniqueness_is_configured { previous } else { newest };
         for part in config.subtree(instance).collect::<Vec<_>>() {
             config.resources[part].is_unique = false;
