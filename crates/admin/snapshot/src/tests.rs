@@ -441,7 +441,8 @@ fn json_has_the_text_of_reasons_and_warnings() {
     let text = "lone is banned from n1 by a constraint from a manual move or ban";
     assert_eq!(
         json["warnings"][1],
-        serde_json::json!({"code": "left-over", "weight": "notice", "about": "lone", "text": text, "fix": fix, "key": "left-over:lone"})
+        serde_json::json!({"code": "left-over", "weight": "notice", "about": "lone", "text": text, "fix": fix,
+            "key": "left-over:lone", "last_resort": null})
     );
     let text = "Fencing is disabled, so nothing prevents split brain; no fence device is configured";
     assert_eq!(json["protection"], serde_json::json!({"text": text, "next": "pcs stonith list"}));

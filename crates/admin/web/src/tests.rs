@@ -600,7 +600,8 @@ fn nothing_on_an_unclean_node_is_shown_as_started() {
         document(&state, &View::at(&format!("/manage{path}")).unwrap(), &viewer(ALL), None, None)
     };
     for path in ["", "/resources?on=n2", "/resource?id=db", "/resource?id=g", "/node?id=n2"] {
-        let page = page(path);
+        // The filter offers every state.
+        let page = page(path).replace(">Started</option>", "");
         assert!(page.contains("State unknown"), "{path}: {page}");
         for wrong in [">Started<", "chip ok", "box ok", "Resources OK", "is placed on"] {
             assert!(!page.contains(wrong), "{path}: {wrong}: {page}");

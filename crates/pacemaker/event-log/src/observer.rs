@@ -141,7 +141,8 @@ impl Observer {
         };
         let key = hash(&["operation", "interval"], &[node, resource]);
         // A DC that requests an operation which is already running gets the result of that call under its own transition key.
-        let is_success = operation.attr("rc-code") == Some("0") && operation.attr("op-status") == Some("0");
+        let record = Record::new(operation);
+        let is_success = record.exit() == Some(base::OcfExit::OK) && record.status_code() == Some(0);
         let may_be_shared = is_success && operation.attr("operation") != Some("monitor");
         let result = hash(if may_be_shared { &["call-id", "last-rc-change"] } else { &RESULT }, &[]);
         if self.seen.len() >= SEEN_MAX {

@@ -3,6 +3,7 @@
 /// The ends of such clauses.
 const CLAUSE_ENDS: &[&str] = &[
     "Agent name cannot contain",
+    "no fencing resources have been defined.",
     "is older than existing one",
     "configuration has been synchronized",
     "Some nodes are already in a cluster",

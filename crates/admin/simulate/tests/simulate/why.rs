@@ -569,7 +569,7 @@ fn on_fail_stop_names_the_node_on_which_the_operation_failed() {
     let meta = r#"<operations><op id="m" name="monitor" interval="10s" on-fail="stop"/></operations>"#;
     assert_eq!(
         first_reason(&Setup { history: &failed("monitor", 10_000), meta, ..PLAIN }),
-        "an operation with on-fail=stop or ban failed on alpha (disk full); pcs resource cleanup web"
+        "an operation with on-fail=stop or ban failed on alpha (disk full); pcs resource cleanup web   (after fixing the cause)"
     );
 }
 
@@ -578,7 +578,7 @@ fn managing_a_resource_is_suggested_only_if_that_would_help() {
     let history = &failed("stop", 0);
     assert_eq!(
         first_reason(&Setup { history, ..PLAIN }),
-        "blocked after a failure; pcs resource cleanup web"
+        "blocked after a failure; pcs resource cleanup web   (after fixing the cause)"
     );
     let pair =
         |set: &str| format!(r#"<{set} id="s"><nvpair id="p" name="maintenance" value="true"/></{set}>"#);
