@@ -52,6 +52,15 @@ fn a_primitive_that_is_marked_unique_is_unique_in_every_instance_of_an_anonymous
     assert_eq!(["c", "p:0", "p:1"].map(|id| resource(&config, id).is_unique), [false, true, true]);
 }
 
+/// C4.3.
+#[test]
+fn a_group_that_is_marked_unique_beside_a_systemd_member_stays_so_in_the_newest_instance() {
+    let members =
+        format!("{}{DUMMY}<primitive id='unit' class='systemd' type='x'/>", meta("globally-unique", "true"));
+    let config = configured(&format!("<clone id='c'><group id='g'>{members}</group></clone>"), "");
+    assert_eq!(["p:0", "p:1"].map(|id| resource(&config, id).is_unique), [false, true]);
+}
+
 /// C4.1 and C4.3.
 #[test]
 fn a_systemd_member_is_not_promotable_and_makes_its_clone_anonymous() {

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use base::Score;
+use cib_model::nvset::{self, SetKind};
 use cib_model::status::ResourceHistory;
 use xml::{Document, Element};
 
@@ -139,24 +140,34 @@ pub(super) fn insert(
             insert(config, part.clone(), Some(index), Some(number));
         }
     }
-    if let Some(parent) =
-        parent.filter(|parent| config.resources[index].is_unique && !config.resources[*parent].is_unique)
-    {
-        keep_one_unique_instance(config, parent);
+    if let Some(parent) = parent {
+        limit_uniqueness(config, parent);
     }
     index
 }
 
-/// In a clone that had to become anonymous, only one instance keeps its unique parts (C4.3).
-fn keep_one_unique_instance(config: &mut Configuration, parent: ResourceIdx) {
+/// Decides which parts stay unique when a clone that had to become anonymous gets another instance (C4.3).
+fn limit_uniqueness(config: &mut Configuration, parent: ResourceIdx) {
     let parent = &config.resources[parent];
-    if let (Some(clone), &[.., previous, newest]) = (parent.as_clone(), &parent.children[..])
-        && clone.is_forced_anonymous
-    {
-        let instance = if clone.uniqueness_is_configured { previous } else { newest };
-        for part in config.subtree(instance).collect::<Vec<_>>() {
-            config.resources[part].is_unique = false;
-        }
+    let clone = parent.as_clone().filter(|clone| clone.is_forced_anonymous);
+    let (Some(clone), &[.., previous, newest]) = (clone, &parent.children[..]) else { return };
+    let is_explicit = |part: ResourceIdx| {
+        let owners = config.lineage(part).filter_map(|owner| config.resources[owner].definition.element);
+        let mut pairs = owners.flat_map(|owner| nvset::own_pairs(config.cib.element(owner), SetKind::Meta));
+        clone.uniqueness_is_configured || pairs.any(|pair| pair.is_named("globally-unique"))
+    };
+    let is_overruled = |part: ResourceIdx| {
+        let resource = &config.resources[part];
+        !resource.is_unique
+            && resource.meta.get("globally-unique").is_some_and(base::is_true)
+            && is_explicit(part)
+    };
+    let mut anonymous: Vec<_> = config.subtree(newest).filter(|part| !is_explicit(*part)).collect();
+    if clone.uniqueness_is_configured || config.subtree(newest).any(is_overruled) {
+        anonymous.extend(config.subtree(previous));
+    }
+    for part in anonymous {
+        config.resources[part].is_unique = false;
     }
 }
 
