@@ -115,6 +115,17 @@ fn one_command_makes_a_pair_that_follows_its_service() {
     c.until("nodo2 takes over", |c| has(c, "nodo2", IP));
     c.ok("nodo2", "relevo vip remove vip && systemctl is-active nginx");
     assert!(!has(&c, "nodo2", IP) && !c.ok("nodo2", "cibadmin -Q -o configuration").contains("vip"));
+
+    let warns = |line| c.ok("nodo2", line).contains("a brief stall gets a healthy node fenced");
+    assert!(!warns("pcs status"));
+    for enable in [
+        "pcs property set stonith-enabled=true",
+        "pcs property unset stonith-enabled",
+        "crm --force configure property stonith-enabled=true",
+    ] {
+        assert!(warns(enable) && warns("pcs status"), "{enable}");
+        assert!(!warns("pcs property set stonith-enabled=false"));
+    }
 }
 
 #[test]

@@ -2,7 +2,6 @@
 
 use xml::Document;
 
-use crate::agent::Library;
 use crate::report::Kind;
 use crate::store::{Store, StoreError};
 use crate::{Error, Force, ForceFlag, Paths, Report, Reporter, Reports, Severity, reports};
@@ -227,7 +226,7 @@ impl<'a> Env<'a> {
     fn put(&mut self, before: &Document, after: &Document) -> Result<(), StoreError> {
         self.store.save(before, after)?;
         if self.store.is_live() {
-            let found = crate::fencing::lint::new_findings(before, after, &Library::new(&self.paths.agents));
+            let found = crate::fencing::lint::new_findings(before, after, self.paths);
             found
                 .into_iter()
                 .for_each(|description| self.warn(EnvReport::FencingMisconfigured { description }));

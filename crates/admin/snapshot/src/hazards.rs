@@ -1,4 +1,4 @@
-//! Settings of SBD, the quorum device and DLM that look harmless until a node fails.
+//! Settings of Corosync, SBD, the quorum device and DLM that look harmless until a node fails.
 
 use cib_model::ClusterOptions;
 use cib_model::renamed::Conflict;
@@ -12,6 +12,8 @@ use crate::RingSettings;
 
 /// The fence agent that writes to SBD disks.
 pub const DISK_AGENT: &str = "fence_sbd";
+/// The token timeout that `relevo vip add --fast` sets. Healthy hosts stall for this long.
+pub const FAST_TOKEN_MS: u64 = 150;
 const WAIT: &str = "stonith-watchdog-timeout";
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -59,6 +61,8 @@ pub enum Hazard {
     DlmWithoutFencing { resource: String },
     #[error("corosync.conf has both two_node and a quorum device, so Corosync will not start again")]
     TwoNodeWithDevice,
+    #[error("With fencing and a token timeout of {token_ms} ms, a brief stall gets a healthy node fenced")]
+    ShortToken { token_ms: u64 },
     #[error(
         "{}={} contradicts {}={}, which is the same property; the safer value, {}, applies",
         .0.former, .0.former_value, .0.current, .0.current_value, .0.in_effect
@@ -101,7 +105,16 @@ pub fn find(cluster: &ClusterState, ring: Option<&RingSettings>, nodes: &[NodeSb
     if ring.is_some_and(|ring| ring.is_two_node && ring.device.is_some()) {
         found.push((Hazard::TwoNodeWithDevice, Remedy::RemoveTwoNode));
     }
+    if cluster.config.options.fencing_enabled {
+        found.extend(ring.and_then(short_token));
+    }
     found
+}
+
+/// The hazard that fencing has with this token timeout, if any.
+pub fn short_token(ring: &RingSettings) -> Option<(Hazard, Remedy)> {
+    let token_ms = ring.token_ms;
+    (token_ms <= FAST_TOKEN_MS).then_some((Hazard::ShortToken { token_ms }, Remedy::ResetTokenTimeout))
 }
 
 /// The renamed properties whose two names disagree. Setting either name sets both.

@@ -94,6 +94,7 @@ pub enum Remedy {
     },
     SetSbdTimeout(u64),
     RemoveTwoNode,
+    ResetTokenTimeout,
     Protect,
     ProtectWithWitness,
     TestNotification(String),
@@ -161,6 +162,7 @@ impl Remedy {
                 "pcs stonith sbd device setup device=DISK watchdog-timeout={watchdog_s} msgwait-timeout={msgwait_s}"
             ),
             Self::SetSbdTimeout(seconds) => format!("pcs stonith sbd enable SBD_WATCHDOG_TIMEOUT={seconds}"),
+            Self::ResetTokenTimeout => "pcs cluster config update totem token= token_coefficient=".into(),
             Self::RemoveTwoNode => {
                 "sed -i '/^[[:space:]]*two_node:/d' /etc/corosync/corosync.conf; pcs cluster sync".into()
             }

@@ -2,12 +2,16 @@
 
 use cib_model::nodes;
 use fencer::lint::{AgentMetadata, Shell};
+use snapshot::{RingSettings, hazards};
 use xml::Document;
 
 use crate::agent::{AgentName, Library};
+use crate::cluster::conf;
+use crate::{Paths, property};
 
 /// The misconfigurations that a change introduces, one line each.
-pub fn new_findings(before: &Document, after: &Document, library: &Library) -> Vec<String> {
+pub fn new_findings(before: &Document, after: &Document, paths: &Paths) -> Vec<String> {
+    let library = Library::new(&paths.agents);
     let agent = |kind: &str| {
         let name = AgentName { class: "stonith".into(), provider: None, kind: kind.into() };
         let known = library.metadata(&name).ok()?;
@@ -17,5 +21,15 @@ pub fn new_findings(before: &Document, after: &Document, library: &Library) -> V
         })
     };
     let found = fencer::lint::new_findings(before, after, nodes::names, agent);
-    found.iter().map(|mistake| mistake.render(Shell::Pcs)).collect()
+    found.iter().map(|mistake| mistake.render(Shell::Pcs)).chain(short_token(before, after, paths)).collect()
+}
+
+/// The warning for a change that enables fencing while the token timeout is too short for it.
+pub fn short_token(before: &Document, after: &Document, paths: &Paths) -> Option<String> {
+    let has_fencing = |cib| property::in_effect(cib).is_on("stonith-enabled");
+    if has_fencing(before) || !has_fencing(after) {
+        return None;
+    }
+    let (hazard, remedy) = hazards::short_token(&RingSettings::of(&conf::read_lossy(paths)?))?;
+    Some(format!("{hazard}. Next: {remedy}"))
 }

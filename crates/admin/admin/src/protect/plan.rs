@@ -67,11 +67,6 @@ pub enum Refusal {
          tolerates would reset a node. Raise it to {least_s} s first"
     )]
     ShortWatchdog { watchdog_s: u64, least_s: u64 },
-    #[error(
-        "With a token timeout of {0} ms, a brief stall would get a healthy node fenced. Next: pcs cluster config update \
-         totem token= token_coefficient="
-    )]
-    ShortToken(u64),
     #[error("The timeouts on the SBD disks cannot be read. Next: pcs stonith sbd status --full")]
     UnknownMsgwait,
     #[error("Fencing is configured, but {0}")]
@@ -224,8 +219,10 @@ impl Planner<'_> {
         let mut plan = Plan { method, steps: Vec::new(), timeouts: None };
         let mut properties = Pairs::default();
         let mut ring = RingSettings::of(&self.facts.conf);
-        if !self.cluster.config.options.fencing_enabled && ring.token_ms <= crate::vip::FAST_TOKEN_MS {
-            return Err(Refusal::ShortToken(ring.token_ms));
+        if !self.cluster.config.options.fencing_enabled
+            && let Some((hazard, remedy)) = hazards::short_token(&ring)
+        {
+            return Err(Refusal::Hazard(hazard, remedy));
         }
         if method != Method::Devices {
             let timeouts = self.set_up_sbd(method == Method::Disk, &mut ring, &mut plan.steps)?;

@@ -17,7 +17,5 @@ pub use plan::{Plan, plan};
 pub use request::Request;
 pub use step::Step;
 
-/// The token timeout that `--fast` sets.
-pub(crate) const FAST_TOKEN_MS: u64 = 150;
 /// How long the cluster may take to settle after a step. A systemd unit has 100 s to start.
 const SETTLE: crate::Wait = crate::Wait::Seconds(120);

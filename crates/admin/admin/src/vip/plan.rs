@@ -4,13 +4,14 @@ use cib_model::id;
 use cib_model::resource::{Kind, Resource};
 use corosync_conf::Section;
 use scheduler::{ClusterState, Settings};
+use snapshot::hazards::FAST_TOKEN_MS;
 use status::protection::Verdict;
 use xml::Document;
 
 use super::layout::{self, Layout, pairs};
 use super::manage::{self, node_named};
 use super::survey::{self, Problem, Question, Survey};
-use super::{FAST_TOKEN_MS, Request, Step};
+use super::{Request, Step};
 use crate::cluster::conf::{self, Nameless};
 use crate::cluster::{self, NewNode};
 use crate::remote::{self, Body, Host};
@@ -255,7 +256,8 @@ fn notes(layout: &Layout<'_>, has_fencing: bool) -> Vec<String> {
     if layout.request.is_fast {
         notes.push(format!(
             "A node that stalls for {FAST_TOKEN_MS} ms, as during a snapshot or a live migration, counts as failed. This applies \
-             to all resources of the cluster. To end it: pcs cluster config update totem token= token_coefficient="
+             to all resources of the cluster. To end it: {}",
+ status::Remedy::ResetTokenTimeout
         ));
     }
     if !has_fencing {

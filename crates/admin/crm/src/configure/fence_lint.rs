@@ -14,6 +14,9 @@ pub(crate) fn check(before: &Document, after: &Document) {
     for mistake in fencer::lint::new_findings(before, after, nodes, agent_capabilities) {
         warn(&mistake.render(fencer::lint::Shell::Crm));
     }
+    if let Some(text) = admin::fencing::lint::short_token(before, after, &admin::Paths::default()) {
+        warn(&text);
+    }
     let old: Vec<(&str, String)> = devices(before).collect();
     for (id, kind) in devices(after).filter(|device| !old.contains(device)) {
         if agent_capabilities(&kind).is_none() {

@@ -1,6 +1,5 @@
 //! Predicts the effect of an operation: runs it on a copy of the CIB, and asks the scheduler.
 
-use admin::agent::Library;
 use admin::fencing::lint;
 use admin::store::{MemoryStore, Store, StoreError};
 use admin::{Env, Error, reports, resource};
@@ -53,7 +52,7 @@ fn changed<T>(
         is_strict: env.is_strict,
         ..Env::new(env.paths, &mut copy, &mut *env.reporter)
     })?;
-    for finding in lint::new_findings(trial.cib(), &copy.0.0, &Library::new(&env.paths.agents)) {
+    for finding in lint::new_findings(trial.cib(), &copy.0.0, env.paths) {
         env.warn(PreviewReport::FencingMisconfigured { finding });
     }
     Ok(copy.0.0)

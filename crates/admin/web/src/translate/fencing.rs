@@ -278,6 +278,9 @@ impl Translate for snapshot::hazards::Hazard {
             Self::DlmWithoutFencing { resource } => {
                 format!("{resource} ejecuta DLM, que no se inicia ni se recupera sin fencing")
             }
+            Self::ShortToken { token_ms } => format!(
+                "Con fencing y un timeout de token de {token_ms} ms, una pausa breve provoca el fencing de un nodo sano"
+            ),
             Self::TwoNodeWithDevice => {
                 "corosync.conf tiene two_node y un dispositivo de quórum: Corosync no volverá a iniciarse"
                     .into()

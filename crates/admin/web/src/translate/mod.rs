@@ -244,6 +244,7 @@ pub(crate) fn note(language: Language, remedy: &Remedy) -> Option<String> {
         | R::FixFencing(_)
         | R::SetTimeout { .. }
         | R::RemoveTwoNode
+        | R::ResetTokenTimeout
         | R::Protect
         | R::ProtectWithWitness
         | R::ShowSbd => return remedy.note(),
