@@ -48,7 +48,7 @@ fn measure(program: &Path, stack: Stack) -> Result<Vec<(&'static str, Vec<f64>)>
         ("planned switch-over (standby)", planned),
         ("cable of the active node cut, virtual IPs only", cut),
         ("power cut of the active node, virtual IPs only", kill),
-        ("cold start of both nodes until the address is there", cold),
+        ("cold start of both nodes until the virtual IP is up", cold),
         ("power cut of the active node, default timeouts, the fence device takes 100 ms", fenced),
         ("the same with token: 500", short_token),
         ("the same, that device is dead and a second level takes over", second_level),

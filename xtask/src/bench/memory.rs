@@ -8,7 +8,7 @@ use super::cluster::Cluster;
 use super::table::{Row, Table};
 
 const GROUPS: &[(&str, &[&str])] =
-    &[("engine", &["corosync"]), ("manager", &["pacemaker"]), ("pcsd", &["pcsd", "ruby", "python"])];
+    &[("Corosync", &["corosync"]), ("Pacemaker", &["pacemaker"]), ("pcsd", &["pcsd", "ruby", "python"])];
 
 /// Reads the resident memory on both stacks.
 pub fn run(program: &Path) -> Result<Table, String> {
@@ -21,11 +21,7 @@ pub fn run(program: &Path) -> Result<Table, String> {
         theirs: vec![theirs[i]],
         more_is_better: false,
     });
-    Ok(Table {
-        title: "Resident memory of a node's daemons at rest".into(),
-        unit: "MB",
-        rows: rows.collect(),
-    })
+    Ok(Table { title: "Resident memory of an idle node's daemons".into(), unit: "MB", rows: rows.collect() })
 }
 
 fn measure(program: &Path, stack: Stack) -> Result<Vec<f64>, String> {

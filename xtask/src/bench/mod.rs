@@ -52,14 +52,14 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         }
     }
     if matches!(wanted, "page" | "all") {
-        eprintln!("\n▸ bench page: many people look at it (a minute)");
+        eprintln!("\n▸ bench page: the web UI with many viewers (a minute)");
         let text = page::run(&program)?;
         println!("{text}");
         table::write_section(&root().join(PAGE), "page", &text)
             .map_err(|error| format!("{PAGE}: {error}"))?;
     }
     if matches!(wanted, "vip" | "all") {
-        eprintln!("\n▸ bench vip: Relevo and keepalived (two to three minutes)");
+        eprintln!("\n▸ bench vip: Relevo and keepalived (about six minutes)");
         let text = vip::run(&program)?;
         println!("{text}");
         table::write_section(&root().join(PAGE), "vip", &text).map_err(|error| format!("{PAGE}: {error}"))?;

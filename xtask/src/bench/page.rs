@@ -22,7 +22,7 @@ fn used(cluster: &Cluster) -> Result<(f64, f64), String> {
     let pid = "systemctl status pcsd | sed -n 's/.*Main PID: \\([0-9]*\\).*/\\1/p'";
     let text =
         cluster.must("nodo1", &format!("p=$({pid}); cat /proc/$p/stat; grep VmRSS /proc/$p/status"))?;
-    let (stat, memory) = text.split_once('\n').ok_or("the daemon is not there")?;
+    let (stat, memory) = text.split_once('\n').ok_or("pcsd is not running")?;
     let number = |text: Option<&str>| text.and_then(|word| word.parse::<f64>().ok()).unwrap_or(0.0);
     let after_name = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
     let mut fields = after_name.split_whitespace().skip(11);
@@ -39,7 +39,7 @@ fn scripts() -> Result<PathBuf, String> {
     Ok(place)
 }
 
-/// Times in ms: to the first paint, and from the start of a command until the pages of both nodes show its effect.
+/// Times in ms: to the first paint, and from the start of a command until the web UI of both nodes shows its effect.
 fn in_browser(cluster: &Cluster, place: &Path) -> Result<[Vec<f64>; 2], String> {
     let log = place.join("speed.log");
     std::fs::write(&log, "").map_err(|error| format!("{}: {error}", log.display()))?;
@@ -68,7 +68,7 @@ fn in_browser(cluster: &Cluster, place: &Path) -> Result<[Vec<f64>; 2], String> 
 
 fn summary(mut times_ms: Vec<f64>) -> Result<String, String> {
     if times_ms.len() != TURNS {
-        return Err(format!("the browser has told {} of {TURNS} times", times_ms.len()));
+        return Err(format!("the browser has reported {} of {TURNS} times", times_ms.len()));
     }
     times_ms.sort_by(f64::total_cmp);
     Ok(format!("{:.0} ms (median of {TURNS}; at most {:.0})", times_ms[TURNS / 2], times_ms[TURNS - 1]))
@@ -103,15 +103,15 @@ pub fn run(program: &Path) -> Result<String, String> {
     std::thread::sleep(Duration::from_secs(10));
     let served = cluster.must("host", "cat /run/seen-* | awk '$1 > 1000' | wc -l")?;
     if served.trim() != VIEWERS.to_string() {
-        return Err(format!("only {} of {VIEWERS} people saw the page", served.trim()));
+        return Err(format!("only {} of {VIEWERS} viewers received the page", served.trim()));
     }
     let [paint, live] = in_browser(&cluster, &place)?.map(summary);
     let share = (after.0 - before.0) / LOOK.as_secs_f64() * 100.0;
     Ok(format!(
-        "### The page\n\n| | |\n|---|---|\n| {VIEWERS} people look at a node's page: part of a processor | {share:.1} % |\n\
-         | its daemon's memory then | {:.1} MB |\n| everything that a browser loads at first | {:.0} kB |\n\
+        "### Load and latency of the web UI\n\n| | |\n|---|---|\n| CPU use of pcsd with {VIEWERS} viewers, of one core | {share:.1} % |\n\
+         | memory of pcsd with {VIEWERS} viewers | {:.1} MB |\n| size of the first page load | {:.0} kB |\n\
          | first paint in Chromium, with an empty cache | {} |\n\
-         | from the start of `pcs node standby` or `unstandby` until the pages of both nodes show it | {} |\n",
+         | from the start of `pcs node standby` or `unstandby` until the web UI of both nodes shows it | {} |\n",
         after.1,
         bytes / 1000.0,
         paint?,

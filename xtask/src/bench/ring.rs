@@ -23,7 +23,7 @@ struct Carrier {
     formations: &'static [u8],
 }
 
-const KILLS: &[(&str, &str)] = &[("", "nothing configured"), ("\n token: 1000", "token 1000")];
+const KILLS: &[(&str, &str)] = &[("", "default timeouts"), ("\n token: 1000", "token 1000")];
 const FORMATIONS: &[u8] = &[2, 8, 16, 32];
 const CARRIERS: &[Carrier] = &[
     Carrier { name: "udpu", totem: "transport: udpu", kills: KILLS, formations: FORMATIONS },
@@ -92,7 +92,7 @@ impl Bench {
 
     /// The lower bound on this machine, the same for both implementations.
     fn bare(&mut self, program: &Path) -> Result<(), String> {
-        let what = "the bare way of a round trip, sockets and nothing else, ms".to_owned();
+        let what = "round trip over plain sockets (lower bound), ms".to_owned();
         if self.wants(&what) {
             let times = Ring::hosts(program, ENGINES[0], CARRIERS[0].totem, 2)?.bare()?;
             self.add(what, false, [times.clone(), times]);
@@ -114,7 +114,7 @@ impl Bench {
 
     /// An implementation that times out has no value; the other keeps its own.
     fn formation(&mut self, program: &Path, carrier: &Carrier, nodes: u8) {
-        let what = format!("{}, {nodes} nodes from cold, ms", carrier.name);
+        let what = format!("{}, {nodes} nodes, cold start, ms", carrier.name);
         if !self.wants(&what) {
             return;
         }
@@ -124,7 +124,7 @@ impl Bench {
 
     fn kills(&mut self, program: &Path, carrier: &Carrier, kill: (&str, &str)) -> Result<(), String> {
         let (line, name) = kill;
-        let what = format!("{}, {name}, engine killed until the new membership, ms", carrier.name);
+        let what = format!("{}, {name}, new membership after Corosync is killed, ms", carrier.name);
         if self.wants(&what) {
             let mut rings = formed(program, &format!("{}{line}", carrier.totem), 2)?;
             self.turns(what, |at| rings[at].kill());
@@ -156,10 +156,10 @@ impl Bench {
     fn two(&mut self, program: &Path, carrier: &Carrier) -> Result<(), String> {
         let name = carrier.name;
         let floods = floods(name, 2);
-        let rest = format!("{name}, round trip at rest, ms");
-        let paced = format!("{name}, round trip beside {PACE} messages/s of 1 KiB, ms");
-        let loaded = format!("{name}, round trip beside as many as the engine takes, ms");
-        let cost = format!("{name}, processor at rest, %");
+        let rest = format!("{name}, round trip when idle, ms");
+        let paced = format!("{name}, round trip under a load of {PACE} messages/s of 1 KiB, ms");
+        let loaded = format!("{name}, round trip at maximum load, ms");
+        let cost = format!("{name}, CPU when idle, %");
         let memory = format!("{name}, memory, MB");
         let single = [&rest, &paced, &loaded, &cost, &memory];
         if !floods.iter().any(|(what, _)| self.wants(what)) && !single.iter().any(|what| self.wants(what)) {

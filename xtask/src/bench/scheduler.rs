@@ -135,7 +135,7 @@ fn programs(ours: &Path) -> Vec<Program> {
             Some(version) => {
                 all.push(Program { title: version, path, first: &[], limit: Some(LIMIT) });
             }
-            None => eprintln!("SKIPPED: {} is no program of the reference", path.display()),
+            None => eprintln!("SKIPPED: {} is not upstream's crm_simulate", path.display()),
         }
     }
     all
@@ -153,12 +153,12 @@ fn version(path: &Path) -> Option<String> {
 fn table(ours: &Path, dir: &Path) -> Result<String, String> {
     let programs = programs(ours);
     let mut text = String::from(
-        "### Decisions (`crm_simulate -R`, whole process; fastest run)\n\n| nodes × primitives |",
+        "### Scheduling (`crm_simulate -R`, whole process; fastest run)\n\n| nodes × primitives |",
     );
     for program in &programs {
         let _ = write!(text, " {} ms | MB |", program.title);
         let _ = match program.limit {
-            None => write!(text, " decision alone ms |"),
+            None => write!(text, " scheduler alone ms |"),
             Some(_) => write!(text, " ratio |"),
         };
     }
@@ -201,7 +201,7 @@ fn number(value: Option<f64>) -> String {
 fn cells(outcome: Outcome, own: Option<f64>) -> String {
     let time = match outcome {
         Outcome::Done { ms, .. } => number(Some(ms)),
-        Outcome::CutOff => format!("cut off after {} s", LIMIT.as_secs()),
+        Outcome::CutOff => format!("stopped after {} s", LIMIT.as_secs()),
         Outcome::Failed => "failed".into(),
         Outcome::NotTried => "not tried".into(),
     };
@@ -338,7 +338,8 @@ fn per_pair(programs: &[Program], dir: &Path) -> Result<String, String> {
     const PRIMITIVES: usize = 5_000;
     const NODES: (usize, usize) = (32, 64);
     let mut text = String::from("\nMemory for each pair of a node and a resource, by growth from ");
-    let _ = write!(text, "{} to {} nodes with {PRIMITIVES} primitives from scratch:", NODES.0, NODES.1);
+    let _ =
+        write!(text, "{} to {} nodes with {PRIMITIVES} primitives at the initial start:", NODES.0, NODES.1);
     let Some(ours) = programs.first() else { return Ok(String::new()) };
     let file = dir.join("case").join("cib.xml");
     let peak = |nodes: usize| {

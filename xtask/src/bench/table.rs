@@ -27,7 +27,8 @@ pub fn median(values: &[f64]) -> Option<f64> {
     sorted.get(sorted.len() / 2).copied()
 }
 
-fn show(values: &[f64]) -> String {
+/// The median and the range.
+pub fn show(values: &[f64]) -> String {
     let Some(middle) = median(values) else { return "–".into() };
     let least = values.iter().copied().fold(f64::INFINITY, f64::min);
     let most = values.iter().copied().fold(0.0, f64::max);

@@ -8,7 +8,7 @@ use std::time::Duration;
 use lab::LabOptions;
 
 use super::cluster::Cluster;
-use super::table::median;
+use super::table::show;
 
 /// The address is on a second interface, so that its link can fail alone.
 const VIP: &str = "172.30.0.100";
@@ -37,7 +37,7 @@ while time.monotonic() < end:
         if b"nodo2" in page:
             break
 if time.monotonic() - last < 1:
-    print(longest)
+    print(longest * 1000)
 "#;
 
 #[derive(Clone, Copy)]
@@ -60,13 +60,16 @@ const PRODUCTS: [(&str, Product); 4] = [
     ("Relevo, `--fast`", Product::Relevo { options: "--fast" }),
     ("keepalived, 0.1 s interval", Product::Keepalived { interval_s: "0.1" }),
 ];
-/// Each fault with its number of rounds. The power cut is last, because it is not repaired.
-const FAULTS: [(&str, Fault, u32); 4] = [
-    ("planned move", Fault::Move, 1),
-    ("the interface of the address goes down", Fault::Link, 1),
-    ("nginx is killed (median of 3)", Fault::Service, 3),
-    ("power cut", Fault::Power, 1),
+/// The power cut is last, because it is not repaired.
+const FAULTS: [(&str, Fault); 4] = [
+    ("planned move", Fault::Move),
+    ("the interface of the address goes down", Fault::Link),
+    ("nginx is killed", Fault::Service),
+    ("power cut", Fault::Power),
 ];
+const ROUNDS: u32 = 5;
+/// Each round waits this much longer before its faults, which spreads them evenly over timers of 1 s, 100 ms and 50 ms.
+const PHASE_STEP: Duration = Duration::from_millis(220);
 
 /// Returns the table as Markdown.
 pub fn run(program: &Path) -> Result<String, String> {
@@ -75,21 +78,22 @@ pub fn run(program: &Path) -> Result<String, String> {
     }
     let mut rows = FAULTS.map(|(name, ..)| format!("| {name} |"));
     for (_, product) in PRODUCTS {
-        let cluster = set_up(program, product)?;
-        for (row, (_, fault, rounds)) in rows.iter_mut().zip(FAULTS) {
-            let mut outages = Vec::new();
-            for round in 0..rounds {
+        let mut outages = FAULTS.map(|_| Vec::new());
+        for round in 0..ROUNDS {
+            let cluster = set_up(program, product)?;
+            for (values, (_, fault)) in outages.iter_mut().zip(FAULTS) {
                 restore(&cluster, product)?;
-                // The rounds strike at different moments between two checks.
-                std::thread::sleep(Duration::from_secs(1) * (2 * round + 1) / (2 * rounds));
-                outages.push(outage_s(&cluster, product, fault)?);
+                std::thread::sleep(PHASE_STEP * round);
+                values.push(outage_ms(&cluster, product, fault)?);
             }
-            row.push_str(&format!(" {:.2} |", median(&outages).unwrap_or(f64::NAN)));
+        }
+        for (row, values) in rows.iter_mut().zip(outages) {
+            row.push_str(&format!(" {} |", show(&values)));
         }
     }
     let names = PRODUCTS.map(|(name, _)| name).join(" | ");
     Ok(format!(
-        "### Longest time without a page\n\n| s | {names} |\n|---|---|---|---|---|\n{}\n",
+        "### Longest time without a page ({ROUNDS} rounds)\n\n| ms | {names} |\n|---|---|---|---|---|\n{}\n",
         rows.join("\n")
     ))
 }
@@ -143,7 +147,7 @@ fn restore(cluster: &Cluster, product: Product) -> Result<(), String> {
     cluster.until("the address is on nodo1", |_| has_it("nodo1") && !has_it("nodo2")).map(drop)
 }
 
-fn outage_s(cluster: &Cluster, product: Product, fault: Fault) -> Result<f64, String> {
+fn outage_ms(cluster: &Cluster, product: Product, fault: Fault) -> Result<f64, String> {
     let mut command = cluster.lab.command("host", &["python3", "-c", CLIENT, VIP]);
     let mut client = command.stdout(Stdio::piped()).spawn().map_err(|error| error.to_string())?;
     let mut lines = BufReader::new(client.stdout.take().ok_or("the client has no output")?).lines();
