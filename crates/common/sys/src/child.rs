@@ -122,7 +122,7 @@ impl Spawn {
         let mut child = command.spawn()?;
         let pid = child.id() as i32;
         let raw = rustix::process::Pid::from_raw(pid).ok_or(Errno::SRCH)?;
-        let pidfd = pidfd_open(raw, PidfdFlags::NONBLOCK)?;
+        let pidfd = pidfd_open(raw, PidfdFlags::empty())?;
         let stream = |fd: Option<OwnedFd>| -> Result<Stream> {
             if let Some(fd) = &fd {
                 rustix::io::ioctl_fionbio(fd, true)?;
@@ -253,7 +253,7 @@ impl Child {
         }
         let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG;
         self.exit = match waitid(WaitId::PidFd(self.pidfd.as_fd()), options) {
-            Ok(None) | Err(Errno::AGAIN) => None,
+            Ok(None) => None,
             Ok(Some(status)) => match (status.exit_status(), status.terminating_signal()) {
                 (Some(code), _) => Some(ChildExit::Code(code)),
                 (None, Some(signal)) => Some(ChildExit::Signal(signal)),

@@ -41,6 +41,7 @@ pub struct Ready {
 
 /// Events taken from the kernel per [`Poller::wait`]; the rest follow at the next call.
 const EVENTS_PER_WAIT: usize = 64;
+type Events = [libc::epoll_event; EVENTS_PER_WAIT];
 
 /// An epoll instance, level triggered. Itself a descriptor, so pollers nest.
 #[derive(Debug)]
@@ -66,23 +67,16 @@ impl Poller {
     }
 
     /// Waits until something is ready, the timeout passes (`None`: for ever) or a signal arrives; replaces the
-    /// contents of `ready`. Resolution of the timeout is nanoseconds.
+    /// contents of `ready`. The resolution of the timeout is nanoseconds, or milliseconds before Linux 5.11.
     pub fn wait(&self, ready: &mut Vec<Ready>, timeout: Option<Duration>) -> Result<()> {
         ready.clear();
         let mut events = [libc::epoll_event { events: 0, u64: 0 }; EVENTS_PER_WAIT];
-        let spec = timeout.map(timespec);
-        let spec_ptr = spec.as_ref().map_or(std::ptr::null(), std::ptr::from_ref);
-        // SAFETY: `events` has room for EVENTS_PER_WAIT entries, `spec_ptr` is null or points to a live timespec.
-        let rc = unsafe {
-            libc::epoll_pwait2(
-                self.epoll.as_raw_fd(),
-                events.as_mut_ptr(),
-                EVENTS_PER_WAIT as libc::c_int,
-                spec_ptr,
-                std::ptr::null(),
-            )
+        let result = match self.wait_ns(&mut events, timeout) {
+            // The seccomp filters of older container runtimes answer EPERM for calls that they do not know.
+            Err(Errno::NOSYS | Errno::PERM) => self.wait_ms(&mut events, timeout),
+            result => result,
         };
-        let count = match check(rc) {
+        let count = match result {
             Ok(n) => n as usize,
             Err(Errno::INTR) => 0,
             Err(e) => return Err(e),
@@ -99,6 +93,38 @@ impl Poller {
             }
         }));
         Ok(())
+    }
+
+    /// Makes the system call directly, because glibc has `epoll_pwait2` only since 2.35.
+    fn wait_ns(&self, events: &mut Events, timeout: Option<Duration>) -> Result<libc::c_int> {
+        // A timeout that does not fit is as good as none.
+        let spec = timeout.and_then(|timeout| rustix::time::Timespec::try_from(timeout).ok());
+        let spec_ptr = spec.as_ref().map_or(std::ptr::null(), std::ptr::from_ref);
+        // SAFETY: `events` has room for EVENTS_PER_WAIT entries, `spec_ptr` is null or points to a live timespec with the
+        // kernel's layout, and there is no signal mask.
+        let rc = unsafe {
+            libc::syscall(
+                libc::SYS_epoll_pwait2,
+                libc::c_long::from(self.epoll.as_raw_fd()),
+                events.as_mut_ptr(),
+                EVENTS_PER_WAIT,
+                spec_ptr,
+                std::ptr::null::<libc::sigset_t>(),
+                0usize,
+            )
+        };
+        check(rc as libc::c_int)
+    }
+
+    fn wait_ms(&self, events: &mut Events, timeout: Option<Duration>) -> Result<libc::c_int> {
+        // Rounding down would make the caller spin until its deadline.
+        let ms = timeout.map_or(-1, |timeout| {
+            timeout.as_nanos().div_ceil(1_000_000).try_into().unwrap_or(libc::c_int::MAX)
+        });
+        // SAFETY: `events` has room for EVENTS_PER_WAIT entries.
+        check(unsafe {
+            libc::epoll_wait(self.epoll.as_raw_fd(), events.as_mut_ptr(), EVENTS_PER_WAIT as libc::c_int, ms)
+        })
     }
 }
 
@@ -243,6 +269,18 @@ mod tests {
         event.clear();
         outer.wait(&mut ready, Some(Duration::ZERO)).unwrap();
         assert!(ready.is_empty());
+    }
+
+    #[test]
+    fn the_wait_for_older_kernels_does_not_end_early() {
+        let (poller, event) = (Poller::new().unwrap(), EventFd::new().unwrap());
+        poller.add(&event, 7, Interest::READ).unwrap();
+        let mut events = [libc::epoll_event { events: 0, u64: 0 }; EVENTS_PER_WAIT];
+        let (start, timeout) = (std::time::Instant::now(), Duration::from_micros(900));
+        assert_eq!(poller.wait_ms(&mut events, Some(timeout)), Ok(0));
+        assert!(start.elapsed() >= timeout);
+        event.notify();
+        assert_eq!(poller.wait_ms(&mut events, Some(Duration::MAX)), Ok(1));
     }
 
     #[test]

@@ -32,7 +32,7 @@ impl Process {
 
     /// `None` if the process is gone.
     pub fn open(self) -> Option<Handle> {
-        let fd = rustix::process::pidfd_open(Pid::from_raw(self.pid)?, PidfdFlags::NONBLOCK).ok()?;
+        let fd = rustix::process::pidfd_open(Pid::from_raw(self.pid)?, PidfdFlags::empty()).ok()?;
         self.exists().then_some(Handle(fd))
     }
 
