@@ -7,6 +7,7 @@ use cib_model::text::min_int;
 use xml::Element;
 
 use super::definition::Templates;
+use super::resource::UniquenessSource;
 use super::{CloneSettings, Configuration, Definition, Details, GroupSettings, Kind, Resource, meta};
 use crate::Messages;
 
@@ -30,19 +31,20 @@ impl Draft {
         Draft { resource: meta::resolve(config, definition, Kind::Primitive, ancestors), parts: Vec::new() }
     }
 
-    /// Makes the primitives anonymous whose agents cannot tell instances apart (C4.3). Returns whether there were any.
-    fn force_anonymous(&mut self) -> bool {
+    /// Makes the primitives anonymous whose agents cannot tell instances apart (C4.3). Returns why they were unique, if any were.
+    fn force_anonymous(&mut self) -> Option<UniquenessSource> {
         let resource = &mut self.resource;
-        let mut any = resource.is_primitive()
-            && resource.is_unique
-            && !resource.is_fence_device
-            && !resource.agent().has_class("ocf");
-        resource.is_unique &= !any;
-        for member in &mut self.parts {
-            any |= member.force_anonymous();
+        if resource.is_primitive() && resource.is_unique && !can_be_unique(&resource.definition) {
+            resource.is_unique = false;
+            return Some(resource.uniqueness_source);
         }
-        any
+        self.parts.iter_mut().filter_map(Draft::force_anonymous).max()
     }
+}
+
+/// Whether a primitive's agent can tell instances apart (C4.3).
+fn can_be_unique(primitive: &Definition) -> bool {
+    primitive.agent.has_class("ocf") || primitive.agent.has_class("stonith")
 }
 
 /// Reads a `<primitive>` or `<group>`.
@@ -118,8 +120,7 @@ pub(super) fn clone(
         promoted_max: limit("promoted-max").or(limit("master-max")).unwrap_or(1),
         promoted_node_max: limit("promoted-node-max").or(limit("master-node-max")).unwrap_or(1),
         ordered: meta.get("ordered").is_some_and(is_true),
-        uniqueness_is_configured: meta.contains("globally-unique"),
-        is_forced_anonymous: false,
+        overruled_uniqueness: None,
     };
     resource.is_unique = meta.get("globally-unique").map_or(settings.node_max > 1, is_true);
     if !resource.is_unique && settings.node_max > 1 {
@@ -144,20 +145,27 @@ pub(super) fn clone(
     let mut instance = read(config, content, templates, &[&[&resource], ancestors].concat())?;
     Arc::make_mut(&mut instance.resource.meta).add("clone-max", settings.max.to_string());
 
-    // C4.3 also counts the members that C4.1 has rejected.
-    let has_rejected_member = resource.is_unique
-        && resource.is_promotable
-        && content.children_named("primitive").any(|member| {
-            Definition::read(member, templates, &mut Messages::default())
-                .is_some_and(|member| !member.agent.has_class("ocf") && !member.agent.has_class("stonith"))
-        });
-    if instance.force_anonymous() || has_rejected_member {
+    let mut overruled_uniqueness = instance.force_anonymous();
+    if resource.is_promotable {
+        // C4.3 also counts the members that C4.1 has rejected.
+        let ancestors = [&[&instance.resource, &resource], ancestors].concat();
+        let members = content
+            .children_named("primitive")
+            .filter_map(|member| Definition::read(member, templates, &mut Messages::default()));
+        for member in members.filter(|member| !can_be_unique(member)) {
+            let (meta, source) = meta::effective_meta(config, &member, &ancestors);
+            if meta.get("globally-unique").is_some_and(is_true) {
+                overruled_uniqueness = overruled_uniqueness.max(Some(source));
+            }
+        }
+    }
+    if overruled_uniqueness.is_some() {
         config.messages.warning(format!("Ignoring globally-unique for {id} because only OCF and fence agents can tell their instances apart"));
         resource.is_unique = false;
         resource.details = Details::Clone(CloneSettings {
             max: settings.max.min(node_count),
             node_max: 1,
-            is_forced_anonymous: true,
+            overruled_uniqueness,
             ..settings
         });
     }

@@ -7,7 +7,7 @@ use cib_model::nvset::SetKind;
 use cib_model::text::{Table, interval_ms, is_true};
 
 use super::definition::{add_values, is_connection_agent};
-use super::resource::InitialState;
+use super::resource::{InitialState, UniquenessSource};
 use super::{
     Configuration, Definition, Details, Kind, MultipleActive, QuorumPolicy, Requires, Resource, keyword,
 };
@@ -20,7 +20,7 @@ pub(super) fn resolve(
     kind: Kind,
     ancestors: &[&Resource],
 ) -> Resource {
-    let meta = effective_meta(config, &definition, ancestors);
+    let (meta, uniqueness_source) = effective_meta(config, &definition, ancestors);
     let (id, agent) = (&definition.id, &definition.agent);
     let flag = |name| is_true(meta.get(name));
     let explicit = |name| meta.get(name).filter(|value| !value.eq_ignore_ascii_case("default"));
@@ -85,6 +85,7 @@ pub(super) fn resolve(
         },
         is_orphan: false,
         is_unique: ancestors.iter().all(|ancestor| ancestor.kind() != Kind::Clone) || flag("globally-unique"),
+        uniqueness_source,
         is_promotable,
         is_fence_device,
         is_connection,
@@ -104,8 +105,12 @@ pub(super) fn resolve(
     }
 }
 
-/// C3.1.
-fn effective_meta(config: &mut Configuration, definition: &Definition, ancestors: &[&Resource]) -> Table {
+/// The effective meta attributes (C3.1), and the source of `globally-unique` among them.
+pub(super) fn effective_meta(
+    config: &mut Configuration,
+    definition: &Definition,
+    ancestors: &[&Resource],
+) -> (Table, UniquenessSource) {
     let input = definition.agent.visible_in(config.rule_input());
     let (cib, recheck) = (&config.cib, &mut config.recheck);
     let mut meta = definition.attributes.clone();
@@ -117,10 +122,16 @@ fn effective_meta(config: &mut Configuration, definition: &Definition, ancestors
     }
     meta.fill_from(&inherited);
     add_values(cib, &config.resource_defaults, SetKind::Meta, &input, recheck, &mut meta);
+    // The parent's table also has the implied value (C5.3).
+    let source = if meta.contains("globally-unique") {
+        UniquenessSource::Configured
+    } else {
+        UniquenessSource::Implied
+    };
     if let Some(parent) = ancestors.first() {
         meta.fill_from(&parent.meta);
     }
-    meta
+    (meta, source)
 }
 
 fn multiple_active(text: Option<&str>) -> MultipleActive {

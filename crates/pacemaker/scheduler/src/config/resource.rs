@@ -43,6 +43,15 @@ pub struct GroupSettings {
     pub colocated: bool,
 }
 
+/// Where a resource's value of `globally-unique` comes from (C4.2), in ascending order of precedence.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum UniquenessSource {
+    /// The default, which depends on `clone-node-max`.
+    Implied,
+    /// The resource, its template, an ancestor or the resource defaults.
+    Configured,
+}
+
 /// C5.1.
 #[derive(Debug, Clone, Copy)]
 pub struct CloneSettings {
@@ -50,10 +59,8 @@ pub struct CloneSettings {
     pub node_max: u32,
     pub promoted_max: u32,
     pub promoted_node_max: u32,
-    /// Whether `globally-unique` is set, rather than implied (C4.2).
-    pub uniqueness_is_configured: bool,
-    /// Whether an agent has made the clone anonymous (C4.3).
-    pub is_forced_anonymous: bool,
+    /// Set if an agent has made the clone anonymous, to the reason why its primitive would have been unique (C4.3).
+    pub(super) overruled_uniqueness: Option<UniquenessSource>,
     pub ordered: bool,
 }
 
@@ -110,6 +117,7 @@ pub struct Resource {
     pub fixed_parameters: Option<Arc<Table>>,
     pub is_orphan: bool,
     pub is_unique: bool,
+    pub(super) uniqueness_source: UniquenessSource,
     /// Set for a promotable clone, but not for its descendants.
     pub is_promotable: bool,
     pub is_fence_device: bool,

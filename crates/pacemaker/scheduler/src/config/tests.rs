@@ -71,6 +71,37 @@ fn a_systemd_member_is_not_promotable_and_makes_its_clone_anonymous() {
     assert!(!resource(&config, "c").is_unique);
 }
 
+/// C4.3.
+#[test]
+fn the_uniqueness_of_an_invalid_member_decides_whether_its_clone_becomes_anonymous() {
+    for (of_clone, of_unit, expected) in
+        [("true", "false", [true, true, true]), ("false", "true", [false, false, true])]
+    {
+        let sets = meta("promotable", "true") + &meta("globally-unique", of_clone);
+        let unit = format!(
+            "<primitive id='unit' class='systemd' type='x'>{}</primitive>",
+            meta("globally-unique", of_unit)
+        );
+        let primitive = DUMMY.replace("/>", &format!(">{}</primitive>", meta("globally-unique", "true")));
+        let config =
+            configured(&format!("<clone id='c'>{sets}<group id='g'>{unit}{primitive}</group></clone>"), "");
+        assert_eq!(["c", "p:0", "p:1"].map(|id| resource(&config, id).is_unique), expected);
+    }
+}
+
+/// C4.3.
+#[test]
+fn a_member_whose_template_is_marked_unique_stays_so_beside_a_systemd_member() {
+    let (unique, node_max) = (meta("globally-unique", "true"), meta("clone-node-max", "2"));
+    let resources = format!(
+        "<template id='t' class='ocf' provider='pacemaker' type='Dummy'>{unique}</template>\
+         <clone id='c'>{node_max}<group id='g'>\
+         <primitive id='unit' class='systemd' type='x'/><primitive id='p' template='t'/></group></clone>"
+    );
+    let config = configured(&resources, "");
+    assert_eq!(["c", "p:0", "p:1"].map(|id| resource(&config, id).is_unique), [false, true, true]);
+}
+
 /// E2.4 and E2.6.
 #[test]
 fn a_replica_has_a_container_an_address_a_connection_and_an_instance() {

@@ -3,12 +3,12 @@
 use std::cmp::Reverse;
 
 use base::Score;
-use cib_model::nvset::{self, SetKind};
 use cib_model::status::ResourceHistory;
 use xml::{Document, Element};
 
 use super::definition::{Templates, is_connection_agent};
 use super::draft::{self, Draft};
+use super::resource::UniquenessSource;
 use super::{Configuration, Definition, NodeKind, Resource, bundle, nodes, section};
 use crate::{Level, ResourceIdx, Topic};
 
@@ -149,21 +149,12 @@ pub(super) fn insert(
 /// Decides which parts stay unique when a clone that had to become anonymous gets another instance (C4.3).
 fn limit_uniqueness(config: &mut Configuration, parent: ResourceIdx) {
     let parent = &config.resources[parent];
-    let clone = parent.as_clone().filter(|clone| clone.is_forced_anonymous);
-    let (Some(clone), &[.., previous, newest]) = (clone, &parent.children[..]) else { return };
-    let is_explicit = |part: ResourceIdx| {
-        let owners = config.lineage(part).filter_map(|owner| config.resources[owner].definition.element);
-        let mut pairs = owners.flat_map(|owner| nvset::own_pairs(config.cib.element(owner), SetKind::Meta));
-        clone.uniqueness_is_configured || pairs.any(|pair| pair.is_named("globally-unique"))
-    };
-    let is_overruled = |part: ResourceIdx| {
-        let resource = &config.resources[part];
-        !resource.is_unique
-            && resource.meta.get("globally-unique").is_some_and(base::is_true)
-            && is_explicit(part)
-    };
-    let mut anonymous: Vec<_> = config.subtree(newest).filter(|part| !is_explicit(*part)).collect();
-    if clone.uniqueness_is_configured || config.subtree(newest).any(is_overruled) {
+    let overruled = parent.as_clone().and_then(|clone| clone.overruled_uniqueness);
+    let (Some(overruled), &[.., previous, newest]) = (overruled, &parent.children[..]) else { return };
+    let is_implied =
+        |part: &ResourceIdx| config.resources[*part].uniqueness_source == UniquenessSource::Implied;
+    let mut anonymous: Vec<_> = config.subtree(newest).filter(is_implied).collect();
+    if overruled == UniquenessSource::Configured {
         anonymous.extend(config.subtree(previous));
     }
     for part in anonymous {
