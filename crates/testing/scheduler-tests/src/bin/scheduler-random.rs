@@ -12,7 +12,7 @@ use xml::Document;
 
 const USAGE: &str = "\
 scheduler-random [--seeds N] [--first SEED] [--steps N] [--reference PROGRAM] [--keep DIR] [--small]
-                 [--rules | --inputs DIR [--mutate]]
+                 [--rules | --clone-meta | --inputs DIR [--mutate]]
 
   --seeds N       number of histories (100)
   --first SEED    seed of the first history (1)
@@ -20,6 +20,7 @@ scheduler-random [--seeds N] [--first SEED] [--steps N] [--reference PROGRAM] [-
   --reference P   crm_simulate to compare with (RELEVO_REFERENCE_CRM_SIMULATE, /usr/sbin/crm_simulate)
   --keep DIR      write inputs whose answers differ, and the differences, to this directory
   --rules         configurations with many rules, at many dates
+  --clone-meta    meta attributes of clones also on primitives, groups, templates and in rsc_defaults
   --inputs DIR    start from each .xml of this directory instead, once for each seed
   --mutate        start from a changed copy of one of these inputs, another one for each seed
   --record FILE   write digests of the reference's answers, by our own histories, to this file
@@ -43,6 +44,7 @@ struct Args {
     inputs: Option<PathBuf>,
     mutate: bool,
     rules: bool,
+    clone_meta: bool,
     record: Option<PathBuf>,
 }
 
@@ -69,6 +71,7 @@ fn parse() -> Result<Args, lexopt::Error> {
         inputs: None,
         mutate: false,
         rules: false,
+        clone_meta: false,
         record: None,
     };
     let mut parser = lexopt::Parser::from_env();
@@ -88,6 +91,7 @@ fn parse() -> Result<Args, lexopt::Error> {
             Long("inputs") => args.inputs = Some(parser.value()?.into()),
             Long("mutate") => args.mutate = true,
             Long("rules") => args.rules = true,
+            Long("clone-meta") => args.clone_meta = true,
             Long("small") => args.small = true,
             _ => return Err(arg.unexpected()),
         }
@@ -152,6 +156,7 @@ impl Count {
 enum Starts {
     Random,
     Ruled,
+    CloneMeta,
     Given(Vec<(String, Document)>),
     Mutated(Pool),
 }
@@ -160,6 +165,7 @@ impl Starts {
     fn new(args: &Args) -> std::io::Result<Starts> {
         Ok(match (&args.inputs, args.mutate) {
             (None, _) if args.rules => Starts::Ruled,
+            (None, _) if args.clone_meta => Starts::CloneMeta,
             (None, _) => Starts::Random,
             (Some(dir), false) => Starts::Given(inputs(dir)?),
             (Some(dir), true) => Starts::Mutated(Pool::new(inputs(dir)?)),
@@ -172,6 +178,7 @@ impl Starts {
         let made = match self {
             Starts::Random => Start::random(seed),
             Starts::Ruled => Start::ruled(seed),
+            Starts::CloneMeta => Start::with_clone_meta(seed),
             Starts::Given(all) => return all.iter().cloned().map(named).collect(),
             Starts::Mutated(pool) => return pool.mutated(seed).map(named).into_iter().collect(),
         };

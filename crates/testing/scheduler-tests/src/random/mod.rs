@@ -3,6 +3,7 @@
 //! A seed determines a configuration, in which every feature occurs occasionally, and a history: Pacemaker's own simulated
 //! executions, with failures and configuration changes in between. Each step is an input to both schedulers.
 
+mod clone_meta;
 mod compare;
 mod config;
 mod constraints;
@@ -66,6 +67,14 @@ impl Start {
     /// As [`Start::random`].
     pub fn ruled(seed: u64) -> Result<Start, XmlError> {
         ruled::ruled(seed).map(|(cib, date)| Start { cib, date })
+    }
+
+    /// The random configuration of a seed, with the meta attributes of clones also on other resources and in the defaults.
+    ///
+    /// # Errors
+    /// As [`Start::random`].
+    pub fn with_clone_meta(seed: u64) -> Result<Start, XmlError> {
+        clone_meta::cib(seed).map(Start::given)
     }
 }
 

@@ -6,6 +6,8 @@
 //! ```text
 //! cargo xtask scheduler-random --reference PROGRAM --source TEXT --seeds 250 --steps 4 --record random-answers.txt
 //! cargo xtask scheduler-random --reference PROGRAM --source TEXT --seeds 250 --steps 2 --record ruled-answers.txt --rules
+//! cargo xtask scheduler-random --reference PROGRAM --source TEXT --seeds 250 --steps 2 --record clone-meta-answers.txt \
+//!     --clone-meta
 //! cargo xtask scheduler-random --reference PROGRAM --source TEXT --seeds 400 --steps 2 --record mutated-answers.txt \
 //!     --inputs SUITE/xml --mutate
 //! ```
@@ -74,6 +76,14 @@ fn transitions_with_rules_match_the_reference() {
     let answers = answers(include_str!("ruled-answers.txt"));
     let start = |seed| Start::ruled(seed).unwrap_or_else(|e| panic!("seed {seed}: {e}"));
     all_equal((1..=250).map(|seed| history(&answers, seed, start(seed), 2)), 400);
+}
+
+/// The meta attributes of clones on other resources and in the defaults.
+#[test]
+fn transitions_with_clone_meta_attributes_match_the_reference() {
+    let answers = answers(include_str!("clone-meta-answers.txt"));
+    let start = |seed| Start::with_clone_meta(seed).unwrap_or_else(|e| panic!("seed {seed}: {e}"));
+    all_equal((1..=250).map(|seed| history(&answers, seed, start(seed), 2)), answers.len());
 }
 
 /// Suite inputs with mutated values, options, histories and constraints. Rejections are compared too.
