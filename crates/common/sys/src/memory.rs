@@ -2,27 +2,31 @@
 
 use crate::{Result, check};
 
-/// Locks memory (mlockall). Each page stays resident once touched, and the program's code is loaded immediately, so that a
+/// Locks memory (mlockall). Each page stays resident once touched, and the whole program is loaded immediately, so that a
 /// code path first taken in an emergency needs no disk access. Untouched parts of large buffers, such as the IPC rings, cost
 /// nothing.
 pub fn lock_all() -> Result<()> {
     use rustix::mm::{MlockAllFlags, mlockall};
     mlockall(MlockAllFlags::CURRENT | MlockAllFlags::FUTURE | MlockAllFlags::ONFAULT)?;
+    lock_program()
+}
+
+/// Loads and locks the code and the constants of the program and its libraries.
+fn lock_program() -> Result<()> {
     let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
-    for (start, end) in maps.lines().filter_map(code_range) {
-        // SAFETY: only reads pages of an existing mapping. If the range has since been unmapped, or the kernel is too old,
-        // the call fails and the pages are loaded on demand.
-        let _ = unsafe { libc::madvise(start as *mut libc::c_void, end - start, libc::MADV_POPULATE_READ) };
+    for (start, end) in maps.lines().filter_map(program_range) {
+        // SAFETY: the contents of the memory do not change. If the range has since been unmapped, the call fails.
+        check(unsafe { libc::mlock(start as *const libc::c_void, end - start) })?;
     }
     Ok(())
 }
 
-/// Start and end of an executable file mapping, from a line of /proc/PID/maps.
-fn code_range(line: &str) -> Option<(usize, usize)> {
+/// Start and end of a readable, private file mapping, from a line of /proc/PID/maps.
+fn program_range(line: &str) -> Option<(usize, usize)> {
     let mut words = line.split_whitespace();
     let (range, rights) = (words.next()?, words.next()?);
     let path = words.nth(3)?;
-    if !rights.starts_with("r-x") || !path.starts_with('/') {
+    if !rights.starts_with('r') || !rights.ends_with('p') || !path.starts_with('/') {
         return None;
     }
     let (start, end) = range.split_once('-')?;
@@ -69,13 +73,31 @@ mod tests {
     use super::*;
 
     #[test]
-    fn code_ranges_are_found() {
+    fn program_ranges_are_found() {
         let line = "55d000-56e000 r-xp 0000 fd:00 12 /usr/bin/x";
-        assert_eq!(code_range(line), Some((0x55d000, 0x56e000)));
-        assert_eq!(code_range("55d000-56e000 rw-p 0000 fd:00 12 /usr/bin/x"), None);
-        assert_eq!(code_range("7ff000-800000 r-xp 0000 00:00 0 [vdso]"), None);
+        assert_eq!(program_range(line), Some((0x55d000, 0x56e000)));
+        assert_eq!(program_range(&line.replace("r-xp", "r--p")), Some((0x55d000, 0x56e000)));
+        assert_eq!(program_range(&line.replace("r-xp", "---p")), None);
+        assert_eq!(program_range("55d000-56e000 rw-s 0000 fd:00 12 /dev/shm/ring"), None);
+        assert_eq!(program_range("7ff000-800000 r-xp 0000 00:00 0 [vdso]"), None);
         let maps = std::fs::read_to_string("/proc/self/maps").unwrap();
-        assert!(maps.lines().filter_map(code_range).count() > 0);
+        assert!(maps.lines().filter_map(program_range).count() > 0);
+    }
+
+    #[test]
+    fn every_page_of_a_locked_program_is_resident() {
+        if lock_program().is_err() {
+            test_support::skip!("no right to lock memory");
+            return;
+        }
+        let program = std::env::current_exe().unwrap().display().to_string();
+        let smaps = std::fs::read_to_string("/proc/self/smaps").unwrap();
+        let mappings: Vec<&str> = smaps.split(&program).skip(1).collect();
+        assert!(mappings.len() > 1);
+        for mapping in mappings {
+            let field = |name| mapping.lines().find_map(|line| line.strip_prefix(name)).unwrap().trim();
+            assert_eq!(field("Rss:"), field("Size:"));
+        }
     }
 
     #[test]
