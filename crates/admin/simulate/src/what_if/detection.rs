@@ -21,8 +21,8 @@ pub fn timeout(detection: &Detection) -> String {
             "shortened because fencing is disabled and only virtual IPs can move"
         }
         TimeoutReason::Default => {
-            "the default; it is shortened only while Pacemaker runs on all members, fencing is disabled and all \
-             resources are virtual IPs"
+            "the default; it is shortened only while Pacemaker runs on all members, fencing is disabled and only \
+             virtual IPs can move"
         }
         TimeoutReason::OtherClients => "the default, because a program other than Pacemaker uses Corosync",
         TimeoutReason::UpstreamMember => {
