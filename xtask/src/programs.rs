@@ -191,11 +191,33 @@ impl Outcome {
 /// Runs each program once, `at_a_time` in parallel. Their output is saved in `target/tests`.
 pub fn run(programs: Vec<Program>, at_a_time: usize, scope: Scope) -> (Count, Result<(), String>) {
     let outcome = Mutex::new(Outcome::default());
-    side_by_side(programs, at_a_time, |program| {
-        let run = run_one(&program.name, program.command(scope));
+    side_by_side(programs.into_iter().enumerate().collect(), at_a_time, |(index, program)| {
+        let command = program.command(scope);
+        // A lab has its own directories, and removes them.
+        let run = if program.is_lab {
+            run_one(&program.name, command)
+        } else {
+            run_in_scratch(&program.name, command, index)
+        };
         outcome.lock().unwrap_or_else(PoisonError::into_inner).add(&run);
     });
     outcome.into_inner().unwrap_or_else(PoisonError::into_inner).finish()
+}
+
+/// Gives a program a directory for temporary files and shadow CIBs, and removes it afterwards. It is not in the checkout,
+/// whose path may be too long for a socket.
+fn run_in_scratch(name: &str, mut command: Command, index: usize) -> Run {
+    let scratch = std::env::temp_dir().join(format!("relevo-{}-{index}", std::process::id()));
+    let describe = |error: std::io::Error| format!("{name}: {}: {error}", scratch.display());
+    if let Err(error) = std::fs::create_dir(&scratch) {
+        return Run { count: Count::default(), fault: Some(describe(error)) };
+    }
+    command.env("TMPDIR", &scratch).env("CIB_shadow_dir", &scratch);
+    let run = run_one(name, command);
+    if let Err(error) = std::fs::remove_dir_all(&scratch) {
+        eprintln!("cannot remove the temporary files of {}", describe(error));
+    }
+    run
 }
 
 /// Runs the examples in the documentation.
