@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::common::{Cluster, cluster};
+use crate::common::{Cluster, cluster_with_own_agents};
 
 /// Like the agents for SAP HANA, this one keeps its role in a transient attribute, and sets its score only when it starts.
 /// `/run/script.RESOURCE.ACTION` is run first if it exists.
@@ -35,16 +35,12 @@ const NODES: [&str; 2] = ["nodo1", "nodo2"];
 
 /// A cluster with the agent, which prefers to be promoted on nodo1.
 fn cluster_with_agent(name: &str, nodes: u8) -> Option<Cluster> {
-    const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
-    if !test_support::has_upstream(&[AGENTS]) {
-        return None;
-    }
-    let c = cluster(name, nodes)?;
+    let c = cluster_with_own_agents(name, nodes)?;
     c.ok("nodo1", "pcs resource delete CLUSTER_IP");
     for n in 1..=nodes {
         let install = format!(
-            "mkdir /run/ocf; cat >/run/ocf/Roles <<'END'\n{AGENT}\nEND\nchmod 755 /run/ocf/Roles; \
-             mount --bind /run/ocf {AGENTS}; touch /run/calls /run/notifications; echo {} >/run/score",
+            "cat >/run/ocf/Roles <<'END'\n{AGENT}\nEND\nchmod 755 /run/ocf/Roles; \
+             touch /run/calls /run/notifications; echo {} >/run/score",
             100 / n
         );
         c.ok(&format!("nodo{n}"), &install);

@@ -1,6 +1,6 @@
 //! Common first mistakes lead to their fix, and the log has what a post-mortem needs.
 
-use crate::common::{PASSWORD, cluster, machines};
+use crate::common::{PASSWORD, cluster_with_own_agents, machines};
 
 #[test]
 fn mistakes_during_setup_are_named() {
@@ -54,11 +54,13 @@ fn mistakes_during_setup_are_named() {
 
 #[test]
 fn the_log_has_changed_values_and_each_failure_once() {
-    let Some(c) = cluster("post-mortem", 2) else { return };
+    let Some(c) = cluster_with_own_agents("post-mortem", 2) else { return };
+    c.everywhere("printf '#!/bin/sh\\ncase $1 in start) sleep 9;; monitor) exit 7;; esac\\n' >/run/ocf/slow");
+    c.everywhere("chmod 755 /run/ocf/slow");
     for line in [
         "pcs resource create vip ocf:heartbeat:IPaddr2 ip=172.31.0.101",
         "pcs constraint location add pinned vip nodo1.example.com INFINITY",
-        "pcs resource create slow ocf:pacemaker:Dummy op_sleep=2 op start timeout=1s",
+        "pcs resource create slow ocf:heartbeat:slow --force op start timeout=1s",
         "crm_resource --wait",
         "pcs property set maintenance-mode=true",
         "crm_resource --wait",

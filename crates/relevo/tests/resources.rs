@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::common::{Cluster, cluster};
+use crate::common::{Cluster, cluster, cluster_with_own_agents};
 
 const LOG: &str = "/var/log/pacemaker/pacemaker.log";
 
@@ -398,16 +398,10 @@ fn pacemakerd_is_stopped_and_started_by_its_options() {
 /// twice.
 #[test]
 fn a_start_that_outlives_pacemakerd_is_waited_for() {
-    const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
-    if !test_support::has_upstream(&[AGENTS]) {
-        return;
-    }
-    let Some(c) = cluster("outlived", 2) else { return };
+    let Some(c) = cluster_with_own_agents("outlived", 2) else { return };
     let script = "#!/bin/sh\ncase $1 in start) sleep 5; touch /run/runs;; stop) rm -f /run/runs;; \
         monitor) test -e /run/runs || exit 7;; esac\n";
-    c.everywhere(&format!(
-        "mkdir /run/ocf; printf '%s' '{script}' > /run/ocf/slow; chmod 755 /run/ocf/slow; mount --bind /run/ocf {AGENTS}"
-    ));
+    c.everywhere(&format!("printf '%s' '{script}' > /run/ocf/slow; chmod 755 /run/ocf/slow"));
     c.ok("nodo1", "pcs resource create r ocf:heartbeat:slow --force; pcs constraint location r prefers nodo1.example.com");
     c.until("it starts", |c| c.run("nodo1", "ps ax").1.contains("heartbeat/slow start"));
     c.ok("nodo1", "crm_resource --ban -r r --node nodo1.example.com");
@@ -432,14 +426,8 @@ esac"#;
 /// As in Pacemaker 2.1.5 with the same agent, these results move nothing and do not count as failures on any node.
 #[test]
 fn not_every_bad_result_is_a_failure() {
-    const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
-    if !is_installed("heartbeat/Dummy") {
-        return;
-    }
-    let Some(c) = cluster("lenient", 2) else { return };
-    c.everywhere(&format!(
-        "mkdir /run/ocf; mount --bind /run/ocf {AGENTS}; cat >/run/ocf/odd <<'END'\n{SCRIPTED}\nEND\nchmod 755 /run/ocf/odd"
-    ));
+    let Some(c) = cluster_with_own_agents("lenient", 2) else { return };
+    c.everywhere(&format!("cat >/run/ocf/odd <<'END'\n{SCRIPTED}\nEND\nchmod 755 /run/ocf/odd"));
     let create =
         |words: &str| c.ok("nodo1", &format!("pcs resource create {words} --force && pcs status wait"));
     let runs = |node: &str, name: &str| c.run(node, &format!("test -e /run/on.{name}")).0 == 0;
@@ -480,12 +468,7 @@ fn not_every_bad_result_is_a_failure() {
 /// A resource with a broken agent is deleted with its history, so its state is unknown.
 #[test]
 fn a_deleted_resource_with_a_broken_agent_lets_the_cluster_settle() {
-    const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
-    if !test_support::has_upstream(&[AGENTS]) {
-        return;
-    }
-    let Some(c) = cluster("broken", 2) else { return };
-    c.everywhere(&format!("mkdir /run/ocf; mount --bind /run/ocf {AGENTS}"));
+    let Some(c) = cluster_with_own_agents("broken", 2) else { return };
     let script = "#!/bin/sh\\ncase $1 in start) touch /run/on;; stop) rm -f /run/on;; monitor) test -e /run/on || exit 7;; esac\\n";
     let decisions = || -> u32 {
         let all = c.everywhere(&format!("grep -c 'Calculating transition' {LOG}"));

@@ -51,10 +51,11 @@ mod tests {
 
     #[test]
     fn unknown_hosts_have_no_address_and_known_ones_keep_theirs() {
-        let found = addresses(["no-such-host.invalid", "localhost", "192.0.2.7", "::1", "-h"]).unwrap();
-        assert!(found["no-such-host.invalid"].is_empty());
+        // The C library answers for these without /etc/hosts or a name server. Only it can parse "127.1".
+        let found = addresses(["empty..label", "127.1", "192.0.2.7", "::1", "-h"]).unwrap();
+        assert!(found["empty..label"].is_empty());
         assert!(found["-h"].is_empty());
-        assert!(found["localhost"].iter().all(IpAddr::is_loopback) && !found["localhost"].is_empty());
+        assert_eq!(found["127.1"], [IpAddr::from([127, 0, 0, 1])]);
         assert_eq!(found["192.0.2.7"], ["192.0.2.7".parse::<IpAddr>().unwrap()]);
         assert_eq!(address("::1").unwrap(), ["::1".parse::<IpAddr>().unwrap()]);
     }

@@ -50,6 +50,24 @@ pub fn cluster(name: &str, nodes: u8) -> Option<Cluster> {
     cluster_over(name, nodes, "transport udp")
 }
 
+/// A cluster whose nodes take the agents of `ocf:heartbeat` from their empty directory `/run/ocf`.
+pub fn cluster_with_own_agents(name: &str, nodes: u8) -> Option<Cluster> {
+    const AGENTS: &str = "/usr/lib/ocf/resource.d/heartbeat";
+    let c = cluster(name, nodes)?;
+    let make_mount_point = format!(
+        "test -d {AGENTS} || {{ mkdir -p /run/layer{AGENTS} && \
+         mount -t overlay -o lowerdir=/run/layer/usr/lib:/usr/lib agents /usr/lib; }}"
+    );
+    for node in (1..=nodes).map(|n| format!("nodo{n}")) {
+        if c.run(&node, &make_mount_point).0 != 0 {
+            test_support::skip!("needs {AGENTS}, or the right to mount an overlay");
+            return None;
+        }
+        c.ok(&node, &format!("mkdir /run/ocf && mount --bind /run/ocf {AGENTS}"));
+    }
+    Some(c)
+}
+
 /// Machines that belong to no cluster yet; `None` without namespaces.
 pub fn machines(name: &str, nodes: u8) -> Option<Cluster> {
     machines_with(name, nodes, lab::Stack::Relevo)
