@@ -42,6 +42,22 @@ fn the_short_timeouts_end_with_the_first_resource_that_is_not_a_virtual_ip() {
     wait_for_timeout(&c, 500, "configured");
 }
 
+/// The kernel's own retry would make the briefest loss of carrier outlast the short token timeout.
+#[test]
+fn address_resolution_starts_again_when_the_carrier_returns() {
+    let Some(c) = cluster_over("carrier", 2, "") else { return };
+    wait_for_timeout(&c, 500, "virtual-ips-only");
+    c.ok("nodo2", "echo 600000 >/proc/sys/net/ipv4/neigh/eth0/retrans_time_ms");
+    c.lab.cut("nodo2").unwrap();
+    c.until("the carrier is lost", |c| c.ok("nodo2", "ip link show eth0").contains("NO-CARRIER"));
+    // No host of the lab has this address, so no answer can complete the entry.
+    c.ok("nodo2", "bash -c 'echo >/dev/udp/172.31.0.77/9'");
+    let is_waiting = |c: &Cluster| c.ok("nodo2", "ip neigh show 172.31.0.77").contains("INCOMPLETE");
+    assert!(is_waiting(&c));
+    c.lab.heal("nodo2").unwrap();
+    c.until("the lost request is no longer waited for", |c| !is_waiting(c));
+}
+
 /// A router or a firewall may answer "host unreachable" for a moment; only a closed port proves that a node is gone.
 #[test]
 fn an_unreachable_host_gets_the_whole_token_timeout() {

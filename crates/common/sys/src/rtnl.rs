@@ -270,6 +270,24 @@ impl Rtnl {
         let replies = self.0.request(Message::new(libc::RTM_GETNEIGH, DUMP, &[0; NEIGHBOUR_BYTES]))?;
         Ok(replies.iter().filter_map(parse_neighbour).collect())
     }
+
+    /// Removes the unresolved neighbours of an interface, so that the next packet to each sends a new request at once.
+    pub fn forget_unresolved(&mut self, index: u32) -> Result<()> {
+        for neighbour in self.neighbours()? {
+            if neighbour.index == index && neighbour.state == libc::NUD_INCOMPLETE {
+                let (family, bytes) = family_and_bytes(neighbour.ip);
+                let mut body = [0; NEIGHBOUR_BYTES];
+                body[0] = family;
+                body[4..8].copy_from_slice(&index.to_ne_bytes());
+                let message = Message::new(libc::RTM_DELNEIGH, libc::NLM_F_ACK, &body);
+                match self.0.request(message.attribute(libc::NDA_DST, &bytes)) {
+                    Ok(_) | Err(Errno::NOENT) => {}
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        Ok(())
+    }
 }
 
 /// Follows changes of addresses and links.

@@ -153,6 +153,14 @@ impl Daemon {
     pub(crate) fn note_address_changes(&mut self) {
         let now_ms = sys::clock::monotonic_ms();
         for change in self.watcher.as_mut().and_then(|watcher| watcher.changes().ok()).unwrap_or_default() {
+            if let Change::Link(link) = &change
+                && link.is_running()
+                && self.pacemaker.wants_short_timeouts()
+            {
+                // Without carrier the kernel forgets its neighbours, and it repeats a lost ARP request only after a second,
+                // which is longer than the short token timeout. If this fails, that retry remains.
+                let _ = Rtnl::open().and_then(|mut kernel| kernel.forget_unresolved(link.index));
+            }
             self.vanished.note(now_ms, &change);
             self.interface_check_ms.get_or_insert(now_ms + SETTLE_MS);
         }
