@@ -86,10 +86,12 @@ mod tests {
 
     #[test]
     fn every_page_of_a_locked_program_is_resident() {
-        if lock_program().is_err() {
+        let locked = lock_program();
+        if matches!(locked, Err(crate::Errno::PERM | crate::Errno::NOMEM)) {
             test_support::skip!("no right to lock memory");
             return;
         }
+        locked.unwrap();
         let program = std::env::current_exe().unwrap().display().to_string();
         let smaps = std::fs::read_to_string("/proc/self/smaps").unwrap();
         let mappings: Vec<&str> = smaps.split(&program).skip(1).collect();
