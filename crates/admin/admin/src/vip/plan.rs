@@ -257,7 +257,7 @@ fn notes(layout: &Layout<'_>, has_fencing: bool) -> Vec<String> {
         notes.push(format!(
             "A node that stalls for {FAST_TOKEN_MS} ms, as during a snapshot or a live migration, counts as failed. This applies \
              to all resources of the cluster. To end it: {}",
- status::Remedy::ResetTokenTimeout
+            status::Remedy::ResetTokenTimeout
         ));
     }
     if !has_fencing {
