@@ -5,6 +5,7 @@
 mod boolean;
 pub mod diff;
 mod exit;
+mod fence_action;
 mod integer;
 mod interval;
 pub mod iso8601;
@@ -13,6 +14,7 @@ mod nearest;
 mod node_id;
 mod ocf;
 mod op_status;
+mod role;
 mod score;
 mod secret;
 pub mod shell;
@@ -20,6 +22,7 @@ mod task;
 
 pub use boolean::{is_true, parse_bool};
 pub use exit::{CibError, ExitCode};
+pub use fence_action::FenceAction;
 pub use integer::leading_int;
 pub use interval::{configured_interval_ms, parse_interval_ms, parse_ms, scheduler_interval_ms};
 pub use limits::{MAX_FILE_BYTES, MAX_STREAM_BYTES};
@@ -27,6 +30,7 @@ pub use nearest::nearest;
 pub use node_id::NodeId;
 pub use ocf::OcfExit;
 pub use op_status::OpStatus;
+pub use role::Role;
 pub use score::{INFINITY, Score};
 pub use secret::{
     HIDDEN_VALUE, embedded_secrets, hide_embedded_secrets, is_password_name, is_secret_name,

@@ -17,7 +17,6 @@ pub mod observed;
 pub mod order;
 pub mod placement;
 mod recheck;
-mod role;
 mod schedule;
 mod state;
 
@@ -25,11 +24,11 @@ use base::iso8601::{Moment, Zone};
 use cib_model::text::parse_int;
 use xml::Document;
 
+pub use base::Role;
 pub use devices::{FenceDevice, fence_devices};
 pub use ids::{NodeIdx, ResourceIdx};
 pub use messages::{Level, Message, Messages, Topic};
 pub use recheck::Recheck;
-pub use role::Role;
 pub use schedule::{AgentCall, Schedule, schedule};
 pub use state::ClusterState;
 

@@ -2,8 +2,10 @@
 
 use std::fmt;
 
-/// A role, in ascending order. As a next role, `Unknown` means undecided.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+use serde::{Deserialize, Serialize};
+
+/// A role, in ascending order. As a next role, `Unknown` means undecided. Serialised as its name.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Role {
     #[default]
     Unknown,
@@ -24,16 +26,25 @@ impl Role {
             ("Slave", Role::Unpromoted),
             ("Master", Role::Promoted),
         ];
-        crate::config::keyword(text, &NAMES)
+        NAMES.iter().find(|(name, _)| name.eq_ignore_ascii_case(text)).map(|(_, role)| *role)
     }
 
-    pub fn as_str(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Role::Unknown => "Unknown",
             Role::Stopped => "Stopped",
             Role::Started => "Started",
             Role::Unpromoted => "Unpromoted",
             Role::Promoted => "Promoted",
+        }
+    }
+
+    /// The name before Pacemaker 2.1, which schemas older than 3.7 require.
+    pub const fn former_name(self) -> &'static str {
+        match self {
+            Role::Unpromoted => "Slave",
+            Role::Promoted => "Master",
+            Role::Unknown | Role::Stopped | Role::Started => self.as_str(),
         }
     }
 }
