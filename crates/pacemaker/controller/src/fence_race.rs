@@ -14,6 +14,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use base::{NodeId, OcfExit};
+use cib_model::nvset::{self, SetKind};
 use cib_model::status::{self, Activity, NodeState, Record, ResourceHistory};
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
@@ -222,26 +223,57 @@ fn running(cib: &Document, node: NodeId) -> BTreeSet<&str> {
     histories.filter(runs).filter_map(ResourceHistory::id).collect()
 }
 
-/// Whether the administrator has configured a fencing delay for one of the two nodes. It takes precedence.
+/// Whether the administrator has configured a fencing delay. It chooses the survivor, and a turn that is added to the other
+/// node's request would cancel it out, so that both nodes are powered off.
 fn has_configured_delay(env: &Env<'_>) -> bool {
     if env.options().interval_ms("priority-fencing-delay").is_some_and(|ms| ms > 0) && has_priority_delay(env)
     {
         return true;
     }
-    let resources = env.cib.root_element().path(&["configuration", "resources"]);
-    let all = resources.into_iter().flat_map(|resources| resources.descendants());
-    let is_delay = |pair: &Element<'_>| {
-        matches!(pair.attr("name"), Some("pcmk_delay_base" | "pcmk_delay_max"))
-            && pair.attr("value").is_some_and(delays_anybody)
-    };
-    all.filter(|element| element.attr("class") == Some("stonith"))
-        .any(|device| device.descendants().any(|e| is_delay(&e)))
+    device_parameters(env.cib).into_iter().any(|(name, value)| is_delay(name) && delays_anybody(value))
 }
 
-/// Accepts one delay or a per-node map (`n1:5s;n2:0`). An invalid duration is no delay.
+/// The parameters of all fence devices, including those from templates, references, groups and clones. Rules are ignored,
+/// because both nodes must reach the same result although their attributes and clocks differ.
+fn device_parameters(cib: &Document) -> Vec<(&str, &str)> {
+    let Some(resources) = cib.root_element().path(&["configuration", "resources"]) else { return Vec::new() };
+
+    let mut owners: Vec<Element<'_>> = Vec::new();
+    for primitive in resources.descendants().filter(|element| element.name() == "primitive") {
+        let template = primitive.attr("template").and_then(|id| resources.find_id(id));
+        if template.unwrap_or(primitive).attr("class") == Some("stonith") {
+            owners.extend(template);
+            owners.extend(std::iter::successors(Some(primitive), |element| element.parent()));
+            // The start operation registers the device with its own parameters.
+            let operations = template.into_iter().chain([primitive]).flat_map(|owner| owner.descendants());
+            owners.extend(operations.filter(|element| element.name() == "op"));
+        }
+    }
+
+    let sets = owners.into_iter().flat_map(|owner| nvset::sets(owner, SetKind::Instance));
+    let pairs = sets.filter_map(|set| set.resolved()).flat_map(|set| set.pairs());
+    // A reference may give another name to the value.
+    pairs
+        .filter_map(|pair| Some((pair.name().or(pair.resolved()?.name())?, pair.resolved()?.value()?)))
+        .collect()
+}
+
+/// Matches `pcmk_delay_base`, `pcmk_delay_max`, the standard `delay` of fence agents, and the names of other agents. A false
+/// match only results in upstream's behaviour.
+fn is_delay(parameter: &str) -> bool {
+    let name = parameter.to_ascii_lowercase().replace('-', "_");
+    name.contains("delay") || matches!(name.as_str(), "standby_wait" | "random_sleep_range")
+}
+
+/// Accepts one delay or a per-node map (`n1:5s;n2:0`). An invalid duration is no delay; a value that `cibsecret` hides may be
+/// one.
 fn delays_anybody(value: &str) -> bool {
-    let times = value.split([';', ' ', '\t']).filter_map(|part| part.rsplit(':').next());
-    times.filter_map(base::configured_interval_ms).any(|ms| ms > 0)
+    let mut times = value.split([';', ' ', '\t', '"']).filter_map(|part| part.rsplit(':').next());
+    value == "lrm://" || times.any(is_positive_duration)
+}
+
+fn is_positive_duration(text: &str) -> bool {
+    base::configured_interval_ms(text).is_some_and(|ms| ms > 0) || text.parse::<f64>().is_ok_and(|s| s > 0.0)
 }
 
 /// Whether the scheduler delays the fencing of one of the nodes. With equal priorities it delays neither, and both would be
@@ -330,16 +362,47 @@ mod tests {
         })
     }
 
+    fn has_delay(resources: &str) -> bool {
+        let text = format!("<cib><configuration><resources>{resources}</resources></configuration></cib>");
+        has_configured_delay(&env(&Document::parse(&text).unwrap(), 0))
+    }
+
+    fn parameter(name: &str, value: &str) -> String {
+        format!(
+            "<instance_attributes id='set'><nvpair id='pair' name='{name}' value='{value}'/></instance_attributes>"
+        )
+    }
+
+    fn device(content: &str) -> String {
+        format!("<primitive id='device' class='stonith'>{content}</primitive>")
+    }
+
+    #[test]
+    fn a_delay_counts_wherever_it_is_configured() {
+        for name in ["delay", "pcmk_delay_base", "pcmk_delay_max", "standby_wait"] {
+            let set = parameter(name, "5");
+            let service = format!("<primitive id='service' class='ocf'>{set}</primitive>");
+            for resources in [
+                device(&set),
+                device(&parameter(name, "lrm://")),
+                device(&format!("<operations><op name='start'>{set}</op></operations>")),
+                format!("<template id='t' class='stonith'>{set}</template><primitive template='t'/>"),
+                format!("<template id='t' class='stonith'/><primitive template='t'>{set}</primitive>"),
+                format!("<clone>{set}<group>{}</group></clone>", device("")),
+                device("<instance_attributes id-ref='set'/>") + &service,
+                device("<instance_attributes><nvpair id-ref='pair'/></instance_attributes>") + &service,
+            ] {
+                assert!(has_delay(&resources), "{resources}");
+            }
+            assert!(!has_delay(&(device("") + &service)), "{name}");
+            assert!(!has_delay(&device(&parameter(name, "0"))), "{name}");
+        }
+    }
+
     /// Relying on such a delay would fence immediately, and both nodes would be powered off.
     #[test]
     fn a_zero_delay_is_no_delay() {
-        let is_delayed = |value: &str| {
-            let text = format!(
-                "<cib><configuration><resources><primitive class='stonith'><nvpair name='pcmk_delay_base' \
-                 value='{value}'/></primitive></resources></configuration></cib>"
-            );
-            has_configured_delay(&env(&Document::parse(&text).unwrap(), 0))
-        };
+        let is_delayed = |value| has_delay(&device(&parameter("pcmk_delay_base", value)));
         assert_eq!(["5s", "5 Seconds", "n1:0;n2:5"].map(is_delayed), [true; 3]);
         assert_eq!(["0ms", "00", "n1:0;n2:0s", "five", "-5s"].map(is_delayed), [false; 5]);
     }
