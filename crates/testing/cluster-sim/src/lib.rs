@@ -20,8 +20,8 @@ use std::time::Duration;
 use base::NodeId;
 pub use cable_loss::{Parting, part};
 pub use cluster::{
-    Broken, ClusterReport, Fault, Load, Played, REMOTE_SEEDS, STATEFUL_SEEDS, WATCHDOG_SEEDS, play_scenario,
-    record_cluster, run_cluster, run_incidents, run_overlaps, run_tie,
+    Broken, ClusterReport, Fault, Fingerprint, Load, Played, REMOTE_SEEDS, STATEFUL_SEEDS, WATCHDOG_SEEDS,
+    play_scenario, record_cluster, run_cluster, run_incidents, run_overlaps, run_tie,
 };
 pub use options::{Options, QuorumKind};
 use random::Random;

@@ -2,11 +2,12 @@
 //! runs some whole clusters. `sim cluster SEED` replays a whole cluster with its Pacemaker daemons, and `sim cluster FROM
 //! TO` runs many. `sim record SEED DIRECTORY` writes a recording of each daemon, `sim scenario FILE` runs a scenario, and
 //! `sim load N` and `sim remotes N` measure a cluster with N resources or remote nodes. `sim overlaps FAULTS SEED` and
-//! `sim overlaps FAULTS FROM TO` run clusters whose faults overlap with slow actions.
+//! `sim overlaps FAULTS FROM TO` run clusters whose faults overlap with slow actions. `sim fingerprints FROM TO [FILE...]`
+//! prints a fingerprint of each seed in each kind of whole cluster, and of each scenario.
 
 use std::process::ExitCode;
 
-use cluster_sim::{Fault, Load, REMOTE_SEEDS, STATEFUL_SEEDS, WATCHDOG_SEEDS};
+use cluster_sim::{Fault, Fingerprint, Load, REMOTE_SEEDS, STATEFUL_SEEDS, WATCHDOG_SEEDS};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The number of rings that `--seeds` runs per whole cluster, which is much slower to simulate.
@@ -29,6 +30,12 @@ fn main() -> ExitCode {
         && kind == "overlaps"
     {
         return overlaps(faults, seeds);
+    }
+    if let [kind, from, to, files @ ..] = words.as_slice()
+        && kind == "fingerprints"
+        && let (Ok(from), Ok(to)) = (from.parse(), to.parse())
+    {
+        return fingerprints(from..to, files);
     }
     if let [kind, count] = words.as_slice()
         && let Ok(count) = count.parse()
@@ -71,7 +78,8 @@ fn main() -> ExitCode {
 fn usage() -> ExitCode {
     eprintln!(
         "usage: sim SEED | sim FROM TO | sim --seeds N | sim cluster SEED | sim cluster FROM TO | sim overlaps FAULTS SEED | \
-         sim overlaps FAULTS FROM TO | sim record SEED DIRECTORY | sim scenario FILE | sim load N | sim remotes N\n\
+         sim overlaps FAULTS FROM TO | sim record SEED DIRECTORY | sim scenario FILE | sim load N | sim remotes N | \
+         sim fingerprints FROM TO [FILE...]\n\
          FAULTS is `all`, or some of these with commas between them: {}",
         Fault::ALL.map(Fault::name).join(",")
     );
@@ -95,6 +103,34 @@ fn overlaps(faults: &str, seeds: &[String]) -> ExitCode {
         Ok([_, _]) => ExitCode::FAILURE,
         _ => usage(),
     }
+}
+
+fn fingerprints(seeds: std::ops::Range<u64>, files: &[String]) -> ExitCode {
+    for seed in seeds {
+        for first in [0, STATEFUL_SEEDS, REMOTE_SEEDS, WATCHDOG_SEEDS] {
+            print_fingerprint("cluster", first + seed, cluster);
+        }
+        print_fingerprint("overlaps", seed, |seed| cluster_sim::run_overlaps(seed, &Fault::ALL));
+        print_fingerprint("incidents", seed, cluster_sim::run_incidents);
+        print_fingerprint("tie", seed, cluster_sim::run_tie);
+    }
+
+    for file in files {
+        match std::fs::read_to_string(file) {
+            Ok(text) => print_fingerprint(file, 0, |seed| cluster_sim::play_scenario(&text, seed)),
+            Err(error) => {
+                eprintln!("{file}: {error}");
+                return ExitCode::FAILURE;
+            }
+        }
+    }
+    ExitCode::SUCCESS
+}
+
+fn print_fingerprint<T>(kind: &str, seed: u64, run: impl FnOnce(u64) -> Result<T, String>) {
+    let (fingerprint, outcome) = Fingerprint::of(|| run(seed));
+    let verdict = if outcome.is_ok() { "ok" } else { "FAILED" };
+    println!("{kind} {seed} {verdict} {fingerprint}");
 }
 
 fn replay(seed: u64) -> ExitCode {

@@ -90,10 +90,13 @@ impl Cluster {
             agents: None,
         };
         let state = cib::State { cib: cib::without_status(host.disk.cib.clone()), ..host.disk.clone() };
-        if let Some(tapes) = &mut self.tapes {
-            let (identity, config, state, started) = (&identity, &config, &state, &host.started);
-            let tape = Tape::start(&Origin { now, identity, config, state, started });
-            tapes.push(std::mem::replace(&mut host.tape, tape));
+        if self.tapes.is_some() || super::fingerprint::is_wanted() {
+            let origin =
+                Origin { now, identity: &identity, config: &config, state: &state, started: &host.started };
+            let previous = std::mem::replace(&mut host.tape, Tape::start(&origin));
+            if let Some(tapes) = &mut self.tapes {
+                tapes.push(previous);
+            }
         }
         host.pacemaker = Some(Pacemaker::new(now, identity, config, state, host.started.clone()));
         for (service, conn) in [CLIENT, ATTRIBUTE_CLIENT, FENCING_CLIENT] {

@@ -3,7 +3,7 @@
 use pacemaker_core::recording::{Origin, Recorder};
 use pacemaker_core::{Input, Now, Output};
 
-use super::cluster_of;
+use super::{cluster_of, fingerprint};
 
 /// The recording of one run of a Pacemaker daemon, or nothing.
 #[derive(Debug, Default)]
@@ -15,18 +15,23 @@ pub(super) struct Tape {
 impl Tape {
     pub fn start(origin: &Origin<'_>) -> Tape {
         let (recorder, text) = Recorder::start(origin, Default::default());
+        fingerprint::add(&text, false);
         Tape { recorder: Some(recorder), text }
     }
 
     pub fn input(&mut self, now: Now, input: &Input) {
         if let Some(recorder) = &mut self.recorder {
-            self.text.push_str(&recorder.input(now, input));
+            let line = recorder.input(now, input);
+            fingerprint::add(&line, false);
+            self.text.push_str(&line);
         }
     }
 
     pub fn output(&mut self, output: Option<&Output>) {
-        let line = self.recorder.as_mut().and_then(|recorder| recorder.output(output));
-        self.text.push_str(&line.unwrap_or_default());
+        if let Some(line) = self.recorder.as_mut().and_then(|recorder| recorder.output(output)) {
+            fingerprint::add(&line, matches!(output, Some(Output::Log(_) | Output::Note(_))));
+            self.text.push_str(&line);
+        }
     }
 }
 
