@@ -3,11 +3,12 @@
 //! TO` runs many. `sim record SEED DIRECTORY` writes a recording of each daemon, `sim scenario FILE` runs a scenario, and
 //! `sim load N` and `sim remotes N` measure a cluster with N resources or remote nodes. `sim overlaps FAULTS SEED` and
 //! `sim overlaps FAULTS FROM TO` run clusters whose faults overlap with slow actions. `sim fingerprints FROM TO [FILE...]`
-//! prints a fingerprint of each seed in each kind of whole cluster, and of each scenario.
+//! prints a fingerprint of each seed in each kind of whole cluster, and of each scenario. `sim search SPACE...` runs every
+//! sequence of events within some bounds, `sim histories FROM TO` runs long random ones, and `sim sequence` repeats one.
 
 use std::process::ExitCode;
 
-use cluster_sim::{Fault, Fingerprint, Load, REMOTE_SEEDS, STATEFUL_SEEDS, WATCHDOG_SEEDS};
+use cluster_sim::{Fault, Fingerprint, Load, REMOTE_SEEDS, STATEFUL_SEEDS, Setup, Space, WATCHDOG_SEEDS};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The number of rings that `--seeds` runs per whole cluster, which is much slower to simulate.
@@ -36,6 +37,13 @@ fn main() -> ExitCode {
         && let (Ok(from), Ok(to)) = (from.parse(), to.parse())
     {
         return fingerprints(from..to, files);
+    }
+    match words.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
+        ["search", names @ ..] => return search(names),
+        ["histories", from, to] => return histories(from, to),
+        ["sequence", nodes, "plain", steps @ ..] => return sequence(nodes, false, steps),
+        ["sequence", nodes, "promotable", steps @ ..] => return sequence(nodes, true, steps),
+        _ => {}
     }
     if let [kind, count] = words.as_slice()
         && let Ok(count) = count.parse()
@@ -79,7 +87,8 @@ fn usage() -> ExitCode {
     eprintln!(
         "usage: sim SEED | sim FROM TO | sim --seeds N | sim cluster SEED | sim cluster FROM TO | sim overlaps FAULTS SEED | \
          sim overlaps FAULTS FROM TO | sim record SEED DIRECTORY | sim scenario FILE | sim load N | sim remotes N | \
-         sim fingerprints FROM TO [FILE...]\n\
+         sim fingerprints FROM TO [FILE...] | sim search quick|full|SPACE... | sim histories FROM TO | \
+         sim sequence NODES plain|promotable STEP...\n\
          FAULTS is `all`, or some of these with commas between them: {}",
         Fault::ALL.map(Fault::name).join(",")
     );
@@ -102,6 +111,56 @@ fn overlaps(faults: &str, seeds: &[String]) -> ExitCode {
         Ok([from, to]) if many("clusters with overlapping faults", *from, *to, run) => ExitCode::SUCCESS,
         Ok([_, _]) => ExitCode::FAILURE,
         _ => usage(),
+    }
+}
+
+fn search(names: &[&str]) -> ExitCode {
+    let mut spaces = Vec::new();
+    for name in names {
+        let named = Space::QUICK.iter().chain(Space::FULL).find(|space| space.name == *name);
+        match (*name, named) {
+            ("quick", _) => spaces.extend(Space::QUICK),
+            ("full", _) => spaces.extend(Space::FULL),
+            (_, Some(space)) => spaces.push(space),
+            (_, None) => return usage(),
+        }
+    }
+    if spaces.is_empty() {
+        return usage();
+    }
+
+    let searches: Vec<(&Space, u32)> =
+        spaces.into_iter().flat_map(|space| [(space, 3), (space, 2)]).collect();
+    let run = |index: u64| {
+        let (space, nodes) = searches[index as usize];
+        let report = cluster_sim::search(space, nodes, |failure| println!("{failure}"))?;
+        let summary = format!("{} on {nodes} nodes: {report:?}", space.name);
+        if report.failures > 0 {
+            return Err(summary);
+        }
+        println!("{summary}");
+        Ok(())
+    };
+    if many("searches", 0, searches.len() as u64, run) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+fn histories(from: &str, to: &str) -> ExitCode {
+    let (Ok(from), Ok(to)) = (from.parse(), to.parse()) else { return usage() };
+    let run = |seed| cluster_sim::run_history(seed).map(drop);
+    if many("histories", from, to, run) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+fn sequence(nodes: &str, has_promotable: bool, steps: &[&str]) -> ExitCode {
+    let Ok(nodes) = nodes.parse() else { return usage() };
+    match cluster_sim::run_sequence(Setup { nodes, has_promotable }, &steps.join(" ")) {
+        Ok(log) => {
+            println!("{log}");
+            ExitCode::SUCCESS
+        }
+        Err(failure) => {
+            println!("{failure}");
+            ExitCode::FAILURE
+        }
     }
 }
 

@@ -26,6 +26,8 @@ pub(super) struct Checks {
     /// Pacemaker has just logged that the next answer is not known to be safe.
     pub next_answer_is_unsure: bool,
     pub shots: u32,
+    /// The number of times that a fence agent was asked to switch a node off.
+    pub attempts: u32,
     /// Nodes that are off because a device has switched them off.
     pub off: BTreeSet<NodeId>,
     /// Those that were fenced after their slot in the fence race, or at their own request.
@@ -171,6 +173,10 @@ impl Cluster {
     }
 
     pub(super) fn check_shot(&mut self, by: NodeId, target: NodeId) {
+        self.checks.attempts += 1;
+        if self.ledger.is_some() {
+            return self.check_fencing_is_needed(by, target);
+        }
         if !self.has_fencing {
             self.fail(format!("{} shoots {} without fencing", name(by), name(target)));
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::time::Duration;
 
-use base::NodeId;
+use base::{FenceAction, NodeId};
 use cib::{Operation, options};
 use xml::Document;
 
@@ -437,11 +437,18 @@ pub(crate) fn set_ticket(call: u32, ticket: &str, is_granted: bool) -> Option<Do
 
 fn modify(call: u32, section: &str, data: &str) -> Option<Document> {
     let data = Document::parse(data).ok()?;
-    let bits = options::CAN_CREATE;
-    let mut effect = cib::message::change("", call, Operation::Modify, Some(section), bits, Some(&data));
-    let root = effect.root();
-    effect.remove_attr(root, "cib_clientid");
-    Some(effect)
+    Some(change(call, Operation::Modify, Some(section), options::CAN_CREATE, &data))
+}
+
+/// `cibadmin --replace`.
+pub(crate) fn replace(call: u32, section: Option<&str>, data: &Document) -> Document {
+    change(call, Operation::Replace, section, 0, data)
+}
+
+fn change(call: u32, operation: Operation, section: Option<&str>, bits: u32, data: &Document) -> Document {
+    let mut request = cib::message::change("", call, operation, section, bits, Some(data));
+    request.remove_attr(request.root(), "cib_clientid");
+    request
 }
 
 /// `crm_resource --refresh`.
@@ -456,10 +463,19 @@ pub(crate) fn refresh_order(node: NodeId, resource: &str) -> Option<Document> {
 
 /// `pcs stonith fence`.
 pub(crate) fn fence_order(target: NodeId) -> Option<Document> {
+    fence_request(target, FenceAction::Reboot, 0)
+}
+
+/// `pcs stonith confirm`.
+pub(crate) fn confirmation(target: NodeId) -> Option<Document> {
+    fence_request(target, FenceAction::Off, fencer::options::MANUAL_ACK)
+}
+
+fn fence_request(target: NodeId, action: FenceAction, bits: u32) -> Option<Document> {
     let target = name(target);
     let text = format!(
-        "<stonith_command t='stonith-ng' st_op='st_fence' st_callid='1' st_callopt='0' st_timeout='60' \
-         st_clientname='stonith_admin'><st_calldata><stonith_api_fence st_target='{target}' st_device_action='reboot' \
+        "<stonith_command t='stonith-ng' st_op='st_fence' st_callid='1' st_callopt='{bits}' st_timeout='60' \
+         st_clientname='stonith_admin'><st_calldata><stonith_api_fence st_target='{target}' st_device_action='{action}' \
          st_timeout='60' st_tolerance='0'/></st_calldata></stonith_command>"
     );
     Document::parse(&text).ok()

@@ -71,6 +71,9 @@ impl Cluster {
                 _ => {}
             }
         }
+        if self.agents.hang_on.contains(&id) {
+            after = FOR_EVER;
+        }
         if is_to_fail {
             end = AgentEnd::Exits(1);
         }
@@ -195,6 +198,7 @@ impl Cluster {
             (action, target) if scripted.is_some_and(|device| device.does == Does::Nothing) => {
                 if let Some(target) = target {
                     self.tell(format!("{}: the device is dead: {action} of {}", name(id), name(target)));
+                    self.checks.attempts += 1;
                 }
                 let ended = Ended { end: End::Exited(1), ..end("") };
                 self.plan(after, Future::FenceAgentEnd { host: id, life, run, ended, off: None });
@@ -211,8 +215,9 @@ impl Cluster {
                         _ => Future::Cut(Cut { target, is_own: id == target, is_late: false }),
                     };
                     self.plan(takes, deed);
-                    let (end_after, ended, off) = (takes + Duration::from_millis(1), end(""), Some(target));
-                    self.plan(end_after, Future::FenceAgentEnd { host: id, life, run, ended, off });
+                    let report =
+                        Future::FenceAgentEnd { host: id, life, run, ended: end(""), off: Some(target) };
+                    self.plan(takes + device.report_delay(), report);
                 }
                 None => self.shoot(id, run, target, end("")),
             },
@@ -267,6 +272,7 @@ impl Cluster {
         if let Some(target) = off {
             self.tell(format!("{}: the device says that {} is off", name(id), name(target)));
             self.checks.has_returned(target);
+            self.note_down(target, id);
         }
         self.with(id, Input::FenceAgentEnd { run, ended });
         self.wake(id);

@@ -384,6 +384,9 @@ impl Cluster {
         }
         if is_clean {
             self.disarm(id);
+            self.note_down(id, id);
+        } else {
+            self.note_fault(id);
         }
         if has_corosync {
             self.disconnect(id);
@@ -512,7 +515,10 @@ impl Cluster {
 
     /// Requests the fencing of `target` from a client on a node.
     pub(super) fn ask_to_fence(&mut self, id: NodeId, target: NodeId) {
-        let message = fence_order(target);
+        self.ask_fencer(id, fence_order(target));
+    }
+
+    pub(super) fn ask_fencer(&mut self, id: NodeId, message: Option<Document>) {
         let (service, conn) = FENCING_CLIENT;
         let request = Request { service, conn, id: 1, wants_response: true, message, groups: None };
         self.with(id, Input::Request(request));

@@ -263,6 +263,7 @@ impl Cluster {
     pub(super) fn cut_power(&mut self, cut: Cut) {
         let target = cut.target;
         self.tell(format!("{} is switched off", name(target)));
+        self.note_fault(target);
         self.lose_power(target);
         self.judge(|judge| judge.fencing_ended(target));
         self.checks.shots += 1;

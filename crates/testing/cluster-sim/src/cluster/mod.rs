@@ -5,6 +5,7 @@
 //! and for the end; `drive` does for Pacemaker what the daemon does; `devices` has the agents; `faults` injects faults.
 //! `promotable`, `tickets`, `hangs`, `remotes` and `watchdogs` each have one feature with its invariants.
 //! `supervisor` has what survives the crash of a daemon, and `overlaps` runs clusters whose faults overlap with slow actions.
+//! `search` tries every order of a few events.
 
 mod check;
 mod configuration;
@@ -25,6 +26,7 @@ mod promotable;
 mod recording;
 mod remotes;
 mod scenario;
+mod search;
 mod supervisor;
 mod tickets;
 mod watchdogs;
@@ -51,6 +53,7 @@ pub use recording::record_cluster;
 use remotes::Remotes;
 use scenario::Script;
 pub use scenario::{Played, play_scenario};
+pub use search::{SearchReport, Setup, Space, run_history, run_sequence, search};
 use totem::Instant;
 use xml::Document;
 
@@ -175,6 +178,8 @@ struct Cluster {
     agents: Agents,
     /// The checks for overlapping faults, if the cluster has slow operations.
     judge: Option<Judge>,
+    /// In a search: which nodes may be fenced.
+    ledger: Option<search::Ledger>,
     /// The answer to the last query of an attribute.
     queried: Option<String>,
     /// The ticket that a resource depends on.
@@ -275,6 +280,7 @@ impl Cluster {
             promoted_max: layout.promoted_max.max(1),
             judge: agents.has_slow_operations().then(Judge::default),
             agents,
+            ledger: None,
             queried: None,
             tickets: layout
                 .resources

@@ -28,6 +28,8 @@ pub(in crate::cluster) struct Agents {
     pub fencing_takes: Option<Duration>,
     /// Nodes whose ping targets do not answer.
     pub unconnected: BTreeSet<NodeId>,
+    /// Nodes on which every resource agent hangs.
+    pub hang_on: BTreeSet<NodeId>,
     /// The next operation of this kind fails.
     pub fails_next: Option<Task>,
 }

@@ -26,13 +26,15 @@ pub(super) enum Does {
     /// The device reports success without switching the node off.
     Lie,
     Late(Duration),
+    /// The device switches the node off at once, and reports that after this time.
+    ReportsLate(Duration),
 }
 
 /// A fence device.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Device {
     /// How long it takes to switch a node off.
-    usual: Duration,
+    pub usual: Duration,
     pub does: Does,
 }
 
@@ -41,6 +43,15 @@ impl Device {
         match self.does {
             Does::Late(time) => time,
             Does::Its | Does::Nothing | Does::Lie => self.usual,
+            Does::ReportsLate(_) => Duration::ZERO,
+        }
+    }
+
+    /// The time between switching a node off and reporting it.
+    pub fn report_delay(self) -> Duration {
+        match self.does {
+            Does::ReportsLate(time) => time,
+            _ => Duration::from_millis(1),
         }
     }
 }

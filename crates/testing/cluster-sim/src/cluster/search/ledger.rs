@@ -1,0 +1,130 @@
+//! Which nodes may be fenced. This follows from what really happened, and never from the CIB or a controller.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use base::NodeId;
+
+use crate::cluster::Cluster;
+use crate::cluster::configuration::name;
+
+/// What has happened to a node since it was last a healthy member of a settled cluster.
+#[derive(Debug)]
+enum Record {
+    Faulty,
+    /// It was stopped cleanly, fenced or confirmed down. Upstream leaves it alone while one of the witnesses remains.
+    Down {
+        witnesses: BTreeSet<NodeId>,
+    },
+}
+
+#[derive(Debug, Default)]
+pub(in crate::cluster) struct Ledger {
+    records: BTreeMap<NodeId, Record>,
+    /// Nodes that the administrator has asked to fence.
+    requested: BTreeSet<NodeId>,
+}
+
+impl Ledger {
+    pub(super) fn note_fault(&mut self, id: NodeId) {
+        self.set(id, Record::Faulty);
+    }
+
+    pub(super) fn note_request(&mut self, id: NodeId) {
+        self.requested.insert(id);
+    }
+
+    /// These nodes have settled in one partition, so they are healthy and share what they know.
+    pub(super) fn note_settled(&mut self, members: &BTreeSet<NodeId>) {
+        self.requested.clear();
+        self.records.retain(|id, _| !members.contains(id));
+        for record in self.records.values_mut() {
+            if let Record::Down { witnesses } = record
+                && !witnesses.is_disjoint(members)
+            {
+                witnesses.extend(members);
+            }
+        }
+    }
+
+    pub(super) fn may_be_fenced(&self, id: NodeId) -> bool {
+        let is_unaccounted = match self.records.get(&id) {
+            None => false,
+            Some(Record::Faulty) => true,
+            Some(Record::Down { witnesses }) => witnesses.is_empty(),
+        };
+        is_unaccounted || self.requested.contains(&id)
+    }
+
+    fn set(&mut self, id: NodeId, record: Record) {
+        self.records.insert(id, record);
+        for record in self.records.values_mut() {
+            if let Record::Down { witnesses } = record {
+                witnesses.remove(&id);
+            }
+        }
+    }
+}
+
+impl Cluster {
+    /// `reporter` tells its partition that a node has stopped cleanly, was fenced or is confirmed down.
+    pub(in crate::cluster) fn note_down(&mut self, id: NodeId, reporter: NodeId) {
+        let members = self.ring.nodes.get(&reporter).map(|node| node.core.engine.members().to_vec());
+        let members = members.unwrap_or_default();
+        // A ring that has yet to detect a loss delivers nothing, and the reporter may be gone before it does.
+        let is_delivered = members.iter().all(|member| self.can_reach(reporter, *member));
+        let witnesses =
+            members.into_iter().filter(|member| is_delivered && self.has_joined(*member)).collect();
+        // A late result says nothing about a node that has booted since.
+        let is_outdated = id != reporter && self.host(id).is_some_and(|host| host.is_on);
+
+        if let Some(ledger) = &mut self.ledger
+            && !is_outdated
+        {
+            ledger.set(id, Record::Down { witnesses });
+        }
+    }
+
+    pub(in crate::cluster) fn note_fault(&mut self, id: NodeId) {
+        if let Some(ledger) = &mut self.ledger {
+            ledger.note_fault(id);
+        }
+    }
+
+    pub(in crate::cluster) fn check_fencing_is_needed(&mut self, by: NodeId, target: NodeId) {
+        let Some(ledger) = self.ledger.as_ref().filter(|ledger| !ledger.may_be_fenced(target)) else {
+            return;
+        };
+        let state = if ledger.records.contains_key(&target) { "was known to be down" } else { "is healthy" };
+        self.fail(format!("{} needlessly fences {}, which {state}", name(by), name(target)));
+    }
+
+    fn can_reach(&self, from: NodeId, to: NodeId) -> bool {
+        self.ring.nodes.contains_key(&to)
+            && !self.ring.paused.contains_key(&to)
+            && !self.ring.cut.contains(&(from, to))
+    }
+
+    fn has_joined(&self, id: NodeId) -> bool {
+        let pacemaker = self.host(id).and_then(|host| host.pacemaker.as_ref());
+        !self.is_hung(id) && pacemaker.is_some_and(|pacemaker| pacemaker.controller().dc_name().is_some())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stopped_node_may_be_fenced_only_when_no_witness_remains() {
+        let [stopped, witness, newcomer] = [1, 2, 3].map(NodeId);
+        let mut ledger = Ledger::default();
+        ledger.set(stopped, Record::Down { witnesses: [witness].into() });
+        ledger.note_settled(&[witness, newcomer].into());
+
+        ledger.note_fault(witness);
+        assert_eq!([stopped, witness, newcomer].map(|id| ledger.may_be_fenced(id)), [false, true, false]);
+
+        ledger.note_fault(newcomer);
+        assert!(ledger.may_be_fenced(stopped));
+    }
+}
