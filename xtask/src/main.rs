@@ -46,8 +46,8 @@ cargo xtask COMMAND
   release [--tag vVERSION]    packages, apt repository, tarball, checksums and licence list, in target/publish
   fuzz [NAME…] [--seconds N]  look for inputs that crash a decoder or a core
   starve [--minutes N]        rings on a starved machine keep their members (10 minutes; needs root)
-  soak [--minutes N] [--nodes N] [--seed N] [--transport T] [--corosync relevo|upstream] [--load N]
-                              clusters recover from each of many random faults (needs root)
+  soak [--topology T] [--nodes N] [--seed N] [--minutes N] [--plan PLAN] [--help]
+                              under random faults, nothing runs twice and the cluster recovers (needs root; tests/soak)
   split [--rounds N]          two nodes with fencing lose each other: one survives, each time (50 rounds; needs root)
   bench failover|cli|memory|page|quorum-device|remotes|ring|scheduler|vip|all [--program PATH]
                               compare with upstream, side by side (all but scheduler need root)

@@ -1,22 +1,14 @@
 //! `cargo xtask test`: the tests that need only Relevo. `--install` adds the comparisons, and `--full` the long tests.
 
 use std::process::Command;
-use std::sync::{Mutex, PoisonError};
 
 use crate::programs::{self, Program, Programs, Scope};
 use crate::report::{Report, counted, skipped};
-use crate::run::{BACKGROUND_NICENESS, can_run_labs, command, processors, side_by_side, stdout, target};
-use crate::{lint, package, prerequisites, scripts, twin};
+use crate::run::{BACKGROUND_NICENESS, can_run_labs, command, processors, stdout, target};
+use crate::{lint, package, prerequisites, scripts, soak, twin};
 
 /// Simulated rings, one per seed; with `--full`, the second number.
 const SIMULATIONS: [&str; 2] = ["1000", "5000"];
-
-/// Clusters under random faults; `cargo xtask soak` takes ten minutes.
-const SOAKS: &[&str] = &[
-    "--seconds 40 --nodes 2 --transport knet --seed 1",
-    "--seconds 40 --nodes 3 --transport udpu --seed 2",
-    "--seconds 40 --nodes 2 --transport knet --seed 3 --corosync upstream",
-];
 
 const PACKAGES_STEP: &str = "packages";
 
@@ -69,7 +61,7 @@ pub fn test(arguments: &[String]) -> Result<(), String> {
         packages(&mut report);
         report.tests("booth", scripts::booth);
         report.tests("virtual machines", || scripts::virtual_machines(&[]));
-        report.step("soak", soak);
+        report.step("long soak", || soak::check_full(labs_at_a_time()));
         report.step("fuzzing", fuzz);
         report.step("starved machine", starve);
     }
@@ -107,6 +99,7 @@ fn with_labs(report: &mut Report, mut labs: Vec<Program>, tier: Tier, scope: Sco
     labs.retain(|program| tier == Tier::Full || !program.is_long());
     report.tests("labs", || programs::run(labs, labs_at_a_time(), scope));
     report.tests("twin", || counted(|| twin::check(tier == Tier::Full, scope)));
+    report.step("soak", || soak::check_short(scope));
 }
 
 fn in_background(words: &[&str]) -> Result<(), String> {
@@ -174,30 +167,6 @@ fn packages(report: &mut Report) {
 /// Labs mostly wait: three of them leave two processors idle half of the time.
 fn labs_at_a_time() -> usize {
     (processors() * 3).div_ceil(2)
-}
-
-/// Whole clusters under random faults, each for a short time, several at once.
-fn soak() -> Result<(), String> {
-    if !can_run_labs("soak") {
-        return Ok(());
-    }
-    let this = std::env::current_exe().map_err(|error| error.to_string())?;
-    let faults = Mutex::new(Vec::new());
-    side_by_side(SOAKS.to_vec(), labs_at_a_time(), |options| {
-        let mut command = Command::new("/bin/sh");
-        command.args(["-c", "exec \"$0\" soak \"$@\" 2>&1"]).arg(&this).args(options.split(' '));
-        let name = format!("soak {options}");
-        let fault = match programs::output(&name, &mut command) {
-            Ok((status, text)) => {
-                eprintln!("\n▸ {name}\n{text}");
-                (!status.success()).then(|| format!("{name}: {status}"))
-            }
-            Err(reason) => Some(reason),
-        };
-        faults.lock().unwrap_or_else(PoisonError::into_inner).extend(fault);
-    });
-    let faults = faults.into_inner().unwrap_or_else(PoisonError::into_inner);
-    if faults.is_empty() { Ok(()) } else { Err(faults.join("; ")) }
 }
 
 fn starve() -> Result<(), String> {

@@ -1,0 +1,1 @@
+"""Applies faults to a live cluster, and judges it by what really runs."""

@@ -1,0 +1,210 @@
+"""Applies faults to a live cluster, and judges it by what really runs. See tests/soak/README.md."""
+
+import argparse
+import os
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from pathlib import Path
+from random import Random
+
+from .cluster import Cluster
+from .configuration import Setup, Topology
+from .judge import NO_EFFECT, Judge, Outcome, Verdict
+from .lab import LabError
+from .plan import ROLES, Plan, choices, parse, random_plan, show
+
+CANNOT_RUN = 2
+MAX_BUSY_LOOPS = 64
+
+# A plan, the seconds of patience, and the verdicts that it must get.
+SELF_TESTS = (
+    ("0 15 strip dc lies; 0.2 15 partition app both", 1, {Verdict.TWICE}),
+    (
+        "0 3 writes dc; 0 6 slow dc db start 2; 1 0 sabotage dc overlap; "
+        "6 0 sabotage dc lost; 6 0 sabotage dc growth; 8 0 sabotage member panic",
+        90,
+        {Verdict.OVERLAP, Verdict.LOST, Verdict.GROWTH, Verdict.PANIC},
+    ),
+    ("0 3 sabotage dc outage", 5, {Verdict.OUTAGE}),
+    ("0 3 sabotage dc degraded", 5, {Verdict.DEGRADED}),
+    ("0 lasting strip dc jammed; 1 lasting host app freeze thaw", 5, {Verdict.STALLED}),
+)
+
+
+@dataclass(frozen=True)
+class Run:
+    program: Path
+    setup: Setup
+    patience_s: float
+    logs: Path
+    keeps_failed_lab: bool
+
+    def play(self, rounds: Iterator[tuple[str, Plan]]) -> list[Outcome]:
+        """Plays labelled plans on one new cluster, so that history and leaks add up, until the first verdict."""
+        outcomes = []
+        with Cluster(self.program, self.setup) as cluster:
+            judge = Judge(cluster, self.patience_s)
+            start = judge.await_start()
+            if start.verdicts:
+                self._preserve(cluster, "start", start)
+                raise LabError(f"the cluster did not start: {start}")
+
+            for label, plan in rounds:
+                outcome = judge.play(plan)
+                outcomes.append(outcome)
+                print(f"{time.strftime('%T', time.localtime(outcome.began))} {label}: {outcome}: {show(plan)}")
+                for entry in cluster.ledger.entries(outcome.began):
+                    if NO_EFFECT in entry:
+                        print(entry)
+                if outcome.verdicts or outcome.recovery_s > self.patience_s / 2:
+                    self._preserve(cluster, label, outcome)
+                if outcome.verdicts:
+                    break
+            print(f"  {len(cluster.lab.fencings())} fencings, {len(cluster.acknowledged)} acknowledged changes")
+        return outcomes
+
+    def verdicts(self, plans: list[Plan]) -> set[Verdict]:
+        rounds = ((f"plan-{number}", plan) for number, plan in enumerate(plans, 1))
+        return set(self.play(rounds)[-1].verdicts)
+
+    def _preserve(self, cluster: Cluster, label: str, outcome: Outcome) -> None:
+        directory = self.logs / f"{self.setup.topology}-{self.setup.node_count}-{label}"
+        cluster.save_logs(directory)
+        (directory / "round.txt").write_text("\n".join(cluster.ledger.entries(outcome.began)) + "\n")
+        print(f"  logs: {directory}")
+        if outcome.verdicts and self.keeps_failed_lab:
+            cluster.keep()
+
+
+def explore(run: Run, seed: int, seconds: float, allowed: list[str]) -> bool:
+    deadline = time.monotonic() + seconds
+
+    def random_rounds() -> Iterator[tuple[str, Plan]]:
+        number = 1
+        while number == 1 or time.monotonic() < deadline:
+            label = f"{seed}.{number}"
+            yield label, random_plan(Random(label), run.setup, allowed)
+            number += 1
+
+    rounds = random_rounds()
+    outcomes = run.play(rounds)
+    while time.monotonic() < deadline and not run.keeps_failed_lab:
+        outcomes += run.play(rounds)
+
+    clean = sum(not outcome.verdicts for outcome in outcomes)
+    print(f"{clean}/{len(outcomes)} rounds clean")
+    return clean == len(outcomes)
+
+
+def replay(run: Run, plans: list[Plan], minimises: bool) -> bool:
+    verdicts = run.verdicts(plans)
+    if verdicts and minimises:
+        run = replace(run, keeps_failed_lab=False, logs=run.logs / "minimise")
+        *history, last = plans
+        for step in plans[-1]:
+            shorter = [other for other in last if other is not step]
+            if shorter and verdicts & run.verdicts([*history, shorter]):
+                last = shorter
+        print(f"minimal: {show(last)}")
+    return not verdicts
+
+
+def self_test(run: Run) -> bool:
+    noticed: set[Verdict] = set()
+    for text, patience_s, expected in SELF_TESTS:
+        case = Run(run.program, Setup(), patience_s, run.logs / "self-test", keeps_failed_lab=False)
+        noticed |= expected & case.verdicts([parse(text)])
+
+    print(f"{len(noticed)}/{len(Verdict)} sabotages noticed")
+    return noticed == set(Verdict)
+
+
+@contextmanager
+def busy_loops(count: int) -> Iterator[None]:
+    # A loop also ends if the runner is killed.
+    script = f"while [ -e /proc/{os.getpid()} ]; do :; done"
+    loops = [subprocess.Popen(["sh", "-c", script]) for _ in range(min(count, MAX_BUSY_LOOPS))]
+    try:
+        yield
+    finally:
+        for loop in loops:
+            loop.kill()
+            loop.wait()
+
+
+def argument_parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="cargo xtask soak", description=__doc__)
+    add = parser.add_argument
+    add("--program", type=Path, required=True, help="the relevo program; by default, xtask builds it")
+    add("--topology", type=Topology, choices=list(Topology), default=Topology.FENCED)
+    add("--nodes", type=int, choices=range(2, 9), default=2)
+    add("--transport", choices=("udp", "udpu", "knet"), default="knet")
+    add("--corosync", "--engine", choices=("relevo", "upstream", "reference"), default="relevo")
+    add("--upstream", action="store_true", help="run upstream's whole stack, for comparison")
+    add("--seed", type=int, default=1)
+    add("--minutes", type=float, default=10)
+    add("--seconds", type=float)
+    add("--only", metavar="KIND,...", help="the kinds of faults in random plans")
+    add("--plan", action="append", default=[], help="play this plan; repeat the option for further rounds")
+    add("--minimise", action="store_true", help="drop the steps of the last plan that its verdict does not need")
+    add("--self-test", action="store_true", help="show that each verdict can occur")
+    add("--patience", type=float, default=150, help="seconds allowed for a recovery")
+    add("--load", type=int, default=0, help="the number of busy loops beside the cluster")
+    add("--out", type=Path, default=Path("target/tests/soak"), help="for the logs of failed and slow rounds")
+    add("--keep", action="store_true", help="stop at the first verdict and leave the lab running")
+    return parser
+
+
+def check_options(run: Run, plans: list[Plan], allowed: list[str]) -> None:
+    setup = run.setup
+    targets = [*ROLES, *setup.hosts]
+    if any(step.target not in targets for plan in plans for step in plan):
+        raise ValueError(f"the target of a step must be one of: {', '.join(targets)}")
+    if not set(allowed) <= set(choices(setup)):
+        raise ValueError(f"with this topology, --only takes: {', '.join(choices(setup))}")
+    if setup.topology == Topology.QDEVICE and setup.node_count % 2:
+        raise ValueError("the quorum device needs an even number of nodes")
+    if setup.upstream_nodes and not os.path.exists("/usr/sbin/pacemakerd"):
+        raise ValueError("upstream is not installed; run 'cargo xtask test --install'")
+    if not run.program.is_file():
+        raise ValueError(f"{run.program} is not a program")
+    if os.geteuid() != 0:
+        raise ValueError("the lab needs root")
+
+
+def main() -> int:
+    parser = argument_parser()
+    options = parser.parse_args()
+    setup = Setup(options.topology, options.nodes, options.transport, options.upstream, options.corosync != "relevo")
+    run = Run(options.program, setup, options.patience, options.out, options.keep)
+    allowed = options.only.split(",") if options.only else choices(setup)
+    seconds = 60 * options.minutes if options.seconds is None else options.seconds
+    try:
+        plans = [parse(text) for text in options.plan]
+        check_options(run, plans, allowed)
+    except ValueError as error:
+        parser.error(str(error))
+
+    # Unwinding takes the lab down.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(CANNOT_RUN))
+    try:
+        with busy_loops(options.load):
+            if options.self_test:
+                has_passed = self_test(run)
+            elif plans:
+                has_passed = replay(run, plans, options.minimise)
+            else:
+                has_passed = explore(run, options.seed, seconds, allowed)
+    except LabError as error:
+        print(error, file=sys.stderr)
+        return CANNOT_RUN
+    return 0 if has_passed else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,185 @@
+"""The topologies, with their corosync.conf and initial CIB."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import StrEnum
+
+VIP = "172.31.0.100"
+REMOTE = "remote1"
+# The lab host that runs corosync-qnetd.
+ARBITER = "host"
+
+SERVICE_AGENT = 'class="ocf" provider="ledger" type="Service"'
+
+
+class Topology(StrEnum):
+    FENCED = "fenced"
+    UNFENCED = "unfenced"
+    QDEVICE = "qdevice"
+    LEVELS = "levels"
+    REMOTE = "remote"
+    MIXED = "mixed"
+
+
+@dataclass(frozen=True)
+class Setup:
+    topology: Topology = Topology.FENCED
+    node_count: int = 2
+    transport: str = "knet"
+    is_upstream: bool = False
+    has_upstream_corosync: bool = False
+
+    @property
+    def nodes(self) -> list[str]:
+        return [f"nodo{number}" for number in range(1, self.node_count + 1)]
+
+    @property
+    def hosts(self) -> list[str]:
+        """The cluster nodes and the remote node."""
+        return [*self.nodes, REMOTE] if self.topology == Topology.REMOTE else self.nodes
+
+    @property
+    def upstream_nodes(self) -> list[str]:
+        if self.is_upstream:
+            return self.nodes
+        return self.nodes[1::2] if self.topology == Topology.MIXED else []
+
+    @property
+    def has_fencing(self) -> bool:
+        return self.topology != Topology.UNFENCED
+
+    @property
+    def exclusive_services(self) -> list[str]:
+        """The services that must run on exactly one host."""
+        common = ["primary", "fs", "app", "vip"]
+        return [*common, "job"] if self.topology == Topology.REMOTE else common
+
+    def units(self, host: str) -> list[str]:
+        """The system services of a host, in the order in which they start."""
+        if host == REMOTE:
+            return ["pacemaker_remote"]
+        if self.topology == Topology.QDEVICE:
+            return ["corosync", "corosync-qdevice", "pacemaker"]
+        return ["corosync", "pacemaker"]
+
+
+def address(host: str) -> str:
+    number = 151 if host == REMOTE else 10 + int(host.removeprefix("nodo"))
+    return f"172.31.0.{number}"
+
+
+def section(name: str, *lines: str) -> str:
+    return "\n".join([f"{name} {{", *lines, "}\n"])
+
+
+def corosync_conf(setup: Setup) -> str:
+    totem = ["version: 2", "cluster_name: soak", f"transport: {setup.transport}", "ip_version: ipv4"]
+    if setup.transport == "knet":
+        totem += ["crypto_cipher: aes256", "crypto_hash: sha256"]
+    if not (setup.has_fencing or setup.is_upstream or setup.has_upstream_corosync):
+        # Most faults then outlast the token timeout.
+        totem += ["token: 500", "token_coefficient: 0"]
+
+    if setup.topology == Topology.QDEVICE:
+        net = section("net", f"host: {ARBITER}", "algorithm: ffsplit", "tls: off")
+        votes = section("device", "model: net", "votes: 1", net)
+    else:
+        votes = f"two_node: {int(setup.node_count == 2)}"
+
+    nodes = [
+        section("node", f"name: {node}", f"nodeid: {number}", f"ring0_addr: {address(node)}")
+        for number, node in enumerate(setup.nodes, 1)
+    ]
+    logging = ["to_logfile: yes", "logfile: /var/log/corosync/corosync.log", "to_syslog: no", "timestamp: hires"]
+    return (
+        section("totem", *totem)
+        + section("nodelist", *nodes)
+        + section("quorum", "provider: corosync_votequorum", votes)
+        + section("logging", *logging)
+    )
+
+
+def value_set(tag: str, set_id: str, values: Mapping[str, str]) -> str:
+    pairs = "".join(f'<nvpair id="{set_id}-{name}" name="{name}" value="{value}"/>' for name, value in values.items())
+    return f'<{tag} id="{set_id}">{pairs}</{tag}>'
+
+
+def primitive(name: str, agent: str, parameters: Mapping[str, str], interval_s: int = 3, operations: str = "") -> str:
+    monitor = f'<op id="{name}-monitor" name="monitor" interval="{interval_s}s"/>'
+    values = value_set("instance_attributes", f"{name}-values", parameters)
+    return f'<primitive id="{name}" {agent}>{values}<operations>{monitor}{operations}</operations></primitive>'
+
+
+def fence_device(setup: Setup, host: str, strip: str) -> str:
+    parameters = {"ip": strip, "pcmk_host_list": host, "pcmk_reboot_timeout": "15s"}
+    if setup.upstream_nodes and setup.node_count == 2 and host == setup.nodes[0]:
+        # Without a delay, upstream lets both nodes of a pair fence each other.
+        parameters["pcmk_delay_base"] = "5s"
+    return primitive(f"{strip}-{host}", 'class="stonith" type="fence_lab"', parameters, 60)
+
+
+def resources(setup: Setup) -> str:
+    primary_monitor = '<op id="db-primary" name="monitor" interval="2s" role="Promoted"/>'
+    parts = [
+        '<clone id="db-clone">',
+        value_set("meta_attributes", "db-meta", {"promotable": "true", "notify": "true"}),
+        primitive("db", SERVICE_AGENT, {}, operations=primary_monitor),
+        '</clone><group id="web">',
+        primitive("fs", SERVICE_AGENT, {}),
+        primitive("app", SERVICE_AGENT, {}),
+        primitive("vip", 'class="ocf" provider="heartbeat" type="IPaddr2"', {"ip": VIP, "cidr_netmask": "16"}),
+        "</group>",
+    ]
+    if setup.has_fencing:
+        parts += [fence_device(setup, host, "strip-a") for host in setup.hosts]
+    if setup.topology == Topology.LEVELS:
+        parts += [fence_device(setup, host, "strip-b") for host in setup.hosts]
+    if setup.topology == Topology.REMOTE:
+        connection = {"server": address(REMOTE), "reconnect_interval": "15s"}
+        parts.append(primitive(REMOTE, 'class="ocf" provider="pacemaker" type="remote"', connection))
+        parts.append(primitive("job", SERVICE_AGENT, {}))
+    return "".join(parts)
+
+
+def constraints(setup: Setup) -> str:
+    if setup.topology != Topology.REMOTE:
+        return ""
+    scores = {"job": "1000", "web": "-INFINITY", "db-clone": "-INFINITY"}
+    return "".join(
+        f'<rsc_location id="{name}-remote" rsc="{name}" node="{REMOTE}" score="{score}"/>'
+        for name, score in scores.items()
+    )
+
+
+def fencing_levels(setup: Setup) -> str:
+    if setup.topology != Topology.LEVELS:
+        return ""
+    levels = "".join(
+        f'<fencing-level id="level-{index}-{host}" target="{host}" index="{index}" devices="{strip}-{host}"/>'
+        for host in setup.hosts
+        for index, strip in enumerate(("strip-a", "strip-b"), 1)
+    )
+    return f"<fencing-topology>{levels}</fencing-topology>"
+
+
+def cib(setup: Setup) -> str:
+    properties = {"stonith-enabled": str(setup.has_fencing).lower(), "load-threshold": "10000%"}
+    defaults = {"resource-stickiness": "100"}
+    if setup.has_fencing:
+        # Fencing is retried and failures expire, because the cluster would otherwise rightly wait for an administrator.
+        properties["stonith-max-attempts"] = "1000"
+        defaults["failure-timeout"] = "15s"
+    elif setup.node_count == 2:
+        properties["no-quorum-policy"] = "ignore"
+    if setup.topology == Topology.REMOTE:
+        # After a clean stop of the remote node, only the next scheduler run connects to it again.
+        properties["cluster-recheck-interval"] = "45s"
+
+    return f"""<cib validate-with="pacemaker-3.9" admin_epoch="0" epoch="1" num_updates="0"><configuration>
+        <crm_config>{value_set("cluster_property_set", "cib-bootstrap-options", properties)}</crm_config>
+        <nodes/>
+        <resources>{resources(setup)}</resources>
+        <constraints>{constraints(setup)}</constraints>
+        {fencing_levels(setup)}
+        <rsc_defaults>{value_set("meta_attributes", "defaults", defaults)}</rsc_defaults>
+        </configuration><status/></cib>"""

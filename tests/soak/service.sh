@@ -1,0 +1,114 @@
+#!/bin/bash
+# The OCF agent ocf:ledger:Service. runner/ledger.py describes the files that it uses.
+ledger=@LEDGER@
+node=${HOSTNAME%%.*}
+name=${OCF_RESOURCE_INSTANCE%%:*}
+action=$1
+NOT_RUNNING=7
+RUNNING_PROMOTED=8
+
+note() {
+    echo "$EPOCHREALTIME $node $*" >>"$ledger/log"
+}
+
+# is_held SERVICE [NODE]
+is_held() {
+    local lock=$ledger/held/$1.${2:-$node}
+    [ -e "$lock" ] && ! flock --nonblock --shared "$lock" true
+}
+
+# Starts a process that holds the service's lock, and writes its id into the lock file.
+take() {
+    is_held "$1" && return
+    (
+        exec 9>"$ledger/held/$1.$node" 8>&-
+        flock 9
+        setsid sh -c 'echo $$ >&9; exec sleep infinity' &
+    ) </dev/null >/dev/null 2>&1
+    note takes "$1"
+    [ "$1" = db ] && return
+
+    # Each node takes its own lock before it looks at the others, so at least one of two holders sees both.
+    for lock in "$ledger/held/$1".*; do
+        other=${lock##*.}
+        if [ "$other" != "$node" ] && is_held "$1" "$other"; then
+            note TWICE "$1 also runs on $other"
+        fi
+    done
+}
+
+release() {
+    is_held "$1" || return
+    while is_held "$1"; do
+        read -r pid <"$ledger/held/$1.$node" && kill -KILL "$pid" 2>/dev/null
+        sleep 0.02
+    done
+    note releases "$1"
+}
+
+promotion_score() {
+    if [ "$name" = db ]; then
+        crm_attribute --node "$node" --lifetime reboot --name master-db "$@" 8>&-
+    fi
+}
+
+case $action in
+meta-data)
+    echo '<resource-agent name="Service" version="1"><version>1.0</version><shortdesc lang="en">Ledger</shortdesc>'
+    echo '<parameters><parameter name="setting"><content type="string"/></parameter></parameters><actions>'
+    printf '<action name="%s" timeout="20s"/>\n' start stop monitor promote demote notify meta-data
+    echo '</actions></resource-agent>'
+    exit 0
+    ;;
+start | stop | promote | demote)
+    note begins "$action $name"
+    # Children close descriptor 8, so that this lock ends with the agent.
+    exec 8>"$ledger/busy/$name.$node"
+    flock --nonblock 8 || note OVERLAP "$action $name while another action runs"
+    ;;
+monitor)
+    if [ "${OCF_RESKEY_CRM_meta_interval:-0}" = 0 ]; then
+        note probes "$name"
+    else
+        : >"$ledger/monitored/$name.$node"
+    fi
+    ;;
+esac
+
+if read -r seconds status 2>/dev/null <"$ledger/orders/$node.$name.$action"; then
+    sleep "$seconds" 8>&-
+    if [ "$status" != 0 ]; then
+        note fails "$action $name"
+        exit "$status"
+    fi
+fi
+
+case $action in
+start)
+    take "$name"
+    promotion_score --update 5
+    ;;
+promote)
+    is_held db || exit $NOT_RUNNING
+    take primary
+    promotion_score --update 10
+    ;;
+demote)
+    release primary
+    promotion_score --update 5
+    ;;
+stop)
+    [ "$name" = db ] && release primary
+    release "$name"
+    promotion_score --delete
+    ;;
+monitor)
+    is_held "$name" || exit $NOT_RUNNING
+    if [ "$name" = db ] && is_held primary; then
+        promotion_score --update 10
+        exit $RUNNING_PROMOTED
+    fi
+    promotion_score --update 5
+    ;;
+esac
+exit 0
