@@ -44,8 +44,6 @@ pub(crate) struct Fences {
     is_objection_published: bool,
     /// The target of the last successful request.
     just_confirmed: Option<String>,
-    /// Fenced nodes that the CIB does not show as gone yet: one of them was the DC.
-    unrecorded: BTreeSet<String>,
     /// Pending operations may have begun or ended since the controller was last told.
     has_news: bool,
     /// The ids of the pending operations that are in the event log.
@@ -66,7 +64,6 @@ impl Fences {
             objection: None,
             is_objection_published: true,
             just_confirmed: None,
-            unrecorded: BTreeSet::new(),
             has_news: false,
             logged: BTreeSet::new(),
         }
@@ -140,7 +137,6 @@ impl Pacemaker {
 
     /// Handles the fencer's next output; false if there is none.
     pub(crate) fn fencer_output(&mut self) -> bool {
-        self.record_fenced();
         match self.fences.service.next(&mut self.clients) {
             None if std::mem::take(&mut self.fences.has_news) => self.report_fencing_targets(),
             None => return false,
@@ -231,10 +227,9 @@ impl Pacemaker {
         let Some(target) = known.map(|peer| peer.name.clone()).or_else(remote) else { return };
         self.remote_node_fenced(&target);
         self.controller.note_fenced(&env!(self), &target);
-        let may_have_led = self.controller.dc_name().is_none_or(|dc| dc == target);
         let is_known = confirmed.as_ref() == Some(&target);
-        if !self.confirm_fence_requests(&target) && !is_known && (self.controller.is_dc() || may_have_led) {
-            self.fences.unrecorded.insert(target);
+        if !self.confirm_fence_requests(&target) && !is_known && self.controller.is_dc() {
+            self.controller.handle_fenced(&env!(self), -1, &target, controller::Fencing::Confirmed);
         }
     }
 

@@ -226,15 +226,4 @@ impl Pacemaker {
             self.controller.handle_fenced(&env!(self), order.action, &order.node, end);
         }
     }
-
-    /// Records nodes fenced by other requesters as down in the CIB. The DC writes this; if the DC was fenced, its successor
-    /// does.
-    pub(super) fn record_fenced(&mut self) {
-        if self.fences.unrecorded.is_empty() || !self.controller.is_dc() {
-            return;
-        }
-        for node in std::mem::take(&mut self.fences.unrecorded) {
-            self.controller.handle_fenced(&env!(self), -1, &node, Fencing::Confirmed);
-        }
-    }
 }
