@@ -43,6 +43,10 @@ pub(crate) struct Fenced {
 }
 
 impl Fenced {
+    pub fn is_recent(&self, node: &str) -> bool {
+        self.recent.contains_key(node)
+    }
+
     /// Forgets a node that has rejoined.
     pub fn forget(&mut self, node: &str) {
         self.recent.remove(node);

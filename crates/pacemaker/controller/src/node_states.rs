@@ -35,6 +35,9 @@ impl Controller {
                 set("expected", "member");
             } else if peer.is_leaving {
                 set("expected", "down");
+            } else if is_expected_up(env.cib, peer.id) && !self.fenced.is_recent(&peer.name) {
+                // The update may be applied to another copy, where a state without this would mean a clean stop.
+                set("expected", "member");
             }
             if let Some(mark) = self.upstream_mark(env, peer) {
                 set(crate::cib_selection::FOREIGN, mark);
