@@ -251,7 +251,7 @@ impl Controller {
         }
         self.request_transition("DC takeover");
         if self.shutting_down {
-            self.peer_wants_shutdown(env, self.config.id);
+            self.shut_down_as_dc(env);
         }
     }
 }

@@ -246,7 +246,9 @@ impl Controller {
             "join_request" if self.role == Role::Dc => self.receive_request(env, from, root),
             "join_ack_nack" => self.receive_ack(env, from, root, local),
             "join_confirm" if self.role == Role::Dc => self.receive_confirm(env, from, root),
-            "req_shutdown" if self.role == Role::Dc => self.peer_wants_shutdown(env, from),
+            "req_shutdown" if self.role == Role::Dc && from != self.config.id => {
+                self.peer_wants_shutdown(env, from);
+            }
             "do_shutdown" if self.dc.is_none_or(|dc| dc == from) => self.shutdown_ordered(),
             "throttle" => self.receive_throttle(from, root),
             _ => {}

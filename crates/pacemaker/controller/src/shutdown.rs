@@ -43,7 +43,7 @@ impl Controller {
     pub fn request_shutdown(&mut self, env: &Env<'_>) {
         match self.role {
             Role::Starting => self.outputs.push_back(Output::Exit),
-            Role::Dc => self.peer_wants_shutdown(env, self.config.id),
+            Role::Dc => self.shut_down_as_dc(env),
             Role::Seeking if self.peers.running().count() <= 1 => self.start_election(env),
             Role::Seeking | Role::Member => self.ask_to_leave(env),
         }
@@ -61,6 +61,12 @@ impl Controller {
             "Shutdown did not complete within shutdown-escalation: exiting with resources possibly active",
         );
         self.shutdown_ordered();
+    }
+
+    /// Upstream nodes expect a departure only after this request, and would fence a DC that left without it.
+    pub(crate) fn shut_down_as_dc(&mut self, env: &Env<'_>) {
+        self.ask_to_leave(env);
+        self.peer_wants_shutdown(env, self.config.id);
     }
 
     /// Asks the current DC to move our resources away.

@@ -116,3 +116,10 @@ fn only_the_dc_can_tell_a_node_to_exit() {
     cluster.hear(NodeId(2), NodeId(3), &request("do_shutdown"));
     assert!(!cluster.has_noted(NodeId(2), "Leave"));
 }
+
+#[test]
+fn the_dc_announces_its_own_shutdown() {
+    let mut cluster = with_resource();
+    cluster.tell(NodeId(1), Input::ShutdownRequest);
+    assert!(cluster.sent.iter().any(|(host, text)| host.is_none() && text.contains("req_shutdown")));
+}
