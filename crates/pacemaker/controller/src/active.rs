@@ -1,7 +1,13 @@
-//! How the controller interprets a resource's [`Activity`] when it must decide without the scheduler.
+//! Where a resource is active and how often it may be, for decisions that the controller makes without the scheduler.
 
+use base::iso8601::Moment;
 use base::{OcfExit, Task};
+use cib_model::resource::Resource;
+use cib_model::rules::RuleInput;
 use cib_model::status::{Activity, Record, ResourceHistory};
+use xml::Document;
+
+use crate::Env;
 
 /// The state that a resource has or is about to have on a node. Never `Pending` or `Failed`: such an operation counts as the
 /// state that it aims at.
@@ -35,6 +41,31 @@ fn latest_operation(history: ResourceHistory<'_>) -> Option<Record<'_>> {
     // A recurring monitor can be pending for its whole `start-delay`, and gives no information until then.
     let records = history.records().filter(|record| !record.is_pending() || record.interval_ms() == 0);
     records.max_by_key(|record| if record.is_pending() { i64::MAX } else { record.call_id().unwrap_or(0) })
+}
+
+/// The resource id without the clone instance number.
+pub(crate) fn instance_of(id: &str) -> &str {
+    match id.rsplit_once(':') {
+        Some((name, number)) if number.parse::<u32>().is_ok() => name,
+        _ => id,
+    }
+}
+
+/// Whether the resource may be active on only one node.
+pub(crate) fn runs_once(cib: &Document, resource: &str) -> bool {
+    clone_of(cib, resource).is_none()
+}
+
+/// Whether the resource is part of a clone or bundle of which only one instance may be promoted.
+pub(crate) fn has_one_promoted(env: &Env<'_>, resource: &str) -> bool {
+    let now = RuleInput::at(Moment { epoch_s: env.wall_s, zone: env.zone });
+    clone_of(env.cib, resource).is_some_and(|clone| clone.promoted_max(&now) <= 1)
+}
+
+/// The clone or bundle that allows a resource to run on several nodes, if any.
+fn clone_of<'a>(cib: &'a Document, resource: &str) -> Option<Resource<'a>> {
+    let resource = Resource::find(cib, instance_of(resource))?;
+    resource.wrapper().or(resource.kind().is_multi_instance().then_some(resource))
 }
 
 #[cfg(test)]

@@ -19,8 +19,9 @@ use cib_model::status::{self, Activity, NodeState, Record, ResourceHistory};
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
 
+use crate::Output;
 use crate::active::presumed_activity;
-use crate::core::{Controller, Env, Output};
+use crate::context::{Context, Env};
 
 /// Length of a turn, in ms: more than a device needs, including one retry.
 const TURN_MS: u64 = 5_000;
@@ -77,7 +78,7 @@ impl FenceRace {
 /// Local resources with recent operations, oldest first. Uses the monotonic clock, because the CIB has only wall clock times
 /// and the wall clock may be stepped.
 #[derive(Debug, Default)]
-pub(crate) struct RecentOperations(VecDeque<(u64, String)>);
+struct RecentOperations(VecDeque<(u64, String)>);
 
 impl RecentOperations {
     fn add(&mut self, resource: &str, now_ms: u64) {
@@ -97,97 +98,104 @@ impl RecentOperations {
     }
 }
 
-impl Controller {
-    /// Records that an operation on a local resource began or ended. Fence devices and probes that found nothing do not
-    /// count.
-    pub fn note_operation(&mut self, now_ms: u64, resource: &str) {
-        if self.other_of_two().is_some() {
+/// This node's side of the race with its peer.
+#[derive(Debug, Default)]
+pub(crate) struct Race {
+    /// Set while the peer is lost.
+    turns: Option<FenceRace>,
+    recent_operations: RecentOperations,
+    ring_since_ms: Option<u64>,
+}
+
+/// The peer, if the cluster has two nodes.
+fn other_of_two(cx: &Context) -> Option<NodeId> {
+    let [one, two] = cx.config.nodes.as_slice() else { return None };
+    Some(if cx.config.id == one.0 { two.0 } else { one.0 })
+}
+
+impl Race {
+    pub fn note_operation(&mut self, cx: &Context, now_ms: u64, resource: &str) {
+        if other_of_two(cx).is_some() {
             self.recent_operations.add(resource, now_ms);
         }
     }
 
-    /// Records when Corosync's current ring formed, in ms of the monotonic clock. If the peer is not in it and was lost
-    /// while no controller ran here, this is the time of the loss.
     pub fn note_ring(&mut self, since_ms: u64) {
         self.ring_since_ms = Some(since_ms);
     }
 
-    /// The peer, if the cluster has two nodes.
-    fn other_of_two(&self) -> Option<NodeId> {
-        let [one, two] = self.config.nodes.as_slice() else { return None };
-        Some(if self.config.id == one.0 { two.0 } else { one.0 })
-    }
-
-    /// Restores the turns of an earlier controller that had lost the peer. They still apply because the peer counts them
-    /// too, and end when the peer is seen again.
-    pub fn restore_fence_race(&mut self, now_ms: u64, turns: FenceRace) {
-        if let Some(other) = self.other_of_two().filter(|_| turns.since_ms <= now_ms) {
-            self.peers.entry(other).fence_race_state = Some(turns);
+    pub fn restore(&mut self, cx: &Context, now_ms: u64, turns: FenceRace) {
+        if other_of_two(cx).is_some() && turns.since_ms <= now_ms {
+            self.turns = Some(turns);
         }
     }
 
-    pub(crate) fn set_fence_race(&mut self, node: NodeId, turns: Option<FenceRace>) {
-        let peer = self.peers.entry(node);
-        if peer.fence_race_state != turns {
-            peer.fence_race_state = turns;
-            self.outputs.push_back(Output::SaveFenceRace(turns));
+    fn set(&mut self, cx: &mut Context, turns: Option<FenceRace>) {
+        if self.turns != turns {
+            self.turns = turns;
+            cx.out.push(Output::SaveFenceRace(turns));
         }
     }
 
-    /// Handles a Corosync membership. Both nodes lose each other in the same ring change, so their turns start together
-    /// however long each takes to schedule. The state at that moment is used, because their views diverge afterwards.
-    pub(crate) fn update_fence_race(&mut self, env: &Env<'_>, members: &[NodeId]) {
-        let Some(other) = self.other_of_two() else { return };
-        let Some(peer) = self.peers.0.get(&other) else { return };
-        match (peer.is_member, members.contains(&other)) {
-            (false, true) => self.set_fence_race(other, None),
-            (true, false) if peer.fence_race_state.is_none() => self.begin_fence_race(env, other),
+    /// A node has returned.
+    pub fn end_with(&mut self, cx: &mut Context, node: NodeId) {
+        if node != cx.config.id {
+            self.set(cx, None);
+        }
+    }
+
+    /// Call before a new membership is recorded. Both nodes lose each other in the same ring change, so their turns start
+    /// together however long each takes to schedule. The state at that moment is used, because their views diverge afterwards.
+    pub fn follow_ring(&mut self, cx: &mut Context, env: &Env<'_>, members: &[NodeId]) {
+        let Some(other) = other_of_two(cx) else { return };
+        match (cx.peers.is_member(other), members.contains(&other)) {
+            (false, true) => self.set(cx, None),
+            (true, false) if self.turns.is_none() => self.begin(cx, env, other),
             _ => {}
         }
     }
 
-    /// Call after the membership in which the peer was lost: none of this node's cluster links has carrier.
-    pub fn note_no_carrier(&mut self) {
-        let Some(other) = self.other_of_two() else { return };
-        if let Some(turns) = self.peers.entry(other).fence_race_state.filter(|turns| !turns.is_unplugged) {
-            self.log("No cluster link of this node has carrier: letting the other node fence first");
-            self.set_fence_race(other, Some(FenceRace { is_unplugged: true, ..turns }));
+    pub fn note_no_carrier(&mut self, cx: &mut Context) {
+        if let Some(turns) = self.turns.filter(|turns| !turns.is_unplugged) {
+            cx.out.log("No cluster link of this node has carrier: letting the other node fence first");
+            self.set(cx, Some(FenceRace { is_unplugged: true, ..turns }));
         }
     }
 
-    fn begin_fence_race(&mut self, env: &Env<'_>, other: NodeId) {
-        let own = self.config.id;
+    fn begin(&mut self, cx: &mut Context, env: &Env<'_>, other: NodeId) {
+        let own = cx.config.id;
         let is_first = own < other;
         let recent_operations = self.recent_operations.resources(env.now_ms);
         let waits = has_to_wait(env.cib, &recent_operations, own, other, is_first);
-        self.set_fence_race(other, Some(FenceRace::new(env.now_ms, is_first, waits)));
+        self.set(cx, Some(FenceRace::new(env.now_ms, is_first, waits)));
     }
 
     /// The peer continued without this node and may have started fencing it long ago, so this node's first turn is over.
-    pub(crate) fn wait_after_pause(&mut self, env: &Env<'_>) {
-        if let Some(other) = self.other_of_two() {
-            let is_first = self.config.id < other;
-            self.set_fence_race(other, Some(FenceRace::new(env.now_ms, is_first, true)));
+    pub fn wait_after_pause(&mut self, cx: &mut Context, env: &Env<'_>) {
+        if let Some(other) = other_of_two(cx) {
+            let is_first = cx.config.id < other;
+            self.set(cx, Some(FenceRace::new(env.now_ms, is_first, true)));
         }
     }
 
     /// How long this node waits before fencing the target, in s.
-    pub(crate) fn fence_race_delay_s(&mut self, env: &Env<'_>, target: &str, how: &str) -> i64 {
-        let Some(other) = self.other_of_two() else { return 0 };
+    pub fn delay_s(&mut self, cx: &mut Context, env: &Env<'_>, target: &str) -> i64 {
+        let Some(other) = other_of_two(cx) else { return 0 };
         let is_other =
-            self.config.nodes.iter().any(|(id, name)| *id == other && name.eq_ignore_ascii_case(target));
-        if how == "on" || !is_other || has_configured_delay(env) || self.peers.entry(other).is_member {
+            cx.config.nodes.iter().any(|(id, name)| *id == other && name.eq_ignore_ascii_case(target));
+        if !is_other || has_configured_delay(env) || cx.peers.is_member(other) {
             return 0;
         }
-        if self.peers.entry(other).fence_race_state.is_none() {
+
+        if self.turns.is_none() {
             // The peer has not been seen since this controller started, and may have been counting turns for a long time.
             // Its turns are unknown here, but one of the three is never shared: that of the node that has to wait.
             let since_ms =
                 self.ring_since_ms.filter(|since_ms| *since_ms <= env.now_ms).unwrap_or(env.now_ms);
-            let is_first = self.config.id < other;
-            self.set_fence_race(other, Some(FenceRace::new(since_ms, is_first, true)));
+            let is_first = cx.config.id < other;
+            self.set(cx, Some(FenceRace::new(since_ms, is_first, true)));
         }
-        self.peers.entry(other).fence_race_state.map_or(0, |turns| turns.delay_s(env.now_ms))
+        self.turns.map_or(0, |turns| turns.delay_s(env.now_ms))
     }
 }
 
@@ -288,7 +296,10 @@ fn has_priority_delay(env: &Env<'_>) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use base::FenceAction;
+
     use super::*;
+    use crate::{Config, Controller};
 
     /// A CIB in which each node has this many resources, and the second one has stopped `stopped` of them at second 100.
     fn cib(first: usize, second: usize, stopped: usize) -> Document {
@@ -351,15 +362,7 @@ mod tests {
     }
 
     fn controller(id: NodeId) -> Controller {
-        let name = |id: NodeId| format!("n{id}");
-        Controller::new(crate::core::Config {
-            id,
-            name: name(id),
-            cluster_name: "c".into(),
-            nodes: vec![(NodeId(1), name(NodeId(1))), (NodeId(2), name(NodeId(2)))],
-            version: "1".into(),
-            uuid: "u".into(),
-        })
+        Controller::new(Config::of_pair(id.0))
     }
 
     fn has_delay(resources: &str) -> bool {
@@ -413,8 +416,10 @@ mod tests {
 
     /// When fencing is executed if a controller requests it at this time, in ms.
     fn fenced_at_ms(controller: &mut Controller, cib: &Document, asked_ms: u64) -> u64 {
-        let target = format!("n{}", 3 - controller.config.id.0);
-        let delay_s = controller.fence_race_delay_s(&env(cib, asked_ms), &target, "reboot");
+        // Only the fencing of the peer is delayed.
+        let delays = ["n1", "n2"]
+            .map(|target| controller.fence_race_delay_s(&env(cib, asked_ms), target, FenceAction::Reboot));
+        let delay_s: i64 = delays.iter().sum();
         asked_ms + 1_000 * u64::try_from(delay_s).unwrap()
     }
 

@@ -3,52 +3,40 @@
 //! Start with [`Controller`]. Inputs are `handle_*` calls with an [`Env`] (the time and the current CIB). Outputs are queued
 //! for [`Controller::poll_output`]. Once the queue is empty, [`Controller::poll_timeout`] returns the deadline for calling
 //! [`Controller::handle_timeout`].
+//!
+//! [`Controller`] only routes between its parts. Each part keeps its fields private, and gets what all of them need as a
+//! `Context`.
 
 mod active;
 pub mod alerts;
-mod attribute_waits;
-mod cib_selection;
-mod clock;
-mod core;
-mod dc;
-mod dispatch;
-mod election;
-mod event;
+mod context;
+mod controller;
 mod fence_race;
 mod fencing;
 pub mod history;
-mod invariants;
 mod isolation;
-mod job_limits;
 mod join;
-mod log;
+mod leadership;
+mod membership;
 pub mod message;
 pub mod metadata;
-mod node_states;
-mod nodes;
-mod peers;
-mod pending;
-mod quorum;
-mod quorum_loss;
-mod rejoin;
+mod output;
 pub mod remote_nodes;
-mod results;
-mod returns;
 mod shutdown;
 mod shutdown_locks;
-mod stop_retry;
+mod status;
 mod throttle;
+mod timers;
 mod transition;
 
-pub use cib_selection::can_read;
-pub use core::{Config, Controller, Env, Output, Role};
-pub use election::Age;
-pub use event::{OperationResult, REPEATED_ORIGIN, TransitionKey};
+pub use context::{Config, Env};
+pub use controller::Controller;
 pub use fence_race::FenceRace;
-pub use fencing::Fencing;
-pub use join::TOLD_AT_JOINING;
-pub use log::Level;
-pub use peers::Peer;
-pub use returns::LocalState;
+pub use fencing::{FenceOrder, Fencing};
+pub use join::{LocalState, TOLD_AT_JOINING, can_read};
+pub use leadership::{Age, Role};
+pub use membership::{Peer, Processes};
+pub use output::{Level, Output};
 pub use shutdown_locks::{Locks, outdated_history};
 pub use throttle::{Load, Throttle};
+pub use transition::event::{OperationResult, REPEATED_ORIGIN, TransitionKey};

@@ -18,6 +18,13 @@ pub struct Route<'a> {
     pub host: Option<&'a str>,
 }
 
+impl<'a> Route<'a> {
+    /// From this controller to all controllers.
+    pub fn to_all(task: &'a str) -> Route<'a> {
+        Route { task, to: "crmd", from: "crmd", host: None }
+    }
+}
+
 impl Messages {
     pub fn new() -> Self {
         Messages { counter: 0 }

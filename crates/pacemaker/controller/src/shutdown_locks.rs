@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 
 use base::{OcfExit, OpStatus};
-use cib::{Operation, options};
 use xml::{Document, Element};
 
-use crate::core::{Controller, Env};
+use crate::Env;
 use crate::history::Record;
+use crate::output::Outbox;
 
 /// Name of the cluster option, and of the attribute in actions and resource history.
 pub(crate) const LOCK: &str = "shutdown-lock";
@@ -56,15 +56,13 @@ pub fn outdated_history(env: &Env<'_>, state: &str) -> String {
     format!("{history}//lrm_resource[not({IS_LOCKED})]|{history}//lrm_resource[{IS_LOCKED}]/lrm_rsc_op")
 }
 
-impl Controller {
-    /// Clears a lock without involving its node, which may be offline. Unlocked history is kept, because it shows what may
-    /// still be active there.
-    pub fn lift_lock(&mut self, node: &str, resource: &str) {
-        // No node or resource has such a name, and it would change the meaning of the XPath.
-        if node.contains('\'') || resource.contains('\'') {
-            return;
-        }
-        let xpath = format!("//node_state[@uname='{node}']//lrm_resource[@id='{resource}'][{IS_LOCKED}]");
-        self.change_cib(Operation::Delete, Some(&xpath), options::XPATH | options::MULTIPLE, None);
+/// Clears a lock without involving its node, which may be offline. Unlocked history is kept, because it shows what may
+/// still be active there.
+pub(crate) fn lift(out: &mut Outbox, node: &str, resource: &str) {
+    // No node or resource has such a name, and it would change the meaning of the XPath.
+    if node.contains('\'') || resource.contains('\'') {
+        return;
     }
+    let xpath = format!("//node_state[@uname='{node}']//lrm_resource[@id='{resource}'][{IS_LOCKED}]");
+    out.delete(&xpath);
 }

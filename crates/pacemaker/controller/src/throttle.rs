@@ -2,11 +2,11 @@
 //!
 //! Every node reports its maximum and its load level to the DC in upstream's `throttle` message.
 
-use base::NodeId;
 use executor::Operation;
 use xml::Element;
 
-use crate::core::{Controller, Env, Output};
+use crate::context::{Context, Env};
+use crate::join::Integration;
 use crate::message::Route;
 use crate::transition::Graph;
 
@@ -61,76 +61,60 @@ impl Throttle {
     }
 }
 
-impl Controller {
-    /// Identifies the operations that Relevo runs without a process. They do not count as jobs.
-    pub fn set_builtin_agents(&mut self, is_instant: fn(&Operation) -> bool) {
-        self.is_instant = Some(is_instant);
-    }
+/// Identifies the operations that Relevo runs without a process.
+pub(crate) type IsInstant = fn(&Operation) -> bool;
 
-    /// This node's capacity, as last set.
-    pub fn throttle(&self) -> Option<Throttle> {
-        self.peers.0.get(&self.config.id)?.throttle
-    }
+/// This node's capacity.
+pub(crate) fn own(cx: &Context) -> Option<Throttle> {
+    cx.peers.get(cx.config.id)?.throttle()
+}
 
-    /// Sets this node's capacity, and tells the DC if it has changed.
-    pub fn set_throttle(&mut self, env: &Env<'_>, throttle: Throttle) {
-        if self.throttle() != Some(throttle) {
-            self.note_throttle(self.config.id, throttle);
-            self.report_throttle(env);
-            self.run_graphs(env);
+pub(crate) fn report(cx: &mut Context, env: &Env<'_>, dc: &str) {
+    if dc != cx.config.name
+        && let Some(throttle) = own(cx)
+    {
+        let route = Route { host: Some(dc), ..Route::to_all("throttle") };
+        let attributes =
+            [(MODE, (throttle.load as u32).to_string()), (MAXIMUM, throttle.maximum.to_string())];
+        cx.out.send(env, "throttle_send_command", route, None, &attributes);
+    }
+}
+
+pub(crate) fn read(message: Element<'_>) -> Option<Throttle> {
+    let load = Load::from_wire(message.attr(MODE)?.parse().ok()?);
+    Some(Throttle { load, maximum: message.attr(MAXIMUM)?.parse().ok()? })
+}
+
+/// Applies the nodes' job limits to a graph.
+pub(crate) fn limit_jobs(
+    cx: &Context,
+    integration: &Integration,
+    is_instant: Option<IsInstant>,
+    graph: &mut Graph,
+) {
+    // Like upstream, assume that a node that has not reported yet is like this one and slightly loaded.
+    let assumed = own(cx).map(|own| Throttle { load: Load::Low, ..own });
+    for peer in cx.peers.running() {
+        if let Some(throttle) = peer.throttle().or(assumed) {
+            graph.slots.set_job_limit(&peer.name, throttle.job_limit());
         }
     }
 
-    pub(crate) fn report_throttle(&mut self, env: &Env<'_>) {
-        let dc = self.dc_name().filter(|dc| *dc != self.config.name).map(str::to_string);
-        let Some((dc, throttle)) = dc.zip(self.throttle()) else { return };
-        let route = Route { task: "throttle", to: "crmd", from: "crmd", host: Some(&dc) };
-        let mut message = self.messages.request("throttle_send_command", route, env.wall_s, None);
-        let root = message.root();
-        message.set_attr(root, MODE, &(throttle.load as u32).to_string());
-        message.set_attr(root, MAXIMUM, &throttle.maximum.to_string());
-        self.outputs.push_back(Output::Send { host: Some(dc), message });
-    }
-
-    pub(crate) fn receive_throttle(&mut self, from: NodeId, message: Element<'_>) {
-        let mode = message.attr(MODE).and_then(|text| text.parse().ok());
-        if let Some((mode, maximum)) = mode.zip(message.attr(MAXIMUM).and_then(|text| text.parse().ok())) {
-            self.note_throttle(from, Throttle { load: Load::from_wire(mode), maximum });
-        }
-    }
-
-    fn note_throttle(&mut self, id: NodeId, throttle: Throttle) {
-        let peer = self.peers.entry(id);
-        peer.throttle = Some(throttle);
-        self.graphs.iter_mut().for_each(|graph| graph.slots.set_job_limit(&peer.name, throttle.job_limit()));
-    }
-
-    /// Starts executing a graph within the nodes' job limits.
-    pub(crate) fn begin_graph(&mut self, mut graph: Graph) {
-        // Like upstream, assume that a node that has not reported yet is like this one and slightly loaded.
-        let assumed = self.throttle().map(|own| Throttle { load: Load::Low, ..own });
-        for peer in self.peers.running() {
-            if let Some(throttle) = peer.throttle.or(assumed) {
-                graph.slots.set_job_limit(&peer.name, throttle.job_limit());
+    graph.assign_jobs(|action, xml, slots| {
+        if integration.is_upstream(&cx.peers, action.host()) {
+            action.loads_router = true;
+        } else if action.host() != action.node {
+            // The agent runs on the remote node, which does not report its capacity.
+            if let Some(assumed) = assumed {
+                slots.set_job_limit(&action.node, assumed.maximum);
             }
-        }
-        graph.assign_jobs(|action, xml, slots| {
-            action.loads_router = self.runs_pacemaker(action.host());
-            if action.loads_router {
-                return;
-            }
-            if action.host() != action.node {
-                // The agent runs on the remote node, which does not report its capacity.
-                return assumed.into_iter().for_each(|own| slots.set_job_limit(&action.node, own.maximum));
-            }
+        } else if xml.child("primitive").is_some_and(cib_model::remote::is_connection) {
             // A connection needs no process, and one that waits for a dead host must not hold up the others.
-            let is_instant =
-                |is_instant: fn(&Operation) -> bool| Operation::read(xml).is_ok_and(|op| is_instant(&op));
-            action.is_job = !xml.child("primitive").is_some_and(cib_model::remote::is_connection)
-                && !self.is_instant.is_some_and(is_instant);
-        });
-        self.graphs.push(graph);
-    }
+            action.is_job = false;
+        } else if let Some(is_instant) = is_instant {
+            action.is_job = !Operation::read(xml).is_ok_and(|operation| is_instant(&operation));
+        }
+    });
 }
 
 #[cfg(test)]

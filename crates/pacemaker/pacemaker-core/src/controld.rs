@@ -212,7 +212,7 @@ impl Pacemaker {
         if let Some(peer) = found {
             content.set_attr(root, "id", &peer.id.to_string());
             content.set_attr(root, "uname", &peer.name);
-            content.set_attr(root, "crmd", if peer.is_member { "member" } else { "lost" });
+            content.set_attr(root, "crmd", if peer.is_member() { "member" } else { "lost" });
             content.set_attr(root, "remote_node", "false");
         } else if let Some(node) = name.as_deref().filter(|node| self.is_remote_node(node)) {
             let is_up = self.remotes.is_connected(node)
@@ -235,7 +235,7 @@ impl Pacemaker {
         let peers: Vec<(String, String, bool)> = self
             .controller
             .peers()
-            .map(|peer| (peer.id.to_string(), peer.name.clone(), peer.is_member))
+            .map(|peer| (peer.id.to_string(), peer.name.clone(), peer.is_member()))
             .collect();
         for (id, name, member) in peers {
             let state = if member { "member" } else { "lost" };

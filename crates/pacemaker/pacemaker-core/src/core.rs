@@ -318,14 +318,17 @@ impl Pacemaker {
         match group {
             Group::Controller => {
                 self.note_members(members);
-                if self.controller.peers().any(|peer| peer.is_running && !members.nodes.contains(&peer.id)) {
+                if self.controller.peers().any(|peer| peer.is_running() && !members.nodes.contains(&peer.id))
+                {
                     self.remotes.last_peer_loss_ms = Some(now.ms);
                 }
-                self.controller.note_hosts_that_answer(&members.hosts_up);
-                if members.after_pause {
-                    self.controller.handle_own_pause();
-                }
-                self.controller.handle_processes(&env!(self), &members.nodes, &members.dead);
+                let processes = controller::Processes {
+                    running: &members.nodes,
+                    dead: &members.dead,
+                    hosts_up: &members.hosts_up,
+                    is_after_pause: members.after_pause,
+                };
+                self.controller.handle_processes(&env!(self), processes);
                 if std::mem::take(&mut self.restart.wants_shutdown) {
                     self.handle_shutdown_request(now);
                 }
@@ -471,8 +474,8 @@ impl Pacemaker {
             Effect::ClearFailures { resource, node, operation } => {
                 self.send_clear_failures(Some(&resource), Some(&node), operation.as_ref());
             }
-            Effect::Fence { action, node, how, delay_s, digests } => {
-                self.fence(action, &node, &how, delay_s, digests);
+            Effect::Fence(order) => {
+                self.fence(order.id, &order.node, order.action.as_str(), order.delay_s, order.digests)
             }
             Effect::RemoteDown(node) => {
                 self.purge_attributes(&node);

@@ -105,7 +105,7 @@ impl Pacemaker {
             None
         } else if env!(self).options().is_on("fencing-enabled") {
             Some("no other node starts them before this one is fenced")
-        } else if !self.controller.peers().filter(is_other).any(|peer| peer.is_member || !knows_members) {
+        } else if !self.controller.peers().filter(is_other).any(|peer| peer.is_member() || !knows_members) {
             Some("there is no other member to take them over")
         } else if self.alone.as_ref().is_some_and(|alone| alone.is_gone_everywhere) {
             Some("Corosync has exited on all other members too")

@@ -39,7 +39,7 @@ impl Pacemaker {
         let mut news = Vec::new();
         for peer in self.controller.peers().filter(|peer| peer.id != self.identity.id) {
             let (node, is_there) = (peer.name.clone(), members.nodes.contains(&peer.id));
-            match (peer.is_running, is_there) {
+            match (peer.is_running(), is_there) {
                 (false, true) => news.push(Event::Joined { node }),
                 (true, false) if self.controller.is_expected_to_go(&env!(self), peer.id) => {
                     news.push(Event::Left { node });

@@ -124,7 +124,7 @@ impl Pacemaker {
     pub(crate) fn drop_attributes_of_absent(&mut self) {
         let awaited = &mut self.attribute_members.awaited;
         // A peer still counts as running if the controller has not yet seen it leave.
-        let given_up = self.controller.peers().filter(|peer| !peer.is_running && !peer.is_restarting());
+        let given_up = self.controller.peers().filter(|peer| !peer.is_running() && !peer.is_restarting());
         let names: Vec<String> =
             given_up.filter(|peer| awaited.remove(&peer.id)).map(|peer| peer.name.clone()).collect();
         names.iter().for_each(|name| self.drop_attributes(name));

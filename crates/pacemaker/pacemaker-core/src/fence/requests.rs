@@ -87,7 +87,7 @@ impl Pacemaker {
             data.set_attr(root, name, value);
         }
         // The last remaining node has no peer to execute the fencing.
-        let is_alone = self.controller.peers().filter(|peer| peer.is_running).count() <= 1;
+        let is_alone = self.controller.peers().filter(|peer| peer.is_running()).count() <= 1;
         let bits = if is_alone { options::ALLOW_SELF } else { 0 };
         let call = self.fences.ask(self.now.of_fencer(), CLIENT, "st_fence", bits, timeout_s, &data);
         let until_ms =

@@ -117,7 +117,7 @@ impl Pacemaker {
         }
         self.remotes.watches.rescued_ms = lost_ms;
         let is_lost = |state: &Element<'_>| {
-            self.controller.peers().any(|peer| !peer.is_running && state.attr("uname") == Some(&peer.name))
+            self.controller.peers().any(|peer| !peer.is_running() && state.attr("uname") == Some(&peer.name))
         };
         let states = self.cib.root_element().child("status").into_iter().flat_map(Element::children);
         let orphans: Vec<String> =

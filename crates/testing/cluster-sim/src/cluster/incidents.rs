@@ -84,7 +84,7 @@ impl Cluster {
         }
         let Some(decision) = logs.dc.1.next(schedule, &schedule.summary()) else { return };
         for peer in
-            host.pacemaker.iter().flat_map(|it| it.controller().peers()).filter(|peer| peer.is_running)
+            host.pacemaker.iter().flat_map(|it| it.controller().peers()).filter(|peer| peer.is_running())
         {
             logs.entries
                 .entry(peer.id)

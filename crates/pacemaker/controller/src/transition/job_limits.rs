@@ -80,7 +80,9 @@ impl Slots {
             self.pool(full.clone()).waiting.insert((action.place, action.id));
             return false;
         }
-        limits.into_iter().for_each(|key| self.pool(key).taken += 1);
+        for key in limits {
+            self.pool(key).taken += 1;
+        }
         true
     }
 
@@ -94,7 +96,9 @@ impl Slots {
 
     /// Drops the waiting actions that `keep` rejects.
     pub fn retain(&mut self, keep: impl Fn(i32) -> bool) {
-        self.pools.values_mut().for_each(|pool| pool.waiting.retain(|(_, id)| keep(*id)));
+        for pool in self.pools.values_mut() {
+            pool.waiting.retain(|(_, id)| keep(*id));
+        }
     }
 
     pub fn has_waiting(&self) -> bool {

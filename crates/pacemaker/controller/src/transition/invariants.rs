@@ -14,17 +14,14 @@ use cib_model::status::{self, Activity, NodeState, Record, ResourceHistory};
 use scheduler::ClusterState;
 use xml::{Document, Element};
 
-use crate::core::{Controller, Env};
-use crate::event::{OperationResult, TransitionKey};
-use crate::fencing::has_fencing;
+use super::event::{OperationResult, TransitionKey};
+use super::{Action, Graph, Kind};
+use crate::active::{instance_of, runs_once};
+use crate::context::{Context, Env};
+use crate::fencing::{action_of, has_fencing};
 use crate::history::status_of;
-use crate::isolation::{instance_of, runs_once};
-use crate::peers::Join;
-use crate::quorum::fences_without_quorum;
-use crate::transition::{Action, Graph, Kind};
-
-/// Delay before the next scheduler run after a refused action, in ms: the result may be the same.
-const PAUSE_MS: u64 = 2_000;
+use crate::isolation::QuorumLoss;
+use crate::membership::{Join, fences_without_quorum};
 
 /// The nodes on which the resources started by a transition are known to be active.
 #[derive(Debug, Default)]
@@ -149,7 +146,9 @@ fn against_start(
     action: &Action,
     is_there: impl Fn(&str) -> Option<bool>,
 ) -> Option<String> {
-    let (cib, resource, node) = (env.cib, action.resource()?, &action.node);
+    let cib = env.cib;
+    let resource = action.resource()?;
+    let node = &action.node;
     let is_start = matches!(action.operation, Task::Start | Task::MigrateFrom);
     if action.kind != Kind::Resource || !is_start || !runs_once(cib, resource) {
         return None;
@@ -162,15 +161,18 @@ fn against_start(
     }
     let (other, is_there) =
         others.find(|(_, is_there)| *is_there || holders.waits_for_fencing(env, resource))?;
-    let next = format!("if it is not active on {other}, run: pcs resource refresh {resource}");
-    Some(match is_there {
-        true => format!("{resource} was about to start on {node} while active on {other}; {next}"),
-        false => format!(
-            "{resource} was about to start on {node}, but its previous node {other} is lost and has \
-             not been fenced; if you have verified that {other} is powered off, run: pcs stonith \
-             confirm {other}"
-        ),
-    })
+
+    if is_there {
+        return Some(format!(
+            "{resource} was about to start on {node} while active on {other}; if it is not active on \
+             {other}, run: pcs resource refresh {resource}"
+        ));
+    }
+    Some(format!(
+        "{resource} was about to start on {node}, but its previous node {other} is lost and has \
+         not been fenced; if you have verified that {other} is powered off, run: pcs stonith \
+         confirm {other}"
+    ))
 }
 
 fn is_device(cib: &Document, resource: &str) -> bool {
@@ -202,57 +204,47 @@ fn has_fencing_reason(cib: &Document, node: &str) -> bool {
         || root.descendants().any(|e| e.name() == "rsc_ticket" && e.attr("loss-policy") == Some("fence"))
 }
 
-impl Controller {
-    /// The reason to refuse an action, if any.
-    pub(crate) fn objection(&self, env: &Env<'_>, graph: &Graph, action: &Action) -> Option<String> {
-        let (operation, node) = (&action.operation, &action.node);
-        if !action.gives_up() && self.quorum_loss_state.is_awaited() {
-            return Some(format!(
-                "{operation} on {node} was about to begin before other nodes stopped their resources; \
-                 if the cluster makes no progress, run: pcs cluster stop {node}, then pcs cluster \
-                 start {node}"
-            ));
-        }
-        if *operation == Task::Fence {
-            return self.against_fencing(env, graph, action);
-        }
-        // A resource that does not require fencing may also leave a running node before that is fenced.
-        let is_fenced = |node: &str| graph.fencing_targets().any(|target| target == node);
-        let is_there = |node: &str| self.peers.by_name(node).map(|peer| peer.is_running && !is_fenced(node));
-        against_start(env, &graph.holders, action, is_there)
+/// The reason to refuse an action, if any.
+pub(crate) fn objection(
+    cx: &Context,
+    env: &Env<'_>,
+    quorum_loss: &QuorumLoss,
+    graph: &Graph,
+    action: &Action,
+) -> Option<String> {
+    let Action { operation, node, .. } = action;
+    if !action.gives_up() && quorum_loss.is_awaited(cx) {
+        return Some(format!(
+            "{operation} on {node} was about to begin before other nodes stopped their resources; \
+             if the cluster makes no progress, run: pcs cluster stop {node}, then pcs cluster \
+             start {node}"
+        ));
+    }
+    if *operation == Task::Fence {
+        return against_fencing(cx, env, node, graph.element(action.id)?);
     }
 
-    fn against_fencing(&self, env: &Env<'_>, graph: &Graph, action: &Action) -> Option<String> {
-        let peer = self.peers.by_name(&action.node)?;
-        let is_well = peer.is_running && peer.is_member && peer.join == Join::Confirmed;
-        let is_off = !graph.element(action.id).is_some_and(|order| {
-            order.child("attributes").and_then(|meta| meta.attr("CRM_meta_stonith_action")) == Some("on")
-        });
-        let is_given_up = !self.quorate && fences_without_quorum(&env.options());
-        (is_well && is_off && !is_given_up && !has_fencing_reason(env.cib, &action.node)).then(|| {
-            let node = &action.node;
-            format!(
-                "{node} was about to be fenced although it is a healthy member; to fence it anyway, \
-                 run: pcs stonith fence {node}"
-            )
-        })
+    // A resource that does not require fencing may also leave a running node before that is fenced.
+    let is_fenced = |node: &str| graph.fencing_targets().any(|target| target == node);
+    let is_there = |node: &str| cx.peers.by_name(node).map(|peer| peer.is_running() && !is_fenced(node));
+    against_start(env, &graph.holders, action, is_there)
+}
+
+fn against_fencing(cx: &Context, env: &Env<'_>, node: &str, order: Element<'_>) -> Option<String> {
+    let peer = cx.peers.by_name(node)?;
+    let has_joined = peer.is_running() && peer.is_member() && peer.join() == Join::Confirmed;
+    if !has_joined || !action_of(order).is_fencing() {
+        return None;
     }
 
-    /// Skips an action, and runs the scheduler again after a delay.
-    pub(crate) fn refuse(&mut self, env: &Env<'_>, transition: i32, id: i32, objection: &str) {
-        if let Some(graph) = self.graphs.iter_mut().find(|graph| graph.id == transition) {
-            graph.confirm(id, true);
-            graph.abort("Action refused");
-        }
-        self.refused_until_ms.get_or_insert(env.now_ms + PAUSE_MS);
-        self.log_at(
-            crate::Level::Error,
-            format!(
-                "BROKEN INVARIANT: {objection}. Refusing the action and recalculating the transition. This \
-             is a bug: please report it with the newest file in /var/lib/pacemaker/pengine"
-            ),
-        );
+    let is_policy = !cx.quorum.is_held() && fences_without_quorum(&env.options());
+    if is_policy || has_fencing_reason(env.cib, node) {
+        return None;
     }
+    Some(format!(
+        "{node} was about to be fenced although it is a healthy member; to fence it anyway, \
+         run: pcs stonith fence {node}"
+    ))
 }
 
 #[cfg(test)]

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use base::Task;
 use xml::{Document, Element, NodeId};
 
-use crate::event::{OperationResult, Removal};
-use crate::invariants::ActiveNodes;
-use crate::isolation::instance_of;
-use crate::job_limits::Slots;
+use super::event::{OperationResult, Removal};
+use super::invariants::ActiveNodes;
+use super::job_limits::Slots;
+use crate::active::instance_of;
 
 /// Added to each action's own timeout when the graph names no `cluster-delay`, in ms.
 const DEFAULT_CLUSTER_DELAY_MS: u64 = 60_000;
@@ -278,9 +278,11 @@ impl Graph {
             inputs.push((action.id, ids.collect()));
             actions.insert(action.id, action);
         }
+
         shut_down_after_probes(&actions, &mut inputs);
         promote_after_probes(&actions, &mut inputs);
         mark_survivors(&mut actions);
+
         let mut placements: BTreeMap<String, usize> = BTreeMap::new();
         for node in actions.values().filter_map(Action::activates_on) {
             *placements.entry(node.to_string()).or_default() += 1;
@@ -349,10 +351,8 @@ impl Graph {
 
     /// The nodes that the transition fences with a device.
     pub fn fencing_targets(&self) -> impl Iterator<Item = &str> {
-        let is_off = |action: &&Action| {
-            let meta = self.text.element(action.element).child("attributes");
-            meta.is_some_and(|meta| meta.attr("CRM_meta_stonith_action") != Some("on"))
-        };
+        let is_off =
+            |action: &&Action| crate::fencing::action_of(self.text.element(action.element)).is_fencing();
         let fencings = self
             .actions
             .values()
@@ -403,6 +403,7 @@ impl Graph {
             if !self.slots.admit(action) {
                 continue;
             }
+
             let at_ms = now_ms.saturating_add(action.timeout_ms).saturating_add(self.cluster_delay_ms);
             action.fired = true;
             // The fencer always reports a result, however long its devices take.
@@ -413,10 +414,12 @@ impl Graph {
             if let Some(count) = action.activates_on().and_then(|node| self.placements.get_mut(node)) {
                 *count -= 1;
             }
+
             self.running.insert(id);
             if action.is_recurring() {
                 self.recurring.insert(action.name(), id);
             }
+
             let nodes =
                 self.text.element(action.element).child("downed").into_iter().flat_map(|d| d.children());
             self.downed.extend(nodes.filter_map(|node| node.attr("id").map(str::to_string)));
@@ -429,7 +432,9 @@ impl Graph {
                 self.removals
                     .extend(Removal::by(self.text.element(action.element)).map(|removal| (removal, id)));
             }
-            self.deadlines.extend(has_deadline.then_some((at_ms, id)));
+            if has_deadline {
+                self.deadlines.insert((at_ms, id));
+            }
             fired.push(id);
         }
         fired

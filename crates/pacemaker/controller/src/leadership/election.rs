@@ -7,6 +7,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use base::NodeId;
+use xml::Element;
 
 /// Default of `election-timeout`, in ms.
 pub const ROUND_TIMEOUT_MS: u64 = 120_000;
@@ -43,6 +44,19 @@ pub(crate) struct Vote<'a> {
     pub round: u32,
 }
 
+impl<'a> Vote<'a> {
+    pub fn read(from_id: NodeId, from_name: &'a str, message: Element<'a>) -> Vote<'a> {
+        let number = |name: &str| message.attr(name).and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
+        Vote {
+            from_id,
+            from_name,
+            feature_set: message.attr("version").unwrap_or("0"),
+            age: Age { seconds: number("election-age-sec"), nanoseconds: number("election-age-nano-sec") },
+            round: number("election-id") as u32,
+        }
+    }
+}
+
 /// How to respond to a received vote.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
@@ -57,8 +71,7 @@ pub(crate) enum Verdict {
 #[derive(Debug, Default)]
 pub(crate) struct Election {
     round: u32,
-    /// When the current round times out.
-    deadline_ms: Option<u64>,
+    is_running: bool,
     /// Our age as first announced since there last was a DC.
     age: Option<Age>,
     agreed: BTreeSet<NodeId>,
@@ -70,20 +83,20 @@ pub(crate) struct Election {
 
 impl Election {
     /// Starts a new election round; returns its number.
-    pub fn start(&mut self, deadline_ms: u64) -> u32 {
+    pub fn start(&mut self) -> u32 {
         self.round = self.round.wrapping_add(1).max(1);
-        self.deadline_ms = Some(deadline_ms);
+        self.is_running = true;
         self.agreed.clear();
         self.round
     }
 
     pub fn stop(&mut self) {
-        self.deadline_ms = None;
+        self.is_running = false;
         self.agreed.clear();
     }
 
     pub fn is_running(&self) -> bool {
-        self.deadline_ms.is_some()
+        self.is_running
     }
 
     /// Our age for votes and comparisons. It is frozen until there is a DC: ages keep growing, so with the current age two
@@ -130,10 +143,6 @@ impl Election {
     /// Discards the election state of a node whose controller has exited.
     pub fn forget(&mut self, id: NodeId) {
         self.conceded.remove(&id);
-    }
-
-    pub fn deadline_ms(&self) -> Option<u64> {
-        self.deadline_ms
     }
 
     /// Notes a no-vote for one of our rounds.
@@ -196,7 +205,7 @@ mod tests {
     #[test]
     fn every_active_peer_must_agree_to_this_round() {
         let mut election = Election::default();
-        let round = election.start(0);
+        let round = election.start();
         assert!(election.is_won([]));
         assert!(!election.is_won([2, 3].map(NodeId)));
         election.no_vote(NodeId(2), round);
@@ -204,7 +213,7 @@ mod tests {
         assert!(!election.is_won([2, 3].map(NodeId)));
         election.no_vote(NodeId(3), round);
         assert!(election.is_won([2, 3].map(NodeId)));
-        election.start(10);
+        election.start();
         assert!(!election.is_won([2].map(NodeId)));
     }
 }

@@ -1,0 +1,223 @@
+//! Dispatches the actions of a transition to nodes, the fencer and controllers, and handles the results of fencing.
+
+use std::collections::BTreeSet;
+
+use base::{FenceAction, Task};
+use xml::{Document, Element};
+
+use super::Controller;
+use crate::fencing::{FenceOrder, Fencing, UNFENCING_ATTRIBUTES};
+use crate::membership::{Join, Peer};
+use crate::message::Route;
+use crate::status::node_states;
+use crate::transition::{Kind, invariants};
+use crate::{Env, Output, remote_nodes, shutdown};
+
+impl Controller {
+    pub(super) fn run_graphs(&mut self, env: &Env<'_>) {
+        let graphs = self.transitions.graphs().iter().filter(|graph| !self.returns.pauses(graph));
+        let transitions: Vec<i32> = graphs.map(|graph| graph.id).collect();
+        for transition in transitions {
+            self.run_graph(env, transition);
+        }
+    }
+
+    fn run_graph(&mut self, env: &Env<'_>, transition: i32) {
+        let Some(graph) = self.transitions.graph_mut(transition) else { return };
+        if self.fencings.hold_back(&mut self.cx.out, graph, env.now_ms) {
+            return;
+        }
+
+        while let Some(graph) = self.transitions.graph_mut(transition) {
+            let fired = graph.fire(env.now_ms);
+            if fired.is_empty() {
+                break;
+            }
+            for id in fired {
+                self.start_action(env, transition, id);
+            }
+        }
+
+        let Some(graph) = self.transitions.take_if_over(&mut self.cx.out, transition) else { return };
+        if let Some(reason) = &graph.aborted {
+            // Whatever aborted the transition, the target state has not been reached.
+            self.transitions.request_next(reason);
+        } else if graph.shuts_down_dc {
+            let own = self.cx.config.name.clone();
+            shutdown::permit(&mut self.cx, env, &own);
+        } else if self.final_stop.is_some() {
+            self.transitions.request_next("Checking that all resources are stopped");
+        }
+    }
+
+    fn start_action(&mut self, env: &Env<'_>, transition: i32, id: i32) {
+        let Some(graph) = self.transitions.graph(transition) else { return };
+        let Some((action, element)) = graph.action(id).zip(graph.element(id)) else { return };
+        if let Some(objection) = invariants::objection(&self.cx, env, &self.quorum_loss, graph, action) {
+            return self.transitions.refuse(&mut self.cx, env, transition, id, &objection);
+        }
+
+        let node = action.node.clone();
+        let host = action.host().to_string();
+        let xml = || element.document().extract(element.id());
+        let mut shuts_down_dc = false;
+        match (action.kind, action.operation.clone()) {
+            (Kind::Resource, _) if !self.cx.peers.by_name(&host).is_some_and(Peer::is_running) => {
+                return self.transitions.skip(transition, id, "Target node of an action lost");
+            }
+            (Kind::Resource, _) => {
+                let mut xml = xml();
+                let key = format!("{id}:{transition}:{}:{}", action.target_rc, self.cx.config.uuid);
+                xml.set_attr(xml.root(), "transition-key", &key);
+                return self.send_operation(env, id, &node, &host, &xml);
+            }
+            (Kind::Controller, Task::Fence) => {
+                return self.order_fencing(env, FenceOrder::read(id, &node, element));
+            }
+            // The DC leaves last. Its successor would repeat the actions in flight, and drop their post-notifications.
+            (Kind::Controller, Task::Shutdown) if node == self.cx.config.name => shuts_down_dc = true,
+            (Kind::Controller, Task::Shutdown) => shutdown::permit(&mut self.cx, env, &node),
+            (Kind::Controller, task) => self.clear_history(env, id, &task, &node, &host, &xml()),
+            (Kind::Pseudo, Task::Fence) => self.note_guests_stopped(xml().root_element()),
+            (Kind::Pseudo, task @ Task::MaintenanceNodes) => {
+                let route = Route { task: task.as_str(), to: "crmd", from: "tengine", host: None };
+                self.cx.out.send(env, "execute_pseudo_action", route, Some(&xml()), &[]);
+            }
+            (Kind::Pseudo, _) => {}
+        }
+
+        // These actions have no result to wait for.
+        if let Some(graph) = self.transitions.graph_mut(transition) {
+            graph.shuts_down_dc |= shuts_down_dc;
+            graph.confirm(id, false);
+        }
+    }
+
+    fn send_operation(&mut self, env: &Env<'_>, id: i32, node: &str, host: &str, xml: &Document) {
+        let task = xml.root_element().attr("operation").unwrap_or_default();
+        let key = xml.root_element().attr("operation_key").unwrap_or_default();
+        let locally = if node == self.cx.config.name { " locally" } else { "" };
+        self.cx.out.log(format!("Initiating {task} operation {key}{locally} on {node} | action {id}"));
+
+        let route = Route { task: "lrm_invoke", to: "lrmd", from: "tengine", host: Some(host) };
+        self.cx.out.send(env, "execute_rsc_action", route, Some(xml), &[]);
+    }
+
+    fn clear_history(&mut self, env: &Env<'_>, id: i32, task: &Task, node: &str, host: &str, xml: &Document) {
+        let resource = xml.root_element().child("primitive").and_then(|it| it.attr("id")).unwrap_or("");
+        match task.as_str() {
+            "lrm_delete" => self.lift_lock(node, resource),
+            // Upstream drops its record of the last failure only when its own controller is asked.
+            "clear_failcount" if self.integration.is_upstream(&self.cx.peers, host) => {
+                let route = Route { task: task.as_str(), to: "crmd", from: "tengine", host: Some(host) };
+                self.cx.out.send(env, "te_crm_command", route, Some(xml), &[]);
+            }
+            "clear_failcount" => {
+                self.cx.out.push(Output::ClearFailures {
+                    resource: resource.into(),
+                    node: node.into(),
+                    operation: None,
+                });
+            }
+            other => self.cx.out.log(format!("Action {id} ({other}) requires no execution")),
+        }
+    }
+
+    /// A guest counts as fenced once its container has stopped, or its host was fenced.
+    fn note_guests_stopped(&mut self, action: Element<'_>) {
+        let downed = action.child("downed").into_iter().flat_map(Element::children);
+        for node in downed.filter_map(|node| node.attr("id")) {
+            self.transitions.fail_actions_on(node);
+            remote_nodes::write_down(&mut self.cx.out, node, None);
+        }
+    }
+
+    fn order_fencing(&mut self, env: &Env<'_>, mut order: FenceOrder) {
+        order.delay_s = order.delay_s.max(self.fence_race_delay_s(env, &order.node, order.action));
+        self.cx.out.push(Output::Fence(order));
+    }
+
+    pub(crate) fn fence_race_delay_s(&mut self, env: &Env<'_>, target: &str, action: FenceAction) -> i64 {
+        if action.is_fencing() { self.race.delay_s(&mut self.cx, env, target) } else { 0 }
+    }
+
+    /// Call on every node with the targets of the pending fencing operations, after the results of those that have ended.
+    pub fn handle_fencing_targets(&mut self, env: &Env<'_>, targets: &BTreeSet<String>) {
+        if self.fencings.set_targets(targets, env.now_ms) {
+            self.progress(env);
+        }
+    }
+
+    /// Handles a fencing result, regardless of who requested it.
+    pub fn handle_fenced(&mut self, env: &Env<'_>, action: i32, node: &str, end: Fencing) {
+        if end == Fencing::Confirmed {
+            self.transitions.note_node_down(node);
+            self.mark_fenced(env, node);
+        }
+
+        let graph = self.transitions.graph_fencing(action, node);
+        let is_ours = graph.is_some();
+        if let Some(graph) = graph {
+            graph.confirm(action, matches!(end, Fencing::Failed | Fencing::GivenUp));
+        }
+
+        match end {
+            // Until these are in the CIB, the scheduler would unfence the node again.
+            Fencing::Unfenced => {
+                for name in UNFENCING_ATTRIBUTES {
+                    self.transitions.await_attribute(&self.cx, env, node, name);
+                }
+            }
+            Fencing::Failed => {
+                // Upstream does not try again once the target has rejoined, so an excluded node joins and is probed.
+                if let Some(id) = self.cx.peers.by_name(node).map(|peer| peer.id)
+                    && self.returns.admit(id)
+                {
+                    self.integration.offer(&mut self.cx, env, id);
+                }
+                self.request_transition(&format!("Fencing of {node} failed"));
+            }
+            Fencing::Confirmed if !is_ours => self.request_transition(&format!("{node} was fenced")),
+            // Actions that do not depend on the fencing continue in any case.
+            Fencing::Confirmed | Fencing::GivenUp => {}
+        }
+        self.progress(env);
+    }
+
+    /// Call on every node after any fencing: the DC may fail before it records the result, and no node should be fenced
+    /// twice.
+    pub fn note_fenced(&mut self, env: &Env<'_>, node: &str) {
+        self.fencings.note_fenced(node, env.now_ms);
+    }
+
+    /// Called on becoming DC: the previous DC may not have recorded its fencing results.
+    pub(super) fn record_recent_fencings(&mut self, env: &Env<'_>) {
+        for node in self.fencings.take_recent(env.now_ms) {
+            if self.cx.peers.by_name(&node).is_some_and(|peer| !peer.is_running()) {
+                self.cx.out.log(format!("Marking {node}, target of a previous fencing action, as clean"));
+                self.mark_fenced(env, &node);
+            }
+        }
+    }
+
+    /// Records that all resources that were active on the node before it was fenced are stopped.
+    ///
+    /// The node may still be a member, because its loss has not been detected yet or it is already back. It is then asked to
+    /// rejoin, so that it is either declared lost or reports its current resources.
+    fn mark_fenced(&mut self, env: &Env<'_>, node: &str) {
+        if let Some(peer) = self.cx.peers.by_name(node) {
+            let id = peer.id;
+            node_states::write_fenced(&mut self.cx.out, peer);
+            self.cx.peers.set_phase(id, Join::None);
+            self.cx.peers.stop_waiting_for(id);
+            if self.cx.peers.is_running(id) && self.is_dc() && id != self.cx.config.id {
+                self.integration.offer(&mut self.cx, env, id);
+            }
+        } else if remote_nodes::is_remote_node(env.cib, node) {
+            self.transitions.fail_actions_on(node);
+            remote_nodes::write_down(&mut self.cx.out, node, Some(env.wall_s));
+        } else {
+            self.cx.out.log(format!("{node} was fenced, but is not a known node"));
+        }
+    }
+}

@@ -1,0 +1,291 @@
+//! Changes of Corosync's membership and of the process group, and the changes of DC that follow from them.
+
+use base::NodeId;
+
+use super::Controller;
+use crate::isolation::{FinalStop, delay_takeover};
+use crate::membership::{Departure, Peer, Processes, Quorum};
+use crate::status::{facts, node_states};
+use crate::timers::Timer;
+use crate::transition::Purpose;
+use crate::{Env, Level, Role, join};
+
+/// How long scheduling waits for Corosync to report that a lost node has left, in ms.
+const MEMBERSHIP_WAIT_MS: u64 = 5_000;
+/// How long scheduling waits after regaining quorum for the controllers of the returning nodes, in ms. They appear with the
+/// next process group change, and may be running resources.
+const REUNION_WAIT_MS: u64 = 500;
+
+impl Controller {
+    /// Updates the list of configured nodes.
+    pub fn know_nodes(&mut self, nodes: &[(NodeId, String)]) {
+        self.cx.config.nodes = nodes.to_vec();
+        for (id, name) in nodes {
+            self.cx.peers.set_name(*id, name);
+        }
+    }
+
+    /// Whether a node was permitted to shut down.
+    pub fn is_expected_to_go(&self, env: &Env<'_>, id: NodeId) -> bool {
+        self.cx.peers.get(id).is_some_and(Peer::may_leave) || node_states::may_go(env.cib, id)
+    }
+
+    /// Corosync's membership. Nodes that are not listed are gone.
+    pub fn handle_membership(&mut self, env: &Env<'_>, members: &[NodeId], is_quorate: bool) {
+        self.race.follow_ring(&mut self.cx, env, members);
+
+        let mut changed = self.cx.peers.set_ring(members);
+        for id in &changed {
+            let state = if members.contains(id) { "member" } else { "lost" };
+            self.cx.out.log(format!("Node {} state is now {state} | nodeid={id}", self.cx.peers.name(*id)));
+        }
+        self.end_membership_wait();
+
+        if is_quorate != self.is_quorate() {
+            self.change_quorum(env, members, is_quorate);
+        }
+
+        changed.retain(|id| *id != self.cx.config.id);
+        if self.is_dc() && !changed.is_empty() {
+            let known = node_states::without_unseen(&self.cx.peers, env.cib, &changed);
+            self.write_node_states(env, &known, "peer_update_callback");
+            self.request_transition("Membership changed");
+        }
+        self.progress(env);
+    }
+
+    fn change_quorum(&mut self, env: &Env<'_>, members: &[NodeId], is_quorate: bool) {
+        if is_quorate {
+            self.cx.out.log("Quorum acquired");
+            self.cx.quorum = Quorum::gained(env.now_ms, self.is_dc());
+            if self.quorum_loss.end(&mut self.transitions) {
+                self.wait_for_others(env);
+                join::announce(&mut self.cx, env, true);
+            }
+        } else {
+            self.cx.out.log_at(Level::Warning, "Quorum lost");
+            self.cx.quorum = Quorum::Lost;
+            self.quorum_loss.begin(&mut self.cx, env, &mut self.transitions, self.has_watchdog);
+        }
+
+        if self.is_dc() {
+            if is_quorate && !members.iter().all(|id| self.cx.peers.is_running(*id)) {
+                self.cx.timers.start_unless_set(Timer::Membership, env.now_ms, REUNION_WAIT_MS);
+            }
+            self.cx.out.write_root(&[("have-quorum", self.cx.quorum.attribute())]);
+            self.request_transition("Quorum changed");
+        }
+    }
+
+    fn end_membership_wait(&mut self) {
+        if !self.cx.peers.has_member_without_controller() {
+            self.cx.timers.stop(Timer::Membership);
+        }
+    }
+
+    /// Handles a change of the controllers' process group.
+    pub fn handle_processes(&mut self, env: &Env<'_>, processes: Processes<'_>) {
+        for id in processes.hosts_up {
+            self.cx.peers.note_host_up(*id);
+        }
+        if processes.is_after_pause {
+            self.quorum_loss.note_pause();
+        }
+
+        let mut arrived = Vec::new();
+        for id in processes.running {
+            if !self.cx.peers.is_running(*id) {
+                self.note_arrival(*id);
+                arrived.push(*id);
+            }
+        }
+
+        let mut left = self.cx.peers.running_ids();
+        left.retain(|id| !processes.running.contains(id));
+        for id in &left {
+            self.note_departure(env, *id, processes);
+        }
+
+        // Quorum is recalculated only with the new membership. Until then, a minority would act as if it had quorum.
+        if processes.dead.iter().any(|id| self.cx.peers.is_member(*id)) {
+            self.cx.timers.start(Timer::Membership, env.now_ms, MEMBERSHIP_WAIT_MS);
+        }
+        self.end_membership_wait();
+
+        if self.role() == Role::Starting && processes.running.contains(&self.cx.config.id) {
+            self.cx.out.log("Pacemaker controller successfully started and accepting connections");
+            self.leadership.start_seeking(&mut self.cx, env);
+            join::announce(&mut self.cx, env, self.quorum_loss.has_stalled());
+        }
+
+        if !left.is_empty() {
+            self.peers_left(env, &left);
+        }
+        arrived.retain(|id| *id != self.cx.config.id);
+        if !arrived.is_empty() {
+            self.peers_arrived(env, &arrived);
+        }
+        self.progress(env);
+    }
+
+    fn note_arrival(&mut self, id: NodeId) {
+        self.cx.peers.arrive(id);
+        self.fencings.forget(self.cx.peers.name(id));
+        self.race.end_with(&mut self.cx, id);
+    }
+
+    fn note_departure(&mut self, env: &Env<'_>, id: NodeId, processes: Processes<'_>) {
+        let how = if self.is_expected_to_go(env, id) {
+            Departure::Expected
+        } else if self.quorum_loss.has_stalled() {
+            Departure::AfterOwnPause
+        } else if processes.hosts_up.contains(&id) {
+            Departure::CorosyncExit
+        } else if processes.dead.contains(&id) {
+            Departure::Silence
+        } else {
+            Departure::ControllerExit
+        };
+        self.cx.peers.depart(id, how, env.now_ms);
+        if how == Departure::Expected {
+            return;
+        }
+
+        self.returns.note_exit(&self.cx.peers, id, how);
+        if how == Departure::Silence {
+            delay_takeover(&mut self.cx, env);
+        }
+
+        // Only the DC knows which nodes a transition is bringing down.
+        let is_planned = self.transitions.graphs().iter().any(|graph| graph.downs(&id.to_string()));
+        if self.is_dc() && !is_planned {
+            let text = format!("Stonith/shutdown of node {} was not expected", self.cx.peers.name(id));
+            self.cx.out.log_at(Level::Warning, text);
+        }
+    }
+
+    fn peers_left(&mut self, env: &Env<'_>, left: &[NodeId]) {
+        let has_lost_candidate = self.leadership.forget_candidates(left);
+        for id in left {
+            // The agents of a crashed daemon keep running, and its successor reports their results.
+            if !self.returns.is_awaited(*id) {
+                self.transitions.fail_actions_on(self.cx.peers.name(*id));
+            }
+        }
+
+        if self.quorum_loss.has_stalled() {
+            self.wait_for_others(env);
+            self.quorum_loss.stop_after_stall(&mut self.cx, env, &mut self.transitions, left.len());
+        } else if let Some(dc) = self.leadership.forget_dc(left) {
+            self.cx.out.log(format!("Our peer on the DC ({}) is dead", self.cx.peers.name(dc)));
+            self.returns.note_lost_dc(dc);
+            self.start_election(env);
+        } else if has_lost_candidate {
+            // The candidate's join offer will never arrive, and no other node is waiting for one.
+            self.cx.out.log("Lost the DC candidate: starting an election");
+            self.start_election(env);
+        } else if self.is_dc() {
+            let known = node_states::without_unseen(&self.cx.peers, env.cib, left);
+            self.write_node_states(env, &known, "peer_update_callback");
+            node_states::delete_attributes(&mut self.cx, left);
+            self.request_transition("Peer left");
+        }
+        self.take_over_if_elected(env);
+    }
+
+    fn peers_arrived(&mut self, env: &Env<'_>, arrived: &[NodeId]) {
+        if self.leadership.is_electing() {
+            // The newcomer has not heard our vote and could never agree to it.
+            self.start_election(env);
+        }
+
+        if self.quorum_loss.has_stalled() {
+            join::announce(&mut self.cx, env, true);
+        } else if self.is_dc() {
+            // The current or pending transition assumes that these nodes are absent.
+            self.request_transition("Peer joined");
+            for id in arrived {
+                self.integration.offer(&mut self.cx, env, *id);
+            }
+        } else {
+            self.leadership.shorten_seeking(&mut self.cx, env);
+        }
+    }
+
+    /// The others continued without this node. It must report to their DC before it does anything.
+    fn wait_for_others(&mut self, env: &Env<'_>) {
+        self.cx.out.log(
+            "The other nodes formed a membership without this node: querying which resources they took over",
+        );
+        self.leadership.seek_again(&mut self.cx, env);
+        self.step_down();
+        self.race.wait_after_pause(&mut self.cx, env);
+    }
+
+    /// Corosync exited and did not return in time. The other nodes will take over the local resources, so they are stopped;
+    /// [`Output::Exit`](crate::Output::Exit) follows.
+    pub fn handle_corosync_lost(&mut self, env: &Env<'_>) {
+        self.cx.out.log("Corosync did not return in time: stopping all local resources");
+        self.step_down();
+        self.transitions.forget_waits(&mut self.cx);
+
+        self.cx.quorum = Quorum::Lost;
+        self.cx.peers.isolate();
+        self.leadership.lead(&mut self.cx);
+        self.final_stop = Some(FinalStop::begin());
+        self.cx.timers.stop(Timer::StopRetry);
+
+        self.request_transition("Corosync connection lost");
+        self.progress(env);
+    }
+
+    pub(super) fn start_election(&mut self, env: &Env<'_>) {
+        let is_shutting_down = self.is_shutting_down();
+        if self.leadership.vote(&mut self.cx, env, self.transitions.stake(), is_shutting_down) {
+            self.take_over_if_elected(env);
+        }
+    }
+
+    pub(super) fn take_over_if_elected(&mut self, env: &Env<'_>) {
+        if self.leadership.has_won(&self.cx) {
+            self.take_over(env);
+        }
+    }
+
+    /// Takes over as DC after winning the election, and sends join offers to all nodes. A DC that is elected again aborts its
+    /// transition, and waits for the actions in flight as after any abort.
+    pub(super) fn take_over(&mut self, env: &Env<'_>) {
+        self.cx.out.log("Taking over DC status for this partition");
+        self.leadership.lead(&mut self.cx);
+        self.quorum_loss.note_dc();
+        self.transitions.discard(Purpose::Eviction);
+        self.eviction = None;
+        self.integration.begin(&mut self.cx);
+        facts::write(&mut self.cx, env, self.has_watchdog);
+
+        // Nodes that were lost while there was no DC must be recorded before the first scheduler run.
+        self.write_node_states(env, &node_states::lost(&self.cx.peers, env.cib), "do_dc_takeover");
+        node_states::delete_attributes_of_absent(&mut self.cx, env.cib);
+        self.record_recent_fencings(env);
+
+        for id in self.cx.peers.running_ids() {
+            self.integration.offer(&mut self.cx, env, id);
+        }
+        self.request_transition("DC takeover");
+        if self.is_shutting_down() {
+            self.ask_to_leave(env);
+        }
+    }
+
+    /// Ends what this node was doing as the DC or under it.
+    pub(super) fn step_down(&mut self) {
+        self.admission.withdraw();
+        self.integration.abandon(&mut self.cx);
+        self.transitions.step_down();
+        self.eviction = None;
+    }
+
+    pub(super) fn write_node_states(&mut self, env: &Env<'_>, ids: &[NodeId], origin: &str) {
+        node_states::write(&mut self.cx, env, &self.fencings, self.integration.upstream_nodes(), ids, origin);
+    }
+}

@@ -1,0 +1,224 @@
+//! The exchanges between controllers: election, join, shutdown and throttling.
+
+use base::NodeId;
+use xml::{Document, Element};
+
+use super::Controller;
+use crate::isolation::Eviction;
+use crate::leadership::{Reaction, Vote};
+use crate::membership::Join;
+use crate::{Env, LocalState, Output, Role, Throttle, join, shutdown, throttle};
+
+impl Controller {
+    /// A message from a controller (ours included). `local` is needed only to confirm a join.
+    pub fn handle_message(
+        &mut self,
+        env: &Env<'_>,
+        from: NodeId,
+        name: &str,
+        message: &Document,
+        local: &LocalState,
+    ) {
+        if !name.is_empty() {
+            self.cx.peers.set_name(from, name);
+        }
+
+        let message = message.root_element();
+        let is_from_dc = self.leadership.dc() == Some(from);
+        match message.attr("crm_task").unwrap_or("") {
+            "vote" => self.receive_vote(env, &Vote::read(from, name, message)),
+            "no-vote" => self.receive_no_vote(env, from, message),
+            "join_announce" if self.is_dc() => self.receive_announcement(env, from, message),
+            "join_offer" => self.receive_offer(env, from, message),
+            "join_request" if self.is_dc() => self.receive_request(env, from, message),
+            "join_ack_nack" if is_from_dc => self.receive_answer(env, from, message, local),
+            "join_confirm" if self.is_dc() => self.receive_confirmation(env, from, message),
+            "req_shutdown" if self.is_dc() && from != self.cx.config.id => {
+                shutdown::evacuate(&mut self.cx, env, &mut self.transitions, from);
+            }
+            "do_shutdown" if is_from_dc || self.leadership.dc().is_none() => self.shutdown.exit(&mut self.cx),
+            "throttle" => {
+                if let Some(throttle) = throttle::read(message) {
+                    self.note_throttle(from, throttle);
+                }
+            }
+            _ => {}
+        }
+        self.progress(env);
+    }
+
+    fn receive_vote(&mut self, env: &Env<'_>, vote: &Vote<'_>) {
+        let is_shutting_down = self.is_shutting_down();
+        match self.leadership.receive_vote(
+            &mut self.cx,
+            env,
+            vote,
+            self.transitions.stake(),
+            is_shutting_down,
+        ) {
+            Reaction::None => {}
+            Reaction::StepDown => self.step_down(),
+            Reaction::StandForElection => self.start_election(env),
+        }
+    }
+
+    fn receive_no_vote(&mut self, env: &Env<'_>, from: NodeId, message: Element<'_>) {
+        if self.leadership.receive_no_vote(&self.cx, from, message) {
+            self.take_over_if_elected(env);
+        }
+    }
+
+    fn receive_announcement(&mut self, env: &Env<'_>, from: NodeId, message: Element<'_>) {
+        if join::has_stalled(message) && !self.is_evicting() {
+            self.eviction = Eviction::begin(&mut self.cx, env, &mut self.transitions, from);
+        }
+        if self.cx.peers.is_in_phase(from, Join::None) {
+            self.integration.offer(&mut self.cx, env, from);
+        }
+    }
+
+    fn receive_offer(&mut self, env: &Env<'_>, from: NodeId, offer: Element<'_>) {
+        // Two DCs have met after partitions merged.
+        if self.is_dc() && from != self.cx.config.id {
+            return self.start_election(env);
+        }
+        if !self.leadership.accepts_offer_from(from) {
+            return;
+        }
+
+        self.leadership.follow(&mut self.cx, from);
+        self.quorum_loss.note_dc();
+        let dc = self.cx.peers.name(from).to_string();
+        self.admission.request(&mut self.cx, env, &dc, offer);
+    }
+
+    fn receive_request(&mut self, env: &Env<'_>, from: NodeId, request: Element<'_>) {
+        if !self.integration.screen(&mut self.cx, env, from, request) {
+            return;
+        }
+
+        if self.returns.review(&mut self.cx, env, from, join::has_state(request)) {
+            self.request_transition(&format!("{} returned without its state", self.cx.peers.name(from)));
+        }
+        if !self.returns.is_excluded(from) {
+            self.integration.accept(&mut self.cx, env, from, request);
+        }
+    }
+
+    fn receive_answer(&mut self, env: &Env<'_>, from: NodeId, answer: Element<'_>, local: &LocalState) {
+        if answer.attr("join_ack_nack") != Some("true") {
+            self.cx.out.log("The DC rejected this node's join request: incompatible feature set");
+            return self.cx.out.push(Output::Exit);
+        }
+
+        let dc = self.cx.peers.name(from).to_string();
+        self.quorum_loss.end_pause(&self.cx, &mut self.transitions);
+        throttle::report(&mut self.cx, env, &dc);
+        self.admission.confirm(&mut self.cx, env, &dc, answer, local);
+
+        // The DC that received the shutdown request may be gone, and the new DC does not know about it.
+        if self.is_shutting_down() && self.role() == Role::Member {
+            self.ask_to_leave(env);
+        }
+    }
+
+    fn receive_confirmation(&mut self, env: &Env<'_>, from: NodeId, message: Element<'_>) {
+        if !self.integration.receive_confirmation(&mut self.cx, env, from, message) {
+            return;
+        }
+
+        let name = self.cx.peers.name(from).to_string();
+        if self.returns.note_confirmation(from, env.now_ms, join::busy_ms(message)) {
+            let ours = join::known_actions(message).filter(|key| key.uuid == self.cx.config.uuid);
+            let known = ours.map(|key| (key.transition, key.action)).collect();
+            self.transitions.fail_forgotten_actions(&name, &known);
+        }
+
+        self.write_node_states(env, &[from], "do_state_transition");
+        self.request_transition(&format!("{name} joined"));
+    }
+
+    /// The join goes on without the nodes that have not answered their offer. They are pending until they announce themselves
+    /// again.
+    pub(super) fn integration_expired(&mut self, env: &Env<'_>) {
+        let silent = self.cx.peers.in_phase(Join::Offered);
+        if !self.is_dc() || silent.is_empty() {
+            return;
+        }
+
+        for id in &silent {
+            self.cx.peers.set_phase(*id, Join::None);
+            let name = self.cx.peers.name(*id);
+            self.cx.out.log(format!("{name} did not answer the join offer within join-integration-timeout"));
+        }
+
+        if silent.contains(&self.cx.config.id) {
+            return self.start_election(env);
+        }
+        self.write_node_states(env, &silent, "do_state_transition");
+        self.request_transition("Join timed out");
+    }
+
+    /// If an accepted node has not confirmed, the join starts over.
+    pub(super) fn finalization_expired(&mut self, env: &Env<'_>) {
+        if let Some(id) = self.cx.peers.in_phase(Join::Acknowledged).first() {
+            let name = self.cx.peers.name(*id);
+            self.cx.out.log(format!(
+                "{name} did not confirm its join within join-finalization-timeout: starting an election"
+            ));
+            self.start_election(env);
+        }
+    }
+
+    /// Handles an administrator's request to shut down this node.
+    pub fn handle_shutdown_request(&mut self, env: &Env<'_>) {
+        if !self.is_shutting_down() {
+            self.shutdown.begin(&mut self.cx, env);
+            self.request_shutdown(env);
+        }
+    }
+
+    /// Sends the shutdown request to the DC, and repeats it if the DC appears to have missed it.
+    pub fn request_shutdown(&mut self, env: &Env<'_>) {
+        match self.role() {
+            Role::Starting => self.cx.out.push(Output::Exit),
+            Role::Seeking if self.cx.peers.running().count() <= 1 => self.start_election(env),
+            Role::Seeking | Role::Member | Role::Dc => self.ask_to_leave(env),
+        }
+        self.progress(env);
+    }
+
+    pub(super) fn ask_to_leave(&mut self, env: &Env<'_>) {
+        shutdown::ask_to_leave(&mut self.cx, env);
+        if self.is_dc() {
+            let own = self.cx.config.id;
+            shutdown::evacuate(&mut self.cx, env, &mut self.transitions, own);
+        }
+    }
+
+    /// Exits without the DC's permission. The other nodes treat that as a failure, and fence this one.
+    pub fn force_shutdown(&mut self) {
+        self.cx.out.log(
+            "Shutdown did not complete within shutdown-escalation: exiting with resources possibly active",
+        );
+        self.shutdown.exit(&mut self.cx);
+    }
+
+    /// Sets this node's capacity, and tells the DC if it has changed.
+    pub fn set_throttle(&mut self, env: &Env<'_>, throttle: Throttle) {
+        if self.throttle() == Some(throttle) {
+            return;
+        }
+
+        self.note_throttle(self.cx.config.id, throttle);
+        if let Some(dc) = self.dc_name().map(str::to_string) {
+            throttle::report(&mut self.cx, env, &dc);
+        }
+        self.run_graphs(env);
+    }
+
+    fn note_throttle(&mut self, id: NodeId, throttle: Throttle) {
+        self.cx.peers.set_throttle(id, throttle);
+        self.transitions.set_job_limit(self.cx.peers.name(id), throttle.job_limit());
+    }
+}

@@ -1,0 +1,47 @@
+use super::*;
+use crate::transition::Blocker;
+use crate::{Fencing, Processes};
+
+#[test]
+fn scheduling_waits_for_the_attributes_of_an_unfencing() {
+    let mut controller = Controller::new(Config::of_pair(1));
+    let cib = cib::empty_cib();
+    let env = Env::at_rest(&cib, 1);
+    controller.handle_fenced(&env, 7, "n1", Fencing::Unfenced);
+
+    for name in ["#digests-secure", "#node-unfenced", "#digests-all"] {
+        assert_eq!(controller.transitions.blocker(&controller.cx), Some(Blocker::Attributes));
+        let path = "/cib/status/node_state[@id='1']/transient_attributes";
+        let patch = format!("<diff><change path=\"{path}\"><nvpair name='{name}'/></change></diff>");
+        controller.results().read_change(&env, Document::parse(&patch).unwrap().root_element(), false);
+    }
+    assert_eq!(controller.transitions.blocker(&controller.cx), None);
+}
+
+/// A node that has just started loses a peer before it learns the peer's resources. It must not record the peer as down,
+/// which would imply that nothing runs there.
+#[test]
+fn a_node_lost_before_it_was_seen_has_no_state() {
+    let mut controller = Controller::new(Config::of_pair(2));
+    let cib = cib::empty_cib();
+    let env = Env::at_rest(&cib, 1);
+    controller.handle_membership(&env, &[NodeId(1), NodeId(2)], true);
+    controller.handle_processes(
+        &env,
+        Processes { running: &[NodeId(1), NodeId(2)], dead: &[], ..Processes::default() },
+    );
+    controller.handle_timeout(&Env { now_ms: 30_000, ..env });
+    controller.handle_processes(
+        &env,
+        Processes { running: &[NodeId(2)], dead: &[NodeId(1)], ..Processes::default() },
+    );
+    controller.handle_membership(&env, &[NodeId(2)], true);
+    assert_eq!(controller.role(), Role::Dc);
+    let said: Vec<String> = std::iter::from_fn(|| controller.poll_output())
+        .filter_map(|output| match output {
+            Output::Cib { data: Some(data), .. } => Some(data.to_text()),
+            _ => None,
+        })
+        .collect();
+    assert!(said.iter().all(|text| !text.contains("node_state id=\"1\"")), "{said:?}");
+}

@@ -1,0 +1,193 @@
+//! A node's side of the join, and what it tells the DC.
+
+use cib_model::status::{NodeState, ResourceHistory};
+use executor::Operation;
+use xml::{Document, Element};
+
+use super::CLUSTER_FEATURE_SET;
+use super::feature_set::{feature_set_of, newer};
+use crate::TransitionKey;
+use crate::context::{Context, Env};
+use crate::message::{Route, body};
+use crate::output::element;
+
+/// `crm-debug-origin` of the node state in which a joining node reports its resources. The DC writes it to the CIB
+/// unchanged.
+pub const TOLD_AT_JOINING: &str = "controld_query_executor_state";
+/// Marks the announcement of a controller that stalled. Upstream Pacemaker treats it as an ordinary announcement.
+const STALLED_MARK: &str = "relevo-stood-still";
+/// In a join request: whether the node has its state. Upstream and older releases of Relevo do not say.
+const HAS_STATE: &str = "relevo_has_state";
+/// In a join confirmation: the transition keys of the actions that the node has accepted and not finished.
+const UNFINISHED: &str = "relevo_unfinished";
+/// In a join confirmation: how long those actions may still take, in ms.
+const UNFINISHED_MS: &str = "relevo_unfinished_ms";
+
+/// What a node tells the DC when it joins.
+#[derive(Debug)]
+pub struct LocalState {
+    /// Its `<lrm>` element.
+    pub history: Document,
+    /// The transition keys of the operations that are running or queued, recurring ones excepted.
+    pub unfinished: Vec<String>,
+    /// How long they may still take, in ms.
+    pub unfinished_ms: u64,
+}
+
+impl LocalState {
+    /// `unfinished` has each operation with the time that it has left, in ms.
+    pub fn new<'a>(history: Document, unfinished: impl Iterator<Item = (&'a Operation, u64)>) -> LocalState {
+        let mut state = LocalState { history, unfinished: Vec::new(), unfinished_ms: 0 };
+        for (operation, left_ms) in unfinished {
+            state.unfinished.push(operation.transition_key.clone());
+            state.unfinished_ms = state.unfinished_ms.max(left_ms);
+        }
+        state
+    }
+
+    /// The attributes for a join confirmation.
+    fn attributes(&self) -> Vec<(&'static str, String)> {
+        if self.unfinished.is_empty() {
+            return Vec::new();
+        }
+        vec![(UNFINISHED, self.unfinished.join(" ")), (UNFINISHED_MS, self.unfinished_ms.to_string())]
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Admission {
+    /// The DC knows which CIB we have, and has accepted us.
+    is_accepted: bool,
+    /// This node has been a member, or has restored the state that it had as one.
+    has_state: bool,
+    /// The feature set that we announce: that of the cluster we are in.
+    feature_set: String,
+    /// The DC's feature set, if it runs upstream Pacemaker.
+    upstream_dc: Option<String>,
+}
+
+impl Admission {
+    pub fn new() -> Admission {
+        Admission {
+            is_accepted: false,
+            has_state: false,
+            feature_set: base::CRM_FEATURE_SET.into(),
+            upstream_dc: None,
+        }
+    }
+
+    pub fn is_accepted(&self) -> bool {
+        self.is_accepted
+    }
+
+    pub fn upstream_dc(&self) -> Option<&str> {
+        self.upstream_dc.as_deref()
+    }
+
+    pub fn note_restored_state(&mut self) {
+        self.has_state = true;
+    }
+
+    pub fn withdraw(&mut self) {
+        self.is_accepted = false;
+    }
+
+    /// Answers an offer with the version of our CIB.
+    pub fn request(&mut self, cx: &mut Context, env: &Env<'_>, dc: &str, offer: Element<'_>) {
+        let ours = feature_set_of(env.cib);
+        let theirs = offer.attr(CLUSTER_FEATURE_SET).or_else(|| offer.attr("crm_feature_set")).unwrap_or("");
+        let is_upstream = offer.attr(cib::message::GENERATION).is_none();
+        self.is_accepted = false;
+        self.upstream_dc = is_upstream.then(|| theirs.to_string());
+        self.feature_set = newer(ours, theirs).to_string();
+
+        // The DC may ask for our copy, and an older Pacemaker refuses one of a newer feature set.
+        if is_upstream && !theirs.is_empty() && self.feature_set != theirs {
+            cx.out.write_root(&[("crm_feature_set", theirs)]);
+        }
+
+        let version: Vec<(&str, &str)> = env.cib.attrs(env.cib.root()).collect();
+        let mut attributes = self.reply_attributes(env, offer);
+        attributes.push((HAS_STATE, self.has_state.to_string()));
+        let route = Route { task: "join_request", to: "dc", from: "crmd", host: Some(dc) };
+        cx.out.send(
+            env,
+            "join_query_callback",
+            route,
+            Some(&element("generation_tuple", &version)),
+            &attributes,
+        );
+    }
+
+    /// Answers an acknowledgement with our resource history.
+    pub fn confirm(
+        &mut self,
+        cx: &mut Context,
+        env: &Env<'_>,
+        dc: &str,
+        ack: Element<'_>,
+        local: &LocalState,
+    ) {
+        self.is_accepted = true;
+        self.has_state = true;
+        cx.out.set_attribute(&cx.config.name, "#feature-set", self.feature_set.clone());
+
+        let mut state = element(
+            "node_state",
+            &[
+                ("id", &cx.config.id.to_string()),
+                ("uname", &cx.config.name),
+                ("in_ccm", "true"),
+                ("crmd", "online"),
+                ("crm-debug-origin", TOLD_AT_JOINING),
+            ],
+        );
+        state.import(state.root(), &local.history, local.history.root());
+
+        let mut attributes = self.reply_attributes(env, ack);
+        attributes.extend(local.attributes());
+        let route = Route { task: "join_confirm", to: "dc", from: "crmd", host: Some(dc) };
+        cx.out.send(env, "do_cl_join_finalize_respond", route, Some(&state), &attributes);
+    }
+
+    fn reply_attributes(&self, env: &Env<'_>, answered: Element<'_>) -> Vec<(&'static str, String)> {
+        vec![
+            ("join_id", answered.attr("join_id").unwrap_or("0").to_string()),
+            ("crm_feature_set", self.feature_set.clone()),
+            (cib::message::GENERATION, env.generation.to_text()),
+        ]
+    }
+}
+
+/// Announces to the DC, which may not be known yet, that this node wants to join.
+pub(crate) fn announce(cx: &mut Context, env: &Env<'_>, has_stalled: bool) {
+    let mut attributes = Vec::new();
+    if has_stalled {
+        attributes.push((STALLED_MARK, true.to_string()));
+    }
+    let route = Route { task: "join_announce", to: "dc", from: "crmd", host: None };
+    cx.out.send(env, "do_cl_join_query", route, None, &attributes);
+}
+
+pub(crate) fn has_stalled(announcement: Element<'_>) -> bool {
+    announcement.attr(STALLED_MARK).is_some()
+}
+
+/// Whether a node has its history and transient attributes, if it says.
+pub(crate) fn has_state(request: Element<'_>) -> Option<bool> {
+    request.attr(HAS_STATE).map(base::is_true)
+}
+
+/// How long the actions that a node is running may still take, in ms.
+pub(crate) fn busy_ms(confirmation: Element<'_>) -> Option<u64> {
+    confirmation.attr(UNFINISHED_MS)?.parse().ok()
+}
+
+/// The actions that a node is still running, or whose results it has.
+pub(crate) fn known_actions(confirmation: Element<'_>) -> impl Iterator<Item = TransitionKey> {
+    let histories = body(confirmation).map(NodeState::new).into_iter().flat_map(NodeState::histories);
+    let results = histories.flat_map(ResourceHistory::records).filter(|entry| !entry.is_pending());
+    let finished = results.filter_map(|entry| entry.element().attr("transition-key"));
+    let unfinished = confirmation.attr(UNFINISHED).unwrap_or_default().split_whitespace();
+    finished.chain(unfinished).filter_map(TransitionKey::parse)
+}

@@ -1,0 +1,213 @@
+//! The DC's side of the join.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use base::NodeId;
+use cib::{Claim, Generation, Version};
+use xml::Element;
+
+use super::CLUSTER_FEATURE_SET;
+use super::copies::Copies;
+use super::feature_set::{can_read, feature_set_of, major, newer};
+use crate::context::{Context, Env};
+use crate::membership::{Join, Peers};
+use crate::message::{Route, body};
+use crate::status::nodes;
+use crate::timers::Timer;
+use crate::{Output, outdated_history};
+
+/// How long the DC waits for answers to its offers before it goes on without a node, in ms, unless
+/// `join-integration-timeout` says otherwise (default as in upstream).
+const JOIN_TIMEOUT_MS: u64 = 180_000;
+/// Default of `join-finalization-timeout`, in ms.
+const FINALIZATION_TIMEOUT_MS: u64 = 30 * 60_000;
+
+#[derive(Debug, Default)]
+pub(crate) struct Integration {
+    /// Counts this node's takeovers, so that answers to an earlier one are ignored.
+    id: u32,
+    copies: Copies,
+    /// Joined nodes that run upstream Pacemaker, with their feature sets.
+    upstream_nodes: BTreeMap<NodeId, String>,
+}
+
+impl Integration {
+    pub fn begin(&mut self, cx: &mut Context) {
+        self.id += 1;
+        cx.peers.reset_phases();
+    }
+
+    pub fn abandon(&mut self, cx: &mut Context) {
+        self.copies.stop_waiting(cx);
+        cx.timers.stop(Timer::Integration);
+        cx.timers.stop(Timer::Finalization);
+        cx.peers.reset_phases();
+    }
+
+    pub fn upstream_nodes(&self) -> &BTreeMap<NodeId, String> {
+        &self.upstream_nodes
+    }
+
+    pub fn is_upstream(&self, peers: &Peers, node: &str) -> bool {
+        peers.by_name(node).is_some_and(|peer| self.upstream_nodes.contains_key(&peer.id))
+    }
+
+    pub fn compared_nodes(&self, cx: &Context) -> BTreeSet<NodeId> {
+        self.copies.compared_nodes(cx)
+    }
+
+    pub fn offer(&mut self, cx: &mut Context, env: &Env<'_>, id: NodeId) {
+        self.copies.forget(id);
+        cx.peers.set_phase(id, Join::Offered);
+        let timeout_ms = env.duration_ms(&["join-integration-timeout", "crmd-integration-timeout"]);
+        cx.timers.start(Timer::Integration, env.now_ms, timeout_ms.unwrap_or(JOIN_TIMEOUT_MS));
+
+        let attributes = [
+            // An older Pacemaker that is offered a newer feature set exits immediately and leaves its resources running.
+            ("crm_feature_set", base::CRM_FEATURE_SET.to_string()),
+            (CLUSTER_FEATURE_SET, feature_set_of(env.cib).to_string()),
+            (cib::message::GENERATION, env.generation.to_text()),
+        ];
+        self.send(cx, env, "join_offer", id, &attributes);
+    }
+
+    fn send(&self, cx: &mut Context, env: &Env<'_>, task: &str, to: NodeId, more: &[(&str, String)]) {
+        let mut attributes = vec![("join_id", self.id.to_string()), ("dc-leaving", false.to_string())];
+        attributes.extend_from_slice(more);
+        let route = Route { task, to: "crmd", from: "dc", host: Some(cx.peers.name(to)) };
+        cx.out.send(env, "create_dc_message", route, None, &attributes);
+    }
+
+    fn answer(&self, cx: &mut Context, env: &Env<'_>, to: NodeId, is_accepted: bool) {
+        self.send(cx, env, "join_ack_nack", to, &[("join_ack_nack", is_accepted.to_string())]);
+    }
+
+    fn is_current(&self, message: Element<'_>) -> bool {
+        message.attr("join_id") == Some(&self.id.to_string())
+    }
+
+    /// Rejects a node whose version cannot join. Returns whether the request may be accepted; until it is, the join does not
+    /// wait for the node.
+    pub fn screen(&self, cx: &mut Context, env: &Env<'_>, from: NodeId, request: Element<'_>) -> bool {
+        if !self.is_current(request) || body(request).is_none() || cx.peers.get(from).is_none() {
+            return false;
+        }
+        cx.peers.set_phase(from, Join::None);
+
+        let Some(reason) = incompatibility(env, request) else { return true };
+        cx.out.log(format!("Rejecting join request from {}: {reason}", cx.peers.name(from)));
+        self.answer(cx, env, from, false);
+        false
+    }
+
+    pub fn accept(&mut self, cx: &mut Context, env: &Env<'_>, from: NodeId, request: Element<'_>) {
+        let feature_set = request.attr("crm_feature_set").unwrap_or("0");
+        let generation = request.attr(cib::message::GENERATION).and_then(Generation::parse);
+        match generation {
+            Some(_) => self.upstream_nodes.remove(&from),
+            None => self.upstream_nodes.insert(from, feature_set.to_string()),
+        };
+
+        if from != cx.config.id
+            && let Some(tuple) = body(request)
+        {
+            self.copies.note(from, Claim { version: Version::of(tuple), generation });
+        }
+        cx.peers.set_phase(from, Join::Requested);
+
+        // An older Pacemaker rejects a CIB with a newer feature set.
+        if newer(feature_set, feature_set_of(env.cib)) != feature_set {
+            cx.out.write_root(&[("crm_feature_set", feature_set)]);
+        }
+    }
+
+    /// Acknowledges the requests once every node has answered or timed out, and the winning CIB has arrived.
+    pub fn advance(&mut self, cx: &mut Context, env: &Env<'_>) {
+        let ready = cx.peers.in_phase(Join::Requested);
+        if ready.is_empty() || !cx.peers.in_phase(Join::Offered).is_empty() {
+            return;
+        }
+        if self.copies.fetch_best(cx, env) {
+            return;
+        }
+
+        self.copies.raise_epoch(cx, env);
+        cx.out.push(Output::SyncOurs);
+        nodes::reconcile(cx, env);
+
+        let timeout_ms = env.duration_ms(&["join-finalization-timeout", "crmd-finalization-timeout"]);
+        cx.timers.start(Timer::Finalization, env.now_ms, timeout_ms.unwrap_or(FINALIZATION_TIMEOUT_MS));
+        for id in &ready {
+            cx.peers.set_phase(*id, Join::Acknowledged);
+            nodes::enter(&mut cx.out, *id, cx.peers.name(*id));
+            self.answer(cx, env, *id, true);
+        }
+        nodes::enter_unseen(cx, env, &ready);
+    }
+
+    /// Replaces a node's history with that in its confirmation. Returns false if the message was not expected.
+    pub fn receive_confirmation(
+        &self,
+        cx: &mut Context,
+        env: &Env<'_>,
+        from: NodeId,
+        message: Element<'_>,
+    ) -> bool {
+        if !self.is_current(message) || !cx.peers.is_in_phase(from, Join::Acknowledged) {
+            return false;
+        }
+
+        cx.peers.set_phase(from, Join::Confirmed);
+        if cx.peers.are_integrated() {
+            cx.timers.stop(Timer::Integration);
+            cx.timers.stop(Timer::Finalization);
+        }
+
+        cx.out.delete(&outdated_history(env, &format!("//node_state[@uname='{}']", cx.peers.name(from))));
+        if let Some(state) = body(message).filter(|state| state.name() == "node_state") {
+            cx.out.write("status", state.document().extract(state.id()));
+        }
+        true
+    }
+
+    /// Handles the arrival of a node's CIB; returns whether it was awaited.
+    ///
+    /// It may be older than the node claimed when it joined: when partitions merge, another copy can have reached the node
+    /// in between. The claimed copy then no longer exists, so the node is asked for its version again.
+    pub fn receive_copy(&mut self, cx: &mut Context, env: &Env<'_>, from: NodeId) -> bool {
+        if self.copies.awaited() != Some(from) {
+            return false;
+        }
+        if !self.copies.receive(cx, env) {
+            self.offer(cx, env, from);
+        }
+        true
+    }
+
+    /// The node with the best copy has not sent it. A timeout must not choose between copies, so the node's join starts over.
+    /// If it stays silent, the join continues without it and its copy is compared when it answers.
+    pub fn copy_expired(&mut self, cx: &mut Context, env: &Env<'_>) {
+        let Some(node) = self.copies.stop_waiting(cx) else { return };
+        if cx.peers.is_running(node) {
+            let name = cx.peers.name(node);
+            cx.out.log(format!("Timed out waiting for the newer CIB of {name}: repeating its join offer"));
+            self.offer(cx, env, node);
+        }
+    }
+}
+
+fn incompatibility(env: &Env<'_>, request: Element<'_>) -> Option<String> {
+    let feature_set = request.attr("crm_feature_set").unwrap_or("0");
+    if major(feature_set) != major(base::CRM_FEATURE_SET) {
+        return Some(format!("incompatible feature set {feature_set}"));
+    }
+
+    // The node would keep its current configuration and wait forever.
+    let schema = env.cib.attr(env.cib.root(), "validate-with").unwrap_or("");
+    if request.attr(cib::message::GENERATION).is_none() && !can_read(feature_set, schema) {
+        return Some(format!(
+            "its Pacemaker (feature set {feature_set}) does not support validate-with='{schema}'; upgrade it first"
+        ));
+    }
+    None
+}

@@ -1,0 +1,331 @@
+//! The state of peer controllers.
+
+use std::collections::BTreeMap;
+
+use base::NodeId;
+
+use crate::{Config, Throttle};
+
+/// How long the cluster waits for a controller that exited unexpectedly on a node that is still up, in ms. Its resources
+/// keep running meanwhile, so starting them elsewhere would run them twice, and a supervisor restarts a crashed daemon
+/// sooner.
+const RETURN_WAIT_MS: u64 = 5_000;
+/// The same wait if the node's Corosync is still in the ring, in ms. Pacemaker fences nothing when only `pacemakerd` crashes,
+/// so this leaves time for a core dump and for several attempts to restart it on a busy host.
+const RESTART_WAIT_MS: u64 = 20_000;
+
+/// A node's phase in the join process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub(crate) enum Join {
+    #[default]
+    None,
+    Offered,
+    Requested,
+    Acknowledged,
+    Confirmed,
+}
+
+impl Join {
+    /// The value of `join` in `<node_state>`.
+    pub fn state_text(self) -> &'static str {
+        match self {
+            Join::None | Join::Offered => "down",
+            Join::Requested | Join::Acknowledged => "pending",
+            Join::Confirmed => "member",
+        }
+    }
+}
+
+/// The controllers' process group after a change.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Processes<'a> {
+    pub running: &'a [NodeId],
+    /// Nodes that have left the ring, not only the group.
+    pub dead: &'a [NodeId],
+    /// Those of them whose host reports that nothing listens on Corosync's port. Their resources are still running.
+    pub hosts_up: &'a [NodeId],
+    /// The others are leaving because they continued without this node, and may rejoin immediately.
+    pub is_after_pause: bool,
+}
+
+/// How a controller has left the process group.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Departure {
+    Expected,
+    /// Only the controller has exited.
+    ControllerExit,
+    /// Corosync has exited, and the host answers.
+    CorosyncExit,
+    /// The node continued without this one. In a two-node cluster, a quick restart of Corosync looks the same.
+    AfterOwnPause,
+    /// The node does not answer.
+    Silence,
+}
+
+/// The state of a node's controller.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+enum Presence {
+    #[default]
+    NeverSeen,
+    Running,
+    /// It is running, and this node, as DC, has permitted it to exit.
+    Leaving,
+    /// It has exited with that permission.
+    Left,
+    /// It has exited unexpectedly, and is waited for while its Corosync stays in the ring.
+    ControllerGone {
+        until_ms: u64,
+    },
+    /// Its host is up but out of the ring, and is waited for.
+    CorosyncGone {
+        until_ms: u64,
+    },
+    Absent,
+}
+
+/// One node.
+#[derive(Debug, Clone, Default)]
+pub struct Peer {
+    pub id: NodeId,
+    pub name: String,
+    presence: Presence,
+    /// Corosync reports its membership and the process group separately, in either order.
+    is_in_ring: bool,
+    join: Join,
+    throttle: Option<Throttle>,
+}
+
+impl Peer {
+    /// Whether it is in Corosync's membership.
+    pub fn is_member(&self) -> bool {
+        self.is_in_ring
+    }
+
+    /// Whether its controller is in the process group.
+    pub fn is_running(&self) -> bool {
+        matches!(self.presence, Presence::Running | Presence::Leaving)
+    }
+
+    /// Its daemon or its Corosync has crashed, and the cluster is waiting for it to restart.
+    pub fn is_restarting(&self) -> bool {
+        self.returns_by_ms().is_some()
+    }
+
+    pub(crate) fn returns_by_ms(&self) -> Option<u64> {
+        match self.presence {
+            Presence::ControllerGone { until_ms } | Presence::CorosyncGone { until_ms } => Some(until_ms),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn has_run(&self) -> bool {
+        self.presence != Presence::NeverSeen
+    }
+
+    pub(crate) fn may_leave(&self) -> bool {
+        matches!(self.presence, Presence::Leaving | Presence::Left)
+    }
+
+    pub(crate) fn join(&self) -> Join {
+        self.join
+    }
+
+    /// Its capacity, if it has reported any.
+    pub(crate) fn throttle(&self) -> Option<Throttle> {
+        self.throttle
+    }
+}
+
+/// All cluster nodes, including this one.
+#[derive(Debug)]
+pub(crate) struct Peers {
+    own: NodeId,
+    nodes: BTreeMap<NodeId, Peer>,
+}
+
+impl Peers {
+    pub fn new(config: &Config) -> Peers {
+        let mut peers = Peers { own: config.id, nodes: BTreeMap::new() };
+        for (id, name) in &config.nodes {
+            peers.entry(*id).name = name.clone();
+        }
+        peers.entry(config.id).name = config.name.clone();
+        peers
+    }
+
+    fn entry(&mut self, id: NodeId) -> &mut Peer {
+        self.nodes.entry(id).or_insert_with(|| Peer { id, ..Peer::default() })
+    }
+
+    pub fn get(&self, id: NodeId) -> Option<&Peer> {
+        self.nodes.get(&id)
+    }
+
+    pub fn by_name(&self, name: &str) -> Option<&Peer> {
+        self.all().find(|peer| peer.name == name)
+    }
+
+    /// Empty if the name is not known.
+    pub fn name(&self, id: NodeId) -> &str {
+        self.get(id).map_or("", |peer| &peer.name)
+    }
+
+    /// Ordered by id.
+    pub fn all(&self) -> impl Iterator<Item = &Peer> {
+        self.nodes.values()
+    }
+
+    pub fn running(&self) -> impl Iterator<Item = &Peer> {
+        self.all().filter(|peer| peer.is_running())
+    }
+
+    pub fn running_ids(&self) -> Vec<NodeId> {
+        self.running().map(|peer| peer.id).collect()
+    }
+
+    pub fn is_running(&self, id: NodeId) -> bool {
+        self.get(id).is_some_and(Peer::is_running)
+    }
+
+    pub fn is_member(&self, id: NodeId) -> bool {
+        self.get(id).is_some_and(Peer::is_member)
+    }
+
+    pub fn is_in_phase(&self, id: NodeId, phase: Join) -> bool {
+        self.get(id).is_some_and(|peer| peer.join == phase)
+    }
+
+    /// The running nodes in one phase of the join.
+    pub fn in_phase(&self, phase: Join) -> Vec<NodeId> {
+        self.running().filter(|peer| peer.join == phase).map(|peer| peer.id).collect()
+    }
+
+    /// Whether this node has joined, and no other is still joining.
+    pub fn are_integrated(&self) -> bool {
+        self.running().all(|peer| matches!(peer.join, Join::Confirmed | Join::None))
+            && self.is_in_phase(self.own, Join::Confirmed)
+    }
+
+    /// Whether another node is in the ring without a controller.
+    pub fn has_member_without_controller(&self) -> bool {
+        self.all().any(|peer| peer.is_in_ring && !peer.is_running() && peer.id != self.own)
+    }
+
+    /// Names a node. An absent node of the same name is the same host under a former id, and is forgotten.
+    pub fn set_name(&mut self, id: NodeId, name: &str) {
+        if self.entry(id).name != name {
+            self.nodes.retain(|_, peer| {
+                peer.is_running() || peer.is_in_ring || !peer.name.eq_ignore_ascii_case(name)
+            });
+            self.entry(id).name = name.to_string();
+        }
+    }
+
+    pub fn set_phase(&mut self, id: NodeId, phase: Join) {
+        self.entry(id).join = phase;
+    }
+
+    pub fn reset_phases(&mut self) {
+        for peer in self.nodes.values_mut() {
+            peer.join = Join::None;
+        }
+    }
+
+    pub fn set_throttle(&mut self, id: NodeId, throttle: Throttle) {
+        self.entry(id).throttle = Some(throttle);
+    }
+
+    /// Records Corosync's membership; returns the nodes that have entered or left it.
+    pub fn set_ring(&mut self, members: &[NodeId]) -> Vec<NodeId> {
+        for id in members {
+            self.entry(*id);
+        }
+
+        let mut changed = Vec::new();
+        for peer in self.nodes.values_mut().filter(|peer| peer.is_in_ring != members.contains(&peer.id)) {
+            peer.is_in_ring = !peer.is_in_ring;
+            // The whole node has gone silent, so waiting for its controller would only delay recovery.
+            if !peer.is_in_ring && matches!(peer.presence, Presence::ControllerGone { .. }) {
+                peer.presence = Presence::Absent;
+            }
+            changed.push(peer.id);
+        }
+        changed
+    }
+
+    pub fn arrive(&mut self, id: NodeId) {
+        let peer = self.entry(id);
+        peer.presence = Presence::Running;
+        peer.is_in_ring = true;
+        peer.join = Join::None;
+    }
+
+    pub fn depart(&mut self, id: NodeId, how: Departure, now_ms: u64) {
+        let is_own = id == self.own;
+        let peer = self.entry(id);
+        peer.presence = match how {
+            Departure::Expected if peer.may_leave() => Presence::Left,
+            Departure::Expected | Departure::Silence => Presence::Absent,
+            Departure::ControllerExit => Presence::ControllerGone { until_ms: now_ms + RESTART_WAIT_MS },
+            Departure::CorosyncExit | Departure::AfterOwnPause => {
+                Presence::CorosyncGone { until_ms: now_ms + RETURN_WAIT_MS }
+            }
+        };
+        peer.join = Join::None;
+        if !is_own {
+            peer.throttle = None;
+        }
+    }
+
+    /// A node is leaving the ring although its host answers, so a wait for its controller continues.
+    pub fn note_host_up(&mut self, id: NodeId) {
+        let peer = self.entry(id);
+        if let Presence::ControllerGone { until_ms } = peer.presence {
+            peer.presence = Presence::CorosyncGone { until_ms };
+        }
+    }
+
+    pub fn permit_leaving(&mut self, id: NodeId) {
+        let peer = self.entry(id);
+        peer.presence = if peer.is_running() { Presence::Leaving } else { Presence::Left };
+    }
+
+    pub fn stop_waiting_for(&mut self, id: NodeId) {
+        let peer = self.entry(id);
+        if peer.is_restarting() {
+            peer.presence = Presence::Absent;
+        }
+    }
+
+    /// The earliest deadline for a controller to return.
+    pub fn next_return_ms(&self) -> Option<u64> {
+        self.all().filter_map(Peer::returns_by_ms).min()
+    }
+
+    /// Stops waiting for controllers that are overdue; returns their names.
+    pub fn give_up_returns(&mut self, now_ms: u64) -> Vec<String> {
+        let mut names = Vec::new();
+        for peer in self.nodes.values_mut() {
+            if peer.returns_by_ms().is_some_and(|until_ms| until_ms <= now_ms) {
+                peer.presence = Presence::Absent;
+                names.push(peer.name.clone());
+            }
+        }
+        names
+    }
+
+    /// Makes this node the only member.
+    pub fn isolate(&mut self) {
+        for peer in self.nodes.values_mut() {
+            let is_own = peer.id == self.own;
+            peer.presence = match (is_own, peer.may_leave()) {
+                (true, true) => Presence::Leaving,
+                (true, false) => Presence::Running,
+                (false, true) => Presence::Left,
+                (false, false) => Presence::Absent,
+            };
+            peer.is_in_ring = is_own;
+            peer.join = if is_own { Join::Confirmed } else { Join::None };
+        }
+    }
+}

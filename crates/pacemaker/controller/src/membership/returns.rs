@@ -1,0 +1,179 @@
+//! Nodes whose controller exited unexpectedly and returns.
+//!
+//! While a node's host is up, the cluster waits for its controller instead of fencing it
+//! ([`Peer::is_restarting`]). What happens then depends on what the node still knows:
+//!
+//! - With its history and transient attributes, it joins, and the actions that it is still running stay in flight.
+//! - Without them, it is kept out for one transition, which fences it as upstream would have.
+//! - If it joins although the state of some resources is unknown, they are probed before anything else happens.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use base::{NodeId, Task};
+use cib_model::status::{NodeState, Record, ResourceHistory};
+use xml::{Document, Element};
+
+use super::{Departure, Join, Peer, Peers};
+use crate::context::{Context, Env};
+use crate::fencing::has_fencing;
+use crate::status::node_states::{is_expected_up, state_of};
+use crate::transition::{Action, Graph, Kind};
+
+/// A controller that has exited and has not completed its join again.
+#[derive(Debug, Clone, Copy)]
+struct Awaited {
+    until_ms: u64,
+    /// Its Corosync has exited too. Upstream always fences such a node.
+    lost_corosync: bool,
+}
+
+/// The nodes that are returning.
+#[derive(Debug, Default)]
+pub(crate) struct Returns {
+    /// The last DC that this node has lost.
+    former_dc: Option<NodeId>,
+    awaited: BTreeMap<NodeId, Awaited>,
+    /// Nodes that returned without their state.
+    excluded: BTreeSet<NodeId>,
+    /// Nodes that left unexpectedly, until the state of all their resources is known again.
+    unprobed: BTreeSet<NodeId>,
+    /// Nodes that were running actions when they joined, and when the last of these times out.
+    busy_until_ms: BTreeMap<NodeId, u64>,
+}
+
+impl Returns {
+    /// A controller has exited unexpectedly.
+    pub fn note_exit(&mut self, peers: &Peers, id: NodeId, how: Departure) {
+        self.unprobed.insert(id);
+        if let Some(until_ms) = peers.get(id).and_then(Peer::returns_by_ms) {
+            self.awaited.insert(id, Awaited { until_ms, lost_corosync: how == Departure::CorosyncExit });
+        }
+    }
+
+    pub fn note_lost_dc(&mut self, id: NodeId) {
+        self.former_dc = Some(id);
+    }
+
+    pub fn is_awaited(&self, id: NodeId) -> bool {
+        self.awaited.contains_key(&id)
+    }
+
+    /// Whether a transition must pause: its post-notifications are also for the node that is returning.
+    pub fn pauses(&self, graph: &Graph) -> bool {
+        !self.awaited.is_empty() && !graph.is_urgent()
+    }
+
+    pub fn poll_timeout(&self) -> Option<u64> {
+        self.busy_until_ms.values().copied().min()
+    }
+
+    /// Shows the excluded nodes to the scheduler as it would have seen them before they returned.
+    pub fn hide_excluded(&self, view: &mut Document) {
+        for id in &self.excluded {
+            if let Some(state) = state_of(view, *id).map(Element::id) {
+                view.set_attr(state, "crmd", "offline");
+            }
+        }
+    }
+
+    /// Decides whether a node that asks to join must be fenced instead; returns whether that is new. Agents keep roles and
+    /// scores in transient attributes, so without them even a probe can take a promoted instance for an unpromoted one.
+    pub fn review(&mut self, cx: &mut Context, env: &Env<'_>, id: NodeId, has_state: Option<bool>) -> bool {
+        if !is_expected_up(env.cib, id) {
+            self.unprobed.remove(&id);
+            self.excluded.remove(&id);
+            return false;
+        }
+
+        let Some(awaited) = self.awaited.get(&id) else { return false };
+        if has_state.unwrap_or(!awaited.lost_corosync) || !has_fencing(&env.options()) {
+            self.excluded.remove(&id);
+            return false;
+        }
+
+        let name = cx.peers.name(id);
+        cx.out.log(format!(
+            "{name} has returned without its resource history and transient attributes: treating it as lost"
+        ));
+        self.excluded.insert(id);
+        true
+    }
+
+    pub fn is_excluded(&self, id: NodeId) -> bool {
+        self.excluded.contains(&id)
+    }
+
+    /// Ends the exclusion of a node; returns whether there was one.
+    pub fn admit(&mut self, id: NodeId) -> bool {
+        self.excluded.remove(&id)
+    }
+
+    pub fn admit_all(&mut self) -> BTreeSet<NodeId> {
+        std::mem::take(&mut self.excluded)
+    }
+
+    /// A node has confirmed its join, with actions that may take `busy_ms` more. Returns whether it was waited for.
+    pub fn note_confirmation(&mut self, id: NodeId, now_ms: u64, busy_ms: Option<u64>) -> bool {
+        match busy_ms {
+            Some(ms) => self.busy_until_ms.insert(id, now_ms.saturating_add(ms)),
+            None => self.busy_until_ms.remove(&id),
+        };
+        self.awaited.remove(&id).is_some()
+    }
+
+    /// Ends the waits whose reason has gone. Returns the nodes whose actions will not complete.
+    pub fn follow(&mut self, peers: &Peers, now_ms: u64, is_dc: bool) -> Vec<NodeId> {
+        self.excluded.retain(|id| is_dc && peers.is_running(*id));
+        self.busy_until_ms.retain(|id, until_ms| is_dc && peers.is_running(*id) && now_ms < *until_ms);
+
+        let given_up = self.awaited.extract_if(.., |id, awaited| {
+            let Some(peer) = peers.get(*id) else { return true };
+            // A member may yet become the DC that the other node joins.
+            let may_join = if is_dc { peer.join() != Join::None } else { now_ms < awaited.until_ms };
+            let is_joining = peer.is_running() && may_join;
+            !peer.is_restarting() && !is_joining
+        });
+        given_up.map(|(id, _)| id).collect()
+    }
+
+    /// Whether scheduling must wait for actions that an earlier transition began. The scheduler would repeat a pending start,
+    /// and take a pending promotion for a complete one. The former DC would have waited too, but recovery from the
+    /// loss of that DC does not, as upstream.
+    pub fn awaits_earlier_actions(&self, peers: &Peers, cib: &Document) -> bool {
+        let states = self.busy_until_ms.keys().filter_map(|id| state_of(cib, *id)).map(NodeState::new);
+        let mut entries = states.flat_map(NodeState::histories).flat_map(ResourceHistory::records);
+        let has_lost_dc = self.former_dc.is_some_and(|id| is_expected_up(cib, id) && !peers.is_running(id));
+        !has_lost_dc && entries.any(is_change_in_flight)
+    }
+
+    /// Reduces a graph to its probes and fencing, if it probes nodes that have returned; also returns their names. The
+    /// scheduler orders only starts after probes. It computes promotions and stops as if nothing ran on those nodes.
+    pub fn reduce_to_probes(&mut self, peers: &Peers, graph: &Document, id: i32) -> Option<(Graph, String)> {
+        let joined = self.unprobed.iter().filter(|id| peers.is_in_phase(**id, Join::Confirmed));
+        let returned: BTreeSet<&str> = joined.map(|id| peers.name(*id)).collect();
+        if returned.is_empty() {
+            return None;
+        }
+
+        let is_probe = |action: &Action| action.is_probe() && returned.contains(action.node.as_str());
+        if Graph::read_some(graph, id, is_probe).len() == 0 {
+            self.unprobed.retain(|id| !peers.is_in_phase(*id, Join::Confirmed));
+            return None;
+        }
+
+        // A probe may have to wait for the unfencing of its node, and the fencing of a lost node waits for nothing.
+        let is_fencing = |action: &Action| {
+            let is_lost = peers.by_name(&action.node).is_some_and(|peer| !peer.is_running());
+            action.kind == Kind::Controller
+                && action.operation == Task::Fence
+                && (is_lost || returned.contains(action.node.as_str()))
+        };
+        let probes = Graph::read_some(graph, id, |action| is_probe(action) || is_fencing(action));
+        Some((probes, Vec::from_iter(returned).join(" ")))
+    }
+}
+
+/// Whether a history entry is a start, stop or the like that has not ended.
+fn is_change_in_flight(entry: Record<'_>) -> bool {
+    entry.is_pending() && entry.task() != Some(Task::Monitor)
+}

@@ -1,0 +1,88 @@
+//! The controller's timers.
+
+/// What the controller waits for. Timers that expire together are handled in this order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Timer {
+    /// No join offer has arrived.
+    Seek,
+    /// `election-timeout`.
+    Election,
+    /// `join-finalization-timeout`.
+    Finalization,
+    /// `shutdown-escalation`.
+    Escalation,
+    /// A transition was dropped because the nodes that it fences may be about to join.
+    DeferredFencing,
+    /// `transition-delay`.
+    TransitionDelay,
+    /// `join-integration-timeout`.
+    Integration,
+    /// The winning copy of the CIB has not arrived.
+    Copy,
+    /// Corosync's membership and the process group still differ.
+    Membership,
+    /// A lost node may still be stopping its resources.
+    HeadStart,
+    /// A crashed controller has not returned.
+    Return,
+    /// An attribute has not reached the CIB.
+    Attribute,
+    /// An isolated node repeats its failed stops.
+    StopRetry,
+    /// The scheduler runs again after an action was refused.
+    Refusal,
+    /// `cluster-recheck-interval`, or the next change of a rule.
+    Recheck,
+    /// An action has not reported its result.
+    Action,
+}
+
+impl Timer {
+    pub const ALL: [Timer; Timer::Action as usize + 1] = [
+        Timer::Seek,
+        Timer::Election,
+        Timer::Finalization,
+        Timer::Escalation,
+        Timer::DeferredFencing,
+        Timer::TransitionDelay,
+        Timer::Integration,
+        Timer::Copy,
+        Timer::Membership,
+        Timer::HeadStart,
+        Timer::Return,
+        Timer::Attribute,
+        Timer::StopRetry,
+        Timer::Refusal,
+        Timer::Recheck,
+        Timer::Action,
+    ];
+}
+
+/// The deadline of each timer, in ms of the monotonic clock. A part that has one deadline for each node, attribute or action
+/// keeps them itself.
+#[derive(Debug, Default)]
+pub(crate) struct Timers([Option<u64>; Timer::ALL.len()]);
+
+impl Timers {
+    pub fn get(&self, timer: Timer) -> Option<u64> {
+        self.0[timer as usize]
+    }
+
+    pub fn is_set(&self, timer: Timer) -> bool {
+        self.get(timer).is_some()
+    }
+
+    pub fn start(&mut self, timer: Timer, now_ms: u64, wait_ms: u64) {
+        self.0[timer as usize] = Some(now_ms.saturating_add(wait_ms));
+    }
+
+    pub fn start_unless_set(&mut self, timer: Timer, now_ms: u64, wait_ms: u64) {
+        if !self.is_set(timer) {
+            self.start(timer, now_ms, wait_ms);
+        }
+    }
+
+    pub fn stop(&mut self, timer: Timer) {
+        self.0[timer as usize] = None;
+    }
+}
