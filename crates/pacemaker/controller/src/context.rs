@@ -5,6 +5,7 @@ use base::iso8601::{Moment, Zone};
 use cib_model::ClusterOptions;
 use xml::Document;
 
+use crate::evidence::Account;
 use crate::leadership::Age;
 use crate::membership::{Peers, Quorum};
 use crate::output::Outbox;
@@ -15,6 +16,7 @@ use crate::timers::Timers;
 pub(crate) struct Context {
     pub config: Config,
     pub peers: Peers,
+    pub account: Account,
     pub quorum: Quorum,
     pub timers: Timers,
     pub out: Outbox,
@@ -26,6 +28,7 @@ impl Context {
         Context {
             config,
             peers,
+            account: Account::default(),
             quorum: Quorum::default(),
             timers: Timers::default(),
             out: Outbox::default(),

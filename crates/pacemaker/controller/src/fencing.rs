@@ -11,8 +11,6 @@ use xml::Element;
 use crate::output::Outbox;
 use crate::transition::Graph;
 
-/// How long a fencing result is kept in case the DC fails before recording it, in ms.
-const REMEMBERED_MS: u64 = 30_000;
 /// How long transitions wait for a pending fencing operation, in ms, in case its result is never announced.
 const PENDING_MAX_MS: u64 = 300_000;
 /// The node attributes that record an unfencing.
@@ -33,8 +31,9 @@ pub enum Fencing {
 /// A fencing action of a transition.
 #[derive(Debug, Clone)]
 pub struct FenceOrder {
-    /// The action's id in its graph.
-    pub id: i32,
+    /// The transition, and the action's id in it.
+    pub(crate) transition: i32,
+    pub(crate) id: i32,
     pub node: String,
     pub action: FenceAction,
     pub delay_s: i64,
@@ -43,8 +42,9 @@ pub struct FenceOrder {
 }
 
 impl FenceOrder {
-    pub(crate) fn read(id: i32, node: &str, order: Element<'_>) -> FenceOrder {
+    pub(crate) fn read(transition: i32, id: i32, node: &str, order: Element<'_>) -> FenceOrder {
         FenceOrder {
+            transition,
             id,
             node: node.to_string(),
             action: action_of(order),
@@ -62,29 +62,24 @@ pub(crate) fn action_of(order: Element<'_>) -> FenceAction {
 /// The fencing operations of all requesters.
 #[derive(Debug, Default)]
 pub(crate) struct Fencings {
-    /// Recently fenced nodes, and when. The DC that requested the fencing may fail before it records the result.
-    recent: BTreeMap<String, u64>,
     /// Nodes that are being fenced, and until when transitions wait for that.
     pending: BTreeMap<String, u64>,
+    /// The remote nodes among them that have connected since the request.
+    reconnected: BTreeSet<String>,
 }
 
 impl Fencings {
-    pub fn is_recent(&self, node: &str) -> bool {
-        self.recent.contains_key(node)
+    /// A remote node has connected.
+    pub fn note_connection(&mut self, node: &str) {
+        if self.pending.contains_key(node) {
+            self.reconnected.insert(node.to_string());
+        }
     }
 
-    /// Forgets a node that has rejoined.
-    pub fn forget(&mut self, node: &str) {
-        self.recent.remove(node);
-    }
-
-    pub fn note_fenced(&mut self, node: &str, now_ms: u64) {
-        self.recent.insert(node.to_string(), now_ms);
-    }
-
-    pub fn take_recent(&mut self, now_ms: u64) -> Vec<String> {
-        self.recent.retain(|_, at_ms| now_ms.saturating_sub(*at_ms) <= REMEMBERED_MS);
-        std::mem::take(&mut self.recent).into_keys().collect()
+    /// Whether a remote node may have been given resources since its fencing was requested. The device may have acted before
+    /// that. The fencer makes the same decision for cluster nodes.
+    pub fn is_outdated(&self, node: &str, now_ms: u64) -> bool {
+        self.reconnected.contains(node) && self.pending.get(node).is_some_and(|until_ms| *until_ms <= now_ms)
     }
 
     /// Records the targets of the pending operations; returns whether they have changed.
@@ -94,6 +89,7 @@ impl Fencings {
         }
 
         self.pending.retain(|node, _| targets.contains(node));
+        self.reconnected.retain(|node| targets.contains(node));
         for node in targets {
             self.pending.entry(node.clone()).or_insert(now_ms + PENDING_MAX_MS);
         }

@@ -11,6 +11,7 @@ mod active;
 pub mod alerts;
 mod context;
 mod controller;
+mod evidence;
 mod fence_race;
 mod fencing;
 pub mod history;

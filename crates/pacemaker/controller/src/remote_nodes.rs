@@ -4,7 +4,9 @@
 use cib_model::status::{Activity, NodeState, Presence};
 use xml::Document;
 
+use crate::Env;
 use crate::active::presumed_activity;
+use crate::evidence::Evidence;
 use crate::output::{Outbox, Output, element};
 
 /// The attributes of a remote node's `<node_state>` that say what it is, and whether it is connected.
@@ -25,11 +27,15 @@ pub fn is_remote_node(cib: &Document, node: &str) -> bool {
 
 /// Whether a remote node is known to be disconnected and to run nothing.
 pub(crate) fn is_clean(cib: &Document, node: &str) -> bool {
-    cib_model::remote::state(cib, node).map(NodeState::new).is_some_and(|state| {
-        // A resource whose stop has failed may still be running.
-        state.membership() == Presence::Absent
-            && state.histories().all(|history| presumed_activity(history) == Activity::Stopped)
-    })
+    let state = cib_model::remote::state(cib, node).map(NodeState::new);
+    state.is_some_and(|state| state.membership() == Presence::Absent) && runs_nothing(cib, node)
+}
+
+/// Whether a remote node's history shows all resources as stopped. One whose stop has failed may still be running.
+pub(crate) fn runs_nothing(cib: &Document, node: &str) -> bool {
+    let state = cib_model::remote::state(cib, node).map(NodeState::new);
+    state
+        .is_some_and(|state| state.histories().all(|history| presumed_activity(history) == Activity::Stopped))
 }
 
 /// Keeps resources and probes off a node, in an input of the scheduler.
@@ -46,11 +52,11 @@ pub(crate) fn keep_off(input: &mut Document, node: &str) {
     input.append_with(constraints, "rsc_location", &ban);
 }
 
-/// Records that nothing runs on a remote node. `fenced_s` is when a device has fenced it, in seconds since 1970.
-pub(crate) fn write_down(out: &mut Outbox, node: &str, fenced_s: Option<i64>) {
+/// Records that nothing runs on a remote node.
+pub(crate) fn write_down(out: &mut Outbox, env: &Env<'_>, node: &str, evidence: Evidence) {
     let mut state = element("node_state", &remote_state(node, false));
-    if let Some(fenced_s) = fenced_s {
-        state.set_attr(state.root(), "node_fenced", &fenced_s.to_string());
+    if evidence.is_fencing() {
+        state.set_attr(state.root(), "node_fenced", &env.wall_s.to_string());
     }
     out.write("status", state);
     out.delete(&format!("{0}/lrm|{0}/transient_attributes", state_path(node)));

@@ -3,6 +3,7 @@
 use base::NodeId;
 
 use crate::context::{Context, Env};
+use crate::evidence::Exchange;
 use crate::message::Route;
 use crate::output::{Output, element};
 use crate::timers::Timer;
@@ -52,8 +53,11 @@ pub(crate) fn evacuate(cx: &mut Context, env: &Env<'_>, transitions: &mut Transi
 
 /// Executes a transition's shutdown action, which permits the node to exit.
 pub(crate) fn permit(cx: &mut Context, env: &Env<'_>, node: &str) {
-    if let Some(id) = cx.peers.by_name(node).map(|peer| peer.id) {
+    if let Some(id) = cx.peers.by_name(node).filter(|peer| peer.is_running()).map(|peer| peer.id) {
         cx.peers.permit_leaving(id);
+        cx.account.note_clean_stop(node, env.now_ms);
+        // The others must know before the node exits, or the next DC would fence it.
+        Exchange::broadcast(cx, env);
         cx.out.write(
             "status",
             element("node_state", &[("id", &id.to_string()), ("uname", node), ("expected", "down")]),

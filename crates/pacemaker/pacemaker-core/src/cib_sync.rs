@@ -45,7 +45,7 @@ impl Pacemaker {
                     (self.fences.checked_version, self.options_read, self.orphans_probed) =
                         (None, None, None);
                     self.restore_remote_states();
-                    self.controller.handle_cib_replaced(&env!(self));
+                    self.controller.handle_cib_replaced(&env!(self), before.document());
                     self.attributes.write_again();
                 }
                 if self.controller.reads_changes() && patch.is_none() {

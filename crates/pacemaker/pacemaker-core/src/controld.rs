@@ -135,7 +135,9 @@ impl Pacemaker {
             ("noop", _) if root.attr(crate::restart::SUPERVISOR_RESTARTED).is_some() => {
                 self.note_supervisor_restart(from, root.attr("reference").unwrap_or_default())
             }
-            ("lrm_refresh" | "rm_node_cache" | "noop", _) => {}
+            ("lrm_refresh" | "rm_node_cache", _) => {}
+            // A client must not pose as the DC, which sends its account this way.
+            ("noop", _) if root.attr("crm_sys_from") != Some("crmd") => {}
             _ => {
                 let local = if task == "join_ack_nack" {
                     self.join_as_asked();

@@ -474,9 +474,7 @@ impl Pacemaker {
             Effect::ClearFailures { resource, node, operation } => {
                 self.send_clear_failures(Some(&resource), Some(&node), operation.as_ref());
             }
-            Effect::Fence(order) => {
-                self.fence(order.id, &order.node, order.action.as_str(), order.delay_s, order.digests)
-            }
+            Effect::Fence(order) => self.fence(order),
             Effect::RemoteDown(node) => {
                 self.purge_attributes(&node);
                 self.announce_remote_node(&node, false);

@@ -1,11 +1,11 @@
 //! Produces the event log. It is the same on every node, because all nodes receive the same messages.
 
 use cib::Before;
-use controller::{Env, Role};
+use controller::Role;
 use event_log::{Entry, Event};
 use xml::{Document, Element};
 
-use crate::core::{Pacemaker, env};
+use crate::core::Pacemaker;
 use crate::output::{Members, Output};
 
 impl Pacemaker {
@@ -41,7 +41,7 @@ impl Pacemaker {
             let (node, is_there) = (peer.name.clone(), members.nodes.contains(&peer.id));
             match (peer.is_running(), is_there) {
                 (false, true) => news.push(Event::Joined { node }),
-                (true, false) if self.controller.is_expected_to_go(&env!(self), peer.id) => {
+                (true, false) if self.controller.is_expected_to_go(peer.id) => {
                     news.push(Event::Left { node });
                 }
                 (true, false) if !members.dead.contains(&peer.id) => news.push(Event::Crashed { node }),

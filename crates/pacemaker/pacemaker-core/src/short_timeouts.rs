@@ -4,7 +4,9 @@
 //! disabled and only virtual IPs can move. If the configuration stops being of that kind just after such a verdict,
 //! scheduling waits until the default token timeout has passed too, so that the node can still return unharmed.
 
-use crate::core::{Now, Pacemaker};
+use controller::Env;
+
+use crate::core::{Now, Pacemaker, env};
 use crate::node_loss::affects_only_virtual_ips;
 use crate::output::Output;
 
@@ -92,7 +94,7 @@ impl Pacemaker {
             let text = "A node was lost under the short token timeout; waiting for the default timeout before scheduling";
             return self.log.notice("pacemaker-controld", text);
         }
-        let mut cib = self.controller.scheduler_input(id, &self.cib);
+        let mut cib = self.controller.scheduler_input(&env!(self), id);
         let faults = self.cib.faults();
         if !faults.is_empty() {
             for resource in crate::invalid_cib::unmanage_affected(&mut cib, &faults) {

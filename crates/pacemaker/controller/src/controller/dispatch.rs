@@ -6,6 +6,7 @@ use base::{FenceAction, Task};
 use xml::{Document, Element};
 
 use super::Controller;
+use crate::evidence::Evidence;
 use crate::fencing::{FenceOrder, Fencing, UNFENCING_ATTRIBUTES};
 use crate::membership::{Join, Peer};
 use crate::message::Route;
@@ -72,13 +73,13 @@ impl Controller {
                 return self.send_operation(env, id, &node, &host, &xml);
             }
             (Kind::Controller, Task::Fence) => {
-                return self.order_fencing(env, FenceOrder::read(id, &node, element));
+                return self.order_fencing(env, FenceOrder::read(transition, id, &node, element));
             }
             // The DC leaves last. Its successor would repeat the actions in flight, and drop their post-notifications.
             (Kind::Controller, Task::Shutdown) if node == self.cx.config.name => shuts_down_dc = true,
             (Kind::Controller, Task::Shutdown) => shutdown::permit(&mut self.cx, env, &node),
             (Kind::Controller, task) => self.clear_history(env, id, &task, &node, &host, &xml()),
-            (Kind::Pseudo, Task::Fence) => self.note_guests_stopped(xml().root_element()),
+            (Kind::Pseudo, Task::Fence) => self.note_guests_stopped(env, xml().root_element()),
             (Kind::Pseudo, task @ Task::MaintenanceNodes) => {
                 let route = Route { task: task.as_str(), to: "crmd", from: "tengine", host: None };
                 self.cx.out.send(env, "execute_pseudo_action", route, Some(&xml()), &[]);
@@ -124,11 +125,11 @@ impl Controller {
     }
 
     /// A guest counts as fenced once its container has stopped, or its host was fenced.
-    fn note_guests_stopped(&mut self, action: Element<'_>) {
+    fn note_guests_stopped(&mut self, env: &Env<'_>, action: Element<'_>) {
         let downed = action.child("downed").into_iter().flat_map(Element::children);
         for node in downed.filter_map(|node| node.attr("id")) {
-            self.transitions.fail_actions_on(node);
-            remote_nodes::write_down(&mut self.cx.out, node, None);
+            let evidence = self.cx.account.note_clean_stop(node, env.now_ms);
+            self.record_down(env, node, evidence);
         }
     }
 
@@ -148,17 +149,18 @@ impl Controller {
         }
     }
 
-    /// Handles a fencing result, regardless of who requested it.
-    pub fn handle_fenced(&mut self, env: &Env<'_>, action: i32, node: &str, end: Fencing) {
-        if end == Fencing::Confirmed {
-            self.transitions.note_node_down(node);
-            self.mark_fenced(env, node);
-        }
-
-        let graph = self.transitions.graph_fencing(action, node);
-        let is_ours = graph.is_some();
-        if let Some(graph) = graph {
-            graph.confirm(action, matches!(end, Fencing::Failed | Fencing::GivenUp));
+    /// Handles the result of one of this controller's requests.
+    pub fn handle_fenced(&mut self, env: &Env<'_>, order: &FenceOrder, end: Fencing) {
+        let node = &order.node;
+        let graph = self.transitions.graph_mut(order.transition);
+        let graph = graph.filter(|graph| graph.running().any(|action| action.id == order.id));
+        match (graph, end) {
+            // The transition has waited, so the target was given nothing to run, even if it has returned in between.
+            (Some(_), Fencing::Confirmed) => self.note_fencing(env, node),
+            (Some(graph), _) => {
+                graph.confirm(order.id, end != Fencing::Unfenced);
+            }
+            (None, _) => {}
         }
 
         match end {
@@ -177,47 +179,52 @@ impl Controller {
                 }
                 self.request_transition(&format!("Fencing of {node} failed"));
             }
-            Fencing::Confirmed if !is_ours => self.request_transition(&format!("{node} was fenced")),
             // Actions that do not depend on the fencing continue in any case.
             Fencing::Confirmed | Fencing::GivenUp => {}
         }
         self.progress(env);
     }
 
-    /// Call on every node after any fencing: the DC may fail before it records the result, and no node should be fenced
-    /// twice.
-    pub fn note_fenced(&mut self, env: &Env<'_>, node: &str) {
-        self.fencings.note_fenced(node, env.now_ms);
-    }
-
-    /// Called on becoming DC: the previous DC may not have recorded its fencing results.
-    pub(super) fn record_recent_fencings(&mut self, env: &Env<'_>) {
-        for node in self.fencings.take_recent(env.now_ms) {
-            if self.cx.peers.by_name(&node).is_some_and(|peer| !peer.is_running()) {
-                self.cx.out.log(format!("Marking {node}, target of a previous fencing action, as clean"));
-                self.mark_fenced(env, &node);
-            }
+    /// Call on every node when the fencer reports that the current incarnation of a node was fenced, whoever requested it.
+    pub fn handle_node_fenced(&mut self, env: &Env<'_>, node: &str) {
+        // The reply to our own request comes first.
+        let is_known = self.cx.account.evidence(node).is_some_and(Evidence::is_fencing);
+        if !is_known && !self.fencings.is_outdated(node, env.now_ms) {
+            self.note_fencing(env, node);
+            self.progress(env);
         }
     }
 
-    /// Records that all resources that were active on the node before it was fenced are stopped.
-    ///
-    /// The node may still be a member, because its loss has not been detected yet or it is already back. It is then asked to
-    /// rejoin, so that it is either declared lost or reports its current resources.
-    fn mark_fenced(&mut self, env: &Env<'_>, node: &str) {
+    fn note_fencing(&mut self, env: &Env<'_>, node: &str) {
+        let evidence = self.cx.account.note_fencing(node, env.now_ms);
+        self.discarded.forget(node);
+        if let Some(id) = self.cx.peers.by_name(node).map(|peer| peer.id) {
+            self.cx.peers.stop_waiting_for(id);
+        }
+
+        if self.is_dc() && !self.record_down(env, node, evidence) {
+            self.request_transition(&format!("{node} was fenced"));
+        }
+    }
+
+    /// Records that all resources of a node are stopped. Returns whether a transition was fencing it.
+    fn record_down(&mut self, env: &Env<'_>, node: &str, evidence: Evidence) -> bool {
         if let Some(peer) = self.cx.peers.by_name(node) {
             let id = peer.id;
-            node_states::write_fenced(&mut self.cx.out, peer);
+            node_states::write_down(&mut self.cx.out, peer, evidence);
             self.cx.peers.set_phase(id, Join::None);
-            self.cx.peers.stop_waiting_for(id);
-            if self.cx.peers.is_running(id) && self.is_dc() && id != self.cx.config.id {
+
+            // The loss may not have been detected yet. The node is asked to rejoin, so that it is either declared lost or
+            // reports its current resources.
+            if self.cx.peers.is_running(id) && id != self.cx.config.id {
                 self.integration.offer(&mut self.cx, env, id);
             }
-        } else if remote_nodes::is_remote_node(env.cib, node) {
+        } else if !evidence.is_fencing() || remote_nodes::is_remote_node(env.cib, node) {
             self.transitions.fail_actions_on(node);
-            remote_nodes::write_down(&mut self.cx.out, node, Some(env.wall_s));
+            remote_nodes::write_down(&mut self.cx.out, env, node, evidence);
         } else {
             self.cx.out.log(format!("{node} was fenced, but is not a known node"));
         }
+        self.transitions.note_node_down(node, evidence)
     }
 }

@@ -4,11 +4,11 @@ use base::NodeId;
 
 use super::Controller;
 use crate::isolation::{FinalStop, delay_takeover};
-use crate::membership::{Departure, Peer, Processes, Quorum};
-use crate::status::{facts, node_states};
+use crate::membership::{Departure, Processes, Quorum};
+use crate::status::{absent, facts, node_states};
 use crate::timers::Timer;
 use crate::transition::Purpose;
-use crate::{Env, Level, Role, join};
+use crate::{Env, Level, Role, join, remote_nodes};
 
 /// How long scheduling waits for Corosync to report that a lost node has left, in ms.
 const MEMBERSHIP_WAIT_MS: u64 = 5_000;
@@ -25,9 +25,25 @@ impl Controller {
         }
     }
 
-    /// Whether a node was permitted to shut down.
-    pub fn is_expected_to_go(&self, env: &Env<'_>, id: NodeId) -> bool {
-        self.cx.peers.get(id).is_some_and(Peer::may_leave) || node_states::may_go(env.cib, id)
+    /// Whether the exit of a node's controller would be no failure.
+    pub fn is_expected_to_go(&self, id: NodeId) -> bool {
+        self.cx.account.expects_exit(self.cx.peers.name(id))
+    }
+
+    /// The holder of a connection has announced that its remote or guest node is up or down.
+    pub fn handle_remote_node(&mut self, env: &Env<'_>, node: &str, is_up: bool) {
+        if self.cx.peers.by_name(node).is_some() {
+            return;
+        }
+
+        if is_up {
+            self.fencings.note_connection(node);
+            self.discarded.forget(node);
+        }
+        // The connection to a lost node is stopped too, while its resources keep running.
+        if is_up || (remote_nodes::runs_nothing(env.cib, node) && !self.discarded.has(node)) {
+            self.cx.account.note_connection(node, is_up, env.now_ms);
+        }
     }
 
     /// Corosync's membership. Nodes that are not listed are gone.
@@ -47,8 +63,7 @@ impl Controller {
 
         changed.retain(|id| *id != self.cx.config.id);
         if self.is_dc() && !changed.is_empty() {
-            let known = node_states::without_unseen(&self.cx.peers, env.cib, &changed);
-            self.write_node_states(env, &known, "peer_update_callback");
+            self.write_node_states(env, &changed, "peer_update_callback");
             self.request_transition("Membership changed");
         }
         self.progress(env);
@@ -95,7 +110,7 @@ impl Controller {
         let mut arrived = Vec::new();
         for id in processes.running {
             if !self.cx.peers.is_running(*id) {
-                self.note_arrival(*id);
+                self.note_arrival(env, *id);
                 arrived.push(*id);
             }
         }
@@ -104,6 +119,11 @@ impl Controller {
         left.retain(|id| !processes.running.contains(id));
         for id in &left {
             self.note_departure(env, *id, processes);
+        }
+
+        let has_lost_any = left.iter().any(|id| processes.dead.contains(id));
+        if has_lost_any && 2 * processes.running.len() <= self.cx.config.nodes.len() {
+            self.cx.account.note_isolation();
         }
 
         // Quorum is recalculated only with the new membership. Until then, a minority would act as if it had quorum.
@@ -128,14 +148,25 @@ impl Controller {
         self.progress(env);
     }
 
-    fn note_arrival(&mut self, id: NodeId) {
+    fn note_arrival(&mut self, env: &Env<'_>, id: NodeId) {
         self.cx.peers.arrive(id);
-        self.fencings.forget(self.cx.peers.name(id));
+        self.cx.account.note_arrival(self.cx.peers.name(id), env.now_ms);
+        if !self.is_dc() {
+            self.cx.account.stop_vouching();
+        }
         self.race.end_with(&mut self.cx, id);
     }
 
     fn note_departure(&mut self, env: &Env<'_>, id: NodeId, processes: Processes<'_>) {
-        let how = if self.is_expected_to_go(env, id) {
+        let node = self.cx.peers.name(id);
+        // During a pause of this node, the other may have joined another DC.
+        if processes.is_after_pause {
+            self.cx.account.stop_vouching();
+        }
+        self.cx.account.note_departure(node, !processes.dead.contains(&id), env.now_ms);
+        self.exchange.note_departure(id);
+
+        let how = if self.cx.account.evidence(node).is_some() {
             Departure::Expected
         } else if self.quorum_loss.has_stalled() {
             Departure::AfterOwnPause
@@ -185,8 +216,7 @@ impl Controller {
             self.cx.out.log("Lost the DC candidate: starting an election");
             self.start_election(env);
         } else if self.is_dc() {
-            let known = node_states::without_unseen(&self.cx.peers, env.cib, left);
-            self.write_node_states(env, &known, "peer_update_callback");
+            self.write_node_states(env, left, "peer_update_callback");
             node_states::delete_attributes(&mut self.cx, left);
             self.request_transition("Peer left");
         }
@@ -266,7 +296,7 @@ impl Controller {
         // Nodes that were lost while there was no DC must be recorded before the first scheduler run.
         self.write_node_states(env, &node_states::lost(&self.cx.peers, env.cib), "do_dc_takeover");
         node_states::delete_attributes_of_absent(&mut self.cx, env.cib);
-        self.record_recent_fencings(env);
+        absent::enter_lost(&mut self.cx, env.cib);
 
         for id in self.cx.peers.running_ids() {
             self.integration.offer(&mut self.cx, env, id);
@@ -279,6 +309,7 @@ impl Controller {
 
     /// Ends what this node was doing as the DC or under it.
     pub(super) fn step_down(&mut self) {
+        self.cx.account.stop_vouching();
         self.admission.withdraw();
         self.integration.abandon(&mut self.cx);
         self.transitions.step_down();
@@ -286,6 +317,6 @@ impl Controller {
     }
 
     pub(super) fn write_node_states(&mut self, env: &Env<'_>, ids: &[NodeId], origin: &str) {
-        node_states::write(&mut self.cx, env, &self.fencings, self.integration.upstream_nodes(), ids, origin);
+        node_states::write(&mut self.cx, env, &self.exchange, self.integration.upstream_nodes(), ids, origin);
     }
 }

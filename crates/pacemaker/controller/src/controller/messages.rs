@@ -6,7 +6,7 @@ use xml::{Document, Element};
 use super::Controller;
 use crate::isolation::Eviction;
 use crate::leadership::{Reaction, Vote};
-use crate::membership::Join;
+use crate::membership::{Join, Peer};
 use crate::{Env, LocalState, Output, Role, Throttle, join, shutdown, throttle};
 
 impl Controller {
@@ -36,6 +36,10 @@ impl Controller {
             "req_shutdown" if self.is_dc() && from != self.cx.config.id => {
                 shutdown::evacuate(&mut self.cx, env, &mut self.transitions, from);
             }
+            "req_shutdown" if self.admission.upstream_dc().is_some() => {
+                self.cx.account.note_request_to_upstream(self.cx.peers.name(from), env.now_ms);
+            }
+            "noop" if !self.is_dc() => self.exchange.receive_broadcast(&mut self.cx, from, message),
             "do_shutdown" if is_from_dc || self.leadership.dc().is_none() => self.shutdown.exit(&mut self.cx),
             "throttle" => {
                 if let Some(throttle) = throttle::read(message) {
@@ -88,6 +92,7 @@ impl Controller {
 
         self.leadership.follow(&mut self.cx, from);
         self.quorum_loss.note_dc();
+        self.exchange.note_offer(&self.cx, env, from, offer);
         let dc = self.cx.peers.name(from).to_string();
         self.admission.request(&mut self.cx, env, &dc, offer);
     }
@@ -97,9 +102,17 @@ impl Controller {
             return;
         }
 
+        self.exchange.receive_request(&mut self.cx, from, request, self.integration.offered_ms(from));
         if self.returns.review(&mut self.cx, env, from, join::has_state(request)) {
             self.request_transition(&format!("{} returned without its state", self.cx.peers.name(from)));
         }
+
+        // A node that has been a member of another partition may run resources before it has reported them.
+        let node = self.cx.peers.name(from);
+        if join::has_state(request) != Some(false) && self.cx.account.evidence(node).is_none() {
+            self.cx.account.note_join(node, env.now_ms);
+        }
+
         if !self.returns.is_excluded(from) {
             self.integration.accept(&mut self.cx, env, from, request);
         }
@@ -112,6 +125,7 @@ impl Controller {
         }
 
         let dc = self.cx.peers.name(from).to_string();
+        self.exchange.note_acceptance(&mut self.cx, env);
         self.quorum_loss.end_pause(&self.cx, &mut self.transitions);
         throttle::report(&mut self.cx, env, &dc);
         self.admission.confirm(&mut self.cx, env, &dc, answer, local);
@@ -128,6 +142,12 @@ impl Controller {
         }
 
         let name = self.cx.peers.name(from).to_string();
+        self.discarded.forget(&name);
+        // A node that this DC has permitted to exit gets nothing to run, even if it joins once more.
+        if !self.cx.peers.get(from).is_some_and(Peer::may_leave) {
+            self.cx.account.note_join(&name, env.now_ms);
+        }
+
         if self.returns.note_confirmation(from, env.now_ms, join::busy_ms(message)) {
             let ours = join::known_actions(message).filter(|key| key.uuid == self.cx.config.uuid);
             let known = ours.map(|key| (key.transition, key.action)).collect();

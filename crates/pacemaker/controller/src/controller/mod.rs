@@ -14,6 +14,7 @@ use base::NodeId;
 use xml::Document;
 
 use crate::context::{Config, Context, Env};
+use crate::evidence::Exchange;
 use crate::fence_race::{FenceRace, Race};
 use crate::fencing::Fencings;
 use crate::isolation::{Eviction, FinalStop, QuorumLoss};
@@ -23,6 +24,7 @@ use crate::membership::{Peer, Returns};
 use crate::output::Output;
 use crate::shutdown::Shutdown;
 use crate::shutdown_locks;
+use crate::status::absent::Discarded;
 use crate::status::node_states;
 use crate::throttle::{self, IsInstant, Throttle};
 use crate::timers::Timer;
@@ -64,6 +66,8 @@ pub struct Controller {
     admission: Admission,
     integration: Integration,
     returns: Returns,
+    exchange: Exchange,
+    discarded: Discarded,
     transitions: Transitions,
     fencings: Fencings,
     race: Race,
@@ -86,6 +90,8 @@ impl Controller {
             admission: Admission::new(),
             integration: Integration::default(),
             returns: Returns::default(),
+            exchange: Exchange::default(),
+            discarded: Discarded::default(),
             transitions: Transitions::default(),
             fencings: Fencings::default(),
             race: Race::default(),
@@ -175,6 +181,10 @@ impl Controller {
 
     /// Advances the join, the transition and the next scheduler run as far as possible.
     fn progress(&mut self, env: &Env<'_>) {
+        if self.is_dc() {
+            Exchange::broadcast(&mut self.cx, env);
+        }
+
         for id in self.returns.follow(&self.cx.peers, env.now_ms, self.is_dc()) {
             self.transitions.fail_actions_on(self.cx.peers.name(id));
         }
@@ -317,6 +327,11 @@ impl Controller {
     /// This node has restored its history and transient attributes.
     pub fn note_restored_state(&mut self) {
         self.admission.note_restored_state();
+    }
+
+    /// The status section of `env.cib` was saved by this node's previous controller, and no node has changed since.
+    pub fn handle_saved_status(&mut self, env: &Env<'_>) {
+        Exchange::merge_status(&mut self.cx, env.cib, env.now_ms);
     }
 
     /// Clears a shutdown lock without involving its node.

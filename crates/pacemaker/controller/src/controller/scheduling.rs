@@ -4,9 +4,10 @@ use base::{CibError, NodeId};
 use xml::{Document, Element};
 
 use super::Controller;
+use crate::evidence::Exchange;
 use crate::isolation::QuorumLoss;
 use crate::membership::{Join, Quorum};
-use crate::status::{clock, facts, node_states, nodes};
+use crate::status::{absent, clock, facts, node_states, nodes};
 use crate::timers::Timer;
 use crate::transition::invariants::ActiveNodes;
 use crate::transition::results::Results;
@@ -36,6 +37,11 @@ impl Controller {
     /// section was replaced by that of another copy.
     pub fn handle_cib_change(&mut self, env: &Env<'_>, patch: Option<Element<'_>>, is_replaced: bool) {
         debug_assert!(patch.is_some() || !self.reads_changes(), "Unprocessed CIB change");
+        self.exchange.follow_status(&mut self.cx, env);
+        if !self.is_dc() {
+            self.discarded.follow(&self.cx, env.cib);
+        }
+
         if let Some(patch) = patch {
             self.read_change(env, patch, is_replaced);
         }
@@ -77,13 +83,17 @@ impl Controller {
     ///
     /// That copy's node states are stale or missing. Scheduling on it would start resources that already run, so the DC
     /// waits until all nodes have reported their resources.
-    pub fn handle_cib_replaced(&mut self, env: &Env<'_>) {
+    pub fn handle_cib_replaced(&mut self, env: &Env<'_>, before: &Document) {
+        let is_established = self.is_dc() && self.cx.peers.is_in_phase(self.cx.config.id, Join::Confirmed);
+        self.discarded.collect(&self.cx, before, env.cib, is_established);
+        self.exchange.note_replacement();
         if !self.is_dc() {
             return;
         }
 
         self.cx.out.log("The CIB was replaced: requesting resource history from all nodes");
         facts::write(&mut self.cx, env, self.has_watchdog);
+        absent::enter_lost(&mut self.cx, env.cib);
         node_states::delete_attributes_of_absent(&mut self.cx, env.cib);
 
         // A node that is still joining has not confirmed yet, and will do so on top of the new copy.
@@ -96,6 +106,7 @@ impl Controller {
     /// A node's full copy of the CIB has arrived; `env.cib` is the result.
     pub fn handle_copy(&mut self, env: &Env<'_>, from: NodeId) {
         if self.integration.receive_copy(&mut self.cx, env, from) {
+            self.exchange.receive_copy(&mut self.cx, from, env.cib, self.integration.offered_ms(from));
             self.progress(env);
         }
     }
@@ -126,7 +137,7 @@ impl Controller {
             Some(Blocker::Membership)
         } else if let Some(blocker) = self.transitions.blocker(&self.cx) {
             Some(blocker)
-        } else if self.transitions.is_wanted() && self.returns.awaits_earlier_actions(peers, env.cib) {
+        } else if self.transitions.is_wanted() && self.returns.awaits_earlier_actions(&self.cx, env.cib) {
             Some(Blocker::EarlierActions)
         } else {
             None
@@ -146,6 +157,10 @@ impl Controller {
             }
             return;
         }
+
+        self.exchange.take_charge();
+        absent::complete_account(&mut self.cx, env);
+        Exchange::broadcast(&mut self.cx, env);
 
         if self.transitions.may_correct_cib() && self.correct_cib(env) {
             self.transitions.note_correction();
@@ -168,7 +183,14 @@ impl Controller {
             has_corrected = true;
         }
 
-        let wrong = node_states::wrong(&self.cx, env);
+        let mut wrong = node_states::wrong(&self.cx, env);
+        if self.final_stop.is_none() {
+            has_corrected |= self.discarded.restore(&mut self.cx, env);
+            has_corrected |= absent::correct_remote_nodes(&mut self.cx, env);
+            wrong.extend(absent::correct_cluster_nodes(&mut self.cx, env));
+        }
+        wrong.sort();
+        wrong.dedup();
         self.write_node_states(env, &wrong, "check_join_state");
         has_corrected || !wrong.is_empty()
     }
@@ -179,7 +201,8 @@ impl Controller {
 
     /// The input CIB for a scheduler run.
     #[must_use]
-    pub fn scheduler_input(&self, run: u32, cib: &Document) -> Document {
+    pub fn scheduler_input(&self, env: &Env<'_>, run: u32) -> Document {
+        let cib = env.cib;
         if self.quorum_loss.awaits(run) {
             return QuorumLoss::scheduler_input(&self.cx, cib);
         }
@@ -195,7 +218,11 @@ impl Controller {
             input.set_attr(input.root(), "no-quorum-panic", "1");
         }
         self.transitions.attempts().hide_nodes(&mut input);
-        self.returns.hide_excluded(&mut input);
+
+        let unclean = absent::unclean(&self.cx, env).into_iter().map(|peer| peer.id);
+        for id in unclean.chain(self.returns.excluded()) {
+            absent::show_unclean(&mut input, id);
+        }
         input
     }
 

@@ -7,7 +7,8 @@ fn scheduling_waits_for_the_attributes_of_an_unfencing() {
     let mut controller = Controller::new(Config::of_pair(1));
     let cib = cib::empty_cib();
     let env = Env::at_rest(&cib, 1);
-    controller.handle_fenced(&env, 7, "n1", Fencing::Unfenced);
+    let order = crate::FenceOrder::read(1, 7, "n1", cib.root_element());
+    controller.handle_fenced(&env, &order, Fencing::Unfenced);
 
     for name in ["#digests-secure", "#node-unfenced", "#digests-all"] {
         assert_eq!(controller.transitions.blocker(&controller.cx), Some(Blocker::Attributes));

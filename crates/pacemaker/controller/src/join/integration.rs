@@ -10,6 +10,7 @@ use super::CLUSTER_FEATURE_SET;
 use super::copies::Copies;
 use super::feature_set::{can_read, feature_set_of, major, newer};
 use crate::context::{Context, Env};
+use crate::evidence::ACCOUNT;
 use crate::membership::{Join, Peers};
 use crate::message::{Route, body};
 use crate::status::nodes;
@@ -27,6 +28,8 @@ pub(crate) struct Integration {
     /// Counts this node's takeovers, so that answers to an earlier one are ignored.
     id: u32,
     copies: Copies,
+    /// When each node was sent the first offer that it has not answered, or the one that it answered last, in ms.
+    offered_ms: BTreeMap<NodeId, u64>,
     /// Joined nodes that run upstream Pacemaker, with their feature sets.
     upstream_nodes: BTreeMap<NodeId, String>,
 }
@@ -56,7 +59,14 @@ impl Integration {
         self.copies.compared_nodes(cx)
     }
 
+    pub fn offered_ms(&self, id: NodeId) -> u64 {
+        self.offered_ms.get(&id).copied().unwrap_or(0)
+    }
+
     pub fn offer(&mut self, cx: &mut Context, env: &Env<'_>, id: NodeId) {
+        if !cx.peers.is_in_phase(id, Join::Offered) {
+            self.offered_ms.insert(id, env.now_ms);
+        }
         self.copies.forget(id);
         cx.peers.set_phase(id, Join::Offered);
         let timeout_ms = env.duration_ms(&["join-integration-timeout", "crmd-integration-timeout"]);
@@ -67,6 +77,7 @@ impl Integration {
             ("crm_feature_set", base::CRM_FEATURE_SET.to_string()),
             (CLUSTER_FEATURE_SET, feature_set_of(env.cib).to_string()),
             (cib::message::GENERATION, env.generation.to_text()),
+            (ACCOUNT, String::new()),
         ];
         self.send(cx, env, "join_offer", id, &attributes);
     }

@@ -66,12 +66,10 @@ pub(crate) enum Departure {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 enum Presence {
     #[default]
-    NeverSeen,
+    Absent,
     Running,
     /// It is running, and this node, as DC, has permitted it to exit.
     Leaving,
-    /// It has exited with that permission.
-    Left,
     /// It has exited unexpectedly, and is waited for while its Corosync stays in the ring.
     ControllerGone {
         until_ms: u64,
@@ -80,7 +78,6 @@ enum Presence {
     CorosyncGone {
         until_ms: u64,
     },
-    Absent,
 }
 
 /// One node.
@@ -118,12 +115,8 @@ impl Peer {
         }
     }
 
-    pub(crate) fn has_run(&self) -> bool {
-        self.presence != Presence::NeverSeen
-    }
-
     pub(crate) fn may_leave(&self) -> bool {
-        matches!(self.presence, Presence::Leaving | Presence::Left)
+        self.presence == Presence::Leaving
     }
 
     pub(crate) fn join(&self) -> Join {
@@ -264,7 +257,6 @@ impl Peers {
         let is_own = id == self.own;
         let peer = self.entry(id);
         peer.presence = match how {
-            Departure::Expected if peer.may_leave() => Presence::Left,
             Departure::Expected | Departure::Silence => Presence::Absent,
             Departure::ControllerExit => Presence::ControllerGone { until_ms: now_ms + RESTART_WAIT_MS },
             Departure::CorosyncExit | Departure::AfterOwnPause => {
@@ -287,7 +279,9 @@ impl Peers {
 
     pub fn permit_leaving(&mut self, id: NodeId) {
         let peer = self.entry(id);
-        peer.presence = if peer.is_running() { Presence::Leaving } else { Presence::Left };
+        if peer.is_running() {
+            peer.presence = Presence::Leaving;
+        }
     }
 
     pub fn stop_waiting_for(&mut self, id: NodeId) {
@@ -318,12 +312,7 @@ impl Peers {
     pub fn isolate(&mut self) {
         for peer in self.nodes.values_mut() {
             let is_own = peer.id == self.own;
-            peer.presence = match (is_own, peer.may_leave()) {
-                (true, true) => Presence::Leaving,
-                (true, false) => Presence::Running,
-                (false, true) => Presence::Left,
-                (false, false) => Presence::Absent,
-            };
+            peer.presence = if is_own { Presence::Running } else { Presence::Absent };
             peer.is_in_ring = is_own;
             peer.join = if is_own { Join::Confirmed } else { Join::None };
         }

@@ -11,12 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::{NodeId, Task};
 use cib_model::status::{NodeState, Record, ResourceHistory};
-use xml::{Document, Element};
+use xml::Document;
 
 use super::{Departure, Join, Peer, Peers};
 use crate::context::{Context, Env};
 use crate::fencing::has_fencing;
-use crate::status::node_states::{is_expected_up, state_of};
+use crate::status::node_states::state_of;
 use crate::transition::{Action, Graph, Kind};
 
 /// A controller that has exited and has not completed its join again.
@@ -67,19 +67,14 @@ impl Returns {
         self.busy_until_ms.values().copied().min()
     }
 
-    /// Shows the excluded nodes to the scheduler as it would have seen them before they returned.
-    pub fn hide_excluded(&self, view: &mut Document) {
-        for id in &self.excluded {
-            if let Some(state) = state_of(view, *id).map(Element::id) {
-                view.set_attr(state, "crmd", "offline");
-            }
-        }
+    pub fn excluded(&self) -> impl Iterator<Item = NodeId> {
+        self.excluded.iter().copied()
     }
 
     /// Decides whether a node that asks to join must be fenced instead; returns whether that is new. Agents keep roles and
     /// scores in transient attributes, so without them even a probe can take a promoted instance for an unpromoted one.
     pub fn review(&mut self, cx: &mut Context, env: &Env<'_>, id: NodeId, has_state: Option<bool>) -> bool {
-        if !is_expected_up(env.cib, id) {
+        if !cx.account.has_joined(cx.peers.name(id)) {
             self.unprobed.remove(&id);
             self.excluded.remove(&id);
             return false;
@@ -139,10 +134,12 @@ impl Returns {
     /// Whether scheduling must wait for actions that an earlier transition began. The scheduler would repeat a pending start,
     /// and take a pending promotion for a complete one. The former DC would have waited too, but recovery from the
     /// loss of that DC does not, as upstream.
-    pub fn awaits_earlier_actions(&self, peers: &Peers, cib: &Document) -> bool {
+    pub fn awaits_earlier_actions(&self, cx: &Context, cib: &Document) -> bool {
         let states = self.busy_until_ms.keys().filter_map(|id| state_of(cib, *id)).map(NodeState::new);
         let mut entries = states.flat_map(NodeState::histories).flat_map(ResourceHistory::records);
-        let has_lost_dc = self.former_dc.is_some_and(|id| is_expected_up(cib, id) && !peers.is_running(id));
+        let has_lost_dc = self
+            .former_dc
+            .is_some_and(|id| cx.account.has_joined(cx.peers.name(id)) && !cx.peers.is_running(id));
         !has_lost_dc && entries.any(is_change_in_flight)
     }
 

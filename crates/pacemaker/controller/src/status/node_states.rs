@@ -8,7 +8,7 @@ use xml::{Document, Element};
 
 use super::pending;
 use crate::context::{Context, Env};
-use crate::fencing::Fencings;
+use crate::evidence::{Evidence, Exchange};
 use crate::membership::{Join, Peer, Peers};
 use crate::output::{Outbox, element};
 
@@ -16,17 +16,19 @@ use crate::output::{Outbox, element};
 pub(crate) fn write(
     cx: &mut Context,
     env: &Env<'_>,
-    fencings: &Fencings,
+    exchange: &Exchange,
     upstream_nodes: &BTreeMap<NodeId, String>,
     ids: &[NodeId],
     origin: &str,
 ) {
-    if ids.is_empty() {
-        return;
-    }
-
     let mut status = Document::new("status");
     for peer in ids.iter().filter_map(|id| cx.peers.get(*id)) {
+        // A node of which nothing is known has no state, so that `startup-fencing` applies.
+        let is_known = cx.account.has_joined(&peer.name) || cx.account.evidence(&peer.name).is_some();
+        if !is_known && !peer.is_running() && state_of(env.cib, peer.id).is_none() {
+            continue;
+        }
+
         let state = status.append_with(
             status.root(),
             "node_state",
@@ -39,12 +41,14 @@ pub(crate) fn write(
             ],
         );
 
-        if peer.join() == Join::Confirmed {
-            status.set_attr(state, "expected", "member");
-        } else if peer.may_leave() {
+        // The account is complete only when all members have joined, and the last updates of the former DC have arrived.
+        let is_decided = cx.peers.are_integrated() && !exchange.follows_status();
+        if peer.may_leave() || (is_decided && cx.account.evidence(&peer.name).is_some()) {
             status.set_attr(state, "expected", "down");
-        } else if is_expected_up(env.cib, peer.id) && !fencings.is_recent(&peer.name) {
-            // The update may be applied to another copy, where a state without this would mean a clean stop.
+        } else if peer.join() == Join::Confirmed
+            || (cx.account.has_joined(&peer.name) && !exchange.follows_status())
+            || (is_decided && is_unclean(cx, env, peer))
+        {
             status.set_attr(state, "expected", "member");
         }
 
@@ -56,7 +60,14 @@ pub(crate) fn write(
         }
         status.set_attr(state, "crm-debug-origin", origin);
     }
-    cx.out.write("status", status);
+
+    if status.first_child(status.root()).is_some() {
+        cx.out.write("status", status);
+    }
+}
+
+pub(super) fn is_unclean(cx: &Context, env: &Env<'_>, peer: &Peer) -> bool {
+    !peer.is_running() && cx.account.verdict(&peer.name, &env.options()).is_none()
 }
 
 fn controller_text(peer: &Peer) -> &'static str {
@@ -64,7 +75,8 @@ fn controller_text(peer: &Peer) -> &'static str {
 }
 
 /// Records that all resources that were active on a node are stopped.
-pub(crate) fn write_fenced(out: &mut Outbox, peer: &Peer) {
+pub(crate) fn write_down(out: &mut Outbox, peer: &Peer, evidence: Evidence) {
+    debug_assert!(evidence.is_fencing());
     let id = peer.id.to_string();
     let state = element(
         "node_state",
@@ -113,7 +125,7 @@ pub(crate) fn lost(peers: &Peers, cib: &Document) -> Vec<NodeId> {
 /// Nodes that the CIB shows as online and are not, or the reverse. Scheduling on that state would fence a healthy node
 /// or the DC itself.
 pub(crate) fn wrong(cx: &Context, env: &Env<'_>) -> Vec<NodeId> {
-    let mut ids = select(&cx.peers, env.cib, |peer, state| {
+    select(&cx.peers, env.cib, |peer, state| {
         let has_joined = peer.is_running() && peer.join() == Join::Confirmed;
         let is_shown_joined = is_shown_online(state) && state.join() == Some(status::Join::Member);
         let has_exited = is_shown_online(state) && !peer.is_running();
@@ -122,16 +134,7 @@ pub(crate) fn wrong(cx: &Context, env: &Env<'_>) -> Vec<NodeId> {
             || has_exited
             || has_left_ring
             || pending::lacks_time(env, peer, state)
-    });
-    ids.extend(pending::unrecorded(cx, env));
-    ids
-}
-
-/// Filters out nodes that were lost before the CIB had a state for them. Their resources are unknown, and a state that
-/// only marks them as down would count as a clean shutdown. Without a state, `startup-fencing` applies.
-pub(crate) fn without_unseen(peers: &Peers, cib: &Document, ids: &[NodeId]) -> Vec<NodeId> {
-    let is_known = |peer: &&Peer| peer.is_running() || peer.may_leave() || state_of(cib, peer.id).is_some();
-    ids.iter().filter_map(|id| peers.get(*id)).filter(is_known).map(|peer| peer.id).collect()
+    })
 }
 
 /// A departed node's transient attributes remain in the CIB. They include its shutdown request, which would shut it down
@@ -154,14 +157,4 @@ pub(crate) fn delete_attributes(cx: &mut Context, absent: &[NodeId]) {
 
 pub(crate) fn state_of(cib: &Document, id: NodeId) -> Option<Element<'_>> {
     status::nodes(cib).find(|state| id_of(*state) == Some(id)).map(NodeState::element)
-}
-
-/// Whether the CIB records that a node was told to shut down.
-pub(crate) fn may_go(cib: &Document, id: NodeId) -> bool {
-    state_of(cib, id).is_some_and(|state| state.attr("expected") == Some("down"))
-}
-
-/// Whether a node has joined, and has neither shut down nor been fenced since.
-pub(crate) fn is_expected_up(cib: &Document, id: NodeId) -> bool {
-    state_of(cib, id).is_some_and(|state| state.attr("expected") == Some("member"))
 }

@@ -2,9 +2,10 @@
 //! was rewritten or a saved configuration was loaded into a new cluster.
 
 use base::NodeId;
-use xml::Element;
+use xml::{Document, Element};
 
 use crate::context::{Context, Env};
+use crate::membership::Peer;
 use crate::output::{Outbox, element};
 
 /// The id and name of each cluster node in `<nodes>` or `<status>`. Remote nodes have no numeric id.
@@ -87,4 +88,9 @@ pub(crate) fn enter_unseen(cx: &mut Context, env: &Env<'_>, joined: &[NodeId]) {
 
 pub(crate) fn enter(out: &mut Outbox, id: NodeId, name: &str) {
     out.write("nodes", element("node", &[("id", &id.to_string()), ("uname", name)]));
+}
+
+/// Whether the configuration has this node. The scheduler ignores any other.
+pub(crate) fn is_listed(cib: &Document, peer: &Peer) -> bool {
+    entries(cib.root_element().path(&["configuration", "nodes"])).iter().any(|(id, _)| *id == peer.id)
 }

@@ -3,11 +3,9 @@
 //! The scheduler counts that time from the attribute `in_ccm` of the node's state, and reads "true" as 1970. Pacemaker 2.1.5
 //! reads a time there as "false". So we write a time only where it is needed.
 
-use base::NodeId;
 use cib_model::status::{self, NodeState, Presence};
 
-use super::node_states::state_of;
-use crate::context::{Context, Env};
+use crate::context::Env;
 use crate::membership::Peer;
 
 /// The time since which a `<node_state>` shows its node as a member, if recorded.
@@ -26,17 +24,6 @@ fn is_timed(env: &Env<'_>, peer: &Peer) -> bool {
 /// Whether the state was written before the option was set, and would get the node fenced immediately.
 pub(crate) fn lacks_time(env: &Env<'_>, peer: &Peer, state: NodeState<'_>) -> bool {
     is_timed(env, peer) && since_s(state).is_none()
-}
-
-/// Corosync members whose Pacemaker has not started, and that have no `<node_state>` yet. Without one, startup
-/// fencing would take them for unseen. Just after quorum was gained they stay unseen, which defers the transition:
-/// their Pacemaker may be about to report running resources.
-pub(crate) fn unrecorded(cx: &Context, env: &Env<'_>) -> Vec<NodeId> {
-    if !cx.quorum.is_held() || cx.quorum.grace_left_ms(env.now_ms).is_some() {
-        return Vec::new();
-    }
-    let pending = cx.peers.all().filter(|peer| peer.is_member() && !peer.has_run() && !peer.name.is_empty());
-    pending.map(|peer| peer.id).filter(|id| state_of(env.cib, *id).is_none()).collect()
 }
 
 /// The value of `in_ccm` for a node. An existing timestamp is kept.

@@ -351,13 +351,19 @@ impl Graph {
 
     /// The nodes that the transition fences with a device.
     pub fn fencing_targets(&self) -> impl Iterator<Item = &str> {
-        let is_off =
-            |action: &&Action| crate::fencing::action_of(self.text.element(action.element)).is_fencing();
-        let fencings = self
-            .actions
-            .values()
-            .filter(|action| action.operation == Task::Fence && action.kind == Kind::Controller);
-        fencings.filter(is_off).map(|action| action.node.as_str())
+        self.actions.values().filter(|action| self.is_fencing(action)).map(|action| action.node.as_str())
+    }
+
+    fn is_fencing(&self, action: &Action) -> bool {
+        action.kind == Kind::Controller
+            && action.operation == Task::Fence
+            && crate::fencing::action_of(self.text.element(action.element)).is_fencing()
+    }
+
+    /// Completes the action in flight that fences this node; returns whether there was one.
+    pub fn confirm_fencing_of(&mut self, node: &str) -> bool {
+        let found = self.running().find(|action| action.node == node && self.is_fencing(action));
+        found.map(|action| action.id).is_some_and(|id| self.confirm(id, false))
     }
 
     pub fn fences(&self) -> bool {

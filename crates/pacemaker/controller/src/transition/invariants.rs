@@ -1,8 +1,8 @@
 //! Safety invariants: the last check before the DC dispatches an action.
 //!
-//! A bug in the scheduler or in transition execution could run a resource twice or fence a healthy node. Every start and
-//! fencing action is therefore checked against the CIB and the Corosync membership. An action that violates an invariant is
-//! logged and skipped, and the DC runs the scheduler again.
+//! A bug in the scheduler or in transition execution could run a resource twice or fence a healthy node. Every start,
+//! promotion and fencing action is therefore checked against the account of nodes that are down, the CIB and the Corosync
+//! membership. An action that violates an invariant is logged and skipped, and the DC runs the scheduler again.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -12,6 +12,7 @@ use cib_model::nvset::NvPair;
 use cib_model::resource::Resource;
 use cib_model::status::{self, Activity, NodeState, Record, ResourceHistory};
 use scheduler::ClusterState;
+use scheduler::config::QuorumPolicy;
 use xml::{Document, Element};
 
 use super::event::{OperationResult, TransitionKey};
@@ -22,6 +23,7 @@ use crate::fencing::{action_of, has_fencing};
 use crate::history::status_of;
 use crate::isolation::QuorumLoss;
 use crate::membership::{Join, fences_without_quorum};
+use crate::status::absent;
 
 /// The nodes on which the resources started by a transition are known to be active.
 #[derive(Debug, Default)]
@@ -30,8 +32,32 @@ pub(crate) struct ActiveNodes {
     /// The resources whose stop has `on-fail=ignore`. The administrator may choose that, but after a failed stop the
     /// resource's state is then unknown.
     ignores_failures: HashSet<String>,
-    /// Resources that do not wait for the fencing of their node. Finding them takes time, and is seldom needed.
-    not_requiring_fencing: OnceCell<HashSet<String>>,
+    /// Reading it takes time, and is seldom needed.
+    policy: OnceCell<Policy>,
+}
+
+/// What the configuration permits while a node is unclean.
+#[derive(Debug)]
+struct Policy {
+    not_requiring_fencing: HashSet<String>,
+    has_device: bool,
+    ignores_quorum: bool,
+    /// The remote and guest nodes. The scheduler ignores the state of one that was removed.
+    remote_nodes: HashSet<String>,
+}
+
+impl Policy {
+    fn read(env: &Env<'_>) -> Policy {
+        let config = ClusterState::read(env.cib.clone(), &env.scheduler_options()).config;
+        let exempt = config.resources.iter().filter(|resource| !resource.requires_fencing());
+        let remote_nodes = config.nodes.iter().filter(|node| node.connection.is_some());
+        Policy {
+            not_requiring_fencing: exempt.map(|resource| resource.configured_id().to_string()).collect(),
+            has_device: config.has_fence_device,
+            ignores_quorum: config.options.no_quorum_policy == QuorumPolicy::Ignore,
+            remote_nodes: remote_nodes.map(|node| node.name.to_string()).collect(),
+        }
+    }
 }
 
 /// Whether a result implies that the resource is active on its node; `None` if it is inconclusive.
@@ -77,15 +103,18 @@ impl ActiveNodes {
             Resource::all(cib).filter(|it| wanted.contains(it.id()) && it.may_ignore_failed_stop());
         let ignores_failures = ignoring.map(|resource| resource.id().to_string()).collect();
         let nodes = wanted.iter().map(|id| (id.to_string(), BTreeSet::new())).collect();
-        let mut holders = ActiveNodes { nodes, ignores_failures, not_requiring_fencing: OnceCell::new() };
+        let mut holders = ActiveNodes { nodes, ignores_failures, policy: OnceCell::new() };
+
         for state in status::nodes(cib) {
-            let counts = state.controller().is_present() || state.expected() == Some(status::Join::Member);
-            let Some(node) = state.name().filter(|_| counts && !state.is_remote()) else { continue };
-            for resource in state.histories() {
-                let id = resource.id().map(instance_of).unwrap_or_default();
-                let runs = holders.nodes.contains_key(id) && holders.runs(resource);
-                if let Some(nodes) = holders.nodes.get_mut(id).filter(|_| runs) {
-                    nodes.insert(node.to_string());
+            let may_be_up = state.is_remote()
+                || state.controller().is_present()
+                || state.expected() == Some(status::Join::Member);
+            if may_be_up && let Some(node) = state.name() {
+                for history in state.histories() {
+                    let id = history.id().map(instance_of).unwrap_or_default();
+                    if wanted.contains(id) && holders.runs(history) {
+                        holders.nodes.entry(id.to_string()).or_default().insert(node.to_string());
+                    }
                 }
             }
         }
@@ -125,13 +154,11 @@ impl ActiveNodes {
 
     /// With `requires=quorum` or `nothing`, a resource is allowed to start while it may still be active on a lost node.
     fn waits_for_fencing(&self, env: &Env<'_>, resource: &str) -> bool {
-        let not_requiring_fencing = || {
-            let cluster = ClusterState::read(env.cib.clone(), &env.scheduler_options());
-            let found = cluster.config.resources.iter().filter(|known| !known.requires_fencing());
-            found.map(|known| known.configured_id().to_string()).collect()
-        };
-        has_fencing(&env.options())
-            && !self.not_requiring_fencing.get_or_init(not_requiring_fencing).contains(instance_of(resource))
+        has_fencing(&env.options()) && !self.policy(env).not_requiring_fencing.contains(instance_of(resource))
+    }
+
+    fn policy(&self, env: &Env<'_>) -> &Policy {
+        self.policy.get_or_init(|| Policy::read(env))
     }
 
     fn others(&self, resource: &str, node: &str) -> impl Iterator<Item = &String> {
@@ -139,7 +166,8 @@ impl ActiveNodes {
     }
 }
 
-/// Why a resource must not be started on a node. `is_there`: whether a node is online, if it is a Corosync node.
+/// Why a resource must not be started on a node. `is_there`: whether a node is an online cluster node; `None` if
+/// it runs nothing.
 fn against_start(
     env: &Env<'_>,
     holders: &ActiveNodes,
@@ -226,8 +254,41 @@ pub(crate) fn objection(
 
     // A resource that does not require fencing may also leave a running node before that is fenced.
     let is_fenced = |node: &str| graph.fencing_targets().any(|target| target == node);
-    let is_there = |node: &str| cx.peers.by_name(node).map(|peer| peer.is_running() && !is_fenced(node));
+    let is_there = |node: &str| match cx.peers.by_name(node) {
+        Some(peer) => Some(peer.is_running() && !is_fenced(node)),
+        None if cx.account.has_joined(node) && graph.holders.policy(env).remote_nodes.contains(node) => {
+            Some(false)
+        }
+        None => None,
+    };
     against_start(env, &graph.holders, action, is_there)
+        .or_else(|| without_evidence(cx, env, &graph.holders, action))
+}
+
+/// An absent node may run anything, whatever the status section says, until there is evidence that it is down.
+fn without_evidence(cx: &Context, env: &Env<'_>, holders: &ActiveNodes, action: &Action) -> Option<String> {
+    let Action { operation, node, .. } = action;
+    if action.kind != Kind::Resource || !matches!(operation, Task::Start | Task::Promote) {
+        return None;
+    }
+
+    let resource = action.resource()?;
+    let lost = &absent::unclean(cx, env).first()?.name;
+    if !holders.waits_for_fencing(env, resource) {
+        return None;
+    }
+
+    // A partition that cannot fence still recovers what is not active on the lost node, as with `no-quorum-policy=freeze`.
+    // A refusal would last for ever.
+    let policy = holders.policy(env);
+    let can_fence = policy.has_device && (cx.quorum.is_held() || policy.ignores_quorum);
+    if !can_fence {
+        return None;
+    }
+    Some(format!(
+        "{operation} of {resource} was about to begin on {node}, but {lost} is lost and has not been \
+         fenced; if you have verified that {lost} is powered off, run: pcs stonith confirm {lost}"
+    ))
 }
 
 fn against_fencing(cx: &Context, env: &Env<'_>, node: &str, order: Element<'_>) -> Option<String> {
@@ -256,6 +317,47 @@ mod tests {
         <rsc_op id='1' operation='start' on_node='n2'><primitive id='a'/></rsc_op></action_set><inputs/></synapse>\
         </transition_graph>";
 
+    /// A DC that lacks evidence for the cluster nodes that are offline and unclean.
+    fn context_of(env: &Env<'_>) -> Context {
+        let cluster = ClusterState::read(env.cib.clone(), &env.scheduler_options());
+        let lost =
+            cluster.nodes().filter(|(node, state)| node.is_cluster_node() && state.unclean && !state.online);
+        let nodes =
+            lost.filter_map(|(node, _)| Some((node.id.parse().ok()?, node.name.to_string()))).collect();
+        let mut cx = Context::new(crate::Config { nodes, ..crate::Config::of_pair(u32::MAX) });
+        if cluster.config.options.has_quorum {
+            cx.quorum = crate::membership::Quorum::gained(0, false);
+        }
+        cx
+    }
+
+    /// The status claims that n1 has stopped cleanly.
+    #[test]
+    fn the_status_section_cannot_permit_a_start_or_promotion() {
+        let cib = Document::parse(
+            "<cib><configuration><crm_config/><nodes><node id='1' uname='n1'/></nodes><resources>\
+             <primitive id='a' class='ocf' provider='p' type='T'/><primitive id='d' class='stonith' type='fence_x'/>\
+             </resources></configuration><status>\
+             <node_state id='1' uname='n1' crmd='offline' in_ccm='false' expected='down'/></status></cib>",
+        ).unwrap();
+        let env = Env::at_rest(&cib, NOW_S);
+
+        for task in ["start", "promote"] {
+            let graph =
+                Graph::read_some(&Document::parse(&START_ON_N2.replace("start", task)).unwrap(), 1, |_| true);
+            let is_refused = |cx: &Context| {
+                objection(cx, &env, &QuorumLoss::default(), &graph, graph.action(1).unwrap()).is_some()
+            };
+            let mut cx = Context::new(crate::Config::of_pair(2));
+            cx.quorum = crate::membership::Quorum::gained(0, false);
+            cx.account.note_join("n1", 1);
+            assert!(is_refused(&cx), "{task}");
+
+            cx.account.note_fencing("n1", 2);
+            assert!(!is_refused(&cx), "{task}");
+        }
+    }
+
     /// Simulates a transition in which every action succeeds; returns the invariant violations.
     fn objections(cib: &Document, graph: &Document) -> Vec<String> {
         let states: Vec<Element<'_>> = cib.root_element().child("status").unwrap().children().collect();
@@ -279,6 +381,7 @@ mod tests {
         let env = Env::at_rest(cib, NOW_S);
         let mut graph = Graph::read_some(graph, 1, |_| true);
         graph.holders = ActiveNodes::of(cib, &graph.starts());
+        let mut cx = context_of(&env);
         let mut found = Vec::new();
         loop {
             let fired = graph.fire(0);
@@ -288,8 +391,13 @@ mod tests {
             for id in fired {
                 let action = graph.action(id).unwrap();
                 found.extend(against_start(&env, &graph.holders, action, |node| {
-                    has_corosync(node).then(|| is_there(node))
+                    if has_corosync(node) {
+                        return Some(is_there(node));
+                    }
+                    let was_fenced = status::node_named(cib, node).is_some_and(NodeState::was_fenced);
+                    (!was_fenced && graph.holders.policy(&env).remote_nodes.contains(node)).then_some(false)
                 }));
+                found.extend(without_evidence(&cx, &env, &graph.holders, action));
                 let how = graph.element(id).unwrap().child("attributes");
                 let is_on = how.and_then(|meta| meta.attr("CRM_meta_stonith_action")) == Some("on");
                 let (operation, node) = (action.operation.clone(), action.node.clone());
@@ -302,6 +410,7 @@ mod tests {
                         found.push(format!("{node} is fenced"));
                     }
                     graph.holders.forget(&node);
+                    cx.account.note_fencing(&node, 1);
                 }
                 let (key, interval_ms, status) = (None, 0, OpStatus::Done);
                 graph.holders.note(&OperationResult {

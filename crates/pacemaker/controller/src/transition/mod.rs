@@ -18,6 +18,7 @@ pub use blocker::Blocker;
 pub(crate) use graph::{Action, Graph, Kind, Purpose};
 
 use crate::context::{Context, Env};
+use crate::evidence::Evidence;
 use crate::leadership::Stake;
 use crate::output::{Level, Outbox, Output};
 use crate::timers::Timer;
@@ -260,17 +261,14 @@ impl Transitions {
         self.attempts.end_those_of(node);
     }
 
-    /// Nothing runs on this node any more.
-    pub fn note_node_down(&mut self, node: &str) {
+    /// Releases what waits for a node to be down. Returns whether a transition was fencing it.
+    pub fn note_node_down(&mut self, node: &str, _proof: Evidence) -> bool {
+        let mut was_planned = false;
         for graph in &mut self.graphs {
             graph.holders.forget(node);
+            was_planned |= graph.confirm_fencing_of(node);
         }
-    }
-
-    /// The graph that has this fencing action. The id alone could match an action of a later transition.
-    pub fn graph_fencing(&mut self, id: i32, node: &str) -> Option<&mut Graph> {
-        let is_meant = |action: &Action| action.operation == Task::Fence && action.node == node;
-        self.graphs.iter_mut().find(|graph| graph.action(id).is_some_and(is_meant))
+        was_planned
     }
 
     /// Fails an action that was not sent, and aborts its transition.

@@ -42,8 +42,6 @@ pub(crate) struct Fences {
     /// Why this node would not reset itself in time, and whether that was written into the CIB.
     objection: Option<&'static str>,
     is_objection_published: bool,
-    /// The target of the last successful request.
-    just_confirmed: Option<String>,
     /// Pending operations may have begun or ended since the controller was last told.
     has_news: bool,
     /// The ids of the pending operations that are in the event log.
@@ -63,7 +61,6 @@ impl Fences {
             awaits_watchdog: None,
             objection: None,
             is_objection_published: true,
-            just_confirmed: None,
             has_news: false,
             logged: BTreeSet::new(),
         }
@@ -214,8 +211,7 @@ impl Pacemaker {
         let level = if is_success { Level::Notice } else { Level::Warning };
         self.log.line("pacemaker-controld", level, &text);
         self.alert(&Event::fencing(target, &alert_description(conclusion), outcome.legacy()));
-        // The reply to our own request arrived just before this, with the same result.
-        let confirmed = self.fences.just_confirmed.take();
+
         if !is_success || !is_fencing(action) || conclusion.is_outdated {
             return;
         }
@@ -226,11 +222,8 @@ impl Pacemaker {
         let remote = || self.is_remote_node(target).then(|| target.clone());
         let Some(target) = known.map(|peer| peer.name.clone()).or_else(remote) else { return };
         self.remote_node_fenced(&target);
-        self.controller.note_fenced(&env!(self), &target);
-        let is_known = confirmed.as_ref() == Some(&target);
-        if !self.confirm_fence_requests(&target) && !is_known && self.controller.is_dc() {
-            self.controller.handle_fenced(&env!(self), -1, &target, controller::Fencing::Confirmed);
-        }
+        self.controller.handle_node_fenced(&env!(self), &target);
+        self.confirm_fence_requests(&target);
     }
 
     /// This node was reported as fenced. The others are taking over its resources, so they must stop here immediately.

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use base::OpStatus;
-use controller::{Env, Fencing};
-use fencer::{Outcome, is_fencing, options};
+use controller::{Env, FenceOrder, Fencing};
+use fencer::{Outcome, options};
 use xml::Document;
 
 use crate::core::{Pacemaker, env};
@@ -22,10 +22,7 @@ const RESERVE_S: i64 = 30;
 /// A fencing request in progress.
 #[derive(Debug, Clone)]
 struct Order {
-    action: i32,
-    node: String,
-    how: String,
-    digests: [Option<String>; 2],
+    what: FenceOrder,
     asked_ms: u64,
     until_ms: u64,
 }
@@ -61,14 +58,10 @@ fn most_attempts(text: &str) -> Option<u32> {
 
 impl Pacemaker {
     /// The DC requests that a node be fenced (`off`, `reboot`) or unfenced (`on`).
-    pub(crate) fn fence(
-        &mut self,
-        action: i32,
-        node: &str,
-        how: &str,
-        delay_s: i64,
-        digests: [Option<String>; 2],
-    ) {
+    pub(crate) fn fence(&mut self, what: FenceOrder) {
+        let node = what.node.as_str();
+        let how = what.action.as_str();
+        let delay_s = what.delay_s;
         let timeout = self.options().interval_ms("fencing-timeout");
         let timeout_s = timeout.and_then(|ms| i64::try_from(ms.div_ceil(1000)).ok()).filter(|s| *s > 0);
         let timeout_s = timeout_s.unwrap_or(TIMEOUT_S);
@@ -93,8 +86,7 @@ impl Pacemaker {
         let until_ms =
             after_s(self.now.ms, timeout_s.saturating_mul(2).saturating_add(delay_s.max(0) + RESERVE_S));
         let asked_ms = self.now.ms;
-        let order =
-            Order { action, node: node.to_string(), how: how.to_string(), digests, asked_ms, until_ms };
+        let order = Order { what, asked_ms, until_ms };
         self.fences.orders.asked.insert(call, order);
     }
 
@@ -118,12 +110,13 @@ impl Pacemaker {
 
     fn end_fence_request(&mut self, order: Order, outcome: &Outcome) {
         if outcome.is_success() {
-            self.fences.orders.attempts.remove(&order.node);
+            self.fences.orders.attempts.remove(&order.what.node);
             // A node that rejoined and has left again was given nothing to run, because the transition waited for this result.
             // Fencing it again would never end if it boots faster than the device acts.
             let fencer = &self.fences.service.core;
-            let is_back = fencer.has_come_since(&order.node, order.asked_ms) && fencer.is_member(&order.node);
-            let end = match is_fencing(&order.how) {
+            let is_back =
+                fencer.has_come_since(&order.what.node, order.asked_ms) && fencer.is_member(&order.what.node);
+            let end = match order.what.action.is_fencing() {
                 true if is_back => Fencing::Failed,
                 true => Fencing::Confirmed,
                 false => Fencing::Unfenced,
@@ -131,29 +124,27 @@ impl Pacemaker {
             if end == Fencing::Failed {
                 let text = format!(
                     "{} rejoined while its fencing was pending, and is still a member: rechecking its state",
-                    order.node
+                    order.what.node
                 );
                 self.log.notice("pacemaker-controld", &text);
             }
-            match end {
-                Fencing::Unfenced => self.note_unfenced(&order),
-                Fencing::Confirmed => self.fences.just_confirmed = Some(order.node.clone()),
-                Fencing::Failed | Fencing::GivenUp => {}
+            if end == Fencing::Unfenced {
+                self.note_unfenced(&order);
             }
-            return self.controller.handle_fenced(&env!(self), order.action, &order.node, end);
+            return self.controller.handle_fenced(&env!(self), &order.what, end);
         }
         if outcome.status == OpStatus::Cancelled
-            && self.fences.service.core.has_come_since(&order.node, order.asked_ms)
+            && self.fences.service.core.has_come_since(&order.what.node, order.asked_ms)
         {
-            let text = format!("{} rejoined before it was fenced: rechecking its state", order.node);
+            let text = format!("{} rejoined before it was fenced: rechecking its state", order.what.node);
             self.log.notice("pacemaker-controld", &text);
             return self.fences.orders.failed.push((self.now.ms + RETRY_MS, Fencing::Failed, order));
         }
         let most = self.options().get("fencing-max-attempts").and_then(most_attempts);
-        let attempts = self.fences.orders.attempts.entry(order.node.clone()).or_default();
+        let attempts = self.fences.orders.attempts.entry(order.what.node.clone()).or_default();
         *attempts = attempts.saturating_add(1);
         let gives_up = outcome.status == OpStatus::NoFenceDevice || *attempts >= most.unwrap_or(MAX_ATTEMPTS);
-        let node = &order.node;
+        let node = &order.what.node;
         let next = match gives_up {
             true => {
                 format!(
@@ -166,7 +157,7 @@ impl Pacemaker {
             "Fencing of {node} ({}) failed: {}. Resources from {node} cannot be recovered because they \
              may still be active there. {next}. For details: stonith_admin --history {node} --verbose; \
              if you have verified that {node} is powered off: stonith_admin --confirm {node}",
-            order.how,
+            order.what.action,
             outcome.text()
         );
         self.log.error("pacemaker-controld", &text);
@@ -174,9 +165,9 @@ impl Pacemaker {
         self.fences.orders.failed.push((self.now.ms + RETRY_MS, end, order));
     }
 
-    /// Completes our requests for a node that was fenced by any requester. Returns whether there were any.
-    pub(super) fn confirm_fence_requests(&mut self, node: &str) -> bool {
-        let is_meant = |order: &Order| order.node == node && is_fencing(&order.how);
+    /// Completes our requests for a node that was fenced by any requester.
+    pub(super) fn confirm_fence_requests(&mut self, node: &str) {
+        let is_meant = |order: &Order| order.what.node == node && order.what.action.is_fencing();
         let orders = &mut self.fences.orders;
         let asked: Vec<i32> =
             orders.asked.iter().filter(|(_, o)| is_meant(o)).map(|(call, _)| *call).collect();
@@ -184,19 +175,18 @@ impl Pacemaker {
         done.extend(orders.failed.extract_if(.., |(_, _, order)| is_meant(order)).map(|(_, _, order)| order));
         orders.attempts.remove(node);
         for order in &done {
-            self.controller.handle_fenced(&env!(self), order.action, node, Fencing::Confirmed);
+            self.controller.handle_fenced(&env!(self), &order.what, Fencing::Confirmed);
         }
-        !done.is_empty()
     }
 
     /// Records the unfencing. The scheduler compares these attributes to decide whether to unfence again.
     fn note_unfenced(&mut self, order: &Order) {
         let now = self.now.wall_s.to_string();
-        let [all, secure] = order.digests.clone();
+        let [all, secure] = order.what.digests.clone();
         for (name, value) in
             [("#node-unfenced", Some(now)), ("#digests-all", all), ("#digests-secure", secure)]
         {
-            self.send_attribute(&order.node, name, value.as_deref());
+            self.send_attribute(&order.what.node, name, value.as_deref());
         }
     }
 
@@ -223,7 +213,7 @@ impl Pacemaker {
         self.fences.orders.failed = later;
         let due: Vec<(u64, Fencing, Order)> = due;
         for (_, end, order) in due {
-            self.controller.handle_fenced(&env!(self), order.action, &order.node, end);
+            self.controller.handle_fenced(&env!(self), &order.what, end);
         }
     }
 }

@@ -207,6 +207,7 @@ impl Pacemaker {
     /// Handles such an announcement from any node.
     pub(crate) fn remote_node_announced(&mut self, message: Element<'_>) {
         let Some((node, is_up)) = message.attr("id").zip(message.attr("in_ccm").map(is_true)) else { return };
+        self.controller.handle_remote_node(&env!(self), node, is_up);
         if is_up {
             self.remotes.watches.fenced.remove(node);
             self.remotes.get_mut(node).connection.end_interim(self.now.wall_s);
