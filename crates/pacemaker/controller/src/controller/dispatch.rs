@@ -200,6 +200,7 @@ impl Controller {
         self.discarded.forget(node);
         if let Some(id) = self.cx.peers.by_name(node).map(|peer| peer.id) {
             self.cx.peers.stop_waiting_for(id);
+            self.returns.note_down(id);
         }
 
         if self.is_dc() && !self.record_down(env, node, evidence) {

@@ -179,10 +179,10 @@ impl Controller {
         };
         self.cx.peers.depart(id, how, env.now_ms);
         if how == Departure::Expected {
-            return;
+            return self.returns.note_down(id);
         }
 
-        self.returns.note_exit(&self.cx.peers, id, how);
+        self.returns.note_exit(&mut self.cx, env, id, how);
         if how == Departure::Silence {
             delay_takeover(&mut self.cx, env);
         }

@@ -104,7 +104,7 @@ impl Controller {
 
         self.exchange.receive_request(&mut self.cx, from, request, self.integration.offered_ms(from));
         if self.returns.review(&mut self.cx, env, from, join::has_state(request)) {
-            self.request_transition(&format!("{} returned without its state", self.cx.peers.name(from)));
+            self.request_transition(&format!("{} may not return unfenced", self.cx.peers.name(from)));
         }
 
         // A node that has been a member of another partition may run resources before it has reported them.

@@ -4,7 +4,7 @@
 //! ([`Peer::is_restarting`]). What happens then depends on what the node still knows:
 //!
 //! - With its history and transient attributes, it joins, and the actions that it is still running stay in flight.
-//! - Without them, it is kept out for one transition, which fences it as upstream would have.
+//! - Without them, or after too many exits, it is kept out for one transition, which fences it as upstream would have.
 //! - If it joins although the state of some resources is unknown, they are probed before anything else happens.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,10 +14,19 @@ use cib_model::status::{NodeState, Record, ResourceHistory};
 use xml::Document;
 
 use super::{Departure, Join, Peer, Peers};
+use crate::Level;
 use crate::context::{Context, Env};
 use crate::fencing::has_fencing;
 use crate::status::node_states::state_of;
 use crate::transition::{Action, Graph, Kind};
+
+/// How many unexpected exits of a node are forgiven within [`FORGIVENESS_WINDOW_MS`]. Each exit restarts its monitors and
+/// pauses all transitions, so a node that keeps failing would prevent any recovery.
+const FORGIVEN_EXITS_MAX: usize = 3;
+const FORGIVENESS_WINDOW_MS: u64 = 5 * 60_000;
+/// For how long after one more exit a node may not join unfenced, in ms. A member needs this limit, because it does not learn
+/// that the DC has admitted the node after all.
+const BARRED_MS: u64 = 20_000;
 
 /// A controller that has exited and has not completed its join again.
 #[derive(Debug, Clone, Copy)]
@@ -33,7 +42,10 @@ pub(crate) struct Returns {
     /// The last DC that this node has lost.
     former_dc: Option<NodeId>,
     awaited: BTreeMap<NodeId, Awaited>,
-    /// Nodes that returned without their state.
+    /// The times of each node's latest unexpected exits, in ms.
+    exits_ms: BTreeMap<NodeId, Vec<u64>>,
+    barred_until_ms: BTreeMap<NodeId, u64>,
+    /// Nodes that have returned, and must be fenced instead of joining.
     excluded: BTreeSet<NodeId>,
     /// Nodes that left unexpectedly, until the state of all their resources is known again.
     unprobed: BTreeSet<NodeId>,
@@ -43,11 +55,47 @@ pub(crate) struct Returns {
 
 impl Returns {
     /// A controller has exited unexpectedly.
-    pub fn note_exit(&mut self, peers: &Peers, id: NodeId, how: Departure) {
+    pub fn note_exit(&mut self, cx: &mut Context, env: &Env<'_>, id: NodeId, how: Departure) {
         self.unprobed.insert(id);
-        if let Some(until_ms) = peers.get(id).and_then(Peer::returns_by_ms) {
+        let Some(until_ms) = cx.peers.get(id).and_then(Peer::returns_by_ms) else { return };
+
+        // A pause of this node is not the peer's fault, but in a pair it cannot be told from a restart of the peer's Corosync.
+        // Without fencing it may also be due to a short token timeout, which upstream would not have used.
+        let is_counted =
+            how != Departure::AfterOwnPause || (cx.config.nodes.len() == 2 && has_fencing(&env.options()));
+        if !is_counted || self.forgive(id, env.now_ms) {
             self.awaited.insert(id, Awaited { until_ms, lost_corosync: how == Departure::CorosyncExit });
+            return;
         }
+
+        let name = cx.peers.name(id);
+        let minutes = FORGIVENESS_WINDOW_MS / 60_000;
+        let text = format!(
+            "{name} has left unexpectedly more than {FORGIVEN_EXITS_MAX} times in {minutes} minutes: treating it as lost"
+        );
+        cx.out.log_at(Level::Warning, text);
+        cx.peers.stop_waiting_for(id);
+        self.awaited.remove(&id);
+        self.barred_until_ms.insert(id, env.now_ms + BARRED_MS);
+    }
+
+    /// Counts an exit; returns whether it is within the limit.
+    fn forgive(&mut self, id: NodeId, now_ms: u64) -> bool {
+        let exits_ms = self.exits_ms.entry(id).or_default();
+        exits_ms.retain(|at_ms| now_ms < at_ms + FORGIVENESS_WINDOW_MS);
+        exits_ms.push(now_ms);
+
+        let is_forgiven = exits_ms.len() <= FORGIVEN_EXITS_MAX;
+        if !is_forgiven {
+            exits_ms.remove(0);
+        }
+        is_forgiven
+    }
+
+    /// A node was fenced or has stopped cleanly, so its next incarnation begins without failures.
+    pub fn note_down(&mut self, id: NodeId) {
+        self.exits_ms.remove(&id);
+        self.barred_until_ms.remove(&id);
     }
 
     pub fn note_lost_dc(&mut self, id: NodeId) {
@@ -80,16 +128,20 @@ impl Returns {
             return false;
         }
 
-        let Some(awaited) = self.awaited.get(&id) else { return false };
-        if has_state.unwrap_or(!awaited.lost_corosync) || !has_fencing(&env.options()) {
-            self.excluded.remove(&id);
+        let is_barred = self.barred_until_ms.remove(&id).is_some_and(|until_ms| env.now_ms < until_ms);
+        let lacks_state =
+            self.awaited.get(&id).is_some_and(|awaited| !has_state.unwrap_or(!awaited.lost_corosync));
+        if !(is_barred || lacks_state) || !has_fencing(&env.options()) {
             return false;
         }
 
         let name = cx.peers.name(id);
-        cx.out.log(format!(
-            "{name} has returned without its resource history and transient attributes: treating it as lost"
-        ));
+        let how = if is_barred {
+            "after too many failures"
+        } else {
+            "without its resource history and transient attributes"
+        };
+        cx.out.log(format!("{name} has returned {how}: treating it as lost"));
         self.excluded.insert(id);
         true
     }
