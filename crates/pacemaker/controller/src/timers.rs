@@ -3,6 +3,8 @@
 /// What the controller waits for. Timers that expire together are handled in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Timer {
+    /// Scheduling has waited long enough to say why.
+    Wait,
     /// No join offer has arrived.
     Seek,
     /// `election-timeout`.
@@ -39,6 +41,7 @@ pub(crate) enum Timer {
 
 impl Timer {
     pub const ALL: [Timer; Timer::Action as usize + 1] = [
+        Timer::Wait,
         Timer::Seek,
         Timer::Election,
         Timer::Finalization,

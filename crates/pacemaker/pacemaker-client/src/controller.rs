@@ -41,6 +41,8 @@ pub struct DcInfo {
     /// The controller's state; `S_IDLE` if there is nothing to do.
     pub state: String,
     pub result: String,
+    /// Why a Relevo DC does not run the scheduler yet, for display.
+    pub wait: Option<String>,
 }
 
 /// Identifies a resource in controller requests.
@@ -166,6 +168,7 @@ impl Controller {
             subsystem: text("crm_subsystem"),
             state: text("crmd_state"),
             result: text("result"),
+            wait: data.and_then(|data| data.attr("relevo_wait")).map(str::to_string),
         })
     }
 

@@ -196,6 +196,9 @@ impl Pacemaker {
         content.set_attr(root, "crm_subsystem", to);
         content.set_attr(root, "crmd_state", self.controller.state_name());
         content.set_attr(root, "result", "ok");
+        if let Some(wait) = self.controller.scheduling_wait() {
+            content.set_attr(root, "relevo_wait", &wait);
+        }
         self.reply(request, "handle_ping", &content);
     }
 

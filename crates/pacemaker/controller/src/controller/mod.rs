@@ -28,7 +28,7 @@ use crate::status::absent::Discarded;
 use crate::status::node_states;
 use crate::throttle::{self, IsInstant, Throttle};
 use crate::timers::Timer;
-use crate::transition::Transitions;
+use crate::transition::{Transitions, Wait};
 
 /// The controller's state in upstream's terms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,6 +69,7 @@ pub struct Controller {
     exchange: Exchange,
     discarded: Discarded,
     transitions: Transitions,
+    wait: Wait,
     fencings: Fencings,
     race: Race,
     quorum_loss: QuorumLoss,
@@ -93,6 +94,7 @@ impl Controller {
             exchange: Exchange::default(),
             discarded: Discarded::default(),
             transitions: Transitions::default(),
+            wait: Wait::default(),
             fencings: Fencings::default(),
             race: Race::default(),
             quorum_loss: QuorumLoss::default(),
@@ -138,6 +140,11 @@ impl Controller {
 
     fn expire(&mut self, env: &Env<'_>, timer: Timer) {
         match timer {
+            Timer::Wait => {
+                if let Some(text) = self.scheduling_wait() {
+                    self.cx.out.log(text);
+                }
+            }
             Timer::Seek => {
                 if self.leadership.seek_expired() {
                     self.start_election(env);
@@ -198,6 +205,9 @@ impl Controller {
             self.schedule_if_ready(env);
         }
 
+        let blocker = if self.is_dc() && self.transitions.is_wanted() { self.blocker(env) } else { None };
+        self.wait.set(&mut self.cx, env.now_ms, blocker);
+
         let state = self.state();
         if state != self.logged_state {
             self.cx.out.log(format!("State transition {} -> {}", self.logged_state.name(), state.name()));
@@ -227,6 +237,11 @@ impl Controller {
     /// Whether the cluster is idle, which is what tools wait for.
     pub fn is_idle(&self) -> bool {
         matches!(self.state(), State::Idle | State::NotDc)
+    }
+
+    /// Why this DC has not run the scheduler although something has changed.
+    pub fn scheduling_wait(&self) -> Option<String> {
+        self.wait.explanation(&self.cx, self.transitions.graphs())
     }
 
     pub fn role(&self) -> Role {

@@ -125,7 +125,7 @@ impl Controller {
         self.eviction.is_some() || self.transitions.graphs().iter().any(Graph::is_urgent)
     }
 
-    fn blocker(&self, env: &Env<'_>) -> Option<Blocker> {
+    pub(super) fn blocker(&self, env: &Env<'_>) -> Option<Blocker> {
         let peers = &self.cx.peers;
         if peers.next_return_ms().is_some() {
             Some(Blocker::Return)

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use attempts::Attempts;
 use attribute_waits::Waits;
 use base::Task;
-pub use blocker::Blocker;
+pub(crate) use blocker::{Blocker, Wait};
 pub(crate) use graph::{Action, Graph, Kind, Purpose};
 
 use crate::context::{Context, Env};

@@ -146,3 +146,16 @@ fn node_entries_follow_changed_ids_and_names() {
         assert_eq!(cluster.labels(NodeId(1)), ["probe", "start"], "{old:?}");
     }
 }
+
+#[test]
+fn the_log_names_the_action_that_holds_up_scheduling() {
+    let mut cluster = Cluster::running(&on_n2("", &primitive("A", "")));
+    cluster.script = |_| (None, 10_000);
+    cluster.set_option("stop-all-resources", "true");
+    cluster.wait(2_000);
+    assert!(!cluster.has_noted(NodeId(1), "Scheduling waits"));
+
+    cluster.set_option("stop-all-resources", "false");
+    cluster.wait(2_000);
+    assert!(cluster.has_noted(NodeId(1), "Scheduling waits for the stop of A on n2"));
+}
