@@ -1,6 +1,6 @@
 //! Child processes: own process group, output limits, exit through a pidfd.
 
-use crate::{Errno, Result, signal};
+use crate::{Errno, Result, exec, signal};
 use rustix::process::{PidfdFlags, WaitId, WaitIdOptions, pidfd_open, waitid};
 use std::ffi::OsString;
 use std::io;
@@ -96,6 +96,18 @@ impl Spawn {
 
     /// Starts the program as leader of a new process group, with default signal handling and an empty signal mask.
     pub fn start(&self) -> io::Result<Child> {
+        self.spawn(self.command()?, None)
+    }
+
+    /// Like [`Spawn::start`], for event loops: does not wait until the program is loaded, which takes for ever on a hung
+    /// mount. If it cannot be loaded, the child exits and [`Child::take_launch_error`] says why.
+    pub fn launch(&self) -> io::Result<Child> {
+        let mut command = self.command()?;
+        let errors = exec::without_waiting(&mut command, self)?;
+        self.spawn(command, Some(errors))
+    }
+
+    fn command(&self) -> io::Result<Command> {
         let mut command = Command::new(&self.program);
         command.args(&self.args).process_group(0);
         reset_signals(&mut command);
@@ -119,6 +131,10 @@ impl Spawn {
         };
         command.stdout(sink()).stderr(sink());
         command.stdin(self.stdin_for_child()?);
+        Ok(command)
+    }
+
+    fn spawn(&self, mut command: Command, launch_errors: Option<OwnedFd>) -> io::Result<Child> {
         let mut child = command.spawn()?;
         let pid = child.id() as i32;
         let raw = rustix::process::Pid::from_raw(pid).ok_or(Errno::SRCH)?;
@@ -136,6 +152,7 @@ impl Spawn {
             stderr: stream(child.stderr.take().map(OwnedFd::from))?,
             limit: self.output_limit_bytes,
             exit: None,
+            launch_errors,
         })
     }
 
@@ -193,7 +210,7 @@ impl Stream {
     }
 }
 
-/// A running child. Dropping it neither kills nor reaps the process.
+/// A running child. Dropping it does not kill the process. Only one from [`Spawn::launch`] is then reaped when it exits.
 #[derive(Debug)]
 pub struct Child {
     pid: i32,
@@ -202,6 +219,20 @@ pub struct Child {
     stderr: Stream,
     limit: usize,
     exit: Option<ChildExit>,
+    launch_errors: Option<OwnedFd>,
+}
+
+impl Drop for Child {
+    fn drop(&mut self) {
+        if self.launch_errors.is_none() || self.try_wait() != Ok(None) {
+            return;
+        }
+        // Without a descriptor or a thread, a zombie remains.
+        if let Ok(pidfd) = self.pidfd.try_clone() {
+            let reap = move || waitid(WaitId::PidFd(pidfd.as_fd()), WaitIdOptions::EXITED).is_ok();
+            let _ = std::thread::Builder::new().spawn(reap);
+        }
+    }
 }
 
 impl Child {
@@ -262,6 +293,11 @@ impl Child {
             Err(e) => return Err(e),
         };
         Ok(self.exit)
+    }
+
+    /// Why the program of [`Spawn::launch`] could not be run. Call once, after the child has exited.
+    pub fn take_launch_error(&mut self) -> Option<io::Error> {
+        exec::read_error(self.launch_errors.as_ref()?)
     }
 
     /// Sends a signal to the whole process group, for instance SIGTERM first and SIGKILL later. It is not an error if the
@@ -376,5 +412,32 @@ mod tests {
             state.is_empty() || state.contains(") Z ")
         });
         assert!(gone);
+    }
+
+    #[test]
+    fn a_launched_program_gets_its_input_and_environment() {
+        let mut spawn = shell("cat; echo $A$HOME; exit 127").env("A", "b").without_env("HOME");
+        spawn.stdin = Some(b"a".to_vec());
+        let mut child = spawn.launch().unwrap();
+        assert_eq!(finish(&mut child), ChildExit::Code(127));
+        assert_eq!(child.stdout(), b"ab\n");
+        assert!(child.take_launch_error().is_none());
+    }
+
+    #[test]
+    fn a_failed_launch_is_reported_after_the_exit() {
+        let mut child = Spawn::new("/no/such/program").launch().unwrap();
+        finish(&mut child);
+        assert_eq!(child.take_launch_error().unwrap().kind(), io::ErrorKind::NotFound);
+    }
+
+    #[test]
+    fn a_dropped_child_leaves_no_zombie() {
+        let pid = shell("sleep 0.1").launch().unwrap().pid();
+        let is_gone = (0..3_000).any(|_| {
+            std::thread::sleep(Duration::from_millis(10));
+            !PathBuf::from(format!("/proc/{pid}")).exists()
+        });
+        assert!(is_gone);
     }
 }

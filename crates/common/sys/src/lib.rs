@@ -5,10 +5,12 @@
 
 pub mod accounts;
 pub mod arguments;
+pub mod background;
 pub mod child;
 pub mod clock;
 pub mod console;
 pub mod env_file;
+mod exec;
 pub mod file;
 pub mod memory;
 pub mod names;
