@@ -59,6 +59,10 @@ impl Cluster {
         text.lines().map(str::to_string).collect()
     }
 
+    fn has_logged(&self, node: &str, text: &str) -> bool {
+        self.run(node, &format!("grep -qF '{text}' /var/log/pacemaker/pacemaker.log")).0 == 0
+    }
+
     fn dc(&self) -> String {
         self.ok("nodo1", "crmadmin -Dq").trim().replace(".example.com", "")
     }
@@ -205,6 +209,23 @@ fn a_node_that_returns_without_its_state_is_fenced_before_the_takeover() {
     assert!(!c.exists("nodo1", "promoted.db"), "{}", c.state());
     let history = c.ok("nodo2", "cat /run/history");
     assert!(history.contains("reboot of nodo1.example.com successful"), "{history}");
+}
+
+#[test]
+fn an_agent_that_could_not_be_recorded_ends_with_the_controller() {
+    let Some(c) = cluster_with_agent("unsaved", 1) else { return };
+    c.ok("nodo1", "pcs resource create app ocf:heartbeat:Roles --force --disabled");
+    c.settle();
+    c.ok("nodo1", "mkdir -p /run/relevo/agents; mount -t tmpfs -o ro none /run/relevo/agents");
+    c.ok("nodo1", "echo '[ -e /run/first ] || { echo $$ >/run/first; sleep 600; }' >/run/script.app.start");
+    c.ok("nodo1", "pcs resource enable app");
+    c.until("the start has begun", |c| {
+        c.exists("nodo1", "first") && c.has_logged("nodo1", "Cannot save this")
+    });
+
+    c.crash("nodo1", "pacemaker-controld");
+    c.until("the agent is gone", |c| c.run("nodo1", "kill -0 $(cat /run/first)").0 != 0);
+    assert!(!c.has_logged("nodo1", "Restoring this node"), "{}", c.state());
 }
 
 #[test]

@@ -27,6 +27,7 @@ use crate::alerts::Alerts;
 use crate::announcements::{self, Announcements};
 use crate::cib_server::CibServer;
 use crate::cpg::{Departure, GroupEvent, Member};
+use crate::debug;
 use crate::endpoints::{Endpoints, SERVICES};
 use crate::event_store::{self, EventStore};
 use crate::event_sync::{self, Gap, SyncAction};
@@ -38,13 +39,12 @@ use crate::notifier::Notifier;
 use crate::pe_inputs::Series;
 use crate::peer_ports::PeerPorts;
 use crate::recording::Recording;
-use crate::saved_state;
+use crate::saved_state::{self, Inherited, SavedState};
 use crate::saver::Saver;
 use crate::scheduler_thread::{Decision, SchedulerThread};
 use crate::settings::Settings;
 use crate::short_timeouts::ShortTimeouts;
 use crate::signals::{Notice, Signals};
-use crate::{debug, fence_race, start_params};
 
 const TOKEN_SIGNAL: u64 = 1;
 const TOKEN_QUORUM: u64 = 2;
@@ -84,6 +84,8 @@ pub struct Daemon {
     pub(crate) log: Log,
     pub(crate) poller: Poller,
     signals: Rc<Signals>,
+    pub(crate) heartbeat: Rc<Heartbeat>,
+    pub(crate) saved: SavedState,
     pub(crate) quorum: Quorum,
     /// Corosync asks through this connection before it honours a shutdown request.
     pub(crate) cfg: Cfg,
@@ -142,7 +144,11 @@ impl Daemon {
     ///
     /// # Errors
     /// [`StartError`]; the caller may retry if Corosync is not running yet.
-    pub fn connect(verbose: bool, signals: Rc<Signals>) -> Result<Daemon, StartError> {
+    pub fn connect(
+        verbose: bool,
+        signals: Rc<Signals>,
+        heartbeat: Rc<Heartbeat>,
+    ) -> Result<Daemon, StartError> {
         let local_id = corosync_client::Cpg::open()?.local_node()?;
         let identity = crate::node::identity(local_id)?;
         let settings = Arc::new(Settings::load());
@@ -185,7 +191,8 @@ impl Daemon {
         let (announcer, announcements) = announcements::channel()?;
         poller.add(&*announcements.wake, TOKEN_ANNOUNCEMENTS, Interest::READ)?;
         let missed = Gap::before(announcements::now_ms(), &event_store::file());
-        let started = start_params::read_all(Path::new(start_params::DIRECTORY));
+        let saved = SavedState::new(saved_state::DIRECTORY);
+        let started = saved.starts();
         let (now, config) = (now(), facts(&settings, uuid));
         let origin = Origin { now, identity: &identity, config: &config, state: &state, started: &started };
         let recording = Recording::start(&settings, &log, &origin);
@@ -207,6 +214,8 @@ impl Daemon {
             log,
             poller,
             signals,
+            heartbeat,
+            saved,
             quorum,
             cfg,
             bus,
@@ -235,8 +244,8 @@ impl Daemon {
 
     /// Runs until the node leaves, and returns the exit status. An internal error terminates the daemon, which the supervisor
     /// restarts.
-    pub fn run(mut self, heartbeat: &mut Heartbeat) -> i32 {
-        let status = catch_unwind(AssertUnwindSafe(|| self.serve(heartbeat))).unwrap_or(EXIT_FAULT);
+    pub fn run(mut self) -> i32 {
+        let status = catch_unwind(AssertUnwindSafe(|| self.serve())).unwrap_or(EXIT_FAULT);
         if status == EXIT_FAULT {
             self.log.error("pacemakerd", "Internal error in Pacemaker: exiting");
         }
@@ -246,7 +255,7 @@ impl Daemon {
         if status == 0 {
             // The other nodes do not wait for sbd, and the supervisor does not take this wait for a hang.
             self.bus.clear();
-            heartbeat.end(status);
+            self.heartbeat.end(status);
             crate::sbd::report_shutdown(&self.pacemaker, self.endpoints, &self.log);
         }
         self.log.settle();
@@ -255,28 +264,26 @@ impl Daemon {
 
     /// Gives the core what an earlier daemon has left. Returns the results of the agents that have exited since.
     fn restore(&mut self, is_recent: bool) -> Vec<Ended> {
-        let directory = Path::new(saved_state::DIRECTORY);
-        let attributes = saved_state::attributes(directory, is_recent);
-        let adopted = self.runner.adopt(&self.poller, &saved_state::agents(directory), attributes.is_some());
+        let Inherited { attributes, resources } = self.saved.inherit(is_recent);
+        let adopted = self.runner.adopt(&self.poller, &self.saved.agents(), attributes.is_some());
         if let Some(saved) = attributes {
             self.handle_input(Input::SavedAttributes(saved));
         }
-        let resources = saved_state::resources(directory);
         if !resources.is_empty() || !adopted.agents.is_empty() {
             self.handle_input(Input::Restored(Restored { resources, agents: adopted.agents }));
         }
         adopted.ended
     }
 
-    fn serve(&mut self, heartbeat: &mut Heartbeat) -> i32 {
+    fn serve(&mut self) -> i32 {
         // Without a stored CIB, the cluster has been destroyed, and the state belongs to no resource of the new one.
         let has_cib = self.pacemaker.copy().epochs() != (0, 0);
-        let ended = self.restore(has_cib && heartbeat.was_serving_recently());
+        let ended = self.restore(has_cib && self.heartbeat.was_serving_recently());
         self.handle_input(Input::Start);
         if crate::sbd::runs() {
             self.handle_input(crate::sbd::look());
         }
-        if let Some(turns) = fence_race::read(Path::new(fence_race::FILE)) {
+        if let Some(turns) = self.saved.fence_race() {
             self.handle_input(Input::FenceRace(turns));
         }
         if let Some(since_ms) = crate::node::ring_since_ms(self.identity.id, sys::clock::monotonic_ms()) {
@@ -294,13 +301,15 @@ impl Daemon {
             if self.pacemaker.has_recorded_all_results() {
                 self.runner.discard_records();
             }
+            self.saved.retry(sys::clock::monotonic_ms());
+            self.review_saved_state();
             self.notifier.follow(&self.pacemaker);
             let controller = self.pacemaker.controller();
             if !controller.is_dc() {
                 self.policy.forget_decisions();
             }
             let has_upstream_dc = controller.dc_name().map(|_| controller.is_led_by_foreign());
-            heartbeat.beat(Some(Serving { has_upstream_dc }));
+            self.heartbeat.beat(Some(Serving { has_upstream_dc }));
             self.remote_links.flush();
             self.cib_server.links.flush();
             if let Some(status) = self.exit {
@@ -624,10 +633,9 @@ impl Daemon {
     /// Performs the core's outputs until there are none.
     pub(crate) fn pump(&mut self) {
         for _ in 0..MAX_PUMP {
-            match self.poll_output() {
-                Some(output) => self.carry_out(output),
-                None => return,
-            }
+            let Some(output) = self.poll_output() else { return };
+            self.carry_out(output);
+            self.review_saved_state();
         }
     }
 }

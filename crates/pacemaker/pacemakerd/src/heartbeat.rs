@@ -3,6 +3,7 @@
 //!
 //! The file is overwritten in place. Unlike a new file, that needs no space, so a full `/run` does not look like a hang.
 
+use std::cell::Cell;
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
@@ -34,7 +35,7 @@ pub struct Beat {
     pub process: Process,
     pub at_ms: u64,
     pub serving: Option<Serving>,
-    /// When this daemon or an earlier one last managed the resources.
+    /// When this daemon or an earlier one last managed the resources; `None` while the saved state is incomplete.
     served_ms: Option<u64>,
     /// The daemon is exiting deliberately with this status.
     pub exit: Option<i32>,
@@ -64,7 +65,8 @@ pub fn lock(path: &Path) -> io::Result<File> {
 #[derive(Debug)]
 pub struct Heartbeat {
     file: File,
-    last: Beat,
+    last: Cell<Beat>,
+    is_state_complete: Cell<bool>,
 }
 
 impl Heartbeat {
@@ -75,37 +77,58 @@ impl Heartbeat {
         let file = lock(path)?;
         let process = Process::of(std::process::id().cast_signed()).ok_or(io::ErrorKind::NotFound)?;
         let last = Beat { process, at_ms: sys::clock::monotonic_ms(), serving: None, served_ms, exit: None };
-        let heartbeat = Heartbeat { file, last };
-        heartbeat.write()?;
+        let heartbeat = Heartbeat { file, last: Cell::new(last), is_state_complete: Cell::new(true) };
+        heartbeat.write(last)?;
         Ok(heartbeat)
     }
 
     /// Whether the state that an earlier daemon has saved can be trusted.
     pub fn was_serving_recently(&self) -> bool {
-        let age_ms = self.last.served_ms.and_then(|at_ms| sys::clock::monotonic_ms().checked_sub(at_ms));
+        let age_ms =
+            self.last.get().served_ms.and_then(|at_ms| sys::clock::monotonic_ms().checked_sub(at_ms));
         age_ms.is_some_and(|age_ms| age_ms <= SAVED_STATE_LIFETIME_MS)
     }
 
-    /// Call in every iteration of a loop.
-    pub fn beat(&mut self, serving: Option<Serving>) {
-        let at_ms = sys::clock::monotonic_ms();
-        if serving == self.last.serving && at_ms < self.last.at_ms + WRITE_INTERVAL_MS {
-            return;
+    pub fn is_state_complete(&self) -> bool {
+        self.is_state_complete.get()
+    }
+
+    /// Withdraws the saved state at once, or vouches for it again from the next beat on. A daemon that took an incomplete
+    /// state for the whole would return unfenced, and hide a resource that is running here.
+    pub fn set_state_complete(&self, is_complete: bool) {
+        self.is_state_complete.set(is_complete);
+        if !is_complete {
+            self.overwrite(Beat { served_ms: None, ..self.last.get() });
         }
-        let served_ms = if serving.is_some() { Some(at_ms) } else { self.last.served_ms };
-        self.last = Beat { at_ms, serving, served_ms, ..self.last };
-        // The first write has allocated the space.
-        let _ = self.write();
+    }
+
+    /// Call in every iteration of a loop.
+    pub fn beat(&self, serving: Option<Serving>) {
+        let last = self.last.get();
+        let mut beat = Beat { at_ms: sys::clock::monotonic_ms(), serving, ..last };
+        if serving.is_some() && self.is_state_complete.get() {
+            beat.served_ms = Some(beat.at_ms);
+        }
+
+        let has_news = serving != last.serving || beat.served_ms.is_some() != last.served_ms.is_some();
+        if has_news || beat.at_ms >= last.at_ms + WRITE_INTERVAL_MS {
+            self.overwrite(beat);
+        }
     }
 
     /// Tells the supervisor not to restart this daemon.
-    pub fn end(&mut self, status: i32) {
-        self.last.exit = Some(status);
-        let _ = self.write();
+    pub fn end(&self, status: i32) {
+        self.overwrite(Beat { exit: Some(status), ..self.last.get() });
     }
 
-    fn write(&self) -> io::Result<()> {
-        let text = serde_json::to_string(&self.last)?;
+    fn overwrite(&self, beat: Beat) {
+        self.last.set(beat);
+        // The first write has allocated the space.
+        let _ = self.write(beat);
+    }
+
+    fn write(&self, beat: Beat) -> io::Result<()> {
+        let text = serde_json::to_string(&beat)?;
         self.file.write_all_at(format!("{text:SIZE_BYTES$}").as_bytes(), 0)
     }
 }
@@ -118,7 +141,7 @@ mod tests {
     fn state_is_trusted_only_shortly_after_a_daemon_has_served() {
         let directory = std::env::temp_dir().join(format!("relevo-heartbeat-{}", std::process::id()));
         let path = directory.join("controld");
-        let mut first = Heartbeat::start(&path).unwrap();
+        let first = Heartbeat::start(&path).unwrap();
         assert!(!first.was_serving_recently());
         first.beat(Some(Serving { has_upstream_dc: None }));
         first.end(102);
@@ -129,11 +152,30 @@ mod tests {
         assert!(second.was_serving_recently());
         assert_eq!(Beat::read(&path).unwrap().exit, None);
         // Waiting for Corosync does not keep the state fresh.
-        second.last.served_ms = sys::clock::monotonic_ms().checked_sub(SAVED_STATE_LIFETIME_MS + 1);
-        second.last.at_ms = 0;
+        second.last.get_mut().served_ms = sys::clock::monotonic_ms().checked_sub(SAVED_STATE_LIFETIME_MS + 1);
+        second.last.get_mut().at_ms = 0;
         second.beat(None);
         drop(second);
         assert!(!Heartbeat::start(&path).unwrap().was_serving_recently());
         std::fs::remove_dir_all(directory).unwrap();
+    }
+
+    #[test]
+    fn an_incomplete_state_is_not_trusted() {
+        let path = std::env::temp_dir().join(format!("relevo-incomplete-{}", std::process::id()));
+        let heartbeat = Heartbeat::start(&path).unwrap();
+        let serving = Some(Serving { has_upstream_dc: None });
+        let is_trusted = || Beat::read(&path).unwrap().served_ms.is_some();
+        heartbeat.beat(serving);
+
+        heartbeat.set_state_complete(false);
+        assert!(!is_trusted());
+        heartbeat.beat(serving);
+        assert!(!is_trusted());
+
+        heartbeat.set_state_complete(true);
+        heartbeat.beat(serving);
+        assert!(is_trusted());
+        std::fs::remove_file(path).unwrap();
     }
 }

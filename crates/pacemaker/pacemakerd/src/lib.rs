@@ -53,6 +53,7 @@ pub use replay::main as replay_main;
 pub use runner::holder;
 pub use supervisor::{SUPERVISED, run};
 
+use std::rc::Rc;
 use std::time::Duration;
 
 use crate::heartbeat::Heartbeat;
@@ -73,31 +74,27 @@ pub fn run_controller(verbose: bool) -> i32 {
     let _ = rustix::thread::set_name(c"pacemaker-contr");
     let started = signals::Signals::new().map_err(std::io::Error::from).and_then(|signals| {
         let heartbeat = Heartbeat::start(std::path::Path::new(heartbeat::FILE))?;
-        Ok((std::rc::Rc::new(signals), heartbeat))
+        Ok((Rc::new(signals), Rc::new(heartbeat)))
     });
-    let (signals, mut heartbeat) = match started {
+    let (signals, heartbeat) = match started {
         Ok(started) => started,
         Err(error) => {
             sys::errln!("pacemaker-controld: cannot start: {error}");
             return EXIT_FATAL;
         }
     };
-    let status = connect_and_serve(verbose, &signals, &mut heartbeat);
+    let status = connect_and_serve(verbose, &signals, &heartbeat);
     if status != daemon::EXIT_FAULT {
         heartbeat.end(status);
     }
     status
 }
 
-fn connect_and_serve(
-    verbose: bool,
-    signals: &std::rc::Rc<signals::Signals>,
-    heartbeat: &mut Heartbeat,
-) -> i32 {
+fn connect_and_serve(verbose: bool, signals: &Rc<signals::Signals>, heartbeat: &Rc<Heartbeat>) -> i32 {
     let mut start = std::time::Instant::now();
     loop {
-        match daemon::Daemon::connect(verbose, signals.clone()) {
-            Ok(daemon) => match daemon.run(heartbeat) {
+        match daemon::Daemon::connect(verbose, signals.clone(), heartbeat.clone()) {
+            Ok(daemon) => match daemon.run() {
                 // The saved state is restored, as after a crash of this daemon.
                 reconnect::COROSYNC_IS_BACK => start = std::time::Instant::now(),
                 status => {

@@ -1,15 +1,13 @@
 //! Performs the core's outputs.
 
-use std::path::Path;
-
 use executor::{Finish, Operation};
-use pacemaker_core::{Group, Input, Output, Start};
+use pacemaker_core::{Group, Input, Output};
 
 use runner::command::stamp;
 
 use crate::cib_server::FIRST_CONN;
 use crate::daemon::{Daemon, EXIT_FAULT};
-use crate::{EXIT_FATAL, alerts, fence_race, saved_state, sbd, start_params};
+use crate::{EXIT_FATAL, alerts, saved_state, sbd};
 
 /// How long an exiting node waits for its last messages to be sent, in ms.
 const LEAVE_GRACE_MS: u64 = 300;
@@ -29,23 +27,10 @@ impl Daemon {
                 let stamp = stamp(&agent);
                 self.handle_input(Input::AgentFile { agent, stamp });
             }
-            Output::Remember { resource, start } => self.remember(&resource, start.as_ref()),
-            Output::SaveFenceRace(kept) => {
-                if let Err(error) = fence_race::keep(Path::new(fence_race::FILE), kept) {
-                    let text =
-                        format!("Cannot save the peer's failure time to {}: {error}", fence_race::FILE);
-                    self.log.warning("pacemaker-controld", &text);
-                }
-            }
-            Output::SaveAttributes(saved) => {
-                let result = saved_state::save_attributes(Path::new(saved_state::DIRECTORY), saved.as_ref());
-                self.warn_unless_saved("this node's attributes", result);
-            }
-            Output::SaveResource { resource, saved } => {
-                let result =
-                    saved_state::save_resource(Path::new(saved_state::DIRECTORY), &resource, saved.as_ref());
-                self.warn_unless_saved(&resource, result);
-            }
+            Output::Remember { resource, start } => self.saved.save_start(&resource, start.as_ref()),
+            Output::SaveFenceRace(race) => self.saved.save_fence_race(race),
+            Output::SaveAttributes(saved) => self.saved.save_attributes(saved.as_ref()),
+            Output::SaveResource { resource, saved } => self.saved.save_resource(&resource, saved.as_ref()),
             Output::RunFenceAgent(order) => {
                 let run = order.run;
                 if let Some(ended) = self.fence_agents.start(&self.poller, order) {
@@ -111,22 +96,22 @@ impl Daemon {
         self.operation_ended(ended.call_id, ended.finish);
     }
 
-    fn warn_unless_saved(&self, what: &str, result: std::io::Result<()>) {
-        if let Err(error) = result {
-            let text = format!("Cannot save the state of {what} in {}: {error}", saved_state::DIRECTORY);
-            self.log.warning("pacemaker-controld", &text);
+    /// Tells the next daemon whether the saved state is complete. Call after each write, before anything relies on it.
+    pub(crate) fn review_saved_state(&mut self) {
+        let failure = self.saved.failure().or(self.runner.record_failure());
+        if failure.is_none() == self.heartbeat.is_state_complete() {
+            return;
         }
-    }
+        self.heartbeat.set_state_complete(failure.is_none());
 
-    fn remember(&self, resource: &str, start: Option<&Start>) {
-        let directory = Path::new(start_params::DIRECTORY);
-        let Some(start) = start else { return start_params::forget(directory, resource) };
-        if let Err(error) = start_params::keep(directory, resource, start) {
-            let text = format!(
-                "Cannot save the start parameters of {resource} to {}: {error}",
-                start_params::DIRECTORY
-            );
-            self.log.warning("pacemaker-execd", &text);
-        }
+        let Some(error) = failure else {
+            return self.log.notice("pacemaker-controld", "This node's state is completely saved again");
+        };
+        let text = format!(
+            "Cannot save this node's state in {}: {error}. Until that succeeds, a crash of the controller or \
+             of Corosync counts as the loss of this node; check the free space there",
+            saved_state::DIRECTORY
+        );
+        self.log.warning("pacemaker-controld", &text);
     }
 }

@@ -1,78 +1,146 @@
-//! This node's transient attributes and resource history, saved for a restart after a crash. The files are below `/run`, so
-//! a reboot discards them, and only root can read them, because parameters include passwords.
+//! This node's state, saved for a restart after a crash. The files are below `/run`, so a reboot discards them, and only root
+//! can read them, because parameters include passwords.
+//!
+//! The state counts only as a whole. A write that fails is repeated until it succeeds, and meanwhile the heartbeat tells the
+//! next daemon not to use any of it.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use pacemaker_core::SavedResource;
+use controller::FenceRace;
+use pacemaker_core::{SavedResource, Start};
 use runner::state_file::{self, file_of};
 use xml::Document;
 
+use crate::{fence_race, start_params};
+
 pub const DIRECTORY: &str = "/run/relevo";
 const ATTRIBUTES: &str = "attributes.xml";
+const FENCE_RACE: &str = "turns.xml";
 const RESOURCES: &str = "history";
+const STARTS: &str = "started";
+const AGENTS: &str = "agents";
+/// The shortest time between two attempts to repeat the failed writes, in ms.
+const RETRY_MS: u64 = 1_000;
 
-/// The directory in which running agents are recorded.
-pub fn agents(directory: &Path) -> PathBuf {
-    directory.join("agents")
+/// What an earlier daemon has left.
+pub struct Inherited {
+    /// `None` unless the whole state can be trusted.
+    pub attributes: Option<Document>,
+    pub resources: Vec<SavedResource>,
 }
 
-/// Reads the saved attributes, or discards them unless they are recent.
-pub fn attributes(directory: &Path, is_recent: bool) -> Option<Document> {
-    let file = directory.join(ATTRIBUTES);
-    if !is_recent {
-        // If the file stays, it is overwritten when this node has joined.
-        let _ = remove(&file);
-        return None;
+/// The files. Each `save_` method discards its file when it is given `None`.
+pub struct SavedState {
+    directory: PathBuf,
+    /// The files that are out of date, with the content that they should have.
+    unsaved: BTreeMap<PathBuf, Option<String>>,
+    /// The first error since the state was last complete.
+    failure: Option<io::Error>,
+    retry_at_ms: u64,
+}
+
+impl SavedState {
+    pub fn new(directory: impl Into<PathBuf>) -> SavedState {
+        SavedState { directory: directory.into(), unsaved: BTreeMap::new(), failure: None, retry_at_ms: 0 }
     }
-    Document::parse(&fs::read_to_string(file).ok()?).ok()
-}
 
-/// Reads the saved resources. A damaged file is removed, so its resource is probed.
-pub fn resources(directory: &Path) -> Vec<SavedResource> {
-    let mut all = Vec::new();
-    for file in fs::read_dir(directory.join(RESOURCES)).into_iter().flatten().flatten() {
-        let path = file.path();
-        let is_complete = path.extension().is_some_and(|extension| extension == "json");
-        match state_file::read_json(&path).filter(|_| is_complete) {
-            Some(saved) => all.push(saved),
-            None => drop(remove(&path)),
+    /// The directory in which running agents are recorded.
+    pub fn agents(&self) -> PathBuf {
+        self.directory.join(AGENTS)
+    }
+
+    pub fn starts(&self) -> BTreeMap<String, Start> {
+        start_params::read_all(&self.directory.join(STARTS))
+    }
+
+    pub fn fence_race(&self) -> Option<FenceRace> {
+        fence_race::parse(&self.read(FENCE_RACE)?)
+    }
+
+    /// Reads the history and the attributes. `is_trusted`: the heartbeat vouches for them.
+    pub fn inherit(&mut self, mut is_trusted: bool) -> Inherited {
+        let mut resources = Vec::new();
+        for file in fs::read_dir(self.directory.join(RESOURCES)).into_iter().flatten().flatten() {
+            let path = file.path();
+            if path.extension().is_none_or(|extension| extension != "json") {
+                // The daemon crashed during this write, before it acted on it.
+                self.save(path, None);
+            } else if let Some(saved) = state_file::read_json(&path) {
+                resources.push(saved);
+            } else {
+                is_trusted = false;
+                self.save(path, None);
+            }
+        }
+
+        if !is_trusted {
+            self.save_attributes(None);
+            return Inherited { attributes: None, resources };
+        }
+        Inherited { attributes: self.read(ATTRIBUTES), resources }
+    }
+
+    pub fn save_attributes(&mut self, attributes: Option<&Document>) {
+        self.save(self.directory.join(ATTRIBUTES), attributes.map(Document::to_text));
+    }
+
+    pub fn save_resource(&mut self, resource: &str, saved: Option<&SavedResource>) {
+        let file = file_of(&self.directory.join(RESOURCES), resource, "json");
+        // An empty file would count as damaged.
+        self.save(file, saved.map(|saved| serde_json::to_string(saved).unwrap_or_default()));
+    }
+
+    pub fn save_start(&mut self, resource: &str, start: Option<&Start>) {
+        let file = file_of(&self.directory.join(STARTS), resource, "xml");
+        self.save(file, start.map(|start| start_params::to_text(resource, start)));
+    }
+
+    pub fn save_fence_race(&mut self, race: Option<FenceRace>) {
+        self.save(self.directory.join(FENCE_RACE), race.map(fence_race::to_text));
+    }
+
+    /// Why the state is incomplete, if it is.
+    pub fn failure(&self) -> Option<&io::Error> {
+        self.failure.as_ref()
+    }
+
+    /// Repeats the failed writes when that is due, until one fails again.
+    pub fn retry(&mut self, now_ms: u64) {
+        if now_ms < self.retry_at_ms {
+            return;
+        }
+        self.retry_at_ms = now_ms + RETRY_MS;
+        while let Some((file, content)) = self.unsaved.first_key_value() {
+            if replace(file, content.as_deref()).is_err() {
+                return;
+            }
+            self.unsaved.pop_first();
+        }
+        self.failure = None;
+    }
+
+    fn read(&self, name: &str) -> Option<Document> {
+        Document::parse(&fs::read_to_string(self.directory.join(name)).ok()?).ok()
+    }
+
+    fn save(&mut self, file: PathBuf, content: Option<String>) {
+        self.unsaved.remove(&file);
+        if let Err(error) = replace(&file, content.as_deref()) {
+            self.failure.get_or_insert(error);
+            self.unsaved.insert(file, content);
         }
     }
-    all
 }
 
-/// Saves the attributes, or discards them.
-///
-/// # Errors
-/// When the file cannot be written or removed. Older values are not left behind.
-pub fn save_attributes(directory: &Path, attributes: Option<&Document>) -> io::Result<()> {
-    let file = directory.join(ATTRIBUTES);
-    replace(&file, attributes.map(|attributes| state_file::write(&file, &attributes.to_text())))
-}
-
-/// Saves the state of a resource, or discards it.
-///
-/// # Errors
-/// As for [`save_attributes`].
-pub fn save_resource(directory: &Path, resource: &str, saved: Option<&SavedResource>) -> io::Result<()> {
-    let file = file_of(&directory.join(RESOURCES), resource, "json");
-    replace(&file, saved.map(|saved| state_file::write_json(&file, saved)))
-}
-
-/// Removes a file unless it has just been written successfully.
-fn replace(file: &Path, written: Option<io::Result<()>>) -> io::Result<()> {
-    match written {
-        Some(Ok(())) => Ok(()),
-        Some(Err(error)) => remove(file).and(Err(error)),
-        None => remove(file),
-    }
-}
-
-fn remove(file: &Path) -> io::Result<()> {
-    match fs::remove_file(file) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        other => other,
+fn replace(file: &Path, content: Option<&str>) -> io::Result<()> {
+    match content {
+        Some(text) => state_file::write(file, text),
+        None => match fs::remove_file(file) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            other => other,
+        },
     }
 }
 
@@ -80,27 +148,57 @@ fn remove(file: &Path) -> io::Result<()> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn stale_attributes_and_damaged_history_are_discarded() {
-        let directory = std::env::temp_dir().join(format!("relevo-saved-{}", std::process::id()));
-        save_attributes(&directory, Some(&Document::new("table"))).unwrap();
-        assert_eq!(attributes(&directory, true).unwrap().root_element().name(), "table");
-        assert!(attributes(&directory, false).is_none());
-        assert!(attributes(&directory, true).is_none());
+    fn with_attributes(name: &str) -> SavedState {
+        let mut state =
+            SavedState::new(std::env::temp_dir().join(format!("relevo-{name}-{}", std::process::id())));
+        state.save_attributes(Some(&Document::new("table")));
+        state
+    }
 
+    fn resource(id: &str, call: i32) -> SavedResource {
+        let history = Document::parse(&format!("<lrm_resource id='{id}'/>")).unwrap();
+        SavedResource { history, recurring: Vec::new(), changing: Some(call) }
+    }
+
+    #[test]
+    fn a_stale_state_is_discarded() {
+        let mut state = with_attributes("stale");
+        assert!(state.inherit(true).attributes.is_some());
+        assert!(state.inherit(false).attributes.is_none());
+        assert!(state.inherit(true).attributes.is_none());
+        fs::remove_dir_all(state.directory).unwrap();
+    }
+
+    #[test]
+    fn one_damaged_file_voids_the_state() {
+        let mut state = with_attributes("damaged");
         for id in ["a/b", "damaged", "removed"] {
-            let history = Document::parse(&format!("<lrm_resource id='{id}'/>")).unwrap();
-            let saved = SavedResource { history, recurring: Vec::new(), changing: Some(4) };
-            save_resource(&directory, id, Some(&saved)).unwrap();
+            state.save_resource(id, Some(&resource(id, 4)));
         }
-        save_resource(&directory, "removed", None).unwrap();
-        fs::write(directory.join("history/damaged.json"), "{\"history\":").unwrap();
-        let found = resources(&directory);
-        assert_eq!(
-            found.iter().map(|saved| (saved.id(), saved.changing)).collect::<Vec<_>>(),
-            [("a/b", Some(4))]
-        );
-        assert_eq!(fs::read_dir(directory.join(RESOURCES)).unwrap().count(), 1);
-        fs::remove_dir_all(directory).unwrap();
+        state.save_resource("removed", None);
+        fs::write(state.directory.join("history/damaged.json"), "{\"history\":").unwrap();
+
+        let found = state.inherit(true);
+        assert!(found.attributes.is_none());
+        assert_eq!(found.resources.iter().map(SavedResource::id).collect::<Vec<_>>(), ["a/b"]);
+        fs::remove_dir_all(state.directory).unwrap();
+    }
+
+    #[test]
+    fn the_state_is_incomplete_until_a_failed_write_has_been_repeated() {
+        let mut state = with_attributes("retry");
+        let obstacle = state.directory.join(RESOURCES);
+        fs::write(&obstacle, "").unwrap();
+        state.save_resource("db", Some(&resource("db", 1)));
+        state.save_resource("db", Some(&resource("db", 2)));
+        state.save_attributes(Some(&Document::new("table")));
+        state.retry(0);
+        assert!(state.failure().is_some());
+
+        fs::remove_file(obstacle).unwrap();
+        state.retry(RETRY_MS);
+        assert!(state.failure().is_none());
+        assert_eq!(state.inherit(true).resources[0].changing, Some(2));
+        fs::remove_dir_all(state.directory).unwrap();
     }
 }

@@ -2,15 +2,13 @@
 //! its resource, and only root can read them, because parameters include passwords.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::Path;
-use std::{fs, io};
 
 use executor::Agent;
 use pacemaker_core::Start;
-use runner::state_file::{file_of, write};
 use xml::Document;
 
-pub const DIRECTORY: &str = "/run/relevo/started";
 /// Version of the file format. A newer daemon reads the files after an in-place upgrade.
 const FORMAT: &str = "1";
 
@@ -22,21 +20,8 @@ pub fn read_all(directory: &Path) -> BTreeMap<String, Start> {
     whole.filter_map(|path| read(&fs::read_to_string(path).ok()?)).collect()
 }
 
-/// Saves a resource's start parameters.
-///
-/// # Errors
-/// Any I/O error; the parameters are then lost when the daemon restarts.
-pub fn keep(directory: &Path, resource: &str, start: &Start) -> io::Result<()> {
-    write(&file_of(directory, resource, "xml"), &written(resource, start))
-}
-
-/// Removes the record of a stopped resource.
-pub fn forget(directory: &Path, resource: &str) {
-    // If removal fails, the next daemon finds the resource stopped and removes the record then.
-    let _ = fs::remove_file(file_of(directory, resource, "xml"));
-}
-
-fn written(resource: &str, start: &Start) -> String {
+/// The content of a resource's file.
+pub fn to_text(resource: &str, start: &Start) -> String {
     let mut doc = Document::new("started");
     let root = doc.root();
     let agent = &start.agent;
@@ -78,13 +63,14 @@ mod tests {
 
     #[test]
     fn start_parameters_survive_a_restart() {
-        let directory = std::env::temp_dir().join(format!("relevo-started-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&directory);
+        let root = std::env::temp_dir().join(format!("relevo-started-{}", std::process::id()));
+        let directory = root.join("started");
+        let mut state = crate::saved_state::SavedState::new(&root);
         let start = Start {
             agent: Agent { class: "ocf".into(), provider: Some("heartbeat".into()), kind: "IPaddr2".into() },
             parameters: vec![("ip".into(), "10.0.0.1".into()), ("my \"option".into(), "a\nb".into())],
         };
-        keep(&directory, "vip", &start).unwrap();
+        state.save_start("vip", Some(&start));
         let mode = |path: &Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
         assert_eq!((mode(&directory), mode(&directory.join("vip.xml"))), (0o700, 0o600));
 
@@ -93,8 +79,8 @@ mod tests {
             fs::read_to_string(directory.join("vip.xml")).unwrap().replace("10.0.0.1", "10.0.0.9");
         fs::write(directory.join(".new"), unfinished).unwrap();
         assert_eq!(read_all(&directory), BTreeMap::from([("vip".to_string(), start)]));
-        forget(&directory, "vip");
+        state.save_start("vip", None);
         assert!(read_all(&directory).is_empty());
-        fs::remove_dir_all(directory).unwrap();
+        fs::remove_dir_all(root).unwrap();
     }
 }

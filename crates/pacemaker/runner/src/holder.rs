@@ -3,6 +3,9 @@
 //! Only a parent learns an exit status, and an agent that writes to a closed pipe is killed. So the holder is the agent's
 //! parent and reads its output, and the agent is not affected by anything that happens to the daemon. The holder prints the
 //! result for the daemon that started it, and saves it for a later one.
+//!
+//! An agent that the daemon could not record ends with the daemon. Otherwise it could complete a start after a probe has found
+//! the resource stopped, and the resource would run on two nodes.
 
 use std::ffi::OsString;
 use std::io::Write;
@@ -23,6 +26,8 @@ pub const COMMAND: &str = "hold-agent";
 const KILL_REQUEST: Signal = Signal::ALARM;
 /// Maximum size of a result: both streams of an agent, with every byte escaped.
 const RESULT_LIMIT_BYTES: usize = 1 << 20;
+/// The poller token of the pipe to the daemon, which reports an error when the daemon has closed it.
+const TOKEN_DAEMON: u64 = 1;
 
 /// The command that runs an agent under a holder.
 pub(crate) fn around(mut agent: Spawn, record: &Record) -> Spawn {
@@ -72,7 +77,7 @@ fn hold(spawn: &Spawn, record: &Record, signals: sys::Result<SignalFd>) -> std::
         // It is needed only if the holder is killed.
         let _ = record.write_agent(process);
     }
-    let exit = wait(&mut agent, &poller, &signals).unwrap_or_else(|_| {
+    let exit = wait(&mut agent, record, &poller, &signals).unwrap_or_else(|_| {
         let _ = agent.signal_group(SIGKILL);
         ChildExit::Signal(SIGKILL)
     });
@@ -80,13 +85,21 @@ fn hold(spawn: &Spawn, record: &Record, signals: sys::Result<SignalFd>) -> std::
     Ok(AgentExit::of(agent.pid(), exit, agent.stdout(), agent.stderr()))
 }
 
-fn wait(agent: &mut Child, poller: &Poller, signals: &SignalFd) -> sys::Result<ChildExit> {
+fn wait(agent: &mut Child, record: &Record, poller: &Poller, signals: &SignalFd) -> sys::Result<ChildExit> {
     for fd in [Some(agent.exit_fd()), agent.stdout_fd(), agent.stderr_fd()].into_iter().flatten() {
         poller.add(fd, 0, Interest::READ)?;
     }
+    poller.add(std::io::stdout(), TOKEN_DAEMON, Interest::READ)?;
+
     let mut ready = Vec::new();
     loop {
         poller.wait(&mut ready, None)?;
+        if ready.iter().any(|event| event.token == TOKEN_DAEMON) {
+            poller.remove(std::io::stdout())?;
+            if record.call().is_none() {
+                agent.signal_group(SIGKILL)?;
+            }
+        }
         while let Some(signal) = signals.next_signal() {
             if signal == KILL_REQUEST.as_raw() {
                 agent.signal_group(SIGKILL)?;

@@ -132,6 +132,8 @@ pub struct Runner {
     directory: Option<PathBuf>,
     /// The records of agents that have exited.
     reported: Vec<Record>,
+    /// The calls that the next daemon could not adopt, until their results are saved.
+    unrecorded: BTreeMap<i32, std::io::Error>,
 }
 
 impl Runner {
@@ -237,9 +239,12 @@ impl Runner {
                 return Some(not_started(&spawn.program, &error));
             }
         };
-        if let Some((record, process)) = record.as_ref().zip(Process::of(child.pid())) {
-            // If /run is full, the agent runs all the same. A restarted daemon would have its resource probed.
-            let _ = record.write_call(&Call { process, held });
+        // If /run is full, the agent runs all the same: a stop that fails would get this node fenced.
+        if let Some(record) = &record
+            && let Err(error) = record.write_call(child.pid(), held)
+            && holder.is_some()
+        {
+            self.unrecorded.insert(call_id, error);
         }
         self.watch(
             poller,
@@ -302,6 +307,12 @@ impl Runner {
         for record in self.reported.drain(..) {
             record.remove();
         }
+        self.unrecorded.retain(|call_id, _| self.running.contains_key(call_id));
+    }
+
+    /// Why the next daemon would not learn of an agent that changes a resource, if there is such an agent.
+    pub fn record_failure(&self) -> Option<&std::io::Error> {
+        self.unrecorded.values().next()
     }
 
     pub fn kill(&self, call_id: i32) {

@@ -43,8 +43,9 @@ impl Record {
         stems.into_iter().map(|stem| Record { stem }).collect()
     }
 
-    pub fn write_call(&self, call: &Call) -> std::io::Result<()> {
-        state_file::write_json(&self.stem.with_extension(CALL), call)
+    pub fn write_call(&self, pid: i32, held: Option<InheritedAgent>) -> std::io::Result<()> {
+        let process = Process::of(pid).ok_or(std::io::ErrorKind::NotFound)?;
+        state_file::write_json(&self.stem.with_extension(CALL), &Call { process, held })
     }
 
     pub fn call(&self) -> Option<Call> {

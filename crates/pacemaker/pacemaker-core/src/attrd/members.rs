@@ -87,7 +87,8 @@ impl Pacemaker {
 
     /// The output that saves this node's values if they have changed.
     pub(crate) fn poll_saved_attributes(&mut self) -> Option<Output> {
-        if self.has_left() || !std::mem::take(&mut self.attribute_members.has_unsaved) {
+        // The file stands for the whole state. A node that has lost its state must not gain one by crashing again.
+        if !self.has_joined || self.has_left() || !std::mem::take(&mut self.attribute_members.has_unsaved) {
             return None;
         }
         let own = self.attributes.entries(|node| self.is_own_node(node)).into_iter();
