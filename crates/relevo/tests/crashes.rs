@@ -273,6 +273,51 @@ fn a_hung_controller_is_restarted_and_signals_are_survived() {
 }
 
 #[test]
+fn agents_on_a_hung_mount_time_out_and_block_nothing_else() {
+    const HANG: &str = "exec 3<>/dev/fuse; mount -inc -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0,allow_other \
+        hung /run/vendor && (setsid sleep 300 >/dev/null 2>&1 &)";
+    let Some(c) = cluster_with_agent("mount", 1) else { return };
+    // The interpreter of one agent is on the mount, and the file of another.
+    c.ok(
+        "nodo1",
+        "mkdir /run/vendor; cp /bin/sh /run/ocf/Roles /run/vendor/; ln -s /run/vendor/Roles /run/ocf/Linked",
+    );
+    c.ok("nodo1", "sed -i '1c#!/run/vendor/sh' /run/ocf/Roles");
+    c.ok("nodo1", "pcs alert create path=/run/vendor/Roles");
+    for agent in ["Roles", "Linked"] {
+        let operations = "op monitor interval=1s timeout=3s op stop timeout=2s";
+        c.ok(
+            "nodo1",
+            &format!("pcs resource create {agent} ocf:heartbeat:{agent} --force {operations} --wait=30"),
+        );
+    }
+    if c.run("nodo1", HANG).0 != 0 {
+        test_support::skip!("needs the right to mount a FUSE file system");
+        return;
+    }
+
+    c.until("both stops have timed out", |c| {
+        c.run("nodo1", "crm_mon -1").1.matches("(blocked)").count() == 2
+    });
+    c.ok("nodo1", "pcs resource create other ocf:pacemaker:Dummy");
+    c.until("another resource has started", |c| c.exists("nodo1", "Dummy-other.state"));
+    assert!(!c.has_logged("nodo1", "Respawning"), "{}", c.state());
+}
+
+#[test]
+fn reconnecting_to_corosync_is_bounded_and_leaves_no_zombies() {
+    let Some(c) = cluster_with_agent("reconnect", 1) else { return };
+    for _ in 0..10 {
+        c.crash("nodo1", "corosync");
+    }
+    c.until("there is no zombie", |c| c.run("nodo1", "grep -qs '^State:.Z' /proc/[0-9]*/status").0 != 0);
+
+    c.ok("nodo1", "kill -9 $(pidof corosync)");
+    c.until("Pacemaker has exited", |c| c.has_logged("nodo1", "exit status 102"));
+    assert!(c.has_logged("nodo1", "Not reconnecting"), "{}", c.state());
+}
+
+#[test]
 fn without_corosync_and_fencing_resources_stop_only_if_another_node_can_take_over() {
     let Some(c) = cluster_with_agent("alone", 2) else { return };
     c.promote_database();

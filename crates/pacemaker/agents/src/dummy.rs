@@ -15,7 +15,7 @@ pub(crate) const OF_HEARTBEAT: Agent = Agent {
     run,
     foreign: |_| None,
     is_stopped: |_| false,
-    is_instant: |_, _| true,
+    is_instant,
 };
 
 pub(crate) const OF_PACEMAKER: Agent = Agent {
@@ -25,8 +25,13 @@ pub(crate) const OF_PACEMAKER: Agent = Agent {
     run,
     foreign,
     is_stopped: |_| false,
-    is_instant: |_, _| true,
+    is_instant,
 };
+
+/// A state file outside `/run` may be on a mount that hangs.
+fn is_instant(_: &Task, parameters: &Parameters) -> bool {
+    parameters.text("state").is_none_or(|file| Path::new(file).starts_with("/run"))
+}
 
 /// Higher check levels and these parameters exist for testing Pacemaker: they delay or fail on purpose.
 fn foreign(parameters: &Parameters) -> Option<String> {

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use pacemaker_core::Input;
+use sys::background::Lookup;
 use sys::networkd;
 use sys::rtnl::{Address, Change, Rtnl};
 
@@ -112,12 +113,17 @@ impl Network {
         let is_asked = !self.known.is_empty() && networkd::runs(root);
         let all = is_asked.then(|| Rtnl::open().and_then(|mut kernel| kernel.addresses()).ok()).flatten();
         let mut here = all.into_iter().flatten().filter(|address| self.known.contains(&address.ip));
-        let found = here.find_map(|address| networkd::forgetful(root, address.index));
+        let found = here.find_map(|address| forgetful_file(address.index));
         (found != self.told).then(|| {
             self.told.clone_from(&found);
             found
         })
     }
+}
+
+fn forgetful_file(interface: u32) -> Option<String> {
+    static FILES: Lookup<u32, Option<String>> = Lookup::new();
+    FILES.latest(interface, |index| networkd::forgetful(Path::new("/"), *index))?
 }
 
 /// The interfaces that have one of these addresses and are down.

@@ -1,11 +1,11 @@
 //! Runs alert agents with a concurrency limit and timeouts, so that they never delay the cluster.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::io;
 
 use controller::alerts::{Alert, Event, Moment};
 use pacemaker_core::Level;
 use remote::server::AlertCall;
-use sys::accounts::{group_id, user_id};
 use sys::child::{Child, ChildExit, Spawn};
 use sys::poll::{Interest, Poller};
 
@@ -24,6 +24,7 @@ const SIGKILL: i32 = 9;
 struct Running {
     child: Child,
     id: String,
+    path: String,
     until_ms: u64,
 }
 
@@ -49,6 +50,20 @@ pub(crate) fn call(alert: &Alert, event: &Event, number: u64) -> AlertCall {
     }
 }
 
+fn launch(call: &AlertCall) -> io::Result<Child> {
+    let mut spawn = Spawn::new(&call.path).env("LC_ALL", "C");
+    for (name, value) in &call.environment {
+        spawn = spawn.env(name, value);
+    }
+    // As upstream does: an alert agent needs no root privileges.
+    if rustix::process::geteuid().is_root() {
+        let (user, group) = crate::accounts::daemon_ids()
+            .ok_or_else(|| io::Error::other("the name service does not answer"))?;
+        spawn.user = user.zip(group);
+    }
+    spawn.launch()
+}
+
 impl Alerts {
     pub fn new(log: Log) -> Alerts {
         Alerts { log, waiting: VecDeque::new(), running: BTreeMap::new(), next_token: 0 }
@@ -70,19 +85,10 @@ impl Alerts {
     fn start_waiting(&mut self, poller: &Poller) {
         while self.running.len() < RUNNING_MAX {
             let Some(call) = self.waiting.pop_front() else { return };
-            let mut spawn = Spawn::new(&call.path).env("LC_ALL", "C");
-            for (name, value) in call.environment {
-                spawn = spawn.env(name, value);
-            }
-            // As upstream does: an alert agent needs no root privileges.
-            spawn.user = user_id("hacluster")
-                .zip(group_id("haclient"))
-                .filter(|_| rustix::process::geteuid().is_root());
-            let child = match spawn.start() {
+            let child = match launch(&call) {
                 Ok(child) => child,
                 Err(error) => {
-                    let text = format!("Could not send alert {}: {}: {error}", call.id, call.path);
-                    self.log.notice(LOG_NAME, &text);
+                    self.log_failure(&call.id, &call.path, &error);
                     continue;
                 }
             };
@@ -93,8 +99,12 @@ impl Alerts {
                 let _ = poller.add(fd, token, Interest::READ);
             }
             let until_ms = sys::clock::monotonic_ms().saturating_add(call.timeout_ms);
-            self.running.insert(token, Running { child, id: call.id, until_ms });
+            self.running.insert(token, Running { child, id: call.id, path: call.path, until_ms });
         }
+    }
+
+    fn log_failure(&self, id: &str, path: &str, error: &io::Error) {
+        self.log.notice(LOG_NAME, &format!("Could not send alert {id}: {path}: {error}"));
     }
 
     /// An alert agent has produced output or exited.
@@ -107,6 +117,11 @@ impl Alerts {
             let _ = fd.map(|fd| poller.remove(fd));
         }
         running.child.read_output();
+        if let Some(error) = running.child.take_launch_error() {
+            self.log_failure(&running.id, &running.path, &error);
+            return self.start_waiting(poller);
+        }
+
         let end = match exit {
             ChildExit::Code(0) => None,
             ChildExit::Code(code) => Some(format!("exited with status {code}")),

@@ -27,13 +27,19 @@ pub(crate) struct ExpiryWatch {
 }
 
 impl ExpiryWatch {
-    pub(crate) fn check(&mut self, security: &Security, log: &Log, daemon: &str, now_ms: u64) {
-        if now_ms < self.next_ms {
+    pub(crate) fn check(&mut self, security: &Security, log: &Log, daemon: &'static str, now_ms: u64) {
+        if now_ms < self.next_ms || !matches!(security.credentials, Credentials::Certificates(_)) {
             return;
         }
         self.next_ms = now_ms + INTERVAL_MS;
-        for expiry in expiring(security) {
-            log.warning(daemon, &format!("Replace a TLS certificate: {expiry}"));
-        }
+
+        // Reading the files may hang. Without a thread, the warning comes a day later.
+        let security = security.clone();
+        let log = log.clone();
+        let _ = std::thread::Builder::new().spawn(move || {
+            for expiry in expiring(&security) {
+                log.warning(daemon, &format!("Replace a TLS certificate: {expiry}"));
+            }
+        });
     }
 }

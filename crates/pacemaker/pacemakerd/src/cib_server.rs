@@ -167,7 +167,7 @@ impl CibServer {
         }
         let mut spawn = Spawn::new(own_program()).arg(DAEMON).arg(AUTHENTICATE);
         (spawn.stdin, spawn.output) = (Some(format!("{user}\0{password}").into_bytes()), Output::Discard);
-        let child = spawn.start().map_err(|error| format!("cannot check its password: {error}"))?;
+        let child = spawn.launch().map_err(|error| format!("cannot check its password: {error}"))?;
         poller.add(child.exit_fd(), self.token, Interest::READ).map_err(|error| error.to_string())?;
         let client = login.and_then(|root| root.attr("name")).unwrap_or("remote").to_string();
         self.logins

@@ -16,11 +16,12 @@ use pacemaker_core::recording::Origin;
 use pacemaker_core::{Group, Identity, Input, Level, Now, Output, Pacemaker, Request, Restored};
 use remote_transport::Links;
 use runner::{Ended, Runner, own_agents};
-use sys::accounts::groups_of;
+use sys::background::{JobEnd, Jobs};
 use sys::poll::{Interest, Poller, Ready};
 use sys::rtnl::Watcher;
 use xml::Document;
 
+use crate::accounts::groups_of;
 use crate::addresses::{Network, Vanished};
 use crate::agent_errors::AgentErrors;
 use crate::alerts::Alerts;
@@ -38,6 +39,7 @@ use crate::log::Log;
 use crate::notifier::Notifier;
 use crate::pe_inputs::Series;
 use crate::peer_ports::PeerPorts;
+use crate::recent_failures::RecentFailures;
 use crate::recording::Recording;
 use crate::saved_state::{self, Inherited, SavedState};
 use crate::saver::Saver;
@@ -56,6 +58,7 @@ const TOKEN_REMOTE_NODES: u64 = 7;
 const TOKEN_REMOTE_CIB: u64 = 8;
 const TOKEN_NODE_LIST: u64 = 9;
 const TOKEN_GROUP: u64 = 10;
+const TOKEN_MISSED_EVENTS: u64 = 28;
 const TOKEN_ANNOUNCEMENTS: u64 = 29;
 const TOKEN_SERVICE: u64 = 30;
 const TOKEN_AGENT: u64 = 1_000;
@@ -105,6 +108,8 @@ pub struct Daemon {
     pub(crate) departure: Option<Departure>,
     /// The gap in this node's event log, until a peer is asked to fill it.
     missed: Option<Gap>,
+    /// The answers to such requests of peers, with their recipients, by the time of the request.
+    missed_answers: Jobs<u64, (String, String)>,
     pub(crate) runner: Runner,
     pub(crate) peer_ports: PeerPorts,
     pub(crate) fence_agents: Agents,
@@ -124,6 +129,8 @@ pub struct Daemon {
     pub(crate) learn_at_ms: Option<u64>,
     pub(crate) node_list: corosync_client::Cmap,
     pub(crate) exit: Option<i32>,
+    /// How often Corosync has been lost lately.
+    pub(crate) corosync_losses: RecentFailures,
     /// Corosync is gone.
     pub(crate) orphan: Option<crate::reconnect::Reconnect>,
 }
@@ -191,6 +198,7 @@ impl Daemon {
         let (announcer, announcements) = announcements::channel()?;
         poller.add(&*announcements.wake, TOKEN_ANNOUNCEMENTS, Interest::READ)?;
         let missed = Gap::before(announcements::now_ms(), &event_store::file());
+        let missed_answers = Jobs::new(&poller, TOKEN_MISSED_EVENTS)?;
         let saved = SavedState::new(saved_state::DIRECTORY);
         let started = saved.starts();
         let (now, config) = (now(), facts(&settings, uuid));
@@ -201,8 +209,8 @@ impl Daemon {
         Ok(Daemon {
             peer_ports: PeerPorts::new(&nodes),
             identity,
-            runner: Runner::new(TOKEN_AGENT, settings.for_agents("pacemaker-execd"), nodes),
-            fence_agents: Agents::new(settings.for_agents("pacemaker-fenced")),
+            runner: Runner::new(&poller, TOKEN_AGENT, settings.for_agents("pacemaker-execd"), nodes)?,
+            fence_agents: Agents::new(&poller, settings.for_agents("pacemaker-fenced"))?,
             alerts: Alerts::new(log.clone()),
             agent_errors: AgentErrors::start(settings.log_file().map(Into::into), announcer.clone()),
             notifier: Notifier::start(log.clone(), announcer),
@@ -224,7 +232,8 @@ impl Daemon {
             recording,
             saver,
             event_writer: EventStore::start(Path::new(event_store::DIRECTORY)),
-            missed: Some(missed),
+            missed,
+            missed_answers,
 
             policy,
             load: LoadSampler::new(now.ms),
@@ -238,14 +247,18 @@ impl Daemon {
             learn_at_ms: None,
             node_list,
             exit: None,
+            corosync_losses: RecentFailures::default(),
             orphan: None,
         })
     }
 
     /// Runs until the node leaves, and returns the exit status. An internal error terminates the daemon, which the supervisor
     /// restarts.
-    pub fn run(mut self) -> i32 {
+    pub fn run(mut self, corosync_losses: &mut RecentFailures) -> i32 {
+        self.corosync_losses = std::mem::take(corosync_losses);
         let status = catch_unwind(AssertUnwindSafe(|| self.serve())).unwrap_or(EXIT_FAULT);
+        *corosync_losses = std::mem::take(&mut self.corosync_losses);
+
         if status == EXIT_FAULT {
             self.log.error("pacemakerd", "Internal error in Pacemaker: exiting");
         }
@@ -309,7 +322,10 @@ impl Daemon {
                 self.policy.forget_decisions();
             }
             let has_upstream_dc = controller.dc_name().map(|_| controller.is_led_by_foreign());
-            self.heartbeat.beat(Some(Serving { has_upstream_dc }));
+            // A DC whose scheduler is stuck recovers nothing, so it must look hung to the supervisor.
+            if self.policy.is_alive(sys::clock::monotonic_ms()) {
+                self.heartbeat.beat(Some(Serving { has_upstream_dc }));
+            }
             self.remote_links.flush();
             self.cib_server.links.flush();
             if let Some(status) = self.exit {
@@ -391,6 +407,7 @@ impl Daemon {
                 self.client_inputs(inputs);
             }
             TOKEN_ANNOUNCEMENTS => self.take_announcements(),
+            TOKEN_MISSED_EVENTS => self.send_missed_events(),
             TOKEN_POLICY => self.decisions(),
             TOKEN_ADDRESSES => self.note_address_changes(),
             TOKEN_SAVED => {
@@ -400,7 +417,7 @@ impl Daemon {
             }
             token if token >= crate::alerts::FIRST_TOKEN => self.alerts.ready(&self.poller, token),
             token if token >= crate::fence::agents::TOKEN => {
-                if let Some((run, ended)) = self.fence_agents.ready(&self.poller, token) {
+                for (run, ended) in self.fence_agents.ready(&self.poller, token) {
                     self.handle_input(Input::FenceAgentEnd { run, ended });
                 }
             }
@@ -448,8 +465,14 @@ impl Daemon {
     }
 
     fn client_request(&mut self, mut request: Request) {
-        let user = self.pacemaker.asks_groups_for(&request);
-        request.groups = user.map(|user| groups_of(&user).join(" "));
+        if let Some(user) = self.pacemaker.asks_groups_for(&request) {
+            // Without the groups, an ACL that denies something to one of them would not apply.
+            let Some(groups) = groups_of(&user) else {
+                let text = format!("Ignoring a request of user {user}: the name service does not answer");
+                return self.log.warning("pacemakerd", &text);
+            };
+            request.groups = Some(groups.join(" "));
+        }
         self.handle_input(Input::Request(request));
         self.pump();
     }
@@ -556,13 +579,27 @@ impl Daemon {
     }
 
     fn receive_missed_events(&mut self, from: &str, message: &Document) {
-        match event_sync::read(message.root_element(), self.identity.id, &event_store::file()) {
-            Some(SyncAction::Answer(answer)) => self.send(Group::Manager, Some(from), answer),
+        match event_sync::read(message.root_element(), self.identity.id) {
+            Some(SyncAction::Answer(gap)) => {
+                let to = from.to_string();
+                let answer = move || (to, gap.answer(&event_store::file()));
+                if let Err(error) = self.missed_answers.start(sys::clock::monotonic_ns(), answer) {
+                    self.log.warning("pacemakerd", &format!("Cannot send missed events to {from}: {error}"));
+                }
+            }
             Some(SyncAction::Entries(entries)) => entries.into_iter().for_each(|entry| self.note(entry)),
             Some(SyncAction::Announced(entry)) if from != self.identity.name => {
                 self.note(Entry { at_ms: announcements::now_ms(), ..*entry });
             }
             Some(SyncAction::Announced(_)) | None => {}
+        }
+    }
+
+    fn send_missed_events(&mut self) {
+        for (_, end) in self.missed_answers.take() {
+            if let JobEnd::Done((to, answer)) = end {
+                self.send(Group::Manager, Some(&to), answer);
+            }
         }
     }
 
@@ -572,7 +609,7 @@ impl Daemon {
             && let Some(user) = self.pacemaker.asks_groups_of(&content)
         {
             let root = content.root();
-            content.set_attr(root, GROUPS, &groups_of(&user).join(" "));
+            content.set_attr(root, GROUPS, &groups_of(&user).unwrap_or_default().join(" "));
         }
         self.handle_input(Input::Message { group, node, from, content });
     }

@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use pacemaker_core::{Answer, DAEMON_USER, Input, Request, Service};
+use pacemaker_core::{Answer, Input, Request, Service};
 use pacemaker_wire::{ClientMessage, FLAG_CLIENT_RESPONSE, FLAG_SERVER_EVENT};
 use qb::{ConnId, Server, ServerEvent, ServerOptions};
+use sys::Errno;
 use sys::socket::Credentials;
-use sys::{Errno, accounts};
 use xml::Document;
+
+use crate::accounts;
 
 /// Maximum message size that every client can send and receive, in bytes.
 const MAX_MESSAGE_BYTES: usize = 8 << 20;
@@ -79,7 +81,7 @@ impl Endpoints {
         wanted: impl Fn(Service) -> bool,
         gates: Option<&Arc<Gates>>,
     ) -> Result<Endpoints, qb::ServerError> {
-        let (user, group) = (accounts::user_id(DAEMON_USER), accounts::group_id(DAEMON_GROUP));
+        let (user, group) = accounts::daemon_ids().unwrap_or_default();
         let mut servers = BTreeMap::new();
         for (service, name) in SERVICES.into_iter().filter(|(service, _)| wanted(*service)) {
             let gates = gates.cloned();
@@ -91,7 +93,10 @@ impl Endpoints {
                     || who.gid == 0
                     || user == Some(who.uid)
                     || group == Some(who.gid)
-                    || accounts::groups_of(&user_name(who.uid)).iter().any(|group| group == DAEMON_GROUP);
+                    || accounts::groups_of(&user_name(who.uid))
+                        .iter()
+                        .flatten()
+                        .any(|group| group == DAEMON_GROUP);
                 if known { Ok(()) } else { Err(Errno::ACCESS.raw_os_error()) }
             });
             servers.insert(service, Server::bind(name, options)?);

@@ -2,10 +2,11 @@
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, Seek, SeekFrom};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use base::NodeId;
 use event_log::{Entry, Event};
+use sys::background::Lookup;
 use xml::{Document, Element};
 
 /// Task name of these messages. Upstream Pacemaker ignores unknown tasks.
@@ -21,9 +22,25 @@ pub struct Gap {
 }
 
 impl Gap {
-    pub fn before(now_ms: i64, file: &Path) -> Gap {
-        let last = latest(file).iter().map(|entry| entry.at_ms).max();
-        Gap { since_ms: last.unwrap_or(0), until_ms: now_ms }
+    /// `None` if the disk hangs.
+    pub fn before(now_ms: i64, file: &Path) -> Option<Gap> {
+        static LAST: Lookup<PathBuf, Option<i64>> = Lookup::new();
+        let last = LAST.current(file.into(), |file| latest(file).iter().map(|entry| entry.at_ms).max())?;
+        Some(Gap { since_ms: last.unwrap_or(0), until_ms: now_ms })
+    }
+
+    /// Reads the entries of this gap from the disk, and builds the answer.
+    pub fn answer(self, file: &Path) -> String {
+        let mut answer = Document::new(TASK);
+        let root = answer.root();
+        answer.set_attr(root, "crm_task", TASK);
+        for entry in latest(file) {
+            let is_news = !matches!(entry.event, Event::Started { .. });
+            if is_news && self.since_ms < entry.at_ms && entry.at_ms < self.until_ms {
+                answer.append_with(root, "entry", &[("line", &entry.to_line())]);
+            }
+        }
+        answer.to_text()
     }
 
     /// Builds the request to the node with this id.
@@ -47,8 +64,8 @@ impl Gap {
 
 /// How to handle an event sync message.
 pub enum SyncAction {
-    /// Send this to the requester.
-    Answer(String),
+    /// Send [`Gap::answer`] to the requester.
+    Answer(Gap),
     /// Append these to the local event log.
     Entries(Vec<Entry>),
     /// The sender announces an event that has just happened.
@@ -64,7 +81,7 @@ pub fn announcement(entry: &Entry) -> String {
 }
 
 /// Parses a message; `None` if it is of another kind or not for this node.
-pub fn read(message: Element<'_>, own: NodeId, file: &Path) -> Option<SyncAction> {
+pub fn read(message: Element<'_>, own: NodeId) -> Option<SyncAction> {
     if message.attr("crm_task") != Some(TASK) {
         return None;
     }
@@ -72,17 +89,7 @@ pub fn read(message: Element<'_>, own: NodeId, file: &Path) -> Option<SyncAction
         return Some(SyncAction::Announced(Box::new(Entry::read(line)?)));
     }
     if let Some(gap) = Gap::asked(message, own) {
-        let mut answer = Document::new(TASK);
-        let root = answer.root();
-        answer.set_attr(root, "crm_task", TASK);
-        let is_meant = |entry: &Entry| {
-            let is_news = !matches!(entry.event, Event::Started { .. });
-            is_news && gap.since_ms < entry.at_ms && entry.at_ms < gap.until_ms
-        };
-        for entry in latest(file).into_iter().filter(is_meant) {
-            answer.append_with(root, "entry", &[("line", &entry.to_line())]);
-        }
-        return Some(SyncAction::Answer(answer.to_text()));
+        return Some(SyncAction::Answer(gap));
     }
     let lines = message.children_named("entry").filter_map(|entry| entry.attr("line"));
     Some(SyncAction::Entries(
@@ -121,26 +128,24 @@ mod tests {
             entry(50, Event::Quorum { has: true }),
         ];
         std::fs::write(&file, all.concat()).unwrap();
-        assert_eq!(Gap::before(99, &file), Gap { since_ms: 50, until_ms: 99 });
+        assert_eq!(Gap::before(99, &file), Some(Gap { since_ms: 50, until_ms: 99 }));
 
         let question = Gap { since_ms: 10, until_ms: 50 }.question(NodeId(3));
         let sent = Document::parse(&question.to_text()).unwrap();
         assert!(
-            matches!(read(sent.root_element(), NodeId(4), &file), Some(SyncAction::Entries(none)) if none.is_empty()),
+            matches!(read(sent.root_element(), NodeId(4)), Some(SyncAction::Entries(none)) if none.is_empty()),
             "it is for another node"
         );
-        let Some(SyncAction::Answer(answer)) = read(sent.root_element(), NodeId(3), &file) else {
-            panic!("no answer")
-        };
-        let sent = Document::parse(&answer).unwrap();
-        let Some(SyncAction::Entries(entries)) = read(sent.root_element(), NodeId(1), &file) else {
+        let Some(SyncAction::Answer(gap)) = read(sent.root_element(), NodeId(3)) else { panic!("no answer") };
+        let sent = Document::parse(&gap.answer(&file)).unwrap();
+        let Some(SyncAction::Entries(entries)) = read(sent.root_element(), NodeId(1)) else {
             panic!("no entries")
         };
         let told: Vec<(i64, bool)> = entries.iter().map(|entry| (entry.at_ms, entry.is_late)).collect();
         assert_eq!(told, [(20, true), (40, true)]);
         assert_eq!(entries[0].event, Event::Left { node: "<n2>\"".into() });
         let other = Document::parse("<x crm_task='quit'/>").unwrap();
-        assert!(read(other.root_element(), NodeId(1), &file).is_none());
+        assert!(read(other.root_element(), NodeId(1)).is_none());
         std::fs::remove_file(&file).unwrap();
     }
 }

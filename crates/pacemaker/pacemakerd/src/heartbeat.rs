@@ -42,6 +42,11 @@ pub struct Beat {
 }
 
 impl Beat {
+    /// Whether a restarted daemon would find the node's state.
+    pub fn has_saved_state(&self) -> bool {
+        self.served_ms.is_some()
+    }
+
     pub fn read(file: &Path) -> Option<Beat> {
         runner::state_file::read_json(file)
     }

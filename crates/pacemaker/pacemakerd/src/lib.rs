@@ -5,6 +5,7 @@
 //! Start with [`daemon::Daemon`]: one thread, one poller. Each input (a client request, a peer message, an agent exit, a
 //! timer) is handled to completion, and then all of the core's outputs are performed (`outputs.rs`).
 
+mod accounts;
 mod addresses;
 mod agent_errors;
 mod alerts;
@@ -29,6 +30,7 @@ mod notifier;
 mod outputs;
 mod pe_inputs;
 mod peer_ports;
+mod recent_failures;
 mod reconnect;
 mod recording;
 mod remote_links;
@@ -37,6 +39,7 @@ mod replay;
 mod saved_state;
 mod saver;
 mod sbd;
+mod scheduler_progress;
 mod scheduler_thread;
 mod scheduling;
 mod settings;
@@ -92,9 +95,10 @@ pub fn run_controller(verbose: bool) -> i32 {
 
 fn connect_and_serve(verbose: bool, signals: &Rc<signals::Signals>, heartbeat: &Rc<Heartbeat>) -> i32 {
     let mut start = std::time::Instant::now();
+    let mut corosync_losses = recent_failures::RecentFailures::default();
     loop {
         match daemon::Daemon::connect(verbose, signals.clone(), heartbeat.clone()) {
-            Ok(daemon) => match daemon.run() {
+            Ok(daemon) => match daemon.run(&mut corosync_losses) {
                 // The saved state is restored, as after a crash of this daemon.
                 reconnect::COROSYNC_IS_BACK => start = std::time::Instant::now(),
                 status => {

@@ -19,6 +19,8 @@ use crate::settings::Settings;
 const MAX_QUEUED: usize = 4_096;
 /// The writer pauses this long after a line, so that further lines are batched and need not wake it.
 const PAUSE: Duration = Duration::from_millis(1);
+/// How long an exiting process waits for the writer.
+const SETTLE_WAIT: Duration = Duration::from_millis(200);
 /// Maximum lines of an agent's output that are logged.
 const MAX_LOGGED_LINES: usize = 200;
 const SYSTEM_LOG: &str = "/dev/log";
@@ -29,6 +31,8 @@ const DIRECTORY_MODE: u32 = 0o770;
 struct Line {
     file: Option<String>,
     system: Option<String>,
+    /// Dropped when the line has been written.
+    receipt: Option<SyncSender<()>>,
 }
 
 /// A handle for writing; cheap to copy.
@@ -36,7 +40,6 @@ struct Line {
 pub struct Log {
     lines: SyncSender<Line>,
     host: String,
-    also_stderr: bool,
     settings: Arc<Settings>,
     /// The syslog priority threshold and facility.
     system: Option<(u8, u8)>,
@@ -49,13 +52,13 @@ impl Log {
     pub fn start(settings: Arc<Settings>, host: &str, also_stderr: bool) -> Log {
         let (lines, receiver) = sync_channel(MAX_QUEUED);
         let wanted = settings.clone();
-        std::thread::spawn(move || write(&wanted, &receiver));
+        let also_stderr = also_stderr || settings.is_on_for("stderr", "pacemakerd");
+        std::thread::spawn(move || write(&wanted, &receiver, also_stderr));
         let system = facility(&settings.log_facility().to_ascii_lowercase()).map(|facility| {
             (settings.text("logpriority").and_then(priority).unwrap_or(Level::Notice as u8), facility)
         });
-        let also_stderr = also_stderr || settings.is_on_for("stderr", "pacemakerd");
         let has_debug = settings.has_debug() || system.is_some_and(|(most, _)| most >= Level::Debug as u8);
-        Log { lines, host: host.to_string(), also_stderr, settings, system, has_debug }
+        Log { lines, host: host.to_string(), settings, system, has_debug }
     }
 
     pub fn line(&self, daemon: &str, level: Level, text: &str) {
@@ -71,14 +74,11 @@ impl Log {
             let time = now.strftime("%b %d %H:%M:%S%.3f");
             format!("{time} {} {daemon:<20}[{pid}] {name}: {text}\n", self.host)
         });
-        if let Some(file) = file.as_ref().filter(|_| self.also_stderr) {
-            sys::err!("{file}");
-        }
         let system = system.map(|(_, facility)| {
             let number = facility * 8 + level as u8;
             format!("<{number}>{} {daemon}[{pid}]:  {name}: {text}", now.strftime("%b %e %H:%M:%S"))
         });
-        if let Err(TrySendError::Full(_)) = self.lines.try_send(Line { file, system }) {
+        if let Err(TrySendError::Full(_)) = self.lines.try_send(Line { file, system, receipt: None }) {
             // Drop the line: blocking here would delay the cluster.
         }
     }
@@ -114,7 +114,10 @@ impl Log {
 
     /// Gives the writer time to finish before the process exits.
     pub fn settle(&self) {
-        std::thread::sleep(5 * PAUSE);
+        let (receipt, written) = sync_channel(0);
+        if self.lines.try_send(Line { file: None, system: None, receipt: Some(receipt) }).is_ok() {
+            let _ = written.recv_timeout(SETTLE_WAIT);
+        }
     }
 
     pub fn notice(&self, daemon: &str, text: &str) {
@@ -130,13 +133,15 @@ impl Log {
     }
 }
 
-fn write(settings: &Settings, lines: &Receiver<Line>) {
+fn write(settings: &Settings, lines: &Receiver<Line>, also_stderr: bool) {
     let mut file = settings.log_file().and_then(|path| open(settings, path).ok());
     let mut system: Option<UnixDatagram> = None;
     while let Ok(first) = lines.recv() {
         let mut text = String::new();
+        let mut receipts = Vec::new();
         let mut may_connect = true;
         for line in std::iter::once(first).chain(lines.try_iter().take(MAX_QUEUED)) {
+            receipts.extend(line.receipt);
             text.push_str(line.file.as_deref().unwrap_or_default());
             let Some(line) = &line.system else { continue };
             let send = |socket: &UnixDatagram| socket.send(line.as_bytes()).is_ok();
@@ -149,6 +154,10 @@ fn write(settings: &Settings, lines: &Receiver<Line>) {
             // A write error, such as a full disk, cannot be reported anywhere.
             let _ = file.write_all(text.as_bytes());
         }
+        if also_stderr {
+            sys::err!("{text}");
+        }
+        drop(receipts);
         std::thread::sleep(PAUSE);
     }
 }

@@ -1,12 +1,13 @@
 //! Queries Corosync about this node and the cluster.
 
 use std::net::IpAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use base::NodeId;
 use corosync_client::{Cfg, Cmap, Error};
 use pacemaker_core::{Identity, Input};
+use sys::background::Lookup;
 
 use crate::daemon::Daemon;
 
@@ -56,10 +57,11 @@ pub fn identity(local_id: NodeId) -> Result<Identity, Error> {
 /// When Corosync's current ring formed, in ms of the monotonic clock. Both Relevo's and upstream's Corosync store the ring
 /// id at that moment.
 pub fn ring_since_ms(id: NodeId, now_ms: u64) -> Option<u64> {
+    static MODIFIED: Lookup<PathBuf, Option<SystemTime>> = Lookup::new();
     let configured = Cmap::open().and_then(|mut cmap| cmap.find("system.state_dir")).ok().flatten();
     let directory = configured.as_ref().and_then(|value| value.as_str()).unwrap_or(STATE_DIRECTORY);
-    let formed =
-        std::fs::metadata(Path::new(directory).join(format!("ringid_{id}"))).ok()?.modified().ok()?;
+    let file = Path::new(directory).join(format!("ringid_{id}"));
+    let formed = MODIFIED.current(file, |file| std::fs::metadata(file).ok()?.modified().ok())??;
     let age = SystemTime::now().duration_since(formed).ok()?;
     now_ms.checked_sub(u64::try_from(age.as_millis()).ok()?)
 }

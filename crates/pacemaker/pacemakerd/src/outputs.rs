@@ -33,7 +33,7 @@ impl Daemon {
             Output::SaveResource { resource, saved } => self.saved.save_resource(&resource, saved.as_ref()),
             Output::RunFenceAgent(order) => {
                 let run = order.run;
-                if let Some(ended) = self.fence_agents.start(&self.poller, order) {
+                if let Some(ended) = self.fence_agents.start(order) {
                     self.handle_input(Input::FenceAgentEnd { run, ended });
                 }
             }
@@ -75,7 +75,7 @@ impl Daemon {
     }
 
     fn run_agent(&mut self, call_id: i32, operation: Operation) {
-        if let Some(finish) = self.runner.start(&self.poller, call_id, operation) {
+        if let Some(finish) = self.runner.start(call_id, operation) {
             self.operation_ended(call_id, finish);
         }
     }
@@ -85,9 +85,10 @@ impl Daemon {
     }
 
     pub(crate) fn agent_ready(&mut self, token: u64) {
-        if let Some(ended) = self.runner.ready(&self.poller, token) {
+        for ended in self.runner.ready(&self.poller, token) {
             self.agent_ended(ended);
         }
+        self.review_saved_state();
     }
 
     pub(crate) fn agent_ended(&mut self, ended: runner::Ended) {

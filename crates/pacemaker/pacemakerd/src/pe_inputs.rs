@@ -5,7 +5,8 @@ use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::time::{Duration, Instant};
 
 use bzip2::Compression;
 use bzip2::write::BzEncoder;
@@ -23,6 +24,9 @@ const FILE_MODE: u32 = 0o600;
 const COMPRESSION_LEVEL: u32 = 5;
 /// Compressing a large input takes seconds of CPU time, and cluster work has priority.
 const NICE: i32 = 10;
+/// For this long after the start, a run waits until the writer has read the sequence numbers. Later its input is not saved,
+/// because a hung disk must not delay a transition.
+const NUMBERS_WAIT: Duration = Duration::from_secs(1);
 
 /// A separately numbered series of files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,7 +76,10 @@ struct Job {
 pub struct Inputs {
     directory: PathBuf,
     jobs: SyncSender<Job>,
-    next: [Option<u32>; 3],
+    /// The next number of each series, once it has come from `stored_numbers`.
+    next: Option<[u32; 3]>,
+    stored_numbers: Receiver<[u32; 3]>,
+    started: Instant,
     /// Version and file of the last input. An unchanged input is not written again.
     last: Option<([String; 3], Option<PathBuf>)>,
 }
@@ -82,7 +89,12 @@ impl Inputs {
         let directory = directory.into();
         let (jobs, inbox) = sync_channel::<Job>(MAX_WAITING);
         let place = directory.clone();
+        let (numbers, stored_numbers) = sync_channel(1);
         std::thread::spawn(move || {
+            let all = [Series::Input, Series::Warning, Series::Error];
+            if numbers.send(all.map(|series| last_number(&place, series))).is_err() {
+                return;
+            }
             // A failure does not affect the files.
             let _ = sys::memory::set_nice(NICE);
             // Earlier inputs may be readable by the group. A missing directory is created with the first input.
@@ -92,7 +104,7 @@ impl Inputs {
                 let _ = write(&place, &job);
             }
         });
-        Inputs { directory, jobs, next: [None; 3], last: None }
+        Inputs { directory, jobs, next: None, stored_numbers, started: Instant::now(), last: None }
     }
 
     /// Saves an input; returns its file if it is saved.
@@ -111,13 +123,17 @@ impl Inputs {
         if most == 0 {
             return None;
         }
-        let slot = self.next.get_mut(series as usize)?;
-        let number = slot.unwrap_or_else(|| last_number(&self.directory, series));
+        if self.next.is_none() {
+            self.next =
+                self.stored_numbers.recv_timeout(NUMBERS_WAIT.saturating_sub(self.started.elapsed())).ok();
+        }
+        let slot = self.next.as_mut()?.get_mut(series as usize)?;
+        let number = *slot;
         let next = if most > 0 && i64::from(number) + 1 >= most { 0 } else { number.wrapping_add(1) };
         let job = Job { cib: cib.clone(), now_s, series, number, next };
         // The disk cannot keep up with the scheduler, and the cluster does not wait for it.
         self.jobs.try_send(job).ok()?;
-        *slot = Some(next);
+        *slot = next;
         Some(file(&self.directory, series, number))
     }
 }
@@ -196,6 +212,17 @@ mod tests {
         let next = Inputs::start(&directory).keep(&cib(9), 78, Series::Input, 2);
         assert_eq!(next, Some(directory.join("pe-input-1.bz2")));
         until_last(&directory, "pe-input", "0");
+        std::fs::remove_dir_all(directory).unwrap();
+    }
+
+    #[test]
+    fn a_hung_disk_costs_the_input_and_not_the_transition() {
+        let directory = std::env::temp_dir().join(format!("relevo-hung-inputs-{}", std::process::id()));
+        std::fs::create_dir_all(&directory).unwrap();
+        // Opening a pipe without a writer blocks, as a hung mount does.
+        rustix::fs::mkfifoat(rustix::fs::CWD, directory.join("pe-warn.last"), rustix::fs::Mode::RWXU)
+            .unwrap();
+        assert_eq!(Inputs::start(&directory).keep(&cib(1), 77, Series::Warning, 5), None);
         std::fs::remove_dir_all(directory).unwrap();
     }
 }

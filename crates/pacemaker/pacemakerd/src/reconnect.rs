@@ -2,10 +2,11 @@
 //! Corosync, and starts over if it returns in time.
 
 use pacemaker_core::{COROSYNC_WAIT_MS, Input};
-use sys::child::{Child, Spawn};
+use sys::child::{Output, Spawn};
 
 use crate::daemon::Daemon;
 use crate::peer_ports::PortCheck;
+use crate::recent_failures::WINDOW_MINUTES;
 
 /// Return value of [`Daemon::run`] when the daemon must start over.
 pub const COROSYNC_IS_BACK: i32 = -1;
@@ -13,6 +14,9 @@ pub const COROSYNC_IS_BACK: i32 = -1;
 const EXIT_DISCONNECTED: i32 = 102;
 /// Interval between connection attempts, in ms.
 const RECONNECT_INTERVAL_MS: u64 = 20;
+/// How often Corosync is started again within [`WINDOW_MINUTES`]. Each reconnection interrupts the monitors, so a node that
+/// kept reconnecting would never report a failed resource.
+const RECONNECTS_MAX: usize = 10;
 
 /// How long before the end of the wait the other members are checked, in ms. It leaves time for their hosts to answer.
 const CHECK_PEERS_BEFORE_MS: u64 = 400;
@@ -23,8 +27,7 @@ pub(crate) struct Reconnect {
     next_attempt_ms: Option<u64>,
     /// The exit status once all resources are stopped.
     exit: i32,
-    /// The service manager's command that starts Corosync.
-    starter: Option<Child>,
+    may_reconnect: bool,
     /// When to ask whether Corosync has exited on the other members too.
     check_peers_ms: Option<u64>,
     check: Option<PortCheck>,
@@ -36,22 +39,35 @@ impl Reconnect {
     }
 }
 
+/// A service manager starts Corosync along with this daemon, which does not exit here.
+fn start_corosync() {
+    let spawn = Spawn { output: Output::Discard, ..Spawn::new("systemctl") };
+    // Without a service manager, Corosync must return by itself.
+    let _ = spawn.arg("start").arg("corosync").launch();
+}
+
 impl Daemon {
     pub(crate) fn lost_corosync(&mut self, error: &corosync_client::Error) {
         if self.exit.is_some() || self.orphan.is_some() {
             return;
         }
-        let text =
-            format!("Lost connection to corosync: {error}. Waiting {COROSYNC_WAIT_MS} ms for it to return");
-        self.log.error("pacemakerd", &text);
-        // A service manager starts Corosync along with this daemon, which does not exit here. Without one, Corosync must
-        // return by itself.
-        let starter = Spawn::new("systemctl").arg("start").arg("corosync").start().ok();
         let now_ms = sys::clock::monotonic_ms();
+        let losses = self.corosync_losses.note(now_ms);
+        let may_reconnect = losses <= RECONNECTS_MAX;
+        let next = if may_reconnect {
+            start_corosync();
+            format!("Waiting {COROSYNC_WAIT_MS} ms for it to return")
+        } else {
+            format!(
+                "Not reconnecting after {losses} losses within {WINDOW_MINUTES} minutes; see Corosync's log"
+            )
+        };
+        self.log.error("pacemakerd", &format!("Lost connection to corosync: {error}. {next}"));
+
         self.disconnect(Reconnect {
             next_attempt_ms: Some(now_ms),
             exit: EXIT_DISCONNECTED,
-            starter,
+            may_reconnect,
             check_peers_ms: Some(now_ms + COROSYNC_WAIT_MS - CHECK_PEERS_BEFORE_MS),
             check: None,
         });
@@ -66,7 +82,7 @@ impl Daemon {
         self.disconnect(Reconnect {
             next_attempt_ms: None,
             exit,
-            starter: None,
+            may_reconnect: false,
             check_peers_ms: None,
             check: None,
         });
@@ -83,12 +99,14 @@ impl Daemon {
 
     pub(crate) fn try_reconnect(&mut self, now_ms: u64) {
         let Some(orphan) = &mut self.orphan else { return };
-        if orphan.starter.as_mut().is_some_and(|child| !matches!(child.try_wait(), Ok(None))) {
-            orphan.starter = None;
+        // Once the daemon has begun to stop everything, it does not reconnect.
+        if self.pacemaker.gives_up() {
+            orphan.next_attempt_ms = None;
+            return;
         }
-        // Once the daemon has begun to stop everything, it does not reconnect. The start command is still reaped.
-        orphan.next_attempt_ms = Some(now_ms + RECONNECT_INTERVAL_MS)
-            .filter(|_| orphan.starter.is_some() || !self.pacemaker.gives_up());
+        orphan.next_attempt_ms = Some(now_ms + RECONNECT_INTERVAL_MS);
+        let may_reconnect = orphan.may_reconnect;
+
         if orphan.check_peers_ms.take_if(|at_ms| *at_ms <= now_ms).is_some() {
             let others = self.pacemaker.controller().peers().filter(|peer| peer.id != self.identity.id);
             orphan.check =
@@ -97,7 +115,7 @@ impl Daemon {
         if orphan.check.take_if(PortCheck::are_all_closed).is_some() {
             self.handle_input(Input::CorosyncGoneEverywhere);
         }
-        if !self.pacemaker.gives_up() && corosync_client::Cpg::open().is_ok() {
+        if may_reconnect && corosync_client::Cpg::open().is_ok() {
             self.log.notice("pacemakerd", "Corosync is available again: reconnecting");
             self.exit = Some(COROSYNC_IS_BACK);
         }

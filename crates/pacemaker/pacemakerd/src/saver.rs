@@ -5,13 +5,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use cib::{Kept, Lost, State, Version};
-use pacemaker_core::DAEMON_USER;
-use sys::accounts;
 use sys::poll::EventFd;
 use xml::Document;
 
 use crate::disk::{Loaded, Store};
-use crate::endpoints::DAEMON_GROUP;
 use crate::log::Log;
 
 const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
@@ -27,14 +24,18 @@ const LAST_WRITE_WAIT: Duration = Duration::from_secs(2);
 /// Writes the CIB to disk on a separate thread. Only the newest queued state is written, so many changes share one write.
 pub struct Saver {
     jobs: Option<Sender<Job>>,
+    newest: Newest,
     shared_report: Arc<Mutex<WriterReport>>,
     wake: Arc<EventFd>,
     /// Closed by the thread when it ends.
     end: Receiver<()>,
 }
 
+/// The newest state that the writer has not taken. A queue would grow by one CIB with each change while the disk hangs.
+type Newest = Arc<Mutex<Option<(u64, Box<State>)>>>;
+
 enum Job {
-    State(u64, Box<State>),
+    TakeNewest,
     Keep(Box<Lost>),
 }
 
@@ -53,7 +54,7 @@ impl Saver {
     /// # Errors
     /// Any system error. An unreadable state is only logged.
     pub fn open(log: &Log) -> Result<(Saver, State), sys::Errno> {
-        let owner = accounts::user_id(DAEMON_USER).zip(accounts::group_id(DAEMON_GROUP));
+        let owner = crate::accounts::daemon_ids().and_then(|(user, group)| user.zip(group));
         let store = Store::new(CIB_DIRECTORY, owner);
         if let Err(error) = store.fix_ownership() {
             let text = format!("Cannot fix the ownership of the files in {CIB_DIRECTORY}: {error}");
@@ -69,7 +70,9 @@ impl Saver {
         let shared_report = Arc::new(Mutex::new(WriterReport::default()));
         let wake = Arc::new(EventFd::new()?);
         let (told_too, wake_too) = (shared_report.clone(), wake.clone());
+        let newest = Newest::default();
         let mut writer = Writer {
+            newest: newest.clone(),
             store,
             retry,
             write_timeout,
@@ -82,12 +85,15 @@ impl Saver {
             writer.run(&inbox);
             drop(ended);
         });
-        Ok(Saver { jobs: Some(jobs), shared_report, wake, end })
+        Ok(Saver { jobs: Some(jobs), newest, shared_report, wake, end })
     }
 
     /// Writes a state, unless a newer one comes first. Later ones have higher numbers.
     pub fn save(&self, number: u64, state: Box<State>) {
-        self.send(Job::State(number, state));
+        let older = self.newest.lock().unwrap_or_else(PoisonError::into_inner).replace((number, state));
+        if older.is_none() {
+            self.send(Job::TakeNewest);
+        }
     }
 
     /// Archives changes that were superseded by another configuration.
@@ -131,6 +137,7 @@ impl Drop for Saver {
 
 /// The writer thread's state.
 struct Writer {
+    newest: Newest,
     store: Store,
     retry: Duration,
     write_timeout: Duration,
@@ -156,7 +163,9 @@ impl Writer {
             };
             while let Some(job) = next {
                 match job {
-                    Job::State(number, state) => self.waiting = Some((number, state)),
+                    Job::TakeNewest => {
+                        self.waiting = self.newest.lock().unwrap_or_else(PoisonError::into_inner).take();
+                    }
                     Job::Keep(lost) => self.keep(&lost),
                 }
                 next = inbox.try_recv().ok();

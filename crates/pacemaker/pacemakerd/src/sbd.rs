@@ -7,6 +7,7 @@ use std::time::Duration;
 use base::is_true;
 use fencer::sbd::{SbdState, Settings};
 use pacemaker_core::{HandshakeEnd, Input, Pacemaker, SbdHandshake, Service};
+use sys::background::Lookup;
 use sys::poll::{Interest, Poller};
 
 use crate::daemon::{StartError, now};
@@ -40,9 +41,18 @@ pub(crate) fn runs() -> bool {
 }
 
 pub(crate) fn setting(name: &str) -> Option<String> {
-    let in_file = |path: &&str| sys::env_file::value(&read_to_string(path).ok()?, name);
+    static FILES: Lookup<(), Vec<String>> = Lookup::new();
+    let in_files = || {
+        let texts = FILES.latest((), |()| SETTINGS_FILES.iter().flat_map(read_to_string).collect())?;
+        texts.iter().find_map(|text| sys::env_file::value(text, name))
+    };
     // Under systemd the environment has the setting that SBD was started with, even if the file has changed since.
-    std::env::var(name).ok().or_else(|| SETTINGS_FILES.iter().find_map(in_file))
+    std::env::var(name).ok().or_else(in_files)
+}
+
+fn device_exists(path: &str) -> bool {
+    static DEVICES: Lookup<String, bool> = Lookup::new();
+    DEVICES.latest(path.to_string(), |path| Path::new(path).exists()).unwrap_or(false)
 }
 
 pub(crate) fn state() -> remote::Sbd {
@@ -69,7 +79,7 @@ impl Watch {
             return None;
         }
         self.next_ms = now_ms + WATCH_INTERVAL_MS;
-        let state = runs().then(|| SbdState::new(&Settings::read(setting), |path| Path::new(path).exists()));
+        let state = runs().then(|| SbdState::new(&Settings::read(setting), device_exists));
         let text = state.as_ref().map(SbdState::to_string);
         (std::mem::replace(&mut self.published, state) != self.published).then_some(Input::SbdState(text))
     }

@@ -1,8 +1,8 @@
 //! Runs the scheduler on a separate thread, so that a large transition does not delay messages.
 
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, OnceLock};
 
 use pacemaker_core::Decisions;
 use sys::poll::EventFd;
@@ -10,6 +10,7 @@ use xml::Document;
 
 use crate::log::Log;
 use crate::pe_inputs::{DIRECTORY, Inputs, Series};
+use crate::scheduler_progress::{Progress, cpu_ms};
 use crate::scheduling::{Answer, Logged, schedule};
 
 /// The result of a scheduler run.
@@ -38,6 +39,10 @@ pub struct SchedulerThread {
     questions: Sender<Question>,
     answers: Receiver<Decision>,
     wake: Arc<EventFd>,
+    thread_id: Arc<OnceLock<i32>>,
+    /// The runs that have not been answered, and the progress of the oldest.
+    unanswered: usize,
+    progress: Progress,
     /// The next run is the first since this node became the DC.
     is_first: bool,
 }
@@ -50,7 +55,10 @@ impl SchedulerThread {
         let (outbox, answers) = channel();
         let wake = Arc::new(EventFd::new()?);
         let bell = Arc::clone(&wake);
+        let thread_id = Arc::new(OnceLock::new());
+        let own_id = Arc::clone(&thread_id);
         std::thread::spawn(move || {
+            own_id.get_or_init(|| rustix::thread::gettid().as_raw_nonzero().get());
             let (mut inputs, mut logged) = (Inputs::start(DIRECTORY), Logged::default());
             let mut decisions = Decisions::default();
             while let Ok(question) = inbox.recv() {
@@ -61,11 +69,23 @@ impl SchedulerThread {
                 bell.notify();
             }
         });
-        Ok(SchedulerThread { questions, answers, wake, is_first: true })
+        Ok(SchedulerThread {
+            questions,
+            answers,
+            wake,
+            thread_id,
+            unanswered: 0,
+            progress: Progress::begin(0),
+            is_first: true,
+        })
     }
 
     /// Requests a scheduler run; `false` if the worker is gone.
     pub fn ask(&mut self, id: u32, cib: Document, now_s: i64) -> bool {
+        if self.unanswered == 0 {
+            self.progress = Progress::begin(sys::clock::monotonic_ms());
+        }
+        self.unanswered += 1;
         self.questions.send(Question { id, cib, now_s, is_first: std::mem::take(&mut self.is_first) }).is_ok()
     }
 
@@ -78,8 +98,16 @@ impl SchedulerThread {
         &self.wake
     }
 
-    pub fn take(&self) -> Option<Decision> {
-        self.answers.try_recv().ok()
+    pub fn take(&mut self) -> Option<Decision> {
+        let decision = self.answers.try_recv().ok()?;
+        self.unanswered -= 1;
+        self.progress = Progress::begin(sys::clock::monotonic_ms());
+        Some(decision)
+    }
+
+    /// Whether the thread is idle or working, as opposed to stuck.
+    pub fn is_alive(&mut self, now_ms: u64) -> bool {
+        self.unanswered == 0 || self.progress.is_advancing(now_ms, || cpu_ms(*self.thread_id.get()?))
     }
 }
 

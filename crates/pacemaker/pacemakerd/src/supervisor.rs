@@ -17,6 +17,7 @@ use sys::poll::{Interest, Poller};
 
 use crate::heartbeat::{self, Beat};
 use crate::log::Log;
+use crate::recent_failures::{RecentFailures, WINDOW_MINUTES};
 use crate::settings::Settings;
 use crate::signals::Signals;
 use crate::stand_in::StandIn;
@@ -32,13 +33,13 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The controller is killed after this many checks without a heartbeat. Upstream takes about 30 s. Checks are counted rather
 /// than time, so a stall of the whole host is not taken for a hang.
 const MISSED_CHECKS_MAX: u32 = 25;
-/// The supervisor gives up after this many crashes (as upstream), unless a controller has run for [`STABLE`] in between.
-const CRASHES_MAX: u32 = 100;
-const STABLE: Duration = Duration::from_secs(60);
+/// The supervisor gives up when there are more crashes than this within [`WINDOW_MINUTES`], or more hangs.
+const CRASHES_MAX: usize = 100;
+const HANGS_MAX: usize = 5;
 /// How long an upstream DC is kept from noticing a crash, which is as long as a Relevo DC would wait.
 const STAND_IN_WAIT: Duration = Duration::from_secs(20);
 /// The first crashes are followed by an immediate restart, and later ones by a pause.
-const IMMEDIATE_RESTARTS: u32 = 5;
+const IMMEDIATE_RESTARTS: usize = 5;
 const RESTART_PAUSE: Duration = Duration::from_millis(250);
 
 /// Runs the supervisor until the controller has shut down, and returns the exit status.
@@ -105,6 +106,31 @@ fn running_controller() -> Option<Controller> {
     Some(Controller { process, handle: process.open().filter(|handle| !handle.has_exited())? })
 }
 
+/// Counts the checks since a controller's last heartbeat.
+#[derive(Default)]
+struct Pulse {
+    last_ms: Option<u64>,
+    missed: u32,
+}
+
+impl Pulse {
+    fn check(&mut self, beat: Option<Beat>) {
+        let at_ms = beat.map(|beat| beat.at_ms);
+        // An exiting controller waits for sbd without beating. If it were killed, sbd would reset the host.
+        let is_exiting = beat.is_some_and(|beat| beat.exit.is_some());
+        if is_exiting || at_ms != self.last_ms {
+            self.missed = 0;
+        } else {
+            self.missed += 1;
+        }
+        self.last_ms = at_ms;
+    }
+
+    fn is_hung(&self) -> bool {
+        self.missed >= MISSED_CHECKS_MAX
+    }
+}
+
 struct Supervisor {
     settings: Arc<Settings>,
     log: Log,
@@ -116,7 +142,8 @@ struct Supervisor {
 
 impl Supervisor {
     fn supervise(&mut self, mut running: Option<Controller>) -> io::Result<i32> {
-        let mut crashes = 0;
+        let mut crashes = RecentFailures::default();
+        let mut hangs = RecentFailures::default();
         loop {
             let controller = match running.take() {
                 Some(controller) => {
@@ -128,8 +155,8 @@ impl Supervisor {
                 }
                 None => self.start()?,
             };
-            let since = Instant::now();
-            self.watch(&controller)?;
+
+            let pulse = self.watch(&controller)?;
             let exit = controller.handle.reap();
             if let Some(status) = controller.beat().and_then(|beat| beat.exit) {
                 return Ok(status);
@@ -139,20 +166,26 @@ impl Supervisor {
             if running.is_some() {
                 continue;
             }
+
             self.log_crash(controller.process.pid, exit);
             if self.settings.is_on("fail_fast") {
                 self.settings.fail_fast(&self.log);
             }
-            crashes = if since.elapsed() < STABLE { crashes + 1 } else { 1 };
-            if crashes > CRASHES_MAX {
+
+            let now_ms = sys::clock::monotonic_ms();
+            let crash_count = crashes.note(now_ms);
+            // A controller that hangs before it serves, as on a stalled disk, holds up no other node and may yet start.
+            let was_serving = controller.beat().is_some_and(|beat| beat.serving.is_some());
+            let hang_count = if pulse.is_hung() && was_serving { hangs.note(now_ms) } else { 0 };
+            if crash_count > CRASHES_MAX || hang_count > HANGS_MAX {
                 let text = format!(
-                    "pacemaker-controld has failed {CRASHES_MAX} times: giving up. Resources keep running without \
-                     being monitored. Correct the cause, then run: pcs cluster start"
+                    "pacemaker-controld has failed {crash_count} times within {WINDOW_MINUTES} minutes: giving up. \
+                     Resources keep running without being monitored. Correct the cause, then run: pcs cluster start"
                 );
                 self.log.error(NAME, &text);
                 return Ok(EXIT_FATAL);
             }
-            if crashes > IMMEDIATE_RESTARTS {
+            if crash_count > IMMEDIATE_RESTARTS || hang_count > 1 {
                 // An upstream DC must not go on taking this node for a healthy one.
                 self.stand_in = None;
                 std::thread::sleep(RESTART_PAUSE);
@@ -175,12 +208,15 @@ impl Supervisor {
     }
 
     /// Returns when the controller has exited.
-    fn watch(&mut self, controller: &Controller) -> io::Result<()> {
+    fn watch(&mut self, controller: &Controller) -> io::Result<Pulse> {
         let poller = Poller::new()?;
         poller.add(&self.signals, 0, Interest::READ)?;
         poller.add(&controller.handle, 1, Interest::READ)?;
-        let (mut ready, mut next_check) = (Vec::new(), Instant::now() + CHECK_INTERVAL);
-        let (since, mut last_ms, mut missed) = (Instant::now(), None, 0);
+
+        let since = Instant::now();
+        let mut next_check = since + CHECK_INTERVAL;
+        let mut pulse = Pulse::default();
+        let mut ready = Vec::new();
         while !controller.handle.has_exited() {
             poller.wait(&mut ready, Some(next_check.saturating_duration_since(Instant::now())))?;
             while self.signals.next_shutdown().is_some() {
@@ -191,29 +227,36 @@ impl Supervisor {
                 continue;
             }
             next_check = Instant::now() + CHECK_INTERVAL;
+
             let beat = controller.beat();
-            let is_exiting = beat.is_some_and(|beat| beat.exit.is_some());
-            let at_ms = beat.map(|beat| beat.at_ms);
-            missed =
-                if is_exiting || std::mem::replace(&mut last_ms, at_ms) != at_ms { 0 } else { missed + 1 };
-            if missed == MISSED_CHECKS_MAX {
+            pulse.check(beat);
+            if pulse.missed == MISSED_CHECKS_MAX {
                 let pid = controller.process.pid;
-                self.log.error(
-                    NAME,
-                    &format!("pacemaker-controld[{pid}] is unresponsive for {missed} s: killing it"),
+                let text = format!(
+                    "pacemaker-controld[{pid}] is unresponsive for {MISSED_CHECKS_MAX} s: killing it"
                 );
+                self.log.error(NAME, &text);
                 controller.handle.signal(Signal::KILL);
             }
-            let needs_stand_in =
-                match beat.and_then(|beat| beat.serving).and_then(|serving| serving.has_upstream_dc) {
-                    _ if is_exiting || missed > MISSED_CHECKS_MAX => false,
-                    Some(has_upstream_dc) => has_upstream_dc,
-                    // A controller that has just been restarted does not know the DC yet.
-                    None => self.stand_in.is_some() && since.elapsed() < STAND_IN_WAIT,
-                };
-            self.follow_dc(needs_stand_in);
+
+            // A controller that outlives the signal is stuck in the kernel, and no other can take its place.
+            let is_stuck = pulse.missed > MISSED_CHECKS_MAX;
+            self.follow_dc(!is_stuck && self.needs_stand_in(beat, since.elapsed()));
         }
-        Ok(())
+        Ok(pulse)
+    }
+
+    /// Whether a crash of a controller that has run for `age` is to be hidden from an upstream DC.
+    fn needs_stand_in(&self, beat: Option<Beat>, age: Duration) -> bool {
+        // The DC must notice a node that leaves, or that would return without knowing what runs on it.
+        if beat.is_some_and(|beat| beat.exit.is_some() || !beat.has_saved_state()) {
+            return false;
+        }
+        match beat.and_then(|beat| beat.serving?.has_upstream_dc) {
+            Some(has_upstream_dc) => has_upstream_dc,
+            // A controller that has just been restarted does not know the DC yet.
+            None => self.stand_in.is_some() && age < STAND_IN_WAIT,
+        }
     }
 
     fn follow_dc(&mut self, needs_stand_in: bool) {

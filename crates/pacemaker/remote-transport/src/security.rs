@@ -5,6 +5,7 @@ use std::io::{ErrorKind, Read};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 
+use sys::background::Lookup;
 use sys::tls::{Authentication, Certificates, Session, Side};
 
 use crate::Failure;
@@ -82,7 +83,13 @@ impl Security {
         let authentication = match &self.credentials {
             Credentials::Clear => return Ok(Stream::Clear(socket)),
             Credentials::Anonymous => Authentication::Anonymous,
-            Credentials::Certificates(files) => Authentication::Certificates(files),
+            Credentials::Certificates(files) => {
+                let Certificates { authority, revocations, certificate, key } = files;
+                for file in [authority, certificate, key].into_iter().chain(revocations) {
+                    check_responds(file)?;
+                }
+                Authentication::Certificates(files)
+            }
             Credentials::Key(files) => {
                 key = read_key(files)?;
                 Authentication::SharedKey { identity: IDENTITY, key: &key }
@@ -94,9 +101,23 @@ impl Security {
     }
 }
 
+/// Tries a file on a thread first, so that a hung mount fails the link and does not block the event loop.
+fn check_responds(path: &Path) -> Result<(), Failure> {
+    static READS: Lookup<PathBuf, ()> = Lookup::new();
+    let responded = READS.current(path.to_path_buf(), |path| {
+        // The caller's own read reports any error.
+        let _ = File::open(path).and_then(|file| file.take(MAX_KEY_BYTES).read_to_end(&mut Vec::new()));
+    });
+    responded.ok_or_else(|| Failure::NoKey {
+        path: path.to_path_buf(),
+        cause: "its file system does not answer".into(),
+    })
+}
+
 fn read_key(files: &[PathBuf]) -> Result<Vec<u8>, Failure> {
     let failure = |path: &Path, cause: String| Failure::NoKey { path: path.to_path_buf(), cause };
     for path in files {
+        check_responds(path)?;
         let mut key = Vec::new();
         return match File::open(path).and_then(|file| file.take(MAX_KEY_BYTES + 1).read_to_end(&mut key)) {
             Err(error) if error.kind() == ErrorKind::NotFound => continue,

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use base::Task;
 use executor::{Agent, Finish, FinishStatus, Operation, Stamp};
+use sys::background::Lookup;
 use sys::child::Spawn;
 
 /// Where OCF agents live.
@@ -25,8 +26,11 @@ fn ocf_file(agent: &Agent) -> PathBuf {
 
 /// Identifies an OCF agent's file, to detect upgrades.
 pub fn stamp(agent: &Agent) -> Option<Stamp> {
-    let file = std::fs::metadata(ocf_file(agent)).ok()?;
-    Some((file.ino(), file.mtime(), file.size()))
+    static STAMPS: Lookup<PathBuf, Option<Stamp>> = Lookup::new();
+    STAMPS.latest(ocf_file(agent), |path| {
+        let file = std::fs::metadata(path).ok()?;
+        Some((file.ino(), file.mtime(), file.size()))
+    })?
 }
 
 /// The built-in agent that replaces an OCF agent.

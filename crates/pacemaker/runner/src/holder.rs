@@ -18,7 +18,7 @@ use sys::signal::{SIGHUP, SIGINT, SIGKILL, SIGTERM, SignalFd};
 
 use crate::process::{Handle, OWN_PROGRAM, Process};
 use crate::records::Record;
-use crate::{AgentExit, End, not_started};
+use crate::{AgentExit, not_started};
 
 /// The subcommand of the program that runs [`main`].
 pub const COMMAND: &str = "hold-agent";
@@ -58,10 +58,8 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
     let _ = rustix::thread::set_name(c"relevo-holder");
     let record = Record { stem: PathBuf::from(stem) };
     let spawn = Spawn { args: arguments.collect(), output_limit_bytes, ..Spawn::new(program) };
-    let exit = hold(&spawn, &record, signals).unwrap_or_else(|error| AgentExit {
-        end: End::NotStarted(not_started(&spawn.program, &error)),
-        ..AgentExit::of(0, ChildExit::Code(1), &[], &[])
-    });
+    let exit = hold(&spawn, &record, signals)
+        .unwrap_or_else(|error| AgentExit::without_agent(not_started(&spawn.program, &error)));
     // Each way may fail: /run can be full, and the daemon can be gone.
     let _ = record.write_exit(&exit);
     let _ = std::io::stdout().write_all(&serde_json::to_vec(&exit).unwrap_or_default());
@@ -72,7 +70,7 @@ pub fn main(arguments: Vec<OsString>) -> i32 {
 fn hold(spawn: &Spawn, record: &Record, signals: sys::Result<SignalFd>) -> std::io::Result<AgentExit> {
     let (signals, poller) = (signals?, Poller::new()?);
     poller.add(&signals, 0, Interest::READ)?;
-    let mut agent = spawn.start()?;
+    let mut agent = spawn.launch()?;
     if let Some(process) = Process::of(agent.pid()) {
         // It is needed only if the holder is killed.
         let _ = record.write_agent(process);
@@ -81,6 +79,9 @@ fn hold(spawn: &Spawn, record: &Record, signals: sys::Result<SignalFd>) -> std::
         let _ = agent.signal_group(SIGKILL);
         ChildExit::Signal(SIGKILL)
     });
+    if let Some(error) = agent.take_launch_error() {
+        return Err(error);
+    }
     agent.read_output();
     Ok(AgentExit::of(agent.pid(), exit, agent.stdout(), agent.stderr()))
 }

@@ -5,6 +5,7 @@
 
 pub mod command;
 pub mod holder;
+mod preparation;
 pub mod process;
 mod records;
 mod refusal;
@@ -15,17 +16,20 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use agents::installed::prefers_packaged;
 use base::{NodeId, Task};
 use executor::{Finish, FinishStatus, InheritedAgent, Operation, OwnAgents};
 use serde::{Deserialize, Serialize};
+use sys::background::{JobEnd, Jobs};
 use sys::child::{Child, ChildExit};
 use sys::poll::{Interest, Poller};
 use sys::signal::SIGKILL;
 
-use crate::command::{OCF_REASON, class, command, own_agent};
-use crate::process::{Handle, Process};
+use crate::command::{OCF_REASON, own_agent};
+use crate::preparation::{Prepared, prepare};
+use crate::process::Handle;
 use crate::records::{Call, Record};
 
 /// How an agent has ended.
@@ -46,6 +50,10 @@ struct AgentExit {
 }
 
 impl AgentExit {
+    fn without_agent(finish: Finish) -> AgentExit {
+        AgentExit { pid: 0, end: End::NotStarted(finish), output: String::new(), errors: String::new() }
+    }
+
     fn of(pid: i32, exit: ChildExit, output: &[u8], errors: &[u8]) -> AgentExit {
         let end = match exit {
             ChildExit::Code(code) => End::Code(code),
@@ -59,6 +67,9 @@ impl AgentExit {
 /// A call that has a process.
 struct Running {
     operation: Operation,
+    /// Empty if an earlier daemon started it.
+    program: PathBuf,
+    is_init_script: bool,
     /// The agent or its holder, unless an earlier daemon started it.
     child: Option<Child>,
     holder: Option<Handle>,
@@ -70,15 +81,15 @@ impl Running {
     /// The agent's result, once it has exited.
     fn exit(&mut self) -> Option<AgentExit> {
         let Some(child) = &mut self.child else {
-            let holder = self.holder.as_ref().filter(|holder| holder.has_exited())?;
-            // It is still a child of this process if only Corosync was restarted.
-            holder.reap();
-            return Some(self.saved_exit());
+            return self.holder.as_ref()?.has_exited().then(|| self.saved_exit());
         };
         let exit = child.try_wait().ok().flatten();
         // The descriptors are closed at EOF, which also removes them from the poller.
         child.read_output();
         let exit = exit?;
+        if let Some(error) = child.take_launch_error() {
+            return Some(AgentExit::without_agent(not_started(&self.program, &error)));
+        }
         if self.holder.is_none() {
             return Some(AgentExit::of(child.pid(), exit, child.stdout(), child.stderr()));
         }
@@ -111,6 +122,21 @@ pub struct Ended {
     pub output: String,
 }
 
+impl Ended {
+    fn new(call_id: i32, operation: Operation, exit: AgentExit, is_init_script: bool) -> Ended {
+        let Operation { resource, task, interval_ms, .. } = &operation;
+        Ended {
+            call_id,
+            finish: finish(&operation, &exit, is_init_script),
+            label: format!("{resource}_{task}_{interval_ms}[{}]", exit.pid),
+            errors: exit.errors,
+            output: exit.output,
+            pid: exit.pid,
+            operation,
+        }
+    }
+}
+
 /// What [`Runner::adopt`] has found.
 #[derive(Debug, Default)]
 pub struct Adopted {
@@ -120,12 +146,15 @@ pub struct Adopted {
 }
 
 /// The running agents.
-#[derive(Default)]
 pub struct Runner {
+    /// The calls that have no process yet, with their parameters as configured: a record must not contain secrets.
+    requested: BTreeMap<i32, InheritedAgent>,
+    preparations: Jobs<i32, Result<Prepared, Finish>>,
+    preparations_token: u64,
     running: BTreeMap<i32, Running>,
     tokens: BTreeMap<u64, i32>,
     next_token: u64,
-    surroundings: Vec<(&'static str, String)>,
+    surroundings: Arc<[(&'static str, String)]>,
     /// Addresses of the nodes themselves.
     nodes: Vec<(IpAddr, String)>,
     /// Where agents are recorded for the next daemon, if anywhere.
@@ -138,12 +167,28 @@ pub struct Runner {
 
 impl Runner {
     /// Tokens from `first_token` on are used for the poller.
+    ///
+    /// # Errors
+    /// If the kernel refuses a descriptor.
     pub fn new(
+        poller: &Poller,
         first_token: u64,
         surroundings: Vec<(&'static str, String)>,
         nodes: Vec<(IpAddr, String)>,
-    ) -> Self {
-        Runner { next_token: first_token, surroundings, nodes, ..Runner::default() }
+    ) -> sys::Result<Self> {
+        Ok(Runner {
+            requested: BTreeMap::new(),
+            preparations: Jobs::new(poller, first_token)?,
+            preparations_token: first_token,
+            running: BTreeMap::new(),
+            tokens: BTreeMap::new(),
+            next_token: first_token + 1,
+            surroundings: surroundings.into(),
+            nodes,
+            directory: None,
+            reported: Vec::new(),
+            unrecorded: BTreeMap::new(),
+        })
     }
 
     pub fn know_nodes(&mut self, nodes: Vec<(IpAddr, String)>) {
@@ -166,19 +211,23 @@ impl Runner {
                 call => {
                     // Without a call, the daemon died just after it had started the holder.
                     if let Some(process) = call.map(|call| call.process).or_else(|| record.agent()) {
-                        kill_and_reap(process);
+                        process.kill_group();
                     }
                     record.remove();
                     continue;
                 }
             };
-            let mut holder = process.open();
-            if let Some(exited) = holder.take_if(|holder| holder.has_exited()) {
-                exited.reap();
-            }
-            let (call_id, operation) = (agent.call_id, agent.operation.clone());
-            let running =
-                Running { operation, child: None, holder, record: Some(record), tokens: Vec::new() };
+            let call_id = agent.call_id;
+            let running = Running {
+                operation: agent.operation.clone(),
+                program: PathBuf::new(),
+                // Except in monitors, which are not adopted, a systemd unit has the exit statuses of an init script.
+                is_init_script: matches!(agent.operation.agent.class.as_str(), "lsb" | "service"),
+                child: None,
+                holder: process.open().filter(|holder| !holder.has_exited()),
+                record: Some(record),
+                tokens: Vec::new(),
+            };
             if running.holder.is_some() {
                 self.watch(poller, call_id, running);
                 adopted.agents.push(agent);
@@ -197,30 +246,56 @@ impl Runner {
     }
 
     /// Starts an agent. Returns a result immediately if it cannot be started or needs no process.
-    pub fn start(&mut self, poller: &Poller, call_id: i32, mut operation: Operation) -> Option<Finish> {
+    pub fn start(&mut self, call_id: i32, operation: Operation) -> Option<Finish> {
         if let Some(finish) = refusal::refused(&operation, &self.nodes) {
             return Some(finish);
         }
+        if !secrets::are_used(&operation)
+            && let Some(finish) = run_instant(&operation)
+        {
+            return Some(finish);
+        }
+
+        let call =
+            InheritedAgent { call_id, operation: operation.clone(), started_ms: sys::clock::monotonic_ms() };
+        let surroundings = self.surroundings.clone();
+        if let Err(error) = self.preparations.start(call_id, move || prepare(operation, &surroundings)) {
+            return Some(not_started(Path::new(&call.operation.agent.kind), &error));
+        }
+        self.requested.insert(call_id, call);
+        None
+    }
+
+    /// Returns the calls that have ended without a process.
+    fn launch_prepared(&mut self, poller: &Poller) -> Vec<Ended> {
+        let mut ended = Vec::new();
+        for (call_id, end) in self.preparations.take() {
+            let Some(call) = self.requested.remove(&call_id) else { continue };
+            let exit = match end {
+                JobEnd::Done(Ok(prepared)) => {
+                    self.launch(poller, &call, prepared).map(AgentExit::without_agent)
+                }
+                JobEnd::Done(Err(finish)) => Some(AgentExit::without_agent(finish)),
+                JobEnd::Cancelled => Some(AgentExit::of(0, ChildExit::Signal(SIGKILL), &[], &[])),
+            };
+            if let Some(exit) = exit {
+                ended.push(Ended::new(call_id, call.operation, exit, false));
+            }
+        }
+        ended
+    }
+
+    /// Returns a result unless the call now has a process.
+    fn launch(&mut self, poller: &Poller, call: &InheritedAgent, prepared: Prepared) -> Option<Finish> {
+        let Prepared { operation, spawn, is_init_script } = prepared;
+        if let Some(finish) = run_instant(&operation) {
+            return Some(finish);
+        }
+
+        let call_id = call.call_id;
         let only_reads = matches!(operation.task, Task::Monitor | Task::Status | Task::MetaData);
-        // The record has the parameters as configured, without the secrets that they refer to.
-        let held = (self.directory.is_some() && !only_reads).then(|| InheritedAgent {
-            call_id,
-            operation: operation.clone(),
-            started_ms: sys::clock::monotonic_ms(),
-        });
-        // A stop is tried in any case: most agents need no password for it.
-        if let Err(reason) = secrets::resolve(&mut operation, Path::new(secrets::DIRECTORY))
-            && operation.task != Task::Stop
-        {
-            return Some(Finish::new(FinishStatus::Error, 2, reason.to_string()));
-        }
-        if !prefers_packaged()
-            && let Some((agent, parameters)) = instant(&operation)
-        {
-            let outcome = (agent.run)(&operation.task, &parameters);
-            return Some(Finish::new(FinishStatus::Done, outcome.exit.0, outcome.reason));
-        }
-        let mut spawn = match command(&operation, &self.surroundings) {
+        let held = (self.directory.is_some() && !only_reads).then(|| call.clone());
+        let mut spawn = match spawn {
             Ok(spawn) => spawn,
             Err(finish) => return Some(finish),
         };
@@ -228,7 +303,8 @@ impl Runner {
         if let Some(record) = record.as_ref().filter(|_| held.is_some()) {
             spawn = holder::around(spawn, record);
         }
-        let child = match spawn.start() {
+
+        let child = match spawn.launch() {
             Ok(child) => child,
             Err(error) => return Some(not_started(&spawn.program, &error)),
         };
@@ -239,6 +315,7 @@ impl Runner {
                 return Some(not_started(&spawn.program, &error));
             }
         };
+
         // If /run is full, the agent runs all the same: a stop that fails would get this node fenced.
         if let Some(record) = &record
             && let Err(error) = record.write_call(child.pid(), held)
@@ -249,7 +326,15 @@ impl Runner {
         self.watch(
             poller,
             call_id,
-            Running { operation, child: Some(child), holder, record, tokens: Vec::new() },
+            Running {
+                operation,
+                program: spawn.program,
+                is_init_script,
+                child: Some(child),
+                holder,
+                record,
+                tokens: Vec::new(),
+            },
         );
         None
     }
@@ -270,8 +355,15 @@ impl Runner {
         self.running.insert(call_id, running);
     }
 
-    /// Handles activity of an agent; returns its result once it has exited.
-    pub fn ready(&mut self, poller: &Poller, token: u64) -> Option<Ended> {
+    /// Handles a token of the poller; returns the calls that have ended.
+    pub fn ready(&mut self, poller: &Poller, token: u64) -> Vec<Ended> {
+        if token == self.preparations_token {
+            return self.launch_prepared(poller);
+        }
+        Vec::from_iter(self.process_ready(poller, token))
+    }
+
+    fn process_ready(&mut self, poller: &Poller, token: u64) -> Option<Ended> {
         let call_id = *self.tokens.get(&token)?;
         let exit = self.running.get_mut(&call_id)?.exit()?;
         let running = self.running.remove(&call_id)?;
@@ -290,16 +382,7 @@ impl Runner {
 
     fn ended(&mut self, call_id: i32, running: Running, exit: AgentExit) -> Ended {
         self.reported.extend(running.record);
-        let Operation { resource, task, interval_ms, .. } = &running.operation;
-        Ended {
-            call_id,
-            finish: finish(&running.operation, &exit),
-            label: format!("{resource}_{task}_{interval_ms}[{}]", exit.pid),
-            errors: exit.errors,
-            output: exit.output,
-            pid: exit.pid,
-            operation: running.operation,
-        }
+        Ended::new(call_id, running.operation, exit, running.is_init_script)
     }
 
     /// Removes the records of the agents that have exited. Call once their results are saved elsewhere.
@@ -315,7 +398,8 @@ impl Runner {
         self.unrecorded.values().next()
     }
 
-    pub fn kill(&self, call_id: i32) {
+    pub fn kill(&mut self, call_id: i32) {
+        self.preparations.cancel(call_id);
         match self.running.get(&call_id) {
             Some(Running { holder: Some(holder), .. }) => holder::kill_agent(holder),
             // The group may have exited meanwhile.
@@ -325,14 +409,14 @@ impl Runner {
     }
 }
 
-/// Kills a leftover agent. It is still a child of this process if only Corosync was restarted.
-fn kill_and_reap(process: Process) {
-    const EXIT_WAIT: std::time::Duration = std::time::Duration::from_millis(20);
-    process.kill_group();
-    if let Some(handle) = process.open() {
-        let _ = sys::poll::wait_one(&handle, Interest::READ, Some(EXIT_WAIT));
-        handle.reap();
+/// Runs an operation in this process, if it needs no other.
+fn run_instant(operation: &Operation) -> Option<Finish> {
+    if prefers_packaged() {
+        return None;
     }
+    let (agent, parameters) = instant(operation)?;
+    let outcome = (agent.run)(&operation.task, &parameters);
+    Some(Finish::new(FinishStatus::Done, outcome.exit.0, outcome.reason))
 }
 
 /// The built-in agents, for the core.
@@ -369,7 +453,7 @@ fn not_started(program: &Path, error: &std::io::Error) -> Finish {
     }
 }
 
-fn finish(operation: &Operation, exit: &AgentExit) -> Finish {
+fn finish(operation: &Operation, exit: &AgentExit, is_init_script: bool) -> Finish {
     let rc = match exit.end {
         End::Code(code) => code,
         End::NotStarted(ref finish) => return finish.clone(),
@@ -379,10 +463,7 @@ fn finish(operation: &Operation, exit: &AgentExit) -> Finish {
         }
     };
     let is_status = matches!(operation.task, Task::Monitor | Task::Status);
-    let rc = match class(&operation.agent) {
-        "lsb" => lsb_result(is_status, rc),
-        _ => ocf_result(rc),
-    };
+    let rc = if is_init_script { lsb_result(is_status, rc) } else { ocf_result(rc) };
     let mut finish = Finish::new(FinishStatus::Done, rc, exit_reason(&exit.errors));
     if operation.task == Task::MetaData {
         finish.output.clone_from(&exit.output);

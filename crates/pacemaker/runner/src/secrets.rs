@@ -19,6 +19,11 @@ pub enum SecretError {
     Checksum(PathBuf),
 }
 
+/// Whether [`resolve`] would read a file.
+pub(crate) fn are_used(operation: &Operation) -> bool {
+    operation.parameters.iter().any(|(_, value)| value == MARK)
+}
+
 /// Replaces the `lrm://` markers with the values.
 ///
 /// # Errors

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use agents::glue;
 use fencer::{End, Ended, Run};
 use runner::secrets;
+use sys::background::{JobEnd, Jobs};
 use sys::child::{Child, ChildExit, Spawn};
 use sys::poll::{Interest, Poller};
 
@@ -21,12 +22,15 @@ pub const TOKEN: u64 = 1 << 40;
 #[derive(Debug)]
 struct Running {
     child: Child,
+    program: PathBuf,
     tokens: [u64; 3],
 }
 
 /// The running fence agents.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Agents {
+    /// Finding a plugin and reading secrets may hang on a mount. The run then times out, and another device or node is tried.
+    commands: Jobs<u64, Result<Spawn, End>>,
     running: BTreeMap<u64, Running>,
     tokens: BTreeMap<u64, u64>,
     next_token: u64,
@@ -34,28 +38,44 @@ pub struct Agents {
 }
 
 impl Agents {
-    pub fn new(surroundings: Vec<(&'static str, String)>) -> Agents {
-        Agents { next_token: TOKEN, surroundings, ..Agents::default() }
+    pub fn new(poller: &Poller, surroundings: Vec<(&'static str, String)>) -> sys::Result<Agents> {
+        Ok(Agents {
+            commands: Jobs::new(poller, TOKEN)?,
+            running: BTreeMap::new(),
+            tokens: BTreeMap::new(),
+            next_token: TOKEN + 1,
+            surroundings,
+        })
     }
 
-    /// Starts an agent; returns a result immediately if it cannot be started.
-    pub fn start(&mut self, poller: &Poller, order: Run) -> Option<Ended> {
-        let refuse = |end| Some(Ended { end, pid: 0, output: String::new(), errors: String::new() });
-        let spawn = match self.command(&order) {
-            Ok(spawn) => spawn,
-            Err(end) => return refuse(end),
-        };
-        let child = match spawn.start() {
-            Ok(child) => child,
-            Err(error) if error.kind() == ErrorKind::NotFound => {
-                let reason =
-                    format!("{} is not installed: apt install fence-agents", spawn.program.display());
-                return refuse(End::NotInstalled(reason));
+    /// Starts an agent; returns a result immediately if that is impossible.
+    pub fn start(&mut self, order: Run) -> Option<Ended> {
+        let surroundings = self.surroundings.clone();
+        let error = self.commands.start(order.run, move || command(&order, &surroundings)).err()?;
+        Some(without_process(End::NotStarted(error.to_string())))
+    }
+
+    /// Handles a token of the poller; returns the runs that have ended.
+    pub fn ready(&mut self, poller: &Poller, token: u64) -> Vec<(u64, Ended)> {
+        if token != TOKEN {
+            return Vec::from_iter(self.process_ready(poller, token));
+        }
+
+        let mut ended = Vec::new();
+        for (run, end) in self.commands.take() {
+            let launched = match end {
+                JobEnd::Done(spawn) => spawn.and_then(|spawn| self.launch(poller, run, spawn)),
+                JobEnd::Cancelled => Err(End::Signal(SIGKILL)),
+            };
+            if let Err(end) = launched {
+                ended.push((run, without_process(end)));
             }
-            Err(error) => {
-                return refuse(End::NotStarted(format!("{}: {error}", spawn.program.display())));
-            }
-        };
+        }
+        ended
+    }
+
+    fn launch(&mut self, poller: &Poller, run: u64, spawn: Spawn) -> Result<(), End> {
+        let child = spawn.launch().map_err(|error| not_started(&spawn.program, &error))?;
         let mut tokens = [0; 3];
         let fds = [Some(child.exit_fd()), child.stdout_fd(), child.stderr_fd()];
         for (token, fd) in tokens.iter_mut().zip(fds) {
@@ -64,39 +84,14 @@ impl Agents {
             if let Some(fd) = fd
                 && poller.add(fd, *token, Interest::READ).is_ok()
             {
-                self.tokens.insert(*token, order.run);
+                self.tokens.insert(*token, run);
             }
         }
-        self.running.insert(order.run, Running { child, tokens });
-        None
+        self.running.insert(run, Running { child, program: spawn.program, tokens });
+        Ok(())
     }
 
-    fn command(&self, order: &Run) -> Result<Spawn, End> {
-        let (mut program, mut input) = (order.agent.as_str(), order.input.clone());
-        if glue::is_plugin(program) {
-            input.push((glue::OPTION.into(), program.into()));
-            program = glue::AGENT;
-        } else if program.contains('/') || !program.starts_with("fence_") {
-            let reason =
-                format!("'{program}' is neither a fence agent nor an installed plugin of cluster-glue");
-            return Err(End::NotInstalled(reason));
-        }
-        if let Some(device) = &order.device {
-            secrets::resolve_for(device, &mut input, Path::new(secrets::DIRECTORY))
-                .map_err(|error| End::NoSecrets(error.to_string()))?;
-        }
-        let lines: String = input.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
-        let mut spawn = Spawn::new(Path::new(DIRECTORY).join(program)).without_env("NOTIFY_SOCKET");
-        for (name, value) in &self.surroundings {
-            spawn = spawn.env(*name, value);
-        }
-        spawn.stdin = Some(lines.into_bytes());
-        spawn.output_limit_bytes = OUTPUT_LIMIT_BYTES;
-        Ok(spawn)
-    }
-
-    /// Handles activity of an agent; returns its result once it has exited.
-    pub fn ready(&mut self, poller: &Poller, token: u64) -> Option<(u64, Ended)> {
+    fn process_ready(&mut self, poller: &Poller, token: u64) -> Option<(u64, Ended)> {
         let run = *self.tokens.get(&token)?;
         let entry = self.running.get_mut(&run)?;
         let exit = entry.child.try_wait().ok().flatten();
@@ -118,6 +113,10 @@ impl Agents {
         for token in entry.tokens {
             self.tokens.remove(&token);
         }
+
+        if let Some(error) = entry.child.take_launch_error() {
+            return Some((run, without_process(not_started(&entry.program, &error))));
+        }
         let end = match exit {
             ChildExit::Code(code) => End::Exited(code),
             ChildExit::Signal(signal) => End::Signal(signal),
@@ -127,9 +126,47 @@ impl Agents {
         Some((run, Ended { end, pid: entry.child.pid(), output, errors }))
     }
 
-    pub fn kill(&self, run: u64) {
+    pub fn kill(&mut self, run: u64) {
+        self.commands.cancel(run);
         if let Some(entry) = self.running.get(&run) {
             let _ = entry.child.signal_group(SIGKILL);
         }
     }
+}
+
+fn command(order: &Run, surroundings: &[(&'static str, String)]) -> Result<Spawn, End> {
+    let (mut program, mut input) = (order.agent.as_str(), order.input.clone());
+    if glue::is_plugin(program) {
+        input.push((glue::OPTION.into(), program.into()));
+        program = glue::AGENT;
+    } else if program.contains('/') || !program.starts_with("fence_") {
+        let reason = format!("'{program}' is neither a fence agent nor an installed plugin of cluster-glue");
+        return Err(End::NotInstalled(reason));
+    }
+    if let Some(device) = &order.device {
+        secrets::resolve_for(device, &mut input, Path::new(secrets::DIRECTORY))
+            .map_err(|error| End::NoSecrets(error.to_string()))?;
+    }
+    let lines: String = input.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
+    let mut spawn = Spawn::new(Path::new(DIRECTORY).join(program)).without_env("NOTIFY_SOCKET");
+    for (name, value) in surroundings {
+        spawn = spawn.env(*name, value);
+    }
+    spawn.stdin = Some(lines.into_bytes());
+    spawn.output_limit_bytes = OUTPUT_LIMIT_BYTES;
+    Ok(spawn)
+}
+
+fn not_started(program: &Path, error: &std::io::Error) -> End {
+    let program = program.display();
+    match error.kind() {
+        ErrorKind::NotFound => {
+            End::NotInstalled(format!("{program} is not installed: apt install fence-agents"))
+        }
+        _ => End::NotStarted(format!("{program}: {error}")),
+    }
+}
+
+fn without_process(end: End) -> Ended {
+    Ended { end, pid: 0, output: String::new(), errors: String::new() }
 }

@@ -126,7 +126,7 @@ impl Alone {
         let service = FenceService::new(&identity, &uuid, std::process::id(), daemon::random_seed());
         Ok(Alone {
             service,
-            agents: Agents::new(crate::settings::Settings::load().for_agents("pacemaker-fenced")),
+            agents: Agents::new(&poller, crate::settings::Settings::load().for_agents("pacemaker-fenced"))?,
             clients: Clients::new(&uuid),
             endpoints,
             poller,
@@ -168,7 +168,7 @@ impl Alone {
                         }
                     }
                     token if token >= agents::TOKEN => {
-                        if let Some((run, ended)) = self.agents.ready(&self.poller, token) {
+                        for (run, ended) in self.agents.ready(&self.poller, token) {
                             self.service.core.handle_agent(now().of_fencer(), run, ended);
                         }
                     }
@@ -200,7 +200,7 @@ impl Alone {
                 match todo {
                     Todo::Run(order) => {
                         let run = order.run;
-                        if let Some(ended) = self.agents.start(&self.poller, order) {
+                        if let Some(ended) = self.agents.start(order) {
                             self.service.core.handle_agent(now().of_fencer(), run, ended);
                         }
                     }

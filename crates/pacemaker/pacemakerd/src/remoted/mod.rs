@@ -141,6 +141,7 @@ impl Remoted {
         let links = listen(settings, security, log)?;
         poller.add(links.fd(), TOKEN_LINKS, Interest::READ)?;
         let start_state = settings.text("node_start_state").map(str::to_string);
+        let runner = Runner::new(&poller, TOKEN_AGENT, settings.for_agents(NAME), Vec::new())?;
         Ok(Remoted {
             server: Server::new(Config { uuid: random_uuid(), started_ms: now().ms, start_state }),
             poller,
@@ -151,7 +152,7 @@ impl Remoted {
             pings: RemotePings::default(),
             next_look_ms: 0,
             settings: settings.clone(),
-            runner: Runner::new(TOKEN_AGENT, settings.for_agents(NAME), Vec::new()),
+            runner,
             alerts: Alerts::new(log.clone()),
             log: log.clone(),
             exit: None,
@@ -200,7 +201,7 @@ impl Remoted {
             TOKEN_LINKS => self.links.dispatch().into_iter().for_each(|event| self.link_event(event)),
             alerts::FIRST_TOKEN.. => self.alerts.ready(&self.poller, token),
             TOKEN_AGENT.. => {
-                if let Some(ended) = self.runner.ready(&self.poller, token) {
+                for ended in self.runner.ready(&self.poller, token) {
                     self.log.agent_output(NAME, &ended);
                     let now = now();
                     self.server.handle_finished(now.ms, now.wall_s, ended.call_id, ended.finish);
@@ -302,7 +303,7 @@ impl Remoted {
             Output::Send { link, text } => self.links.send(link, text),
             Output::Close(link) => self.links.close(link),
             Output::Run { call_id, operation } => {
-                if let Some(finish) = self.runner.start(&self.poller, call_id, operation) {
+                if let Some(finish) = self.runner.start(call_id, operation) {
                     let now = now();
                     self.server.handle_finished(now.ms, now.wall_s, call_id, finish);
                 }

@@ -1,0 +1,38 @@
+//! The part of an agent's start that reads files: its secrets, and the choice of the program.
+//!
+//! It runs on a thread, so a hung mount makes the operation time out and delays nothing else. It has no effect of its own,
+//! so a thread that returns after that timeout cannot start anything.
+
+use std::path::Path;
+
+use base::Task;
+use executor::{Finish, FinishStatus, Operation};
+use sys::child::Spawn;
+
+use crate::command::{class, command};
+use crate::secrets;
+
+pub(crate) struct Prepared {
+    /// With the values of its secrets.
+    pub operation: Operation,
+    /// The command, or the result if there is no such program.
+    pub spawn: Result<Spawn, Finish>,
+    pub is_init_script: bool,
+}
+
+pub(crate) fn prepare(
+    mut operation: Operation,
+    surroundings: &[(&'static str, String)],
+) -> Result<Prepared, Finish> {
+    // A stop is tried in any case: most agents need no password for it.
+    if let Err(reason) = secrets::resolve(&mut operation, Path::new(secrets::DIRECTORY))
+        && operation.task != Task::Stop
+    {
+        return Err(Finish::new(FinishStatus::Error, 2, reason.to_string()));
+    }
+    Ok(Prepared {
+        spawn: command(&operation, surroundings),
+        is_init_script: class(&operation.agent) == "lsb",
+        operation,
+    })
+}
