@@ -18,7 +18,7 @@ use crate::perform::{Operation, Outcome, Request, is_configuration_change, patch
 use crate::schema::{self, Fault};
 use crate::split_merge::meet;
 use crate::terms::{Kept, Terms};
-use crate::transfer::{Transfer, Transfers, adopt, without_status};
+use crate::transfer::{Transfers, adopt, without_status};
 use crate::version::Version;
 
 /// A consistent snapshot of a node's persistent state.
@@ -77,6 +77,8 @@ pub enum Event {
     /// Local changes were discarded in favour of another copy.
     Lost(Box<Lost>),
     Log(String),
+    /// Log this violation of an invariant as an error.
+    Bug(String),
 }
 
 /// The document before a change. The diff is computed on demand, since most nodes never need it.
@@ -278,40 +280,38 @@ impl Replica {
             // It was requested before we joined. The DC will compare our copy with its own.
             None => false,
         };
+
+        let mut events = Vec::new();
+        if is_for_us {
+            let noted = transfer.as_ref().map_or(&[][..], |transfer| &transfer.noted);
+            let cib = with_changes(copy, noted, moment);
+            let theirs = generation.unwrap_or_default();
+            let is_older = transfer.is_some_and(|transfer| self.outranks(transfer.own, theirs));
+            // A copy of an older generation may have the same content, in which case nothing is lost.
+            events = if is_older && is_configuration_change(&self.cib, &cib) {
+                self.keep_ours(from)
+            } else {
+                self.adopt(from, cib, theirs)
+            };
+        }
+
         // Other nodes may request copies from the same source; the controller waits for the one that it requested.
-        let is_answer = generation.is_none() || root.attr("cib_clientid") == Some(self.life.as_str());
-        let told = is_answer.then_some(Event::Copy(from));
-        if !is_for_us {
-            return told.into_iter().collect();
+        if generation.is_none() || root.attr("cib_clientid") == Some(self.life.as_str()) {
+            events.push(Event::Copy(from));
         }
-        let is_older = |transfer: &Transfer<Document>| {
-            let (ours, theirs) = (transfer.own, generation.unwrap_or_default());
-            ours.is_known && theirs.is_known && ours.order(&theirs).is_gt() && !self.terms.is_mixed()
-        };
-        let mut cib = copy.document().extract(copy.id());
-        for change in transfer.iter().flat_map(|transfer| &transfer.noted) {
-            cib.share();
-            let outcome = request_of(change, moment.written).map(|request| perform(&cib, &request));
-            if let Some(Ok(outcome)) = outcome {
-                cib = outcome.cib;
-            }
-        }
-        // A copy of an older generation may have the same content, in which case nothing is lost.
-        if transfer.as_ref().is_some_and(is_older) && is_configuration_change(&self.cib, &cib) {
-            let mut events = self.keep_ours(from);
-            events.extend(told);
-            return events;
-        }
-        let mut events = self.adopt(from, cib, generation.unwrap_or_default());
-        events.extend(told);
         events
+    }
+
+    /// Upstream changes the configuration without terms, so in a mixed cluster they prove nothing.
+    fn outranks(&self, ours: Generation, theirs: Generation) -> bool {
+        ours.is_known && theirs.is_known && ours.order(&theirs).is_gt() && !self.terms.is_mixed()
     }
 
     /// Rejects a copy that lacks later changes made with quorum. Clients were told that those succeeded, so our copy is sent
     /// to all nodes, whichever node decided otherwise.
     fn keep_ours(&mut self, from: NodeId) -> Vec<Event> {
-        let (name, Generation { term, made, .. }) =
-            (self.names.get(&from).map_or("", String::as_str), self.generation);
+        let name = self.names.get(&from).map_or("", String::as_str);
+        let Generation { term, made, .. } = self.generation;
         let text = format!(
             "BROKEN INVARIANT: an older CIB from {name} was about to replace the local one, which had \
              quorum more recently (term {term}, {}.{}). Rejecting it and syncing the local CIB to all \
@@ -319,7 +319,7 @@ impl Replica {
             made.0, made.1
         );
         let own = self.name.clone();
-        vec![Event::Log(text), Event::Send { to: None, message: self.ask_for_copy(&own, None) }]
+        vec![Event::Bug(text), Event::Send { to: None, message: self.ask_for_copy(&own, None) }]
     }
 
     /// Upstream Pacemaker sends its request only to the source node, and does not hold changes back.
@@ -331,6 +331,7 @@ impl Replica {
 
     fn adopt(&mut self, from: NodeId, cib: Document, generation: Generation) -> Vec<Event> {
         let mut events = Vec::new();
+        // A node that forgot its promise could help two groups to begin the same term.
         let promised = self.generation.promised.max(generation.promised);
         let mut generation = Generation { promised, ..generation };
         match self.terms.begun() {
@@ -341,11 +342,14 @@ impl Replica {
             Some(_) => self.terms.reopen(),
             None => {}
         }
+
         let outcome = adopt(&self.cib, cib);
         let must_save = outcome.configuration_changed || generation != self.generation || self.base.is_some();
         self.generation = generation;
         self.is_validated &= !outcome.configuration_changed;
         let ours = std::mem::replace(&mut self.cib, outcome.cib);
+
+        // Changes that were made without the other nodes would otherwise vanish without a trace.
         if let Some(base) = self.base.take()
             && outcome.configuration_changed
             && is_configuration_change(&base, &ours)
@@ -373,9 +377,11 @@ impl Replica {
     fn change(&mut self, message: &Document, moment: &Moment<'_>) -> Vec<Event> {
         let root = message.root_element();
         let is_ours = root.attr("cib_delegated_from") == Some(self.name.as_str());
+        // Applied to copies that differ, the change would be lost with the copy that loses.
         if root.attr(message::HOLD).is_some() && !self.is_in_step() {
             return if is_ours { vec![Event::Held] } else { Vec::new() };
         }
+
         self.transfers.note(message);
         self.cib.share();
         let (mut events, error, data) = match request_of(message, moment.written) {
@@ -404,6 +410,7 @@ impl Replica {
         let mut events = Vec::new();
         if outcome.configuration_changed || self.epochs() != before {
             let has_begun = self.terms.begun().is_some();
+            // Changes made without quorum must not make this copy outrank the majority's.
             if self.is_in_term() {
                 self.generation.made = self.epochs();
             }
@@ -449,7 +456,9 @@ impl Replica {
         self.terms.begin_mixed();
         let nothing = Generation { promised: self.generation.promised, ..Generation::default() };
         self.base = None;
-        std::mem::replace(&mut self.generation, nothing) != nothing
+        let has_changed = self.generation != nothing;
+        self.generation = nothing;
+        has_changed
     }
 
     fn notice(&mut self, from: NodeId, notice: Element<'_>) -> Vec<Event> {
@@ -457,6 +466,7 @@ impl Replica {
             return self.hear(from, kept);
         }
         let Some(effect) = notice.attr(TERM) else { return Vec::new() };
+        // A member with an outdated copy would store it under the new term, and win a later comparison.
         if !self.has_one_copy() {
             self.terms.reopen();
             return Vec::new();
@@ -541,7 +551,8 @@ impl Replica {
         let Some(digest) = self.asked.digest.take_if(differs) else { return Vec::new() };
         let ours = Version::of(self.cib.root_element());
         let name = self.names.get(&from).map_or("", String::as_str);
-        let (is_newer, is_mixed) = (theirs.version > ours, self.terms.is_mixed());
+        let is_newer = theirs.version > ours;
+        let is_mixed = self.terms.is_mixed();
         let source = if is_newer && !is_mixed { name } else { &self.name }.to_string();
         let text = format!(
             "The local CIB {ours} ({digest}) differs from the CIB on {name}: {} ({}). Syncing the CIB \
@@ -556,6 +567,20 @@ impl Replica {
         events.push(Event::Send { to: None, message: self.ask_for_copy(&source, None) });
         events
     }
+}
+
+/// A copy with the changes that were delivered since it was taken. Without them, it would undo acknowledged changes.
+fn with_changes(copy: Element<'_>, changes: &[Document], moment: &Moment<'_>) -> Document {
+    let mut cib = copy.document().extract(copy.id());
+    for change in changes {
+        cib.share();
+        if let Some(request) = request_of(change, moment.written)
+            && let Ok(outcome) = perform(&cib, &request)
+        {
+            cib = outcome.cib;
+        }
+    }
+    cib
 }
 
 /// A change that makes all copies newer than `version`.

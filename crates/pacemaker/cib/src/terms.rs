@@ -27,7 +27,8 @@ impl Kept {
     pub fn parse(text: &str) -> Option<Kept> {
         let mut words = text.split(' ');
         let mut next = || words.next()?.parse::<u64>().ok();
-        let (promised, term) = (next()?, next()?);
+        let promised = next()?;
+        let term = next()?;
         let epochs = (u32::try_from(next()?).ok()?, u32::try_from(next()?).ok()?);
         Some(Kept { promised, term, epochs })
     }
@@ -70,14 +71,13 @@ fn majority_of(nodes: usize) -> usize {
 
 impl Terms {
     pub fn new(configured: usize) -> Terms {
-        let (members, kept) = (BTreeSet::new(), BTreeMap::new());
         Terms {
             configured,
             counted: configured,
-            members,
+            members: BTreeSet::new(),
             phase: Phase::Open,
             is_asked: false,
-            kept,
+            kept: BTreeMap::new(),
             highest_promise: 0,
         }
     }

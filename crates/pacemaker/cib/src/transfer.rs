@@ -60,8 +60,13 @@ impl<M: Clone> Transfers<M> {
     pub fn handle_members(&mut self, members: &BTreeSet<NodeId>) {
         self.members.clone_from(members);
         self.open.retain(|open| members.contains(&open.source));
-        let takers = self.open.iter_mut().map(|open| &mut open.takers);
-        takers.chain([&mut self.equal]).for_each(|nodes| nodes.retain(|node| members.contains(node)));
+
+        // A node that leaves misses changes, so it must not count as in sync when it returns.
+        self.equal.retain(|node| members.contains(node));
+        for open in &mut self.open {
+            open.takers.retain(|node| members.contains(node));
+        }
+
         if members.len() == 1 {
             self.cover_all();
         }
@@ -98,7 +103,8 @@ impl<M: Clone> Transfers<M> {
         for open in self.open.iter_mut().filter(|open| !open.is_void) {
             open.noted.push(change.clone());
             if open.noted.len() > MAX_NOTED {
-                (open.noted, open.is_void) = (Vec::new(), true);
+                open.noted = Vec::new();
+                open.is_void = true;
             }
         }
     }

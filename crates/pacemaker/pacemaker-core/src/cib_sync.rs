@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use base::iso8601::Zone;
 use base::{CibError, NodeId};
-use cib::{Event, Kept, Situation, Turn};
+use cib::{Before, Event, Kept, Situation, Turn};
 use controller::Env;
 use jiff::tz::{Offset, TimeZone};
 use xml::{Document, Element};
@@ -33,34 +33,7 @@ impl Pacemaker {
     fn cib_event(&mut self, message: &Document, event: Event) {
         let now_ms = self.now.ms;
         match event {
-            Event::Changed { before, is_replaced } => {
-                let mut patch = None;
-                if self.clients.has_listeners() {
-                    patch = before.patch_to(&self.cib);
-                    patch.iter().for_each(|patch| self.notify(message, &before, patch));
-                }
-                self.answers.compare_later(now_ms);
-                if is_replaced {
-                    // Another copy may have other devices, alerts and resources under the same epoch.
-                    (self.fences.checked_version, self.options_read, self.orphans_probed) =
-                        (None, None, None);
-                    self.restore_remote_states();
-                    self.controller.handle_cib_replaced(&env!(self), before.document());
-                    self.attributes.write_again();
-                }
-                if self.controller.reads_changes() && patch.is_none() {
-                    // The patch is empty if only a comment changed.
-                    patch = before.patch_to(&self.cib).or_else(|| Some(Document::new("diff")));
-                }
-                let patch = patch.as_ref().map(Document::root_element);
-                self.note_change(message, &before, patch);
-                if message.root_element().attr("cib_op") == Some("cib_delete")
-                    && patch.is_some_and(loses_attributes)
-                {
-                    self.attributes.write_again();
-                }
-                self.controller.handle_cib_change(&env!(self), patch, is_replaced);
-            }
+            Event::Changed { before, is_replaced } => self.cib_changed(message, &before, is_replaced),
             Event::Answer { error, data } => self.change_ended(message, error, data),
             Event::Held => self.answers.held(now_ms, message.clone()),
             Event::Overtaken => self.answers.overtaken(now_ms),
@@ -71,9 +44,44 @@ impl Pacemaker {
                 self.send(Group::Cib, to.as_deref(), message.to_text());
             }
             Event::Lost(lost) => self.outputs.push_back(Output::Keep(lost)),
-            Event::Log(text) if text.starts_with("BROKEN") => self.log.error(LOG_NAME, &text),
+            Event::Bug(text) => self.log.error(LOG_NAME, &text),
             Event::Log(text) => self.log.notice(LOG_NAME, &text),
         }
+    }
+
+    fn cib_changed(&mut self, message: &Document, before: &Before, is_replaced: bool) {
+        let mut patch = None;
+        if self.clients.has_listeners() {
+            patch = before.patch_to(&self.cib);
+        }
+        if let Some(patch) = &patch {
+            self.notify(message, before, patch);
+        }
+        self.answers.compare_later(self.now.ms);
+
+        if is_replaced {
+            // Another copy may have other devices, alerts and resources under the same epoch.
+            self.fences.checked_version = None;
+            self.options_read = None;
+            self.orphans_probed = None;
+
+            // Its status may lack what runs here, and the scheduler would start that a second time.
+            self.restore_remote_states();
+            self.controller.handle_cib_replaced(&env!(self), before.document());
+            self.attrd.write_again();
+        }
+
+        if self.controller.reads_changes() && patch.is_none() {
+            // The patch is empty if only a comment changed.
+            patch = before.patch_to(&self.cib).or_else(|| Some(Document::new("diff")));
+        }
+        let patch = patch.as_ref().map(Document::root_element);
+        self.note_change(message, before, patch);
+        if message.root_element().attr("cib_op") == Some("cib_delete") && patch.is_some_and(loses_attributes)
+        {
+            self.attrd.write_again();
+        }
+        self.controller.handle_cib_change(&env!(self), patch, is_replaced);
     }
 
     /// A change from this node was applied or refused. Clients get the reply once the change is durable.
@@ -89,8 +97,7 @@ impl Pacemaker {
             return;
         }
         let Some(error) = error else {
-            let (epochs, save) = (self.cib.epochs(), self.save);
-            self.answers.made(self.now.ms, message.clone(), epochs, save);
+            self.answers.made(self.now.ms, message.clone(), self.cib.epochs(), self.save);
             return;
         };
         let name = |attribute| root.attr(attribute).unwrap_or("");
@@ -134,7 +141,8 @@ impl Pacemaker {
     }
 
     fn serve_waiting(&mut self) {
-        let (now_ms, is_quorate) = (self.now.ms, self.controller.is_quorate());
+        let now_ms = self.now.ms;
+        let is_quorate = self.controller.is_quorate();
         let saved = self.saved;
         while let Some(turn) = self.answers.poll(&Situation { now_ms, replica: &self.cib, is_quorate, saved })
         {

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 
-use attributes::Attributes;
 use base::NodeId;
 use base::iso8601::Zone;
 use controller::{Age, Controller, Env};
@@ -13,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use xml::Document;
 
 use crate::alerts::Alerts;
+use crate::attrd::Attrd;
 use crate::clients::{Clients, Request, Service};
 use crate::corosync_loss::CorosyncLoss;
 use crate::fence::Fences;
@@ -90,8 +90,7 @@ pub struct Pacemaker {
     pub(crate) answers: cib::PendingReplies,
     pub(crate) controller: Controller,
     pub(crate) executor: Executor,
-    pub(crate) attributes: Attributes,
-    pub(crate) attribute_members: crate::attrd::Membership,
+    pub(crate) attrd: Attrd,
     pub(crate) shutdown: crate::pacemakerd::Shutdown,
     pub(crate) metadata_cache: MetadataCache,
     pub(crate) local: NodeResources,
@@ -172,8 +171,7 @@ impl Pacemaker {
             answers: cib::PendingReplies::default(),
             controller,
             executor: Executor::new(),
-            attributes: Attributes::new(),
-            attribute_members: Default::default(),
+            attrd: Attrd::default(),
             shutdown: Default::default(),
             metadata_cache: MetadataCache::new(config.agents),
             local: NodeResources::new(identity.id, Started::new(started)),
@@ -227,7 +225,7 @@ impl Pacemaker {
         let next = [
             self.controller.poll_timeout(),
             self.executor.poll_timeout(),
-            self.attributes.poll_timeout(),
+            self.attrd.poll_timeout(),
             self.fences.poll_timeout(),
             self.answers.poll_timeout(),
             self.results.poll_timeout(),
@@ -258,10 +256,10 @@ impl Pacemaker {
             self.executor.handle_timeout(now.ms, now.wall_s);
         }
         self.remotes_timeout();
-        if due(self.attributes.poll_timeout()) {
-            self.attributes_timeout();
+        if due(self.attrd.poll_timeout()) {
+            self.with_attrd(Attrd::handle_timeout);
         }
-        self.drop_attributes_of_absent();
+        self.with_attrd(Attrd::drop_absent);
         if due(self.fences.poll_timeout()) {
             self.fences_timeout(now.ms);
         }
@@ -333,7 +331,7 @@ impl Pacemaker {
                     self.handle_shutdown_request(now);
                 }
             }
-            Group::Attributes => self.attribute_members(members),
+            Group::Attributes => self.with_attrd(|attrd, context| attrd.handle_members(context, members)),
             Group::Cib => self.cib.handle_members(&members.nodes),
             Group::Fencer => self.fencer_members(&members.nodes),
             Group::Manager => {}
@@ -352,7 +350,9 @@ impl Pacemaker {
         match group {
             Group::Cib => self.cib_message(node, from, message),
             Group::Controller => self.controller_message(node, from, message),
-            Group::Attributes => self.attribute_message(from, &message),
+            Group::Attributes => {
+                self.with_attrd(|attrd, context| attrd.handle_message(context, from, &message))
+            }
             Group::Fencer => self.fencer_message(node, from, message),
             Group::Manager => {}
         }
@@ -427,8 +427,7 @@ impl Pacemaker {
 
     /// Most changes of the network leave all interfaces up, and need no message.
     pub(crate) fn handle_interfaces_down(&mut self, now: Now, names: Option<&str>) {
-        let own = self.attributes.entries(|node| node == self.identity.name);
-        if names.is_some() || own.iter().any(|entry| entry.name == base::INTERFACES_DOWN_ATTRIBUTE) {
+        if names.is_some() || self.attrd.has_entry(&self.identity.name, base::INTERFACES_DOWN_ATTRIBUTE) {
             self.publish(now, base::INTERFACES_DOWN_ATTRIBUTE, names);
         }
     }
@@ -500,7 +499,7 @@ impl Pacemaker {
                 controller::Level::Notice => self.log.notice("pacemaker-controld", &text),
             },
         }
-        self.attributes.set_writer(self.controller.is_dc());
+        self.attrd.set_writer(self.controller.is_dc());
     }
 
     pub(crate) fn send(&mut self, group: Group, to: Option<&str>, text: String) {

@@ -152,7 +152,7 @@ impl Pacemaker {
         if self.controller.role() != Role::Starting || !runs_something {
             return self.controller.handle_shutdown_request(&env!(self));
         }
-        if self.has_corosync() && self.attribute_members.is_restored() {
+        if self.has_corosync() && self.attrd.is_restored() {
             // The other nodes are waiting for this one, and would fence it if it left without their permission.
             self.restart.wants_shutdown = true;
         } else if self.has_corosync() {

@@ -15,6 +15,7 @@ use executor::{Agent, FinishStatus, InheritedAgent, Operation, Recurrence, Repor
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
 
+use crate::attrd::Attrd;
 use crate::core::{Now, Pacemaker, env};
 use crate::output::Output;
 use crate::recording::format::text;
@@ -150,12 +151,36 @@ impl SavedResource {
 }
 
 impl Pacemaker {
+    pub(crate) fn restore_attributes(&mut self, now: Now, saved: &Document) {
+        self.begin(now);
+        self.with_attrd(|attrd, context| attrd.restore(context, saved));
+        self.controller.note_restored_state();
+        // The node has not been started again, so `PCMK_node_start_state` must not put it in standby.
+        self.has_joined = true;
+    }
+
+    pub(crate) fn handle_start(&mut self, now: Now) {
+        self.begin(now);
+        self.note(event_log::Event::Started { node: self.identity.name.clone() });
+        self.with_attrd(Attrd::start);
+    }
+
+    /// The output that saves this node's attributes if they have changed.
+    pub(crate) fn poll_saved_attributes(&mut self) -> Option<Output> {
+        // The file stands for the whole state. A node that has lost its state must not gain one by crashing again.
+        if !self.has_joined || self.has_left() {
+            return None;
+        }
+        let values = self.with_attrd(Attrd::poll_unsaved)?;
+        Some(Output::SaveAttributes(Some(values)))
+    }
+
     /// Takes over from an earlier daemon. The history counts only together with the transient attributes, which hold the
     /// fail counts and promotion scores that belong to it.
     pub(crate) fn restore(&mut self, now: Now, restored: Restored) {
         self.begin(now);
         self.restart.hold_results();
-        let has_state = self.attribute_members.is_restored();
+        let has_state = self.attrd.is_restored();
         let mut agents: BTreeMap<String, InheritedAgent> =
             restored.agents.into_iter().map(|agent| (agent.operation.resource.clone(), agent)).collect();
         for saved in restored.resources {

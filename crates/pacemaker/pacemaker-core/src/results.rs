@@ -191,7 +191,8 @@ impl Pacemaker {
 
     /// Writes the batch, unless an update with results is in flight. Returns false if there was nothing to write.
     pub fn write_collected(&mut self, now: Now) -> bool {
-        let (attributes, saved) = (self.attributes.poll_write(), self.poll_saved_attributes());
+        let attributes = self.attrd.poll_write();
+        let saved = self.poll_saved_attributes();
         let is_due = self.results.is_due(now.ms);
         let has_saved_resources = self.save_changed_resources();
         if attributes.is_none() && saved.is_none() && !is_due && !has_saved_resources {

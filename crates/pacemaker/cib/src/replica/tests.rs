@@ -91,7 +91,7 @@ impl Cluster {
                     }
                     Event::Send { message, .. } => next.push((id, message)),
                     Event::Lost(lost) => self.lost.push((id, lost)),
-                    Event::Log(line) => self.log.push(line),
+                    Event::Log(line) | Event::Bug(line) => self.log.push(line),
                     Event::Changed { .. } | Event::Copy(_) | Event::Overtaken => {}
                 }
             }

@@ -8,13 +8,11 @@ use std::collections::BTreeSet;
 
 use attributes::{Definition, PROTOCOL_VERSION, Source, Update, message};
 use base::NodeId;
-use cib::{Operation as CibOperation, options};
 use controller::message::{Messages, Route};
 use xml::{Document, Element};
 
-use super::DAEMON;
-use crate::core::{Now, Pacemaker};
-use crate::output::{Group, Members, Output};
+use super::{Attrd, Context, Effect};
+use crate::output::Members;
 
 const PROTOCOL_ATTRIBUTE: &str = "#attrd-protocol";
 /// Attributes that are not saved. After a restart they would shut the node down or fence it again, or skip the unfencing of a
@@ -33,7 +31,7 @@ const ELECTION_WON: &str = "3";
 
 /// What this node knows about the members of the attribute group.
 #[derive(Debug, Default)]
-pub(crate) struct Membership {
+pub(super) struct Membership {
     nodes: Vec<NodeId>,
     /// Nodes outside the group whose values are kept for as long as the controller waits for them.
     awaited: BTreeSet<NodeId>,
@@ -58,157 +56,153 @@ impl Membership {
     }
 }
 
-impl Pacemaker {
+impl Attrd {
     /// Takes the values that an earlier daemon on this node saved before it crashed.
-    pub(crate) fn restore_attributes(&mut self, now: Now, saved: &Document) {
-        self.begin(now);
-        self.log.notice(DAEMON, "Restoring this node's transient attributes after a crash");
-        let own = self.identity.name.clone();
-        for update in self.peer_updates(saved.root_element()).iter().filter(|update| update.node == own) {
-            self.attributes.apply(now.ms, update, Source::Saved);
+    pub fn restore(&mut self, context: &Context<'_>, saved: &Document) {
+        self.effects
+            .push_back(Effect::Log("Restoring this node's transient attributes after a crash".into()));
+        let own = context.name.to_string();
+        for update in
+            self.peer_updates(context, saved.root_element()).iter().filter(|update| update.node == own)
+        {
+            self.table.apply(context.now.ms, update, Source::Saved);
         }
-        while self.attributes.poll_published().is_some() {}
-        self.attribute_members.is_restored = true;
-        self.controller.note_restored_state();
-        // The node has not been started again, so `PCMK_node_start_state` must not put it in standby.
-        self.has_joined = true;
+        while self.table.poll_published().is_some() {}
+        self.members.is_restored = true;
     }
 
-    pub(crate) fn handle_start(&mut self, now: Now) {
-        self.begin(now);
-        let name = self.identity.name.clone();
-        self.note(event_log::Event::Started { node: name.clone() });
-        if !self.attribute_members.is_restored {
-            self.erase_attributes(&name);
+    pub fn start(&mut self, context: &Context<'_>) {
+        let name = context.name.to_string();
+        if !self.members.is_restored {
+            self.effects.push_back(Effect::Erase(name.clone()));
         }
         let private = Definition { is_private: true, ..Definition::default() };
-        self.send_defined_attribute(&name, PROTOCOL_ATTRIBUTE, Some(PROTOCOL_VERSION), private);
+        self.set_defined(context, &name, PROTOCOL_ATTRIBUTE, Some(PROTOCOL_VERSION), private);
     }
 
-    /// The output that saves this node's values if they have changed.
-    pub(crate) fn poll_saved_attributes(&mut self) -> Option<Output> {
-        // The file stands for the whole state. A node that has lost its state must not gain one by crashing again.
-        if !self.has_joined || self.has_left() || !std::mem::take(&mut self.attribute_members.has_unsaved) {
+    /// This node's values, if they have changed since they were saved.
+    pub fn poll_unsaved(&mut self, context: &Context<'_>) -> Option<Document> {
+        if !std::mem::take(&mut self.members.has_unsaved) {
             return None;
         }
-        let own = self.attributes.entries(|node| self.is_own_node(node)).into_iter();
+        let own = self.table.entries(|node| context.is_own_node(node)).into_iter();
         let own = own.filter(|entry| entry.value.is_some() && !NOT_SAVED.contains(&entry.name.as_str()));
-        Some(Output::SaveAttributes(Some(message::sync(own))))
+        Some(message::sync(own))
     }
 
-    pub(crate) fn attribute_members(&mut self, members: &Members) {
-        let earlier = std::mem::replace(&mut self.attribute_members.nodes, members.nodes.clone());
-        self.attribute_members.is_restored &= earlier.is_empty();
-        self.attributes.begin_round();
-        let peers = self.controller.peers().filter(|peer| !peer.name.is_empty());
+    pub fn handle_members(&mut self, context: &Context<'_>, members: &Members) {
+        let earlier = std::mem::replace(&mut self.members.nodes, members.nodes.clone());
+        self.members.is_restored &= earlier.is_empty();
+        self.table.begin_round();
+        let peers = context.controller.peers().filter(|peer| !peer.name.is_empty());
         let peers: Vec<(NodeId, String)> = peers.map(|peer| (peer.id, peer.name.clone())).collect();
         let mut joined = Vec::new();
         for (id, name) in peers {
             if members.nodes.contains(&id) {
-                self.attribute_members.awaited.remove(&id);
-                joined.extend((!earlier.contains(&id)).then_some(name));
+                self.members.awaited.remove(&id);
+                if !earlier.contains(&id) {
+                    joined.push(name);
+                }
                 continue;
             }
-            self.attribute_members.foreign_writer.take_if(|writer| *writer == name);
+            self.members.foreign_writer.take_if(|writer| *writer == name);
             if members.dead.contains(&id) && !members.hosts_up.contains(&id) {
-                self.attribute_members.awaited.remove(&id);
-                self.drop_attributes(&name);
+                self.members.awaited.remove(&id);
+                self.drop_node(context, &name);
             } else {
-                self.attribute_members.awaited.insert(id);
+                self.members.awaited.insert(id);
             }
         }
-        self.drop_attributes_of_absent();
-        self.send_table(&joined);
+        self.drop_absent(context);
+        self.send_table(context, &joined);
     }
 
     /// Drops the values of absent nodes that the controller no longer waits for.
-    pub(crate) fn drop_attributes_of_absent(&mut self) {
-        let awaited = &mut self.attribute_members.awaited;
+    pub fn drop_absent(&mut self, context: &Context<'_>) {
+        let awaited = &mut self.members.awaited;
         // A peer still counts as running if the controller has not yet seen it leave.
-        let given_up = self.controller.peers().filter(|peer| !peer.is_running() && !peer.is_restarting());
+        let given_up = context.controller.peers().filter(|peer| !peer.is_running() && !peer.is_restarting());
         let names: Vec<String> =
             given_up.filter(|peer| awaited.remove(&peer.id)).map(|peer| peer.name.clone()).collect();
-        names.iter().for_each(|name| self.drop_attributes(name));
+        for name in &names {
+            self.drop_node(context, name);
+        }
     }
 
-    fn drop_attributes(&mut self, node: &str) {
-        if self.attributes.entries(|name| name.eq_ignore_ascii_case(node)).is_empty() {
+    fn drop_node(&mut self, context: &Context<'_>, node: &str) {
+        if self.table.entries(|name| name.eq_ignore_ascii_case(node)).is_empty() {
             return;
         }
-        self.log.notice(DAEMON, &format!("Removing all {node} attributes for peer loss"));
-        self.attributes.remove_node(node);
-        if self.controller.is_dc() {
-            self.erase_attributes(node);
+        self.effects.push_back(Effect::Log(format!("Removing all {node} attributes for peer loss")));
+        self.table.remove_node(node);
+        if context.controller.is_dc() {
+            self.effects.push_back(Effect::Erase(node.into()));
         }
-    }
-
-    fn erase_attributes(&mut self, node: &str) {
-        let xpath = format!("//node_state[@uname='{node}']/transient_attributes");
-        self.write_cib(CibOperation::Delete, &xpath, options::XPATH | options::QUORUM_OVERRIDE, None);
     }
 
     /// Sends our own values and those that we kept for the nodes that have `joined`; the DC sends all.
-    fn send_table(&mut self, joined: &[String]) {
+    fn send_table(&mut self, context: &Context<'_>, joined: &[String]) {
         let is_sent = |node: &str| {
-            self.controller.is_dc()
-                || self.is_own_node(node)
-                || self.remotes.is_connected(node)
+            context.controller.is_dc()
+                || context.is_own_node(node)
+                || context.remotes.is_connected(node)
                 || joined.iter().any(|name| name == node)
         };
-        let mut table = message::sync(self.attributes.entries(is_sent));
-        let kind = if self.attribute_members.is_restored { SAVED } else { COMPLETE };
+        let mut table = message::sync(self.table.entries(is_sent));
+        let kind = if self.members.is_restored { SAVED } else { COMPLETE };
         table.set_attr(table.root(), OWN_VALUES, kind);
-        self.send_to_attrd(&table);
+        self.broadcast(&table);
     }
 
-    pub(super) fn receive_table(&mut self, from: &str, table: Element<'_>) {
-        if self.is_own_node(from) {
+    pub(super) fn receive_table(&mut self, context: &Context<'_>, from: &str, table: Element<'_>) {
+        if context.is_own_node(from) {
             return;
         }
-        let mut entries = self.peer_updates(table);
+        let mut entries = self.peer_updates(context, table);
         let kind = table.attr(OWN_VALUES);
         if kind == Some(COMPLETE) {
             let listed = entries.iter().filter(|entry| entry.node == from);
             let listed: BTreeSet<&str> = listed.map(|entry| entry.name.as_str()).collect();
-            let mut stale = self.attributes.entries(|node| node == from);
+            let mut stale = self.table.entries(|node| node == from);
             stale.retain(|entry| !listed.contains(entry.name.as_str()));
             entries.extend(stale.into_iter().map(|entry| Update { value: None, ..entry }));
         }
         let mut corrections = Vec::new();
         for entry in entries {
             if entry.node == from {
-                self.apply_attribute(
+                self.apply(
+                    context,
                     from,
                     &entry,
                     if kind == Some(SAVED) { Source::Saved } else { Source::Owner },
                 );
-            } else if !self.is_own_node(&entry.node) || self.attribute_members.is_restored {
-                self.apply_attribute(from, &entry, Source::Peer);
-            } else if !self.attributes.agrees_with(&entry) {
+            } else if !context.is_own_node(&entry.node) || self.members.is_restored {
+                self.apply(context, from, &entry, Source::Peer);
+            } else if !self.table.agrees_with(&entry) {
                 // A node is authoritative for its own values.
-                let value = self.attributes.value(&entry.name, &entry.node).map(str::to_string);
+                let value = self.table.value(&entry.name, &entry.node).map(str::to_string);
                 corrections.push(Update { value, ..entry });
             }
         }
         if !corrections.is_empty() {
-            self.send_to_attrd(&message::sync(corrections));
+            self.broadcast(&message::sync(corrections));
         }
     }
 
     /// Pacemaker's attribute managers elect a writer, and write nothing until every member has voted or two minutes have
     /// passed. We always concede, because a Pacemaker DC needs a writer.
-    pub(super) fn follow_election(&mut self, from: &str, message: Element<'_>) {
+    pub(super) fn follow_election(&mut self, context: &Context<'_>, from: &str, message: Element<'_>) {
         if message.attr("attr_writer") == Some(ELECTION_WON) {
-            self.attribute_members.foreign_writer = Some(from.to_string());
+            self.members.foreign_writer = Some(from.to_string());
         }
         if message.attr("crm_task") != Some("vote") {
             return;
         }
         let route = Route { task: "no-vote", to: "attrd", from: "attrd", host: Some(from) };
-        let mut answer = Messages::new().request("send_no_vote", route, self.now.wall_s, None);
+        let mut answer = Messages::new().request("send_no_vote", route, context.now.wall_s, None);
         for name in ["election-owner", "election-id"] {
             answer.set_attr(answer.root(), name, message.attr(name).unwrap_or(""));
         }
-        self.send(Group::Attributes, Some(from), answer.to_text());
+        self.effects.push_back(Effect::Send { to: Some(from.into()), text: answer.to_text() });
     }
 }

@@ -1,140 +1,48 @@
 //! Transient node attributes: updates between the nodes, and writes to the CIB.
 //!
-//! `clients` serves local programs; `members` handles nodes that join, leave or restart.
+//! `clients` serves local programs; `members` handles nodes that join, leave or restart; `wiring` connects
+//! [`Attrd`] to the rest of the daemon.
 
 mod clients;
 mod members;
+mod wiring;
+
+use std::collections::VecDeque;
 
 use attributes::message::{self, Entry};
 use attributes::status::Status;
-use attributes::{Definition, SetType, Source, Update};
+use attributes::{Attributes, Change, Definition, SetType, Source, Update};
 use base::NodeId;
-use cib::{Operation as CibOperation, options};
+use controller::Controller;
 use controller::alerts::Event;
-pub(crate) use members::Membership;
+use members::Membership;
 use xml::{Document, Element};
 
-use crate::core::Pacemaker;
-use crate::output::Group;
+use crate::core::Now;
+use crate::remote_nodes::Remotes;
 
-const DAEMON: &str = "pacemaker-attrd";
 /// Sender of the requests that the controller makes.
 const CONTROLLER: &str = "pacemaker-controld";
 /// Marks an empty table that asks all nodes to end their write delays. Pacemaker ignores it.
 const REFRESH: &str = "relevo_refresh";
 
-impl Pacemaker {
-    /// Sets an attribute on behalf of the controller; `None` deletes it.
-    pub(crate) fn send_attribute(&mut self, node: &str, name: &str, value: Option<&str>) {
-        self.send_defined_attribute(node, name, value, Definition::default());
+/// What the attribute manager reads of the rest of the daemon.
+pub(crate) struct Context<'a> {
+    now: Now,
+    /// This node's name.
+    name: &'a str,
+    controller: &'a Controller,
+    cib: &'a Document,
+    remotes: &'a Remotes,
+}
+
+impl Context<'_> {
+    fn is_own_node(&self, node: &str) -> bool {
+        node.eq_ignore_ascii_case(self.name)
     }
 
-    fn send_defined_attribute(
-        &mut self,
-        node: &str,
-        name: &str,
-        value: Option<&str>,
-        definition: Definition,
-    ) {
-        let value = value.map(|value| self.attributes.expand(name, node, value));
-        let update = Update { name: name.into(), value, node: node.into(), definition, ..Update::default() };
-        self.send_to_attrd(&message::updates(&[self.identify(update)]));
-    }
-
-    pub(crate) fn send_clear_failures(
-        &mut self,
-        resource: Option<&str>,
-        node: Option<&str>,
-        operation: Option<&(String, u64)>,
-    ) {
-        let mut message = message::new("create_attrd_op", "clear-failure");
-        let root = message.root();
-        let interval = operation.map(|(_, interval)| format!("{interval}ms"));
-        for (key, text) in [
-            ("src", Some(CONTROLLER)),
-            ("attr_resource", resource),
-            ("attr_host", node),
-            (message::IS_REMOTE, node.filter(|node| self.is_remote_node(node)).map(|_| "1")),
-            ("attr_clear_operation", operation.map(|(name, _)| name.as_str())),
-            ("attr_clear_interval", interval.as_deref()),
-        ] {
-            if let Some(text) = text {
-                message.set_attr(root, key, text);
-            }
-        }
-        self.send_to_attrd(&message);
-    }
-
-    /// Makes all nodes forget the attributes of a remote node.
-    pub(crate) fn purge_attributes(&mut self, node: &str) {
-        let mut message = message::new("create_attrd_op", "peer-remove");
-        for (key, text) in [("src", CONTROLLER), ("attr_host", node), (message::IS_REMOTE, "1")] {
-            message.set_attr(message.root(), key, text);
-        }
-        self.send_to_attrd(&message);
-    }
-
-    fn send_to_attrd(&mut self, message: &Document) {
-        self.send(Group::Attributes, None, message.to_text());
-    }
-
-    /// Merges the writer's pending values into the CIB.
-    pub(crate) fn write_attributes(&mut self, status: &Status) {
-        let bits = options::CAN_CREATE | options::MIXED_UPDATE | options::QUORUM_OVERRIDE;
-        self.write_cib(CibOperation::Modify, "status", bits, Some(status.document()));
-    }
-
-    pub(crate) fn attributes_timeout(&mut self) {
-        self.attributes.handle_timeout(self.now.ms);
-        self.alert_attributes();
-    }
-
-    /// Handles an attribute group message. All nodes receive the same messages in the same order.
-    pub(crate) fn attribute_message(&mut self, from: &str, message: &Document) {
-        let root = message.root_element();
-        self.follow_election(from, root);
-        match root.attr("task").unwrap_or("") {
-            "peer-remove" => {
-                if let Some(node) = self.node_to_remove(root) {
-                    self.attributes.remove_node(&node);
-                }
-            }
-            "clear-failure" => {
-                self.forget_last_failure(root);
-                for update in self.cleared_failures(root) {
-                    self.apply_attribute(from, &update, Source::Update);
-                }
-            }
-            message::SYNC if root.attr(REFRESH).is_some() => {
-                self.attributes.end_delays();
-                // Pacemaker's writer does not react to the message, so the sender does the writing.
-                if from == self.identity.name {
-                    self.attributes.write_all();
-                }
-            }
-            message::SYNC => self.receive_table(from, root),
-            _ => {
-                for update in self.peer_updates(root) {
-                    self.apply_attribute(from, &update, Source::Update);
-                }
-            }
-        }
-        self.alert_attributes();
-    }
-
-    /// The updates in a node's message. One without a node is for every node that has the attribute.
-    fn peer_updates(&self, message: Element<'_>) -> Vec<Update> {
-        let mut updates = Vec::new();
-        for entry in Entry::all(message) {
-            let Some(name) = entry.name() else { continue };
-            match entry.node() {
-                Some(node) => updates.push(self.identify(entry.update(name, node))),
-                None => {
-                    updates.extend(self.attributes.entries_of(name).map(|old| entry.update(name, &old.node)))
-                }
-            }
-        }
-        updates
+    fn is_remote_node(&self, node: &str) -> bool {
+        self.remotes.is_remote_node(self.controller, self.cib, node)
     }
 
     /// Fills in the node's id, and its name as the cluster spells it.
@@ -149,47 +57,207 @@ impl Pacemaker {
         update
     }
 
-    fn apply_attribute(&mut self, from: &str, update: &Update, source: Source) {
-        let Some(change) = self.attributes.apply(self.now.ms, update, source) else { return };
-        if self.is_own_node(&change.node) {
-            self.attribute_members.note_own_change(&change.name);
-        }
-        let set = match self.attributes.definition(&change.name).map(|definition| definition.set_type) {
-            Some(SetType::Utilization) => " in utilization",
-            _ => "",
-        };
-        let delay = match self.attributes.delay_ms(&change.name) {
-            ms if ms == 0 || source != Source::Update => "no".to_string(),
-            ms if ms % 1_000 == 0 => format!("{}s", ms / 1_000),
-            ms => format!("{ms}ms"),
-        };
-        let [old, new] = [&change.old, &change.new].map(|value| value.as_deref().unwrap_or("(unset)"));
-        let (name, node) = (&change.name, &change.node);
-        let text =
-            format!("Setting {name}[{node}]{set}: {old} -> {new} | from {from} with {delay} write delay");
-        self.log.notice(DAEMON, &text);
-    }
-
-    fn is_own_node(&self, node: &str) -> bool {
-        node.eq_ignore_ascii_case(&self.identity.name)
-    }
-
-    /// The writer sends an alert for each value that it writes.
-    fn alert_attributes(&mut self) {
-        while let Some(change) = self.attributes.poll_published() {
-            if self.controller.is_dc() && !self.attribute_members.has_foreign_writer() {
-                let value = change.new.as_deref().unwrap_or("");
-                self.alert(&Event::attribute(&change.node, &change.node_id, &change.name, value));
-            }
-        }
-    }
-
     /// The node that a `peer-remove` message names, by name or by id.
     fn node_to_remove(&self, message: Element<'_>) -> Option<String> {
         let id = message.attr("attr_host_id").and_then(|id| id.parse::<NodeId>().ok());
         let by_id =
             || self.controller.peers().find(|peer| Some(peer.id) == id).map(|peer| peer.name.as_str());
         message.attr("attr_host").or_else(by_id).map(str::to_string)
+    }
+}
+
+/// What the attribute manager asks of the rest of the daemon.
+#[derive(Debug)]
+enum Effect {
+    Send {
+        to: Option<String>,
+        text: String,
+    },
+    /// Delete this node's transient attributes from the CIB.
+    Erase(String),
+    /// Delete the history entry of a failure whose count was cleared.
+    ForgetFailure {
+        node: String,
+        resource: String,
+    },
+    Alert(Event),
+    Log(String),
+}
+
+/// The attribute manager.
+#[derive(Debug, Default)]
+pub(crate) struct Attrd {
+    table: Attributes,
+    members: Membership,
+    effects: VecDeque<Effect>,
+}
+
+impl Attrd {
+    pub fn poll_timeout(&self) -> Option<u64> {
+        self.table.poll_timeout()
+    }
+
+    /// The values to write to the CIB, if this node is the writer.
+    pub fn poll_write(&mut self) -> Option<Status> {
+        self.table.poll_write()
+    }
+
+    pub fn set_writer(&mut self, is_writer: bool) {
+        self.table.set_writer(is_writer);
+    }
+
+    /// The CIB has lost values.
+    pub fn write_again(&mut self) {
+        self.table.write_again();
+    }
+
+    /// Whether this node's values come from before a crash.
+    pub fn is_restored(&self) -> bool {
+        self.members.is_restored()
+    }
+
+    /// Whether a node has an attribute, or has had it.
+    pub fn has_entry(&self, node: &str, name: &str) -> bool {
+        self.table.entries_of(name).any(|entry| entry.node == node)
+    }
+
+    /// Sets an attribute on behalf of the controller; `None` deletes it.
+    pub fn set(&mut self, context: &Context<'_>, node: &str, name: &str, value: Option<&str>) {
+        self.set_defined(context, node, name, value, Definition::default());
+    }
+
+    fn set_defined(
+        &mut self,
+        context: &Context<'_>,
+        node: &str,
+        name: &str,
+        value: Option<&str>,
+        definition: Definition,
+    ) {
+        let value = value.map(|value| self.table.expand(name, node, value));
+        let update = Update { name: name.into(), value, node: node.into(), definition, ..Update::default() };
+        self.broadcast(&message::updates(&[context.identify(update)]));
+    }
+
+    pub fn clear_failures(
+        &mut self,
+        context: &Context<'_>,
+        resource: Option<&str>,
+        node: Option<&str>,
+        operation: Option<&(String, u64)>,
+    ) {
+        let mut message = message::new("create_attrd_op", "clear-failure");
+        let root = message.root();
+        let interval = operation.map(|(_, interval)| format!("{interval}ms"));
+        for (key, text) in [
+            ("src", Some(CONTROLLER)),
+            ("attr_resource", resource),
+            ("attr_host", node),
+            (message::IS_REMOTE, node.filter(|node| context.is_remote_node(node)).map(|_| "1")),
+            ("attr_clear_operation", operation.map(|(name, _)| name.as_str())),
+            ("attr_clear_interval", interval.as_deref()),
+        ] {
+            if let Some(text) = text {
+                message.set_attr(root, key, text);
+            }
+        }
+        self.broadcast(&message);
+    }
+
+    /// Makes all nodes forget the attributes of a remote node.
+    pub fn purge(&mut self, node: &str) {
+        let mut message = message::new("create_attrd_op", "peer-remove");
+        for (key, text) in [("src", CONTROLLER), ("attr_host", node), (message::IS_REMOTE, "1")] {
+            message.set_attr(message.root(), key, text);
+        }
+        self.broadcast(&message);
+    }
+
+    fn broadcast(&mut self, message: &Document) {
+        self.effects.push_back(Effect::Send { to: None, text: message.to_text() });
+    }
+
+    pub fn handle_timeout(&mut self, context: &Context<'_>) {
+        self.table.handle_timeout(context.now.ms);
+        self.alert_published(context);
+    }
+
+    /// Handles an attribute group message. All nodes receive the same messages in the same order.
+    pub fn handle_message(&mut self, context: &Context<'_>, from: &str, message: &Document) {
+        let root = message.root_element();
+        self.follow_election(context, from, root);
+        match root.attr("task").unwrap_or("") {
+            "peer-remove" => {
+                if let Some(node) = context.node_to_remove(root) {
+                    self.table.remove_node(&node);
+                }
+            }
+            "clear-failure" => {
+                self.forget_last_failure(root);
+                for update in self.cleared_failures(root) {
+                    self.apply(context, from, &update, Source::Update);
+                }
+            }
+            message::SYNC if root.attr(REFRESH).is_some() => {
+                self.table.end_delays();
+                // Pacemaker's writer does not react to the message, so the sender does the writing.
+                if from == context.name {
+                    self.table.write_all();
+                }
+            }
+            message::SYNC => self.receive_table(context, from, root),
+            _ => {
+                for update in self.peer_updates(context, root) {
+                    self.apply(context, from, &update, Source::Update);
+                }
+            }
+        }
+        self.alert_published(context);
+    }
+
+    /// The updates in a node's message. One without a node is for every node that has the attribute.
+    fn peer_updates(&self, context: &Context<'_>, message: Element<'_>) -> Vec<Update> {
+        let mut updates = Vec::new();
+        for entry in Entry::all(message) {
+            let Some(name) = entry.name() else { continue };
+            match entry.node() {
+                Some(node) => updates.push(context.identify(entry.update(name, node))),
+                None => updates.extend(self.table.entries_of(name).map(|old| entry.update(name, &old.node))),
+            }
+        }
+        updates
+    }
+
+    fn apply(&mut self, context: &Context<'_>, from: &str, update: &Update, source: Source) {
+        let Some(change) = self.table.apply(context.now.ms, update, source) else { return };
+        if context.is_own_node(&change.node) {
+            self.members.note_own_change(&change.name);
+        }
+        let set = match self.table.definition(&change.name).map(|definition| definition.set_type) {
+            Some(SetType::Utilization) => " in utilization",
+            _ => "",
+        };
+        let delay = match self.table.delay_ms(&change.name) {
+            ms if ms == 0 || source != Source::Update => "no".to_string(),
+            ms if ms % 1_000 == 0 => format!("{}s", ms / 1_000),
+            ms => format!("{ms}ms"),
+        };
+        let [old, new] = [&change.old, &change.new].map(|value| value.as_deref().unwrap_or("(unset)"));
+        let Change { name, node, .. } = &change;
+        let text =
+            format!("Setting {name}[{node}]{set}: {old} -> {new} | from {from} with {delay} write delay");
+        self.effects.push_back(Effect::Log(text));
+    }
+
+    /// The writer sends an alert for each value that it writes.
+    fn alert_published(&mut self, context: &Context<'_>) {
+        while let Some(change) = self.table.poll_published() {
+            if context.controller.is_dc() && !self.members.has_foreign_writer() {
+                let value = change.new.as_deref().unwrap_or("");
+                let event = Event::attribute(&change.node, &change.node_id, &change.name, value);
+                self.effects.push_back(Effect::Alert(event));
+            }
+        }
     }
 
     /// Handles the scheduler's request to clear a failure on this node or a remote one. The history entry must be deleted too, or the
@@ -199,15 +267,7 @@ impl Pacemaker {
         let Some((node, resource)) = target.filter(|_| message.attr("src") == Some(CONTROLLER)) else {
             return;
         };
-        let key = format!("{resource}_last_failure_0");
-        if node == self.identity.name {
-            if self.local.history.entry(resource, &key).is_some() {
-                self.remove_entry(None, resource, &key);
-            }
-        } else if self.remotes.is_connected(node) || self.controller.is_dc() && self.is_remote_node(node) {
-            // The DC acts for a remote node that is connected nowhere.
-            self.remove_entry(Some(node), resource, &key);
-        }
+        self.effects.push_back(Effect::ForgetFailure { node: node.into(), resource: resource.into() });
     }
 
     /// The deletions that a `clear-failure` message stands for.
@@ -215,9 +275,9 @@ impl Pacemaker {
         let interval =
             message.attr("attr_clear_interval").and_then(base::configured_interval_ms).unwrap_or(0);
         let operation = message.attr("attr_clear_operation").map(|name| (name, interval));
-        let names = self.attributes.failure_names(message.attr("attr_resource"), operation);
+        let names = self.table.failure_names(message.attr("attr_resource"), operation);
         let only = message.attr("attr_host");
-        let entries = names.iter().flat_map(|name| self.attributes.entries_of(name));
+        let entries = names.iter().flat_map(|name| self.table.entries_of(name));
         entries
             .filter(|entry| {
                 entry.value.is_some() && only.is_none_or(|only| only.eq_ignore_ascii_case(&entry.node))

@@ -94,6 +94,12 @@ pub(crate) struct Remotes {
 }
 
 impl Remotes {
+    /// A cluster node of the same name takes precedence.
+    pub fn is_remote_node(&self, controller: &controller::Controller, cib: &Document, node: &str) -> bool {
+        !controller.peers().any(|peer| peer.name.eq_ignore_ascii_case(node))
+            && (self.get(node).is_some() || controller::remote_nodes::is_remote_node(cib, node))
+    }
+
     pub fn poll_timeout(&self) -> Option<u64> {
         self.deadlines.first().map(|(at_ms, _)| *at_ms)
     }
@@ -162,8 +168,7 @@ impl Pacemaker {
     }
 
     pub(crate) fn is_remote_node(&self, node: &str) -> bool {
-        !self.controller.peers().any(|peer| peer.name.eq_ignore_ascii_case(node))
-            && (self.remotes.get(node).is_some() || controller::remote_nodes::is_remote_node(&self.cib, node))
+        self.remotes.is_remote_node(&self.controller, &self.cib, node)
     }
 
     /// Begins an action of a resource `ocf:pacemaker:remote`.
