@@ -229,6 +229,18 @@ fn an_agent_that_could_not_be_recorded_ends_with_the_controller() {
 }
 
 #[test]
+fn tickets_and_node_states_survive_a_crash_of_the_last_controller() {
+    let Some(c) = cluster_with_agent("last", 2) else { return };
+    c.ok("nodo1", "pcs property set dc-deadtime=1s && crm_ticket -t site --grant --force");
+    c.ok("nodo2", "pcs cluster stop --force");
+    c.until("nodo2 has left", |c| c.run("nodo1", "cibadmin -Q").1.contains("in_ccm=\"false\""));
+
+    c.crash("nodo1", "pacemaker-controld");
+    assert_eq!(c.ok("nodo1", "crm_ticket -t site -G granted").trim(), "true");
+    c.ok("nodo1", "cibadmin -Q --xpath \"//node_state[@id='2'][@expected='down']\"");
+}
+
+#[test]
 fn without_fencing_such_a_node_is_probed_before_anything_else() {
     let Some(c) = cluster_with_agent("probed", 2) else { return };
     c.promote_database();

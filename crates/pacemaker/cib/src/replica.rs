@@ -222,6 +222,17 @@ impl Replica {
         self.transfers.handle_members(self.terms.members());
     }
 
+    /// Fills the empty status section of a copy from the disk. No message is sent, so this node must be the only member.
+    pub fn restore_status(&mut self, saved: &Document) {
+        let root = self.cib.root();
+        let Some(status) = self.cib.child(root, "status") else { return };
+        for part in saved.root_element().children() {
+            self.cib.import(status, saved, part.id());
+        }
+        // The copy of a node that starts now has no status, and must not win.
+        self.cib.set_attr(root, "num_updates", "1");
+    }
+
     /// Handles a group message.
     pub fn deliver(
         &mut self,

@@ -16,6 +16,12 @@ use crate::results;
 const LOG_NAME: &str = "pacemaker-based";
 
 impl Pacemaker {
+    pub(crate) fn cib_members(&mut self, members: &[NodeId]) {
+        self.cib.handle_members(members);
+        self.restore_status(members);
+        self.save_status();
+    }
+
     /// A message of the CIB's process group.
     pub(crate) fn cib_message(&mut self, node: NodeId, from: &str, message: Document) {
         let written = self.written_now();
@@ -50,6 +56,9 @@ impl Pacemaker {
     }
 
     fn cib_changed(&mut self, message: &Document, before: &Before, is_replaced: bool) {
+        // This precedes the reply, so a crash cannot bring back a ticket whose revocation was acknowledged.
+        self.save_status();
+
         let mut patch = None;
         if self.clients.has_listeners() {
             patch = before.patch_to(&self.cib);

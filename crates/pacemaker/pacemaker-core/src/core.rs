@@ -332,7 +332,7 @@ impl Pacemaker {
                 }
             }
             Group::Attributes => self.with_attrd(|attrd, context| attrd.handle_members(context, members)),
-            Group::Cib => self.cib.handle_members(&members.nodes),
+            Group::Cib => self.cib_members(&members.nodes),
             Group::Fencer => self.fencer_members(&members.nodes),
             Group::Manager => {}
         }

@@ -16,11 +16,15 @@ use crate::output::{Group, Members};
 use crate::recording::format::{KeptOnDisk, text};
 use crate::remote_nodes::LinkEvent;
 use crate::restart::Restored;
+use crate::saved_status::SavedStatus;
 
 /// An input event.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Input {
+    /// Comes before [`Input::SavedAttributes`] if the previous daemon on this node was the last one:
+    /// [`Output::SaveStatus`](crate::Output::SaveStatus).
+    SavedStatus(SavedStatus),
     /// Comes before [`Input::Start`] if the previous daemon on this node crashed:
     /// [`Output::SaveAttributes`](crate::Output::SaveAttributes).
     SavedAttributes(#[serde(with = "text")] Document),
@@ -155,6 +159,7 @@ impl Pacemaker {
     /// Handles an input. Its effects are returned by [`Pacemaker::poll_output`].
     pub fn handle(&mut self, now: Now, input: Input) {
         match input {
+            Input::SavedStatus(saved) => self.inherit_status(now, saved),
             Input::SavedAttributes(saved) => self.restore_attributes(now, &saved),
             Input::Restored(restored) => self.restore(now, restored),
             Input::Start => self.handle_start(now),

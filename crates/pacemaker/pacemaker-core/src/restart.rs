@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use base::{OpStatus, Task};
+use base::{NodeId, OpStatus, Task};
 use cib_model::status::Record;
 use controller::Env;
 use controller::history::status_of;
@@ -19,6 +19,7 @@ use crate::attrd::Attrd;
 use crate::core::{Now, Pacemaker, env};
 use crate::output::Output;
 use crate::recording::format::text;
+use crate::saved_status::{SavedStatus, StatusKeeper};
 
 const DAEMON: &str = "pacemaker-execd";
 /// A driver uses saved state for this long after a daemon last ran, in ms. That covers a hang and the restart after it. Later,
@@ -49,6 +50,7 @@ pub struct Restored {
 /// The part of the daemon's state that concerns restarts.
 #[derive(Debug, Default)]
 pub(crate) struct Restart {
+    status: StatusKeeper,
     /// By resource, the call that is changing it.
     changing: BTreeMap<String, i32>,
     /// Results that wait for a DC. One that first appears in the history of a joining node would not raise a fail count.
@@ -151,6 +153,28 @@ impl SavedResource {
 }
 
 impl Pacemaker {
+    pub(crate) fn inherit_status(&mut self, now: Now, saved: SavedStatus) {
+        self.begin(now);
+        if !self.restart.status.inherit(saved, now.wall_s) {
+            let text = "Discarding the saved tickets and node states: another node may have run meanwhile";
+            self.log.warning("pacemaker-based", text);
+            self.outputs.push_back(Output::SaveStatus(None));
+        }
+    }
+
+    pub(crate) fn restore_status(&mut self, members: &[NodeId]) {
+        if let Some(status) = self.restart.status.take_inherited(members) {
+            self.log.notice("pacemaker-based", "Restoring the tickets and node states after a crash");
+            self.cib.restore_status(&status);
+        }
+    }
+
+    pub(crate) fn save_status(&mut self) {
+        if !self.has_left() {
+            self.outputs.extend(self.restart.status.follow(&self.cib, &self.identity.name));
+        }
+    }
+
     pub(crate) fn restore_attributes(&mut self, now: Now, saved: &Document) {
         self.begin(now);
         self.with_attrd(|attrd, context| attrd.restore(context, saved));
@@ -274,6 +298,7 @@ impl Pacemaker {
     pub(crate) fn discard_saved_state(&mut self) {
         self.restart.has_left = true;
         self.outputs.push_back(Output::SaveAttributes(None));
+        self.outputs.push_back(Output::SaveStatus(None));
         let resources: Vec<String> = self.local.history.resources().map(str::to_string).collect();
         for resource in resources {
             self.save_resource(resource);

@@ -13,7 +13,7 @@ use controller::Age;
 use corosync_client::{Cfg, CfgEvent, Quorum, QuorumEvent};
 use event_log::{Entry, Event};
 use pacemaker_core::recording::Origin;
-use pacemaker_core::{Group, Identity, Input, Level, Now, Output, Pacemaker, Request, Restored};
+use pacemaker_core::{Group, Identity, Input, Level, Now, Output, Pacemaker, Request, Restored, SavedStatus};
 use remote_transport::Links;
 use runner::{Ended, Runner, own_agents};
 use sys::background::{JobEnd, Jobs};
@@ -90,6 +90,8 @@ pub struct Daemon {
     pub(crate) heartbeat: Rc<Heartbeat>,
     pub(crate) saved: SavedState,
     pub(crate) quorum: Quorum,
+    /// A ring that goes into the heartbeat when the group events that came with it have been handled too.
+    new_ring: Option<u64>,
     /// Corosync asks through this connection before it honours a shutdown request.
     pub(crate) cfg: Cfg,
     pub(crate) bus: Vec<Member>,
@@ -225,6 +227,7 @@ impl Daemon {
             heartbeat,
             saved,
             quorum,
+            new_ring: None,
             cfg,
             bus,
             endpoints,
@@ -277,8 +280,13 @@ impl Daemon {
 
     /// Gives the core what an earlier daemon has left. Returns the results of the agents that have exited since.
     fn restore(&mut self, is_recent: bool) -> Vec<Ended> {
-        let Inherited { attributes, resources } = self.saved.inherit(is_recent);
+        let Inherited { attributes, status, resources } = self.saved.inherit(is_recent);
         let adopted = self.runner.adopt(&self.poller, &self.saved.agents(), attributes.is_some());
+        if let Some(status) = status {
+            let unchanged_ring = self.heartbeat.ring().and_then(crate::node::members_of_ring);
+            let absent_ms = self.heartbeat.absent_ms();
+            self.handle_input(Input::SavedStatus(SavedStatus { status, absent_ms, unchanged_ring }));
+        }
         if let Some(saved) = attributes {
             self.handle_input(Input::SavedAttributes(saved));
         }
@@ -313,6 +321,9 @@ impl Daemon {
             }
             if self.pacemaker.has_recorded_all_results() {
                 self.runner.discard_records();
+            }
+            if let Some(ring) = self.new_ring.take() {
+                self.heartbeat.set_ring(ring);
             }
             self.saved.retry(sys::clock::monotonic_ms());
             self.review_saved_state();
@@ -480,10 +491,8 @@ impl Daemon {
     fn quorum_events(&mut self) {
         loop {
             match self.quorum.poll_event() {
-                Ok(Some(
-                    QuorumEvent::State { quorate, members, .. }
-                    | QuorumEvent::Quorum { quorate, members, .. },
-                )) => {
+                Ok(Some(QuorumEvent::State { quorate, members, ring_sequence })) => {
+                    self.new_ring = Some(ring_sequence);
                     self.note_members(&members);
                     let is_alone = members.len() == 1;
                     self.handle_input(Input::Membership { members, quorate });
@@ -492,7 +501,8 @@ impl Daemon {
                     }
                     self.pump();
                 }
-                Ok(Some(QuorumEvent::Nodes { .. })) => {}
+                // Only a connection of model 1 gets these.
+                Ok(Some(QuorumEvent::Quorum { .. } | QuorumEvent::Nodes { .. })) => {}
                 Ok(None) => return,
                 Err(error) => return self.lost_corosync(&error),
             }

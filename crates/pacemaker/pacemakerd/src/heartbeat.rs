@@ -37,6 +37,8 @@ pub struct Beat {
     pub serving: Option<Serving>,
     /// When this daemon or an earlier one last managed the resources; `None` while the saved state is incomplete.
     served_ms: Option<u64>,
+    /// The sequence number of the last ring whose events were handled.
+    ring: Option<u64>,
     /// The daemon is exiting deliberately with this status.
     pub exit: Option<i32>,
 }
@@ -78,10 +80,14 @@ impl Heartbeat {
     /// # Errors
     /// If another daemon runs, or the file cannot be written.
     pub fn start(path: &Path) -> io::Result<Heartbeat> {
-        let served_ms = Beat::read(path).and_then(|earlier| earlier.served_ms);
+        let earlier = Beat::read(path);
+        let served_ms = earlier.and_then(|earlier| earlier.served_ms);
+        let ring = earlier.and_then(|earlier| earlier.ring);
+
         let file = lock(path)?;
         let process = Process::of(std::process::id().cast_signed()).ok_or(io::ErrorKind::NotFound)?;
-        let last = Beat { process, at_ms: sys::clock::monotonic_ms(), serving: None, served_ms, exit: None };
+        let last =
+            Beat { process, at_ms: sys::clock::monotonic_ms(), serving: None, served_ms, ring, exit: None };
         let heartbeat = Heartbeat { file, last: Cell::new(last), is_state_complete: Cell::new(true) };
         heartbeat.write(last)?;
         Ok(heartbeat)
@@ -89,9 +95,21 @@ impl Heartbeat {
 
     /// Whether the state that an earlier daemon has saved can be trusted.
     pub fn was_serving_recently(&self) -> bool {
-        let age_ms =
-            self.last.get().served_ms.and_then(|at_ms| sys::clock::monotonic_ms().checked_sub(at_ms));
-        age_ms.is_some_and(|age_ms| age_ms <= SAVED_STATE_LIFETIME_MS)
+        self.absent_ms() <= SAVED_STATE_LIFETIME_MS
+    }
+
+    /// The time since a daemon last vouched for the saved state, in ms.
+    pub fn absent_ms(&self) -> u64 {
+        let served_ms = self.last.get().served_ms;
+        served_ms.and_then(|at_ms| sys::clock::monotonic_ms().checked_sub(at_ms)).unwrap_or(u64::MAX)
+    }
+
+    pub fn ring(&self) -> Option<u64> {
+        self.last.get().ring
+    }
+
+    pub fn set_ring(&self, ring: u64) {
+        self.overwrite(Beat { ring: Some(ring), ..self.last.get() });
     }
 
     pub fn is_state_complete(&self) -> bool {

@@ -2,12 +2,13 @@
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use base::NodeId;
-use corosync_client::{Cfg, Cmap, Error};
+use corosync_client::{Cfg, Cmap, Error, Quorum, QuorumEvent};
 use pacemaker_core::{Identity, Input};
 use sys::background::Lookup;
+use sys::poll::{Interest, wait_one};
 
 use crate::daemon::Daemon;
 
@@ -19,6 +20,8 @@ const MAX_LINKS: usize = 8;
 const MAX_NODES: usize = 384;
 /// How long after a change of the membership or of the node list that list is read again.
 const LEARN_AFTER_MS: u64 = 300;
+/// How long Corosync has to report its ring.
+const RING_WAIT: Duration = Duration::from_secs(2);
 
 /// Reads this node's identity from Corosync.
 ///
@@ -64,6 +67,17 @@ pub fn ring_since_ms(id: NodeId, now_ms: u64) -> Option<u64> {
     let formed = MODIFIED.current(file, |file| std::fs::metadata(file).ok()?.modified().ok())??;
     let age = SystemTime::now().duration_since(formed).ok()?;
     now_ms.checked_sub(u64::try_from(age.as_millis()).ok()?)
+}
+
+/// The number of Corosync's members, if its ring has this sequence number.
+pub fn members_of_ring(sequence: u64) -> Option<usize> {
+    let mut quorum = Quorum::open().ok()?;
+    quorum.track(true, false).ok()?;
+    wait_one(quorum.fd(), Interest::READ, Some(RING_WAIT)).ok()?;
+    match quorum.poll_event().ok()?? {
+        QuorumEvent::State { ring_sequence, members, .. } if ring_sequence == sequence => Some(members.len()),
+        _ => None,
+    }
 }
 
 /// The nodes' cluster communication addresses.

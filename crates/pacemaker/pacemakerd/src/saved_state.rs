@@ -17,6 +17,7 @@ use crate::{fence_race, start_params};
 
 pub const DIRECTORY: &str = "/run/relevo";
 const ATTRIBUTES: &str = "attributes.xml";
+const STATUS: &str = "status.xml";
 const FENCE_RACE: &str = "turns.xml";
 const RESOURCES: &str = "history";
 const STARTS: &str = "started";
@@ -28,6 +29,7 @@ const RETRY_MS: u64 = 1_000;
 pub struct Inherited {
     /// `None` unless the whole state can be trusted.
     pub attributes: Option<Document>,
+    pub status: Option<Document>,
     pub resources: Vec<SavedResource>,
 }
 
@@ -59,7 +61,7 @@ impl SavedState {
         fence_race::parse(&self.read(FENCE_RACE)?)
     }
 
-    /// Reads the history and the attributes. `is_trusted`: the heartbeat vouches for them.
+    /// Reads the history, the attributes and the status. `is_trusted`: the heartbeat vouches for them.
     pub fn inherit(&mut self, mut is_trusted: bool) -> Inherited {
         let mut resources = Vec::new();
         for file in fs::read_dir(self.directory.join(RESOURCES)).into_iter().flatten().flatten() {
@@ -75,11 +77,17 @@ impl SavedState {
             }
         }
 
-        if !is_trusted {
+        let attributes = self.read(ATTRIBUTES);
+        if !is_trusted || attributes.is_none() {
             self.save_attributes(None);
-            return Inherited { attributes: None, resources };
+            self.save_status(None);
+            return Inherited { attributes: None, status: None, resources };
         }
-        Inherited { attributes: self.read(ATTRIBUTES), resources }
+        Inherited { attributes, status: self.read(STATUS), resources }
+    }
+
+    pub fn save_status(&mut self, status: Option<&Document>) {
+        self.save(self.directory.join(STATUS), status.map(Document::to_text));
     }
 
     pub fn save_attributes(&mut self, attributes: Option<&Document>) {

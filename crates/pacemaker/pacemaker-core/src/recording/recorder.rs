@@ -81,8 +81,9 @@ impl Recorder {
     /// drained.
     pub fn output(&mut self, output: Option<&Output>) -> Option<String> {
         self.is_drained = output.is_none();
-        // Saved resources repeat what the other lines say.
-        let output = output.filter(|output| !matches!(output, Output::SaveResource { .. }))?;
+        // Saved resources and the saved status repeat what the other lines say.
+        let output =
+            output.filter(|output| !matches!(output, Output::SaveResource { .. } | Output::SaveStatus(_)))?;
         let text = text::of_output(output, &mut self.secrets);
         Some(line(&if matches!(output, Output::Log(_) | Output::Note(_)) {
             Line::Log(text)

@@ -262,7 +262,7 @@ impl<'a> Replay<'a> {
                     self.steps.push_back(Step::Log(text));
                     continue;
                 }
-                Output::SaveResource { .. } => continue,
+                Output::SaveResource { .. } | Output::SaveStatus(_) => continue,
                 Output::Schedule { id, cib, now_s } => {
                     self.asked.insert(id, (cib, now_s));
                 }

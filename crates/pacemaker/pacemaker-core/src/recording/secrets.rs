@@ -151,6 +151,7 @@ impl Secrets {
         match input {
             Input::Message { content, .. } => self.hide(content),
             Input::Decision { graph, .. } => self.hide(graph),
+            Input::SavedStatus(saved) => self.hide(&mut saved.status),
             Input::Restored(restored) => {
                 for agent in &mut restored.agents {
                     self.hide_parameters(&mut agent.operation.parameters);

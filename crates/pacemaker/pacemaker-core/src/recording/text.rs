@@ -114,6 +114,7 @@ fn pairs(parameters: &[(String, String)]) -> String {
 pub(crate) fn of_input(input: &Input) -> Option<String> {
     let text = match input {
         Input::Timeout | Input::Collected => return None,
+        Input::SavedStatus(_) => "the status was saved before a crash".into(),
         Input::SavedAttributes(_) => "attributes were saved before a crash".into(),
         Input::Restored(Restored { resources, agents }) => {
             format!("{} resources and {} agents are taken over", resources.len(), agents.len())
@@ -250,6 +251,8 @@ pub(crate) fn of_output(output: &Output, secrets: &mut Secrets) -> String {
             format!("remember that the other node was lost at {} ms", turns.since_ms)
         }
         Output::SaveResource { resource, .. } => format!("save the state of {resource}"),
+        Output::SaveStatus(Some(_)) => "save the status".into(),
+        Output::SaveStatus(None) => "discard the saved status".into(),
         Output::SaveAttributes(Some(_)) => "save this node's attributes".into(),
         Output::SaveAttributes(None) => "discard the saved attributes".into(),
         Output::SaveFenceRace(None) => "forget when the other node was lost".into(),

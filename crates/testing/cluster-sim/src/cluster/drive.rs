@@ -159,6 +159,7 @@ impl Cluster {
         self.note_tickets(id);
         if let Some(host) = self.hosts.get_mut(&id) {
             host.is_woken = false;
+            host.turn_ms = self.ring.now.0 / 1_000_000;
         }
         loop {
             let Some(host) = self.hosts.get_mut(&id) else { return };
@@ -250,6 +251,11 @@ impl Cluster {
                     Some(saved) => host.resources.insert(resource, saved),
                     None => host.resources.remove(&resource),
                 };
+            }
+            Output::SaveStatus(saved) => {
+                if let Some(host) = self.hosts.get_mut(&id) {
+                    host.status = saved;
+                }
             }
             Output::SaveAttributes(saved) => {
                 if let Some(host) = self.hosts.get_mut(&id) {

@@ -57,6 +57,9 @@ pub(crate) struct Host {
     /// The same for the resources, and when the daemon that saved them ended, in ms.
     pub resources: BTreeMap<String, SavedResource>,
     pub served_ms: u64,
+    /// The saved status, and when the daemon last handled its inputs.
+    pub status: Option<xml::Document>,
+    pub turn_ms: u64,
     /// The results of agents that no daemon has recorded yet.
     pub results: Vec<(InheritedAgent, Finish)>,
     pub disk: cib::State,
@@ -94,6 +97,8 @@ impl Host {
             attributes: None,
             resources: BTreeMap::new(),
             served_ms: 0,
+            status: None,
+            turn_ms: 0,
             results: Vec::new(),
             disk,
             unsaved: None,

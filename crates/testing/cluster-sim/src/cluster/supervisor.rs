@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use base::{NodeId, Task};
 use executor::{Finish, FinishStatus, InheritedAgent};
-use pacemaker_core::{Input, Restored, SAVED_STATE_LIFETIME_MS};
+use pacemaker_core::{Input, Restored, SAVED_STATE_LIFETIME_MS, SavedStatus};
 
 use super::configuration::name;
 use super::devices::AgentEnd;
@@ -38,6 +38,9 @@ impl Cluster {
             }
         }
         host.served_ms = now_ms;
+        if !host.is_hung && !host.is_woken {
+            host.turn_ms = now_ms;
+        }
         host.lose_pacemaker();
         self.close_links_of(id);
     }
@@ -51,12 +54,16 @@ impl Cluster {
         }
         if host.attributes.is_none() {
             host.results.clear();
+            host.status = None;
         }
         let running = host.orphans.iter().filter_map(|((_, call), agent)| record(*call, agent));
         let agents: Vec<_> = running.chain(host.results.iter().map(|(agent, _)| agent.clone())).collect();
         let resources: Vec<_> = host.resources.values().cloned().collect();
         let results = host.results.clone();
         if let Some(saved) = host.attributes.clone() {
+            if let Some(status) = self.saved_status(id) {
+                self.with(id, Input::SavedStatus(status));
+            }
             self.with(id, Input::SavedAttributes(saved));
         }
         if !resources.is_empty() || !agents.is_empty() {
@@ -65,6 +72,17 @@ impl Cluster {
         for (agent, finish) in results {
             self.with(id, Input::OperationEnd { call_id: agent.call_id, finish });
         }
+    }
+
+    fn saved_status(&self, id: NodeId) -> Option<SavedStatus> {
+        let host = self.hosts.get(&id)?;
+        let is_same_ring =
+            self.ring.ring_since.get(&id).is_some_and(|since| since.0 / 1_000_000 <= host.turn_ms);
+        Some(SavedStatus {
+            status: host.status.clone()?,
+            absent_ms: self.now_ms() - host.turn_ms,
+            unchanged_ring: is_same_ring.then_some(self.ring.nodes.get(&id)?.core.engine.members().len()),
+        })
     }
 
     /// Keeps the result of an agent until a daemon has recorded it.
