@@ -177,7 +177,8 @@ impl Pacemaker {
 
     pub(crate) fn restore_attributes(&mut self, now: Now, saved: &Document) {
         self.begin(now);
-        self.with_attrd(|attrd, context| attrd.restore(context, saved));
+        let was_alone = self.restart.status.has_inherited();
+        self.with_attrd(|attrd, context| attrd.restore(context, saved, was_alone));
         self.controller.note_restored_state();
         // The node has not been started again, so `PCMK_node_start_state` must not put it in standby.
         self.has_joined = true;

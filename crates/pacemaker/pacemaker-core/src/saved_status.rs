@@ -73,6 +73,10 @@ impl StatusKeeper {
         true
     }
 
+    pub fn has_inherited(&self) -> bool {
+        self.inherited.is_some()
+    }
+
     /// The status to restore, once the members are known. Another member has started meanwhile, and may have changed it.
     pub fn take_inherited(&mut self, members: &[NodeId]) -> Option<Document> {
         let status = self.inherited.take()?;

@@ -95,6 +95,9 @@ impl Pacemaker {
             return self.log.notice("pacemaker-controld", text);
         }
         let mut cib = self.controller.scheduler_input(&env!(self), id);
+        for text in crate::attrd::bar_unconfirmed(&mut cib) {
+            self.log.warning("pacemaker-controld", &text);
+        }
         let faults = self.cib.faults();
         if !faults.is_empty() {
             for resource in crate::invalid_cib::unmanage_affected(&mut cib, &faults) {

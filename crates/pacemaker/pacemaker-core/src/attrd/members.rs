@@ -11,6 +11,7 @@ use base::NodeId;
 use controller::message::{Messages, Route};
 use xml::{Document, Element};
 
+use super::unconfirmed::marked_name;
 use super::{Attrd, Context, Effect};
 use crate::output::Members;
 
@@ -58,7 +59,7 @@ impl Membership {
 
 impl Attrd {
     /// Takes the values that an earlier daemon on this node saved before it crashed.
-    pub fn restore(&mut self, context: &Context<'_>, saved: &Document) {
+    pub fn restore(&mut self, context: &Context<'_>, saved: &Document, was_alone: bool) {
         self.effects
             .push_back(Effect::Log("Restoring this node's transient attributes after a crash".into()));
         let own = context.name.to_string();
@@ -67,6 +68,7 @@ impl Attrd {
         {
             self.table.apply(context.now.ms, update, Source::Saved);
         }
+        self.mark_restored(context, saved.root_element(), was_alone);
         while self.table.poll_published().is_some() {}
         self.members.is_restored = true;
     }
@@ -74,6 +76,7 @@ impl Attrd {
     pub fn start(&mut self, context: &Context<'_>) {
         let name = context.name.to_string();
         if !self.members.is_restored {
+            self.unconfirmed.start_afresh();
             self.effects.push_back(Effect::Erase(name.clone()));
         }
         let private = Definition { is_private: true, ..Definition::default() };
@@ -87,7 +90,9 @@ impl Attrd {
         }
         let own = self.table.entries(|node| context.is_own_node(node)).into_iter();
         let own = own.filter(|entry| entry.value.is_some() && !NOT_SAVED.contains(&entry.name.as_str()));
-        Some(message::sync(own))
+        let mut table = message::sync(own);
+        self.unconfirmed.describe_saved(&mut table);
+        Some(table)
     }
 
     pub fn handle_members(&mut self, context: &Context<'_>, members: &Members) {
@@ -114,6 +119,10 @@ impl Attrd {
             }
         }
         self.drop_absent(context);
+        if !self.own_marked_names(context).is_empty() {
+            // Upstream has not seen this node leave if the supervisor stood in for it, and sends its table only on request.
+            self.broadcast(&message::new("attrd_client_sync", "sync"));
+        }
         self.send_table(context, &joined);
     }
 
@@ -151,6 +160,7 @@ impl Attrd {
         let mut table = message::sync(self.table.entries(is_sent));
         let kind = if self.members.is_restored { SAVED } else { COMPLETE };
         table.set_attr(table.root(), OWN_VALUES, kind);
+        self.unconfirmed.describe_sent(&mut table);
         self.broadcast(&table);
     }
 
@@ -167,26 +177,53 @@ impl Attrd {
             stale.retain(|entry| !listed.contains(entry.name.as_str()));
             entries.extend(stale.into_iter().map(|entry| Update { value: None, ..entry }));
         }
+        self.drop_outdated(&mut entries);
+
+        let marked = marked_values(&entries);
         let mut corrections = Vec::new();
         for entry in entries {
             if entry.node == from {
-                self.apply(
-                    context,
-                    from,
-                    &entry,
-                    if kind == Some(SAVED) { Source::Saved } else { Source::Owner },
-                );
-            } else if !context.is_own_node(&entry.node) || self.members.is_restored {
+                let source = if kind == Some(SAVED) { Source::Saved } else { Source::Owner };
+                self.apply(context, from, &entry, source);
+            } else if !context.is_own_node(&entry.node) {
                 self.apply(context, from, &entry, Source::Peer);
-            } else if !self.table.agrees_with(&entry) {
-                // A node is authoritative for its own values.
-                let value = self.table.value(&entry.name, &entry.node).map(str::to_string);
-                corrections.push(Update { value, ..entry });
+            } else if !marked.contains(&subject(&entry)) && marked_name(&entry.name).is_none() {
+                corrections.extend(self.receive_own_value(context, from, entry));
             }
         }
+        for name in self.cleared_by_inquiry(context, from, table) {
+            corrections.extend(self.confirm(context, &name));
+        }
+
         if !corrections.is_empty() {
             self.broadcast(&message::sync(corrections));
         }
+    }
+
+    /// Drops the unconfirmed values for which this node has confirmed ones, and their marks. They would undo an update that
+    /// their node has missed.
+    fn drop_outdated(&self, entries: &mut Vec<Update>) {
+        let mut outdated = marked_values(entries);
+        outdated.retain(|(node, name)| self.has_entry(node, name) && !self.is_marked(node, name));
+        if !outdated.is_empty() {
+            entries.retain(|entry| !outdated.contains(&subject(entry)));
+        }
+    }
+
+    /// Handles another node's copy of one of our values. Returns the entries that correct the other nodes.
+    fn receive_own_value(&mut self, context: &Context<'_>, from: &str, entry: Update) -> Vec<Update> {
+        if self.is_marked(&entry.node, &entry.name) {
+            self.apply(context, from, &entry, Source::Peer);
+            return self.confirm(context, &entry.name);
+        }
+        if self.members.is_restored {
+            self.apply(context, from, &entry, Source::Peer);
+        } else if !self.table.agrees_with(&entry) {
+            // A node is authoritative for its own values.
+            let value = self.table.value(&entry.name, &entry.node).map(str::to_string);
+            return vec![Update { value, ..entry }];
+        }
+        Vec::new()
     }
 
     /// Pacemaker's attribute managers elect a writer, and write nothing until every member has voted or two minutes have
@@ -205,4 +242,18 @@ impl Attrd {
         }
         self.effects.push_back(Effect::Send { to: Some(from.into()), text: answer.to_text() });
     }
+}
+
+/// The node and the attribute that an entry sets or marks.
+fn subject(entry: &Update) -> (String, String) {
+    (entry.node.clone(), marked_name(&entry.name).unwrap_or(&entry.name).to_string())
+}
+
+/// The values that a table marks as unconfirmed.
+fn marked_values(entries: &[Update]) -> BTreeSet<(String, String)> {
+    entries
+        .iter()
+        .filter(|entry| entry.value.is_some() && marked_name(&entry.name).is_some())
+        .map(subject)
+        .collect()
 }

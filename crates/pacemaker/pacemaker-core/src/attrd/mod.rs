@@ -1,10 +1,12 @@
 //! Transient node attributes: updates between the nodes, and writes to the CIB.
 //!
 //! `clients` serves local programs; `members` handles nodes that join, leave or restart; `wiring` connects
-//! [`Attrd`] to the rest of the daemon.
+//! [`Attrd`] to the rest of the daemon. `unconfirmed` and `promotion` keep outdated values from promoting anything.
 
 mod clients;
 mod members;
+mod promotion;
+mod unconfirmed;
 mod wiring;
 
 use std::collections::VecDeque;
@@ -16,6 +18,8 @@ use base::NodeId;
 use controller::Controller;
 use controller::alerts::Event;
 use members::Membership;
+pub(crate) use promotion::bar_unconfirmed;
+use unconfirmed::Unconfirmed;
 use xml::{Document, Element};
 
 use crate::core::Now;
@@ -89,12 +93,13 @@ enum Effect {
 pub(crate) struct Attrd {
     table: Attributes,
     members: Membership,
+    unconfirmed: Unconfirmed,
     effects: VecDeque<Effect>,
 }
 
 impl Attrd {
     pub fn poll_timeout(&self) -> Option<u64> {
-        self.table.poll_timeout()
+        self.table.poll_timeout().into_iter().chain(self.unconfirmed.poll_timeout()).min()
     }
 
     /// The values to write to the CIB, if this node is the writer.
@@ -179,6 +184,7 @@ impl Attrd {
 
     pub fn handle_timeout(&mut self, context: &Context<'_>) {
         self.table.handle_timeout(context.now.ms);
+        self.end_inquiry_if_due(context);
         self.alert_published(context);
     }
 
@@ -209,6 +215,7 @@ impl Attrd {
             _ => {
                 for update in self.peer_updates(context, root) {
                     self.apply(context, from, &update, Source::Update);
+                    self.note_update(context, from, &update);
                 }
             }
         }

@@ -56,6 +56,7 @@ pub struct Cluster {
     pub notes: Vec<(NodeId, String)>,
     pacemakers: BTreeMap<NodeId, Pacemaker>,
     names: Vec<(NodeId, String)>,
+    saved_attributes: BTreeMap<NodeId, Document>,
     inputs: VecDeque<(NodeId, Input)>,
     /// Agents that are running, by the time of their end.
     ends: BTreeMap<(u64, NodeId, i32), i32>,
@@ -92,6 +93,7 @@ impl Cluster {
             sent: Vec::new(),
             notes: Vec::new(),
             pacemakers: BTreeMap::new(),
+            saved_attributes: BTreeMap::new(),
             names: (1..=3).map(NodeId).map(|id| (id, format!("n{id}"))).collect(),
             inputs: VecDeque::new(),
             ends: BTreeMap::new(),
@@ -101,25 +103,43 @@ impl Cluster {
             "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' epoch='1' num_updates='0' admin_epoch='0'>\
              <configuration>{configuration}</configuration><status/></cib>"
         );
-        for (id, name) in cluster.names.clone() {
-            let identity = Identity { id, name, cluster_name: "c".into(), nodes: cluster.names.clone() };
-            let config = Config {
-                uuid: format!("uuid-{id}"),
-                pid: id.0,
-                seed: 1,
-                zone: Zone::Fixed(0),
-                start_state: None,
-                action_limit: None,
-                processors: 2,
-                agents: None,
-            };
-            let (cib, generation) = (Document::parse(&text).unwrap(), cib::Generation::default());
-            let state = cib::State { cib, generation, base: None };
-            cluster
-                .pacemakers
-                .insert(id, Pacemaker::new(cluster.now(), identity, config, state, BTreeMap::new()));
+        for id in (1..=3).map(NodeId) {
+            cluster.create(id, Document::parse(&text).unwrap());
         }
         cluster
+    }
+
+    fn create(&mut self, id: NodeId, cib: Document) {
+        let name = format!("n{id}");
+        let identity = Identity { id, name, cluster_name: "c".into(), nodes: self.names.clone() };
+        let config = Config {
+            uuid: format!("uuid-{id}"),
+            pid: id.0,
+            seed: 1,
+            zone: Zone::Fixed(0),
+            start_state: None,
+            action_limit: None,
+            processors: 2,
+            agents: None,
+        };
+        let state = cib::State { cib, generation: cib::Generation::default(), base: None };
+        self.pacemakers.insert(id, Pacemaker::new(self.now(), identity, config, state, BTreeMap::new()));
+    }
+
+    /// Replaces a daemon with one that has the saved attributes, or none. Its resources keep running, and are probed.
+    pub fn restart(&mut self, id: NodeId, has_state: bool) {
+        self.create(id, cib::without_status(self.pacemakers[&id].copy().state().cib));
+        self.hung.remove(&id);
+        if has_state {
+            self.inputs.push_back((id, Input::SavedAttributes(self.saved_attributes[&id].clone())));
+        }
+        self.inputs.push_back((id, Input::Start));
+    }
+
+    pub fn set_attribute(&mut self, from: NodeId, node: NodeId, name: &str, value: &str) {
+        let text = format!("<op task='update' attr_name='{name}' attr_value='{value}' attr_host='n{node}'/>");
+        self.send(from, Group::Attributes, None, &text);
+        self.wait(1_000);
     }
 
     /// Three nodes that have formed a cluster and started their resources.
@@ -298,6 +318,9 @@ impl Cluster {
             Output::Kill { call_id } => {
                 self.ends.retain(|(_, id, call), _| (*id, *call) != (node, call_id));
                 self.ends.insert((self.now_ms, node, call_id), 1);
+            }
+            Output::SaveAttributes(Some(saved)) => {
+                self.saved_attributes.insert(node, saved);
             }
             Output::Log(line) => self.notes.push((node, line.text)),
             Output::Answer(_) | Output::Alert { .. } | Output::Leave | Output::EndHost => {

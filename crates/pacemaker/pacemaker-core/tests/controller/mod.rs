@@ -6,6 +6,7 @@ mod mixed;
 mod options;
 mod quorum;
 mod resources;
+mod restored_attributes;
 
 use cluster::{NODES, configuration};
 
