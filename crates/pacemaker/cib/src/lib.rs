@@ -27,7 +27,7 @@ mod version;
 pub use edit::{as_update, rebase, with_a_twin};
 pub use generation::{Claim, Epochs, Generation, choose, from_file, to_file};
 pub use patchset::{apply_patchset, make_patchset, starts_from, with_versions};
-pub use pending_replies::{PendingReplies, Situation, Turn, hold};
+pub use pending_replies::{PendingReplies, Situation, Turn, hold, require_quorum};
 pub use perform::{
     Failure, Operation, Outcome, Request, is_configuration_change, perform, query, strip_text,
 };

@@ -19,6 +19,9 @@ const QUORUM_GRACE_MS: u64 = 1_000;
 /// Maximum number of pending replies and changes; further ones are not delayed.
 const MAX_WAITING: usize = 10_000;
 
+/// Marks a change that its node accepted while it had quorum.
+const WITH_QUORUM: &str = "relevo_quorate";
+
 /// The state that determines whether a client must keep waiting.
 #[derive(Debug, Clone, Copy)]
 pub struct Situation<'a> {
@@ -36,6 +39,8 @@ pub enum Turn {
     Send(Document),
     /// Reply that the change was applied. `is_late`: it is not known to be on enough disks.
     Answer { change: Document, is_late: bool },
+    /// Reply with an error: the change was applied here, but the majority's configuration may replace it.
+    Fail(Document),
 }
 
 /// An applied change whose reply is still pending.
@@ -46,7 +51,7 @@ struct Waiting {
     epochs: Epochs,
     /// The local disk write that includes the change.
     save: u64,
-    /// The change was applied with quorum. The client relies on that even if quorum is lost before the reply.
+    /// The change was requested or applied with quorum. The client relies on that even if quorum is lost before the reply.
     had_quorum: bool,
     until_ms: u64,
 }
@@ -103,7 +108,8 @@ impl PendingReplies {
     /// Records an applied client change; `save` is the number of the write that includes it.
     pub fn made(&mut self, now_ms: u64, change: Document, epochs: Epochs, save: u64) {
         let until_ms = if self.waiting.len() < MAX_WAITING { now_ms + ANSWER_WAIT_MS } else { now_ms };
-        self.waiting.push(Waiting { change, epochs, save, had_quorum: false, until_ms });
+        let had_quorum = change.root_element().attr(WITH_QUORUM).is_some();
+        self.waiting.push(Waiting { change, epochs, save, had_quorum, until_ms });
     }
 
     /// Records a client change that no node applied because the replicas differ.
@@ -135,9 +141,13 @@ impl PendingReplies {
             hold(&mut change, is_in_step);
             return Some(Turn::Send(change));
         }
+
         // A change may be delivered at the very end of a term, after Corosync has already reported the loss of quorum.
         let has_quorum = is_quorate || replica.is_in_term();
-        self.waiting.iter_mut().for_each(|waiting| waiting.had_quorum |= has_quorum);
+        for waiting in &mut self.waiting {
+            waiting.had_quorum |= has_quorum;
+        }
+
         let is_safe = |waiting: &Waiting| {
             waiting.save <= saved
                 && if waiting.had_quorum { replica.is_kept(waiting.epochs) } else { !is_unsure }
@@ -145,6 +155,12 @@ impl PendingReplies {
         let at = self.waiting.iter().position(|waiting| is_safe(waiting) || waiting.until_ms <= now_ms)?;
         let waiting = self.waiting.remove(at);
         let is_late = !is_safe(&waiting);
+
+        // A slow disk loses nothing while a quorum has the change in memory. Without that, the change is likely to be
+        // discarded when the copies are compared, and the client must not rely on it.
+        if is_late && waiting.had_quorum && !(is_quorate && is_in_step) {
+            return Some(Turn::Fail(waiting.change));
+        }
         Some(Turn::Answer { change: waiting.change, is_late })
     }
 
@@ -157,6 +173,12 @@ impl PendingReplies {
     pub fn is_time_to_compare(&mut self, now_ms: u64) -> bool {
         self.compare_at_ms.take_if(|at| *at <= now_ms).is_some()
     }
+}
+
+/// Records that a client requests a change while this node reports quorum. A node that has just been cut off learns so only
+/// after the token timeout, and applies the change later still.
+pub fn require_quorum(change: &mut Document) {
+    change.set_attr(change.root(), WITH_QUORUM, "1");
 }
 
 /// Sets whether a change is applied only when all members are in sync. Upstream Pacemaker applies it immediately.
@@ -212,7 +234,7 @@ mod tests {
         // Quorum is lost before the reply: the other nodes may continue without the change.
         assert!(answers.poll(&at(20, 1, &replica)).is_none());
         let late = answers.poll(&at(ANSWER_WAIT_MS, 1, &replica));
-        assert!(matches!(late, Some(Turn::Answer { is_late: true, .. })));
+        assert!(matches!(late, Some(Turn::Fail(_))));
     }
 
     #[test]
@@ -276,5 +298,20 @@ mod tests {
         let turn = answers.poll(&Situation { is_quorate: true, ..at(7, 1, &replica) });
         let Some(Turn::Send(change)) = turn else { panic!("it waits") };
         assert!(change.root_element().attr(AGAIN).is_some() && change.root_element().attr(HOLD).is_some());
+    }
+
+    #[test]
+    fn a_change_that_was_requested_with_quorum_succeeds_only_with_quorum() {
+        let replica = replica();
+        for is_quorate in [false, true] {
+            let mut answers = PendingReplies::default();
+            let mut change = change();
+            require_quorum(&mut change);
+            answers.made(0, change, (0, 1), 1);
+            assert!(answers.poll(&at(5_000, 1, &replica)).is_none());
+
+            let late = answers.poll(&Situation { is_quorate, ..at(ANSWER_WAIT_MS, 1, &replica) }).unwrap();
+            assert_eq!(matches!(late, Turn::Fail(_)), !is_quorate);
+        }
     }
 }

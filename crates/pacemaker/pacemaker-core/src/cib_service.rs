@@ -93,6 +93,9 @@ impl Pacemaker {
             }
             Some(_) => {
                 cib::hold(&mut message, true);
+                if self.controller.is_quorate() && self.has_corosync() {
+                    cib::require_quorum(&mut message);
+                }
                 self.send_change(message);
             }
             None if matches!(op, "cib_sync" | "cib_sync_one") => {

@@ -157,6 +157,13 @@ impl Pacemaker {
         {
             match turn {
                 Turn::Send(change) => self.send_change(change),
+                Turn::Fail(change) => {
+                    let text = "A CIB update was not confirmed by a quorum, and may be discarded when this node \
+                        rejoins. Repeat it on a node that has quorum";
+                    self.log.error(LOG_NAME, text);
+                    // The change may also survive, so it is not reported as refused.
+                    self.cib_reply(&change, CibError::Timeout.code(), None);
+                }
                 Turn::Answer { change, is_late } => {
                     if is_late {
                         let text = "Acknowledged a CIB update that may not have been written to disk on enough nodes";
