@@ -7,37 +7,25 @@
 
 mod accounts;
 mod addresses;
-mod agent_errors;
 mod alerts;
-mod announcements;
 mod certificates;
 mod cib_server;
-mod cluster_files;
 mod cpg;
 mod daemon;
 mod debug;
-mod disk;
 mod endpoints;
-mod event_store;
-mod event_sync;
+mod events;
 mod fence;
-mod fence_race;
-mod heartbeat;
 mod load;
 mod log;
 mod node;
-mod notifier;
 mod outputs;
-mod pe_inputs;
 mod peer_ports;
-mod recent_failures;
 mod reconnect;
 mod recording;
 mod remote_links;
 pub mod remoted;
 mod replay;
-mod saved_state;
-mod saver;
 mod sbd;
 mod scheduler_progress;
 mod scheduler_thread;
@@ -45,8 +33,7 @@ mod scheduling;
 mod settings;
 mod short_timeouts;
 mod signals;
-mod stand_in;
-mod start_params;
+mod store;
 mod supervisor;
 
 pub use certificates::expiring_certificates;
@@ -59,7 +46,9 @@ pub use supervisor::{SUPERVISED, run};
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::heartbeat::Heartbeat;
+use crate::store::cluster_files;
+use crate::supervisor::heartbeat::{self, Heartbeat};
+use crate::supervisor::recent_failures::RecentFailures;
 
 /// Exit status that asks a service manager not to start us again.
 const EXIT_FATAL: i32 = 100;
@@ -95,7 +84,7 @@ pub fn run_controller(verbose: bool) -> i32 {
 
 fn connect_and_serve(verbose: bool, signals: &Rc<signals::Signals>, heartbeat: &Rc<Heartbeat>) -> i32 {
     let mut start = std::time::Instant::now();
-    let mut corosync_losses = recent_failures::RecentFailures::default();
+    let mut corosync_losses = RecentFailures::default();
     loop {
         match daemon::Daemon::connect(verbose, signals.clone(), heartbeat.clone()) {
             Ok(daemon) => match daemon.run(&mut corosync_losses) {

@@ -12,8 +12,8 @@ use std::time::Duration;
 use pacemaker_core::Level;
 use runner::Ended;
 
-use crate::cluster_files;
 use crate::settings::Settings;
+use crate::store::cluster_files;
 
 /// Maximum queued lines; further ones are dropped.
 const MAX_QUEUED: usize = 4_096;

@@ -7,7 +7,8 @@ use runner::command::stamp;
 
 use crate::cib_server::FIRST_CONN;
 use crate::daemon::{Daemon, EXIT_FAULT};
-use crate::{EXIT_FATAL, alerts, saved_state, sbd};
+use crate::store::saved_state;
+use crate::{EXIT_FATAL, alerts, sbd};
 
 /// How long an exiting node waits for its last messages to be sent, in ms.
 const LEAVE_GRACE_MS: u64 = 300;

@@ -6,7 +6,7 @@ use sys::child::{Output, Spawn};
 
 use crate::daemon::Daemon;
 use crate::peer_ports::PortCheck;
-use crate::recent_failures::WINDOW_MINUTES;
+use crate::supervisor::recent_failures::WINDOW_MINUTES;
 
 /// Return value of [`Daemon::run`] when the daemon must start over.
 pub const COROSYNC_IS_BACK: i32 = -1;

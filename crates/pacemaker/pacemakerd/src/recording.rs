@@ -12,9 +12,9 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 
 use pacemaker_core::recording::{Origin, Recorder};
 
-use crate::cluster_files;
 use crate::log::Log;
 use crate::settings::Settings;
+use crate::store::cluster_files;
 
 const DIRECTORY: &str = "/var/log/pacemaker";
 const FILE: &str = "recording";

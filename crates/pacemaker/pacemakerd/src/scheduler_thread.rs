@@ -9,9 +9,9 @@ use sys::poll::EventFd;
 use xml::Document;
 
 use crate::log::Log;
-use crate::pe_inputs::{DIRECTORY, Inputs, Series};
 use crate::scheduler_progress::{Progress, cpu_ms};
 use crate::scheduling::{Answer, Logged, schedule};
+use crate::store::pe_inputs::{DIRECTORY, Inputs, Series};
 
 /// The result of a scheduler run.
 #[derive(Debug)]

@@ -10,7 +10,7 @@ use scheduler::graph::SummaryLine;
 use scheduler::{Level, Role, Schedule, Settings, Topic};
 use xml::Document;
 
-use crate::pe_inputs::Series;
+use crate::store::pe_inputs::Series;
 
 /// The most scheduler messages that one run logs. Most are repeated by every run for as long as their cause remains.
 const MESSAGES_MAX: usize = 100;

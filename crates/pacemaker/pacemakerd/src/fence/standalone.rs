@@ -16,7 +16,8 @@ use crate::daemon::now;
 use crate::endpoints::Endpoints;
 use crate::fence::agents::{self, Agents};
 use crate::signals::Signals;
-use crate::{cluster_files, daemon, node};
+use crate::store::cluster_files;
+use crate::{daemon, node};
 
 const TOKEN_SIGNAL: u64 = 1;
 const TOKEN_GROUP: u64 = 2;

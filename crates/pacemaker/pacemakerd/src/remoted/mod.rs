@@ -25,7 +25,8 @@ use crate::endpoints::{Endpoints, Gates, SERVICES};
 use crate::log::Log;
 use crate::settings::Settings;
 use crate::signals::Signals;
-use crate::{EXIT_FATAL, cluster_files, sbd};
+use crate::store::cluster_files;
+use crate::{EXIT_FATAL, sbd};
 
 pub const NAME: &str = "pacemaker-remoted";
 /// Where agents keep their state.

@@ -8,7 +8,7 @@ use pacemaker_core::Group;
 use sys::poll::EventFd;
 
 use crate::daemon::Daemon;
-use crate::event_sync;
+use crate::events::event_sync;
 
 /// The most events that wait for the event loop. A thread with a further one waits.
 const WAITING_MAX: usize = 100;

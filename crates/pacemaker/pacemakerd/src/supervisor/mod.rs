@@ -2,6 +2,10 @@
 //!
 //! The supervisor has no state of its own. If it dies, the controller continues, and the next supervisor adopts it.
 
+pub mod heartbeat;
+pub mod recent_failures;
+mod stand_in;
+
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -15,12 +19,12 @@ use rustix::process::Signal;
 use sys::child::ChildExit;
 use sys::poll::{Interest, Poller};
 
-use crate::heartbeat::{self, Beat};
 use crate::log::Log;
-use crate::recent_failures::{RecentFailures, WINDOW_MINUTES};
 use crate::settings::Settings;
 use crate::signals::Signals;
-use crate::stand_in::StandIn;
+use crate::supervisor::heartbeat::Beat;
+use crate::supervisor::recent_failures::{RecentFailures, WINDOW_MINUTES};
+use crate::supervisor::stand_in::StandIn;
 use crate::{EXIT_FATAL, sbd};
 
 /// The first argument of `pacemaker-controld` when the supervisor starts it.

@@ -12,7 +12,7 @@ use bzip2::Compression;
 use bzip2::write::BzEncoder;
 use xml::Document;
 
-use crate::cluster_files;
+use crate::store::cluster_files;
 
 pub const DIRECTORY: &str = "/var/lib/pacemaker/pengine";
 /// Maximum queued inputs; further ones are not saved.

@@ -8,8 +8,8 @@ use cib::{Kept, Lost, State, Version};
 use sys::poll::EventFd;
 use xml::Document;
 
-use crate::disk::{Loaded, Store};
 use crate::log::Log;
+use crate::store::disk::{Loaded, Store};
 
 const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
 const LOG_NAME: &str = "pacemaker-based";

@@ -65,7 +65,7 @@ mod tests {
     fn start_parameters_survive_a_restart() {
         let root = std::env::temp_dir().join(format!("relevo-started-{}", std::process::id()));
         let directory = root.join("started");
-        let mut state = crate::saved_state::SavedState::new(&root);
+        let mut state = crate::store::saved_state::SavedState::new(&root);
         let start = Start {
             agent: Agent { class: "ocf".into(), provider: Some("heartbeat".into()), kind: "IPaddr2".into() },
             parameters: vec![("ip".into(), "10.0.0.1".into()), ("my \"option".into(), "a\nb".into())],

@@ -13,7 +13,7 @@ use runner::Ended;
 use runner::command::OCF_REASON;
 use xml::Document;
 
-use crate::announcements::{Announcer, now_ms};
+use crate::events::announcements::{Announcer, now_ms};
 
 /// The most failures that wait for the thread. The errors of further ones are only in the log file.
 const WAITING_MAX: usize = 100;

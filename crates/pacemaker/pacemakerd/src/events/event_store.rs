@@ -9,7 +9,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use corosync_client::{Cmap, Map};
 use event_log::{Entry, Event};
 
-use crate::cluster_files;
+use crate::store::cluster_files;
 
 pub const DIRECTORY: &str = "/var/lib/pacemaker/story";
 const FILE: &str = "story.jsonl";

@@ -14,7 +14,7 @@ use event_log::notification::{Attempt, Progress, Target};
 use event_log::{Entry, Event};
 use pacemaker_core::Pacemaker;
 
-use crate::announcements::{Announcer, now_ms};
+use crate::events::announcements::{Announcer, now_ms};
 use crate::log::Log;
 
 const LOG_NAME: &str = "pacemakerd";

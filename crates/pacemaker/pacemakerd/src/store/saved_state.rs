@@ -13,7 +13,8 @@ use pacemaker_core::{SavedResource, Start};
 use runner::state_file::{self, file_of};
 use xml::Document;
 
-use crate::{fence_race, start_params};
+use crate::store::fence_race;
+use crate::store::start_params;
 
 pub const DIRECTORY: &str = "/run/relevo";
 const ATTRIBUTES: &str = "attributes.xml";
