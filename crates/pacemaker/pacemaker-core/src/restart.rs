@@ -166,6 +166,7 @@ impl Pacemaker {
         if let Some(status) = self.restart.status.take_inherited(members) {
             self.log.notice("pacemaker-based", "Restoring the tickets and node states after a crash");
             self.cib.restore_status(&status);
+            self.controller.handle_saved_status(&env!(self));
         }
     }
 
