@@ -44,6 +44,8 @@ pub struct Cluster {
     pub script: Script,
     /// Selects messages that are lost on the bus, by sender and text.
     pub loses: fn(NodeId, &str) -> bool,
+    /// The nodes see each other as releases that keep no account of nodes that are down.
+    pub hides_accounts: bool,
     /// Nodes whose daemon hangs: they stay members and get no input.
     pub hung: BTreeSet<NodeId>,
     /// This node stalls at the first message that contains the text. It gets all its inputs after [`Cluster::resume`].
@@ -86,6 +88,7 @@ impl Cluster {
             now_ms: 1,
             script: |_| (None, 0),
             loses: |_, _| false,
+            hides_accounts: false,
             hung: BTreeSet::new(),
             stalls_at: None,
             deferred: Vec::new(),
@@ -296,7 +299,10 @@ impl Cluster {
             self.sent.push((to.map(str::to_string), text.to_string()));
         }
         for (id, _) in self.names.iter().filter(|(_, name)| to.is_none_or(|to| to == name)) {
-            let content = Document::parse(text).unwrap();
+            let mut content = Document::parse(text).unwrap();
+            if self.hides_accounts {
+                content.remove_attr(content.root(), "relevo_account");
+            }
             self.inputs.push_back((*id, Input::Message { group, node, from: format!("n{node}"), content }));
         }
     }

@@ -2,6 +2,7 @@
 //! them on live nodes too.
 
 mod cluster;
+mod evidence;
 mod mixed;
 mod options;
 mod quorum;

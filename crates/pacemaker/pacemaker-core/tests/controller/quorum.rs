@@ -6,7 +6,7 @@ use pacemaker_core::Input;
 use super::cluster::Cluster;
 use super::{on_n2, primitive, promotable};
 
-const DEVICE: &str = "<primitive id='power' class='stonith' type='fence_test'><meta_attributes id='off'>\
+pub const DEVICE: &str = "<primitive id='power' class='stonith' type='fence_test'><meta_attributes id='off'>\
                       <nvpair id='role' name='target-role' value='Stopped'/></meta_attributes></primitive>";
 
 fn set_attribute(cluster: &mut Cluster, name: &str, value: &str) {
