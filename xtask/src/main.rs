@@ -7,6 +7,8 @@ mod fuzz;
 mod lint;
 mod notices;
 mod package;
+#[cfg(test)]
+mod parts;
 mod prerequisites;
 mod programs;
 mod release;

@@ -70,12 +70,12 @@ impl Pacemaker {
 
         if is_replaced {
             // Another copy may have other devices, alerts and resources under the same epoch.
-            self.fences.checked_version = None;
+            self.fences.note_replacement();
             self.options_read = None;
             self.orphans_probed = None;
 
             // Its status may lack what runs here, and the scheduler would start that a second time.
-            self.restore_remote_states();
+            self.with_remotes(|remotes, cx| remotes.restore_states(cx));
             self.controller.handle_cib_replaced(&env!(self), before.document());
             self.attrd.write_again();
         }
@@ -135,7 +135,7 @@ impl Pacemaker {
             self.send(Group::Cib, None, effect.to_text());
         }
         self.serve_waiting();
-        self.maintain_remote_watchdogs();
+        self.with_remotes(|remotes, cx| remotes.maintain_watchdogs(cx));
         if self.answers.is_time_to_compare(self.now.ms)
             && self.controller.is_dc()
             && self.cib.members().len() > 1

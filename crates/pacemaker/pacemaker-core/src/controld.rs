@@ -129,9 +129,11 @@ impl Pacemaker {
             ("lrm_delete", _) => self.delete_history(root),
             ("lrm_fail", _) => self.fail_resource(root),
             ("probe_again", _) => self.probe_again(root),
-            ("remote_state", _) => self.remote_node_announced(root),
-            (crate::remote_nodes::SELF_FENCE, _) => self.self_fence_remote_node(root),
-            ("maintenance_nodes", _) => self.set_remote_maintenance(root),
+            ("remote_state", _) => self.with_remotes(|remotes, cx| remotes.handle_announcement(cx, root)),
+            (crate::remote_nodes::SELF_FENCE, _) => {
+                self.with_remotes(|remotes, cx| remotes.self_fence(cx, root))
+            }
+            ("maintenance_nodes", _) => self.with_remotes(|remotes, cx| remotes.set_maintenance(cx, root)),
             ("noop", _) if root.attr(crate::restart::SUPERVISOR_RESTARTED).is_some() => {
                 self.note_supervisor_restart(from, root.attr("reference").unwrap_or_default())
             }

@@ -206,7 +206,9 @@ impl Pacemaker {
     pub fn poll_output(&mut self) -> Option<Output> {
         loop {
             let line = self.log.poll().map(Output::Log);
-            let next = line.or_else(|| self.poll_local_answer().map(Output::Answer));
+            let next = line.or_else(|| {
+                self.with_remotes(|remotes, cx| remotes.poll_local_answer(cx)).map(Output::Answer)
+            });
             match next.or_else(|| self.outputs.pop_front()) {
                 Some(Output::Send { group, to, text }) if let Some(alone) = &mut self.alone => {
                     alone.keep(group, to.as_deref(), text);
@@ -255,13 +257,13 @@ impl Pacemaker {
         if due(self.executor.poll_timeout()) {
             self.executor.handle_timeout(now.ms, now.wall_s);
         }
-        self.remotes_timeout();
+        self.with_remotes(|remotes, cx| remotes.handle_timeout(cx));
         if due(self.attrd.poll_timeout()) {
             self.with_attrd(Attrd::handle_timeout);
         }
         self.with_attrd(Attrd::drop_absent);
         if due(self.fences.poll_timeout()) {
-            self.fences_timeout(now.ms);
+            self.with_fences(|fences, cx| fences.handle_timeout(cx));
         }
         if due(self.alone.as_ref().and_then(CorosyncLoss::poll_timeout)) {
             self.end_wait_for_corosync();
@@ -275,7 +277,7 @@ impl Pacemaker {
         }
         self.follow_configuration();
         self.probe_orphans();
-        self.configure_fencer();
+        self.with_fences(|fences, cx| fences.configure(cx));
     }
 
     /// Detects whether the wall clock was stepped since the last loop iteration.
@@ -318,7 +320,7 @@ impl Pacemaker {
                 self.note_members(members);
                 if self.controller.peers().any(|peer| peer.is_running() && !members.nodes.contains(&peer.id))
                 {
-                    self.remotes.last_peer_loss_ms = Some(now.ms);
+                    self.remotes.note_peer_loss(now.ms);
                 }
                 let processes = controller::Processes {
                     running: &members.nodes,
@@ -333,7 +335,7 @@ impl Pacemaker {
             }
             Group::Attributes => self.with_attrd(|attrd, context| attrd.handle_members(context, members)),
             Group::Cib => self.cib_members(&members.nodes),
-            Group::Fencer => self.fencer_members(&members.nodes),
+            Group::Fencer => self.with_fences(|fences, cx| fences.handle_members(cx, &members.nodes)),
             Group::Manager => {}
         }
     }
@@ -353,7 +355,7 @@ impl Pacemaker {
             Group::Attributes => {
                 self.with_attrd(|attrd, context| attrd.handle_message(context, from, &message))
             }
-            Group::Fencer => self.fencer_message(node, from, message),
+            Group::Fencer => self.with_fences(|fences, cx| fences.handle_message(cx, node, from, message)),
             Group::Manager => {}
         }
     }
@@ -385,7 +387,10 @@ impl Pacemaker {
             Service::Controller => self.controller_request(request),
             Service::Attributes => self.attribute_request(request),
             Service::Manager => self.manager_request(request),
-            Service::Fencer => self.fencer_request(request),
+            Service::Fencer => {
+                let readable = self.readable_resources(&request);
+                self.with_fences(|fences, cx| fences.handle_request(cx, request, readable));
+            }
             Service::Executor => self.clients.acknowledge(&request, base::ExitCode::PROTOCOL.0),
         }
     }
@@ -454,7 +459,8 @@ impl Pacemaker {
             let name = self.identity.name.clone();
             self.controller_message(self.identity.id, &name, message);
         } else {
-            return self.remote_output() || self.fencer_output();
+            return self.with_remotes(|remotes, cx| remotes.advance(cx))
+                || self.with_fences(|fences, cx| fences.advance(cx));
         }
         true
     }
@@ -473,10 +479,10 @@ impl Pacemaker {
             Effect::ClearFailures { resource, node, operation } => {
                 self.send_clear_failures(Some(&resource), Some(&node), operation.as_ref());
             }
-            Effect::Fence(order) => self.fence(order),
+            Effect::Fence(order) => self.with_fences(|fences, cx| fences.fence(cx, order)),
             Effect::RemoteDown(node) => {
                 self.purge_attributes(&node);
-                self.announce_remote_node(&node, false);
+                self.with_remotes(|_, cx| crate::remote_nodes::announce(cx, &node, false));
             }
             Effect::SaveFenceRace(turns) => self.outputs.push_back(Output::SaveFenceRace(turns)),
             Effect::StillRuns(resources) => self.leave_behind(&resources),

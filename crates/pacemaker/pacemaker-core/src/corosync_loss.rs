@@ -175,7 +175,7 @@ impl Pacemaker {
         );
         self.log.error("pacemaker-controld", &text);
         self.shutdown.has_failed = true;
-        self.self_fence_if_configured();
+        self.with_fences(|_, cx| crate::fence::self_fence_if_configured(cx));
     }
 
     /// Handles one message that would have come back from the ring; false if there is none.

@@ -190,9 +190,13 @@ impl Pacemaker {
             Input::NoDecision { id, reason } => self.handle_graph(now, id, Err(&reason)),
             Input::OperationEnd { call_id, finish } => self.handle_operation_end(now, call_id, finish),
             Input::AgentFile { agent, stamp } => self.handle_agent_file(now, &agent, stamp),
-            Input::FenceAgentEnd { run, ended } => self.handle_fence_agent_end(now, run, ended),
+            Input::FenceAgentEnd { run, ended } => {
+                self.begin(now);
+                self.with_fences(|fences, cx| fences.handle_agent_end(cx, run, ended));
+            }
             Input::Watchdog { runs, timeout_ms } => {
-                self.handle_watchdog(now, remote::Sbd { runs, timeout_ms })
+                self.begin(now);
+                self.with_fences(|fences, cx| fences.handle_watchdog(cx, remote::Sbd { runs, timeout_ms }))
             }
             Input::AddressesGone(gone) => self.handle_addresses_gone(now, gone.as_ref()),
             Input::NetworkForgets(file) => self.publish(now, base::NETWORK_ATTRIBUTE, file.as_deref()),
@@ -201,7 +205,10 @@ impl Pacemaker {
             Input::SbdState(state) => self.publish(now, fencer::sbd::SBD_ATTRIBUTE, state.as_deref()),
             Input::Load(load) => self.handle_load(now, load),
             Input::Saved { number, kept } => self.handle_saved(now, number, kept),
-            Input::Link { link, event } => self.handle_link(now, link, &event),
+            Input::Link { link, event } => {
+                self.begin(now);
+                self.with_remotes(|remotes, cx| remotes.handle_link(cx, link, &event));
+            }
             Input::SupervisorRestarted => self.announce_supervisor_restart(now),
             Input::ShutdownRequest => self.handle_shutdown_request(now),
             Input::CorosyncGone => self.handle_corosync_gone(now),

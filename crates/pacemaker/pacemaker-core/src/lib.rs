@@ -14,6 +14,7 @@ mod cib_service;
 mod cib_sync;
 mod clients;
 mod clock_skew;
+mod context;
 mod controld;
 mod core;
 mod corosync_loss;

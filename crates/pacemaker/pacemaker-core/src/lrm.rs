@@ -62,7 +62,7 @@ impl Pacemaker {
     /// Runs an operation.
     pub(crate) fn order(&mut self, mut operation: Operation) {
         let resources = match &operation.remote_node {
-            Some(node) => &self.remotes.get_mut(node).resources,
+            Some(node) => &*self.remotes.resources(node),
             None => &self.local,
         };
         resources.started.apply(&self.cib, &mut operation);
@@ -102,7 +102,7 @@ impl Pacemaker {
         let Now { ms, wall_s, .. } = self.now;
         let call_id = match operation.remote_node.clone() {
             Some(node) => {
-                self.remotes.get_mut(&node).connection.execute(ms, wall_s, operation);
+                self.remotes.connection(&node).execute(ms, wall_s, operation);
                 -1
             }
             None => self.executor.execute(ms, wall_s, operation),
@@ -140,7 +140,7 @@ impl Pacemaker {
         let (remote, Now { ms, wall_s, .. }) = (self.remote_target(op), self.now);
         let known = match remote {
             Some(node) => {
-                self.remotes.get_mut(node).connection.cancel(ms, wall_s, resource, &name.into(), interval_ms);
+                self.remotes.connection(node).cancel(ms, wall_s, resource, &name.into(), interval_ms);
                 None
             }
             None => self.executor.cancel(wall_s, resource, &name.into(), interval_ms),
@@ -210,21 +210,22 @@ impl Pacemaker {
                 self.save_before(call_id, &operation);
                 operation_log::begun(&mut self.log, call_id, &operation);
                 if operation.agent.class == "stonith" {
-                    self.operate_device(call_id, &operation);
+                    self.with_fences(|fences, cx| fences.operate_device(cx, call_id, &operation));
                 } else if operation.agent.is_remote_connection() {
-                    self.operate_connection(call_id, &operation);
+                    self.with_remotes(|remotes, cx| remotes.operate_connection(cx, call_id, &operation));
                 } else {
                     self.outputs.push_back(Output::Run { call_id, operation });
                 }
             }
-            Effect::Kill { call_id, why } if self.give_up_connection(call_id, why) => {}
+            Effect::Kill { call_id, why }
+                if self.with_remotes(|remotes, cx| remotes.give_up_connection(cx, call_id, why)) => {}
             Effect::Kill { call_id, why } => {
                 if why == Kill::TooLong
                     && let Some(operation) = self.executor.running(call_id)
                 {
                     operation_log::timed_out(&mut self.log, operation);
                 }
-                if !self.give_up_device(call_id) {
+                if !self.with_fences(|fences, cx| fences.give_up_device(cx, call_id)) {
                     self.outputs.push_back(Output::Kill { call_id });
                 }
             }
@@ -272,10 +273,10 @@ impl Pacemaker {
             record.status == OpStatus::Done && matches!(record.rc, 0 | 7 | 8),
         );
         if report.operation.agent.is_remote_connection() && record.interval_ms > 0 && record.is_failure() {
-            self.connection_failed(&record.resource);
+            self.with_remotes(|remotes, cx| remotes.connection_failed(cx, &record.resource));
         }
         if is_local && record.interval_ms > 0 && !report.cancelled && record.is_failure() {
-            self.container_failed(&record.resource);
+            self.with_remotes(|remotes, cx| remotes.container_failed(cx, &record.resource));
         }
         if is_local && record.status == OpStatus::Done {
             self.virtual_ips.note(&report.operation, record.rc);
@@ -367,9 +368,7 @@ impl Pacemaker {
     /// run keeps the parameters, and is probed with them.
     pub(crate) fn forget_resource(&mut self, remote: Option<&str>, resource: &str) {
         match remote {
-            Some(node) => {
-                self.remotes.get_mut(node).connection.forget(self.now.ms, self.now.wall_s, resource)
-            }
+            Some(node) => self.remotes.connection(node).forget(self.now.ms, self.now.wall_s, resource),
             None => self.executor.forget(self.now.wall_s, resource),
         }
         if self.resources_of(remote).started.get(resource).is_some() && is_configured(&self.cib, resource) {
@@ -435,7 +434,7 @@ impl Pacemaker {
     /// A call id for a result that no agent has produced.
     fn reserve_call_id(&mut self, operation: &Operation) -> i32 {
         match &operation.remote_node {
-            Some(node) => self.remotes.get_mut(node).connection.reserve_call_id(&operation.resource),
+            Some(node) => self.remotes.connection(node).reserve_call_id(&operation.resource),
             None => self.executor.next_call(),
         }
     }

@@ -247,7 +247,7 @@ impl Pacemaker {
         }
         if let Some(start) = self.local.started.get(&id).filter(|start| start.agent.class == "stonith") {
             let start = start.clone();
-            self.register_device(&id, &start.agent, &start.parameters);
+            self.with_fences(|fences, cx| fences.register_device(cx, &id, &start.agent, &start.parameters));
         }
         self.local.history.keep(saved.history);
     }

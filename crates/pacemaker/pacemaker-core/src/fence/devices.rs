@@ -7,88 +7,84 @@ use fencer::{Configuration, Parameters, Registration, Settings, WATCHDOG};
 use remote::Sbd;
 use xml::{Document, Element};
 
-use crate::core::Pacemaker;
+use super::Fences;
+use crate::context::{Context, Effect};
 use crate::fence::watchdog::Wait;
 use crate::output::Output;
 
 const WATCHDOG_AGENT: &str = "fence_watchdog";
 
-impl Pacemaker {
+impl Fences {
     /// Call often: does nothing unless the configuration has changed or this node has joined.
-    pub(crate) fn configure_fencer(&mut self) {
-        self.follow_fencing();
-        self.publish_watchdog_state();
+    pub fn configure(&mut self, cx: &mut Context<'_>) {
+        self.follow_fencing(cx);
+        self.publish_watchdog_state(cx);
     }
 
-    fn follow_fencing(&mut self) {
-        let root = self.cib.root();
-        let version =
-            ["admin_epoch", "epoch"].map(|name| self.cib.attr(root, name).unwrap_or("").to_string());
-        if self.fences.checked_version.as_ref() == Some(&version) {
+    fn follow_fencing(&mut self, cx: &mut Context<'_>) {
+        let root = cx.cib.root();
+        let version = ["admin_epoch", "epoch"].map(|name| cx.cib.attr(root, name).unwrap_or("").to_string());
+        if self.checked_version.as_ref() == Some(&version) {
             return;
         }
-        self.fences.checked_version = Some(version);
-        self.fences.is_objection_published = false;
+        self.checked_version = Some(version);
+        self.is_objection_published = false;
         self.report_failures_now();
-        let relevant = relevant(&self.cib);
-        let text = relevant.to_text() + &self.remote_node_names().join(" ");
-        if self.fences.configured.as_ref() == Some(&text) {
+        let relevant = relevant(cx.cib);
+        let text = relevant.to_text() + &remote_node_names(cx).join(" ");
+        if self.configured.as_ref() == Some(&text) {
             return;
         }
-        self.fences.configured = Some(text);
-        self.remotes.connected().iter().for_each(|node| self.follow_remote_watchdog(node));
-        if Wait::of(&relevant, self.moment()).is_some() {
-            self.fences.awaits_watchdog = Some(relevant);
-            self.outputs.push_back(Output::CheckWatchdog);
+        self.configured = Some(text);
+        cx.ask(Effect::FencingConfigured);
+        if Wait::of(&relevant, cx.moment()).is_some() {
+            self.awaits_watchdog = Some(relevant);
+            cx.output(Output::CheckWatchdog);
         } else {
-            self.set_fencing(&relevant, Sbd::default());
+            self.set_fencing(cx, &relevant, Sbd::default());
         }
     }
 
-    /// From the whole CIB, because its fencing-related part lacks the connections.
-    pub(super) fn remote_node_names(&self) -> Vec<String> {
-        cib_model::nodes::remotes(&self.cib).iter().map(|remote| remote.name.to_string()).collect()
+    pub(super) fn set_fencing(&mut self, cx: &mut Context<'_>, cib: &Document, sbd: Sbd) {
+        let settings = Settings { attributes: attributes(cib), ..self.watchdog_settings(cx, cib, sbd) };
+        let configuration = read_fencing(cx, cib, settings);
+        self.service.core.handle_configuration(cx.now.of_fencer(), configuration);
+        self.publish_watchdog_state(cx);
     }
+}
 
-    pub(super) fn set_fencing(&mut self, cib: &Document, sbd: Sbd) {
-        let settings = Settings { attributes: attributes(cib), ..self.watchdog_settings(cib, sbd) };
-        let configuration = self.read_fencing(cib, settings);
-        self.fences.service.core.handle_configuration(self.now.of_fencer(), configuration);
-        self.publish_watchdog_state();
+fn read_fencing(cx: &Context<'_>, cib: &Document, settings: Settings) -> Configuration {
+    let options = cx.env.scheduler_options();
+    let found = scheduler::fence_devices(cib, &cx.identity.name, &options);
+    let mut devices: Vec<Registration> = found
+        .into_iter()
+        .map(|device| Registration {
+            id: device.id,
+            agent: device.agent,
+            namespace: None,
+            unfences: device.unfences,
+            parameters: device.parameters.into_iter().collect(),
+        })
+        .collect();
+    let configuration = cib.root_element().child("configuration");
+    let levels = configuration.and_then(|all| all.child("fencing-topology"));
+    devices.retain(|device| device.id != WATCHDOG);
+    let own = &cx.identity.name;
+    if settings.ends_itself(own) {
+        devices.push(Registration {
+            id: WATCHDOG.into(),
+            agent: WATCHDOG_AGENT.into(),
+            namespace: Some("internal".into()),
+            unfences: false,
+            parameters: Parameters::from([("pcmk_host_list".into(), own.clone())]),
+        });
     }
+    Configuration { settings, devices, levels: levels.map(|levels| cib.extract(levels.id())) }
+}
 
-    fn read_fencing(&self, cib: &Document, settings: Settings) -> Configuration {
-        let options = scheduler::Settings {
-            now_s: self.now.wall_s,
-            zone: self.config.zone,
-            ..scheduler::Settings::default()
-        };
-        let found = scheduler::fence_devices(cib, &self.identity.name, &options);
-        let mut devices: Vec<Registration> = found
-            .into_iter()
-            .map(|device| Registration {
-                id: device.id,
-                agent: device.agent,
-                namespace: None,
-                unfences: device.unfences,
-                parameters: device.parameters.into_iter().collect(),
-            })
-            .collect();
-        let configuration = cib.root_element().child("configuration");
-        let levels = configuration.and_then(|all| all.child("fencing-topology"));
-        devices.retain(|device| device.id != WATCHDOG);
-        let own = &self.identity.name;
-        if settings.ends_itself(own) {
-            devices.push(Registration {
-                id: WATCHDOG.into(),
-                agent: WATCHDOG_AGENT.into(),
-                namespace: Some("internal".into()),
-                unfences: false,
-                parameters: Parameters::from([("pcmk_host_list".into(), own.clone())]),
-            });
-        }
-        Configuration { settings, devices, levels: levels.map(|levels| cib.extract(levels.id())) }
-    }
+/// From the whole CIB, because its fencing-related part lacks the connections.
+pub(super) fn remote_node_names(cx: &Context<'_>) -> Vec<String> {
+    cib_model::nodes::remotes(cx.cib).iter().map(|remote| remote.name.to_string()).collect()
 }
 
 /// The resources that hold fence devices, and those from which devices take a template or options by `id-ref`.

@@ -12,23 +12,24 @@ mod watchdog;
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::{NodeId, OpStatus};
-use controller::Env;
 use controller::alerts::Event;
 use fencer::{Conclusion, Ended, Trust, is_fencing};
 pub use service::{FenceService, Todo};
 pub use watchdog::watchdog_objection;
+pub(crate) use watchdog::watchdog_timeout_of;
 use xml::Document;
 
 use crate::clients::Request;
-use crate::core::{Config, Identity, Now, Pacemaker, env};
-use crate::output::{Group, Level, Output};
+use crate::context::{Context, Effect, RemoteEffect};
+use crate::core::{Config, Identity};
+use crate::output::{Level, Output};
 
 const DAEMON: &str = "pacemaker-fenced";
 
 /// The fencer in the daemon.
 #[derive(Debug)]
 pub(crate) struct Fences {
-    pub service: FenceService,
+    service: FenceService,
     orders: requests::FenceRequests,
     /// Executor operations that are waiting for the fencer, by call id.
     operations: BTreeMap<i32, resources::Running>,
@@ -36,7 +37,7 @@ pub(crate) struct Fences {
     own_pid: u32,
     /// The fencing configuration last read from the CIB.
     configured: Option<String>,
-    pub checked_version: Option<[String; 2]>,
+    checked_version: Option<[String; 2]>,
     /// The configuration that waits for the watchdog check before it is passed to the fencer.
     awaits_watchdog: Option<Document>,
     /// Why this node would not reset itself in time, and whether that was written into the CIB.
@@ -70,6 +71,11 @@ impl Fences {
         [self.service.core.poll_timeout(), self.orders.poll_timeout()].into_iter().flatten().min()
     }
 
+    /// Another copy of the CIB may have other devices under the same epoch.
+    pub fn note_replacement(&mut self) {
+        self.checked_version = None;
+    }
+
     /// Sends a request to the fencer as a client.
     fn ask(
         &mut self,
@@ -83,13 +89,12 @@ impl Fences {
         self.last_call = self.last_call.checked_add(1).unwrap_or(1);
         let mut message = Document::new("stonith_command");
         let root = message.root();
-        let (call, bits, timeout) = (self.last_call.to_string(), bits.to_string(), timeout_s.to_string());
         for (name, value) in [
             ("t", "stonith-ng"),
             ("st_op", op),
-            ("st_callid", &call),
-            ("st_callopt", &bits),
-            ("st_timeout", &timeout),
+            ("st_callid", &self.last_call.to_string()),
+            ("st_callopt", &bits.to_string()),
+            ("st_timeout", &timeout_s.to_string()),
             ("st_delay", data.root_element().attr("st_delay").unwrap_or("0")),
         ] {
             message.set_attr(root, name, value);
@@ -101,65 +106,66 @@ impl Fences {
         self.service.core.handle_client(now, &client, &name, Trust::Full, message);
         self.last_call
     }
-}
 
-impl Pacemaker {
-    pub(crate) fn fencer_request(&mut self, request: Request) {
-        let readable = self.readable_resources(&request);
-        self.fences.service.request(self.now.of_fencer(), &mut self.clients, request, readable);
+    pub fn handle_request(
+        &mut self,
+        cx: &mut Context<'_>,
+        request: Request,
+        readable: Option<BTreeSet<String>>,
+    ) {
+        self.service.request(cx.now.of_fencer(), cx.clients, request, readable);
     }
 
     /// Handles a fence agent's exit or failure to start.
-    pub(crate) fn handle_fence_agent_end(&mut self, now: Now, run: u64, ended: Ended) {
-        self.begin(now);
-        self.fences.service.core.handle_agent(now.of_fencer(), run, ended);
+    pub fn handle_agent_end(&mut self, cx: &mut Context<'_>, run: u64, ended: Ended) {
+        self.service.core.handle_agent(cx.now.of_fencer(), run, ended);
     }
 
     /// Handles a message from any node's fencer, including this one.
-    pub(crate) fn fencer_message(&mut self, node: NodeId, from: &str, message: Document) {
-        self.fences.service.core.handle_peer(self.now.of_fencer(), node, from, message);
-        self.fences.has_news = true;
+    pub fn handle_message(&mut self, cx: &mut Context<'_>, node: NodeId, from: &str, message: Document) {
+        self.service.core.handle_peer(cx.now.of_fencer(), node, from, message);
+        self.has_news = true;
     }
 
-    pub(crate) fn fencer_members(&mut self, nodes: &[NodeId]) {
-        self.fences.service.core.handle_members(self.now.of_fencer(), nodes);
-        self.fences.has_news = true;
+    pub fn handle_members(&mut self, cx: &mut Context<'_>, nodes: &[NodeId]) {
+        self.service.core.handle_members(cx.now.of_fencer(), nodes);
+        self.has_news = true;
         self.report_failures_now();
     }
 
-    pub(crate) fn fences_timeout(&mut self, now_ms: u64) {
-        self.fences.service.core.handle_timeout(self.now.of_fencer());
-        self.fence_requests_timeout(now_ms);
+    pub fn handle_timeout(&mut self, cx: &mut Context<'_>) {
+        self.service.core.handle_timeout(cx.now.of_fencer());
+        self.fence_requests_timeout(cx);
     }
 
     /// Handles the fencer's next output; false if there is none.
-    pub(crate) fn fencer_output(&mut self) -> bool {
-        match self.fences.service.next(&mut self.clients) {
-            None if std::mem::take(&mut self.fences.has_news) => self.report_fencing_targets(),
+    pub fn advance(&mut self, cx: &mut Context<'_>) -> bool {
+        match self.service.next(cx.clients) {
+            None if std::mem::take(&mut self.has_news) => self.report_fencing_targets(cx),
             None => return false,
-            Some(Todo::Run(order)) => self.outputs.push_back(Output::RunFenceAgent(order)),
-            Some(Todo::Kill(run)) => self.outputs.push_back(Output::KillFenceAgent(run)),
-            Some(Todo::Send { to, text }) => self.send(Group::Fencer, to.as_deref(), text),
-            Some(Todo::Log(level, text)) => self.log.line(DAEMON, level, &text),
-            Some(Todo::Concluded(conclusion)) => self.fencing_concluded(&conclusion),
+            Some(Todo::Run(order)) => cx.output(Output::RunFenceAgent(order)),
+            Some(Todo::Kill(run)) => cx.output(Output::KillFenceAgent(run)),
+            Some(Todo::Send { to, text }) => cx.ask(Effect::SendToFencers { to, text }),
+            Some(Todo::Log(level, text)) => cx.log.line(DAEMON, level, &text),
+            Some(Todo::Concluded(conclusion)) => self.fencing_concluded(cx, &conclusion),
             Some(Todo::Answered { client, message }) => {
-                if client == self.fences.service.own_client(requests::CLIENT) {
-                    self.handle_fence_reply(&message);
+                if client == self.service.own_client(requests::CLIENT) {
+                    self.handle_fence_reply(cx, &message);
                 } else {
-                    self.device_answered(&message);
+                    self.device_answered(cx, &message);
                 }
             }
-            Some(Todo::EndHost) => self.outputs.push_back(Output::EndHost),
-            Some(Todo::AwaitsRemoteNode(node)) => self.request_remote_self_fencing(&node),
+            Some(Todo::EndHost) => cx.output(Output::EndHost),
+            Some(Todo::AwaitsRemoteNode(node)) => cx.ask_for(&node, RemoteEffect::RequestSelfFencing),
         }
         true
     }
 
-    fn note_fencing_requests(&mut self) {
-        let (logged, fencer) = (std::mem::take(&mut self.fences.logged), &self.fences.service.core);
-        let mut events = Vec::new();
+    fn note_fencing_requests(&mut self, cx: &mut Context<'_>) {
+        let logged = std::mem::take(&mut self.logged);
+        let fencer = &self.service.core;
         for request in fencer.pending_requests() {
-            self.fences.logged.insert(request.id.to_string());
+            self.logged.insert(request.id.to_string());
             if logged.contains(request.id) {
                 continue;
             }
@@ -171,25 +177,22 @@ impl Pacemaker {
                 user: request.requester.user.clone(),
                 is_member: fencer.is_member(request.target),
             };
-            events.push((event_log::short_id(request.id), event));
-        }
-        for (id, event) in events {
-            self.note_with_id(id, event);
+            cx.note_with_id(event_log::short_id(request.id), event);
         }
     }
 
-    fn report_fencing_targets(&mut self) {
-        self.note_fencing_requests();
-        let targets = self.fences.service.core.pending_targets().map(str::to_string).collect();
-        self.controller.handle_fencing_targets(&env!(self), &targets);
+    fn report_fencing_targets(&mut self, cx: &mut Context<'_>) {
+        self.note_fencing_requests(cx);
+        let targets = self.service.core.pending_targets().map(str::to_string).collect();
+        cx.controller.handle_fencing_targets(&cx.env, &targets);
     }
 
     /// Handles a fencing result, regardless of who requested it.
-    fn fencing_concluded(&mut self, conclusion: &Conclusion) {
+    fn fencing_concluded(&mut self, cx: &mut Context<'_>, conclusion: &Conclusion) {
         let Conclusion { target, action, outcome, client_name, originator, .. } = conclusion;
         let by = conclusion.delegate.as_deref().unwrap_or("the cluster");
         let is_success = outcome.is_success();
-        self.note_with_id(
+        cx.note_with_id(
             event_log::short_id(&conclusion.id),
             event_log::Event::Fenced {
                 node: target.clone(),
@@ -209,41 +212,36 @@ impl Pacemaker {
             outcome.text()
         );
         let level = if is_success { Level::Notice } else { Level::Warning };
-        self.log.line("pacemaker-controld", level, &text);
-        self.alert(&Event::fencing(target, &alert_description(conclusion), outcome.legacy()));
+        cx.log.line("pacemaker-controld", level, &text);
+        cx.ask(Effect::Alert(Event::fencing(target, &alert_description(conclusion), outcome.legacy())));
 
         if !is_success || !is_fencing(action) || conclusion.is_outdated {
             return;
         }
-        if target.eq_ignore_ascii_case(&self.identity.name) {
-            return self.handle_own_fencing(by);
+        if target.eq_ignore_ascii_case(&cx.identity.name) {
+            return handle_own_fencing(cx, by);
         }
-        let known = self.controller.peers().find(|peer| peer.name.eq_ignore_ascii_case(target));
-        let remote = || self.is_remote_node(target).then(|| target.clone());
-        let Some(target) = known.map(|peer| peer.name.clone()).or_else(remote) else { return };
-        self.remote_node_fenced(&target);
-        self.controller.handle_node_fenced(&env!(self), &target);
-        self.confirm_fence_requests(&target);
+        cx.ask(Effect::Fenced(target.clone()));
     }
+}
 
-    /// This node was reported as fenced. The others are taking over its resources, so they must stop here immediately.
-    fn handle_own_fencing(&mut self, by: &str) {
-        let text = format!(
-            "We were allegedly just fenced by {by}, but are still running: stopping local resources \
+/// Local resources may also be running elsewhere. Self-fences if the configuration asks for it.
+pub(crate) fn self_fence_if_configured(cx: &mut Context<'_>) {
+    if cx.options().get("fencing-reaction").is_some_and(|how| how.eq_ignore_ascii_case("panic")) {
+        cx.output(Output::EndHost);
+    }
+}
+
+/// This node was reported as fenced. The others are taking over its resources, so they must stop here immediately.
+fn handle_own_fencing(cx: &mut Context<'_>, by: &str) {
+    let text = format!(
+        "We were allegedly just fenced by {by}, but are still running: stopping local resources \
              and exiting, because other nodes will recover them. Check that the fence device really \
              powers off this node, then run: pcs cluster start"
-        );
-        self.log.error("pacemaker-controld", &text);
-        self.self_fence_if_configured();
-        self.outputs.push_back(Output::Part { is_asked: false });
-    }
-
-    /// Local resources may also be running elsewhere. Self-fences if the configuration asks for it.
-    pub(crate) fn self_fence_if_configured(&mut self) {
-        if self.options().get("fencing-reaction").is_some_and(|how| how.eq_ignore_ascii_case("panic")) {
-            self.outputs.push_back(Output::EndHost);
-        }
-    }
+    );
+    cx.log.error("pacemaker-controld", &text);
+    self_fence_if_configured(cx);
+    cx.output(Output::Part { is_asked: false });
 }
 
 /// `CRM_alert_desc` of a fencing, in the form that alert agents parse.

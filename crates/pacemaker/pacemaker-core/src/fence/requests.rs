@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use base::OpStatus;
-use controller::{Env, FenceOrder, Fencing};
+use base::{FenceAction, OpStatus};
+use controller::{FenceOrder, Fencing};
 use fencer::{Outcome, options};
 use xml::Document;
 
-use crate::core::{Pacemaker, env};
+use super::Fences;
+use crate::context::Context;
 
 /// The DC's client name for the fencer.
 pub const CLIENT: &str = event_log::DC_CLIENT;
@@ -56,102 +57,105 @@ fn most_attempts(text: &str) -> Option<u32> {
     }
 }
 
-impl Pacemaker {
+impl Fences {
     /// The DC requests that a node be fenced (`off`, `reboot`) or unfenced (`on`).
-    pub(crate) fn fence(&mut self, what: FenceOrder) {
+    pub fn fence(&mut self, cx: &mut Context<'_>, what: FenceOrder) {
         let node = what.node.as_str();
         let how = what.action.as_str();
         let delay_s = what.delay_s;
-        let timeout = self.options().interval_ms("fencing-timeout");
+        let timeout = cx.options().interval_ms("fencing-timeout");
         let timeout_s = timeout.and_then(|ms| i64::try_from(ms.div_ceil(1000)).ok()).filter(|s| *s > 0);
         let timeout_s = timeout_s.unwrap_or(TIMEOUT_S);
         let text = format!("Requesting fencing ({how}) targeting node {node} | timeout={timeout_s}s");
-        self.log.notice("pacemaker-controld", &text);
+        cx.log.notice("pacemaker-controld", &text);
+
         let mut data = Document::new("stonith_api_fence_with_delay");
         let root = data.root();
-        let (timeout, delay) = (timeout_s.to_string(), delay_s.to_string());
         for (name, value) in [
             ("st_target", node),
             ("st_device_action", how),
-            ("st_timeout", &timeout),
+            ("st_timeout", &timeout_s.to_string()),
             ("st_tolerance", "0"),
-            ("st_delay", &delay),
+            ("st_delay", &delay_s.to_string()),
         ] {
             data.set_attr(root, name, value);
         }
+
         // The last remaining node has no peer to execute the fencing.
-        let is_alone = self.controller.peers().filter(|peer| peer.is_running()).count() <= 1;
+        let is_alone = cx.controller.peers().filter(|peer| peer.is_running()).count() <= 1;
         let bits = if is_alone { options::ALLOW_SELF } else { 0 };
-        let call = self.fences.ask(self.now.of_fencer(), CLIENT, "st_fence", bits, timeout_s, &data);
+        let call = self.ask(cx.now.of_fencer(), CLIENT, "st_fence", bits, timeout_s, &data);
+
         let until_ms =
-            after_s(self.now.ms, timeout_s.saturating_mul(2).saturating_add(delay_s.max(0) + RESERVE_S));
-        let asked_ms = self.now.ms;
+            after_s(cx.now.ms, timeout_s.saturating_mul(2).saturating_add(delay_s.max(0) + RESERVE_S));
+        let asked_ms = cx.now.ms;
         let order = Order { what, asked_ms, until_ms };
-        self.fences.orders.asked.insert(call, order);
+        self.orders.asked.insert(call, order);
     }
 
     /// Handles the fencer's reply to one of our requests: its result, or its timeout.
-    pub(super) fn handle_fence_reply(&mut self, message: &Document) {
+    pub(super) fn handle_fence_reply(&mut self, cx: &mut Context<'_>, message: &Document) {
         let root = message.root_element();
         let number = |name: &str| root.attr(name).and_then(|text| text.parse::<i64>().ok());
         let Some(call) = number("st_callid").and_then(|call| i32::try_from(call).ok()) else { return };
         if root.name() == "st-async-timeout-value" {
-            if let Some(order) = self.fences.orders.asked.get_mut(&call) {
+            if let Some(order) = self.orders.asked.get_mut(&call) {
                 let timeout_s = number("st_timeout").unwrap_or(0);
-                order.until_ms =
-                    order.until_ms.max(after_s(self.now.ms, timeout_s.saturating_add(RESERVE_S)));
+                order.until_ms = order.until_ms.max(after_s(cx.now.ms, timeout_s.saturating_add(RESERVE_S)));
             }
             return;
         }
-        if let Some(order) = self.fences.orders.asked.remove(&call) {
-            self.end_fence_request(order, &Outcome::read(root));
+        if let Some(order) = self.orders.asked.remove(&call) {
+            self.end_fence_request(cx, order, &Outcome::read(root));
         }
     }
 
-    fn end_fence_request(&mut self, order: Order, outcome: &Outcome) {
+    fn end_fence_request(&mut self, cx: &mut Context<'_>, order: Order, outcome: &Outcome) {
         if outcome.is_success() {
-            self.fences.orders.attempts.remove(&order.what.node);
+            self.orders.attempts.remove(&order.what.node);
             // A node that rejoined and has left again was given nothing to run, because the transition waited for this result.
             // Fencing it again would never end if it boots faster than the device acts.
-            let fencer = &self.fences.service.core;
+            let fencer = &self.service.core;
             let is_back =
                 fencer.has_come_since(&order.what.node, order.asked_ms) && fencer.is_member(&order.what.node);
-            let end = match order.what.action.is_fencing() {
-                true if is_back => Fencing::Failed,
-                true => Fencing::Confirmed,
-                false => Fencing::Unfenced,
+            let end = match order.what.action {
+                FenceAction::On => Fencing::Unfenced,
+                _ if is_back => Fencing::Failed,
+                _ => Fencing::Confirmed,
             };
             if end == Fencing::Failed {
                 let text = format!(
                     "{} rejoined while its fencing was pending, and is still a member: rechecking its state",
                     order.what.node
                 );
-                self.log.notice("pacemaker-controld", &text);
+                cx.log.notice("pacemaker-controld", &text);
             }
             if end == Fencing::Unfenced {
-                self.note_unfenced(&order);
+                note_unfenced(cx, &order);
             }
-            return self.controller.handle_fenced(&env!(self), &order.what, end);
+            return cx.controller.handle_fenced(&cx.env, &order.what, end);
         }
+
         if outcome.status == OpStatus::Cancelled
-            && self.fences.service.core.has_come_since(&order.what.node, order.asked_ms)
+            && self.service.core.has_come_since(&order.what.node, order.asked_ms)
         {
             let text = format!("{} rejoined before it was fenced: rechecking its state", order.what.node);
-            self.log.notice("pacemaker-controld", &text);
-            return self.fences.orders.failed.push((self.now.ms + RETRY_MS, Fencing::Failed, order));
+            cx.log.notice("pacemaker-controld", &text);
+            return self.orders.failed.push((cx.now.ms + RETRY_MS, Fencing::Failed, order));
         }
-        let most = self.options().get("fencing-max-attempts").and_then(most_attempts);
-        let attempts = self.fences.orders.attempts.entry(order.what.node.clone()).or_default();
+
+        let most = cx.options().get("fencing-max-attempts").and_then(most_attempts);
+        let attempts = self.orders.attempts.entry(order.what.node.clone()).or_default();
         *attempts = attempts.saturating_add(1);
         let gives_up = outcome.status == OpStatus::NoFenceDevice || *attempts >= most.unwrap_or(MAX_ATTEMPTS);
+
         let node = &order.what.node;
-        let next = match gives_up {
-            true => {
-                format!(
-                    "Fencing will be retried at the next cluster event; to retry now: stonith_admin --reboot {node}"
-                )
-            }
-            false => "Fencing will be retried".to_string(),
+        let next = if gives_up {
+            format!(
+                "Fencing will be retried at the next cluster event; to retry now: stonith_admin --reboot {node}"
+            )
+        } else {
+            "Fencing will be retried".to_string()
         };
         let text = format!(
             "Fencing of {node} ({}) failed: {}. Resources from {node} cannot be recovered because they \
@@ -160,60 +164,60 @@ impl Pacemaker {
             order.what.action,
             outcome.text()
         );
-        self.log.error("pacemaker-controld", &text);
+        cx.log.error("pacemaker-controld", &text);
         let end = if gives_up { Fencing::GivenUp } else { Fencing::Failed };
-        self.fences.orders.failed.push((self.now.ms + RETRY_MS, end, order));
+        self.orders.failed.push((cx.now.ms + RETRY_MS, end, order));
     }
 
     /// Completes our requests for a node that was fenced by any requester.
-    pub(super) fn confirm_fence_requests(&mut self, node: &str) {
+    pub fn confirm_requests(&mut self, cx: &mut Context<'_>, node: &str) {
         let is_meant = |order: &Order| order.what.node == node && order.what.action.is_fencing();
-        let orders = &mut self.fences.orders;
+        let orders = &mut self.orders;
         let asked: Vec<i32> =
             orders.asked.iter().filter(|(_, o)| is_meant(o)).map(|(call, _)| *call).collect();
         let mut done: Vec<Order> = asked.iter().filter_map(|call| orders.asked.remove(call)).collect();
         done.extend(orders.failed.extract_if(.., |(_, _, order)| is_meant(order)).map(|(_, _, order)| order));
         orders.attempts.remove(node);
         for order in &done {
-            self.controller.handle_fenced(&env!(self), &order.what, Fencing::Confirmed);
-        }
-    }
-
-    /// Records the unfencing. The scheduler compares these attributes to decide whether to unfence again.
-    fn note_unfenced(&mut self, order: &Order) {
-        let now = self.now.wall_s.to_string();
-        let [all, secure] = order.what.digests.clone();
-        for (name, value) in
-            [("#node-unfenced", Some(now)), ("#digests-all", all), ("#digests-secure", secure)]
-        {
-            self.send_attribute(&order.what.node, name, value.as_deref());
+            cx.controller.handle_fenced(&cx.env, &order.what, Fencing::Confirmed);
         }
     }
 
     /// Reports deferred failures immediately: something has changed, so a retry need not wait.
     pub(super) fn report_failures_now(&mut self) {
-        for (at_ms, ..) in &mut self.fences.orders.failed {
+        for (at_ms, ..) in &mut self.orders.failed {
             *at_ms = 0;
         }
     }
 
-    pub(super) fn fence_requests_timeout(&mut self, now_ms: u64) {
-        let late = self.fences.orders.asked.iter().filter(|(_, order)| order.until_ms <= now_ms);
+    pub(super) fn fence_requests_timeout(&mut self, cx: &mut Context<'_>) {
+        let now_ms = cx.now.ms;
+        let late = self.orders.asked.iter().filter(|(_, order)| order.until_ms <= now_ms);
         let late: Vec<i32> = late.map(|(call, _)| *call).collect();
         for call in late {
-            if let Some(order) = self.fences.orders.asked.remove(&call) {
+            if let Some(order) = self.orders.asked.remove(&call) {
                 self.end_fence_request(
+                    cx,
                     order,
                     &Outcome::error(OpStatus::Timeout, "timed out waiting for the fencer"),
                 );
             }
         }
         let (due, later) =
-            std::mem::take(&mut self.fences.orders.failed).into_iter().partition(|(at, ..)| *at <= now_ms);
-        self.fences.orders.failed = later;
+            std::mem::take(&mut self.orders.failed).into_iter().partition(|(at, ..)| *at <= now_ms);
+        self.orders.failed = later;
         let due: Vec<(u64, Fencing, Order)> = due;
         for (_, end, order) in due {
-            self.controller.handle_fenced(&env!(self), &order.what, end);
+            cx.controller.handle_fenced(&cx.env, &order.what, end);
         }
+    }
+}
+
+/// Records the unfencing. The scheduler compares these attributes to decide whether to unfence again.
+fn note_unfenced(cx: &mut Context<'_>, order: &Order) {
+    let now = cx.now.wall_s.to_string();
+    let [all, secure] = order.what.digests.clone();
+    for (name, value) in [("#node-unfenced", Some(now)), ("#digests-all", all), ("#digests-secure", secure)] {
+        cx.send_attribute(&order.what.node, name, value.as_deref());
     }
 }

@@ -5,7 +5,8 @@ use executor::{Agent, Finish, FinishStatus, Operation, is_meta};
 use fencer::{Outcome, options};
 use xml::Document;
 
-use crate::core::Pacemaker;
+use super::Fences;
+use crate::context::Context;
 
 const CLIENT: &str = "pacemaker-execd";
 const RUNNING_NOT: i32 = 7;
@@ -20,49 +21,43 @@ pub(crate) struct Running {
     then_monitors: Option<(String, i64)>,
 }
 
-impl Pacemaker {
+impl Fences {
     /// Executes an operation on a fence device.
-    pub(crate) fn operate_device(&mut self, call_id: i32, operation: &Operation) {
+    pub fn operate_device(&mut self, cx: &mut Context<'_>, call_id: i32, operation: &Operation) {
         let id = operation.resource.as_str();
         let timeout_s = i64::try_from(operation.timeout_ms.div_ceil(1000)).unwrap_or(i64::MAX);
         let done = |rc| Finish::new(FinishStatus::Done, rc, "");
         match &operation.task {
             Task::Start => {
-                let call = self.register_device(id, &operation.agent, &operation.parameters);
+                let call = self.register_device(cx, id, &operation.agent, &operation.parameters);
                 let then_monitors = Some((id.to_string(), timeout_s));
-                self.fences.operations.insert(call, Running { call_id, then_monitors });
+                self.operations.insert(call, Running { call_id, then_monitors });
             }
             Task::Stop => {
                 let mut device = Document::new("st_device_id");
                 let root = device.root();
                 device.set_attr(root, "id", id);
-                self.fences.ask(
-                    self.now.of_fencer(),
-                    CLIENT,
-                    "st_device_remove",
-                    options::SYNC,
-                    timeout_s,
-                    &device,
-                );
-                self.end_operation(call_id, done(0));
+                self.ask(cx.now.of_fencer(), CLIENT, "st_device_remove", options::SYNC, timeout_s, &device);
+                cx.end_operation(call_id, done(0));
             }
             Task::Monitor | Task::Status if operation.interval_ms == 0 => {
-                let rc = if self.fences.service.core.is_started(id) { 0 } else { RUNNING_NOT };
+                let rc = if self.service.core.is_started(id) { 0 } else { RUNNING_NOT };
                 // A node that lacks the agent cannot fence with the device. Status tools read the reason here.
-                let reason = self.fences.service.core.lacks_agent(id).unwrap_or_default().to_string();
-                self.end_operation(call_id, Finish::new(FinishStatus::Done, rc, reason));
+                let reason = self.service.core.lacks_agent(id).unwrap_or_default().to_string();
+                cx.end_operation(call_id, Finish::new(FinishStatus::Done, rc, reason));
             }
-            Task::Monitor | Task::Status => self.monitor_device(call_id, id, timeout_s),
+            Task::Monitor | Task::Status => self.monitor_device(cx, call_id, id, timeout_s),
             other => {
                 let reason = format!("fence devices do not support the operation '{other}'");
-                self.end_operation(call_id, Finish::new(FinishStatus::Done, IMPLEMENTED_NOT, reason));
+                cx.end_operation(call_id, Finish::new(FinishStatus::Done, IMPLEMENTED_NOT, reason));
             }
         }
     }
 
     /// Tells the fencer that a device is started on this node; returns the fencer's call id.
-    pub(crate) fn register_device(
+    pub fn register_device(
         &mut self,
+        cx: &mut Context<'_>,
         id: &str,
         agent: &Agent,
         parameters: &[(String, String)],
@@ -75,42 +70,37 @@ impl Pacemaker {
         for (name, value) in parameters.iter().filter(|(name, _)| !is_meta(name)) {
             device.append_with(attributes, "param", &[("name", name), ("value", value)]);
         }
-        self.fences.ask(self.now.of_fencer(), CLIENT, "st_device_register", options::SYNC, 0, &device)
+        self.ask(cx.now.of_fencer(), CLIENT, "st_device_register", options::SYNC, 0, &device)
     }
 
-    fn monitor_device(&mut self, call_id: i32, id: &str, timeout_s: i64) {
+    fn monitor_device(&mut self, cx: &mut Context<'_>, call_id: i32, id: &str, timeout_s: i64) {
         let mut data = Document::new("st_device_id");
         let root = data.root();
         data.set_attr(root, "st_device_id", id);
         data.set_attr(root, "st_device_action", "monitor");
-        let call =
-            self.fences.ask(self.now.of_fencer(), CLIENT, "st_execute", options::SYNC, timeout_s, &data);
-        self.fences.operations.insert(call, Running { call_id, then_monitors: None });
-    }
-
-    fn end_operation(&mut self, call_id: i32, finish: Finish) {
-        self.executor.finished(self.now.ms, self.now.wall_s, call_id, finish);
+        let call = self.ask(cx.now.of_fencer(), CLIENT, "st_execute", options::SYNC, timeout_s, &data);
+        self.operations.insert(call, Running { call_id, then_monitors: None });
     }
 
     /// Handles the fencer's result of an operation.
-    pub(super) fn device_answered(&mut self, message: &Document) {
+    pub(super) fn device_answered(&mut self, cx: &mut Context<'_>, message: &Document) {
         let root = message.root_element();
         let call = root.attr("st_callid").and_then(|text| text.parse().ok());
-        let Some(running) = call.and_then(|call: i32| self.fences.operations.remove(&call)) else { return };
+        let Some(running) = call.and_then(|call: i32| self.operations.remove(&call)) else { return };
         let outcome = Outcome::read(root);
         match running.then_monitors.filter(|_| outcome.is_success()) {
-            Some((id, timeout_s)) => self.monitor_device(running.call_id, &id, timeout_s),
-            None => self.end_operation(running.call_id, finish(&outcome)),
+            Some((id, timeout_s)) => self.monitor_device(cx, running.call_id, &id, timeout_s),
+            None => cx.end_operation(running.call_id, finish(&outcome)),
         }
     }
 
     /// The executor cancels an operation. Returns whether it was for a fence device.
-    pub(crate) fn give_up_device(&mut self, call_id: i32) -> bool {
-        let calls = self.fences.operations.iter().filter(|(_, running)| running.call_id == call_id);
+    pub fn give_up_device(&mut self, cx: &mut Context<'_>, call_id: i32) -> bool {
+        let calls = self.operations.iter().filter(|(_, running)| running.call_id == call_id);
         let calls: Vec<i32> = calls.map(|(call, _)| *call).collect();
         for call in &calls {
-            self.fences.operations.remove(call);
-            self.end_operation(call_id, Finish::new(FinishStatus::Error, 1, "the fence agent timed out"));
+            self.operations.remove(call);
+            cx.end_operation(call_id, Finish::new(FinishStatus::Error, 1, "the fence agent timed out"));
         }
         !calls.is_empty()
     }

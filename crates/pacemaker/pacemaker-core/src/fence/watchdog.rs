@@ -9,8 +9,10 @@ use fencer::{NO_WATCHDOG, Settings, WATCHDOG};
 use remote::Sbd;
 use xml::{Document, Element};
 
-use crate::core::{Now, Pacemaker};
-use crate::fence::DAEMON;
+use super::DAEMON;
+use super::Fences;
+use super::devices::remote_node_names;
+use crate::context::Context;
 
 /// The configured watchdog timeout.
 #[derive(Debug, Clone, Copy)]
@@ -71,24 +73,23 @@ fn listed_nodes(cib: &Document) -> Vec<String> {
     list.and_then(|pair| pair.attr("value")).map(fencer::hosts).unwrap_or_default()
 }
 
-impl Pacemaker {
-    pub(crate) fn handle_watchdog(&mut self, now: Now, sbd: Sbd) {
-        self.begin(now);
-        self.controller.set_watchdog(sbd.runs);
-        if let Some(relevant) = self.fences.awaits_watchdog.take() {
-            self.set_fencing(&relevant, sbd);
+impl Fences {
+    pub fn handle_watchdog(&mut self, cx: &mut Context<'_>, sbd: Sbd) {
+        cx.controller.set_watchdog(sbd.runs);
+        if let Some(relevant) = self.awaits_watchdog.take() {
+            self.set_fencing(cx, &relevant, sbd);
         }
     }
 
     /// Which nodes self-fence, and how soon. A node whose own watchdog is misconfigured does not rely on any other node's.
-    pub(super) fn watchdog_settings(&mut self, cib: &Document, sbd: Sbd) -> Settings {
-        let wait = Wait::of(cib, self.moment());
+    pub(super) fn watchdog_settings(&mut self, cx: &mut Context<'_>, cib: &Document, sbd: Sbd) -> Settings {
+        let wait = Wait::of(cib, cx.moment());
         let watchdog_ms = wait.map_or(0, |wait| wait.ms(sbd));
-        let remote_nodes = self.remote_node_names();
+        let remote_nodes = remote_node_names(cx);
         let mut settings =
             Settings { watchdog_ms, watchdog_nodes: listed_nodes(cib), remote_nodes, ..Settings::default() };
         let objection =
-            wait.filter(|_| settings.lists(&self.identity.name)).and_then(|wait| wait.objection(sbd));
+            wait.filter(|_| settings.lists(&cx.identity.name)).and_then(|wait| wait.objection(sbd));
         if let Some(objection) = objection {
             settings.watchdog_ms = 0;
             let text = format!(
@@ -96,28 +97,26 @@ impl Pacemaker {
                  fenced after stonith-watchdog-timeout, and will not assume so of other nodes. See pcs \
                  stonith sbd status, or: pcs property set stonith-watchdog-timeout=0"
             );
-            self.log.error(DAEMON, &text);
+            cx.log.error(DAEMON, &text);
         }
-        self.fences.objection = objection;
+        self.objection = objection;
         settings
     }
 
-    /// `stonith-watchdog-timeout`, if the cluster relies on this node's watchdog.
-    pub(crate) fn watchdog_timeout_of(&self, node: &str) -> Option<String> {
-        let timeout = configured(&self.options()).filter(|text| Wait::parse(text).is_some())?.to_string();
-        Settings { watchdog_nodes: listed_nodes(&self.cib), ..Settings::default() }
-            .lists(node)
-            .then_some(timeout)
-    }
-
     /// Sets or removes this node's attribute. Before it has joined a cluster with quorum, its copy of the CIB may be an old one.
-    pub(super) fn publish_watchdog_state(&mut self) {
-        let may_write = self.controller.expects_copy() && self.controller.is_quorate();
-        if may_write && self.fences.awaits_watchdog.is_none() && !self.fences.is_objection_published {
-            self.fences.is_objection_published = true;
-            self.set_node_attribute(None, NO_WATCHDOG, self.fences.objection);
+    pub(super) fn publish_watchdog_state(&mut self, cx: &mut Context<'_>) {
+        let may_write = cx.controller.expects_copy() && cx.controller.is_quorate();
+        if may_write && self.awaits_watchdog.is_none() && !self.is_objection_published {
+            self.is_objection_published = true;
+            cx.set_node_attribute(None, NO_WATCHDOG, self.objection);
         }
     }
+}
+
+/// `stonith-watchdog-timeout`, if the cluster relies on this node's watchdog.
+pub(crate) fn watchdog_timeout_of(cx: &Context<'_>, node: &str) -> Option<String> {
+    let timeout = configured(&cx.options()).filter(|text| Wait::parse(text).is_some())?.to_string();
+    Settings { watchdog_nodes: listed_nodes(cx.cib), ..Settings::default() }.lists(node).then_some(timeout)
 }
 
 #[cfg(test)]

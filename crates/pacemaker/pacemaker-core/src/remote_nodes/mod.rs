@@ -14,11 +14,12 @@ use controller::Locks;
 use executor::{Finish, FinishStatus, Kill, Operation};
 use remote::connection::{Connection, LinkFailure, Output as Event};
 use serde::{Deserialize, Serialize};
-pub(crate) use watchdog::SELF_FENCE;
+pub(crate) use state::announce;
+pub(crate) use watchdog::{SELF_FENCE, request_self_fencing};
 use xml::Document;
 
 use crate::clients::Service;
-use crate::core::{Now, Pacemaker};
+use crate::context::{Context, Effect};
 use crate::history::History;
 use crate::output::Output;
 use crate::recording::format::text;
@@ -58,9 +59,9 @@ impl NodeResources {
 
 /// One remote node.
 #[derive(Debug)]
-pub(crate) struct Remote {
-    pub connection: Connection,
-    pub resources: NodeResources,
+struct Remote {
+    connection: Connection,
+    resources: NodeResources,
     serial: u64,
     /// For a guest node, the resource that it runs in.
     container: Option<String>,
@@ -89,7 +90,7 @@ pub(crate) struct Remotes {
     /// Whether each remote node of the cluster was last announced as up.
     announced: BTreeMap<String, bool>,
     /// When a cluster node or its daemon was last lost, in ms.
-    pub last_peer_loss_ms: Option<u64>,
+    last_peer_loss_ms: Option<u64>,
     watches: watchdog::Watches,
 }
 
@@ -104,12 +105,12 @@ impl Remotes {
         self.deadlines.first().map(|(at_ms, _)| *at_ms)
     }
 
-    pub fn get(&self, node: &str) -> Option<&Remote> {
+    fn get(&self, node: &str) -> Option<&Remote> {
         self.nodes.get(node)
     }
 
     /// A node that is not known here is one that is not connected.
-    pub fn get_mut(&mut self, node: &str) -> &mut Remote {
+    fn get_mut(&mut self, node: &str) -> &mut Remote {
         self.touched.insert(node.to_string());
         self.nodes.entry(node.to_string()).or_insert_with(|| {
             self.last_serial += 1;
@@ -125,6 +126,18 @@ impl Remotes {
                 listed_ms: None,
             }
         })
+    }
+
+    pub fn connection(&mut self, node: &str) -> &mut Connection {
+        &mut self.get_mut(node).connection
+    }
+
+    pub fn resources(&mut self, node: &str) -> &mut NodeResources {
+        &mut self.get_mut(node).resources
+    }
+
+    pub fn note_peer_loss(&mut self, now_ms: u64) {
+        self.last_peer_loss_ms = Some(now_ms);
     }
 
     pub fn is_connected(&self, node: &str) -> bool {
@@ -156,25 +169,12 @@ impl Remotes {
             }
         }
     }
-}
-
-impl Pacemaker {
-    /// The resources of a remote node, or else of this one.
-    pub(crate) fn resources_of(&mut self, remote: Option<&str>) -> &mut NodeResources {
-        match remote {
-            Some(node) => &mut self.remotes.get_mut(node).resources,
-            None => &mut self.local,
-        }
-    }
-
-    pub(crate) fn is_remote_node(&self, node: &str) -> bool {
-        self.remotes.is_remote_node(&self.controller, &self.cib, node)
-    }
 
     /// Begins an action of a resource `ocf:pacemaker:remote`.
-    pub(crate) fn operate_connection(&mut self, call_id: i32, operation: &Operation) {
-        let (node, now) = (&operation.resource, self.now);
-        if let Some(reason) = self.unusable_name(node) {
+    pub fn operate_connection(&mut self, cx: &mut Context<'_>, call_id: i32, operation: &Operation) {
+        let node = &operation.resource;
+        let now = cx.now;
+        if let Some(reason) = unusable_name(cx, node) {
             // A stop must succeed, or this node would be fenced. It must not touch the state of a cluster node.
             let rc = match operation.task {
                 Task::Stop => OcfExit::OK,
@@ -186,51 +186,40 @@ impl Pacemaker {
                 rc.0,
                 if rc == OcfExit::NOT_CONFIGURED { reason } else { "" },
             );
-            return self.executor.finished(now.ms, now.wall_s, call_id, finish);
+            return cx.executor.finished(now.ms, now.wall_s, call_id, finish);
         }
         if operation.task == Task::Stop {
-            self.release_remote_watchdog(node);
+            self.release_watchdog(cx, node);
         }
-        self.remotes.calls.insert(call_id, node.clone());
-        let remote = self.remotes.get_mut(node);
+        self.calls.insert(call_id, node.clone());
+        let remote = self.get_mut(node);
         let container = operation.parameters.iter().find(|(name, _)| name == "CRM_meta_container");
         remote.container = container.map(|(_, id)| id.clone()).or(remote.container.take());
         remote.connection.operate(now.ms, now.wall_s, call_id, operation);
     }
 
-    fn unusable_name(&self, node: &str) -> Option<&'static str> {
-        if self.controller.peers().any(|peer| peer.name.eq_ignore_ascii_case(node)) {
-            return Some("A cluster node has this name; give the remote node another one");
-        }
-        let is_unusable = node.contains('\'') || node.parse::<NodeId>().is_ok();
-        is_unusable.then_some("The name of a remote node must not be a number or contain a quotation mark")
-    }
-
     /// The executor cancels an action. Returns whether it was one of a connection.
-    pub(crate) fn give_up_connection(&mut self, call_id: i32, why: Kill) -> bool {
-        let Some(node) = self.remotes.calls.get(&call_id).cloned() else { return false };
-        self.remotes.get_mut(&node).connection.abandon(self.now.wall_s, call_id, why);
+    pub fn give_up_connection(&mut self, cx: &mut Context<'_>, call_id: i32, why: Kill) -> bool {
+        let Some(node) = self.calls.get(&call_id).cloned() else { return false };
+        self.get_mut(&node).connection.abandon(cx.now.wall_s, call_id, why);
         true
     }
 
     /// A resource has failed. If it is the container of a guest that is being connected, the attempt ends now: until its
     /// timeout, the cluster could recover nothing.
-    pub(crate) fn container_failed(&mut self, resource: &str) {
+    pub fn container_failed(&mut self, cx: &mut Context<'_>, resource: &str) {
         let is_inside = |node: &&String| {
-            self.remotes.get(node).is_some_and(|remote| remote.container.as_deref() == Some(resource))
+            self.get(node).is_some_and(|remote| remote.container.as_deref() == Some(resource))
         };
-        for node in self.remotes.calls.values().filter(is_inside).cloned().collect::<Vec<_>>() {
-            self.remotes
-                .get_mut(&node)
-                .connection
-                .give_up_start(self.now.wall_s, &format!("{resource} has failed"));
+        for node in self.calls.values().filter(is_inside).cloned().collect::<Vec<_>>() {
+            self.get_mut(&node).connection.give_up_start(cx.now.wall_s, &format!("{resource} has failed"));
         }
     }
 
-    pub(crate) fn handle_link(&mut self, now: Now, link: u64, event: &LinkEvent) {
-        self.begin(now);
-        let Some(node) = self.remotes.names_by_serial.get(&(link >> LINK_BITS)).cloned() else { return };
-        let connection = &mut self.remotes.get_mut(&node).connection;
+    pub fn handle_link(&mut self, cx: &mut Context<'_>, link: u64, event: &LinkEvent) {
+        let now = cx.now;
+        let Some(node) = self.names_by_serial.get(&(link >> LINK_BITS)).cloned() else { return };
+        let connection = &mut self.get_mut(&node).connection;
         match event {
             LinkEvent::Opened => connection.handle_opened(link),
             LinkEvent::Message(message) => connection.handle_message(now.ms, now.wall_s, link, message),
@@ -238,55 +227,63 @@ impl Pacemaker {
         }
     }
 
-    pub(crate) fn remotes_timeout(&mut self) {
-        let now = self.now;
-        let due = self.remotes.deadlines.iter().take_while(|(at_ms, _)| *at_ms <= now.ms);
+    pub fn handle_timeout(&mut self, cx: &mut Context<'_>) {
+        let now = cx.now;
+        let due = self.deadlines.iter().take_while(|(at_ms, _)| *at_ms <= now.ms);
         for node in due.map(|(_, node)| node.clone()).collect::<Vec<_>>() {
-            let remote = self.remotes.get_mut(&node);
+            let remote = self.get_mut(&node);
             remote.connection.handle_timeout(now.ms, now.wall_s);
             if remote.check_ms.take_if(|at_ms| *at_ms <= now.ms).is_some() {
-                self.check_failure_is_known(&node);
+                self.check_failure_is_known(cx, &node);
             }
         }
     }
 
     /// Handles the next event of a remote node; false if there is none.
-    pub(crate) fn remote_output(&mut self) -> bool {
-        let Some((node, event)) = self.remotes.poll() else { return false };
+    pub fn advance(&mut self, cx: &mut Context<'_>) -> bool {
+        let Some((node, event)) = self.poll() else { return false };
         match event {
-            Event::Dial { link, server, port } => self.outputs.push_back(Output::Dial { link, server, port }),
-            Event::Send { link, text } => self.outputs.push_back(Output::SendRemote { link, text }),
-            Event::Close(link) => self.outputs.push_back(Output::CloseLink(link)),
+            Event::Dial { link, server, port } => cx.output(Output::Dial { link, server, port }),
+            Event::Send { link, text } => cx.output(Output::SendRemote { link, text }),
+            Event::Close(link) => cx.output(Output::CloseLink(link)),
             Event::Finished { call_id, finish } => {
-                self.remotes.calls.remove(&call_id);
-                self.executor.finished(self.now.ms, self.now.wall_s, call_id, finish);
+                self.calls.remove(&call_id);
+                cx.executor.finished(cx.now.ms, cx.now.wall_s, call_id, finish);
             }
-            Event::Up(greeting) => self.remote_node_up(&node, &greeting),
-            Event::MovedHere => self.adopt_remote_node(&node),
-            Event::Down { was_connected } => self.remote_node_down(&node, was_connected),
-            Event::Lost { reason, is_taken_over } => self.remote_node_lost(&node, &reason, is_taken_over),
+            Event::Up(greeting) => self.node_up(cx, &node, &greeting),
+            Event::MovedHere => self.adopt(cx, &node),
+            Event::Down { was_connected } => self.node_down(cx, &node, was_connected),
+            Event::Lost { reason, is_taken_over } => self.node_lost(cx, &node, &reason, is_taken_over),
             Event::Disconnected => {
-                self.remotes.get_mut(&node).is_in_maintenance = None;
-                self.close_sessions(&node);
+                self.get_mut(&node).is_in_maintenance = None;
+                self.close_sessions(cx, &node);
             }
-            Event::InterimLinked => self.interim_linked(&node),
-            Event::SbdChanged => self.follow_remote_watchdog(&node),
-            Event::Report(report) => self.record(&report),
-            Event::Cancelled(report) => self.alert_cancellation(&report),
-            Event::SessionOpened { session, service } => self.open_session(&node, session, &service),
+            Event::InterimLinked => watchdog::interim_linked(cx, &node),
+            Event::SbdChanged => self.follow_watchdog(cx, &node),
+            Event::Report(report) => cx.ask(Effect::Record(report)),
+            Event::Cancelled(report) => cx.ask(Effect::Cancelled(report)),
+            Event::SessionOpened { session, service } => self.open_session(cx, &node, session, &service),
             Event::SessionRequest { session, id, wants_response, message } => {
-                self.session_request(&node, &session, id, wants_response, message.map(|boxed| *boxed));
+                self.session_request(cx, &node, &session, id, wants_response, message.map(|boxed| *boxed));
             }
-            Event::SessionClosed(session) => self.close_session(&node, &session),
+            Event::SessionClosed(session) => self.close_session(cx, &node, &session),
             Event::SessionOverloaded(session) => {
                 let text = format!(
                     "Disconnecting a client on {node}: its clients ask for more than the link can carry"
                 );
-                self.log.warning(DAEMON, &text);
-                self.close_session(&node, &session);
+                cx.log.warning(DAEMON, &text);
+                self.close_session(cx, &node, &session);
             }
-            Event::ShutdownRequested => self.remote_node_wants_shutdown(&node),
+            Event::ShutdownRequested => self.node_wants_shutdown(cx, &node),
         }
         true
     }
+}
+
+fn unusable_name(cx: &Context<'_>, node: &str) -> Option<&'static str> {
+    if cx.controller.peers().any(|peer| peer.name.eq_ignore_ascii_case(node)) {
+        return Some("A cluster node has this name; give the remote node another one");
+    }
+    let is_unusable = node.contains('\'') || node.parse::<NodeId>().is_ok();
+    is_unusable.then_some("The name of a remote node must not be a number or contain a quotation mark")
 }

@@ -6,8 +6,9 @@
 use xml::Document;
 
 use super::DAEMON;
+use super::Remotes;
 use crate::clients::{Answer, Proxied, Request, Service};
-use crate::core::Pacemaker;
+use crate::context::{Context, Effect};
 
 /// Proxied clients are numbered from here on, apart from the driver's.
 const FIRST_CONN: u64 = 1 << 48;
@@ -23,65 +24,61 @@ fn service_named(name: &str) -> Option<Service> {
     })
 }
 
-impl Pacemaker {
-    pub(super) fn open_session(&mut self, node: &str, session: String, service: &str) {
-        self.close_session(node, &session);
-        self.remotes.last_session += 1;
-        let conn = FIRST_CONN + self.remotes.last_session;
-        let remote = self.remotes.get_mut(node);
+impl Remotes {
+    pub(super) fn open_session(&mut self, cx: &mut Context<'_>, node: &str, session: String, service: &str) {
+        self.close_session(cx, node, &session);
+        self.last_session += 1;
+        let conn = FIRST_CONN + self.last_session;
+        let remote = self.get_mut(node);
         let Some(service) = service_named(service) else {
             remote.connection.close_session(&session);
             let text = format!("Refused an IPC session of {node}: unknown service");
-            return self.log.warning(DAEMON, &text);
+            return cx.log.warning(DAEMON, &text);
         };
         remote.sessions.insert(session.clone(), (service, conn));
-        self.clients.add_proxied(service, conn, Proxied { node: node.to_string(), session });
+        cx.clients.add_proxied(service, conn, Proxied { node: node.to_string(), session });
     }
 
     pub(super) fn session_request(
         &mut self,
+        cx: &mut Context<'_>,
         node: &str,
         session: &str,
         id: i32,
         wants_response: bool,
         message: Option<Document>,
     ) {
-        let remote = self.remotes.get_mut(node);
+        let remote = self.get_mut(node);
         let Some((service, conn)) = remote.sessions.get(session).copied() else {
             return remote.connection.close_session(session);
         };
         // A local user of the same name must not lend it groups.
         let groups = Some(String::new());
-        self.handle_request(self.now, Request { service, conn, id, wants_response, message, groups });
+        cx.ask(Effect::Request(Request { service, conn, id, wants_response, message, groups }));
     }
 
-    pub(super) fn close_session(&mut self, node: &str, session: &str) {
-        if let Some((service, conn)) = self.remotes.get_mut(node).sessions.remove(session) {
-            self.clients.remove(service, conn);
+    pub(super) fn close_session(&mut self, cx: &mut Context<'_>, node: &str, session: &str) {
+        if let Some((service, conn)) = self.get_mut(node).sessions.remove(session) {
+            cx.clients.remove(service, conn);
         }
     }
 
-    pub(super) fn close_sessions(&mut self, node: &str) {
-        for (service, conn) in std::mem::take(&mut self.remotes.get_mut(node).sessions).into_values() {
-            self.clients.remove(service, conn);
+    pub(super) fn close_sessions(&mut self, cx: &mut Context<'_>, node: &str) {
+        for (service, conn) in std::mem::take(&mut self.get_mut(node).sessions).into_values() {
+            cx.clients.remove(service, conn);
         }
     }
 
     /// The next answer for a client of the driver. Those for proxied clients are passed to their connections.
-    pub(crate) fn poll_local_answer(&mut self) -> Option<Answer> {
+    pub fn poll_local_answer(&mut self, cx: &mut Context<'_>) -> Option<Answer> {
         loop {
-            let answer = self.clients.poll_answer()?;
+            let answer = cx.clients.poll_answer()?;
             if answer.conn < FIRST_CONN {
                 return Some(answer);
             }
-            let client = self.clients.client(answer.service, answer.conn);
+            let client = cx.clients.client(answer.service, answer.conn);
             if let Some(Proxied { node, session }) = client.and_then(|client| client.proxied.as_ref()) {
-                self.remotes.get_mut(node).connection.answer_session(
-                    self.now.ms,
-                    session,
-                    answer.request,
-                    answer.text,
-                );
+                self.get_mut(node).connection.answer_session(cx.now.ms, session, answer.request, answer.text);
             }
         }
     }

@@ -16,10 +16,12 @@ use remote::RemoteSbd;
 use xml::{Document, Element};
 
 use super::DAEMON;
-use crate::core::Pacemaker;
-use crate::fence::watchdog_objection;
+use super::Remotes;
+use super::state::is_in_maintenance;
+use crate::context::Context;
+use crate::fence::{watchdog_objection, watchdog_timeout_of};
 
-/// The controller request that [`Pacemaker::self_fence_remote_node`] handles.
+/// The controller request that [`Remotes::self_fence`] handles.
 pub(crate) const SELF_FENCE: &str = "relevo_self_fence";
 /// For this long after the loss of a cluster node, a new DC makes interim links to its remote nodes, in ms.
 const RESCUE_MS: u64 = 60_000;
@@ -55,140 +57,142 @@ fn has_attribute(cib: &Document, node: &str, name: &str) -> bool {
     entry.is_some_and(|entry| nvset::value(entry, SetKind::Instance, name).is_some())
 }
 
-impl Pacemaker {
+impl Remotes {
+    pub fn follow_watchdogs(&mut self, cx: &mut Context<'_>) {
+        for node in self.connected() {
+            self.follow_watchdog(cx, &node);
+        }
+    }
+
     /// Updates the attributes and the watch of a connected remote node.
-    pub(crate) fn follow_remote_watchdog(&mut self, node: &str) {
-        self.remotes.watches.ending.remove(node);
+    pub fn follow_watchdog(&mut self, cx: &mut Context<'_>, node: &str) {
+        self.watches.ending.remove(node);
         // Guests are never fenced by a watchdog.
-        let Some(remote) = self.remotes.get(node).filter(|remote| {
+        let Some(remote) = self.get(node).filter(|remote| {
             remote.container.is_none() && remote.connection.is_connected() && !remote.connection.is_stopping()
         }) else {
             return;
         };
-        let Some(timeout) = self.watchdog_timeout_of(node) else {
-            self.set_node_attribute(Some(node), WATCHED, None);
-            self.set_node_attribute(Some(node), NO_WATCHDOG, None);
-            return self.remotes.get_mut(node).connection.set_watched(false);
+        let Some(timeout) = watchdog_timeout_of(cx, node) else {
+            cx.set_node_attribute(Some(node), WATCHED, None);
+            cx.set_node_attribute(Some(node), NO_WATCHDOG, None);
+            return self.get_mut(node).connection.set_watched(false);
         };
         // In maintenance mode the cluster may stop and leave the node's resources running.
-        let is_in_maintenance = remote.is_in_maintenance.unwrap_or_else(|| self.is_in_maintenance(node));
-        let objection = objection(&self.cib, node, &timeout, remote.connection.sbd())
-            .or(is_in_maintenance.then_some("sbd does not watch it in maintenance mode"));
+        let is_unmanaged = remote.is_in_maintenance.unwrap_or_else(|| is_in_maintenance(cx, node));
+        let objection = objection(cx.cib, node, &timeout, remote.connection.sbd())
+            .or(is_unmanaged.then_some("sbd does not watch it in maintenance mode"));
         if objection.is_some() {
-            self.set_node_attribute(Some(node), NO_WATCHDOG, objection);
-            self.remotes.watches.ending.insert(node.to_string());
-            return self.end_recorded_watches();
+            cx.set_node_attribute(Some(node), NO_WATCHDOG, objection);
+            self.watches.ending.insert(node.to_string());
+            return self.end_recorded_watches(cx);
         }
-        let connection = &mut self.remotes.get_mut(node).connection;
+        let connection = &mut self.get_mut(node).connection;
         connection.set_watched(true);
         if connection.is_watch_confirmed() {
-            self.set_node_attribute(Some(node), WATCHED, Some("true"));
-            self.set_node_attribute(Some(node), NO_WATCHDOG, None);
+            cx.set_node_attribute(Some(node), WATCHED, Some("true"));
+            cx.set_node_attribute(Some(node), NO_WATCHDOG, None);
         }
     }
 
     /// Call after any input.
-    pub(crate) fn maintain_remote_watchdogs(&mut self) {
-        self.end_recorded_watches();
-        self.rescue_remote_nodes();
+    pub fn maintain_watchdogs(&mut self, cx: &mut Context<'_>) {
+        self.end_recorded_watches(cx);
+        self.rescue_remote_nodes(cx);
     }
 
     /// Without quorum, the other partition would not know of the attribute.
-    fn end_recorded_watches(&mut self) {
-        if !self.controller.is_quorate() {
+    fn end_recorded_watches(&mut self, cx: &mut Context<'_>) {
+        if !cx.controller.is_quorate() {
             return;
         }
-        let ending = &mut self.remotes.watches.ending;
+        let ending = &mut self.watches.ending;
         let recorded: Vec<String> =
-            ending.extract_if(.., |node| has_attribute(&self.cib, node, NO_WATCHDOG)).collect();
+            ending.extract_if(.., |node| has_attribute(cx.cib, node, NO_WATCHDOG)).collect();
         for node in recorded {
-            self.remotes.get_mut(&node).connection.set_watched(false);
+            self.get_mut(&node).connection.set_watched(false);
         }
     }
 
     /// After the loss of a cluster node, the DC of the quorate partition makes an interim link to each watched remote node
     /// that was connected to it. Upstream leaves such a node running, so it must not reset itself.
-    fn rescue_remote_nodes(&mut self) {
-        let lost_ms = self.remotes.last_peer_loss_ms.filter(|at_ms| self.now.ms < at_ms + RESCUE_MS);
-        let is_due = lost_ms.is_some() && lost_ms != self.remotes.watches.rescued_ms;
+    fn rescue_remote_nodes(&mut self, cx: &mut Context<'_>) {
+        let lost_ms = self.last_peer_loss_ms.filter(|at_ms| cx.now.ms < at_ms + RESCUE_MS);
+        let is_due = lost_ms.is_some() && lost_ms != self.watches.rescued_ms;
         // An upstream node would not tell this one when it fences the remote node.
-        if !is_due || !self.controller.may_begin_term(self.cib.members()) || self.controller.is_mixed() {
+        if !is_due || !cx.controller.may_begin_term(cx.cib.members()) || cx.controller.is_mixed() {
             return;
         }
-        self.remotes.watches.rescued_ms = lost_ms;
+        self.watches.rescued_ms = lost_ms;
         let is_lost = |state: &Element<'_>| {
-            self.controller.peers().any(|peer| !peer.is_running() && state.attr("uname") == Some(&peer.name))
+            cx.controller.peers().any(|peer| !peer.is_running() && state.attr("uname") == Some(&peer.name))
         };
-        let states = self.cib.root_element().child("status").into_iter().flat_map(Element::children);
+        let states = cx.cib.root_element().child("status").into_iter().flat_map(Element::children);
         let orphans: Vec<String> =
             states.filter(is_lost).flat_map(cib_model::remote::connections).map(str::to_string).collect();
         for node in orphans {
             let is_watched =
-                has_attribute(&self.cib, &node, WATCHED) && !has_attribute(&self.cib, &node, NO_WATCHDOG);
-            let resource = Resource::find(&self.cib, &node);
-            let Some(resource) =
-                resource.filter(|_| is_watched && !self.remotes.watches.fenced.contains(&node))
+                has_attribute(cx.cib, &node, WATCHED) && !has_attribute(cx.cib, &node, NO_WATCHDOG);
+            let resource = Resource::find(cx.cib, &node);
+            let Some(resource) = resource.filter(|_| is_watched && !self.watches.fenced.contains(&node))
             else {
                 continue;
             };
             let parameter = |name| resource.parameter(name).map(str::trim).filter(|value| !value.is_empty());
             let server = parameter("server").or_else(|| parameter("addr")).unwrap_or(&node);
             let port = parameter("port").and_then(|port| port.parse().ok()).filter(|port| *port > 0);
-            let connection = &mut self.remotes.get_mut(&node).connection;
-            connection.begin_interim(self.now.ms, server, port.unwrap_or(remote::DEFAULT_PORT));
+            let connection = &mut self.get_mut(&node).connection;
+            connection.begin_interim(cx.now.ms, server, port.unwrap_or(remote::DEFAULT_PORT));
         }
-    }
-
-    pub(super) fn interim_linked(&mut self, node: &str) {
-        let text = format!(
-            "Serving the CIB to {node} until its connection is recovered, so that sbd does not reset it"
-        );
-        self.log.notice(DAEMON, &text);
     }
 
     /// Ends sbd's watch before a stop of the connection. The stop of a failed connection does not wait for the fencing of its
     /// node, so an unclean node stays watched. A node that stopped all its resources needs no attribute: nothing can run twice.
-    pub(super) fn release_remote_watchdog(&mut self, node: &str) {
-        if !self.remotes.get_mut(node).connection.is_watched() {
+    pub(super) fn release_watchdog(&mut self, cx: &mut Context<'_>, node: &str) {
+        if !self.get_mut(node).connection.is_watched() {
             return;
         }
-        let options =
-            scheduler::Settings { now_s: self.now.wall_s, zone: self.config.zone, ..Default::default() };
-        let cluster = scheduler::ClusterState::read(self.cib.clone(), &options);
+        let options = cx.env.scheduler_options();
+        let cluster = scheduler::ClusterState::read(cx.env.cib.clone(), &options);
         let state = cluster.config.node_named(node).map(|node| cluster.node_state(node));
         if state.is_some_and(|state| state.unclean) {
             return;
         }
         if state.is_some_and(|state| !state.active.is_empty()) {
-            self.set_node_attribute(
-                Some(node),
-                NO_WATCHDOG,
-                Some("it was disconnected with active resources"),
-            );
+            cx.set_node_attribute(Some(node), NO_WATCHDOG, Some("it was disconnected with active resources"));
         }
-        self.remotes.get_mut(node).connection.set_watched(false);
+        self.get_mut(node).connection.set_watched(false);
     }
 
-    /// A remote node that still has a link must be told to self-fence. Any Relevo node may have an interim link.
-    pub(crate) fn request_remote_self_fencing(&mut self, node: &str) {
-        let hosts: Vec<Option<String>> = if self.controller.foreign_members(&self.cib).is_empty() {
-            vec![None]
-        } else {
-            cib_model::remote::connection_hosts(&self.cib, node).map(|host| Some(host.to_string())).collect()
+    pub fn self_fence(&mut self, cx: &mut Context<'_>, message: Element<'_>) {
+        let Some(node) = message.attr("id").filter(|node| self.is_remote_node(cx.controller, cx.cib, node))
+        else {
+            return;
         };
-        for host in hosts {
-            let route = Route { task: SELF_FENCE, to: "crmd", from: "crmd", host: host.as_deref() };
-            let mut message = Messages::new().request(SELF_FENCE, route, self.now.wall_s, None);
-            message.set_attr(message.root(), "id", node);
-            self.send_controller(host.as_deref(), message);
-        }
-    }
-
-    pub(crate) fn self_fence_remote_node(&mut self, message: Element<'_>) {
-        let Some(node) = message.attr("id").filter(|node| self.is_remote_node(node)) else { return };
-        self.remotes.watches.fenced.insert(node.to_string());
-        let connection = &mut self.remotes.get_mut(node).connection;
+        self.watches.fenced.insert(node.to_string());
+        let connection = &mut self.get_mut(node).connection;
         connection.request_self_fencing();
-        connection.end_interim(self.now.wall_s);
+        connection.end_interim(cx.now.wall_s);
     }
+}
+
+/// A remote node that still has a link must be told to self-fence. Any Relevo node may have an interim link.
+pub(crate) fn request_self_fencing(cx: &mut Context<'_>, node: &str) {
+    let hosts: Vec<Option<String>> = if cx.controller.foreign_members(cx.cib).is_empty() {
+        vec![None]
+    } else {
+        cib_model::remote::connection_hosts(cx.cib, node).map(|host| Some(host.to_string())).collect()
+    };
+    for host in hosts {
+        let route = Route { task: SELF_FENCE, to: "crmd", from: "crmd", host: host.as_deref() };
+        let mut message = Messages::new().request(SELF_FENCE, route, cx.now.wall_s, None);
+        message.set_attr(message.root(), "id", node);
+        cx.send_controller(host.as_deref(), message);
+    }
+}
+
+pub(super) fn interim_linked(cx: &mut Context<'_>, node: &str) {
+    let text =
+        format!("Serving the CIB to {node} until its connection is recovered, so that sbd does not reset it");
+    cx.log.notice(DAEMON, &text);
 }
