@@ -228,10 +228,7 @@ fn sbd_is_set_up_on_all_nodes() {
     c.ok("nodo1", "cp /etc/default/sbd /run/kept && rm /etc/default/sbd");
     refused("pcs cluster node add nodo3 watchdog=/dev/mock", "Unable to get SBD configuration");
     c.ok("nodo1", "cp /run/kept /etc/default/sbd");
-    refused(
-        "pcs cluster node add nodo3 watchdog=/dev/mock device=/dev/a",
-        "not configured to use SBD with shared storage",
-    );
+    refused("pcs cluster node add nodo3 watchdog=/dev/mock device=/dev/a", "this cluster uses diskless SBD");
     c.ok("nodo1", "pcs cluster node add nodo3 watchdog=/dev/mock --start --wait");
     let text = c.ok("nodo3", "cat /etc/default/sbd; systemctl is-enabled sbd");
     assert!(
@@ -390,7 +387,7 @@ fn restart_and_delete_report_their_results() {
     c.ok("nodo2", "test -e /run/d/state && ! test /run/d/state -ef /run/first");
 
     c.ok("nodo1", "pcs resource create E ocf:pacemaker:Dummy --wait");
-    c.refused("pcs resource restart E nodo1", "Can only restart on a specific node for a clone or bundle");
+    c.refused("pcs resource restart E nodo1", "only a clone or bundle can be restarted on a single node");
     c.refused("pcs resource delete E --no-stop", "Resource 'E' is not stopped");
     c.ok("nodo1", "pcs resource unmanage E");
     c.refused("pcs resource delete E", "'E' is unmanaged");

@@ -38,7 +38,7 @@ reports! {
         OlderVersion { version: u32 } = Other("Restoring from the backup version {version}, current supported version is {VERSION}"),
         /// Without a node it is this one.
         Running { node: Option<String> } = Other(
-            "Cluster is currently running on {}. You need to stop the cluster in order to restore the configuration.",
+            "Cluster is currently running on {}. Stop it before you restore a backup.",
             node.as_ref().map_or("this node".into(), |node| format!("node {node}"))
         ),
         StateUnknown { node: String } = Other("unable to determine status of the node {node}"),

@@ -24,7 +24,7 @@ reports! {
         InvalidCertificate { reason: String } = Other("Unable to load SSL certificate and/or key: {reason}"),
         KeyMismatch = Other("SSL certificate does not match the key"),
         CertificateExists = FileAlreadyExists("certificate and/or key already exists, use --force to overwrite"),
-        CertificateUpdated = Other("Certificate and key updated, you may need to restart pcsd for new settings to take effect"),
+        CertificateUpdated = Other("Certificate and key updated. If pcsd still presents the old certificate, restart it"),
         SendingCertificate { node_name_list: Vec<String> } = PcsdSslCertAndKeyDistributionStarted(
             "Synchronizing pcsd SSL certificates on node(s) {}...", quoted_list(node_name_list)
         ),

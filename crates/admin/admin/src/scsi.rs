@@ -36,8 +36,8 @@ reports! {
         NoneLeft { container_id: String } =
             AddRemoveCannotRemoveAllItemsFromTheContainer("Cannot remove all devices from stonith resource '{container_id}'"),
         UnsupportedAgent { resource_id: String, resource_type: String } = StonithRestartlessUpdateUnsupportedAgent(
-            "Resource '{resource_id}' is not a stonith resource or its type '{resource_type}' is not supported for devices update. \
-             Supported types: {}", quoted_list(Agent::ALL.map(Agent::name))
+            "Cannot update the devices of '{resource_id}' (type '{resource_type}'): it must be a stonith \
+             resource of one of these types: {}", quoted_list(Agent::ALL.map(Agent::name))
         ),
         NoDevices { resource_id: String } =
             StonithRestartlessUpdateUnableToPerform("{UNABLE}: no devices option configured for stonith device '{resource_id}'"),

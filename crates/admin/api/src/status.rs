@@ -13,7 +13,8 @@ use crate::calls;
 reports! {
     pub enum StatusReport {
         MemberIdIsImplicit { bundle_id: String, bad_ids: Vec<String> } = ClusterStatusBundleMemberIdAsImplicit(
-            "Skipping bundle '{bundle_id}': resource {} has the same id as some of the implicit bundle resources",
+            "Skipping bundle '{bundle_id}': the id of resource {} collides with one that the bundle \
+             generates",
             admin::report::quoted_list(bad_ids)
         ),
         BadState { reason: String } =

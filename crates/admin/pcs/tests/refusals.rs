@@ -67,7 +67,7 @@ fn a_refused_command_changes_nothing() {
     for (content, line, told) in [
         (CIB, "resource group add H A", "Unable to move resource 'A' as it would leave group 'G' empty."),
         (CIB, "resource delete A --no-stop", "Only one of '--no-stop', '-f' can be used"),
-        (CONF, "cluster node remove n2", "Node 'n2' with id '2' is used as a tie breaker"),
+        (CONF, "cluster node remove n2", "Node 'n2' (id '2') is the quorum device's tie breaker"),
         (CONF, "quorum device update heuristics exec_a=${X}", "invalid option value"),
         (CONF, "cluster setup c n{ addr=127.0.0.1 --overwrite", "node name"),
         (CONF, "cluster setup c n addr=127.0.0.1 --overwrite --start", "Cannot specify any of '--enable'"),
@@ -76,7 +76,7 @@ fn a_refused_command_changes_nothing() {
             "cluster setup c n addr=::1 transport udp --overwrite",
             "because the link uses IPv4 addresses",
         ),
-        (CONF, "cluster link update 0 n1=::1", "Using both IPv4 and IPv6 on one link is not allowed"),
+        (CONF, "cluster link update 0 n1=::1", "must be all IPv4 or all IPv6"),
         (&of_ipv4, "cluster link add n1=::1 n2=::2", "Address '::1' cannot be used in the link because"),
         (CONF, "cluster link update 0 options ping_interval=500", "'ping_timeout' must be specified as well"),
         (&pinged, "cluster link update 0 options ping_timeout=", "'ping_timeout' must be specified as well"),
@@ -84,7 +84,7 @@ fn a_refused_command_changes_nothing() {
         (&broadcast, "cluster link update 0 options mcastaddr=239.1.1.1", "'broadcast' must be disabled"),
         (CONF, "quorum device update heuristics exec_a.b=/bin/true --force", "may contain a-z A-Z 0-9 /_-"),
         (CONF, "quorum device update model a:b=c --force", "invalid quorum device model option 'a:b',"),
-        (&strange, "cluster config update totem token=5000", "Transport 'iba' currently configured"),
+        (&strange, "cluster config update totem token=5000", "unsupported transport 'iba'"),
     ] {
         let (status, said) = run(&path, content, line);
         assert!(status == 1 && said.contains(told), "{line}\n{said}");

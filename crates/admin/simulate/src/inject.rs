@@ -161,9 +161,7 @@ enum InjectError {
     Syntax { spec: String, found: usize },
     #[error("Invalid resource name: {0}")]
     UnknownResource(String),
-    #[error(
-        "Resource {resource} not found in the status section of {node} (supply class and type to continue)"
-    )]
+    #[error("Resource {resource} has no history on {node}; specify its class and type")]
     NoHistory { resource: String, node: String },
 }
 

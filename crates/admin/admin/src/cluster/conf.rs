@@ -31,7 +31,7 @@ reports! {
             "Corosync configuration has been synchronized. To apply it, run 'pcs cluster reload corosync'."
         ),
         ReloadNotPossible { node: String } = CorosyncConfigReloadNotPossible(
-            "{node}: Corosync is not running, therefore reload of the corosync configuration is not possible"
+            "{node}: Corosync is not running, so it cannot reload its configuration"
         ),
         ReloadFailed { node: String, reason: String } = CorosyncConfigReloadError("{node}: Unable to reload corosync configuration: {reason}"),
         LocalReloadFailed { reason: String } = CorosyncConfigReloadError("Unable to reload corosync configuration: {reason}"),

@@ -55,7 +55,7 @@ reports! {
     enum ConfigReport {
         UuidAlreadySet = ClusterUuidAlreadySet("Cluster UUID has already been set"),
         WrongKeyLength { length: usize } = CorosyncAuthkeyWrongLength(
-            "{KEY_BYTES} bytes key must be provided for a corosync authkey, {length} byte{} key provided", plural(*length)
+            "The corosync authkey has {length} byte{}, but must have {KEY_BYTES}", plural(*length)
         ),
     }
 }

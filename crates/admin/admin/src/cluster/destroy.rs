@@ -21,7 +21,7 @@ reports! {
             "unable to destroy cluster{}", failures.iter().map(|(node, reason)| format!("\n{node}: {reason}")).collect::<String>()
         ),
         RemoteNodesUnknown = CibLoadErrorGetNodesForValidation(
-            "Unable to load CIB to get guest and remote nodes from it, those nodes will not be deconfigured."
+            "The CIB cannot be read, so any guest and remote nodes keep their configuration."
         ),
         RemoteNodesLeft { node_list: Vec<String> } = Other(
             "Not all of {} were deconfigured: stop pacemaker_remote and remove /etc/pacemaker/authkey there", quoted_list(node_list)

@@ -18,10 +18,11 @@ reports! {
             "Cluster is using {actual_transport} transport which does not support {} links", if *is_removal { "removing" } else { "adding" }
         ),
         TooMany { links_new_count: usize } = CorosyncCannotAddRemoveLinksTooManyFewLinks(
-            "Cannot add 1 link, there would be {links_new_count} links defined which is more than allowed number of {MAX_LINKS} links"
+            "Cannot add 1 link: the cluster would have {links_new_count} links, and the limit is \
+             {MAX_LINKS}"
         ),
         TooFew { links_change_count: usize } = CorosyncCannotAddRemoveLinksTooManyFewLinks(
-            "Cannot remove {links_change_count} link{}, there would be 0 links defined which is less than allowed number of 1 link",
+            "Cannot remove {links_change_count} link{}: the cluster needs at least one",
             plural(*links_change_count)
         ),
         Exists { link_number: String } = CorosyncLinkAlreadyExistsCannotAdd("Cannot add link '{link_number}', it already exists"),

@@ -24,29 +24,30 @@ use crate::{
 reports! {
     pub enum MembershipReport {
         RemoteNodesUnknown = CibLoadErrorGetNodesForValidation(
-            "Unable to load CIB to get guest and remote nodes from it, those nodes cannot be considered in configuration validation"
+            "The CIB cannot be read, so conflicts with guest and remote nodes cannot be detected"
         ),
         NameInUse { name_list: Vec<String> } =
             NodeNamesAlreadyExist("Node name {} is already used by existing nodes; please, use other name", quoted_list(name_list)),
         SbdNotUsed { node: String, options: Vec<String> } = SbdNotUsedCannotSetSbdOptions(
-            "Cluster is not configured to use SBD, cannot specify SBD option(s) {} for node '{node}'", quoted_list(options)
+            "SBD option(s) {} cannot be set for node '{node}', because this cluster does not use SBD", quoted_list(options)
         ),
         TieBreaker { node: String, node_id: String } = NodeUsedAsTieBreaker(
-            "Node '{node}' with id '{node_id}' is used as a tie breaker for a qdevice. Before removing it, choose \
+            "Node '{node}' (id '{node_id}') is the quorum device's tie breaker. Before removing it, choose \
              another node with 'pcs quorum device update model tie_breaker=<node id>'"
         ),
         NoNodesLeft = CannotRemoveAllClusterNodes("No nodes would be left in the cluster"),
         NoRemainingNodeOnline = UnableToConnectToAnyRemainingNode("Unable to connect to any remaining cluster node"),
         RemainingNodesOffline { node_list: Vec<String> } = UnableToConnectToAllRemainingNode(
-            "Remaining cluster node{0} {1} could not be reached, run 'pcs cluster sync' on any currently online node once the \
-             unreachable one{0} become available", plural(node_list.len()), quoted_list(node_list)
+            "The new corosync.conf cannot be sent to the unreachable node{0} {1}. When contact is restored, \
+             run 'pcs cluster sync' on a node that is online now", plural(node_list.len()), quoted_list(node_list)
         ),
         QuorumLoss = CorosyncQuorumWillBeLost("This action will cause a loss of the quorum"),
         QuorumUnknown { reasons: Vec<String> } = CorosyncQuorumLossUnableToCheck(
             "Unable to determine whether this action will cause a loss of the quorum ({})", reasons.join("; ")
         ),
         RemovedNodesOffline { node_list: Vec<String> } = NodesToRemoveUnreachable(
-            "Removed node(s) {} could not be reached and subsequently deconfigured. Run 'pcs cluster destroy' on the unreachable node(s).",
+            "The cluster configuration remains on the removed node(s) {}, which did not respond. Run 'pcs \
+             cluster destroy' there.",
             quoted_list(node_list)
         ),
         PacemakerRefused { node_list_to_remove: Vec<String>, reason: String } =
@@ -447,7 +448,7 @@ mod tests {
                 "Node name 'n3' is already used by existing nodes; please, use other name",
                 "2 addresses must be specified for a node, 1 address specified for node 'n3'",
                 "Node address '127.0.0.3' is already used by existing nodes; please, use other address",
-                "Cluster is not configured to use SBD, cannot specify SBD option(s) 'device' for node 'n3'",
+                "SBD option(s) 'device' cannot be set for node 'n3', because this cluster does not use SBD",
             ]
         );
         assert_eq!(

@@ -57,13 +57,13 @@ reports! {
                 "The {actual_transport} transport does not support '{option_type}' options, use {} transport", quoted_list(required_transports)
             ),
         UnsupportedTransport { actual_transport: String } = CorosyncConfigUnsupportedTransport(
-            "Transport '{actual_transport}' currently configured in corosync.conf is unsupported. Supported transport types are: \
-             'knet', 'udp', 'udpu'"
+            "corosync.conf sets the unsupported transport '{actual_transport}'; it must be 'knet', 'udp' or \
+             'udpu'"
         ),
         DuplicateLinks { link_number_list: Vec<String> } =
             CorosyncLinkNumberDuplication("Link numbers must be unique, duplicate link numbers: {}", quoted_list(link_number_list)),
         TooManyLinks { links_options_count: usize, links_count: usize } = CorosyncTooManyLinksOptions(
-            "Cannot specify options for more links ({links_options_count}) than how many is defined by number of addresses per node \
+            "Options are given for more links ({links_options_count}) than each node has addresses \
              ({links_count})"
         ),
         NoSuchLink { link_number: String, existing_link_list: Vec<String> } = CorosyncLinkDoesNotExistCannotUpdate(
@@ -284,7 +284,7 @@ mod tests {
                 "Cannot set options for non-existent link '1', existing links: '0'",
                 "If link option 'ping_interval' is specified, link option 'ping_timeout' must be specified as well",
                 "Link numbers must be unique, duplicate link numbers: '1'",
-                "Cannot specify options for more links (2) than how many is defined by number of addresses per node (1)",
+                "Options are given for more links (2) than each node has addresses (1)",
             ]
         );
         let wrong = errors(&[&["broadcast=1", "mcastaddr=239.1.1.1", "ttl=256"]], "udp", 1);

@@ -64,7 +64,7 @@ reports! {
                 link_number.as_ref().map_or("the link".into(), |number| format!("link '{number}'"))
             ),
         MixedIpVersions { link_numbers: Vec<String> } = CorosyncIpVersionMismatchInLinks(
-            "Using both IPv4 and IPv6 on one link is not allowed; please, use either IPv4 or IPv6{}",
+            "The addresses of a link must be all IPv4 or all IPv6{}",
             if link_numbers.is_empty() { String::new() } else { format!(" on link(s): {}", quoted_list(link_numbers)) }
         ),
     }

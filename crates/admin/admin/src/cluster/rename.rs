@@ -29,7 +29,7 @@ reports! {
         RemovalFailed { reason: String } = CibClusterNameRemovalFailed("CIB cluster name property removal failed: {reason}"),
         NotRenamed = Other("the cluster was not renamed: the old name could not be removed on all nodes"),
         PacemakerRunning = PacemakerRunning("Pacemaker is running"),
-        NamesEqual { name: String } = NodeRenameNamesEqual("Unable to rename node '{name}': new name is the same as the current name"),
+        NamesEqual { name: String } = NodeRenameNamesEqual("Unable to rename node '{name}': it already has that name"),
         OldNodeNotFound { old_name: String } =
             CorosyncNodeRenameOldNodeNotFound("Node '{old_name}' was not found in corosync.conf, unable to rename"),
         NewNodeExists { new_name: String } =

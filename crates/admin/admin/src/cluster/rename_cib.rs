@@ -9,19 +9,19 @@ use crate::{Env, Error, Report, Reports, reports};
 reports! {
     enum RenameCibReport {
         NewNameUnknown { new_name: String } =
-            CibNodeRenameNewNodeNotInCorosync("Node '{new_name}' is not known to corosync, the node name may be incorrect"),
+            CibNodeRenameNewNodeNotInCorosync("Corosync has no node '{new_name}'; check the spelling of the new name"),
         OldNameStillKnown { old_name: String } = CibNodeRenameOldNodeInCorosync(
-            "Node '{old_name}' is still known to corosync, the node may not have been renamed in corosync.conf yet"
+            "Corosync still has a node '{old_name}'; rename it in corosync.conf first"
         ),
         NoChange = CibNodeRenameNoChange("No CIB configuration changes needed for node rename"),
         Updated { element_type: &'static str, element_id: String, attribute_desc: &'static str, old_value: String, new_value: String } =
             CibNodeRenameElementUpdated("{element_type} '{element_id}': {attribute_desc} updated from '{old_value}' to '{new_value}'"),
         PatternMayMatch { level_id: String, pattern: String } = CibNodeRenameFencingLevelPatternExists(
-            "Fencing level '{level_id}' uses target-pattern '{pattern}', which may match the renamed node, check the pattern and \
-             adjust the configuration if necessary"
+            "Check that target-pattern '{pattern}' of fencing level '{level_id}' still selects the intended \
+             nodes after the rename"
         ),
         AclsExist = CibNodeRenameAclsExist(
-            "ACL rules exist in CIB and may contain references to node names, check the ACL configuration and adjust it if necessary"
+            "Node names in ACL rules are not updated; check whether a rule uses the old name"
         ),
     }
 }

@@ -12,8 +12,8 @@ use crate::{Env, Error, Report, reports};
 reports! {
     pub enum ColocationReport {
         Interchanged = Other(
-            "Removing colocation constraint with interchanged source resource id and target resource id. This \
-             behavior is deprecated and will be removed."
+            "Removing a colocation constraint that names these resources in the opposite order. This is \
+             deprecated: name the dependent resource first."
         ),
         NotFound { resource: String, with_resource: String } = Other(
             "Unable to find colocation constraint with source resource '{resource}' and target resource \

@@ -21,8 +21,8 @@ reports! {
         DeviceTestFailed { id: String, reason: String } =
             Other("The test of fence device '{id}' from this node failed: {reason}"),
         ConfirmRisk { node: String } = Other(
-            "If node '{node}' is not powered off or it does have access to shared resources, data corruption and/or \
-             cluster failure may occur"
+            "Make sure that node '{node}' is powered off and cut off from shared resources. Otherwise this \
+             can corrupt data or bring down the cluster"
         ),
         ConfirmFailed { node: String, reason: String } = Other("unable to confirm fencing of node '{node}'\n{reason}"),
         HistoryFailed { command: &'static str, reason: String } =

@@ -23,14 +23,14 @@ const INCOMPATIBLE_WITH_DEVICE: &[&str] =
 reports! {
     pub enum QuorumReport {
         IncompatibleWithDevice { options: Vec<String> } = CorosyncOptionsIncompatibleWithQdevice(
-            "These options cannot be set when the cluster uses a quorum device: {}", quoted_list(options)
+            "The cluster's quorum device is incompatible with these options: {}", quoted_list(options)
         ),
         StatusUnknown = CorosyncQuorumGetStatusError("unable to check quorum status"),
         NotWaiting = Other("cluster is not waiting for nodes to establish quorum"),
         NoUnjoinedNodes = Other("no unjoined nodes found"),
         UnblockRisk { node_list: Vec<String> } = Other(
-            "If node(s) {} are not powered off or they do have access to shared resources, data corruption and/or cluster failure \
-             may occur", quoted_list(node_list)
+            "Make sure that node(s) {} are powered off and cut off from shared resources. Otherwise this \
+             can corrupt data or bring down the cluster", quoted_list(node_list)
         ),
         UnblockFailed { reason: String } = Other("unable to cancel waiting for nodes: {reason}"),
         ExpectedVotesRefused { reason: String } =

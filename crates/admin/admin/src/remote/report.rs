@@ -80,7 +80,7 @@ reports! {
             quoted_list(host_list), host_list.join(" ")
         ),
         NoNodeAvailable = UnableToPerformOperationOnAnyNode(
-            "Unable to perform operation on any available node/host, therefore it is not possible to continue"
+            "Cannot continue, because the operation did not succeed on any node"
         ),
         NotForFiles { forbidden_options: [&'static str; 1] } =
             LiveEnvironmentRequired("Specified option {} is not supported in this command", quoted_list(forbidden_options)),

@@ -22,7 +22,8 @@ reports! {
         EditingParent { verb: &'static str, name: String, parent: String, child: String } =
             Other("Performing {verb} of '{name}' on '{parent}', the parent of '{child}'"),
         EditingChild { verb: &'static str, name: String, parent: String, child: String } = Other(
-            "A value for '{name}' already exists in child '{child}', performing {verb} on that instead of '{parent}'"
+            "Applying the {verb} to '{child}' instead of its parent '{parent}', because it has its own \
+             value for '{name}'"
         ),
         ShadowsMeta { resource_id: String, name: String, pair_id: String } =
             Other("There is already a meta attribute for '{resource_id}' called '{name}' (id={pair_id})"),

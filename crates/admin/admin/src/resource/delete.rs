@@ -25,7 +25,7 @@ reports! {
         Stopping { resource_id_list: Vec<String> } =
             StoppingResources("Stopping resource{} {}", plural(resource_id_list.len()), quoted_list(resource_id_list)),
         NotStopped { resource_id_list: Vec<String> } = CannotRemoveResourcesNotStopped(
-            "{} not stopped, removing unstopped resources can lead to orphaned resources being present in the cluster.",
+            "{} not stopped. A resource that is deleted while it runs becomes an orphan.",
             subject("Resource", resource_id_list)
         ),
         StopSkipped = Other(

@@ -21,11 +21,10 @@ reports! {
         InvalidLifetime { lifetime: String } =
             Other("'{lifetime}' is not a valid lifetime, use an ISO 8601 duration such as PT30M or P1D"),
         MoveInBundle { resource_id: String, bundle_id: String } = Other(
-            "Resources cannot be moved out of their bundles. If you want to move a bundle, use the bundle id ({bundle_id})"
+            "A bundled resource moves only with its bundle; move '{bundle_id}' instead"
         ),
         BanInBundle { resource_id: String, bundle_id: String } = Other(
-            "Resource '{resource_id}' is in a bundle and cannot be banned. If you want to ban the bundle, use the bundle id \
-             ({bundle_id})"
+            "A ban applies to a whole bundle; ban '{bundle_id}' instead of its resource '{resource_id}'"
         ),
         MoveInClone { resource_id: String, clone_id: String } =
             Other("to move clone resources you must use the clone id ({clone_id})"),
@@ -38,12 +37,12 @@ reports! {
         StoppedAndNoNode { resource_id: String } =
             CannotBanResourceStoppedNoNodeSpecified("You must specify a node when moving/banning a stopped resource"),
         SeveralInstancesAndNoNode { resource_id: String, is_ban: bool, active: Vec<String>, promoted: Vec<String> } = Other(
-            "more than one instance of resource '{resource_id}' is running, thus the resource cannot be {}, unless a \
-             destination node is specified",
+            "resource '{resource_id}' has several active instances, so it cannot be {} without naming a \
+             node",
             if *is_ban { "banned" } else { "moved" }
         ),
         SeveralInstances { resource_id: String } =
-            Other("more than one instance of resource '{resource_id}' is running, thus the resource cannot be moved"),
+            Other("resource '{resource_id}' has several active instances, so it cannot be moved"),
         AlreadyThere { resource_id: String, node: String } = Other(
             "cannot move resource '{resource_id}'\ncrm_resource: Error performing operation: Requested \
              item already exists\nit is already running on node '{node}'"
@@ -61,7 +60,7 @@ reports! {
         Expires { end: String } = Other("Migration will take effect until: {end}"),
         Cleared { constraint_id: String } = Other("Removing constraint: {constraint_id}"),
         NotRunning { resource_id: String } = CannotMoveResourceNotRunning(
-            "It is not possible to move resource '{resource_id}' as it is not running at the moment"
+            "Resource '{resource_id}' is not running, so there is nothing to move"
         ),
         AffectsOthers { resource_id: String, affected_resources: Vec<String> } = Other(
             "Moving resource '{resource_id}' affects resource{}: {}",
@@ -75,8 +74,8 @@ reports! {
         ),
         WouldNotStay { resource_id: String, others_affected: bool, move_constraint_left_in_cib: bool } =
             ResourceMoveAutocleanSimulationFailure(
-                "Unable to ensure that moved resource '{resource_id}'{} will stay on the same node after a constraint used \
-                 for moving it is removed.{}",
+                "Resource '{resource_id}'{} might move again once the temporary move constraint is \
+                 deleted.{}",
                 if *others_affected { " or other resources" } else { "" },
                 if *move_constraint_left_in_cib { CONSTRAINT_LEFT } else { "" }
             ),

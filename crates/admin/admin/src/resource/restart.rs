@@ -21,10 +21,11 @@ reports! {
         Failed { resource: String, reason: RestartFailure } =
             ResourceRestartError("Unable to restart resource '{resource}':\n{reason}"),
         NodeForSingleInstance { resource: String, resource_type: &'static str } = ResourceRestartNodeIsForMultiinstanceOnly(
-            "Can only restart on a specific node for a clone or bundle, '{resource}' is a {resource_type}"
+            "'{resource}' is a {resource_type}; only a clone or bundle can be restarted on a single node"
         ),
         UsingParent { parent: String } = Other(
-            "Restarting '{parent}' instead...\n(If a resource is a clone or bundle, you must use the clone or bundle instead)"
+            "Restarting '{parent}' instead...\n(A resource inside a clone or bundle is restarted through \
+             its parent)"
         ),
         UnmanagedInstance { resource_id: String, node: String } =
             Other("'{resource_id}' is unmanaged on {node}, and is not restarted there"),

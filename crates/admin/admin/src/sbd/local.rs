@@ -51,11 +51,11 @@ reports! {
         MessageFailed { device: String, node: String, sbd_message: String, reason: String } =
             SbdDeviceMessageError("Unable to set message '{sbd_message}' for node '{node}' on device '{device}': {reason}"),
         WatchdogsUnknown { reason: String } = SbdListWatchdogError("Unable to query available watchdogs from sbd: {reason}"),
-        ResetRisk = Other("This operation is expected to force-reboot this system without following any shutdown procedures"),
+        ResetRisk = Other("If the watchdog works, this test resets the machine without stopping services or unmounting file systems"),
         WillReset = SystemWillReset("System will reset shortly"),
         NotReset = SbdWatchdogTestFailed("System should have been reset already"),
         SeveralWatchdogs = SbdWatchdogTestMultipleDevices(
-            "Multiple watchdog devices available, therefore, watchdog which should be tested has to be specified."
+            "This machine has several watchdog devices; name the one to test."
         ),
         TestFailed { reason: String } = SbdWatchdogTestError("Unable to initialize test of the watchdog: {reason}"),
     }

@@ -33,7 +33,7 @@ reports! {
     pub enum SbdReport {
         InvalidWatchdog { watchdog: String } = WatchdogInvalid("Watchdog path '{watchdog}' is invalid."),
         NoDevice { node: String, sbd_enabled_in_cluster: bool } = SbdNoDeviceForNode("{} specified for node '{node}'", match sbd_enabled_in_cluster {
-            true => "Cluster uses SBD with shared storage so SBD devices must be specified for all nodes, no device",
+            true => "Every node needs an SBD device, because this cluster's SBD uses shared storage; no device",
             false => "No SBD device",
         }),
         TooManyDevices { node: String, device_list: Vec<String> } = SbdTooManyDevicesForNode(
@@ -45,7 +45,7 @@ reports! {
             Other("{node}: SBD no longer uses {}, because no device was specified", quoted_list(device_list)),
         TimeoutUnreadable { node: String, reason: String } = UnableToGetSbdConfig("{node}: {reason}"),
         DevicesNotUsed { node: String } = SbdWithDevicesNotUsedCannotSetDevice(
-            "Cluster is not configured to use SBD with shared storage, cannot specify SBD devices for node '{node}'"
+            "SBD devices cannot be set for node '{node}', because this cluster uses diskless SBD"
         ),
         DefaultWatchdog { node: String, watchdog: String } =
             UsingDefaultWatchdog("No watchdog has been specified for node '{node}'. Using default watchdog '{watchdog}'"),

@@ -34,8 +34,8 @@ pub(super) fn of_configuration(cib: &Document, has_sbd: bool) -> Vec<String> {
             quoted_list(moved)
         ));
         found.push(
-            "Run 'pcs constraint location' or 'pcs resource clear <resource id>' to view or remove the constraints, \
-             respectively"
+            "List these constraints with 'pcs constraint location'; remove them with 'pcs resource clear \
+             <resource id>'"
                 .to_string(),
         );
     }

@@ -425,7 +425,7 @@ impl<'a> Query<'a> {
         let has_bundle = self.all.iter().any(|entry| entry.kind == "bundle");
         if has_bundle && (in_clone || own.kind == "clone") {
             return Err(Failure::usage(
-                "Queries on clone state when bundle resources are present in the cluster are unsupported",
+                "The state of a clone cannot be queried in a cluster that has bundles",
             ));
         }
         let of_groups = own.element.children().any(|inner| inner.name() == "group");
@@ -438,8 +438,7 @@ impl<'a> Query<'a> {
         let is_one = split(self.word).1.is_some();
         if test.instances.is_some() && (is_one || !(is_whole || in_clone || in_bundle)) {
             return Err(Failure::usage(
-                "'instances' quantifier can be used only on clone resources and their instances, or on bundle resources \
-                 and their replicas",
+                "'instances' applies only to a clone, a bundle, or one of their instances or replicas",
             ));
         }
         if is_whole {

@@ -28,8 +28,7 @@ fn parse(words: &[String]) -> Result<DiskChange, Failure> {
         return Err(Failure::usage(format!("'{twice}' cannot be used more than once")));
     }
     if found.iter().any(|(_, devices)| devices.is_empty()) || has("set") && found.len() > 1 {
-        let hint = "You must specify either list of set devices or at least one device for add or delete/remove \
-                        devices";
+        let hint = "Name the devices after 'set', or after 'add', 'delete' or 'remove'";
         return Err(Failure::Usage { message: None, hint: Some(hint.into()) });
     }
     if has("set") {

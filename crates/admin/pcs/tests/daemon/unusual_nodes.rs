@@ -12,7 +12,7 @@ const CONF: &str = "totem {\ncluster_name: c\ntransport: knet\n}\nnodelist {\n\
     node {\nring0_addr: 127.0.0.1\nname: n1\nnodeid: 1\n}\nnode {\nring0_addr: 127.0.0.2\nname: n2\nnodeid: 2\n}\n\
     node {\nring0_addr: 127.0.0.3\nname: n3\nnodeid: 3\n}\n}\nquorum {\nprovider: corosync_votequorum\n}\n";
 const ADD: &str = "cluster node add n4 addr=127.0.0.4";
-const ON_NO_NODE: &str = "Unable to perform operation on any available node";
+const ON_NO_NODE: &str = "the operation did not succeed on any node";
 
 #[derive(Clone, Copy, PartialEq)]
 enum Mood {
@@ -174,7 +174,7 @@ fn no_node_is_passed_over_silently(desk: &Desk) {
     }
     hosts.run("quorum update wait_for_all=1 --skip-offline", 0, "Unable to authenticate to n3");
     let hosts = Hosts::new(desk, CONF, [Well, Well, Off, Well]);
-    hosts.run("cluster node remove n2 --skip-offline", 0, "Remaining cluster node 'n3' could not be reached");
+    hosts.run("cluster node remove n2 --skip-offline", 0, "cannot be sent to the unreachable node 'n3'");
     let mut known = KnownHosts::load(&hosts.paths.known_hosts).unwrap();
     known.hosts.get_mut("n3").unwrap().token.clear();
     known.save(&hosts.paths.known_hosts).unwrap();

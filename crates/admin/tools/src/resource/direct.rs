@@ -144,7 +144,7 @@ fn refuse_if_active(cluster: &ClusterState, rsc: ResourceIdx, command: &str) -> 
     if !is_unsafe {
         return Ok(());
     }
-    err(&format!("It is not safe to {action} {id} here: the cluster claims it is already active"));
+    err(&format!("Refusing to {action} {id} here, because the cluster reports it as already active"));
     err("Try setting target-role=Stopped first or specifying the force option");
     Err(session::failed(ExitCode::UNSAFE))
 }

@@ -15,9 +15,7 @@ fn expiry(parsed: &Parsed) -> Result<Option<Expiry>, ExitCode> {
     let Some(text) = parsed.value("lifetime") else { return Ok(None) };
     let Ok(end) = Expiry::after(text) else {
         err(&format!("crm_resource: Invalid duration specified: {text}"));
-        err(
-            "Please refer to https://en.wikipedia.org/wiki/ISO_8601#Durations for examples of valid durations",
-        );
+        err("Give an ISO 8601 duration, such as PT30M for 30 minutes or P1D for one day");
         return Err(session::failed(ExitCode::INVALID_PARAM));
     };
     if !parsed.has("quiet") {

@@ -57,9 +57,7 @@ impl KnetSettings {
         }
         let mode = map.text("totem.link_mode").unwrap_or("passive");
         let Some(policy) = Policy::from_name(mode) else {
-            return fail(format!(
-                "The Knet link mode \"{mode}\" specified is invalid.  It must be active, passive or rr."
-            ));
+            return fail(format!("Invalid link_mode \"{mode}\": use active, passive or rr"));
         };
         let mut links = BTreeMap::new();
         for (number, address) in &own.links {
@@ -120,7 +118,7 @@ impl KnetSettings {
             }
         }
         let stays = self.links.keys().any(|number| next.links.contains_key(number));
-        (!stays).then(|| "A working interface needs to be available to corosync at all times".to_owned())
+        (!stays).then(|| "Corosync must keep at least one working link throughout the change".to_owned())
     }
 
     /// Publishes the effective values in the configuration map.
@@ -212,9 +210,7 @@ fn read_keys(map: &Map) -> Result<Option<Keys>, SettingsError> {
         };
     }
     let Some(hash) = HashKind::from_name(hash) else {
-        return fail(format!(
-            "Invalid hash type \"{hash}\". Should be none, md5, sha1, sha256, sha384 or sha512"
-        ));
+        return fail(format!("Invalid hash type \"{hash}\": use none, md5, sha1, sha256, sha384 or sha512"));
     };
     let keys = Keys { cipher, hash, key: read_key(map)? };
     knet::Crypto::new(&keys).map_err(|error| SettingsError(error.to_string()))?;

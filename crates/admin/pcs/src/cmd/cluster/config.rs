@@ -83,7 +83,7 @@ pub(super) fn show(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let format = Format::of(context)?;
     let config = Config::new(&conf::read(&context.paths)?);
     if format == Format::Cmd && config.quorum_device.is_some() {
-        context.warn("Quorum device configuration detected but not yet supported by this command.");
+        context.warn("This output omits the cluster's quorum device, which the command cannot export.");
     }
     context.output(match format {
         Format::Text => lines(&config).join("\n"),

@@ -109,7 +109,7 @@ mod tests {
     fn names_are_checked_first() {
         let said = |line: &str| run(&cib(""), line).unwrap_err();
         assert!(
-            matches!(said("cluster node rename-corosync a a"), Failure::Issues(all) if all[0].to_string().contains("same as"))
+            matches!(said("cluster node rename-corosync a a"), Failure::Issues(all) if all[0].to_string().contains("already has that name"))
         );
         let long = "x".repeat(40);
         assert!(matches!(said(&format!("cluster rename {long}")), Failure::Issues(all) if all[0].forceable));

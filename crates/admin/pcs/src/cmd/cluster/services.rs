@@ -51,7 +51,7 @@ pub(super) fn kill(context: &mut Context<'_>, _: &[String]) -> Outcome {
 admin::reports! {
     enum Risk {
         Destroy = Other(
-            "This would kill all cluster processes and then PERMANENTLY remove cluster state and configuration"
+            "The cluster's processes will be killed, and its configuration and state PERMANENTLY deleted"
         ),
     }
 }
@@ -63,7 +63,7 @@ pub(super) fn destroy(context: &mut Context<'_>, words: &[String]) -> Outcome {
     remote::require_cluster_scope(&context.env())?;
     // Only a user at a terminal is asked.
     if std::io::stdin().is_terminal() && std::io::stdout().is_terminal() {
-        context.warn("It is recommended to run 'pcs cluster stop' before destroying the cluster.");
+        context.warn("To stop resources cleanly, run 'pcs cluster stop' first.");
         if !context.env().confirm(Risk::Destroy)? {
             return Ok(());
         }

@@ -89,8 +89,7 @@ pub(super) fn location_config(context: &mut Context<'_>, words: &[String]) -> Ou
     }
     if Format::of(context)? != Format::Text {
         return Err(Failure::usage(
-            "Output formats other than 'text' are not supported together with grouping and filtering by nodes or \
-             resources",
+            "Only the 'text' output format can be grouped or filtered by node or resource",
         ));
     }
     let doc = context.load()?;

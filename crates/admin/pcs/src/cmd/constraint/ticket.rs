@@ -19,9 +19,7 @@ pub(super) fn add(context: &mut Context<'_>, words: &[String]) -> Outcome {
     };
     let options = pairs(options)?;
     if options.has("rsc-role") {
-        return Err(Failure::usage(
-            "Resource role must not be specified among options, specify it before resource id",
-        ));
+        return Err(Failure::usage("Give the role before the resource id, not as an option"));
     }
     let new = NewTicket { ticket: ticket.clone(), resource: resource.clone(), role, options };
     Ok(ticket::add(&mut context.env(), &new)?)

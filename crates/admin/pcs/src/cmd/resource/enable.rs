@@ -64,9 +64,7 @@ pub(super) fn safe_disable(context: &mut Context<'_>, words: &[String]) -> Outco
         if !others.is_empty() {
             return Err(Failure::usage(format!("'--force' cannot be used with {}", quoted_list(others))));
         }
-        context.warn(
-            "option '--force' is specified therefore checks for disabling resource safely will be skipped",
-        );
+        context.warn("'--force' skips the check that disabling affects no other resource");
         return disable(context, words);
     }
     if context.options.has("--simulate") { simulate(context, words) } else { disable_safe(context, words) }

@@ -161,7 +161,7 @@ fn a_member_of_a_cloned_group_is_where_all_its_instances_are() {
     assert!(
         cluster.succeeds("resource enable B --wait").contains("resource 'B' is running on nodes 'n1', 'n2'")
     );
-    cluster.refuses("resource ban B", "more than one instance");
+    cluster.refuses("resource ban B", "has several active instances");
 }
 
 /// `crm_resource --move` gives the same answer.
@@ -170,12 +170,11 @@ fn a_clone_promoted_on_several_nodes_is_not_moved() {
     let meta = "<meta_attributes id='m'><nvpair id='p' name='promotable' value='true'/>\
                 <nvpair id='q' name='promoted-max' value='2'/></meta_attributes>";
     let mut cluster = Simulated::with(&format!("<clone id='C'>{}{meta}</clone>", dummy("A")));
-    cluster.refuses("resource move C n2", "as it is not running at the moment");
+    cluster.refuses("resource move C n2", "is not running, so there is nothing to move");
     cluster.succeeds("node attribute n1 master-A=1");
     cluster.succeeds("node attribute n2 master-A=1");
     assert!(cluster.succeeds("resource enable C --wait").contains("is promoted on nodes 'n1', 'n2'"));
-    cluster
-        .refuses("resource move-with-constraint C n2", "more than one instance of resource 'C' is running");
+    cluster.refuses("resource move-with-constraint C n2", "resource 'C' has several active instances");
 }
 
 #[test]

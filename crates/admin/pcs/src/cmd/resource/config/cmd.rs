@@ -15,8 +15,7 @@ pub(super) fn all(context: &mut Context<'_>, chosen: &Selection<'_>) -> String {
     for bundle in &chosen.bundles {
         if find::container(bundle.element()).is_none() {
             context.warn(format!(
-                "Bundle resource '{}' uses unsupported container type, therefore pcs is unable to create it. The \
-                 resource will be omitted.",
+                "Omitting bundle '{}': pcs cannot create a bundle with its container type.",
                 bundle.id()
             ));
             continue;
