@@ -7,3 +7,4 @@ mod recordings;
 mod replay;
 mod scenarios;
 mod seeds;
+mod time_slots;

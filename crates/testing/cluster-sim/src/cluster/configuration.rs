@@ -179,6 +179,8 @@ pub(crate) struct Layout {
     pub guests: Vec<NodeId>,
     /// The number of fence devices. Each can fence every node; the second is tried if the first fails.
     pub devices: usize,
+    /// The first device fences only n1 instead, and the second only n2.
+    pub has_device_per_node: bool,
     /// Options for all fence devices.
     pub device_options: Vec<(String, String)>,
     pub options: Vec<(String, String)>,
@@ -261,7 +263,8 @@ impl Layout {
         }
         let all: Vec<String> =
             node_ids(self.nodes + self.spare_nodes).chain(self.remotes.iter().copied()).map(name).collect();
-        for agent in FENCE_AGENTS.iter().take(self.devices) {
+        for (agent, number) in FENCE_AGENTS.iter().take(self.devices).zip(1..) {
+            let targets = if self.has_device_per_node { name(NodeId(number)) } else { all.join(" ") };
             let more = self.device_options.iter();
             let more: String = more
                 .map(|(name, value)| format!("<nvpair id='{agent}-{name}' name='{name}' value='{value}'/>"))
@@ -269,8 +272,7 @@ impl Layout {
             let _ = write!(
                 xml,
                 "<primitive id='{agent}' class='stonith' type='{agent}'><instance_attributes id='{agent}-p'>\
-                 <nvpair id='{agent}-hosts' name='pcmk_host_list' value='{}'/>{more}</instance_attributes></primitive>",
-                all.join(" ")
+                 <nvpair id='{agent}-hosts' name='pcmk_host_list' value='{targets}'/>{more}</instance_attributes></primitive>"
             );
         }
         xml
@@ -279,7 +281,8 @@ impl Layout {
     /// The fencing levels, if there is a second device.
     fn levels_xml(&self) -> String {
         let mut xml = String::new();
-        for target in node_ids(self.nodes).filter(|_| self.devices > 1).map(name) {
+        for target in node_ids(self.nodes).filter(|_| self.devices > 1 && !self.has_device_per_node).map(name)
+        {
             for (agent, level) in FENCE_AGENTS.iter().take(self.devices).zip(1..) {
                 let _ = write!(
                     xml,

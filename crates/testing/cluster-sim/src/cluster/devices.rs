@@ -9,7 +9,7 @@ use pacemaker_core::Input;
 
 use super::configuration::{Behaviour, FENCE_AGENTS, FENCE_METADATA, METADATA, name, number};
 use super::host::Agent;
-use super::scenario::Does;
+use super::scenario::{Device, Does};
 use super::{Broken, Cluster, Future};
 
 const RUNNING_NOT: i32 = 7;
@@ -175,8 +175,27 @@ impl Cluster {
 
     pub(super) fn run_fence_agent(&mut self, id: NodeId, order: fencer::Run) {
         let Some(host) = self.hosts.get_mut(&id) else { return };
-        let (life, run) = (host.life, order.run);
-        host.fence_agents.insert(run);
+        host.fence_agents.insert(order.run);
+        let life = host.life;
+
+        let login = self.scripted_device(&order).map_or(Duration::ZERO, |device| device.login);
+        if login.is_zero() || order.action == "metadata" {
+            self.command_device(id, &order);
+        } else {
+            self.plan(login, Future::LoggedIn { host: id, life, order: Box::new(order) });
+        }
+    }
+
+    fn scripted_device(&self, order: &fencer::Run) -> Option<Device> {
+        let index = FENCE_AGENTS.iter().position(|agent| *agent == order.agent).unwrap_or(0);
+        self.script.as_ref()?.devices.get(index).copied()
+    }
+
+    /// A fence agent sends its command, which takes effect even if the agent's host goes down.
+    pub(super) fn command_device(&mut self, id: NodeId, order: &fencer::Run) {
+        let run = order.run;
+        let Some(host) = self.hosts.get(&id).filter(|host| host.fence_agents.contains(&run)) else { return };
+        let life = host.life;
         let input = |wanted: &str| {
             order.input.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str())
         };
@@ -188,8 +207,7 @@ impl Cluster {
             errors: String::new(),
         };
         let after = self.random.micros(500, 30_000);
-        let device = FENCE_AGENTS.iter().position(|agent| *agent == order.agent).unwrap_or(0);
-        let scripted = self.script.as_ref().and_then(|script| script.devices.get(device)).copied();
+        let scripted = self.scripted_device(order);
         match (order.action.as_str(), target) {
             ("metadata", _) => {
                 let ended = end(FENCE_METADATA);

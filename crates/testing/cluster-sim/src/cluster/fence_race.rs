@@ -1,16 +1,69 @@
-//! A two-node fence race while resources are moving between the nodes.
+//! Two-node fence races: while resources are moving between the nodes, and with slow devices.
 
 use std::time::Duration;
 
 use base::NodeId;
 
-use super::configuration::{Layout, name, set_standby};
-use super::scenario::Script;
-use super::{Cluster, FORMING};
+use super::configuration::{Layout, Resource, name, set_standby};
+use super::scenario::{Device, Does, Script};
+use super::{Broken, Cluster, FORMING};
 use crate::random::Random;
 
 /// How long the survivor has to fence its peer and start all resources.
 const LIMIT: Duration = Duration::from_secs(70);
+
+/// How long a fence device takes.
+#[derive(Debug, Clone, Copy)]
+pub struct DeviceTiming {
+    /// Until the agent sends its command. A monitor takes this long too.
+    pub login: Duration,
+    /// From the command until the target is off.
+    pub switching: Duration,
+}
+
+/// A split of two nodes that each have their own fence device.
+#[derive(Debug, Clone, Copy)]
+pub struct Race {
+    /// The devices that fence n1 and n2.
+    pub devices: [DeviceTiming; 2],
+    /// The node that runs the only resource.
+    pub active: NodeId,
+    /// Without time slots, both nodes fence at once, as upstream's do.
+    pub has_slots: bool,
+}
+
+impl Race {
+    /// Whether a node survives, and runs the resource.
+    ///
+    /// # Errors
+    /// Any violation other than the loss of both nodes.
+    pub fn has_survivor(self) -> Result<bool, String> {
+        /// Long enough for the start of the resource not to count as recent.
+        const UPTIME: Duration = Duration::from_secs(11);
+
+        let resources = vec![Resource { prefers: vec![self.active], ..Resource::new("web", "Sim") }];
+        let layout =
+            Layout { nodes: 2, resources, devices: 2, has_device_per_node: true, ..Layout::default() };
+        let mut script = Script::default();
+        for timing in self.devices {
+            script.devices.push(Device { usual: timing.switching, login: timing.login, does: Does::Its });
+        }
+        let mut cluster = Cluster::new(Random::new(0), &layout, 0)?;
+        cluster.script = Some(script);
+        cluster.broken = (!self.has_slots).then_some(Broken::ShootsAtOnce);
+        cluster.until_well(FORMING)?;
+        cluster.run(cluster.ring.now.after(UPTIME))?;
+
+        cluster.cut(&[self.active]);
+        let outcome = cluster.run(cluster.ring.now.after(LIMIT));
+        if cluster.hosts.values().all(|host| !host.is_on) {
+            return Ok(false);
+        }
+        outcome?;
+        cluster.check_takeover()?;
+        Ok(true)
+    }
+}
 
 /// Both nodes enter and leave standby, and are partitioned at some point during that.
 ///
@@ -39,6 +92,10 @@ impl Cluster {
         }
         self.cut(&[first]);
         self.run(self.ring.now.after(LIMIT))?;
+        self.check_takeover()
+    }
+
+    fn check_takeover(&self) -> Result<(), String> {
         let left: Vec<_> = self.hosts.values().filter(|host| host.is_on).collect();
         let [survivor] = left.as_slice() else {
             return Err(format!("{} nodes are left", left.len()));

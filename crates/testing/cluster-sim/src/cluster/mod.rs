@@ -39,7 +39,7 @@ use base::NodeId;
 use check::Checks;
 use configuration::{Layout, initial, name};
 use devices::{AgentEnd, Cut};
-pub use fence_race::run_tie;
+pub use fence_race::{DeviceTiming, Race, run_tie};
 pub use fingerprint::Fingerprint;
 use host::Host;
 pub use incidents::run_incidents;
@@ -120,6 +120,12 @@ enum Future {
     Saved {
         host: NodeId,
         life: u64,
+    },
+    /// A fence agent has logged in to its device.
+    LoggedIn {
+        host: NodeId,
+        life: u64,
+        order: Box<fencer::Run>,
     },
     FenceAgentEnd {
         host: NodeId,
@@ -500,6 +506,7 @@ impl Cluster {
             | Future::Decision { host, .. }
             | Future::Saved { host, .. }
             | Future::MustHaveStopped { host, .. }
+            | Future::LoggedIn { host, .. }
             | Future::FenceAgentEnd { host, .. } => Some(*host),
             Future::CorosyncStart(host)
             | Future::PacemakerStart(host)
@@ -537,6 +544,9 @@ impl Cluster {
                 self.decide(host, id, &cib, now_s);
             }
             Future::Saved { host, life } if self.incarnations(host, life) => self.saved(host),
+            Future::LoggedIn { host, life, order } if self.incarnations(host, life) => {
+                self.command_device(host, &order);
+            }
             Future::FenceAgentEnd { host, life, run, ended, off } if self.incarnations(host, life) => {
                 self.fence_agent_ended(host, run, ended, off);
             }

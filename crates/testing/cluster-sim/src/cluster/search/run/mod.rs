@@ -149,7 +149,7 @@ impl Run {
             Device::ReportsLate => Does::ReportsLate(LATE_REPORT),
         };
         if let Some(script) = &mut self.cluster.script {
-            script.devices = vec![scenario::Device { usual: FENCING_TAKES, does }];
+            script.devices = vec![scenario::Device { usual: FENCING_TAKES, login: Duration::ZERO, does }];
         }
     }
 
