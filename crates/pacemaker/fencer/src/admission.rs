@@ -116,7 +116,9 @@ impl Fencer {
         target: &str,
     ) -> Operation {
         let mut op = Operation::read(now, message, part, target);
-        (op.id, op.originator, op.is_ours) = (self.rng.uuid(), self.config.name.clone(), true);
+        op.id = self.rng.uuid();
+        op.originator = self.config.name.clone();
+        op.is_ours = true;
         if message.attr("st_op") == Some("st_relay") {
             op.client_name = format!("pacemaker-fenced.{}", self.config.pid);
         }
@@ -135,12 +137,22 @@ impl Fencer {
 
     /// FC2.2.
     fn is_duplicate(&self, op: &Operation, earlier: &Operation) -> bool {
+        if !earlier.does_the_same_as(op) {
+            return false;
+        }
+        // An operation whose coordinator has left never gets a result.
+        if !self.is_member(&earlier.originator) {
+            return false;
+        }
+        // The earlier result would count for an incarnation that was not fenced, whose resources would then run twice.
+        if self.is_back_since(&op.target, earlier.created_ms) {
+            return false;
+        }
+
+        // A client that asks again has given up on the earlier operation, and must not wait for it a second time.
         let is_retry = earlier.client_name.eq_ignore_ascii_case(&op.client_name)
             && !self.has_come_since(&op.target, earlier.created_ms);
-        earlier.does_the_same_as(op)
-            && !is_retry
-            && self.is_member(&earlier.originator)
-            && !self.is_back_since(&op.target, earlier.created_ms)
+        !is_retry
     }
 
     fn merge_if_duplicate(&mut self, op: &mut Operation) {

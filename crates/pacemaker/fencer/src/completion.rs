@@ -14,14 +14,17 @@ pub const MANUAL_DELEGATE: &str = "a human";
 impl Fencer {
     /// Finishes an operation that we coordinate. Peers and local clients learn the result from the broadcast.
     pub(crate) fn end(&mut self, op: &mut Operation, outcome: Outcome) {
-        for timer in [Timer::Query(op.id.clone()), Timer::Total(op.id.clone()), Timer::Attempt(op.id.clone())]
-        {
-            self.timers.clear(&timer);
-        }
+        self.clear_timers(&op.id);
         self.enter_phase(op, Phase::Requested);
         op.state = if outcome.is_success() { State::Done } else { State::Failed };
         op.outcome = outcome;
         self.broadcast(op);
+    }
+
+    fn clear_timers(&mut self, id: &str) {
+        for timer in [Timer::Query(id.into()), Timer::Total(id.into()), Timer::Attempt(id.into())] {
+            self.timers.clear(&timer);
+        }
     }
 
     pub(crate) fn broadcast(&mut self, op: &Operation) {
@@ -47,14 +50,18 @@ impl Fencer {
         let Some(id) = id.map(str::to_string) else { return };
         let outcome = Outcome::read(message);
         let is_final = message.attr("subt") == Some("broadcast");
+
         if !self.operations.contains_key(&id) {
+            // The success of one device is not that of the operation: the target may have a second power supply.
             if !outcome.is_success() || !is_final {
                 return self
                     .log(Level::Info, format!("Ignoring result from {from} for unknown operation {id}"));
             }
             self.learn_operation(now, &id, message);
         }
+
         let Some(op) = self.operations.get(&id) else { return };
+        // A second result could be taken for the fencing of a later incarnation.
         if op.is_told {
             let text = format!(
                 "Operation '{}' targeting {} for {}: Result arrived too late",
@@ -64,6 +71,7 @@ impl Fencer {
             );
             return self.log(Level::Notice, text);
         }
+
         let is_ours = op.is_ours;
         if is_final {
             let delegate = with_attr(message, "st_delegate").and_then(|part| part.attr("st_delegate"));
@@ -80,8 +88,12 @@ impl Fencer {
         let Some(op) = self.operations.get_mut(id).filter(|op| !op.is_told) else { return };
         op.is_told = true;
         // Self-fencing ends with the first device, and the result is broadcast immediately.
-        self.outputs.extend(op.enter_phase(Phase::Requested).map(|text| Output::Log(Level::Info, text)));
-        (op.completed, op.ended_ms) = (now.wall, Some(now.ms));
+        if let Some(text) = op.enter_phase(Phase::Requested) {
+            self.outputs.push_back(Output::Log(Level::Info, text));
+        }
+
+        op.completed = now.wall;
+        op.ended_ms = Some(now.ms);
         op.state = if outcome.is_success() { State::Done } else { State::Failed };
         op.outcome = outcome.clone();
         if delegate.is_some() {
@@ -91,9 +103,8 @@ impl Fencer {
         // Only its record is kept.
         op.answers = Vec::new();
         let op = op.clone();
-        for timer in [Timer::Query(id.into()), Timer::Total(id.into()), Timer::Attempt(id.into())] {
-            self.timers.clear(&timer);
-        }
+        self.clear_timers(id);
+
         let level = if outcome.is_success() || !op.is_ours { Level::Notice } else { Level::Error };
         let text = format!(
             "Operation '{}' targeting {} by {} for {}: {} | id={}",
@@ -105,20 +116,27 @@ impl Fencer {
             op.short_id()
         );
         self.log(level, text);
-        let is_by_device = op.delegate.as_deref().is_some_and(|delegate| delegate != MANUAL_DELEGATE);
-        if op.isolates()
-            && outcome.is_success()
-            && is_by_device
-            && self.is_own(&op.target)
-            && op.created_ms > 0
-            && !self.has_come_since(&op.target, op.created_ms)
-        {
+
+        if self.has_survived(&op) {
             self.report_survival(id);
         }
         self.tell_clients(&op);
         for duplicate in duplicates {
             self.conclude(now, &duplicate, outcome.clone(), op.delegate.as_deref());
         }
+    }
+
+    /// Whether a device claims to have fenced the running incarnation of this node.
+    fn has_survived(&self, op: &Operation) -> bool {
+        if !op.isolates() || !op.outcome.is_success() || !self.is_own(&op.target) {
+            return false;
+        }
+        // A wrong confirmation says nothing about a device.
+        if op.delegate.as_deref().is_none_or(|delegate| delegate == MANUAL_DELEGATE) {
+            return false;
+        }
+        // A node that boots before the result arrives was really fenced, and must not report a working device as faulty.
+        op.created_ms > 0 && !self.has_come_since(&op.target, op.created_ms)
     }
 
     fn tell_clients(&mut self, op: &Operation) {
@@ -132,6 +150,7 @@ impl Fencer {
         let values = [("state", state.as_str()), ("st_target", &op.target), ("st_op", &op.action)];
         answer.append_with(wrapper, "remote-op", &values);
         self.answer(&op.client, op.options & options::SYNC != 0, answer);
+
         let data = describe(op);
         self.notify("st_notify_fence", &op.outcome, Some(&data));
         self.notify("st_notify_history", &Outcome::success(), None);

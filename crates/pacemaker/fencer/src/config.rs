@@ -38,7 +38,10 @@ impl Settings {
         let own = self.attributes.iter().filter(|(known, _)| known.eq_ignore_ascii_case(node));
         let has = |wanted: &str| own.clone().flat_map(|(_, all)| all).any(|(name, _)| name == wanted);
         let is_remote = self.remote_nodes.iter().any(|known| known.eq_ignore_ascii_case(node));
-        self.watchdog_ms > 0 && self.lists(node) && !has(NO_WATCHDOG) && (!is_remote || has(WATCHED))
+
+        // A node without a working sbd keeps running its resources after the watchdog timeout.
+        let is_watched = !has(NO_WATCHDOG) && (!is_remote || has(WATCHED));
+        self.watchdog_ms > 0 && self.lists(node) && is_watched
     }
 
     /// Whether watchdog fencing applies to a node.
@@ -98,7 +101,9 @@ impl Fencer {
                 ));
             }
         }
-        missing.into_iter().for_each(|text| self.log(Level::Info, text));
+        for text in missing {
+            self.log(Level::Info, text);
+        }
     }
 
     /// Adds or replaces a device.
@@ -137,7 +142,9 @@ impl Fencer {
                 device.learn(known);
             }
             if let Some(old) = self.devices.remove(&id) {
-                (device.queue, device.by_client, device.by_cib) = (old.queue, old.by_client, old.by_cib);
+                device.queue = old.queue;
+                device.by_client = old.by_client;
+                device.by_cib = old.by_cib;
             }
             self.tell_abilities(&device);
             self.devices.insert(id.clone(), device);
@@ -194,7 +201,8 @@ impl Fencer {
         if from_cib {
             device.by_cib = false;
         } else {
-            (device.by_client, device.is_verified) = (false, false);
+            device.by_client = false;
+            device.is_verified = false;
         }
         if device.by_cib || device.by_client {
             return;

@@ -7,6 +7,7 @@ use crate::core::{Fencer, Level, Now, Output};
 use crate::message::{command, options, set, with_attr};
 use crate::operation::{Operation, Phase, State};
 use crate::outcome::Outcome;
+use crate::parameters::is_unfencing;
 use crate::plan::{Move, Query, Situation, reason_to_stay_off, with_margin};
 use crate::route::Route;
 use crate::timer::Timer;
@@ -44,7 +45,7 @@ impl Fencer {
         Situation {
             op,
             query,
-            levels: self.levels_of(&op.target).filter(|_| op.uses_levels()),
+            levels: if op.uses_levels() { self.levels_of(&op.target) } else { None },
             devices: &self.devices,
             self_fence_s: self.settings.ends_itself(&op.target).then_some(watchdog_s),
         }
@@ -59,10 +60,11 @@ impl Fencer {
 
     /// Whether the target has rejoined in time to have its fencing cancelled (FC5.6).
     pub(crate) fn is_spared(&self, op: &Operation) -> bool {
-        op.isolates()
-            && !op.route.has_advanced()
-            && self.is_member(&op.target)
-            && self.has_come_since(&op.target, op.created_ms)
+        // Once a device of the level has acted, cancelling would leave the target without one of its power supplies.
+        if !op.isolates() || op.route.has_advanced() {
+            return false;
+        }
+        self.is_member(&op.target) && self.has_come_since(&op.target, op.created_ms)
     }
 
     /// Asks all nodes for their devices (FC4.1).
@@ -75,10 +77,12 @@ impl Fencer {
             op.base_timeout_s
         );
         self.log(Level::Notice, text);
+
         op.options &= !options::LEVELS;
         if self.next_level(op) {
             op.options |= options::LEVELS;
         }
+
         op.replies_expected = self.members.len();
         self.timers.set(Timer::Query(op.id.clone()), now.after_s(with_margin(op.base_timeout_s)));
         self.send(None, request("st_query", op, op.requested_action(), op.base_timeout_s));
@@ -91,6 +95,7 @@ impl Fencer {
         let Some(op) = self.operations.get_mut(id).filter(|op| op.is_ours && !op.state.is_over()) else {
             return;
         };
+
         op.replies += 1;
         op.add_answer(host, list);
         let text = format!(
@@ -112,6 +117,7 @@ impl Fencer {
             return;
         }
         let Some(mut op) = self.operations.remove(id) else { return };
+
         if self.is_spared(&op) {
             let reason = format!("{} rejoined before fencing began", op.target);
             self.end(&mut op, Outcome::error(OpStatus::Cancelled, reason));
@@ -126,7 +132,8 @@ impl Fencer {
 
     /// Returns whether another move is due at once.
     fn make_move(&mut self, now: Now, op: &mut Operation) -> bool {
-        let (action, target) = (&op.action, &op.target);
+        let action = &op.action;
+        let target = &op.target;
         let device = op.route.device().map_or("any device", String::as_str);
         match self.situation(op).next_move() {
             Move::NextLevel => return self.next_level(op),
@@ -188,12 +195,14 @@ impl Fencer {
             None => (op.base_timeout_s, op.host_timeout_s(executor)),
         };
         let limit_s = with_margin(cost_s).saturating_add(with_margin(op.delay_s.max(0)));
+
         let using = device.map_or(String::new(), |id| format!(" using {id}"));
         let text = format!(
             "Requesting that {executor} perform '{}' action targeting {}{using} | for client {} ({limit_s}s)",
             op.action, op.target, op.client_name
         );
         self.log(Level::Notice, text);
+
         let mut order = request("st_fence", op, &op.action, timeout_s);
         let root = order.root();
         set(&mut order, root, &[("st_delay", Some(&op.delay_s.to_string())), ("st_device_id", device)]);
@@ -205,7 +214,8 @@ impl Fencer {
     /// FC7.5.
     fn await_watchdog(&mut self, now: Now, op: &mut Operation) {
         let wait_ms = self.settings.watchdog_ms;
-        (op.state, op.awaits_watchdog) = (State::Exec, true);
+        op.state = State::Exec;
+        op.awaits_watchdog = true;
         self.timers.set(Timer::Attempt(op.id.clone()), now.ms.saturating_add(wait_ms));
         self.log(
             Level::Notice,
@@ -217,7 +227,9 @@ impl Fencer {
     }
 
     pub(crate) fn enter_phase(&mut self, op: &mut Operation, phase: Phase) {
-        self.outputs.extend(op.enter_phase(phase).map(|text| Output::Log(Level::Info, text)));
+        if let Some(text) = op.enter_phase(phase) {
+            self.log(Level::Info, text);
+        }
     }
 
     /// Begins the level after the current one. Returns false if there is none.
@@ -233,10 +245,14 @@ impl Fencer {
 
     /// Moves past the current device. Returns false if that completes the operation.
     pub(crate) fn device_done(&mut self, op: &mut Operation) -> bool {
-        let is_unfencing = op.requested_action() == "on";
-        op.required.retain(|device| !is_unfencing || Some(device) != op.route.device());
+        let unfences = is_unfencing(op.requested_action());
+        if unfences {
+            op.required.retain(|device| Some(device) != op.route.device());
+        }
         op.route.advance();
-        if is_unfencing
+
+        // A required device that the level omits would leave the node without access to its storage.
+        if unfences
             && op.route.device().is_none()
             && let Some(device) = op.required.first()
         {
@@ -247,13 +263,17 @@ impl Fencer {
 
     /// Prepares the operation for the next action on its route. If there is none, it succeeds, and the result is false.
     fn follow_route(&mut self, op: &mut Operation) -> bool {
+        // The requested delay decides a fence race once. Repeating it for each device would only postpone the recovery.
         if op.route.level > 1 || op.route.has_advanced() {
             op.delay_s = op.delay_s.min(0);
         }
+
         while let Some((phase, id)) = op.route.phase().zip(op.route.device().cloned()) {
             self.enter_phase(op, phase);
-            let reason = reason_to_stay_off(op, &id, self.devices.get(&id)).filter(|_| phase == Phase::On);
-            let Some(reason) = reason else { return true };
+            if phase != Phase::On {
+                return true;
+            }
+            let Some(reason) = reason_to_stay_off(op, &id, self.devices.get(&id)) else { return true };
             self.log(Level::Info, format!("Not turning {} back on using {id} because {reason}", op.target));
             op.route.advance();
         }

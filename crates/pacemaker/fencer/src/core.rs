@@ -203,7 +203,9 @@ impl Fencer {
     pub fn handle_members(&mut self, now: Now, ids: &[NodeId]) {
         let had = std::mem::replace(&mut self.members, ids.iter().copied().collect());
         let is_first = had.is_empty();
-        ids.iter().filter(|id| !had.contains(id)).for_each(|id| self.incarnations.node_came(*id, now.ms));
+        for id in ids.iter().filter(|id| !had.contains(id)) {
+            self.incarnations.node_came(*id, now.ms);
+        }
         self.left_s.extend(had.iter().filter(|id| !ids.contains(id)).map(|id| (*id, now.wall.0)));
         self.left_s.retain(|id, _| !ids.contains(id));
         if ids.iter().any(|id| !had.contains(id)) {
@@ -217,7 +219,9 @@ impl Fencer {
         let come: Vec<String> =
             ids.iter().filter(|id| !had.contains(id)).filter_map(|id| self.names.get(id).cloned()).collect();
         if !is_first {
-            come.iter().for_each(|node| self.spare(now, node));
+            for node in &come {
+                self.spare(now, node);
+            }
         }
         if had.iter().any(|id| !ids.contains(id)) {
             self.peers_left(now);

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use base::FenceAction;
 use xml::Element;
 
 use crate::capabilities::{Capabilities, is_watchdog};
-use crate::parameters::{self, BadMapping, Parameters, hosts};
+use crate::parameters::{self, BadMapping, Parameters, hosts, is_reboot, is_unfencing};
 use crate::unmapped_nodes::plugs_text;
 
 /// Id of the watchdog device.
@@ -205,12 +206,12 @@ impl Device {
 
     /// Whether every node that joins has to be unfenced with it.
     pub fn is_required(&self, action: &str) -> bool {
-        action == "on" && self.abilities.unfences
+        is_unfencing(action) && self.abilities.unfences
     }
 
     /// The action passed to the agent: `off` replaces `reboot` if the agent cannot reboot.
     pub fn real_action<'a>(&self, action: &'a str) -> &'a str {
-        if action == "reboot" && !self.abilities.reboot { "off" } else { action }
+        if is_reboot(action) && !self.abilities.reboot { FenceAction::Off.as_str() } else { action }
     }
 
     pub fn timeout_s(&self, action: &str) -> Option<i64> {

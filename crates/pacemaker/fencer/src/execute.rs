@@ -195,10 +195,12 @@ impl Command {
         if self.delay_s < 0 {
             return;
         }
+
         let range = DelayRange::of(&device.given.parameters, &self.action, self.target.as_deref());
         let requested_s = std::mem::take(&mut self.delay_s);
         let total_s = requested_s.saturating_add(range.draw_s(rng));
         self.waits_ms = total_s.unsigned_abs().saturating_mul(1000);
+
         if range.is_capped {
             let text = format!(
                 "pcmk_delay_base of {id} counts as {}s, because it exceeds pcmk_delay_max",
@@ -282,9 +284,12 @@ impl Fencer {
         };
         let real = device.real_action(&command.action).to_string();
         if is_watchdog(&device.given.agent) {
-            let (isolates, target) = (is_fencing(&command.action), command.target.clone());
+            let isolates = is_fencing(&command.action);
+            let target = command.target.clone();
             return self.watchdog_action(now, key, isolates, target.as_deref());
         }
+
+        // The agent would report success while the target keeps running its resources.
         if let Some(word) = non_fencing_action(&device.given.parameters, &real) {
             let reason = format!(
                 "pcmk_{real}_action={word} does not fence the node, so {id} is not used: pcs stonith \
@@ -292,30 +297,32 @@ impl Fencer {
             );
             return self.finish(now, key, Outcome::error(OpStatus::Invalid, reason), 0);
         }
+
         let mut input = device.input(&real, command.target.as_deref());
         // Pacemaker 2.1 passes the node id and 3.0 does not; agents that accept it were written for 2.1.
         let wants_id = device.abilities.takes_node_id && device.parameter(NODE_ID).is_none();
-        let node_id = command.target.as_deref().filter(|_| wants_id).and_then(|target| {
-            let mut known = self.names.iter().filter(|(_, name)| name.eq_ignore_ascii_case(target));
-            known.next().map(|(id, _)| id.to_string())
-        });
-        if let (Some(id), Ok(input)) = (&node_id, &mut input) {
-            input.push((NODE_ID.into(), id.clone()));
+        if wants_id
+            && let Some(target) = &command.target
+            && let Some((id, _)) = self.names.iter().find(|(_, name)| name.eq_ignore_ascii_case(target))
+            && let Ok(input) = &mut input
+        {
+            input.push((NODE_ID.into(), id.to_string()));
             let text = format!("Passing '{id}' as nodeid with fence action '{real}'{}", command.against());
             self.outputs.push_back(Output::Log(Level::Info, text));
         }
-        let notice = (real != command.action).then(|| {
-            format!(
-                "Remapping 'reboot' action{} using {id} to 'off' because agent '{}' does not support reboot",
-                command.against(),
-                device.given.agent
-            )
-        });
+
         match input {
             Ok(input) => {
+                if real != command.action {
+                    let text = format!(
+                        "Remapping 'reboot' action{} using {id} to 'off' because agent '{}' does not support reboot",
+                        command.against(),
+                        device.given.agent
+                    );
+                    self.outputs.push_back(Output::Log(Level::Notice, text));
+                }
                 command.attempt =
                     Some(Attempt { run: None, tries: 0, started_ms: now.ms, action: real, input });
-                self.outputs.extend(notice.map(|text| Output::Log(Level::Notice, text)));
                 self.try_agent(now, key);
             }
             Err(crate::device::UnsafeParameter(name)) => {
@@ -348,7 +355,8 @@ impl Fencer {
     fn try_agent(&mut self, now: Now, key: u64) {
         let run = self.next_key();
         let Some(command) = self.commands.get_mut(&key) else { return };
-        let (device, timeout_ms) = (command.device.clone(), command.timeout_s.unsigned_abs() * 1000);
+        let device = command.device.clone();
+        let timeout_ms = command.timeout_s.unsigned_abs() * 1000;
         let agent =
             device.as_ref().and_then(|id| self.devices.get(id)).map(|device| device.given.agent.clone());
         let (Some(attempt), Some(agent)) = (command.attempt.as_mut(), agent) else {
@@ -359,9 +367,10 @@ impl Fencer {
                 0,
             );
         };
+
         attempt.run = Some(run);
         attempt.tries += 1;
-        let (action, input, tries) = (attempt.action.clone(), attempt.input.clone(), attempt.tries);
+        let Attempt { action, input, tries, .. } = attempt.clone();
         let end_ms = attempt.started_ms.saturating_add(timeout_ms);
         if tries > 1 {
             let left_s = end_ms.saturating_sub(now.ms).div_ceil(1000);
@@ -370,6 +379,7 @@ impl Fencer {
             );
             self.log(Level::Info, text);
         }
+
         self.timers.set(Timer::Agent(run), end_ms);
         self.outputs.push_back(Output::Run(Run { run, agent, device, action, input }));
     }
@@ -377,6 +387,7 @@ impl Fencer {
     /// Handles expiry of a fencing delay or retry delay.
     pub(crate) fn delay_over(&mut self, now: Now, key: u64, late_ms: u64) {
         let Some(command) = self.commands.get(&key) else { return };
+        // Acting at once after a stall could coincide with the peer's request, and power off both nodes.
         if command.attempt.is_none() && late_ms > STALL_MS && is_fencing(&command.action) {
             let text = format!(
                 "This host stalled for {late_ms} ms: restarting the delay before '{}'{}, because the \
@@ -405,7 +416,9 @@ impl Fencer {
         };
         let keys: Vec<u64> =
             self.commands.iter().filter(|(_, command)| waits(command)).map(|(key, _)| *key).collect();
-        keys.into_iter().for_each(|key| self.give_up(now, key, node));
+        for key in keys {
+            self.give_up(now, key, node);
+        }
     }
 
     /// The fencing target, if it has rejoined since the request.
@@ -440,7 +453,7 @@ impl Fencer {
         }
         let Some(key) = self.command_of(run) else { return };
         let Some(command) = self.commands.get(&key) else { return };
-        let (action, timeout_s) = (&command.action, command.timeout_s);
+        let Command { action, timeout_s, .. } = command;
         let reason = match &command.device {
             Some(id) => format!(
                 "{id} timed out after {timeout_s}s and its agent was killed; to increase the timeout: \
@@ -460,11 +473,14 @@ impl Fencer {
         let Some(key) = self.command_of(run) else { return };
         let pid = ended.pid;
         let outcome = ended.outcome();
+
+        // A retry would power off a node that is a healthy member again.
         if !outcome.is_success()
             && let Some(node) = self.rejoined_target(key)
         {
             return self.give_up(now, key, &node);
         }
+
         // A missing agent will still be missing a second later, and a start does not wait for a retry of the port list.
         let is_orphan_probe =
             self.commands.get(&key).is_some_and(|command| command.purpose == Purpose::Plugs);
@@ -486,13 +502,17 @@ impl Fencer {
         let lines = outcome.errors.lines().take(MAX_LINES);
         let lines =
             lines.map(|line| format!("{} stderr: [ {line} ]", device.given.agent)).collect::<Vec<_>>();
-        let (tries, action, agent) = (attempt.tries, attempt.action.clone(), device.given.agent.clone());
+        let tries = attempt.tries;
+        let action = attempt.action.clone();
+        let agent = device.given.agent.clone();
         let elapsed_ms = now.ms.saturating_sub(attempt.started_ms);
         let last_try_ms = command.timeout_s.unsigned_abs() * 1000 * LAST_TRY_PERCENT / 100;
         let has_time = elapsed_ms < last_try_ms;
         // The delay must leave the agent part of its timeout.
         let pause_ms = command.pause_ms(tries).min(last_try_ms.saturating_sub(elapsed_ms));
-        lines.into_iter().for_each(|line| self.log(Level::Warning, line));
+        for line in lines {
+            self.log(Level::Warning, line);
+        }
         if tries >= most {
             self.log(
                 Level::Info,
@@ -524,7 +544,8 @@ impl Fencer {
             self.searched(now, search, used.as_deref(), &outcome);
         } else if command.purpose == Purpose::Plugs {
             if let Some(outcome) = self.finish_port_check(now, &command, &outcome) {
-                (command.action, command.target) = ("monitor".into(), None);
+                command.action = "monitor".into();
+                command.target = None;
                 self.send_end(&command, &outcome, pid, false);
             }
         } else if self.start_port_check(now, &command, &outcome) {
@@ -611,7 +632,7 @@ impl Fencer {
             status => format!("could not be executed: {}", status.text()),
         };
         let reason = outcome.reason.as_ref().map_or(String::new(), |reason| format!(" ({reason})"));
-        let next = next.filter(|_| !outcome.is_success());
+        let next = if outcome.is_success() { None } else { next };
         let next = next.map_or(String::new(), |id| format!(", retrying with {id}"));
         let text = format!(
             "Operation '{}'{process}{}{device} {end}{reason}{next} | {}call {} from {}",
@@ -629,7 +650,8 @@ impl Fencer {
         self.log_end(command, outcome, pid, None, is_merged);
         let mut answer = Document::new("st-reply");
         let root = answer.root();
-        let (call_id, call_options) = (command.call_id.to_string(), command.options.to_string());
+        let call_id = command.call_id.to_string();
+        let call_options = command.options.to_string();
         let values = [
             ("t", Some("stonith-ng")),
             ("st_op", Some(command.op.as_str())),

@@ -105,7 +105,8 @@ impl Fencer {
         let is_meant = |op: &&Operation| target.is_none_or(|target| target.eq_ignore_ascii_case(&op.target));
         for op in self.operations.values().filter(is_meant).filter(|op| wanted(op)) {
             let place = history.append(root, "st_execute");
-            let (date, nanoseconds) = (op.completed.0.to_string(), op.completed.1.to_string());
+            let date = op.completed.0.to_string();
+            let nanoseconds = op.completed.1.to_string();
             let state = (op.state as i32).to_string();
             let values = [
                 ("st_remote_op", Some(op.id.as_str())),
@@ -158,7 +159,8 @@ impl Fencer {
             seen.insert(op.id.clone(), op.state.is_over());
             let known = self.operations.get_mut(&op.id);
             if let Some(known) = known.filter(|known| op.is_survived && !known.is_survived) {
-                (known.is_survived, has_changed) = (true, true);
+                known.is_survived = true;
+                has_changed = true;
             }
             let known = self.operations.get(&op.id);
             if known.is_some_and(|known| known.state.is_over() || !op.state.is_over() || known.is_ours) {
@@ -169,7 +171,8 @@ impl Fencer {
                 // A previous incarnation of this fencer started it.
                 let reason = "Initiated by earlier fencer process and presumed failed";
                 op.outcome = Outcome::new(OpStatus::Invalid, exit::EXPIRED, Some(reason));
-                (op.state, op.completed) = (State::Failed, now.wall);
+                op.state = State::Failed;
+                op.completed = now.wall;
                 self.broadcast(&op);
             }
             op.is_told = op.state.is_over();

@@ -33,7 +33,8 @@ pub(crate) fn set(doc: &mut Document, place: xml::NodeId, values: &[(&str, Optio
 pub(crate) fn command(op: &str, call_id: i32, call_options: u32) -> Document {
     let mut message = Document::new("stonith_command");
     let root = message.root();
-    let (call_id, call_options) = (call_id.to_string(), call_options.to_string());
+    let call_id = call_id.to_string();
+    let call_options = call_options.to_string();
     set(
         &mut message,
         root,

@@ -81,7 +81,9 @@ impl Fencer {
         match text.and_then(Capabilities::read) {
             Some(abilities) => {
                 let own = self.devices.values_mut().filter(|device| device.given.agent == agent);
-                own.for_each(|device| device.learn(&abilities));
+                for device in own {
+                    device.learn(&abilities);
+                }
                 self.abilities.insert(agent.clone(), abilities);
                 self.questions.pauses_ms.remove(&agent);
                 self.questions.missing.remove(&agent);

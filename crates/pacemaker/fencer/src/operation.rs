@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use base::FenceAction;
 use xml::Element;
 
 use crate::message::{number, options};
 use crate::outcome::Outcome;
-use crate::parameters::is_fencing;
+use crate::parameters::{is_fencing, is_unfencing};
 use crate::requester::Requester;
 use crate::route::Route;
 
@@ -123,7 +124,7 @@ pub struct Operation {
 impl Operation {
     /// The originally requested action, before any remapping.
     pub fn requested_action(&self) -> &str {
-        if self.phase == Phase::Requested { &self.action } else { "reboot" }
+        if self.phase == Phase::Requested { &self.action } else { FenceAction::Reboot.as_str() }
     }
 
     pub fn uses_levels(&self) -> bool {
@@ -144,18 +145,23 @@ impl Operation {
 
     /// Changes the phase of a reboot, and with it the action. Returns a line for the log if the phase is new.
     pub fn enter_phase(&mut self, phase: Phase) -> Option<String> {
-        let (target, client) = (&self.target, &self.client_name);
+        let target = &self.target;
+        let client = &self.client_name;
         let (action, text) = match phase {
             _ if phase == self.phase => return None,
-            Phase::Off => ("off", format!("Remapping multiple-device reboot targeting {target} to 'off'")),
-            Phase::On => {
-                ("on", format!("Remapped 'off' targeting {target} complete, remapping to 'on' for {client}"))
+            Phase::Off => {
+                (FenceAction::Off, format!("Remapping multiple-device reboot targeting {target} to 'off'"))
             }
+            Phase::On => (
+                FenceAction::On,
+                format!("Remapped 'off' targeting {target} complete, remapping to 'on' for {client}"),
+            ),
             Phase::Requested => {
-                ("reboot", format!("Undoing remap of reboot targeting {target} for {client}"))
+                (FenceAction::Reboot, format!("Undoing remap of reboot targeting {target} for {client}"))
             }
         };
-        (self.phase, self.action) = (phase, action.into());
+        self.phase = phase;
+        self.action = action.to_string();
         Some(text)
     }
 
@@ -182,9 +188,10 @@ impl Operation {
             let requested = self.requested_action().to_string();
             offer.terms[0] = self.terms(device, id, &requested);
             for part in device.children_named("st_device_action") {
-                match part.attr("id") {
-                    Some("off") => offer.terms[1] = self.terms(part, id, "off"),
-                    Some("on") => offer.terms[2] = self.terms(part, id, "on"),
+                let action = part.attr("id").unwrap_or_default();
+                match FenceAction::parse(action) {
+                    Some(FenceAction::Off) => offer.terms[1] = self.terms(part, id, action),
+                    Some(FenceAction::On) => offer.terms[2] = self.terms(part, id, action),
                     _ => {}
                 }
             }
@@ -200,7 +207,7 @@ impl Operation {
 
     fn terms(&mut self, part: Element<'_>, device: &str, action: &str) -> Terms {
         let is_required = number::<i32>(part, "st_required").is_some_and(|number| number != 0);
-        if action == "on" && is_required && !self.required.iter().any(|known| known == device) {
+        if is_unfencing(action) && is_required && !self.required.iter().any(|known| known == device) {
             self.required.push(device.to_string());
         }
         let seconds = |name: &str| number::<i64>(part, name).unwrap_or(0).clamp(0, i64::from(i32::MAX));
@@ -220,14 +227,14 @@ impl Operation {
 
     fn is_usable(&self, offer: &Offer) -> bool {
         let terms = &offer.terms[self.phase as usize];
-        !terms.is_used && !terms.is_refused && (self.action != "on" || offer.can_switch_on)
+        !terms.is_used && !terms.is_refused && (!is_unfencing(&self.action) || offer.can_switch_on)
     }
 
     /// Whether a required device has yet to unfence the target. No other device can substitute: turning on a power switch
     /// does not restore disk access.
     pub fn lacks_unfencing(&self) -> bool {
         let is_offered = |id: &String| self.answers.iter().any(|answer| self.offer(answer, id).is_some());
-        self.requested_action() == "on" && self.required.iter().any(is_offered)
+        is_unfencing(self.requested_action()) && self.required.iter().any(is_offered)
     }
 
     /// Without a topology, a peer that succeeds has used all of its devices that are required for unfencing.
@@ -245,7 +252,9 @@ impl Operation {
                 offer.terms[self.phase as usize].is_used = true;
             }
         }
-        (self.state, self.worker, self.awaits_watchdog) = (State::Exec, Some(executor), false);
+        self.state = State::Exec;
+        self.worker = Some(executor);
+        self.awaits_watchdog = false;
     }
 
     /// Whether an answer to the query can advance the operation: nobody has been asked to act yet, or all who were have failed.

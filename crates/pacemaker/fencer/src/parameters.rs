@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use base::FenceAction;
+
 /// Parameters by name.
 pub type Parameters = BTreeMap<String, String>;
 
@@ -34,7 +36,8 @@ pub fn host_map(text: &str) -> (BTreeMap<String, String>, Vec<BadMapping>) {
 /// The nodes and ports of a `pcmk_host_map` as written: `node:port;node:port`. Any character in a port can be escaped with
 /// `\`.
 pub fn host_pairs(text: &str) -> (Vec<(String, String)>, Vec<BadMapping>) {
-    let (mut pairs, mut bad) = (Vec::new(), Vec::new());
+    let mut pairs = Vec::new();
+    let mut bad = Vec::new();
     let mut parts = vec![String::new()];
     let mut chars = text.chars().chain([';']);
     while let Some(mark) = chars.next() {
@@ -78,9 +81,18 @@ pub fn seconds(text: &str) -> Option<i64> {
     i64::try_from(ms.div_ceil(1000)).ok().map(|s| s.min(i64::from(i32::MAX)))
 }
 
-/// Whether an action takes a node out of service.
+/// Whether an action takes a node out of service. Actions are kept as names, because a client may request any action of an
+/// agent, and expects the same spelling in the result.
 pub fn is_fencing(action: &str) -> bool {
-    matches!(action, "off" | "reboot" | "poweroff")
+    FenceAction::parse(action).is_some_and(FenceAction::is_fencing)
+}
+
+pub fn is_unfencing(action: &str) -> bool {
+    FenceAction::parse(action) == Some(FenceAction::On)
+}
+
+pub fn is_reboot(action: &str) -> bool {
+    FenceAction::parse(action) == Some(FenceAction::Reboot)
 }
 
 /// Fence agent actions that leave the node running, whatever their result.
@@ -90,7 +102,10 @@ const HARMLESS: [&str; 9] =
 /// The value of `pcmk_ACTION_action` if it replaces a fencing action with one that does not fence, and would thus report
 /// false success.
 pub fn non_fencing_action<'a>(parameters: &'a Parameters, action: &str) -> Option<&'a str> {
-    let word = parameters.get(&format!("pcmk_{action}_action")).filter(|_| is_fencing(action))?;
+    if !is_fencing(action) {
+        return None;
+    }
+    let word = parameters.get(&format!("pcmk_{action}_action"))?;
     HARMLESS.iter().any(|harmless| harmless.eq_ignore_ascii_case(word.trim())).then_some(word)
 }
 
@@ -99,7 +114,7 @@ pub fn non_fencing_action<'a>(parameters: &'a Parameters, action: &str) -> Optio
 pub fn map_action(parameters: &mut Parameters) {
     let Some(word) = parameters.get("action").cloned() else { return };
     if word.is_empty()
-        || word == "reboot"
+        || is_reboot(&word)
         || HARMLESS.iter().any(|harmless| harmless.eq_ignore_ascii_case(word.trim()))
     {
         return;
@@ -111,7 +126,10 @@ pub fn map_action(parameters: &mut Parameters) {
 
 /// `pcmk_delay_base`, which may differ by target: `node1:5s;node2:0`.
 pub fn delay_base_s(parameters: &Parameters, action: &str, target: Option<&str>) -> i64 {
-    let Some(text) = parameters.get("pcmk_delay_base").filter(|_| is_fencing(action)) else { return 0 };
+    if !is_fencing(action) {
+        return 0;
+    }
+    let Some(text) = parameters.get("pcmk_delay_base") else { return 0 };
     let of_target = |target: &str| {
         let mappings = text.split([';', ' ', '\t']).filter_map(|mapping| mapping.split_once(':'));
         let mut fitting = mappings.filter(|(node, _)| node.eq_ignore_ascii_case(target));
@@ -121,7 +139,10 @@ pub fn delay_base_s(parameters: &Parameters, action: &str, target: Option<&str>)
 }
 
 pub fn delay_max_s(parameters: &Parameters, action: &str) -> i64 {
-    let text = parameters.get("pcmk_delay_max").filter(|_| is_fencing(action));
+    if !is_fencing(action) {
+        return 0;
+    }
+    let text = parameters.get("pcmk_delay_max");
     text.and_then(|text| seconds(text)).unwrap_or(0)
 }
 

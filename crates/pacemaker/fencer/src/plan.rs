@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use base::OpStatus;
+use base::{FenceAction, OpStatus};
 
 use crate::device::{Device, WATCHDOG};
 use crate::operation::{Answer, Operation, Phase};
 use crate::outcome::Outcome;
+use crate::parameters::is_unfencing;
 use crate::topology::Levels;
 
 /// FC1.2.
@@ -125,22 +126,27 @@ impl Situation<'_> {
         } else {
             op.answers.iter().any(|answer| answer.host == host && self.class(answer) == Some(Class::Verified))
         };
-        op.awaits_answers() && (self.query != Query::Open || (is_sufficient && op.action != "on"))
+
+        // Unfencing needs every required device, and a later answer may name another one.
+        let may_begin_early = is_sufficient && !is_unfencing(&op.action);
+        op.awaits_answers() && (self.query != Query::Open || may_begin_early)
     }
 
     /// The watchdog timeout, if the watchdog applies (FC7.4).
     fn watchdog_s(&self) -> Option<i64> {
         let is_due =
             !self.op.uses_levels() || self.op.route.device().is_some_and(|device| device == WATCHDOG);
-        self.self_fence_s.filter(|_| is_due && self.op.isolates())
+        // Otherwise the timeout of a real device would count as a successful fencing.
+        if is_due && self.op.isolates() { self.self_fence_s } else { None }
     }
 
     /// FC7.3.
     pub fn total_timeout_s(&self) -> i64 {
         let op = self.op;
         let sum = if op.uses_levels() {
-            let is_extra =
-                |device: &&str| op.action == "on" && self.level_devices().all(|listed| listed != *device);
+            let is_extra = |device: &&str| {
+                is_unfencing(&op.action) && self.level_devices().all(|listed| listed != *device)
+            };
             op.levels_timeout_s(
                 self.level_devices().chain(op.required.iter().map(String::as_str).filter(is_extra)),
             )
@@ -177,7 +183,7 @@ pub fn reason_to_stay_off(op: &Operation, id: &String, device: Option<&Device>) 
     match device {
         _ if op.required.contains(id) => Some("the node is unfenced when it joins"),
         None => Some("the device is not registered on this node"),
-        Some(device) if device.parameter("pcmk_reboot_action") == Some("off") => {
+        Some(device) if device.parameter("pcmk_reboot_action") == Some(FenceAction::Off.as_str()) => {
             Some("the device is configured to stay off")
         }
         Some(device) => (!device.abilities.on).then_some("the agent doesn't support 'on'"),

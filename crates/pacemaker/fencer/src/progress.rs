@@ -22,6 +22,8 @@ impl Fencer {
         let device = answer.attr("st_device_id").unwrap_or("").to_string();
         // Old fencers repeat the request's name there.
         let action = answer.attr("st_device_action").filter(|action| !action.starts_with("st_"));
+
+        // A reply for an earlier device or phase must not complete the current one, which may not have cut the power yet.
         let is_current = op.state == State::Exec
             && action.is_none_or(|action| action == op.action)
             && (!op.uses_levels() || op.route.device() == Some(&device));
@@ -30,6 +32,7 @@ impl Fencer {
             let text = format!("Ignoring outdated reply from {host} for {} using {device}", op.target);
             return self.log(Level::Error, text);
         }
+
         self.timers.clear(&Timer::Attempt(id.to_string()));
         let Some(mut op) = self.operations.remove(id) else { return };
         op.outcome = outcome.clone();
@@ -94,7 +97,7 @@ impl Fencer {
             return self.pursue(now, id);
         }
         let reason = "No capable peers replied to device query within timeout";
-        self.fail(id, Outcome::error(OpStatus::Timeout, reason));
+        self.expire(id, Outcome::error(OpStatus::Timeout, reason));
     }
 
     pub(crate) fn total_expired(&mut self, _now: Now, id: &str) {
@@ -104,11 +107,12 @@ impl Fencer {
         if let Some(slow) = self.operations.get(id).and_then(Operation::in_use) {
             reason.push_str(&format!(": {slow}"));
         }
-        self.fail(id, Outcome::error(OpStatus::Timeout, reason));
+        self.expire(id, Outcome::error(OpStatus::Timeout, reason));
     }
 
-    /// Fails an operation that this node coordinates, unless all its devices had already powered the target off.
-    fn fail(&mut self, id: &str, outcome: Outcome) {
+    /// Ends an operation whose time is up. If all its devices have powered the target off, it succeeds, because a failure would
+    /// have the node fenced again.
+    fn expire(&mut self, id: &str, outcome: Outcome) {
         let Some(mut op) = self.operations.remove(id) else { return };
         if !op.state.is_over() {
             let outcome = if op.phase == Phase::On { Outcome::success() } else { outcome };
@@ -120,22 +124,29 @@ impl Fencer {
     /// The executing node timed out, or the target's watchdog timeout has elapsed.
     pub(crate) fn attempt_expired(&mut self, now: Now, id: &str) {
         let Some(op) = self.operations.get_mut(id).filter(|op| !op.state.is_over()) else { return };
-        let (target, worker) = (op.target.clone(), op.worker.clone().unwrap_or_default());
-        if std::mem::replace(&mut op.awaits_watchdog, false) {
-            // A node that is still a member has not self-fenced.
-            return if self.is_member(&target) {
-                self.fail(id, Outcome::error(OpStatus::Timeout, format!("{target} did not self-fence")));
-            } else {
-                self.log(Level::Notice, format!("Self-fencing by {target} assumed complete"));
-                self.fail(id, Outcome::success());
-            };
+        let target = op.target.clone();
+        if op.awaits_watchdog {
+            op.awaits_watchdog = false;
+            return self.watchdog_expired(id, &target);
         }
+
+        let worker = op.worker.clone().unwrap_or_default();
         let slow = op.in_use().map_or(String::new(), |slow| format!(": {slow}"));
         let reason = format!("Peer did not return fence result within timeout{slow}");
         op.outcome = Outcome::error(OpStatus::Timeout, reason);
         op.delay_s = op.delay_s.min(0);
         self.log(Level::Notice, format!("Timed out waiting for {worker} to fence {target}"));
         self.pursue(now, id);
+    }
+
+    fn watchdog_expired(&mut self, id: &str, target: &str) {
+        // A node that is still a member has not reset itself, so recovering its resources would run them twice.
+        if self.is_member(target) {
+            return self
+                .expire(id, Outcome::error(OpStatus::Timeout, format!("{target} did not self-fence")));
+        }
+        self.log(Level::Notice, format!("Self-fencing by {target} assumed complete"));
+        self.expire(id, Outcome::success());
     }
 
     /// A node that has left cannot act, and its answer must not count for that of a node that is still to answer.
@@ -157,12 +168,15 @@ impl Fencer {
             self.forget_answers_of_absent(&id);
             let Some(op) = self.operations.get(&id) else { continue };
             if !op.is_ours {
+                // No result will come, so merged requests would wait for ever.
                 if !self.is_member(&op.originator) {
                     let reason = format!("{} left while coordinating the fencing", op.originator);
                     self.conclude(now, &id, Outcome::error(OpStatus::Error, reason), None);
                 }
                 continue;
             }
+
+            // A target that resets itself leaves as expected, and only the full watchdog timeout shows that it is down.
             let lost_worker =
                 op.worker.clone().filter(|worker| !self.is_member(worker) && !op.awaits_watchdog);
             match (op.state, lost_worker) {

@@ -116,7 +116,8 @@ impl Fencer {
         }
         let Held { sender, message } = held;
         let root = message.root_element();
-        let (op, bits) = (root.attr("st_op").unwrap_or(""), call_options(root));
+        let op = root.attr("st_op").unwrap_or("");
+        let bits = call_options(root);
         let is_full = self.commands.len() >= MAX_OPEN || self.operations.len() >= MAX_OPEN;
         let outcome = match op {
             "st_execute" | "st_fence" | "st_relay" | "st_query" if is_full => {
@@ -297,18 +298,19 @@ impl Fencer {
         if self.was_fenced_lately(now, &target, &action, tolerance_s) {
             return Some(Outcome::success());
         }
-        // The target does not coordinate its own fencing if another node is available.
+
+        // A target that coordinates its own fencing cannot announce the result, so it would be fenced again.
         let is_other = |id: &&NodeId| **id != self.config.id;
         let other = self.members.iter().find(is_other).and_then(|id| self.names.get(id)).cloned();
-        match other.filter(|_| self.is_own(&target)) {
-            Some(other) => {
+        match other {
+            Some(other) if self.is_own(&target) => {
                 self.log(Level::Notice, format!("Forwarding self-fencing request to {other}"));
                 let mut relay = message.document().extract(message.id());
                 let root = relay.root();
                 relay.set_attr(root, "st_op", "st_relay");
                 self.send(Some(&other), relay);
             }
-            None => self.start_operation(now, message, part, &target),
+            _ => self.start_operation(now, message, part, &target),
         }
         None
     }

@@ -1,6 +1,7 @@
 //! An operation's position in the fencing levels of its target (docs/internals/fencing.md, FC6).
 
 use crate::operation::Phase;
+use crate::parameters::is_reboot;
 
 /// The actions of one level, written out when the level begins.
 #[derive(Debug, Clone, Default)]
@@ -12,9 +13,10 @@ pub struct Route {
 }
 
 impl Route {
-    /// A reboot with several devices turns all of them off before it turns any on (FC6.3).
+    /// A reboot with several devices turns all of them off before it turns any on (FC6.3). Rebooting redundant power
+    /// supplies one after the other would leave the node running.
     pub fn new(level: usize, devices: &[String], action: &str) -> Route {
-        let phases: &[Phase] = if action == "reboot" && devices.len() > 1 {
+        let phases: &[Phase] = if is_reboot(action) && devices.len() > 1 {
             &[Phase::Off, Phase::On]
         } else {
             &[Phase::Requested]

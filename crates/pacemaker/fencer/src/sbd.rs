@@ -130,7 +130,8 @@ pub struct SbdState {
 impl SbdState {
     /// The state with these settings, on a node that has the devices for which `exists` is true.
     pub fn new(settings: &Settings, exists: impl Fn(&str) -> bool) -> SbdState {
-        let (watchdog, disks) = (settings.watchdog().to_string(), settings.disks.clone());
+        let watchdog = settings.watchdog().to_string();
+        let disks = settings.disks.clone();
         let is_missing = |path: &&String| *path == NO_DEVICE || !exists(path);
         SbdState {
             missing: std::iter::once(&watchdog).chain(&disks).filter(is_missing).cloned().collect(),

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use base::OpStatus;
+use base::{FenceAction, OpStatus};
 use xml::{Document, Element};
 
 use crate::core::{Fencer, Level, Now};
@@ -10,7 +10,7 @@ use crate::device::{Device, HOST_CHECKS, HostCheck};
 use crate::execute::{Command, Purpose};
 use crate::message::{self, call_options, number, options, owned, set, with_attr};
 use crate::outcome::Outcome;
-use crate::parameters::{delay_base_s, delay_max_s, hosts};
+use crate::parameters::{delay_base_s, delay_max_s, hosts, is_reboot, is_unfencing};
 use crate::request::Sender;
 
 /// Default timeout of an agent's `list` or `status`, in s.
@@ -53,15 +53,17 @@ impl Search {
         };
         let may_run =
             |action, allows_self| device.may_act(action, target.eq_ignore_ascii_case(here), allows_self);
-        let may_take_part = action == "reboot" && (may_run("off", self.allows_self) || may_run("on", false));
-        let requirements = [
-            (may_take_part || may_run(action, self.allows_self), "another node has to run this action"),
-            (action != "on" || device.abilities.on || !device.is_known, "its agent lacks the action 'on'"),
-        ];
-        match requirements.into_iter().find(|(is_met, _)| !is_met) {
-            Some((_, reason)) => Verdict::Known(false, reason.into()),
-            None => coverage(now, device, target),
+        let may_take_part = is_reboot(action)
+            && (may_run(FenceAction::Off.as_str(), self.allows_self)
+                || may_run(FenceAction::On.as_str(), false));
+
+        if !may_take_part && !may_run(action, self.allows_self) {
+            return Verdict::Known(false, "another node has to run this action".into());
         }
+        if is_unfencing(action) && device.is_known && !device.abilities.on {
+            return Verdict::Known(false, "its agent lacks the action 'on'".into());
+        }
+        coverage(now, device, target)
     }
 }
 
@@ -78,7 +80,8 @@ fn coverage(now: Now, device: &Device, target: &str) -> Verdict {
         }
         HostCheck::Any => known(false, "its agent's metadata is unavailable and pcmk_host_list is not set"),
         HostCheck::Unknown(value) => {
-            let (id, valid) = (device.id(), HOST_CHECKS.join(", "));
+            let id = device.id();
+            let valid = HOST_CHECKS.join(", ");
             known(
                 false,
                 &format!(
@@ -155,7 +158,8 @@ impl Fencer {
             return self.found(now, search);
         }
         let key = self.next_key();
-        let (target, timeout_s) = (search.target.clone(), search.timeout_s);
+        let target = search.target.clone();
+        let timeout_s = search.timeout_s;
         self.searches.insert(key, search);
         for (id, action) in questions {
             let target = target.clone().filter(|_| action == "status");
@@ -216,7 +220,9 @@ impl Fencer {
         if let Some(text) = complaint {
             self.log(Level::Warning, text);
         }
-        search.capable.extend(id.filter(|_| can).map(str::to_string));
+        if can {
+            search.capable.extend(id.map(str::to_string));
+        }
         search.waiting = search.waiting.saturating_sub(1);
         if search.waiting == 0 {
             self.found(now, search);
@@ -263,14 +269,15 @@ impl Fencer {
         let is_own = target.is_some_and(|target| self.is_own(target));
         let action = search.action.as_deref().unwrap_or("");
         describe_terms(answer, place, device, device.real_action(action), target);
-        if action == "reboot" {
+        if is_reboot(action) {
             let refuse = |answer: &mut Document, place, action: &str, allows_self| {
                 if !device.may_act(action, is_own, allows_self) {
                     answer.set_attr(place, "st_action_disallowed", "true");
                 }
             };
             refuse(answer, place, device.real_action(action), search.allows_self);
-            for (part, allows_self) in [("off", search.allows_self), ("on", false)] {
+            for (part, allows_self) in [(FenceAction::Off, search.allows_self), (FenceAction::On, false)] {
+                let part = part.as_str();
                 let child = answer.append_with(place, "st_device_action", &[("id", part)]);
                 describe_terms(answer, child, device, part, target);
                 refuse(answer, child, part, allows_self);
@@ -288,7 +295,7 @@ impl Fencer {
     fn use_devices(&mut self, now: Now, key: u64, devices: Vec<String>) {
         let Some(command) = self.commands.get_mut(&key) else { return };
         let can = |id: &String| {
-            command.action != "on"
+            !is_unfencing(&command.action)
                 || self.devices.get(id).is_some_and(|device| device.abilities.on || !device.is_known)
         };
         let mut usable: VecDeque<String> = devices.into_iter().filter(can).collect();

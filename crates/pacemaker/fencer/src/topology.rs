@@ -61,7 +61,8 @@ fn whom(level: Element<'_>) -> Option<(String, Whom)> {
     if let Some(pattern) = text("target-pattern") {
         return Some((pattern.to_string(), Whom::Pattern(Regex::new(pattern).ok())));
     }
-    let (name, value) = (text("target-attribute")?, text("target-value")?);
+    let name = text("target-attribute")?;
+    let value = text("target-value")?;
     Some((format!("{name}={value}"), Whom::Attribute(name.to_string(), value.to_string())))
 }
 
