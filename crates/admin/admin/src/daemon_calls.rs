@@ -1,7 +1,7 @@
 //! Direct requests to this node's daemons, as opposed to changes of the configuration. A dry run connects like a real run,
 //! but sends no request.
 
-use base::NodeId;
+use base::{FenceAction, NodeId};
 use corosync_client::{Cfg, Cmap, VoteQuorum};
 use pacemaker_client::{
     Attributes, Cib, Controller, Error, FailedOperation, FenceOrder, Fencer, History, HistoryOf, Place,
@@ -22,7 +22,7 @@ pub fn monitor_fence_device(id: &str) -> Result<(), Error> {
 }
 
 /// `action` is `reboot` or `off`.
-pub fn fence(node: &str, action: &str) -> Result<(), Error> {
+pub fn fence(node: &str, action: FenceAction) -> Result<(), Error> {
     let mut fencer = Fencer::open(FENCING_CLIENT)?;
     if instead(|| format!("{node} is fenced ({action}).")) {
         expect(Event::Lost(Some(node.into())));

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use admin::status::FullStatus;
 use admin::{Env, Error, reports};
-use base::is_true;
+use base::{Role, is_true};
 use serde_json::{Value, json};
 use xml::Element;
 
@@ -65,12 +65,7 @@ fn split(element: Element<'_>, is_instance: bool) -> (&str, Option<&str>) {
 
 /// The role that the resource is to have, by its current name.
 fn target_role(element: Element<'_>) -> Option<&'static str> {
-    Some(match element.attr("target_role")?.to_lowercase().as_str() {
-        "started" => "Started",
-        "promoted" | "master" => "Promoted",
-        "unpromoted" | "slave" => "Unpromoted",
-        _ => "Stopped",
-    })
+    Some(Role::parse(element.attr("target_role")?).unwrap_or(Role::Stopped).as_str())
 }
 
 /// `is_instance`: the id ends with the number of the instance.

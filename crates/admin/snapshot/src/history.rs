@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use base::{FenceAction, Role};
 use event_log::history::{Current, History};
 use event_log::incident::{self, Incident};
 use event_log::{Entry, Formatter};
@@ -56,7 +57,7 @@ fn current(snapshot: &Snapshot) -> BTreeMap<String, Current> {
                 parents: parents.into_iter().map(str::to_string).collect(),
                 is_cloned: !matches!(top.collection, Collection::None | Collection::Group),
                 is_promotable: top.collection == Collection::Promotable
-                    || resource.places.iter().any(|place| place.role != "Started"),
+                    || resource.places.iter().any(|place| place.role != Role::Started),
                 is_disabled: resource.is_disabled,
                 // A resource on an unclean node counts as active until the node has been fenced.
                 is_changing: !matches!(resource.state, State::Running | State::Stopped | State::Disabled)
@@ -74,7 +75,7 @@ fn current(snapshot: &Snapshot) -> BTreeMap<String, Current> {
 
 impl crate::Place {
     pub fn is_promoted(&self) -> bool {
-        self.role == "Promoted"
+        self.role == Role::Promoted
     }
 }
 
@@ -91,7 +92,9 @@ impl Event {
             _ if self.failure.is_some() => Severity::Error,
             EventKind::Node { change: Change::Lost | Change::Crashed, .. }
             | EventKind::Quorum { has: false } => Severity::Error,
-            EventKind::Fencing { action, .. } if action != "on" => Severity::Warning,
+            EventKind::Fencing { action, .. } if FenceAction::parse(action) != Some(FenceAction::On) => {
+                Severity::Warning
+            }
             EventKind::AgentOutput { .. } => Severity::Error,
             EventKind::FencingRequest { .. } | EventKind::Node { change: Change::Stalled, .. } => {
                 Severity::Warning

@@ -50,7 +50,7 @@ pub enum Collection {
 pub struct Place {
     pub node: String,
     /// `Started`, `Promoted` or `Unpromoted`.
-    pub role: &'static str,
+    pub role: Role,
 }
 
 fn reason_json<S: Serializer>(reason: &Option<Reason>, serializer: S) -> Result<S::Ok, S::Error> {
@@ -267,9 +267,9 @@ fn primitive(cluster: &ClusterState, own: &[ResourceIdx], element: Element<'_>) 
     for rsc in own {
         let is_promotable = cluster.config.can_be_promoted(*rsc);
         let role = match cluster.resource_state(*rsc).role {
-            Role::Promoted => "Promoted",
-            Role::Started | Role::Unpromoted if is_promotable => "Unpromoted",
-            _ => "Started",
+            Role::Promoted => Role::Promoted,
+            Role::Started | Role::Unpromoted if is_promotable => Role::Unpromoted,
+            _ => Role::Started,
         };
         let nodes = &cluster.resource_state(*rsc).active_on;
         places.extend(nodes.iter().map(|node| Place { node: cluster.node_name(*node).to_string(), role }));

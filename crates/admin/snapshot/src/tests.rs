@@ -64,7 +64,7 @@ fn resources_are_as_the_configuration_has_them() {
     assert_eq!(top, ["g", "off", "lone"]);
     let ip = snapshot.resource("ip").unwrap();
     assert_eq!((ip.state, ip.agent.as_str()), (State::Running, "ocf:heartbeat:IPaddr2"));
-    assert_eq!(ip.places, [Place { node: "n1".into(), role: "Started" }]);
+    assert_eq!(ip.places, [Place { node: "n1".into(), role: base::Role::Started }]);
     assert_eq!(ip.option("ip"), Some("10.0.0.1"));
     let web = snapshot.resource("web").unwrap();
     assert_eq!(web.state, State::Failed);

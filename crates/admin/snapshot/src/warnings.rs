@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use base::Role;
 use scheduler::{ClusterState, Schedule, config, observed};
 use serde::{Serialize, Serializer};
 use simulate::why::{Displaced, Displacement, ReasonKind};
@@ -354,8 +355,8 @@ pub(crate) fn all(snapshot: &Snapshot, cluster: &ClusterState, fencing: &Known) 
 
     for constraint in snapshot.constraints.iter().filter(|constraint| constraint.is_left_over) {
         let Kind::Location { resource, node, .. } = &constraint.kind else { continue };
-        let effect = match (constraint.is_against(), resource.word.as_str()) {
-            (true, "Promoted" | "Master") => LeftOver::PromotionBan,
+        let effect = match (constraint.is_against(), Role::parse(&resource.word)) {
+            (true, Some(Role::Promoted)) => LeftOver::PromotionBan,
             (true, _) => LeftOver::Ban,
             (false, _) => LeftOver::Move,
         };
@@ -409,7 +410,7 @@ pub(crate) fn hazards(cluster: &ClusterState, ring: Option<&RingSettings>) -> Ve
 
 /// Whether the scheduler has to be run. It does not if every resource runs on the node that its constraint prefers.
 pub(crate) fn may_be_displaced(snapshot: &Snapshot) -> bool {
-    let is_second = |place: &crate::Place| place.role == "Unpromoted";
+    let is_second = |place: &crate::Place| place.role == Role::Unpromoted;
     snapshot.resources.iter().any(|one| !one.places.is_empty() && one.places.iter().all(is_second))
         || snapshot.constraints.iter().filter(|rule| !rule.is_against()).any(|rule| match &rule.kind {
             Kind::Location { resource, node: Some(node), .. } => snapshot

@@ -1,5 +1,6 @@
 //! Small components that the views share.
 
+use base::Role;
 use maud::{Markup, html};
 use snapshot::history::Severity;
 use snapshot::{Place, Resource};
@@ -214,7 +215,7 @@ pub fn remedy(l: Language, remedy: &Remedy) -> Markup {
 pub fn places(l: Language, resource: &Resource) -> Markup {
     let places = &resource.places;
     html! {
-        @for role in ["Started", "Promoted", "Unpromoted"] {
+        @for role in [Role::Started, Role::Promoted, Role::Unpromoted] {
             @let own: Vec<&Place> = places.iter().filter(|place| place.role == role).collect();
             @if !own.is_empty() {
                 span.places {

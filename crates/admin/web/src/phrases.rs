@@ -1,5 +1,6 @@
 //! States, constraints and events as text in the viewer's language.
 
+use base::{FenceAction, Role};
 use event_log::history::duration;
 use event_log::{ChangeAction, ChangedElement};
 use snapshot::{
@@ -85,10 +86,10 @@ pub fn node_state(l: Language, state: NodeState) -> (Tone, &'static str) {
 }
 
 /// The name of a promotable clone's role; `None` for `Started`.
-pub fn role(l: Language, role: &str) -> Option<&'static str> {
+pub fn role(l: Language, role: Role) -> Option<&'static str> {
     match role {
-        "Promoted" => Some(l.say("Promoted", "Promovido")),
-        "Unpromoted" => Some(l.say("Unpromoted", "No promovido")),
+        Role::Promoted => Some(l.say("Promoted", "Promovido")),
+        Role::Unpromoted => Some(l.say("Unpromoted", "No promovido")),
         _ => None,
     }
 }
@@ -250,13 +251,14 @@ pub fn event(l: Language, event: &Event) -> String {
         },
         EventKind::Fencing { action, by, is_pending } => {
             let by = by.as_ref().map(|by| say!(l, " by {by}", " por {by}")).unwrap_or_default();
-            let name = if action == "on" { "Unfencing" } else { "Fencing" };
+            let name =
+                if FenceAction::parse(action) == Some(FenceAction::On) { "Unfencing" } else { "Fencing" };
             match (is_pending, failure) {
                 (true, _) => say!(l, "{name} of {node} is in progress.", "{name} de {node} en curso."),
                 (_, Some(why)) => {
                     say!(l, "{name} of {node}{by} failed{why}.", "{name} de {node}{by} fallido{why}.")
                 }
-                _ if action == "on" => {
+                _ if FenceAction::parse(action) == Some(FenceAction::On) => {
                     say!(l, "{node} was unfenced{by}.", "Unfencing de {node} completado{by}.")
                 }
                 _ => say!(

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::FenceAction;
+
 use crate::decision::Verb;
 use crate::incident::FenceCause;
 use crate::notification::Attempt;
@@ -174,7 +176,9 @@ impl Formatter {
                 self.fence_targets.remove(node);
                 Effect::default()
             }
-            Event::Fenced { node, action, failure: None, .. } if action != "on" => {
+            Event::Fenced { node, action, failure: None, .. }
+                if FenceAction::parse(action) != Some(FenceAction::On) =>
+            {
                 self.crashed.remove(node);
                 self.fence_reasons.remove(node);
                 self.lost(node, at_ms)
@@ -324,8 +328,8 @@ fn done(resource: &str, operation: &str, node: &str, took: &str, effect: &Effect
 }
 
 fn fenced(node: &str, action: &str, by: &str, failure: Option<&str>) -> String {
-    match (action, failure) {
-        ("on", None) => format!("{node} was unfenced by {by}"),
+    match (FenceAction::parse(action), failure) {
+        (Some(FenceAction::On), None) => format!("{node} was unfenced by {by}"),
         (_, None) => format!("{node} was fenced by {by} ({action})"),
         (_, Some(failure)) => format!("{by} could not fence {node} ({action}): {failure}"),
     }

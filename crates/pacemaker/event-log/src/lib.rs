@@ -20,6 +20,7 @@ mod remotes;
 
 use std::collections::BTreeMap;
 
+use base::FenceAction;
 use serde::{Deserialize, Serialize};
 
 pub use active::{Active, active_on};
@@ -172,7 +173,9 @@ impl Event {
         match self {
             Event::Operation { failure, .. } => failure.is_some(),
             Event::Notified(attempt) => attempt.failure.is_some(),
-            Event::Fenced { action, failure, .. } => action != "on" || failure.is_some(),
+            Event::Fenced { action, failure, .. } => {
+                FenceAction::parse(action) != Some(FenceAction::On) || failure.is_some()
+            }
             Event::Lost { .. }
             | Event::Crashed { .. }
             | Event::Stalled { .. }

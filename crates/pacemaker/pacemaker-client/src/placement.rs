@@ -1,6 +1,7 @@
 //! The constraints of manual moves, `cli-ban-…` and `cli-prefer-…`, with or without a lifetime. (crm_resource(8): --move,
 //! --ban, --clear.)
 
+use base::Role;
 use base::iso8601::{Duration, Time, Zone};
 use xml::{Document, NodeId};
 
@@ -147,7 +148,7 @@ pub fn clear_expired(
         let is_meant = id.starts_with("cli-")
             && resource.is_none_or(|resource| doc.attr(constraint, "rsc") == Some(resource))
             && node.is_none_or(|node| is_about(doc, constraint, node))
-            && (!promoted_only || matches!(doc.attr(constraint, "role"), Some("Promoted" | "Master")));
+            && (!promoted_only || doc.attr(constraint, "role").and_then(Role::parse) == Some(Role::Promoted));
         if !is_meant {
             continue;
         }

@@ -1,5 +1,6 @@
 //! Location constraints: a resource prefers or avoids nodes.
 
+use base::Role;
 use cib_model::constraint::{self, Constraint, Kind};
 use cib_model::{Pairs, id, nodes, role};
 use xml::{Document, NodeId};
@@ -244,7 +245,7 @@ fn check_with_rule(doc: &Document, new: &NewRuleLocation) -> Reports {
         "role",
         "'Promoted', 'Unpromoted'",
         Force::No,
-        |role| matches!(role::primary(&role::capitalize(role)), "Promoted" | "Unpromoted"),
+        |role| matches!(Role::parse(role), Some(Role::Promoted | Role::Unpromoted)),
     );
     found
 }

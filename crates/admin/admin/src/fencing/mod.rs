@@ -3,6 +3,7 @@
 pub mod level;
 pub mod lint;
 
+use base::FenceAction;
 use pacemaker_client::{FenceError, FenceFailure, HistoryOf};
 use status::fencing::FenceHistory;
 
@@ -30,12 +31,6 @@ reports! {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Action {
-    Reboot,
-    Off,
-}
-
 fn reason(error: &pacemaker_client::Error) -> String {
     match error {
         pacemaker_client::Error::NotConnected => {
@@ -45,17 +40,13 @@ fn reason(error: &pacemaker_client::Error) -> String {
     }
 }
 
-pub fn fence(env: &mut Env<'_>, node: &str, action: Action) -> Result<(), Error> {
+pub fn fence(env: &mut Env<'_>, node: &str, action: FenceAction) -> Result<(), Error> {
     env.need_live()?;
     if dry_run::is_on()
         && !status::can_be_fenced(&scheduler::ClusterState::read(env.load()?, &Default::default()), node)
     {
         return Err(Error::failed(FencingReport::NoDevice { node: node.into() }));
     }
-    let action = match action {
-        Action::Reboot => "reboot",
-        Action::Off => "off",
-    };
     daemon_calls::fence(node, action).map_err(|error| {
         Error::failed(FencingReport::FenceFailed { node: node.into(), reason: reason(&error) })
     })?;

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use base::FenceAction;
 use cib_model::status::is_member;
 use scheduler::{ClusterState, Role, Settings};
 use simulate::what_if::{keeps_quorum, live_quorum, node_named};
@@ -126,7 +127,8 @@ pub fn drill(env: &mut Env<'_>, name: &str) -> Result<Option<Drill>, Error> {
     };
     #[allow(clippy::disallowed_methods, reason = "this operation has no dry run")]
     let fencing = std::thread::scope(|scope| {
-        let request = scope.spawn(|| daemon_calls::fence(name, "reboot").map(|()| start.elapsed()));
+        let request =
+            scope.spawn(|| daemon_calls::fence(name, FenceAction::Reboot).map(|()| start.elapsed()));
         while !request.is_finished() {
             watch(env);
             std::thread::sleep(crate::live::pause(start));

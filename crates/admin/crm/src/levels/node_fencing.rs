@@ -1,5 +1,6 @@
 //! `crm node fence` and `crm node clearstate`.
 
+use base::FenceAction;
 use pacemaker_client::{FenceOrder, Fencer};
 use xml::Document;
 
@@ -44,11 +45,11 @@ pub(super) fn clear_state(shell: &mut Shell, words: &[String]) -> Result<(), Err
 }
 
 /// The cluster's configured fencing action.
-fn action(cib: &Document) -> &'static str {
+fn action(cib: &Document) -> FenceAction {
     let options = admin::property::in_effect(cib);
     let is_off = options.get("fencing-action").is_some_and(|action| action.eq_ignore_ascii_case("off"))
         || options.invalid().any(|invalid| invalid == ("fencing-action", "poweroff"));
-    if is_off { "off" } else { "reboot" }
+    if is_off { FenceAction::Off } else { FenceAction::Reboot }
 }
 
 #[cfg(test)]
@@ -62,10 +63,10 @@ mod tests {
                 format!("<cib><configuration><crm_config>{options}</crm_config></configuration></cib>");
             action(&Document::parse(&text).unwrap())
         };
-        assert_eq!(of(""), "reboot");
+        assert_eq!(of(""), FenceAction::Reboot);
         assert_eq!(
             of("<cluster_property_set><nvpair name='stonith-action' value='off'/></cluster_property_set>"),
-            "off"
+            FenceAction::Off
         );
     }
 }

@@ -1,6 +1,7 @@
 //! `pcs stonith fence`, `confirm` and `history`.
 
-use admin::fencing::{self, Action};
+use admin::fencing::{self};
+use base::FenceAction;
 use base::iso8601::Zone;
 
 use crate::context::Context;
@@ -50,7 +51,7 @@ fn fence(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let [node] = words else {
         return Err(Failure::error("must specify one (and only one) node to fence"));
     };
-    let action = if context.options.has("--off") { Action::Off } else { Action::Reboot };
+    let action = if context.options.has("--off") { FenceAction::Off } else { FenceAction::Reboot };
     Ok(fencing::fence(&mut context.env(), node, action)?)
 }
 

@@ -1,5 +1,6 @@
 //! The cluster in the form of `/remote/status`: nodes, resources with their states, constraints and ACLs.
 
+use base::Role;
 use cib_model::nvset::{self, NvPair, NvSet, SetKind};
 use cib_model::status::ResourceHistory;
 use cib_model::text::is_true;
@@ -68,7 +69,9 @@ impl<'a> Entities<'a> {
                 let member = members().into_iter().next()?;
                 let is_promotable =
                     element.name() == "master" || is_true(value(element, SetKind::Meta, "promotable"));
-                let is_promoted = ["Promoted", "Master"].iter().any(|role| has_role(&member, role));
+                let is_promoted = [Role::Promoted.as_str(), Role::Promoted.former_name()]
+                    .iter()
+                    .any(|role| has_role(&member, role));
                 all["class_type"] = "clone".into();
                 all["promotable"] = is_promotable.into();
                 all["status"] = match member["status"].as_str() {

@@ -13,6 +13,7 @@ use admin::report::common;
 use admin::resource::Adjacent;
 use admin::store::FileStore;
 use admin::{Env, Error, ForceFlag, Report, Wait, defaults, node, property, reports, resource, sbd};
+use base::FenceAction;
 use cib_model::Pairs;
 use cib_model::resource::Resource;
 use pacemaker_client::Place;
@@ -204,7 +205,7 @@ fn on_node(env: &mut Env<'_>, name: String, operation: NodeOperation) -> Result<
             node::warn_if_utilization_unused(env, &cib);
             node::set_utilization(env, &name, &Pairs(pairs))
         }
-        N::Fence => fencing::fence(env, &name, fencing::Action::Reboot),
+        N::Fence => fencing::fence(env, &name, FenceAction::Reboot),
         N::TestFencing => {
             env.force.flags.push(ForceFlag::Confirm);
             let Some(drill) = protect::drill(env, &name)? else { return Ok(()) };

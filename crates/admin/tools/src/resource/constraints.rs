@@ -1,6 +1,6 @@
 //! `crm_resource --constraints` and `--stack`: the location and colocation constraints of a resource.
 
-use base::{ExitCode, Score};
+use base::{ExitCode, Role, Score};
 use cib_model::resource::{Kind, Resource};
 use scheduler::ClusterState;
 use xml::{Document, Element, NodeId};
@@ -76,12 +76,12 @@ pub(super) fn run(parsed: &Parsed, id: &str) -> Result<(), ExitCode> {
 
 /// The role, unless it is `Started`.
 fn role<'a>(constraint: Element<'a>, name: &str) -> Option<&'a str> {
-    let role = constraint.attr(name).filter(|role| !role.eq_ignore_ascii_case("started"))?;
-    Some(match role.to_ascii_lowercase().as_str() {
-        "master" | "promoted" => "Promoted",
-        "slave" | "unpromoted" => "Unpromoted",
-        _ => role,
-    })
+    let text = constraint.attr(name)?;
+    match Role::parse(text) {
+        Some(Role::Started) => None,
+        Some(role @ (Role::Promoted | Role::Unpromoted)) => Some(role.as_str()),
+        _ => Some(text),
+    }
 }
 
 fn score(constraint: Element<'_>) -> &str {

@@ -5,7 +5,7 @@ mod table;
 use std::ffi::OsString;
 use std::time::Duration;
 
-use base::ExitCode;
+use base::{ExitCode, FenceAction};
 use pacemaker_client::{Error, FenceOrder, Fencer, HistoryOf, Launcher, LevelTarget, Place};
 use status::fencing::{FenceEvent, FenceHistory};
 use xml::{Document, NodeId};
@@ -153,9 +153,9 @@ impl Job {
             "list-installed" => items("Installed fence devices", "fence device", &fence_agent::installed()),
             "metadata" => self.metadata(agent)?,
             "validate" => return self.validate(agent, parsed.value("device")),
-            "reboot" => self.fence(value, "reboot")?,
-            "fence" => self.fence(value, "off")?,
-            "unfence" => self.fence(value, "on")?,
+            "reboot" => self.fence(value, FenceAction::Reboot)?,
+            "fence" => self.fence(value, FenceAction::Off)?,
+            "unfence" => self.fence(value, FenceAction::On)?,
             "last" => self.last(value, parsed.has("as-node-id"))?,
             _ => self.ask(parsed, value, agent)?,
         }
@@ -296,7 +296,7 @@ impl Job {
         Fencer::open(&self.client)
     }
 
-    fn fence(&self, target: &str, action: &str) -> Result<(), ExitCode> {
+    fn fence(&self, target: &str, action: FenceAction) -> Result<(), ExitCode> {
         let order = FenceOrder {
             target,
             action,
@@ -305,7 +305,7 @@ impl Job {
             delay_s: self.delay_s,
         };
         self.connect_with_retries().and_then(|mut fencer| fencer.fence(&order)).map_err(|error| {
-            let verb = if action == "on" { "unfence" } else { "fence" };
+            let verb = if action.is_fencing() { "fence" } else { "unfence" };
             err(&format!("{NAME}: Couldn't {verb} {target}: {}", error.explained()));
             error.exit()
         })

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use base::Role;
 use event_log::history::{
     Availability, Failover, GapReason, Interval, ResourceHistory, Run, Status, Summary, duration,
 };
@@ -327,7 +328,7 @@ impl<'a> Chart<'a> {
                 (self.gaps)
                 @for time in with(Status::Disabled) { rect.off x=(scale.x(time.from_ms)) width=(scale.width(time)) y="1" height=(height - 2) {} }
                 @for ((node, is_promoted), times) in &by_place {
-                    @let role = history.is_promotable.then(|| phrases::role(l, if *is_promoted { "Promoted" } else { "Unpromoted" })).flatten();
+                    @let role = history.is_promotable.then(|| phrases::role(l, if *is_promoted { Role::Promoted } else { Role::Unpromoted })).flatten();
                     @let label = role.map_or(node.to_string(), |role| format!("{node} ({role})"));
                     @for time in merged(scale, times.iter().copied()) {
                         // A nested SVG clips its label.

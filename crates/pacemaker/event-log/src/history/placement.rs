@@ -4,6 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::FenceAction;
+
 use super::{Action, Current, Gap, Interval, OPEN, ResourceHistory, Run, Status, Timed, primitive_id};
 use crate::{Active, Change, ChangeAction, Event};
 
@@ -138,7 +140,11 @@ fn inputs<'a>(
                 }
                 gone = Some(node.as_str());
             }
-            Event::Fenced { node, action, failure: None, .. } if action != "on" => gone = Some(node),
+            Event::Fenced { node, action, failure: None, .. }
+                if FenceAction::parse(action) != Some(FenceAction::On) =>
+            {
+                gone = Some(node)
+            }
             Event::Decided(decision) => {
                 for (resource, active) in &decision.clones {
                     facts.extend(listed(resource, active, timed.at_ms));

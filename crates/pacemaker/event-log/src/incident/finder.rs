@@ -9,6 +9,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base::FenceAction;
+
 use super::{Failure, FenceCause, Fencing, Incident, State, Trigger, Wait};
 use crate::decision::{Decision, Occasion, Verb};
 use crate::history::{
@@ -149,7 +151,9 @@ impl<'a> Finder<'a> {
                 });
                 self.fencing_requested(timed, node, request, *is_member)
             }
-            Event::Fenced { node, action, by, failure } if action != "on" => {
+            Event::Fenced { node, action, by, failure }
+                if FenceAction::parse(action) != Some(FenceAction::On) =>
+            {
                 self.fenced(timed, node, by, failure.as_ref())
             }
             Event::Quorum { has: false } => self.quorum_lost(timed),

@@ -4,6 +4,7 @@ mod outcome;
 
 use std::time::{Duration, Instant};
 
+use base::FenceAction;
 use xml::{Document, Element};
 
 use crate::connection::Connection;
@@ -63,8 +64,7 @@ impl LevelTarget {
 #[derive(Debug, Clone, Copy)]
 pub struct FenceOrder<'a> {
     pub target: &'a str,
-    /// `off`, `reboot` or `on`.
-    pub action: &'a str,
+    pub action: FenceAction,
     pub timeout_s: u32,
     /// An identical operation that succeeded within this many seconds satisfies the request.
     pub tolerance_s: u32,
@@ -114,7 +114,7 @@ impl Fencer {
     /// # Errors
     /// On a connection error, or if the fencer rejects the request.
     pub fn devices(&mut self, target: Option<&str>, timeout_s: u32) -> Result<Vec<String>, Error> {
-        let mut data = message("st_device_id", &[("st_device_action", "off")]);
+        let mut data = message("st_device_id", &[("st_device_action", FenceAction::Off.as_str())]);
         if let Some(target) = target {
             let root = data.root();
             data.set_attr(root, "st_target", target);
@@ -193,7 +193,7 @@ impl Fencer {
     /// # Errors
     /// On a connection error, or if the fencer rejects the request.
     pub fn confirm(&mut self, target: &str) -> Result<(), Error> {
-        let order = FenceOrder { target, action: "off", timeout_s: 0, tolerance_s: 0, delay_s: 0 };
+        let order = FenceOrder { target, action: FenceAction::Off, timeout_s: 0, tolerance_s: 0, delay_s: 0 };
         match self.call("st_fence", Some(&order.message()), bits::MANUAL, 0) {
             // The confirmation has yet to be broadcast.
             Err(Error::Fencing(FenceError { failure: FenceFailure::Pending, .. })) => Ok(()),
@@ -308,7 +308,7 @@ impl FenceOrder<'_> {
             "st_order",
             &[
                 ("st_target", self.target),
-                ("st_device_action", self.action),
+                ("st_device_action", self.action.as_str()),
                 ("st_timeout", &self.timeout_s.to_string()),
                 ("st_tolerance", &self.tolerance_s.to_string()),
                 ("st_delay", &self.delay_s.to_string()),
@@ -337,7 +337,7 @@ fn verdict(event: Element<'_>, order: &FenceOrder<'_>, call_id: i32) -> Verdict 
         Some("st_notify") if event.attr("subt") == Some("st_notify_fence") => {
             let same = event.descendants().any(|data| {
                 data.attr("st_target").is_some_and(|target| target.eq_ignore_ascii_case(order.target))
-                    && data.attr("st_device_action") == Some(order.action)
+                    && data.attr("st_device_action") == Some(order.action.as_str())
             });
             if same { Verdict::Done(outcome(event)) } else { Verdict::Nothing }
         }
@@ -372,7 +372,7 @@ mod tests {
     use super::*;
 
     const ORDER: FenceOrder<'_> =
-        FenceOrder { target: "n2", action: "off", timeout_s: 5, tolerance_s: 0, delay_s: 0 };
+        FenceOrder { target: "n2", action: FenceAction::Off, timeout_s: 5, tolerance_s: 0, delay_s: 0 };
 
     fn of(event: &str) -> Verdict {
         verdict(Document::parse(event).unwrap().root_element(), &ORDER, 3)

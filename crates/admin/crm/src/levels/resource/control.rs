@@ -2,6 +2,7 @@
 
 use admin::resource::attribute::{self, AttributeReport};
 use admin::resource::{self, Clear, Expiry, Move, Source};
+use base::Role;
 
 use super::{ResourceError, expand, find, without_empty_node};
 use crate::Error;
@@ -12,7 +13,7 @@ use crate::shell::Shell;
 
 impl Shell {
     pub(crate) fn stop_and_wait(&self, ids: &[String]) -> Result<(), Error> {
-        set_role(self, ids, "Stopped")?;
+        set_role(self, ids, Role::Stopped)?;
         self.wait_until_idle()
     }
 }
@@ -35,11 +36,11 @@ pub(super) fn set_meta(shell: &Shell, ids: &[String], name: &str, value: &str) -
     Ok(())
 }
 
-pub(super) fn set_role(shell: &Shell, ids: &[String], role: &str) -> Result<(), Error> {
-    set_meta(shell, ids, "target-role", role)
+pub(super) fn set_role(shell: &Shell, ids: &[String], role: Role) -> Result<(), Error> {
+    set_meta(shell, ids, "target-role", role.as_str())
 }
 
-pub(super) fn set_clone_role(shell: &Shell, ids: &[String], role: &str) -> Result<(), Error> {
+pub(super) fn set_clone_role(shell: &Shell, ids: &[String], role: Role) -> Result<(), Error> {
     let doc = shell.load()?.1;
     for id in &expand(shell, ids)? {
         if !find(&doc, id)?.is_promotable() {
@@ -56,7 +57,7 @@ pub(super) fn restart(shell: &mut Shell, ids: &[String]) -> Result<(), Error> {
     info(&format!("ordering {} to stop", ids.join(", ")));
     shell.stop_and_wait(ids)?;
     info(&format!("ordering {} to start", ids.join(", ")));
-    set_role(shell, ids, "Started")
+    set_role(shell, ids, Role::Started)
 }
 
 pub(super) fn maintenance(shell: &mut Shell, words: &[String]) -> Result<(), Error> {

@@ -4,6 +4,7 @@ mod control;
 mod failures;
 mod trace;
 
+use base::Role;
 use cib_model::nvset::SetKind;
 use cib_model::resource::Resource;
 use crm_lang::{Kind, select};
@@ -53,7 +54,7 @@ pub(super) static LEVEL: Level = Level::new(
             .aliases(&["show", "list"])
             .completes(&[resources]),
         Command::new("locate", "[<rsc>...]", "Show where resources run", status).completes(&[resources]),
-        Command::new("start", "<rsc>...", "Start resources", |shell, ids| control::set_role(shell, ids, "Started"))
+        Command::new("start", "<rsc>...", "Start resources", |shell, ids| control::set_role(shell, ids, Role::Started))
             .arguments(1, ANY)
             .completes(&[resources])
             .waits()
@@ -61,7 +62,7 @@ pub(super) static LEVEL: Level = Level::new(
                 "Sets the meta attribute target-role. A tag stands for its resources. The preference\n\
                  manage-children decides about group members that have their own target-role.",
             ),
-        Command::new("stop", "<rsc>...", "Stop resources", |shell, ids| control::set_role(shell, ids, "Stopped"))
+        Command::new("stop", "<rsc>...", "Stop resources", |shell, ids| control::set_role(shell, ids, Role::Stopped))
             .arguments(1, ANY)
             .completes(&[resources])
             .waits()
@@ -71,11 +72,11 @@ pub(super) static LEVEL: Level = Level::new(
             .completes(&[resources])
             .waits()
             .details("Stops the resources, waits for the cluster, and starts them. Dependent resources restart too."),
-        Command::new("promote", "<rsc>", "Promote a promotable clone", |shell, ids| control::set_clone_role(shell, ids, "Promoted"))
+        Command::new("promote", "<rsc>", "Promote a promotable clone", |shell, ids| control::set_clone_role(shell, ids, Role::Promoted))
             .arguments(1, 1)
             .completes(&[resources])
             .waits(),
-        Command::new("demote", "<rsc>", "Demote a promotable clone", |shell, ids| control::set_clone_role(shell, ids, "Unpromoted"))
+        Command::new("demote", "<rsc>", "Demote a promotable clone", |shell, ids| control::set_clone_role(shell, ids, Role::Unpromoted))
             .arguments(1, 1)
             .completes(&[resources])
             .waits(),
