@@ -11,9 +11,9 @@
 //! sent only at the start of a turn, and the device has until its end. There is no arbiter, so a device that acts later than
 //! that can still lose the race.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use base::{NodeId, OcfExit};
+use base::{NodeId, OcfExit, Task};
 use cib_model::nvset::{self, SetKind};
 use cib_model::status::{self, Activity, NodeState, Record, ResourceHistory};
 use serde::{Deserialize, Serialize};
@@ -30,6 +30,9 @@ const TURN_MS: u64 = 5_000;
 const TURNS: u64 = 3;
 /// How long after the start of a turn a request may still be sent, in ms.
 const LATE_MS: u64 = 1_000;
+/// Devices whose response times differ by this much, in ms, decide the race themselves. It is just below the time that a fast
+/// device takes to switch a node off.
+const UNEQUAL_MS: i64 = 900;
 /// A change on a node that is more recent than this, in ms, may not have reached the peer.
 const PROPAGATION_MS: u64 = 10_000;
 
@@ -183,7 +186,10 @@ impl Race {
         let Some(other) = other_of_two(cx) else { return 0 };
         let is_other =
             cx.config.nodes.iter().any(|(id, name)| *id == other && name.eq_ignore_ascii_case(target));
-        if !is_other || has_configured_delay(env) || cx.peers.is_member(other) {
+        if !is_other || cx.peers.is_member(other) {
+            return 0;
+        }
+        if has_configured_delay(env) || has_unequal_devices(env.cib) {
             return 0;
         }
 
@@ -229,6 +235,54 @@ fn running(cib: &Document, node: NodeId) -> BTreeSet<&str> {
             && !matches!(presumed_activity(*history), Activity::Stopped | Activity::StopFailed)
     };
     histories.filter(runs).filter_map(ResourceHistory::id).collect()
+}
+
+/// Whether one device responds much sooner than another. Without turns, the node that uses it wins. If that node waited for its
+/// turn, both commands could coincide, and both nodes would be powered off.
+fn has_unequal_devices(cib: &Document) -> bool {
+    let mut times = response_times_ms(cib);
+    times.retain(|device, _| !is_fallback(cib, device));
+    match (times.values().min(), times.values().max()) {
+        (Some(fastest), Some(slowest)) => slowest.saturating_sub(*fastest) >= UNEQUAL_MS,
+        _ => false,
+    }
+}
+
+/// The shortest successful start or monitor of each fence device. Both log in to the device, as a fencing does before it sends
+/// its command.
+fn response_times_ms(cib: &Document) -> BTreeMap<&str, i64> {
+    let mut times = BTreeMap::new();
+    let histories = status::nodes(cib).flat_map(NodeState::histories);
+    for history in histories.filter(|history| history.class() == Some("stonith")) {
+        for record in history.records() {
+            let runs_agent = record.task() == Some(Task::Start) || record.interval_ms() > 0;
+            if runs_agent
+                && record.exit() == Some(OcfExit::OK)
+                && let Some((device, ms)) = history.id().zip(record.exec_time_ms())
+            {
+                let shortest = times.entry(device).or_insert(ms);
+                *shortest = ms.min(*shortest);
+            }
+        }
+    }
+    times
+}
+
+/// Whether a device is used only after an earlier fencing level has failed.
+fn is_fallback(cib: &Document, device: &str) -> bool {
+    let Some(topology) = cib.root_element().path(&["configuration", "fencing-topology"]) else {
+        return false;
+    };
+    let index = |level: Element<'_>| level.attr("index")?.parse::<u32>().ok();
+    let is_later = |level: &Element<'_>| {
+        topology
+            .children()
+            .any(|other| other.attr("target") == level.attr("target") && index(other) < index(*level))
+    };
+
+    let mut levels: Vec<Element<'_>> = topology.children().collect();
+    levels.retain(|level| level.attr("devices").is_some_and(|ids| ids.split(',').any(|id| id == device)));
+    !levels.is_empty() && levels.iter().all(is_later)
 }
 
 /// Whether the administrator has configured a fencing delay. It chooses the survivor, and a turn that is added to the other
