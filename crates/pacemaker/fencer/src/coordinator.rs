@@ -64,7 +64,7 @@ impl Fencer {
         if !op.isolates() || op.route.has_advanced() {
             return false;
         }
-        self.is_member(&op.target) && self.has_come_since(&op.target, op.created_ms)
+        self.is_forgiven(&op.target, op.created_ms)
     }
 
     /// Asks all nodes for their devices (FC4.1).

@@ -398,6 +398,17 @@ impl Fencer {
                 || self.ids_of(node).any(|id| self.incarnations.may_be_born_since(id, ms)))
     }
 
+    /// Whether a node's return cancels fencing that was requested at this time and has not begun.
+    pub(crate) fn is_forgiven(&self, node: &str, requested_ms: u64) -> bool {
+        self.is_member(node) && self.has_come_since(node, requested_ms) && !self.is_flapping(node)
+    }
+
+    /// A node in a crash loop rejoins during every fencing delay. If that always cancelled the fencing, its resources would never
+    /// be recovered.
+    pub(crate) fn is_flapping(&self, node: &str) -> bool {
+        self.ids_of(node).any(|id| self.incarnations.is_flapping(id))
+    }
+
     /// Resolves a node name; some clients pass the node id instead.
     pub(crate) fn node_name(&self, text: &str, call_options: u32) -> String {
         let known = text.parse::<NodeId>().ok().filter(|_| call_options & options::NODE_ID != 0);

@@ -408,6 +408,10 @@ impl Fencer {
     /// Cancels pending fencing of a node that has rejoined, whether it was waiting for a delay, a busy device or a retry.
     /// Fencing is requested again if it is still needed.
     pub(crate) fn spare(&mut self, now: Now, node: &str) {
+        if self.is_flapping(node) {
+            return;
+        }
+
         let waits = |command: &Command| {
             command.attempt.as_ref().is_none_or(|attempt| attempt.run.is_none())
                 && command.purpose == Purpose::Answer
@@ -425,8 +429,7 @@ impl Fencer {
     fn rejoined_target(&self, key: u64) -> Option<String> {
         let command = self.commands.get(&key).filter(|command| is_fencing(&command.action))?;
         let target = command.target.as_deref()?;
-        let is_back = self.is_member(target) && self.has_come_since(target, command.created_ms);
-        is_back.then(|| target.to_string())
+        self.is_forgiven(target, command.created_ms).then(|| target.to_string())
     }
 
     fn give_up(&mut self, now: Now, key: u64, node: &str) {

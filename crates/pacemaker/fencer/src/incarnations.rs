@@ -10,13 +10,18 @@ use crate::message::command;
 /// Attribute of the greeting with which a fencer joins the others: for how many ms it has run. Pacemaker's own fencer does
 /// not send it, and does not read it.
 const AGE: &str = "relevo-age";
+/// A node that joins more often than this within [`FLAPPING_MS`] is flapping.
+const JOINS_MAX: usize = 3;
+const FLAPPING_MS: u64 = 300_000;
 
 /// When a node last joined, and when its fencer started, in ms.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Life {
     came_ms: u64,
     /// `None` until its greeting arrives.
     born_ms: Option<u64>,
+    /// Its recent joins, the latest first.
+    joins_ms: Vec<u64>,
 }
 
 /// The incarnation of each node, including nodes that have left.
@@ -32,7 +37,18 @@ pub fn greeting(age_ms: u64) -> Document {
 
 impl Incarnations {
     pub fn node_came(&mut self, id: NodeId, now_ms: u64) {
-        self.0.insert(id, Life { came_ms: now_ms, born_ms: None });
+        let life = self.0.entry(id).or_default();
+        life.came_ms = now_ms;
+        life.born_ms = None;
+
+        life.joins_ms.retain(|at_ms| now_ms.saturating_sub(*at_ms) < FLAPPING_MS);
+        life.joins_ms.truncate(JOINS_MAX);
+        life.joins_ms.insert(0, now_ms);
+    }
+
+    /// Whether a node had joined too often when it last joined.
+    pub fn is_flapping(&self, id: NodeId) -> bool {
+        self.0.get(&id).is_some_and(|life| life.joins_ms.len() > JOINS_MAX)
     }
 
     /// A delayed greeting makes a node appear younger than it is. This is safe: fencing that predates a node's start is

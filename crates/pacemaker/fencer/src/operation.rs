@@ -254,6 +254,7 @@ impl Operation {
         }
         self.state = State::Exec;
         self.worker = Some(executor);
+        // Otherwise the timeout of this attempt would count as an expired watchdog.
         self.awaits_watchdog = false;
     }
 

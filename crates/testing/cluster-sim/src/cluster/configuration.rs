@@ -431,6 +431,16 @@ pub(crate) fn prefer(call: u32, resource: &str, node: NodeId) -> Option<Document
     modify(call, "constraints", &text)
 }
 
+/// Sets `pcmk_delay_base` of the first fence device.
+pub(crate) fn set_fencing_delay(call: u32, delay_s: u64) -> Option<Document> {
+    let [id, _] = FENCE_AGENTS;
+    let text = format!(
+        "<resources><primitive id='{id}'><instance_attributes id='{id}-p'>\
+         <nvpair id='{id}-delay' name='pcmk_delay_base' value='{delay_s}'/></instance_attributes></primitive></resources>"
+    );
+    modify(call, "resources", &text)
+}
+
 /// `crm_ticket --grant` and `crm_ticket --revoke`.
 pub(crate) fn set_ticket(call: u32, ticket: &str, is_granted: bool) -> Option<Document> {
     let text =

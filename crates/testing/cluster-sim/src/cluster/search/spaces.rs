@@ -49,7 +49,7 @@ impl Space {
             ..space("replacement", &[&[Hang, Halt], &[ReplaceEmpty, ReplaceOffline]])
         },
         Space { devices: DEVICES, pauses: &[Fencing], ..space("results", &[LOSSES, &[Return, Confirm]]) },
-        space("lasting", &[LASTING]),
+        Space { devices: &[Device::Works, Device::Slow], ..space("lasting", &[LASTING]) },
     ];
 
     /// The spaces that `cargo xtask test --full` adds.

@@ -91,6 +91,8 @@ named! {
     /// What the fence device does.
     Device {
         Works = "device-works",
+        /// It has `pcmk_delay_base`, and then takes several seconds.
+        Slow = "device-slow",
         Fails = "device-fails",
         /// It switches the node off at once, but reports that only when the node may have returned.
         ReportsLate = "device-reports-late",

@@ -12,14 +12,16 @@ use totem::Instant;
 use xml::Document;
 
 use super::Ledger;
-use super::step::{Device, Event, Step};
-use crate::cluster::configuration::{Layout, Resource};
+use super::step::{Device, Event, Pause, Step};
+use crate::cluster::configuration::{Layout, Resource, set_fencing_delay};
 use crate::cluster::scenario::{self, Does, Script};
 use crate::cluster::{Cluster, FORMING};
 use crate::node_ids;
 use crate::random::Random;
 
 const FENCING_TAKES: Duration = Duration::from_secs(1);
+/// The delay of a slow device, and the time that it takes afterwards.
+const SLOW: Duration = Duration::from_secs(5);
 /// Long enough for the target to boot, join, and be lost again.
 const LATE_REPORT: Duration = Duration::from_secs(15);
 /// The lead in processor time with which a node wins an election.
@@ -38,6 +40,7 @@ pub(super) struct Run {
     setup: Setup,
     steps: Vec<Step>,
     device: Device,
+    fencing_delay: Duration,
     /// The CIB when the cluster had formed.
     first_cib: Document,
     admin_epoch: u32,
@@ -70,6 +73,7 @@ impl Run {
             setup,
             steps: Vec::new(),
             device: Device::Works,
+            fencing_delay: Duration::ZERO,
             first_cib: cib::empty_cib(),
             admin_epoch: 0,
             partitioned: BTreeSet::new(),
@@ -94,7 +98,10 @@ impl Run {
 
     fn apply(&mut self, step: Step) -> Result<(), String> {
         match step {
-            Step::Device(device) => self.set_device(device),
+            Step::Device(device) => {
+                self.set_device(device);
+                self.configure_delay(if device == Device::Slow { SLOW } else { Duration::ZERO })?;
+            }
             Step::Pause(pause) => self.pause(pause)?,
             Step::Event { event, node, successor } => {
                 if !self.is_possible(event, node) {
@@ -145,12 +152,23 @@ impl Run {
         self.device = device;
         let does = match device {
             Device::Works => Does::Its,
+            Device::Slow => Does::Late(SLOW),
             Device::Fails => Does::Nothing,
             Device::ReportsLate => Does::ReportsLate(LATE_REPORT),
         };
         if let Some(script) = &mut self.cluster.script {
             script.devices = vec![scenario::Device { usual: FENCING_TAKES, login: Duration::ZERO, does }];
         }
+    }
+
+    fn configure_delay(&mut self, delay: Duration) -> Result<(), String> {
+        if delay == self.fencing_delay {
+            return Ok(());
+        }
+        self.fencing_delay = delay;
+        let member = self.members().pop_first().ok_or("no node can change the configuration")?;
+        self.cluster.ask(member, |call| set_fencing_delay(call, delay.as_secs()));
+        self.pause(Pause::Soon)
     }
 
     /// Makes a node win the next election.

@@ -17,8 +17,8 @@ const LATER: Duration = Duration::from_secs(5);
 const DETECTION: Duration = Duration::from_secs(15);
 /// How long a cluster must remain idle to count as settled. It exceeds the delay before a failed fencing is retried.
 const IDLE: Duration = Duration::from_secs(2);
-/// How long recovery may take while faults last. Upstream needs this long when a node's daemons hang.
-const RECOVERY: Duration = Duration::from_secs(100);
+/// How long recovery may take while faults last. The slowest case is a controller that hangs four times before it is fenced.
+const RECOVERY: Duration = Duration::from_secs(140);
 
 impl Run {
     /// Whether a pause leads to a state that the others do not reach.
