@@ -8,7 +8,9 @@
 
 use std::process::ExitCode;
 
-use cluster_sim::{Fault, Fingerprint, Load, REMOTE_SEEDS, STATEFUL_SEEDS, Setup, Space, WATCHDOG_SEEDS};
+use cluster_sim::{
+    Extra, Fault, Fingerprint, Load, REMOTE_SEEDS, STATEFUL_SEEDS, Setup, Space, WATCHDOG_SEEDS,
+};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The number of rings that `--seeds` runs per whole cluster, which is much slower to simulate.
@@ -41,8 +43,11 @@ fn main() -> ExitCode {
     match words.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
         ["search", names @ ..] => return search(names),
         ["histories", from, to] => return histories(from, to),
-        ["sequence", nodes, "plain", steps @ ..] => return sequence(nodes, false, steps),
-        ["sequence", nodes, "promotable", steps @ ..] => return sequence(nodes, true, steps),
+        ["sequence", nodes, "plain", steps @ ..] => return sequence(nodes, None, steps),
+        ["sequence", nodes, "promotable", steps @ ..] => {
+            return sequence(nodes, Some(Extra::Promotable), steps);
+        }
+        ["sequence", nodes, "remote", steps @ ..] => return sequence(nodes, Some(Extra::Remote), steps),
         _ => {}
     }
     if let [kind, count] = words.as_slice()
@@ -88,7 +93,7 @@ fn usage() -> ExitCode {
         "usage: sim SEED | sim FROM TO | sim --seeds N | sim cluster SEED | sim cluster FROM TO | sim overlaps FAULTS SEED | \
          sim overlaps FAULTS FROM TO | sim record SEED DIRECTORY | sim scenario FILE | sim load N | sim remotes N | \
          sim fingerprints FROM TO [FILE...] | sim search quick|full|SPACE... | sim histories FROM TO | \
-         sim sequence NODES plain|promotable STEP...\n\
+         sim sequence NODES plain|promotable|remote STEP...\n\
          FAULTS is `all`, or some of these with commas between them: {}",
         Fault::ALL.map(Fault::name).join(",")
     );
@@ -150,9 +155,9 @@ fn histories(from: &str, to: &str) -> ExitCode {
     if many("histories", from, to, run) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-fn sequence(nodes: &str, has_promotable: bool, steps: &[&str]) -> ExitCode {
+fn sequence(nodes: &str, extra: Option<Extra>, steps: &[&str]) -> ExitCode {
     let Ok(nodes) = nodes.parse() else { return usage() };
-    match cluster_sim::run_sequence(Setup { nodes, has_promotable }, &steps.join(" ")) {
+    match cluster_sim::run_sequence(Setup { nodes, extra }, &steps.join(" ")) {
         Ok(log) => {
             println!("{log}");
             ExitCode::SUCCESS

@@ -6,5 +6,6 @@ mod clusters;
 mod recordings;
 mod replay;
 mod scenarios;
+mod search;
 mod seeds;
 mod time_slots;

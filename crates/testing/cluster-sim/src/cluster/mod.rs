@@ -53,7 +53,7 @@ pub use recording::record_cluster;
 use remotes::Remotes;
 use scenario::Script;
 pub use scenario::{Played, play_scenario};
-pub use search::{SearchReport, Setup, Space, run_history, run_sequence, search};
+pub use search::{Extra, SearchReport, Setup, Space, run_history, run_sequence, search};
 use totem::Instant;
 use xml::Document;
 

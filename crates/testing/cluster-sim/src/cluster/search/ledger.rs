@@ -68,6 +68,11 @@ impl Ledger {
 impl Cluster {
     /// `reporter` tells its partition that a node has stopped cleanly, was fenced or is confirmed down.
     pub(in crate::cluster) fn note_down(&mut self, id: NodeId, reporter: NodeId) {
+        // Upstream may fence a remote node again when a new connection fails.
+        if self.remotes.nodes.contains_key(&id) {
+            return;
+        }
+
         let members = self.ring.nodes.get(&reporter).map(|node| node.core.engine.members().to_vec());
         let members = members.unwrap_or_default();
         // A ring that has yet to detect a loss delivers nothing, and the reporter may be gone before it does.

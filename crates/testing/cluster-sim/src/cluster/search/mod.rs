@@ -12,7 +12,7 @@ mod step;
 
 pub(super) use ledger::Ledger;
 use run::Run;
-pub use run::Setup;
+pub use run::{Extra, Setup};
 pub use spaces::Space;
 use step::{Pause, Step};
 
@@ -68,7 +68,7 @@ pub fn search(space: &Space, nodes: u32, mut on_failure: impl FnMut(String)) -> 
     let mut report = SearchReport::default();
     let mut paths = Paths::default();
     loop {
-        let mut run = Run::new(Setup { nodes, has_promotable: false })?;
+        let mut run = Run::new(Setup { nodes, extra: space.needs_remote_node().then_some(Extra::Remote) })?;
         if let Err(failure) = play(&mut run, space, |options| paths.choose(options)) {
             report.failures += 1;
             on_failure(failure);
@@ -89,7 +89,7 @@ pub fn search(space: &Space, nodes: u32, mut on_failure: impl FnMut(String)) -> 
 pub fn run_history(seed: u64) -> Result<u32, String> {
     let mut random = Random::new(seed);
     let nodes = if seed % 3 == 2 { 2 } else { 3 };
-    let mut run = Run::new(Setup { nodes, has_promotable: seed % 2 == 1 })?;
+    let mut run = Run::new(Setup { nodes, extra: (seed % 2 == 1).then_some(Extra::Promotable) })?;
 
     let mut rounds = 0;
     while rounds < HISTORY_ROUNDS {

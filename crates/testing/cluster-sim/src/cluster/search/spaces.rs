@@ -2,7 +2,7 @@
 
 use super::step::Event::{
     Confirm, CorosyncLoop, Crash, CrashLoop, EraseStatus, Fence, Halt, Hang, HangLoop, HungAgents, Partition,
-    PowerLoss, ReplaceEmpty, ReplaceOffline, ReplaceOnline, Return, ReturnNewer, Stop,
+    PowerLoss, RemoteLoss, ReplaceEmpty, ReplaceOffline, ReplaceOnline, Return, ReturnNewer, Stop,
 };
 use super::step::Pause::{Fencing, Later, Settled, Soon};
 use super::step::{Device, Event, Pause};
@@ -70,5 +70,12 @@ impl Space {
             ..space("four-events", &[&[Hang], &[Halt], &[Return], &[ReplaceOffline]])
         },
         space("lasting-and-stop", &[LASTING, &[Stop]]),
+        Space { rounds: 3, is_dc_only: true, ..space("remote-rounds", &[&[RemoteLoss, Fence]]) },
+        space("remote-replacements", &[&[RemoteLoss], REPLACEMENTS]),
+        space("remote-departures", &[&[RemoteLoss], &[Hang, Halt, Fence]]),
     ];
+
+    pub(super) fn needs_remote_node(&self) -> bool {
+        self.groups.iter().any(|group| group.contains(&RemoteLoss))
+    }
 }

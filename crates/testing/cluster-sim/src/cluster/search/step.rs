@@ -39,6 +39,8 @@ named! {
         Hang = "hang",
         PowerLoss = "power-loss",
         Partition = "partition",
+        /// The remote node is unreachable until it is fenced, and then boots by itself.
+        RemoteLoss = "remote-loss",
         /// The controller crashes once, and is restarted.
         Crash = "crash",
         /// Pacemaker is stopped cleanly, and Corosync keeps running.

@@ -33,8 +33,9 @@ impl Run {
     pub(super) fn is_possible(&self, event: Event, id: NodeId) -> bool {
         let members = self.members();
         let is_member = members.contains(&id);
-        let is_absent = self.cluster.host(id).is_some() && !is_member && !self.lasting.contains_key(&id);
+        let is_absent = self.cluster.hosts.contains_key(&id) && !is_member && !self.lasting.contains_key(&id);
         match event {
+            Event::RemoteLoss => self.cluster.remotes.nodes.contains_key(&id),
             Event::Return => is_absent,
             Event::ReturnNewer => is_absent && !self.cluster.has_daemon(id),
             Event::Confirm => is_absent && self.may_be_fenced(id) && !members.is_empty(),
@@ -62,6 +63,10 @@ impl Run {
                 self.partitioned.insert(id);
                 self.cluster.cut(&[id]);
             }
+            Event::RemoteLoss => {
+                self.cluster.note_fault(id);
+                self.cluster.remotes.nodes.entry(id).and_modify(|remote| remote.is_unplugged = true);
+            }
             Event::Crash => self.strike(event, id),
             Event::Stop => self.cluster.plan(Duration::ZERO, Future::Leave(id)),
             Event::Halt => {
@@ -77,6 +82,13 @@ impl Run {
             }
             Event::ReplaceEmpty => self.replace_cib(id, &Document::new("status")),
             Event::ReplaceOnline => {
+                // Upstream fences an absent node whose history shows active resources.
+                for node in node_ids(self.setup.nodes) {
+                    if self.pacemaker(node).is_none_or(|pacemaker| pacemaker.controller().is_shutting_down())
+                    {
+                        self.cluster.note_fault(node);
+                    }
+                }
                 if let Some(status) = self.first_cib.child(self.first_cib.root(), "status") {
                     self.replace_cib(id, &self.first_cib.extract(status));
                 }
@@ -125,6 +137,10 @@ impl Run {
 
     /// Continues the events that take more than an instant.
     pub(super) fn continue_events(&mut self) {
+        for remote in self.cluster.remotes.nodes.values_mut() {
+            remote.is_unplugged &= remote.host.is_on;
+        }
+
         for id in self.halting.clone() {
             if !self.cluster.has_daemon(id) {
                 self.halting.remove(&id);

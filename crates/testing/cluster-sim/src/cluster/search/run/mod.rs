@@ -13,7 +13,7 @@ use xml::Document;
 
 use super::Ledger;
 use super::step::{Device, Event, Pause, Step};
-use crate::cluster::configuration::{Layout, Resource, set_fencing_delay};
+use crate::cluster::configuration::{Layout, Resource, remote_id, set_fencing_delay};
 use crate::cluster::scenario::{self, Does, Script};
 use crate::cluster::{Cluster, FORMING};
 use crate::node_ids;
@@ -31,8 +31,16 @@ const ELECTION_LEAD_NS: u64 = 10_000_000_000;
 #[derive(Debug, Clone, Copy)]
 pub struct Setup {
     pub nodes: u32,
-    /// There is also a promotable clone with notifications.
-    pub has_promotable: bool,
+    pub extra: Option<Extra>,
+}
+
+/// What a cluster may have in addition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Extra {
+    /// A promotable clone with notifications.
+    Promotable,
+    /// A remote node with a resource of its own.
+    Remote,
 }
 
 pub(super) struct Run {
@@ -61,8 +69,16 @@ impl Run {
         for id in node_ids(setup.nodes) {
             layout.resources.push(Resource { prefers: vec![id], ..Resource::new(&service(id), "Sim") });
         }
-        if setup.has_promotable {
-            layout.promotables.push(Resource::new("store", "Sim"));
+        match setup.extra {
+            None => {}
+            Some(Extra::Promotable) => layout.promotables.push(Resource::new("store", "Sim")),
+            Some(Extra::Remote) => {
+                let id = remote_id(1);
+                layout.remotes.push(id);
+                layout.resources.push(Resource { prefers: vec![id], ..Resource::new(&service(id), "Sim") });
+                // A connection is tried again only after its failures have expired.
+                layout.failure_timeout_s = Some(20);
+            }
         }
 
         let mut cluster = Cluster::new(Random::new(0), &layout, 0)?;
@@ -118,7 +134,11 @@ impl Run {
 
     fn command(&self) -> String {
         let steps: Vec<String> = self.steps.iter().map(Step::to_string).collect();
-        let resources = if self.setup.has_promotable { "promotable" } else { "plain" };
+        let resources = match self.setup.extra {
+            None => "plain",
+            Some(Extra::Promotable) => "promotable",
+            Some(Extra::Remote) => "remote",
+        };
         format!("sim sequence {} {resources} {}", self.setup.nodes, steps.join(" "))
     }
 
@@ -137,11 +157,11 @@ impl Run {
         let nodes = node_ids(if is_first { 2 } else { self.setup.nodes });
 
         let mut steps = Vec::new();
-        for node in nodes.clone().filter(|node| self.is_possible(event, *node)) {
+        for node in nodes.clone().chain([remote_id(1)]).filter(|node| self.is_possible(event, *node)) {
             if self.is_dc(node) && event.may_remove_node() && self.members().len() > 2 {
                 let others = nodes.clone().filter(|other| *other != node);
                 steps.extend(others.map(|other| Step::Event { event, node, successor: Some(other) }));
-            } else if self.is_dc(node) || !is_dc_only {
+            } else if self.is_dc(node) || !is_dc_only || event == Event::RemoteLoss {
                 steps.push(Step::Event { event, node, successor: None });
             }
         }

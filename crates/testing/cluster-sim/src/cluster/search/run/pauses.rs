@@ -23,7 +23,7 @@ const RECOVERY: Duration = Duration::from_secs(140);
 impl Run {
     /// Whether a pause leads to a state that the others do not reach.
     pub fn is_distinct(&self, pause: Pause) -> bool {
-        pause != Pause::Fencing || node_ids(self.setup.nodes).any(|id| self.may_be_fenced(id))
+        pause != Pause::Fencing || self.cluster.all_hosts().any(|host| self.may_be_fenced(host.id))
     }
 
     pub(super) fn pause(&mut self, pause: Pause) -> Result<(), String> {
@@ -46,7 +46,9 @@ impl Run {
     }
 
     fn await_fence_agent(&mut self) -> Result<(), String> {
-        let end = self.cluster.ring.now.after(DETECTION);
+        // The loss of a remote node is detected only when a monitor times out.
+        let limit = if self.cluster.remotes.nodes.is_empty() { DETECTION } else { 3 * DETECTION };
+        let end = self.cluster.ring.now.after(limit);
         let attempts = self.cluster.checks.attempts;
         while self.cluster.ring.now < end && self.cluster.checks.attempts == attempts {
             self.advance(LOOK)?;
@@ -112,10 +114,9 @@ impl Run {
     /// A resource that does not run exactly once, on a responsive node.
     fn outage(&self) -> Option<String> {
         for resource in &self.cluster.resources {
-            let holders = self.cluster.hosts.values().filter(|host| host.active.contains(resource));
+            let holders = self.cluster.all_hosts().filter(|host| host.active.contains(resource));
             let holders: Vec<NodeId> = holders.map(|host| host.id).collect();
-            if !matches!(holders[..], [id] if !self.is_frozen(id) && !self.cluster.agents.hang_on.contains(&id))
-            {
+            if !matches!(holders[..], [id] if self.is_responsive(id)) {
                 let names: Vec<String> = holders.into_iter().map(name).collect();
                 return Some(format!("{resource} runs on {names:?}"));
             }
@@ -123,11 +124,17 @@ impl Run {
         None
     }
 
+    fn is_responsive(&self, id: NodeId) -> bool {
+        let is_unplugged = self.cluster.remotes.nodes.get(&id).is_some_and(|remote| remote.is_unplugged);
+        !is_unplugged && !self.is_frozen(id) && !self.cluster.agents.hang_on.contains(&id)
+    }
+
     fn heal(&mut self) -> Result<(), String> {
         self.set_device(Device::Works);
         self.halting.clear();
         self.lasting.clear();
         self.cluster.agents.hang_on.clear();
+        self.cluster.start_remotes();
 
         let end = self.cluster.ring.now.after(CALM);
         let mut was_well = false;
@@ -150,7 +157,10 @@ impl Run {
     }
 
     fn note_settled(&mut self) {
-        let members = self.members();
+        let mut members = self.members();
+        if self.cluster.missing_remote().is_none() {
+            members.extend(self.cluster.remotes.nodes.keys().filter(|id| self.is_responsive(**id)));
+        }
         if let Some(ledger) = &mut self.cluster.ledger {
             ledger.note_settled(&members);
         }
