@@ -39,7 +39,7 @@ impl Controller {
             "req_shutdown" if self.admission.upstream_dc().is_some() => {
                 self.cx.account.note_request_to_upstream(self.cx.peers.name(from), env.now_ms);
             }
-            "noop" if !self.is_dc() => self.exchange.receive_broadcast(&mut self.cx, from, message),
+            "noop" if !self.is_dc() => self.receive_account(from, message),
             "do_shutdown" if is_from_dc || self.leadership.dc().is_none() => self.shutdown.exit(&mut self.cx),
             "throttle" => {
                 if let Some(throttle) = throttle::read(message) {
@@ -95,6 +95,18 @@ impl Controller {
         self.exchange.note_offer(&self.cx, env, from, offer);
         let dc = self.cx.peers.name(from).to_string();
         self.admission.request(&mut self.cx, env, &dc, offer);
+    }
+
+    fn receive_account(&mut self, from: NodeId, message: Element<'_>) {
+        self.exchange.receive_broadcast(&mut self.cx, from, message);
+
+        // Only the DC counts a fencing during which the target's controller restarted. If this node kept the crashes before it,
+        // it would fence the healthy node again on becoming DC.
+        for peer in self.cx.peers.all() {
+            if self.cx.account.evidence(&peer.name).is_some() {
+                self.returns.note_down(peer.id);
+            }
+        }
     }
 
     fn receive_request(&mut self, env: &Env<'_>, from: NodeId, request: Element<'_>) {
