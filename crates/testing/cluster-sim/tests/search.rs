@@ -1,6 +1,6 @@
 //! Every sequence within the quick bounds, and some long histories. `cargo xtask test --full` has larger bounds.
 
-use cluster_sim::{Setup, Space};
+use cluster_sim::{Extra, Setup, Space};
 
 const HISTORIES: u64 = 3;
 
@@ -23,19 +23,19 @@ fn every_order_of_events_is_safe_on_three_nodes() {
     search(3);
 }
 
-fn run(steps: &str) -> String {
-    cluster_sim::run_sequence(Setup { nodes: 3, extra: None }, steps).unwrap()
+fn run(extra: Option<Extra>, steps: &str) -> String {
+    cluster_sim::run_sequence(Setup { nodes: 3, extra }, steps).unwrap()
 }
 
 #[test]
 fn crashes_before_a_fencing_do_not_count_under_the_next_dc() {
-    let log = run("crash-loop:n2 settled healed stop:n1:n3 settled");
+    let log = run(None, "crash-loop:n2 settled healed stop:n1:n3 settled");
     assert_eq!(log.matches("is switched off").count(), 1, "{log}");
 }
 
 #[test]
 fn a_member_without_pacemaker_does_not_delay_the_fencing_of_a_crash_loop() {
-    let log = run("corosync-loop:n3 soon stop:n2 later later");
+    let log = run(Some(Extra::Promotable), "corosync-loop:n3 soon stop:n2 later later");
     assert!(log.contains("n3 is switched off"), "{log}");
 }
 

@@ -93,7 +93,14 @@ impl Controller {
     }
 
     fn end_membership_wait(&mut self) {
-        if !self.cx.peers.has_member_without_controller() {
+        let peers = &self.cx.peers;
+        let awaited_losses = !self.unreported_losses.is_empty();
+        let is_waiting = self.cx.timers.is_set(Timer::Membership);
+        self.unreported_losses.retain(|id| is_waiting && peers.is_member(*id) && !peers.is_running(*id));
+
+        // A member whose Pacemaker is stopped must not prolong the wait: a Corosync that keeps crashing would renew it for ever.
+        let are_losses_reported = awaited_losses && self.unreported_losses.is_empty();
+        if are_losses_reported || !peers.has_member_without_controller() {
             self.cx.timers.stop(Timer::Membership);
         }
     }
@@ -129,6 +136,7 @@ impl Controller {
         // Quorum is recalculated only with the new membership. Until then, a minority would act as if it had quorum.
         if processes.dead.iter().any(|id| self.cx.peers.is_member(*id)) {
             self.cx.timers.start(Timer::Membership, env.now_ms, MEMBERSHIP_WAIT_MS);
+            self.unreported_losses.extend(processes.dead);
         }
         self.end_membership_wait();
 

@@ -66,6 +66,8 @@ pub struct Controller {
     admission: Admission,
     integration: Integration,
     returns: Returns,
+    /// Nodes that the process group has lost, and that Corosync's membership still lists.
+    unreported_losses: BTreeSet<NodeId>,
     exchange: Exchange,
     discarded: Discarded,
     transitions: Transitions,
@@ -91,6 +93,7 @@ impl Controller {
             admission: Admission::new(),
             integration: Integration::default(),
             returns: Returns::default(),
+            unreported_losses: BTreeSet::new(),
             exchange: Exchange::default(),
             discarded: Discarded::default(),
             transitions: Transitions::default(),
