@@ -82,8 +82,13 @@ impl Cluster {
         // A late result says nothing about a node that has booted since.
         let is_outdated = id != reporter && self.host(id).is_some_and(|host| host.is_on);
 
+        // The others give up an operation when they lose the node that runs it.
+        let was_lost =
+            id != reporter && self.ledger.as_ref().is_some_and(|ledger| ledger.may_be_fenced(reporter));
+
         if let Some(ledger) = &mut self.ledger
             && !is_outdated
+            && !was_lost
         {
             ledger.set(id, Record::Down { witnesses });
         }

@@ -59,7 +59,7 @@ impl Space {
         Space { devices: DEVICES, ..space("two-departures", &[DEPARTURES, DEPARTURES]) },
         Space { devices: DEVICES, ..space("all-replacements", &[DEPARTURES, REPLACEMENTS]) },
         Space { devices: DEVICES, ..space("confirmations", &[LOSSES, &[Confirm], RETURNS]) },
-        space("all-returns", &[DEPARTURES, DEPARTURES, RETURNS]),
+        space("all-returns", &[&[Hang, Partition, Crash, Halt], &[Hang, Partition, Crash, Halt], RETURNS]),
         Space {
             devices: &[Device::ReportsLate],
             pauses: &[Fencing, Later],
