@@ -17,6 +17,7 @@ use std::net::IpAddr;
 use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use agents::installed::prefers_packaged;
 use base::{NodeId, Task};
@@ -24,13 +25,16 @@ use executor::{Finish, FinishStatus, InheritedAgent, Operation, OwnAgents};
 use serde::{Deserialize, Serialize};
 use sys::background::{JobEnd, Jobs};
 use sys::child::{Child, ChildExit};
-use sys::poll::{Interest, Poller};
+use sys::poll::{Interest, Poller, wait_one};
 use sys::signal::SIGKILL;
 
 use crate::command::{OCF_REASON, own_agent};
 use crate::preparation::{Prepared, prepare};
 use crate::process::Handle;
 use crate::records::{Call, Record};
+
+/// How long a monitor has to exit after it was killed.
+const EXIT_WAIT: Duration = Duration::from_secs(5);
 
 /// How an agent has ended.
 #[derive(Debug, Serialize, Deserialize)]
@@ -50,6 +54,10 @@ struct AgentExit {
 }
 
 impl AgentExit {
+    fn killed() -> AgentExit {
+        AgentExit::of(0, ChildExit::Signal(SIGKILL), &[], &[])
+    }
+
     fn without_agent(finish: Finish) -> AgentExit {
         AgentExit { pid: 0, end: End::NotStarted(finish), output: String::new(), errors: String::new() }
     }
@@ -148,9 +156,12 @@ pub struct Adopted {
 /// The running agents.
 pub struct Runner {
     /// The calls that have no process yet, with their parameters as configured: a record must not contain secrets.
-    requested: BTreeMap<i32, InheritedAgent>,
-    preparations: Jobs<i32, Result<Prepared, Finish>>,
-    preparations_token: u64,
+    /// Each has a token as its key, because a recurring monitor reuses its call ID.
+    requested: BTreeMap<u64, InheritedAgent>,
+    preparations: Jobs<u64, Result<Prepared, Finish>>,
+    /// The waits for killed monitors, by a token of the process. Each says whether its process has outlived [`EXIT_WAIT`].
+    kills: Jobs<u64, bool>,
+    jobs_token: u64,
     running: BTreeMap<i32, Running>,
     tokens: BTreeMap<u64, i32>,
     next_token: u64,
@@ -179,7 +190,8 @@ impl Runner {
         Ok(Runner {
             requested: BTreeMap::new(),
             preparations: Jobs::new(poller, first_token)?,
-            preparations_token: first_token,
+            kills: Jobs::new(poller, first_token)?,
+            jobs_token: first_token,
             running: BTreeMap::new(),
             tokens: BTreeMap::new(),
             next_token: first_token + 1,
@@ -259,27 +271,29 @@ impl Runner {
         let call =
             InheritedAgent { call_id, operation: operation.clone(), started_ms: sys::clock::monotonic_ms() };
         let surroundings = self.surroundings.clone();
-        if let Err(error) = self.preparations.start(call_id, move || prepare(operation, &surroundings)) {
+        let key = self.next_token;
+        self.next_token += 1;
+        if let Err(error) = self.preparations.start(key, move || prepare(operation, &surroundings)) {
             return Some(not_started(Path::new(&call.operation.agent.kind), &error));
         }
-        self.requested.insert(call_id, call);
+        self.requested.insert(key, call);
         None
     }
 
     /// Returns the calls that have ended without a process.
     fn launch_prepared(&mut self, poller: &Poller) -> Vec<Ended> {
         let mut ended = Vec::new();
-        for (call_id, end) in self.preparations.take() {
-            let Some(call) = self.requested.remove(&call_id) else { continue };
+        for (key, end) in self.preparations.take() {
+            let Some(call) = self.requested.remove(&key) else { continue };
             let exit = match end {
                 JobEnd::Done(Ok(prepared)) => {
                     self.launch(poller, &call, prepared).map(AgentExit::without_agent)
                 }
                 JobEnd::Done(Err(finish)) => Some(AgentExit::without_agent(finish)),
-                JobEnd::Cancelled => Some(AgentExit::of(0, ChildExit::Signal(SIGKILL), &[], &[])),
+                JobEnd::Cancelled => Some(AgentExit::killed()),
             };
             if let Some(exit) = exit {
-                ended.push(Ended::new(call_id, call.operation, exit, false));
+                ended.push(Ended::new(call.call_id, call.operation, exit, false));
             }
         }
         ended
@@ -293,8 +307,7 @@ impl Runner {
         }
 
         let call_id = call.call_id;
-        let only_reads = matches!(operation.task, Task::Monitor | Task::Status | Task::MetaData);
-        let held = (self.directory.is_some() && !only_reads).then(|| call.clone());
+        let held = (self.directory.is_some() && !only_reads(&operation)).then(|| call.clone());
         let mut spawn = match spawn {
             Ok(spawn) => spawn,
             Err(finish) => return Some(finish),
@@ -357,8 +370,10 @@ impl Runner {
 
     /// Handles a token of the poller; returns the calls that have ended.
     pub fn ready(&mut self, poller: &Poller, token: u64) -> Vec<Ended> {
-        if token == self.preparations_token {
-            return self.launch_prepared(poller);
+        if token == self.jobs_token {
+            let mut ended = self.launch_prepared(poller);
+            ended.extend(self.abandon_unkillable(poller));
+            return ended;
         }
         Vec::from_iter(self.process_ready(poller, token))
     }
@@ -366,6 +381,24 @@ impl Runner {
     fn process_ready(&mut self, poller: &Poller, token: u64) -> Option<Ended> {
         let call_id = *self.tokens.get(&token)?;
         let exit = self.running.get_mut(&call_id)?.exit()?;
+        self.end_call(poller, call_id, exit)
+    }
+
+    /// A process that waits for a hung mount may survive SIGKILL. Nobody else times a recurring monitor, so its resource
+    /// would count as healthy for ever. A start or stop may still take effect, and is left to the DC's timeout.
+    fn abandon_unkillable(&mut self, poller: &Poller) -> Vec<Ended> {
+        let mut ended = Vec::new();
+        for (token, has_survived) in self.kills.take() {
+            if has_survived == JobEnd::Done(true)
+                && let Some(&call_id) = self.tokens.get(&token)
+            {
+                ended.extend(self.end_call(poller, call_id, AgentExit::killed()));
+            }
+        }
+        ended
+    }
+
+    fn end_call(&mut self, poller: &Poller, call_id: i32, exit: AgentExit) -> Option<Ended> {
         let running = self.running.remove(&call_id)?;
         let child = running
             .child
@@ -399,14 +432,31 @@ impl Runner {
     }
 
     pub fn kill(&mut self, call_id: i32) {
-        self.preparations.cancel(call_id);
+        if let Some((key, _)) = self.requested.iter().find(|(_, call)| call.call_id == call_id) {
+            return self.preparations.cancel(*key);
+        }
         match self.running.get(&call_id) {
             Some(Running { holder: Some(holder), .. }) => holder::kill_agent(holder),
-            // The group may have exited meanwhile.
-            Some(Running { child: Some(child), .. }) => drop(child.signal_group(SIGKILL)),
+            Some(Running { child: Some(child), operation, tokens, .. }) => {
+                // The group may have exited meanwhile.
+                let _ = child.signal_group(SIGKILL);
+                if only_reads(operation)
+                    && let Some(token) = tokens.first()
+                    && let Ok(process) = Handle::of_child(child)
+                {
+                    let survives =
+                        move || matches!(wait_one(&process, Interest::READ, Some(EXIT_WAIT)), Ok(None));
+                    // Without a thread, the call ends when the process does.
+                    let _ = self.kills.start(*token, survives);
+                }
+            }
             _ => {}
         }
     }
+}
+
+fn only_reads(operation: &Operation) -> bool {
+    matches!(operation.task, Task::Monitor | Task::Status | Task::MetaData)
 }
 
 /// Runs an operation in this process, if it needs no other.
