@@ -257,15 +257,19 @@ impl Snapshot {
         };
         snapshot.properties.retain(|(name, _)| name != silenced::PROPERTY);
         incidents::add_agent_errors(&mut snapshot.resources, &outside.log_entries);
-        let mut displaced = Vec::new();
-        if resources::wants_reasons(&snapshot.resources) || warnings::may_be_displaced(&snapshot) {
+        let mut of_placement = Vec::new();
+        if resources::wants_reasons(&snapshot.resources)
+            || warnings::may_be_displaced(&snapshot)
+            || warnings::may_reach_colocation_limit(&snapshot)
+        {
             let decision = schedule(cib.clone(), &options)?;
             resources::give_reasons(&mut snapshot.resources, &decision);
-            displaced = warnings::displaced(&decision);
+            of_placement = warnings::displaced(&decision);
+            of_placement.extend(warnings::colocation_limits(&decision));
         }
         snapshot.warnings = warnings::all(&snapshot, &cluster, &outside.fencing);
         snapshot.warnings.extend(warnings::hazards(&cluster, outside.ring.as_ref()));
-        snapshot.warnings.extend(displaced);
+        snapshot.warnings.extend(of_placement);
         // Guides for replicated databases disable the start at boot: a failed primary must be rebuilt before it rejoins.
         if snapshot.resources.iter().all(|resource| resource.collection != Collection::Promotable) {
             snapshot.warnings.extend(outside.stays_off.as_deref().map(warnings::boot));

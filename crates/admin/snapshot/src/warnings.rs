@@ -73,6 +73,10 @@ pub enum WarningKind {
         reason: String,
     },
     Displaced(Displaced),
+    /// The scheduler cannot follow all chains of colocations around this resource.
+    ColocationLimit {
+        resource: String,
+    },
     NotEnabledAtBoot {
         node: String,
     },
@@ -144,6 +148,7 @@ impl Warning {
             WarningKind::NotificationFailed { .. } => "notification",
             WarningKind::Displaced(_) => "displaced",
             WarningKind::NotEnabledAtBoot { .. } => "boot",
+            WarningKind::ColocationLimit { .. } => "colocations",
             WarningKind::LastVote => "last-vote",
             WarningKind::NoFailover { .. } => "no-survivor",
             WarningKind::MissingAgent(_) => "agent-missing",
@@ -162,6 +167,7 @@ impl Warning {
             | WarningKind::NotEnabledAtBoot { node } => node,
             WarningKind::LeftOver { resource, .. }
             | WarningKind::Blocked { resource }
+            | WarningKind::ColocationLimit { resource }
             | WarningKind::Unmanaged { resource }
             | WarningKind::Displaced(Displaced { resource, .. })
             | WarningKind::MissingAgent(MissingAgent { resource, .. })
@@ -280,6 +286,9 @@ impl fmt::Display for Warning {
                 write!(f, "The last notification to {target} could not be sent: {reason}")
             }
             WarningKind::Displaced(displaced) => displaced.fmt(f),
+            WarningKind::ColocationLimit { resource } => {
+                write!(f, "{resource}: {}", ReasonKind::ColocationLimit)
+            }
             WarningKind::NotEnabledAtBoot { node } => {
                 write!(f, "Cluster services are not enabled at boot on {node}")
             }
@@ -422,6 +431,32 @@ pub(crate) fn may_be_displaced(snapshot: &Snapshot) -> bool {
         })
 }
 
+/// Whether there are enough colocations to run the scheduler for [`colocation_limits`].
+pub(crate) fn may_reach_colocation_limit(snapshot: &Snapshot) -> bool {
+    /// Fewer links form far too few chains.
+    const LINKS_MIN: usize = 12;
+
+    let links = snapshot.constraints.iter().map(|constraint| match &constraint.kind {
+        Kind::Colocation { resource, with }
+            if [resource, with].iter().all(|side| snapshot.resource(&side.id).is_some()) =>
+        {
+            1
+        }
+        // A tag or set stands for any number of resources.
+        Kind::Colocation { .. } => LINKS_MIN,
+        Kind::Sets { of, .. } if of == "colocation" => LINKS_MIN,
+        _ => 0,
+    });
+    links.filter(|count| *count > 0).take(LINKS_MIN).sum::<usize>() >= LINKS_MIN
+}
+
+pub(crate) fn colocation_limits(decision: &Schedule) -> impl Iterator<Item = Warning> {
+    decision.placement.sets_at_colocation_limit().map(|leader| {
+        let resource = decision.state.resource(leader).id.to_string();
+        Warning::notice(WarningKind::ColocationLimit { resource }, Remedy::ShowConstraints)
+    })
+}
+
 /// The resources that are not on their preferred nodes, unless stickiness or a colocation keeps them away as configured,
 /// and the clones without a promoted instance.
 pub(crate) fn displaced(decision: &Schedule) -> Vec<Warning> {
@@ -431,9 +466,13 @@ pub(crate) fn displaced(decision: &Schedule) -> Vec<Warning> {
             (Displacement::NotPromoted { .. }, reason) if *reason != ReasonKind::TargetUnpromoted => {
                 Some(Warning::serious(WarningKind::Displaced(one), remedy))
             }
-            (_, ReasonKind::HeldByStickiness | ReasonKind::Colocation(_) | ReasonKind::Dependent { .. }) => {
-                None
-            }
+            (
+                _,
+                ReasonKind::HeldByStickiness
+                | ReasonKind::Colocation(_)
+                | ReasonKind::Dependent { .. }
+                | ReasonKind::InheritedBan { .. },
+            ) => None,
             _ => Some(Warning::notice(WarningKind::Displaced(one), remedy)),
         }
     });

@@ -9,7 +9,11 @@ use fencer::lint::{Fix, Shell};
 pub enum Remedy {
     EnableResource(String),
     ManageResource(String),
-    EndResourceMaintenance(String),
+    SetMeta {
+        resource: String,
+        name: &'static str,
+        value: &'static str,
+    },
     CleanUpResource(String),
     /// Removes the constraints that a move or ban of the resource has left.
     ClearResource(String),
@@ -39,6 +43,11 @@ pub enum Remedy {
     StartNode(String),
     EndStandby(String),
     EndMaintenance(String),
+    /// pcs changes only permanent node attributes.
+    DeleteTransientAttribute {
+        node: String,
+        name: &'static str,
+    },
     /// For an unclean node, as the obstacle of a resource.
     FenceNode(String),
     /// The last resort after [`Remedy::FenceNode`].
@@ -105,7 +114,7 @@ impl Remedy {
         match self {
             Self::EnableResource(id) => format!("pcs resource enable {id}"),
             Self::ManageResource(id) => format!("pcs resource manage {id}"),
-            Self::EndResourceMaintenance(id) => format!("pcs resource meta {id} maintenance=false"),
+            Self::SetMeta { resource, name, value } => format!("pcs resource meta {resource} {name}={value}"),
             Self::CleanUpResource(id) => format!("pcs resource cleanup {id}"),
             Self::ClearResource(id) => format!("pcs resource clear {id}"),
             Self::ExplainResource(id) => format!("relevo why {id}"),
@@ -129,6 +138,9 @@ impl Remedy {
             Self::StartNode(node) => format!("pcs cluster start {node}"),
             Self::EndStandby(node) => format!("pcs node unstandby {node}"),
             Self::EndMaintenance(node) => format!("pcs node unmaintenance {node}"),
+            Self::DeleteTransientAttribute { node, name } => {
+                format!("crm_attribute --node {node} --lifetime reboot --name {name} --delete")
+            }
             Self::FenceNode(node) => format!("pcs stonith fence {node}"),
             Self::ConfirmUnclean(node) | Self::ConfirmPending(node) => format!("pcs stonith confirm {node}"),
             Self::SetProperty { name, value } => format!("pcs property set {name}={value}"),
@@ -212,7 +224,7 @@ impl Remedy {
         match self {
             Self::EnableResource(id)
             | Self::ManageResource(id)
-            | Self::EndResourceMaintenance(id)
+            | Self::SetMeta { resource: id, .. }
             | Self::CleanUpResource(id)
             | Self::ClearResource(id)
             | Self::ExplainResource(id)

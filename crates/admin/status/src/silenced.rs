@@ -15,6 +15,7 @@ pub enum Topic {
     AgentMissing,
     Boot,
     Clocks,
+    ColocationLimit,
     Displaced,
     FenceAction,
     FenceAgents,
@@ -40,10 +41,11 @@ pub enum Scope {
 }
 
 impl Topic {
-    pub const ALL: [Topic; 17] = [
+    pub const ALL: [Topic; 18] = [
         Self::AgentMissing,
         Self::Boot,
         Self::Clocks,
+        Self::ColocationLimit,
         Self::Displaced,
         Self::FenceAction,
         Self::FenceAgents,
@@ -66,6 +68,7 @@ impl Topic {
             Self::AgentMissing => ("agent-missing", Resource, "A node lacks the agent of a resource"),
             Self::Boot => ("boot", Node, "Cluster services are not enabled at boot"),
             Self::Clocks => ("clocks", Node, "A node's clock differs from the others"),
+            Self::ColocationLimit => ("colocations", Resource, "Colocations form too many chains to follow"),
             Self::Displaced => ("displaced", Resource, "A resource is not on its preferred node"),
             Self::FenceAction => ("fence-action", Resource, "A fence device has the 'action' option"),
             Self::FenceAgents => ("fence-agents", Node, "No fence agents are installed"),

@@ -52,9 +52,13 @@ fn button(viewer: &Viewer, view: &View, next: &Remedy) -> Option<Markup> {
             l.say("Clean up after fixing it", "Limpiar tras corregirlo"),
         ),
         R::ClearResource(id) => on("clear", id),
-        R::EndResourceMaintenance(id) => {
-            let fields = [("resource", id.as_str()), ("name", "maintenance"), ("value", "false")];
-            act_named(viewer, view, "meta", &fields, l.say("End maintenance", "Quitar de mantenimiento"))
+        R::SetMeta { resource, name, value } => {
+            let fields = [("resource", resource.as_str()), ("name", name), ("value", value)];
+            let text = match *name {
+                "maintenance" => say!(l, "End maintenance", "Quitar de mantenimiento"),
+                _ => say!(l, "Set {name}={value}", "Definir {name}={value}"),
+            };
+            act_named(viewer, view, "meta", &fields, &text)
         }
         R::ExplainResource(id) | R::ShowUtilization(id) => {
             go(View::Resource(id.clone()), &say!(l, "View {id}", "Ver {id}"))

@@ -56,10 +56,10 @@ pub(super) fn of_score(
             let colocation = placement.colocation(index);
             of_colocation(state, colocation, missing_primary(schedule, colocation))
         }
-        ScoreReason::Dependent(index) => of_colocation(state, placement.colocation(index), None),
-        ScoreReason::NextRole if is_disabled(state, resource) => {
-            Reason::new("target-role", ReasonKind::Disabled, Some(enable(state, resource)))
+        ScoreReason::Dependent { colocation: index, .. } => {
+            of_colocation(state, placement.colocation(index), None)
         }
+        ScoreReason::NextRole if is_disabled(state, resource) => conditions::disabled(state, resource),
         ScoreReason::NextRole => plain("target-role", ReasonKind::RoleFixed),
         ScoreReason::Capacity => Reason::new(
             "__limit_utilization__",
@@ -134,7 +134,7 @@ fn of_threshold(state: &ClusterState, primitive: ResourceIdx, node: NodeIdx) -> 
 }
 
 /// The agent's exit reason, or else the meaning of its exit status unless that is the generic error.
-fn exit_reason(record: Record<'_>) -> Option<String> {
+pub(super) fn exit_reason(record: Record<'_>) -> Option<String> {
     let meaning = record.exit().filter(|exit| *exit != OcfExit::UNKNOWN_ERROR).map(OcfExit::text);
     record.exit_reason().filter(|text| !text.is_empty()).or(meaning).map(str::to_string)
 }
@@ -295,7 +295,7 @@ pub(super) fn of_colocation(
         }
     };
     let remedy = match missing {
-        Some(MissingPrimary::Disabled) => Some(enable(state, colocation.primary)),
+        Some(MissingPrimary::Disabled) => enable(state, colocation.primary),
         Some(_) => Some(Remedy::ExplainResource(primary.clone())),
         None => colocation.is_explicit().then_some(Remedy::ShowConstraints),
     };

@@ -10,7 +10,9 @@ use scheduler::{Schedule, Settings};
 use serde_json::{Value, json};
 use status::fencing::Known;
 
-use super::{Answer, Progress, Reason, Roots, explain, explain_all, obstacles, text};
+use super::{
+    Answer, Outlook, Progress, Reason, ReasonKind, Roots, Step, explain, explain_all, obstacles, text,
+};
 use crate::Live;
 use crate::query::{self, Failure};
 
@@ -129,16 +131,43 @@ fn short(schedule: &Schedule, answers: impl Iterator<Item = Answer>) -> String {
         out.push_str(&text::headline(&answer));
         out.push('\n');
         let idle = obstacles::of_answer(schedule, &answer);
-        let Some(reason) = answer.reasons.first().or(idle.as_ref()) else { continue };
-        // The root cause has a line of its own.
-        if let Some(root) = roots.of(reason).filter(|root| root.resource != answer.resource) {
-            out.push_str(&format!("  Reason: depends on {}, which {}\n", root.resource, root.problem()));
-        } else {
-            let next = reason.remedy.as_ref().map(|fix| format!(". Next: {fix}")).unwrap_or_default();
-            out.push_str(&format!("  Reason: {reason}{next}\n"));
+        let of_action = answer.action_reasons().first().copied();
+        let main = answer.reasons.first().or(idle.as_ref()).or(of_action);
+        if let Some(reason) = main {
+            // The root cause has a line of its own.
+            match roots.of(reason).filter(|root| root.resource != answer.resource) {
+                Some(root) => {
+                    out += &format!("  Reason: depends on {}, which {}\n", root.resource, root.problem())
+                }
+                None => out += &line("Reason", reason),
+            }
+        }
+        if let Some(blocker) = of_action.filter(|_| answer.outlook == Outlook::Waiting && of_action != main) {
+            out += &line("Reason", blocker);
+        }
+        if answer.wanted_on.is_some() {
+            for ban in failure_bans(&answer).filter(|ban| Some(ban) != main) {
+                out += &line("Banned", &ban);
+            }
         }
     }
+    for leader in schedule.placement.sets_at_colocation_limit() {
+        out += &format!("Warning: {}: {}\n", schedule.state.resource(leader).id, ReasonKind::ColocationLimit);
+    }
     out + &displaced(schedule, None)
+}
+
+fn line(label: &str, reason: &Reason) -> String {
+    let next = reason.remedy.as_ref().map(|fix| format!(". Next: {fix}")).unwrap_or_default();
+    format!("  {label}: {reason}{next}\n")
+}
+
+/// The resource's own failures that keep it from returning to a node.
+fn failure_bans(answer: &Answer) -> impl Iterator<Item = Reason> {
+    answer.nodes.iter().filter(|place| !place.chosen).filter_map(|place| {
+        let step = place.steps.iter().find(|step| matches!(step.reason.kind, ReasonKind::Failure { .. }))?;
+        Some(step.reason.clone().on_node(&place.node))
+    })
 }
 
 /// One line for each displaced resource, or only for the one that contains `id`.
@@ -154,18 +183,39 @@ fn json_of(answers: impl IntoIterator<Item = Answer>) -> String {
     format!("{:#}\n", Value::Array(all))
 }
 
+fn steps_json(steps: &[Step]) -> Value {
+    let one = |step: &Step| {
+        let origin = step.origin.as_ref().map(Reason::to_json);
+        json!({ "from": step.from, "to": step.to, "reason": step.reason.to_json(), "origin": origin })
+    };
+    steps.iter().map(one).collect()
+}
+
 fn answer_json(answer: &Answer) -> Value {
+    let actions = answer.actions.iter().map(|action| {
+        json!({
+            "task": action.task.to_string(),
+            "node": action.node,
+            "reason": action.cause.to_json(),
+            "blocked_by": action.blocked_by.as_ref().map(Reason::to_json),
+        })
+    });
+    let promotion = answer.promotion.as_ref().map(|candidacy| {
+        json!({
+            "node": candidacy.node,
+            "chosen": candidacy.chosen,
+            "score": candidacy.score,
+            "steps": steps_json(&candidacy.steps),
+            "reason": candidacy.reason.to_json(),
+        })
+    });
     let places = answer.nodes.iter().map(|place| {
-        let steps = place
-            .steps
-            .iter()
-            .map(|step| json!({ "from": step.from, "to": step.to, "reason": step.reason.to_json() }));
         json!({
             "node": place.node,
             "chosen": place.chosen,
             "unusable": place.unusable.as_ref().map(Reason::to_json),
             "score": place.score,
-            "steps": steps.collect::<Vec<_>>(),
+            "steps": steps_json(&place.steps),
         })
     });
     json!({
@@ -179,6 +229,9 @@ fn answer_json(answer: &Answer) -> Value {
         "summary": text::headline(answer),
         "reasons": answer.reasons.iter().map(Reason::to_json).collect::<Vec<_>>(),
         "nodes": places.collect::<Vec<_>>(),
+        "actions": actions.collect::<Vec<_>>(),
+        "promotion": promotion,
+        "limit": answer.limit.as_ref().map(Reason::to_json),
         "fixes": text::fixes(answer).iter().map(ToString::to_string).collect::<Vec<_>>(),
     })
 }

@@ -4,6 +4,7 @@ use cib_model::nvset::{self, SetKind};
 use scheduler::observed::BlockReason;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 use status::Remedy;
+use xml::Element;
 
 use super::{NodeCondition, Reason, ReasonKind, causes, waits};
 
@@ -30,11 +31,41 @@ pub(super) fn of_node(schedule: &Schedule, node: NodeIdx) -> Option<Reason> {
     } else if observed.standby_on_fail {
         ("fail-standby", NodeCondition::StandbyOnFail, None)
     } else if observed.standby {
-        ("standby", NodeCondition::Standby, Some(Remedy::EndStandby(name)))
+        ("standby", NodeCondition::Standby, end_mode(state, node, "standby", Remedy::EndStandby))
     } else {
-        ("maintenance", NodeCondition::Maintenance, Some(Remedy::EndMaintenance(name)))
+        (
+            "maintenance",
+            NodeCondition::Maintenance,
+            end_mode(state, node, "maintenance", Remedy::EndMaintenance),
+        )
     };
     Some(Reason::new(cause, ReasonKind::Node(condition), remedy))
+}
+
+/// Removes the node attribute that keeps a node in standby or maintenance mode.
+fn end_mode(
+    state: &ClusterState,
+    node: NodeIdx,
+    name: &'static str,
+    end_permanent: fn(String) -> Remedy,
+) -> Option<Remedy> {
+    // A remote or guest node is also in maintenance mode while its connection is unmanaged.
+    if !state.node_state(node).attribute(name).is_some_and(base::is_true) {
+        return None;
+    }
+
+    let node = state.node_name(node);
+    let listed = state
+        .config
+        .section("nodes")
+        .and_then(|nodes| nodes.children().find(|listed| listed.attr("uname") == Some(node)));
+    let is_permanent = listed
+        .is_some_and(|listed| nvset::own_pairs(listed, SetKind::Instance).any(|pair| pair.is_named(name)));
+    Some(if is_permanent {
+        end_permanent(node.into())
+    } else {
+        Remedy::DeleteTransientAttribute { node: node.into(), name }
+    })
 }
 
 /// The reasons that apply on all nodes, the most important first.
@@ -56,9 +87,9 @@ pub(super) fn of_resource(schedule: &Schedule, primitive: ResourceIdx) -> Vec<Re
         found.push(unmanaged(state, primitive));
     }
     if is_disabled(state, primitive) {
-        found.push(Reason::new("target-role", ReasonKind::Disabled, Some(enable(state, primitive))));
+        found.push(disabled(state, primitive));
     } else if state.resource(primitive).role_limit.is_some() && placement.node(primitive).is_some() {
-        found.push(Reason::new("target-role", ReasonKind::TargetUnpromoted, Some(enable(state, primitive))));
+        found.push(Reason::new("target-role", ReasonKind::TargetUnpromoted, enable(state, primitive)));
     }
     found.extend(waits::blocked(schedule, primitive));
     if found.is_empty() && placement.node(primitive).is_none() {
@@ -71,25 +102,79 @@ pub(super) fn is_disabled(state: &ClusterState, resource: ResourceIdx) -> bool {
     state.resource(resource).role_limit == Some(Role::Stopped)
 }
 
+pub(super) fn disabled(state: &ClusterState, resource: ResourceIdx) -> Reason {
+    Setting::find(state, resource, "target-role").reason(ReasonKind::Disabled, enable(state, resource))
+}
+
 /// Enables the resource whose `target-role` limits this one.
-pub(super) fn enable(state: &ClusterState, resource: ResourceIdx) -> Remedy {
-    Remedy::EnableResource(owner_of(state, resource, "target-role"))
+pub(super) fn enable(state: &ClusterState, resource: ResourceIdx) -> Option<Remedy> {
+    let setting = Setting::find(state, resource, "target-role");
+    if setting.is_removable { Some(Remedy::EnableResource(setting.owner)) } else { setting.set_to("Started") }
 }
 
-/// The ID of the resource on which a meta attribute of this one is set: itself or an ancestor.
-fn owner_of(state: &ClusterState, resource: ResourceIdx, name: &str) -> String {
-    let config = &state.config;
-    let sets_it = |element| {
-        nvset::own_pairs(config.cib.element(element), SetKind::Meta).any(|pair| pair.is_named(name))
-    };
-    let owner = config.lineage(resource).find(|owner| {
-        let definition = &state.resource(*owner).definition;
-        definition.element.into_iter().chain(definition.template).any(sets_it)
-    });
-    state.resource(owner.unwrap_or(config.top(resource))).configured_id().to_string()
+/// Where the value of a resource's meta attribute comes from.
+struct Setting {
+    name: &'static str,
+    /// The nearest of the resource and its ancestors that sets it, or else the top-level resource.
+    owner: String,
+    is_from_defaults: bool,
+    /// `pcs resource enable` and `manage` only remove a value, which has no effect if a template or the defaults
+    /// supply the same one.
+    is_removable: bool,
+    /// `pcs resource meta` needs a configured resource, and writes into its first set. A rule can disable that set, and a
+    /// template takes precedence over it.
+    is_overridable: bool,
 }
 
-fn blocked(state: &ClusterState, primitive: ResourceIdx) -> Reason {
+impl Setting {
+    fn find(state: &ClusterState, resource: ResourceIdx, name: &'static str) -> Setting {
+        let config = &state.config;
+        let value = state.resource(resource).meta.get(name);
+        let supplies = |element: Element<'_>| {
+            nvset::own_pairs(element, SetKind::Meta)
+                .any(|pair| pair.entry() == value.map(|value| (name, value)))
+        };
+        let has_it = |element: Option<xml::NodeId>| {
+            element.is_some_and(|element| supplies(config.cib.element(element)))
+        };
+        let in_template = |part| has_it(state.resource(part).definition.template);
+
+        let in_defaults = config.section("rsc_defaults").is_some_and(supplies);
+        // The implied connection of a guest node takes `is-managed` from its launcher.
+        let own = state.resource(resource);
+        let launcher = own.launcher.filter(|_| name == "is-managed" && own.definition.element.is_none());
+        let owner = config
+            .lineage(resource)
+            .chain(launcher)
+            .find(|part| has_it(state.resource(*part).definition.element) || in_template(*part));
+        let target = owner.unwrap_or(config.top(resource));
+        let takes_effect =
+            |element| nvset::sets(config.cib.element(element), SetKind::Meta).all(|set| set.rule().is_none());
+        Setting {
+            name,
+            owner: state.resource(target).configured_id().to_string(),
+            is_overridable: state.resource(target).definition.element.is_some_and(takes_effect)
+                && !in_template(target),
+            is_from_defaults: in_defaults && owner.is_none(),
+            is_removable: !in_defaults && owner.is_some_and(|owner| !in_template(owner)),
+        }
+    }
+
+    fn set_to(&self, value: &'static str) -> Option<Remedy> {
+        self.is_overridable.then(|| Remedy::SetMeta { resource: self.owner.clone(), name: self.name, value })
+    }
+
+    fn reason(&self, kind: ReasonKind, remedy: Option<Remedy>) -> Reason {
+        let reason = Reason::new(self.name, kind, remedy);
+        if self.is_from_defaults {
+            reason.wrapped(|setting| ReasonKind::InDefaults { setting })
+        } else {
+            reason
+        }
+    }
+}
+
+pub(super) fn blocked(state: &ClusterState, primitive: ResourceIdx) -> Reason {
     let (kind, remedy) = match state.resource_state(primitive).blocked {
         Some(BlockReason::Failure(_)) => (
             ReasonKind::Blocked,
@@ -109,20 +194,25 @@ pub(super) fn unmanaged(state: &ClusterState, primitive: ResourceIdx) -> Reason 
     }
     let observed = state.resource_state(primitive);
     if let Some(node) = observed.active_on.iter().find(|node| state.node_state(**node).maintenance) {
+        let remedy = end_mode(state, *node, "maintenance", Remedy::EndMaintenance);
         let node = state.node_name(*node).to_string();
-        let remedy = Remedy::EndMaintenance(node.clone());
         return Reason::new(
             "maintenance",
             ReasonKind::NamedNode { node, condition: NodeCondition::Maintenance },
-            Some(remedy),
+            remedy,
         );
     }
     if observed.maintenance {
-        let remedy = Remedy::EndResourceMaintenance(owner_of(state, primitive, "maintenance"));
-        return Reason::new("maintenance", ReasonKind::InMaintenance, Some(remedy));
+        let setting = Setting::find(state, primitive, "maintenance");
+        return setting.reason(ReasonKind::InMaintenance, setting.set_to("false"));
     }
-    let id = state.resource(primitive).configured_id();
-    Reason::new("is-managed", ReasonKind::Unmanaged, Some(Remedy::ManageResource(id.to_string())))
+    let setting = Setting::find(state, primitive, "is-managed");
+    let remedy = if setting.is_removable {
+        Some(Remedy::ManageResource(setting.owner.clone()))
+    } else {
+        setting.set_to("true")
+    };
+    setting.reason(ReasonKind::Unmanaged, remedy)
 }
 
 pub(super) fn no_quorum(freeze: bool) -> Reason {

@@ -9,7 +9,7 @@ use scheduler::placement::{ScoreReason, ScoreStep};
 use scheduler::{NodeIdx, ResourceIdx, Role, Schedule};
 use status::Remedy;
 
-use super::{NodeCondition, Reason, ReasonKind, causes, conditions, primitives, promotion};
+use super::{NodeCondition, Reason, ReasonKind, bans, causes, conditions, primitives, promotion};
 use crate::what_if::list;
 
 /// A primitive, a group or a clone that is not where it is preferred, or a clone that is promoted nowhere.
@@ -157,11 +157,16 @@ pub(super) fn weighed(
     let mut reason = causes::of_score(schedule, resource, node, step.reason);
     let colocation = |index| schedule.placement.colocation(index);
     match step.reason {
-        ScoreReason::Primary(index) | ScoreReason::Dependent(index) if !colocation(index).is_explicit() => {
+        ScoreReason::Primary(index) | ScoreReason::Dependent { colocation: index, .. }
+            if !colocation(index).is_explicit() =>
+        {
             return None;
         }
+        ScoreReason::Dependent { .. } if let Some(origin) = bans::origin(schedule, resource, node, step) => {
+            reason = origin
+        }
         // If a colocation holds its primary in place, the cause is whatever holds the dependent.
-        ScoreReason::Dependent(index) if colocation(index).score > Score::ZERO => {
+        ScoreReason::Dependent { colocation: index, .. } if colocation(index).score > Score::ZERO => {
             let dependent = schedule.state.resource(colocation(index).dependent).id.to_string();
             reason.remedy = Some(Remedy::ExplainResource(dependent.clone()));
             reason.kind = ReasonKind::Dependent { resource: dependent, constraint: reason.cause.clone() };
@@ -170,7 +175,12 @@ pub(super) fn weighed(
         ScoreReason::NodeLimit | ScoreReason::TotalLimit | ScoreReason::ParentExcluded(_) => return None,
         _ => {}
     }
-    Some((i64::from(step.to.unwrap_or_default().value() - step.from.unwrap_or_default().value()), reason))
+    Some((amount(step), reason))
+}
+
+/// How much a step changes a score.
+pub(super) fn amount(step: ScoreStep) -> i64 {
+    i64::from(step.to.unwrap_or_default().value() - step.from.unwrap_or_default().value())
 }
 
 /// Why the preferred node is unusable, or else the largest score against it or for the current node.

@@ -2,10 +2,13 @@
 //!
 //! The answer is read from the scheduler's reasons for its scores and actions. No placement logic is duplicated here.
 
+mod actions;
+mod bans;
 mod causes;
 mod command;
 mod conditions;
 mod displacement;
+mod kind_names;
 mod obstacles;
 mod progress;
 mod promotion;
@@ -14,15 +17,19 @@ mod roots;
 mod text;
 mod waits;
 
-use base::Score;
+pub use actions::PlannedAction;
+use base::{Score, Task};
 pub use causes::is_left_over;
 pub use command::main;
 pub use displacement::{Displaced, Displacement, displaced};
 pub use obstacles::{obstacle, obstacle_now};
 pub use progress::Progress;
+pub use promotion::Candidacy;
 pub use reason::{NodeCondition, Reason, ReasonKind};
 pub use roots::{Root, Roots};
+use scheduler::placement::ScoreStep;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Schedule};
+use status::Remedy;
 use waits::FencingWaits;
 pub(crate) use waits::target_node;
 
@@ -44,6 +51,11 @@ pub struct Answer {
     /// Reasons that apply on all nodes.
     pub reasons: Vec<Reason>,
     pub nodes: Vec<Place>,
+    pub actions: Vec<PlannedAction>,
+    /// For a placed instance of a promotable clone, or a member of one.
+    pub promotion: Option<Candidacy>,
+    /// Why the scores may be incomplete.
+    pub limit: Option<Reason>,
 }
 
 /// How the cluster treats an active resource.
@@ -77,6 +89,19 @@ pub struct Step {
     pub reason: Reason,
     pub from: Option<i32>,
     pub to: Option<i32>,
+    /// Where the ban began, if the step passes one on through a colocation.
+    pub origin: Option<Reason>,
+}
+
+impl Step {
+    fn new(schedule: &Schedule, resource: ResourceIdx, node: NodeIdx, step: ScoreStep) -> Step {
+        Step {
+            reason: causes::of_score(schedule, resource, node, step.reason),
+            from: step.from.map(Score::value),
+            to: step.to.map(Score::value),
+            origin: bans::origin(schedule, resource, node, step),
+        }
+    }
 }
 
 /// Nodes for which the explanation is the same.
@@ -90,6 +115,34 @@ pub struct NodeGroup<'a> {
 }
 
 impl Answer {
+    /// What blocks, and what causes, the actions that change an active resource, unless [`Answer::reasons`] has it.
+    pub fn action_reasons(&self) -> Vec<&Reason> {
+        let starts_again = |action: &PlannedAction| {
+            action.task == Task::Start
+                && self.outlook == Outlook::Normal
+                && self.progress.is_none()
+                && self.active_on.contains(&action.node)
+        };
+        let disruptive =
+            || self.actions.iter().filter(|action| action.is_disruptive() || starts_again(action));
+        let blockers = disruptive().filter_map(|action| action.blocked_by.as_ref());
+        let mut found = Vec::new();
+        for reason in blockers.chain(disruptive().map(|action| &action.cause)) {
+            // `progress` reports an unclean node, and the other reasons say whether it can be fenced.
+            let is_unclean =
+                matches!(reason.kind, ReasonKind::NamedNode { condition: NodeCondition::Unclean, .. });
+            if !is_unclean && !found.contains(&reason) && !self.reasons.contains(reason) {
+                found.push(reason);
+            }
+        }
+        found
+    }
+
+    /// Whether the transition performs this operation.
+    fn performs(&self, task: &Task) -> bool {
+        self.actions.iter().any(|action| action.task == *task && action.blocked_by.is_none())
+    }
+
     /// The nodes, merged so that no explanation is given twice.
     pub fn node_groups(&self) -> Vec<NodeGroup<'_>> {
         let mut groups: Vec<NodeGroup<'_>> = Vec::new();
@@ -141,10 +194,13 @@ fn answers(
     resources: impl IntoIterator<Item = ResourceIdx>,
 ) -> impl Iterator<Item = Answer> {
     let waits = FencingWaits::new(schedule);
+    let mut causes = actions::Causes::new(schedule);
     resources.into_iter().flat_map(|resource| primitives(&schedule.state, resource)).map(move |primitive| {
         let mut answer = answer(schedule, primitive);
         answer.reasons.extend(waits.reason(schedule, primitive));
         answer.progress = answer.progress.or_else(|| waits.progress(schedule, primitive));
+        answer.actions = causes.actions_of(primitive);
+        answer.promotion = promotion::candidacy(schedule, primitive);
         answer
     })
 }
@@ -168,6 +224,7 @@ fn primitives(state: &ClusterState, resource: ResourceIdx) -> Vec<ResourceIdx> {
     state.config.primitives(resource).filter(|part| !is_placeholder(*part)).collect()
 }
 
+/// An answer without its actions and promotion, whose reasons are derived from such answers.
 fn answer(schedule: &Schedule, primitive: ResourceIdx) -> Answer {
     let Schedule { state, placement, .. } = schedule;
     let (resource, observed, table) =
@@ -175,11 +232,7 @@ fn answer(schedule: &Schedule, primitive: ResourceIdx) -> Answer {
     let agent = [&resource.agent().class, &resource.agent().provider, &resource.agent().kind];
     let name = |node| state.node_name(node).to_string();
     let place = |node: NodeIdx| {
-        let steps = table.steps(node).map(|step| Step {
-            reason: causes::of_score(schedule, primitive, node, step.reason),
-            from: step.from.map(Score::value),
-            to: step.to.map(Score::value),
-        });
+        let steps = table.steps(node).map(|step| Step::new(schedule, primitive, node, step));
         Place {
             node: name(node),
             chosen: placement.node(primitive) == Some(node),
@@ -199,12 +252,20 @@ fn answer(schedule: &Schedule, primitive: ResourceIdx) -> Answer {
         outlook: outlook(schedule, primitive),
         reasons: conditions::of_resource(schedule, primitive),
         nodes: state.config.node_order.iter().copied().map(place).collect(),
+        actions: Vec::new(),
+        promotion: None,
+        limit: placement.has_reached_colocation_limit(primitive).then(|| Reason {
+            remedy: Some(Remedy::ShowConstraints),
+            ..Reason::plain(ReasonKind::ColocationLimit)
+        }),
     }
 }
 
 fn outlook(schedule: &Schedule, primitive: ResourceIdx) -> Outlook {
     if !schedule.placement.is_managed(primitive) {
         Outlook::LeftAlone
+    } else if waits::cannot_stop(schedule, primitive) {
+        Outlook::Waiting
     } else if schedule.state.resource_state(primitive).failed {
         Outlook::Recovery
     } else if waits::is_stopped_by_transition(schedule, primitive) {

@@ -31,7 +31,7 @@ fn first_obstacle(schedule: &Schedule, answer: &Answer) -> Option<Reason> {
     let mut general = answer.reasons.iter().filter(|reason| reason.kind != ReasonKind::TargetUnpromoted);
     // Being unmanaged does not stop an active resource, so what blocks its start says more.
     let general = match general.next() {
-        Some(first) if first.kind == ReasonKind::Unmanaged && !answer.active_on.is_empty() => {
+        Some(first) if *first.kind.root() == ReasonKind::Unmanaged && !answer.active_on.is_empty() => {
             general.next().or(Some(first))
         }
         first => first,

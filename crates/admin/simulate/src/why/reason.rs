@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use base::Task;
 use scheduler::Role;
 use serde_json::{Value, json};
 use status::Remedy;
@@ -20,8 +21,40 @@ impl Reason {
         Reason { cause: cause.to_string(), kind, remedy }
     }
 
+    /// A built-in cause without a remedy.
+    pub(super) fn plain(kind: ReasonKind) -> Reason {
+        Reason::new(kind.name(), kind, None)
+    }
+
+    /// The same cause and remedy, inside a kind that qualifies this one.
+    pub(super) fn wrapped(self, wrap: impl FnOnce(Box<ReasonKind>) -> ReasonKind) -> Reason {
+        Reason { kind: wrap(Box::new(self.kind)), ..self }
+    }
+
+    /// Restates a reason about one node, for a place where the context does not name that node.
+    pub(super) fn on_node(mut self, node: &str) -> Reason {
+        let kind = match &mut self.kind {
+            ReasonKind::InheritedBan { ban, .. } => ban.as_mut(),
+            kind => kind,
+        };
+        match kind {
+            ReasonKind::Failure { nodes, .. } if nodes.is_empty() => nodes.push(node.to_string()),
+            ReasonKind::Node(condition) => {
+                *kind = ReasonKind::NamedNode { node: node.to_string(), condition: *condition }
+            }
+            _ => {}
+        }
+        self
+    }
+
     pub(crate) fn to_json(&self) -> Value {
-        json!({ "cause": self.cause, "text": self.to_string(), "fix": self.remedy.as_ref().map(Remedy::to_string) })
+        json!({
+            "kind": self.kind.name(),
+            "root_kind": self.kind.root().name(),
+            "cause": self.cause,
+            "text": self.to_string(),
+            "fix": self.remedy.as_ref().map(Remedy::to_string),
+        })
     }
 }
 
@@ -155,9 +188,82 @@ pub enum ReasonKind {
     },
     HeldByStickiness,
     OtherScores,
+
+    // Reasons that qualify another one.
+    /// The ban of a colocated resource.
+    InheritedBan {
+        resource: String,
+        ban: Box<ReasonKind>,
+    },
+    InDefaults {
+        setting: Box<ReasonKind>,
+    },
+    /// Orderings lead from this action of another resource.
+    RequiredBy {
+        resource: String,
+        task: Task,
+        cause: Box<ReasonKind>,
+    },
+    BlockedBy {
+        resource: String,
+        task: Task,
+        cause: Box<ReasonKind>,
+    },
+    /// `cause` makes the largest difference.
+    HigherScore {
+        node: String,
+        cause: Box<ReasonKind>,
+    },
+
+    // Why an action is needed.
+    ShouldRun,
+    DefinitionChanged,
+    OperationFailed {
+        resource: String,
+        task: Task,
+        node: String,
+        exit_reason: Option<String>,
+    },
+    /// It counts as failed without a failed operation.
+    NeedsRecovery,
+    ActiveOnSeveralNodes,
+    UnfinishedMigration,
+    UnexpectedRole,
+    LoadBalancing,
+    NodeNotAllowed,
+    Fencing {
+        node: String,
+    },
+    Unfencing {
+        node: String,
+    },
+    NotProbed,
+    RecurringOperations,
+    ObsoleteHistory,
+    /// The orderings that require it lead to no action with a cause of its own.
+    Ordering,
+
+    // The choice between instances that could be promoted.
+    BestPromotionScore,
+    PromotionTie,
+
+    /// The scheduler has not followed all chains of optional colocations.
+    ColocationLimit,
 }
 
 impl ReasonKind {
+    /// The reason itself, without the kinds that only qualify it.
+    pub fn root(&self) -> &ReasonKind {
+        match self {
+            Self::InheritedBan { ban: cause, .. }
+            | Self::InDefaults { setting: cause }
+            | Self::RequiredBy { cause, .. }
+            | Self::BlockedBy { cause, .. }
+            | Self::HigherScore { cause, .. } => cause.root(),
+            _ => self,
+        }
+    }
+
     /// Whether healthy resources have this ban too, so that it is rarely why one is stopped.
     pub(super) fn is_routine(&self) -> bool {
         matches!(
@@ -300,6 +406,56 @@ impl fmt::Display for ReasonKind {
             }
             Self::HeldByStickiness => write!(f, "resource-stickiness keeps it on its current node"),
             Self::OtherScores => write!(f, "other scores outweigh the preference"),
+            Self::InheritedBan { resource, ban } => write!(f, "inherited from {resource}: {ban}"),
+            Self::InDefaults { setting } => write!(f, "{setting} by the resource defaults"),
+            Self::RequiredBy { resource, task, cause } => {
+                write!(f, "required by the {task} of {resource}: {cause}")
+            }
+            Self::BlockedBy { resource, task, cause } => {
+                write!(f, "waiting for the {task} of {resource}, which cannot run: {cause}")
+            }
+            Self::HigherScore { node, cause } => write!(f, "{node} has a higher score: {cause}"),
+            Self::ShouldRun => write!(f, "it is configured to run"),
+            Self::DefinitionChanged => {
+                write!(f, "its definition has changed (agent, parameters or operations)")
+            }
+            Self::OperationFailed { resource, task, node, exit_reason } => write!(
+                f,
+                "the {task} operation of {resource} failed on {node}{}",
+                parenthesized(exit_reason.as_ref())
+            ),
+            Self::NeedsRecovery => {
+                write!(f, "it counts as failed, for example because its connection or guest node is lost")
+            }
+            Self::ActiveOnSeveralNodes => write!(f, "it is active on several nodes (multiple-active)"),
+            Self::UnfinishedMigration => write!(f, "a live migration has not finished"),
+            Self::UnexpectedRole => {
+                write!(f, "it is active in a role that its configuration does not provide")
+            }
+            Self::LoadBalancing => write!(
+                f,
+                "the scores are equal, so placement-strategy decides; resource-stickiness would keep it in place"
+            ),
+            Self::NodeNotAllowed => {
+                write!(f, "no location constraint allows the node (symmetric-cluster=false)")
+            }
+            Self::Fencing { node } => write!(f, "{node} is to be fenced"),
+            Self::Unfencing { node } => write!(f, "{node} is to be unfenced"),
+            Self::NotProbed => write!(f, "its state on the node is not known yet"),
+            Self::RecurringOperations => write!(f, "its recurring operations must match its next role"),
+            Self::ObsoleteHistory => write!(f, "a failure or shutdown lock no longer applies"),
+            Self::Ordering => write!(f, "an ordering with another action requires it"),
+            Self::BestPromotionScore => {
+                write!(f, "no eligible instance that stays unpromoted has a higher promotion score")
+            }
+            Self::PromotionTie => write!(
+                f,
+                "another instance has the same promotion score, and is already promoted or comes first"
+            ),
+            Self::ColocationLimit => write!(
+                f,
+                "too many chains of colocations; optional ones count only between the resources that they name"
+            ),
         }
     }
 }

@@ -2,12 +2,12 @@
 
 use std::fmt::Write;
 
-use base::INFINITY;
+use base::{INFINITY, Task};
 use scheduler::actions::Phase;
 use status::Remedy;
 
 use super::reason::{Colocation, ColocationOrigin};
-use super::{Answer, NodeGroup, Outlook, Place, Progress, Reason, ReasonKind, Root, Step};
+use super::{Answer, Candidacy, NodeGroup, Outlook, Place, Progress, Reason, ReasonKind, Root, Step};
 
 /// Width of a score.
 const SCORE_WIDTH: usize = 9;
@@ -62,7 +62,7 @@ fn state_and_plan(answer: &Answer) -> String {
         [node] => format!("is running on {node}"),
         several => format!("is active on multiple nodes ({})", several.join(", ")),
     };
-    let promoted = answer.wanted_role == "Promoted";
+    let promoted = answer.performs(&Task::Promote);
     let next = match (&answer.wanted_on, answer.active_on.as_slice()) {
         (None, []) => "and cannot start".to_string(),
         _ if answer.outlook == Outlook::LeftAlone => "and is not under cluster control".to_string(),
@@ -72,24 +72,51 @@ fn state_and_plan(answer: &Answer) -> String {
             format!("and will be recovered on {node}")
         }
         (Some(node), [_, _, ..]) => format!("and will run only on {node}"),
-        (Some(node), [here]) if node == here => match (answer.role == "Promoted", promoted) {
-            (false, true) => "and will be promoted there".to_string(),
-            (true, false) => "and will be demoted there".to_string(),
-            _ if answer.outlook == Outlook::Interrupted => "and will be restarted there".to_string(),
-            _ => "and stays there".to_string(),
-        },
+        (Some(node), [here]) if node == here => plan_in_place(answer).to_string(),
         (Some(node), []) if promoted => format!("and will be promoted on {node}"),
+        (Some(node), []) if answer.wanted_role == "Promoted" => {
+            format!("and is to start on {node}, but cannot be promoted yet")
+        }
         (Some(node), []) => format!("and will start on {node}"),
         (Some(node), _) => format!("and will move to {node}"),
     };
     format!("{now} {next}")
 }
 
+/// What is planned for a resource that keeps its node.
+fn plan_in_place(answer: &Answer) -> &'static str {
+    let restarts = answer.outlook == Outlook::Interrupted;
+    match (answer.role == "Promoted", answer.wanted_role == "Promoted") {
+        (false, true) if restarts && answer.performs(&Task::Promote) => {
+            "and will be restarted and promoted there"
+        }
+        (false, true) if answer.performs(&Task::Promote) => "and will be promoted there",
+        (true, false) if restarts => "and will be demoted and restarted there",
+        _ if restarts => "and will be restarted there",
+        (false, true) => "and cannot be promoted yet",
+        (true, _) if answer.performs(&Task::Demote) && answer.performs(&Task::Promote) => {
+            "and will be demoted and promoted again there"
+        }
+        (true, _) if answer.performs(&Task::Demote) => "and will be demoted there",
+        (true, false) => "and cannot be demoted yet",
+        _ if answer.performs(&Task::ReloadAgent) => "and will be reloaded there",
+        _ if answer.performs(&Task::Start) => "and will be started again there",
+        // The source of an unfinished migration does not count as active.
+        _ if answer.performs(&Task::Stop) => "and keeps running there, with a stop on another node",
+        _ => "and stays there",
+    }
+}
+
 /// The whole answer. `obstacle` is why the resource cannot run anywhere, and `root` the end of its chain of dependencies.
 pub(super) fn answer(answer: &Answer, obstacle: Option<&Reason>, root: Option<&Root>) -> String {
     let mut out = headline(answer) + "\n";
-    for reason in answer.reasons.iter().chain(obstacle.filter(|_| answer.reasons.is_empty())) {
+    let obstacle = obstacle.filter(|_| answer.reasons.is_empty());
+    let of_actions = answer.action_reasons().into_iter().filter(|reason| Some(*reason) != obstacle);
+    for reason in answer.reasons.iter().chain(obstacle).chain(of_actions) {
         let _ = writeln!(out, "  Reason: {reason}");
+    }
+    if let Some(limit) = &answer.limit {
+        let _ = writeln!(out, "  Warning: {limit}");
     }
     if let Some(Progress::WaitsForFencing { node, chain }) = &answer.progress
         && chain.len() > 1
@@ -104,6 +131,11 @@ pub(super) fn answer(answer: &Answer, obstacle: Option<&Reason>, root: Option<&R
         node(&mut out, &group);
     }
     out.push_str(tie(answer));
+    if let Some(Candidacy { node, chosen, score: total, steps, reason }) = &answer.promotion {
+        let _ = writeln!(out, "Promotion score:\n  {node}: {}", score(Some(*total)));
+        write_steps(&mut out, steps);
+        let _ = writeln!(out, "  {}: {reason}", if *chosen { "Chosen" } else { "Not chosen" });
+    }
     let mut fixes = fixes(answer);
     if let Some(fix) = root.and_then(|root| root.reason.remedy.clone()) {
         fixes.retain(|other| *other != fix && !matches!(other, Remedy::ExplainResource(_)));
@@ -143,8 +175,15 @@ fn node(out: &mut String, NodeGroup { nodes, place, steps }: &NodeGroup<'_>) {
         Some(reason) => writeln!(out, "  {nodes}: {reason}"),
         None => writeln!(out, "  {nodes}: {}{mark}", score(place.score)),
     };
+    write_steps(out, steps.iter().copied());
+}
+
+fn write_steps<'a>(out: &mut String, steps: impl IntoIterator<Item = &'a Step>) {
     for step in steps {
         let _ = writeln!(out, "    {:>SCORE_WIDTH$}  {}", score(step.to), step.reason.kind);
+        if let Some(origin) = &step.origin {
+            let _ = writeln!(out, "    {:SCORE_WIDTH$}  {origin}", "");
+        }
     }
 }
 
@@ -162,8 +201,11 @@ pub(super) fn fixes(answer: &Answer) -> Vec<Remedy> {
                 )
         };
         let bans = place.steps.iter().filter(|step| step.to == Some(-INFINITY)).filter(is_own);
-        all.extend(bans.map(|step| &step.reason));
+        all.extend(bans.map(|step| step.origin.as_ref().unwrap_or(&step.reason)));
     }
+    all.extend(answer.action_reasons());
+    all.extend(answer.promotion.as_ref().map(|candidacy| &candidacy.reason));
+
     let mut found: Vec<Remedy> = Vec::new();
     for fix in all.into_iter().filter_map(|reason| reason.remedy.clone()) {
         if !found.contains(&fix) {
@@ -198,6 +240,7 @@ mod tests {
             reason: Reason::new("c1", ReasonKind::Colocation(colocation), Some(Remedy::ShowConstraints)),
             from: Some(0),
             to: Some(-INFINITY),
+            origin: None,
         };
         let place = |node: &str, unusable: Option<Reason>| Place {
             node: node.to_string(),
@@ -223,6 +266,9 @@ mod tests {
                 None,
             )],
             nodes: vec![place("n1", Some(unclean)), place("n2", None)],
+            actions: Vec::new(),
+            promotion: None,
+            limit: None,
         };
         let said = "web (ocf:x:y): state unknown. It was active on n1, which is unclean, and will start on n2 once n1 has been fenced.";
         assert_eq!(headline(&found), said);

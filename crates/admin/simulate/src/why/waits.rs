@@ -4,15 +4,20 @@ use std::collections::{HashMap, VecDeque};
 
 use base::Task;
 use scheduler::actions::{Action, ActionIdx, Blocker, Operation, Phase};
+use scheduler::config::QuorumPolicy;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 use status::Remedy;
 
+use super::actions::phase_of;
 use super::conditions::{self, enable, is_disabled, no_quorum};
 use super::reason::MissingPrimary;
 use super::{NodeCondition, Progress, Reason, ReasonKind, causes};
 
 /// How many pseudo-actions and own actions are passed over in search of the resource that blocks an action.
 const INDIRECTIONS_MAX: usize = 32;
+
+/// The most blocked stops that are followed to the first one. This ends loops.
+const BLOCKED_STOPS_MAX: usize = 256;
 
 /// The most resources that are named between a start and the fencing for which it waits.
 const CHAIN_MAX: usize = 8;
@@ -43,6 +48,63 @@ pub(super) fn is_stopped_by_transition(schedule: &Schedule, primitive: ResourceI
     nodes
         .filter_map(|node| schedule.actions().on(primitive, Operation::Stop, *node))
         .any(|stop| schedule.graph.contains(stop))
+}
+
+/// Whether a primitive has to stop, but can do so on none of its nodes.
+pub(super) fn cannot_stop(schedule: &Schedule, primitive: ResourceIdx) -> bool {
+    let actions = schedule.actions();
+    let mut own = actions.of(primitive).iter().map(|action| &actions[*action]);
+    own.any(|action| action.operation == Operation::Stop && action.is_required() && !action.is_runnable())
+        && !is_stopped_by_transition(schedule, primitive)
+}
+
+/// Why an action of a resource cannot run; `None` if it can.
+pub(super) fn obstacle_of(schedule: &Schedule, resource: ResourceIdx, action: ActionIdx) -> Option<Reason> {
+    blocker(schedule, action)?;
+    Some(of_blocked(schedule, resource, action))
+}
+
+/// The stop or demotion of a primitive with which a chain of blocked stops and demotions begins.
+fn first_blocked_stop(schedule: &Schedule, blocked: ActionIdx) -> Option<(ResourceIdx, ActionIdx)> {
+    let actions = schedule.actions();
+    let lowers_role =
+        |action: &ActionIdx| matches!(phase_of(&actions[*action]), Some(Phase::Stop | Phase::Demote));
+    let earlier = |action: &ActionIdx| match actions[*action].blocker {
+        Some(Blocker::Ordering(first)) => Some(first),
+        // A collective's action is blocked by that of a part.
+        Some(Blocker::Parts) | None => {
+            let parts = schedule.state.config.subtree(actions[*action].resource?).skip(1);
+            let mut stops = parts.flat_map(|part| actions.of(part)).copied().filter(lowers_role);
+            stops.find(|stop| actions[*stop].node.is_some() && !actions[*stop].is_runnable())
+        }
+        Some(_) => None,
+    };
+    let first = std::iter::successors(Some(blocked), earlier)
+        .take(BLOCKED_STOPS_MAX)
+        .take_while(lowers_role)
+        .last()?;
+    let resource = actions[first].resource?;
+    (schedule.state.resource(resource).is_primitive() && earlier(&first).is_none())
+        .then_some((resource, first))
+}
+
+/// Why the stop or demotion of another resource, for which a primitive waits, cannot run.
+fn behind_blocked_stop(schedule: &Schedule, primitive: ResourceIdx, awaited: ActionIdx) -> Option<Reason> {
+    let (other, stop) = first_blocked_stop(schedule, awaited)?;
+    let cause = if schedule.placement.is_blocked(other) {
+        conditions::blocked(&schedule.state, other)
+    } else if !schedule.placement.was_managed(other) {
+        conditions::unmanaged(&schedule.state, other)
+    } else {
+        obstacle_of(schedule, other, stop)?
+    };
+    if other == primitive {
+        return Some(cause);
+    }
+
+    let resource = schedule.state.resource(other).id.to_string();
+    let task = schedule.actions().task(stop);
+    Some(cause.wrapped(|cause| ReasonKind::BlockedBy { resource, task, cause }))
 }
 
 /// Why the start and the promotion cannot run.
@@ -79,7 +141,8 @@ fn of_blocked(schedule: &Schedule, primitive: ResourceIdx, blocked: ActionIdx) -
                 Operation::Frame(_, Phase::Promote) => Task::Promote,
                 _ => actions.task(first),
             };
-            return ordered_after(state, other, task);
+            return behind_blocked_stop(schedule, primitive, first)
+                .unwrap_or_else(|| ordered_after(state, other, task));
         }
     }
     let id = |resource| state.resource(resource).id.to_string();
@@ -96,6 +159,11 @@ fn of_blocked(schedule: &Schedule, primitive: ResourceIdx, blocked: ActionIdx) -
         Some(Blocker::NodeOffline | Blocker::NodeUnclean)
             if action.node.is_some_and(|node| schedule.order.is_unclean(node)) =>
         {
+            let options = &state.config.options;
+            // A partition without quorum does not fence a lost node, so waiting would not help.
+            if !options.has_quorum && options.no_quorum_policy != QuorumPolicy::Ignore {
+                return no_quorum(options.no_quorum_policy == QuorumPolicy::Freeze);
+            }
             of_node(NodeCondition::Unclean)
         }
         Some(Blocker::NodeOffline) => of_node(NodeCondition::Offline),
@@ -165,11 +233,7 @@ fn ordered_after(state: &ClusterState, other: ResourceIdx, task: Task) -> Reason
         (format!("unrunnable {resource} {task}"), Remedy::ExplainResource(resource.clone()));
     let kind = match task {
         Task::Start | Task::Running | Task::Promote | Task::Promoted if is_disabled(state, other) => {
-            return Reason::new(
-                &cause,
-                ReasonKind::OrderedAfterDisabled { resource },
-                Some(enable(state, other)),
-            );
+            return Reason::new(&cause, ReasonKind::OrderedAfterDisabled { resource }, enable(state, other));
         }
         Task::Start | Task::Running => ReasonKind::OrderedAfter { resource },
         Task::Promote | Task::Promoted => ReasonKind::OrderedAfterPromotion { resource },

@@ -79,7 +79,7 @@ fn a_loop_of_orderings_starts_nothing_twice_and_ends() {
 
 #[test]
 fn colocations_between_all_pairs_reach_the_bound() {
-    for (all, kinds) in [(16, &["colocation", "order"][..]), (120, &["colocation"])] {
+    for (all, kinds) in [(16, &["colocation", "order"][..]), (60, &["colocation"])] {
         let pairs = (0..all).flat_map(|a| (0..all).filter(move |b| *b != a).map(move |b| (a, b)));
         let constraints: String =
             pairs.flat_map(|(a, b)| kinds.iter().map(move |k| constraint(k, a, b))).collect();

@@ -3,6 +3,7 @@
 mod dependencies;
 mod large;
 mod properties;
+mod questions;
 mod shrunk_bundle;
 mod unusual;
 mod what_if;

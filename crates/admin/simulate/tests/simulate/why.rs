@@ -466,7 +466,12 @@ fn a_clone_that_is_promoted_elsewhere_says_why() {
         lines(("started", ""), ""),
         because("its agent has set no promotion score there; crm_mon -1A")
     );
-    assert_eq!(lines(("standby", ""), ""), because("that node is in standby; pcs node unstandby beta"));
+    assert_eq!(
+        lines(("standby", ""), ""),
+        because(
+            "that node is in standby; crm_attribute --node beta --lifetime reboot --name standby --delete"
+        )
+    );
     let equal = ("started", "1000");
     assert!(lines(equal, "").is_empty(), "it is about to be promoted there");
     let ban = "<rsc_location id='cli-ban-c' rsc='c' role='Promoted' node='beta' score='-INFINITY'/>";
@@ -519,7 +524,9 @@ fn a_small_clone_that_runs_elsewhere_says_why() {
     );
     assert_eq!(
         lines("0", "gamma", "standby", ""),
-        because("that node is in standby; pcs node unstandby gamma")
+        because(
+            "that node is in standby; crm_attribute --node gamma --lifetime reboot --name standby --delete"
+        )
     );
     let ban = "<rsc_location id='no' rsc='c' node='gamma' score='-INFINITY'/>";
     assert_eq!(

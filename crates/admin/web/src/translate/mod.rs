@@ -11,7 +11,7 @@ mod reasons;
 use std::fmt::Display;
 
 use event_log::history::GapReason;
-use simulate::why::{Displaced, Displacement};
+use simulate::why::{Displaced, Displacement, ReasonKind};
 use snapshot::{LeftOver, MissingAgent, Obstacle, Warning, WarningKind};
 use status::Remedy;
 use status::silenced::Topic;
@@ -123,6 +123,9 @@ WarningKind::InterfaceDown { node, interface } => format!("Hay una IP virtual en
             WarningKind::NotEnabledAtBoot { node } => {
                 format!("Los servicios del clúster no están habilitados en el arranque de {node}")
             }
+            WarningKind::ColocationLimit { resource } => {
+                format!("{resource}: {}", ReasonKind::ColocationLimit.spanish())
+            }
             WarningKind::LastVote => {
                 "Si falla un nodo más, el clúster perderá el quórum y detendrá sus recursos".into()
             }
@@ -171,6 +174,7 @@ pub(crate) fn topic(language: Language, topic: Topic) -> &'static str {
         Topic::AgentMissing => "En un nodo falta el agente de un recurso",
         Topic::Boot => "Los servicios del clúster no están habilitados en el arranque",
         Topic::Clocks => "El reloj de un nodo difiere del de los demás",
+        Topic::ColocationLimit => "Las colocaciones forman demasiadas cadenas",
         Topic::Displaced => "Un recurso no está en su nodo preferido",
         Topic::FenceAction => "Un dispositivo de fencing tiene la opción 'action'",
         Topic::FenceAgents => "No hay agentes de fencing instalados",
@@ -229,7 +233,8 @@ pub(crate) fn note(language: Language, remedy: &Remedy) -> Option<String> {
         | R::StartNode(_)
         | R::EndStandby(_)
         | R::EndMaintenance(_)
-        | R::EndResourceMaintenance(_)
+        | R::SetMeta { .. }
+        | R::DeleteTransientAttribute { .. }
         | R::SetProperty { .. }
         | R::UnifyProperty { .. }
         | R::SynchronizeClocks
@@ -254,7 +259,6 @@ pub(crate) fn note(language: Language, remedy: &Remedy) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use simulate::why::ReasonKind;
     use snapshot::Weight;
 
     use super::*;
@@ -273,7 +277,6 @@ mod tests {
             R::StartNode,
             R::EndStandby,
             R::EndMaintenance,
-            R::EndResourceMaintenance,
             R::ShowFenceDevice,
             R::EnableFenceDevice,
             R::RecheckFenceDevice,
@@ -281,6 +284,7 @@ mod tests {
         let others = [
             R::RaiseTimeout { resource: text(), operation: text(), interval: None, timeout_s: 1 },
             R::InstallAgent { package: None, resource: text() },
+            R::SetMeta { resource: text(), name: "", value: "" },
             R::SetProperty { name: "", value: true },
             R::KeepVirtualIps { network_file: text() },
             R::RaiseFenceTimeout { device: text(), operation: text() },

@@ -274,7 +274,11 @@ fn placement(snapshot: &Snapshot, answer: &Answer, is_first: bool, view: &View, 
             .filter(|step| step.from != step.to && step.reason.kind != why::ReasonKind::DefaultScore);
         let mut reasons: Vec<String> =
             group.place.unusable.iter().map(|reason| reason.kind.text(l)).collect();
-        reasons.extend(steps.map(|step| cause(l, snapshot, &step.reason)));
+        reasons.extend(steps.map(|step| {
+            step.origin
+                .as_ref()
+                .map_or_else(|| cause(l, snapshot, &step.reason), |origin| origin.kind.text(l))
+        }));
         reasons.dedup();
         let reasons =
             if reasons.is_empty() { say!(l, "no preference", "sin preferencia") } else { reasons.join("; ") };
@@ -307,7 +311,8 @@ fn placement(snapshot: &Snapshot, answer: &Answer, is_first: bool, view: &View, 
                         (say!(l, " waits for the fencing of {node}.", " espera al fencing de {node}."))
                     }
                 }
-                @for reason in &answer.reasons { li { (reason.kind.text(l)) @if let Some(next) = &reason.remedy { " " (fix(viewer, view, next)) } } }
+                @for reason in answer.reasons.iter().chain(answer.action_reasons()).chain(&answer.limit) { li { (reason.kind.text(l)) @if let Some(next) = &reason.remedy { " " (fix(viewer, view, next)) } } }
+                @if let Some(candidacy) = &answer.promotion { li { (l.say("Promotion: ", "Promoción: ")) (cause(l, snapshot, &candidacy.reason)) } }
                 @for group in answer.node_groups() { li { strong { (group.nodes.join(", ")) } (explanation(&group)) } }
             }
         }

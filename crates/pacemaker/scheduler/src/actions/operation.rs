@@ -110,7 +110,7 @@ pub enum Operation {
 
 impl Operation {
     /// The phase that this operation opens or closes.
-    pub(crate) fn phase(self) -> Option<Phase> {
+    pub fn phase(self) -> Option<Phase> {
         match self {
             Self::Start | Self::Running => Some(Phase::Start),
             Self::Stop | Self::Stopped => Some(Phase::Stop),

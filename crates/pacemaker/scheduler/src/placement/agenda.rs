@@ -13,20 +13,16 @@ use super::collective::{BundleJob, CloneJob, GroupJob};
 use super::colocations::Direction;
 use super::primitive::PrimitiveJob;
 use crate::config::{Details, PlacementStrategy};
-use crate::ids::IndexVec;
 use crate::node_map::Scores;
 use crate::{NodeIdx, ResourceIdx};
-
-/// I6.4.
-const NESTED_BUNDLE_PASSES_MAX: u32 = 4;
 
 /// The need for a resource's decision.
 #[derive(Clone, Copy)]
 pub(super) struct Need {
     pub resource: ResourceIdx,
-    /// P3.5.
+    /// The node that wins a tie (P3.5).
     pub preferred: Option<NodeIdx>,
-    /// I3.3.
+    /// The decision may be undone, so finding no node must not stop the resource (I3.3).
     pub on_trial: bool,
     /// A primitive's parent is decided first (P2.2).
     pub parent_first: bool,
@@ -60,7 +56,6 @@ pub(super) fn decide_all(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
     });
     let mut agenda: Vec<_> =
         connections.chain(others.into_iter().map(Need::of)).rev().map(Item::Need).collect();
-    let mut open_jobs = IndexVec::filled(0, state.config.resources.len());
     while let Some(item) = agenda.pop() {
         match item {
             Item::Need(need) => {
@@ -71,18 +66,14 @@ pub(super) fn decide_all(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
                         [Need { parent_first: false, ..need }, Need { resource: parent, ..need }]
                             .map(Item::Need),
                     );
-                } else if let Some(job) = begin(draft, need, open_jobs[need.resource]) {
+                } else if let Some(job) = begin(draft, need) {
                     draft.decisions[need.resource].in_progress = true;
-                    open_jobs[need.resource] += 1;
                     agenda.push(Item::Job(need.resource, job));
                 }
             }
             Item::Job(resource, mut job) => match job.resume(draft) {
                 Some(need) => agenda.extend([Item::Job(resource, job), Item::Need(need)]),
-                None => {
-                    draft.decisions.conclude(resource);
-                    open_jobs[resource] -= 1;
-                }
+                None => draft.decisions.conclude(resource),
             },
         }
     }
@@ -90,18 +81,20 @@ pub(super) fn decide_all(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
 }
 
 /// `None` if the need is met without doing anything (P2.3).
-fn begin<'a>(draft: &mut Draft<'a>, need: Need, open_jobs: u32) -> Option<Box<dyn Job + 'a>> {
+fn begin<'a>(draft: &mut Draft<'a>, need: Need) -> Option<Box<dyn Job + 'a>> {
+    if !draft.decisions[need.resource].is_waiting() {
+        return None;
+    }
     Some(match &draft.state.resource(need.resource).details {
-        Details::Bundle(_) if open_jobs >= NESTED_BUNDLE_PASSES_MAX => return None,
         Details::Bundle(bundle) => Box::new(BundleJob::new(draft, need, bundle)),
-        _ if !draft.decisions[need.resource].is_waiting() => return None,
         Details::Primitive => Box::new(PrimitiveJob::new(draft, need)),
         Details::Group(_) => Box::new(GroupJob::new(need)),
         Details::Clone(settings) => Box::new(CloneJob::new(draft, need, *settings)),
     })
 }
 
-/// P1.2.
+/// The order in which resources choose. Where capacity counts, those with the strongest claim to their current
+/// node come first, so that others do not displace them (P1.2).
 fn resource_order(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
     let (state, config) = (draft.state, &draft.state.config);
     if config.options.placement_strategy == PlacementStrategy::Default {
@@ -127,7 +120,7 @@ fn resource_order(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
     entries.into_iter().map(|(_, _, resource)| resource).collect()
 }
 
-/// P1.3.
+/// Estimates a resource's scores before anything is placed, from its own and those of its primaries (P1.3).
 fn outlook(draft: &mut Draft<'_>, index: ResourceIdx) -> Scores {
     let resource = draft.state.resource(index);
     let owner = resource.as_group().and(resource.children.last().copied()).unwrap_or(index);
@@ -140,7 +133,7 @@ fn outlook(draft: &mut Draft<'_>, index: ResourceIdx) -> Scores {
             ..Mode::PLAIN
         };
         for colocation in followers(draft, owner, Direction::Outgoing) {
-            scores = blend(draft, owner, scores, colocation, mode);
+            scores = blend(draft, owner, scores, colocation, mode).scores;
         }
     }
     scores

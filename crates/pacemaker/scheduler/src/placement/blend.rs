@@ -1,5 +1,7 @@
 //! Adds the preferences of colocated resources to a table (L5).
 
+use std::collections::BTreeSet;
+
 use base::{INFINITY, Score};
 
 use super::colocations::{Direction, has_influence};
@@ -7,30 +9,17 @@ use super::matching::{Side, may_use_host};
 use super::table::sum;
 use super::{Draft, ScoreReason, permits, sums};
 use crate::constraints::{Colocation, ColocationIdx};
-use crate::ids::IndexVec;
-use crate::node_map::{NodeMask, Scores};
+use crate::node_map::{NodeMap, NodeMask, Scores};
 use crate::{ClusterState, ResourceIdx};
 
-/// The bound of L5.7.
-const STEPS_PER_PAIR: usize = 100;
-const STEPS_MIN: usize = 10_000_000;
-const STEPS_MAX: usize = 100_000_000;
+/// The fixed part of what blending one resource costs against the budget (L5.7).
 const STEPS_PER_BLEND: usize = 16;
 
-/// What the blends of one run share.
-pub(super) struct Blender {
-    /// All false between blends, except during the sorting of I5.4.
-    pub on_chain: IndexVec<ResourceIdx, bool>,
-    steps_left: usize,
-}
-
-impl Blender {
-    pub fn new(state: &ClusterState) -> Blender {
-        let (resources, nodes) = (state.config.resources.len(), state.config.nodes.len());
-        let steps_left =
-            resources.saturating_mul(nodes).saturating_mul(STEPS_PER_PAIR).clamp(STEPS_MIN, STEPS_MAX);
-        Blender { on_chain: IndexVec::filled(false, resources), steps_left }
-    }
+/// Scores that include the preferences of other resources.
+pub(super) struct Blended {
+    pub scores: Scores,
+    /// For each node, the first of those resources that has passed on its ban from it.
+    pub banned: NodeMap<Option<ResourceIdx>>,
 }
 
 /// The variants of a blend.
@@ -40,7 +29,7 @@ pub(super) struct Mode {
     pub first: Direction,
     /// Where the followers are found.
     pub followers: Direction,
-    /// L5.6.
+    /// Dependents only rank the nodes, and exclude none (L5.6).
     pub protective: bool,
     /// The preferences of the first resource are never dropped (I2.3).
     pub keeps_first: bool,
@@ -71,28 +60,33 @@ pub(super) fn add_dependent(
     mode: Mode,
 ) {
     if is_influential(draft, &draft.colocations[colocation]) {
-        let scores = blend(draft, owner, draft.tables[owner].scores().clone(), colocation, mode);
-        draft.tables[owner].replace(&scores, ScoreReason::Dependent(colocation));
+        let Blended { scores, banned } =
+            blend(draft, owner, draft.tables[owner].scores().clone(), colocation, mode);
+        let results = scores.combine(&banned, |score, banned| (score, banned));
+        draft.tables[owner]
+            .revise(&results, |_, (score, banned)| (score, ScoreReason::Dependent { colocation, banned }));
     }
 }
 
-/// L5.1.
+/// Adds the preferences of the resource at one end of a colocation, and of its followers, to `scores` (L5.1).
 pub(super) fn blend(
     draft: &mut Draft<'_>,
     owner: ResourceIdx,
     mut scores: Scores,
     colocation: ColocationIdx,
     mode: Mode,
-) -> Scores {
+) -> Blended {
     let may_use_sums = mode == Mode::PLAIN && !may_use_host(draft.state, owner);
     let mut suspended = NodeMask::default();
+    let mut banned = NodeMap::default();
+    let mut expanded = BTreeSet::new();
     let mut visits = vec![Visit::Enter { colocation, weight: 1.0, is_first: true }];
-    draft.blender.on_chain[owner] = mode.owner_on_chain;
+    draft.on_chain[owner] = mode.owner_on_chain;
     while let Some(visit) = visits.pop() {
         let (index, weight, is_first) = match visit {
             Visit::Enter { colocation, weight, is_first } => (colocation, weight, is_first),
             Visit::Leave(resource) => {
-                draft.blender.on_chain[resource] = false;
+                draft.on_chain[resource] = false;
                 if mode.protective {
                     scores = resume(&scores, &std::mem::take(&mut suspended));
                 }
@@ -105,61 +99,80 @@ pub(super) fn blend(
         // The owner of a group's outlook is its last member (P1.3).
         let is_own_group =
             mode.owner_on_chain && named != resource && draft.state.resource(owner).parent == Some(named);
-        if draft.blender.on_chain[resource] || is_own_group {
+        if draft.on_chain[resource] || is_own_group {
             continue;
         }
-        let may_continue = spend(draft, resource);
+
+        spend(draft, resource);
         if may_use_sums
             && weight == 1.0
             && let Some(total) = sums::add(draft, owner, &scores, index)
         {
-            scores = total;
+            scores = total.scores;
+            banned = banned.combine(&total.banned, Option::or);
             continue;
         }
         let colocation = &draft.colocations[index];
         let weight = weight * colocation.score.value() as f32 / INFINITY as f32;
-        let mut result = add_weighted(
-            draft,
-            colocation,
-            &scores,
-            &preferences(draft, owner, colocation, resource),
-            weight,
-        );
+        let preferences = preferences(draft, owner, colocation, resource);
+        let mut result = add_weighted(draft, colocation, &scores, &preferences, weight);
         let newly_suspended =
             if mode.protective { protect(&scores, &mut result) } else { NodeMask::default() };
         if !draft.nodes.any_eligible(&result) {
-            // L5.5.
+            // A dependent that cannot run must not stop its primary (L5.5).
             if is_first && mode.keeps_first {
                 scores = resume(&result, &newly_suspended);
             }
             continue;
         }
+
         scores = result;
-        suspended = suspended.combine(&newly_suspended, |old, new| old || new);
-        draft.blender.on_chain[resource] = true;
-        visits.push(Visit::Leave(resource));
-        if may_continue {
-            let followers = followers(draft, resource, mode.followers).into_iter().rev();
-            visits.extend(followers.map(|colocation| Visit::Enter { colocation, weight, is_first: false }));
+        if weight == 1.0 {
+            banned = banned.combine(&bans_of(draft, resource, &preferences), Option::or);
         }
+        suspended = suspended.combine(&newly_suspended, |old, new| old || new);
+        draft.on_chain[resource] = true;
+        visits.push(Visit::Leave(resource));
+
+        let next = if !draft.budgets.is_exhausted(resource) {
+            followers(draft, resource, mode.followers)
+        } else if weight.abs() == 1.0
+            && draft.nodes.has_choice(&scores)
+            && expanded.insert((resource, weight > 0.0))
+        {
+            // A ban that did not arrive would leave its resource stopped although another node could run the whole chain.
+            // One visit passes it on, so the cost is linear.
+            let mut mandatory = followers(draft, resource, mode.followers);
+            mandatory.retain(|index| draft.colocations[*index].is_mandatory());
+            mandatory
+        } else {
+            Vec::new()
+        };
+        visits.extend(next.into_iter().rev().map(|colocation| Visit::Enter {
+            colocation,
+            weight,
+            is_first: false,
+        }));
     }
-    draft.blender.on_chain[owner] = false;
-    scores
+    draft.on_chain[owner] = false;
+    Blended { scores, banned }
 }
 
-/// Counts one blend against the bound of L5.7. Returns whether followers may still be blended.
-fn spend(draft: &mut Draft<'_>, resource: ResourceIdx) -> bool {
-    let cost = draft.state.config.nodes.len()
-        + draft.colocations.own(resource, Direction::Incoming).len()
-        + STEPS_PER_BLEND;
-    if (1..=cost).contains(&draft.blender.steps_left) {
-        draft.messages.warning(
-            "Too many interdependent colocations: some resources consider only their direct dependents. \
-             Check the colocation constraints for loops",
-        );
-    }
-    draft.blender.steps_left = draft.blender.steps_left.saturating_sub(cost);
-    draft.blender.steps_left > 0
+/// Charges the blending of one resource to the budget of its set (L5.7).
+fn spend(draft: &mut Draft<'_>, resource: ResourceIdx) {
+    let dependents = draft.colocations.own(resource, Direction::Incoming).len();
+    draft.budgets.spend(resource, draft.state.config.nodes.len() + dependents + STEPS_PER_BLEND);
+}
+
+/// Names a resource on each available node that its preferences rule out.
+pub(super) fn bans_of(
+    draft: &Draft<'_>,
+    resource: ResourceIdx,
+    preferences: &Scores,
+) -> NodeMap<Option<ResourceIdx>> {
+    preferences.combine(draft.nodes.available(), |score, is_available| {
+        (is_available && score <= Some(Score::MINUS_INFINITY)).then_some(resource)
+    })
 }
 
 /// A group is represented by its first member.
@@ -184,7 +197,7 @@ pub(super) fn followers(
     list
 }
 
-/// L5.2. A missing value stands for `-INFINITY`.
+/// How much a blended resource wants each of the owner's nodes (L5.2). A missing value stands for `-INFINITY`.
 pub(super) fn preferences(
     draft: &Draft<'_>,
     owner: ResourceIdx,
@@ -205,7 +218,8 @@ pub(super) fn preferences(
     Side::new(draft, colocation, owner).highest(&Side::new(draft, colocation, resource), available)
 }
 
-/// L5.3 and L5.4.
+/// Scales preferences and adds them. A node that an anti-colocated dependent avoids attracts the primary only if
+/// the dependent has a single node left (L5.3 and L5.4).
 fn add_weighted(
     draft: &Draft<'_>,
     colocation: &Colocation,
@@ -230,7 +244,9 @@ fn add_weighted(
     })
 }
 
-/// L5.6. Returns the entries that become suspended. They hold `-INFINITY` meanwhile, which no amount can change.
+/// Keeps a dependent from excluding a node for a whole clone (L5.6).
+///
+/// Returns the entries that become suspended. They hold `-INFINITY` meanwhile, which no amount can change.
 fn protect(before: &Scores, after: &mut Scores) -> NodeMask {
     let suspended = before.combine(after, |before, after| before > Some(Score::ZERO) && !permits(after));
     *after = before.combine(after, |before, after| match before {

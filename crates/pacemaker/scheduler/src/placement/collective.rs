@@ -10,7 +10,7 @@ use super::sums::Sums;
 use super::{Draft, ScoreReason, promotion};
 use crate::config::{Bundle, CloneSettings, Replica};
 use crate::constraints::{Colocation, ColocationIdx, ColocationOrigin};
-use crate::node_map::{NodeMap, NodeMask};
+use crate::node_map::NodeMask;
 use crate::{NodeIdx, ResourceIdx};
 
 pub(super) struct GroupJob {
@@ -73,7 +73,6 @@ impl Job for CloneJob {
         if let Some(need) = distribution.resume(draft) {
             return Some(need);
         }
-        draft.decisions[clone].counts = NodeMap::default();
         if draft.state.resource(clone).is_promotable {
             promotion::choose_roles(draft, clone, self.settings);
         }
@@ -86,8 +85,8 @@ pub(super) struct BundleJob<'a> {
     containers: Distribution,
     /// The other parts of the replicas, in the order of I6.2.
     parts: std::vec::IntoIter<(ResourceIdx, &'a Replica)>,
-    /// The inner clone, while this pass keeps it in progress for an instance's decision (I6.2).
-    held_clone: Option<ResourceIdx>,
+    /// The inner clone, unless a constraint that names it has had it decided before the bundle.
+    undecided_clone: Option<ResourceIdx>,
 }
 
 impl<'a> BundleJob<'a> {
@@ -105,15 +104,18 @@ impl<'a> BundleJob<'a> {
                     .map(|part| (part, replica)),
             );
         }
-        BundleJob { bundle, containers, parts: parts.into_iter(), held_clone: None }
+
+        // Roles depend on the hosts of all replicas, so no need may have the inner clone decided before them.
+        let undecided_clone = bundle.inner_clone.filter(|clone| draft.decisions[*clone].is_waiting());
+        if let Some(clone) = undecided_clone {
+            draft.decisions[clone].in_progress = true;
+        }
+        BundleJob { bundle, containers, parts: parts.into_iter(), undecided_clone }
     }
 }
 
 impl Job for BundleJob<'_> {
     fn resume(&mut self, draft: &mut Draft<'_>) -> Option<Need> {
-        if let Some(clone) = self.held_clone.take() {
-            release(draft, clone);
-        }
         if let Some(need) = self.containers.resume(draft) {
             return Some(need);
         }
@@ -122,26 +124,14 @@ impl Job for BundleJob<'_> {
                 follow_host_connection(draft, part, replica.container);
             } else if let Some(node) = replica.node.filter(|_| Some(part) == replica.instance) {
                 bind_to_node(draft, part, node);
-                self.held_clone =
-                    self.bundle.inner_clone.filter(|clone| !draft.decisions[*clone].in_progress);
-                if let Some(clone) = self.held_clone {
-                    draft.decisions[clone].in_progress = true;
-                    draft.decisions[clone].is_held = true;
-                }
                 return Some(Need { preferred: Some(node), ..Need::of(part) });
             }
             return Some(Need::of(part));
         }
-        // I6.3.
-        let clone = self.bundle.inner_clone?;
-        // I6.5.
-        release(draft, clone);
-        if draft.decisions[clone].in_progress {
-            return None;
-        }
-        if std::mem::replace(&mut draft.decisions[clone].is_confined, true) {
-            return None;
-        }
+
+        // The inner clone comes last, and only chooses roles (I6.3).
+        let clone = self.undecided_clone.take()?;
+        draft.decisions[clone].in_progress = false;
         let own = NodeMask::from_pairs(
             self.bundle.replicas.iter().filter_map(|replica| Some((replica.node?, true))),
         );
@@ -152,14 +142,7 @@ impl Job for BundleJob<'_> {
     }
 }
 
-/// Ends the hold of I6.2 on an inner clone.
-fn release(draft: &mut Draft<'_>, clone: ResourceIdx) {
-    if std::mem::take(&mut draft.decisions[clone].is_held) {
-        draft.decisions[clone].in_progress = false;
-    }
-}
-
-/// I6.2, step 2.
+/// Keeps the connection to a container on a remote node with the connection to that node (I6.2, step 2).
 fn follow_host_connection(draft: &mut Draft<'_>, connection: ResourceIdx, container: ResourceIdx) {
     if let Some(of_host) = draft.decisions[container].node.and_then(|host| draft.state.node(host).connection)
     {
@@ -170,7 +153,7 @@ fn follow_host_connection(draft: &mut Draft<'_>, connection: ResourceIdx, contai
     }
 }
 
-/// I6.2, step 3.
+/// Confines a replica's instance to its bundle node, without lifting a ban for failures there (I6.2, step 3).
 fn bind_to_node(draft: &mut Draft<'_>, instance: ResourceIdx, node: NodeIdx) {
     let has_failed = draft
         .state

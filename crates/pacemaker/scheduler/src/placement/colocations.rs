@@ -81,7 +81,7 @@ impl Colocations {
         List { colocations: self, state, direction, items: self.own(resource, direction).into() }
     }
 
-    /// L2.3 and L2.4.
+    /// The colocations that apply to a resource: its own, and those that it inherits from its collectives (L2.3 and L2.4).
     pub fn effective(
         &self,
         state: &ClusterState,
@@ -144,7 +144,7 @@ struct List<'a, 's> {
 }
 
 impl List<'_, '_> {
-    /// L2.1.
+    /// Inserts a colocation in sorted position, before its equals (L2.1).
     fn insert(&mut self, new: ColocationIdx, copies: usize) {
         let key = |index| sort_key(self.state, self.direction.far_end(&self.colocations[index]));
         let position = self.items.partition_point(|item| key(*item) < key(new));
@@ -181,7 +181,7 @@ impl List<'_, '_> {
     }
 }
 
-/// L2.1.
+/// Ranks colocations by their far end. Where dependents conflict, the earlier one prevails (L2.1).
 fn sort_key(state: &ClusterState, resource: ResourceIdx) -> (Reverse<Score>, u8, &str) {
     let resource = state.resource(resource);
     let kind = match resource.kind() {
@@ -194,7 +194,7 @@ fn sort_key(state: &ClusterState, resource: ResourceIdx) -> (Reverse<Score>, u8,
     (Reverse(resource.priority), kind, &resource.id)
 }
 
-/// L1.6.
+/// Adds the colocations that keep groups, replicas and launched resources together (L1.6).
 fn add_implicit(state: &ClusterState, decisions: &Decisions, all: &mut IndexVec<ColocationIdx, Colocation>) {
     for (index, resource) in state.config.resources.enumerate() {
         match (&resource.details, resource.launcher) {
@@ -242,7 +242,7 @@ pub(super) fn replica_of(state: &ClusterState, container: ResourceIdx) -> Option
     replicas.get(replicas.binary_search_by_key(&container, |replica| replica.container).ok()?)
 }
 
-/// L2.5. `primary` is the colocation's own, except in I2.3.
+/// Whether the dependent's preferences may move the primary (L2.5). `primary` is the colocation's own, except in I2.3.
 pub(super) fn has_influence(
     state: &ClusterState,
     decisions: &Decisions,

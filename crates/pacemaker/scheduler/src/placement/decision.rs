@@ -8,7 +8,7 @@ use super::nodes::Nodes;
 use super::{Promotion, ScoreTable};
 use crate::constraints::ColocationIdx;
 use crate::ids::IndexVec;
-use crate::node_map::{NodeMap, Scores};
+use crate::node_map::Scores;
 use crate::observed::ShutdownLock;
 use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
 
@@ -44,19 +44,13 @@ pub struct Decision {
     pub(super) lock: Option<ShutdownLock>,
     pub(super) is_forced_to_stop: bool,
     pub(super) is_decided: bool,
-    /// L4.4 and I6.4 can decide a resource that is still in progress.
+    /// A missing partner (L4.4) can decide a resource that is still in progress.
     pub(super) in_progress: bool,
     /// I4.3 and I5.1 change it. The sum for a group can exceed `INFINITY`.
     pub(super) priority: i64,
     pub(super) children: Vec<ResourceIdx>,
-    /// The instances that a clone or bundle has counted on each node (I3.1).
-    pub(super) counts: NodeMap<u32>,
     /// A clone has reached I5.3.
     pub(super) has_bids: bool,
-    /// An inner clone is in progress only for the sake of an instance (I6.2).
-    pub(super) is_held: bool,
-    /// An inner clone has reached I6.3.
-    pub(super) is_confined: bool,
     is_in_order: bool,
 }
 

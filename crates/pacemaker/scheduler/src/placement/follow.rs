@@ -2,6 +2,7 @@
 
 use base::Score;
 use cib_model::fast_hash::FastMap;
+use cib_model::text::is_true;
 
 use super::colocations::replica_of;
 use super::matching::Side;
@@ -20,12 +21,14 @@ pub(super) fn apply(draft: &mut Draft<'_>, dependent: ResourceIdx, index: Coloca
     link.for_promotion
 }
 
-/// The second row of L3.2.
+/// Whether a colocation bears on the role of a placed instance, rather than on its node (L3.2).
 pub(super) fn affects_promotion(draft: &Draft<'_>, colocation: &Colocation, dependent: ResourceIdx) -> bool {
     let dependent = role_holder(draft.state, dependent);
+    // A cloned group inherits the meta attribute, but can override it.
+    let is_marked_promotable = |parent| is_true(draft.state.resource(parent).meta.get("promotable"));
     colocation.dependent_role >= Some(Role::Unpromoted)
         && draft.decisions[dependent].is_decided
-        && draft.state.resource(dependent).parent.is_some()
+        && draft.state.resource(dependent).parent.is_some_and(is_marked_promotable)
         && draft.state.config.can_be_promoted(dependent)
 }
 
@@ -73,7 +76,7 @@ impl Link<'_, '_> {
         let resource = self.draft.state.resource(primary);
         match &resource.details {
             Details::Primitive => self.follow_primitive(primary),
-            // L4.1.
+            // A mandatory dependent needs the whole group, which runs only if its last member does (L4.1).
             Details::Group(group) if group.colocated => {
                 if let Some(member) = if self.is_required() { resource.children.last() } else { resource.children.first() } {
                     self.follow(*member);
@@ -90,7 +93,7 @@ impl Link<'_, '_> {
         }
     }
 
-    /// L3.2.
+    /// Changes the dependent's claim to promotion, or its scores if both sides have the named roles (L3.2).
     fn follow_primitive(&mut self, primary: ResourceIdx) {
         if affects_promotion(self.draft, &self.colocation, self.dependent) {
             self.for_promotion += self.promotion_amount(primary);
@@ -102,7 +105,7 @@ impl Link<'_, '_> {
         }
     }
 
-    /// L3.3.
+    /// Draws the dependent to the primary's node, or repels it. Only a mandatory colocation may stop it (L3.3).
     fn change_scores(&mut self, primary: ResourceIdx) {
         let (amount, node) = (self.colocation.score, self.draft.decisions[primary].node);
         let (if_matching, otherwise) = match node {
@@ -121,7 +124,7 @@ impl Link<'_, '_> {
         }
     }
 
-    /// L3.4.
+    /// What the placement of a primitive adds to the dependent's claim to promotion (L3.4).
     fn promotion_amount(&self, primary: ResourceIdx) -> Score {
         let (own, theirs) = (self.draft.decisions[self.dependent].node, self.draft.decisions[primary].node);
         if own.is_none() || theirs.is_some() && !has_role(self.draft, primary, self.colocation.primary_role) {
@@ -130,7 +133,7 @@ impl Link<'_, '_> {
         self.amount_if(self.side(self.dependent).class(own) == self.side(primary).class(theirs))
     }
 
-    /// The table of L3.4.
+    /// A wish to be unpromoted beside the primary counts against promotion there (L3.4).
     fn amount_if(&self, nodes_match: bool) -> Score {
         match (nodes_match, self.colocation.dependent_role == Some(Role::Promoted)) {
             (true, true) => self.colocation.score,
@@ -164,7 +167,7 @@ impl Link<'_, '_> {
         }
     }
 
-    /// L4.7.
+    /// Follows a bundle's containers, because the dependent runs on their hosts and not inside them (L4.7).
     fn follow_bundle(&mut self, bundle: &Bundle) {
         let mut containers: Vec<_> = bundle.replicas.iter().map(|replica| replica.container).collect();
         if instances_per_node(self.draft.state.resource(self.colocation.dependent)).is_some() {
@@ -176,7 +179,7 @@ impl Link<'_, '_> {
         self.follow_all(&containers);
     }
 
-    /// L4.2.
+    /// Follows only the given instances, which have the role that the colocation names (L4.2).
     fn run_with_role(&mut self, instances: &[ResourceIdx]) {
         let (decisions, reason) = (&self.draft.decisions, ScoreReason::Primary(self.index));
         let placed: Vec<_> = instances
@@ -205,7 +208,7 @@ impl Link<'_, '_> {
         }
     }
 
-    /// L4.3.
+    /// Makes the dependent's promotion depend on whether one of these instances is beside it (L4.3).
     fn promote_with(&mut self, instances: &[ResourceIdx]) {
         let own = self.nodes_to_try();
         let has_partner = self.usable(instances).any(|(node, instance)| {
@@ -215,7 +218,7 @@ impl Link<'_, '_> {
         self.for_promotion += self.amount_if(has_partner);
     }
 
-    /// L4.4 and L4.6.
+    /// Pairs an interleaved instance with one of the primary's, and stops it if a required partner is missing (L4.4 and L4.6).
     fn follow_partner(&mut self, instances: &[ResourceIdx], are_containers: bool) {
         let state = self.draft.state;
         let partners: FastMap<NodeIdx, ResourceIdx> = self.usable(instances).rev().collect();
@@ -237,7 +240,7 @@ impl Link<'_, '_> {
         }
     }
 
-    /// L4.5.
+    /// Lets the dependent run beside any of the instances (L4.5).
     fn follow_all(&mut self, instances: &[ResourceIdx]) {
         if self.is_required() {
             let nodes = NodeMask::from_pairs(self.usable(instances).map(|(node, _)| (node, true)));
@@ -255,7 +258,7 @@ impl Link<'_, '_> {
         unblocked.filter_map(|instance| Some((decisions.sole_node(*instance)?, *instance)))
     }
 
-    /// L4.6.
+    /// Where to look for a partner: on the dependent's node, or else on all its nodes, best first (L4.6).
     fn nodes_to_try(&self) -> Vec<NodeIdx> {
         match self.draft.decisions[self.dependent].node {
             Some(node) => vec![node],

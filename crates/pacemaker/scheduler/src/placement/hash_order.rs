@@ -20,14 +20,14 @@ pub(super) fn hash_order<'a, T: Copy>(items: impl IntoIterator<Item = (&'a str, 
     slots.entries.into_iter().flatten().map(|(_, item)| item).chain(items.map(|(_, item)| item)).collect()
 }
 
-/// T3.1.
+/// The hash that Pacemaker uses for strings, without the reserved values 0 and 1 (T3.1).
 fn hash(key: &str) -> u32 {
     key.bytes()
         .fold(0_u32, |hash, byte| hash.wrapping_mul(31).wrapping_add_signed((byte as i8).into()))
         .max(2)
 }
 
-/// T3.2.
+/// An open-addressing table, whose slots define the order (T3.2).
 struct Slots<T> {
     entries: Vec<Option<(u32, T)>>,
     prime: usize,

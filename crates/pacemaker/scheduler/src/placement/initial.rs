@@ -13,7 +13,7 @@ use crate::{ClusterState, NodeIdx, ResourceIdx};
 /// The initial score of a replica's instance on its bundle node (S2.3).
 const OWN_BUNDLE_NODE: Score = Score::new(500);
 
-/// S1.2.
+/// A table without entries, in which bundle nodes are never probed (S1.2).
 fn empty_table(state: &ClusterState) -> ScoreTable {
     let bundle_nodes = state.config.nodes.enumerate().filter(|(_, node)| node.replica.is_some());
     let mut table = ScoreTable::default();
@@ -32,7 +32,7 @@ fn configured_scores(state: &ClusterState, select: impl Fn(&Node) -> bool) -> Sc
     state.config.nodes.iter().map(|node| (select(node) && !is_orphan(node)).then(|| score(node))).collect()
 }
 
-/// S2.
+/// The tables that resources start with: all nodes in a symmetric cluster, and otherwise none (S2).
 pub(super) fn tables(state: &ClusterState) -> ScoreTables {
     let (config, empty) = (&state.config, empty_table(state));
     let mut common = empty.clone();
@@ -67,7 +67,7 @@ pub(super) fn tables(state: &ClusterState) -> ScoreTables {
     tables
 }
 
-/// The table of S2.3.
+/// Opens each bundle node to its own instance, and keeps the connections on cluster nodes (S2.3).
 fn add_bundle(tables: &mut ScoreTables, bundle: &Bundle, empty: &ScoreTable, remote_nodes: &NodeMask) {
     let Some(clone) = bundle.inner_clone else { return };
     for replica in &bundle.replicas {
@@ -86,7 +86,7 @@ fn add_bundle(tables: &mut ScoreTables, bundle: &Bundle, empty: &ScoreTable, rem
     }
 }
 
-/// The quirk of S2.3.
+/// Gives earlier resources the entries that Pacemaker prints for a bundle node that is listed in `nodes` (S2.3).
 fn add_listed_bundle_node(
     state: &ClusterState,
     tables: &mut ScoreTables,
@@ -108,7 +108,7 @@ fn add_listed_bundle_node(
     }
 }
 
-/// S1.4, step 2.
+/// Applies the bans and pins that follow from failures, orphans and unmanaged resources (S1.4, step 2).
 pub(super) fn apply_history(state: &ClusterState, tables: &mut ScoreTables) {
     let (config, empty) = (&state.config, empty_table(state));
     let is_open = |node| config.options.symmetric && state.node(node).replica.is_none();
@@ -135,7 +135,7 @@ pub(super) fn apply_history(state: &ClusterState, tables: &mut ScoreTables) {
     }
 }
 
-/// S4.1.
+/// Favours the node on which a primitive is active, because a move interrupts its service (S4.1).
 pub(super) fn add_stickiness(state: &ClusterState, decisions: &Decisions, tables: &mut ScoreTables) {
     for (index, resource) in state.config.resources.enumerate() {
         if let [node] = state.resource_state(index).active_on[..]

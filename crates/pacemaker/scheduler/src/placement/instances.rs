@@ -21,13 +21,12 @@ struct Claim {
     has_no_node: bool,
     node_is_unavailable: bool,
     parent_lacks_node: bool,
-    /// Tests 7 to 10, unless they are skipped.
+    /// Tests 7 to 9, unless they are skipped.
     rest: Option<TieBreak>,
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct TieBreak {
-    instances_on_node: u32,
     has_failed: bool,
     attachment: Reverse<Option<Score>>,
     instance: ResourceIdx,
@@ -45,7 +44,6 @@ fn claim(draft: &mut Draft<'_>, parent: ResourceIdx, instance: ResourceIdx) -> C
         node_is_unavailable: kept.is_some_and(|node| !draft.nodes.available().get(node)),
         parent_lacks_node: in_parent.is_none(),
         rest: in_parent.map(|node| TieBreak {
-            instances_on_node: draft.decisions[parent].counts.get(node),
             has_failed,
             attachment: Reverse(attachment(draft, instance, node)),
             instance,
@@ -53,7 +51,7 @@ fn claim(draft: &mut Draft<'_>, parent: ResourceIdx, instance: ResourceIdx) -> C
     }
 }
 
-/// I2.3.
+/// How much the colocated resources want an instance to stay on its current node (I2.3).
 fn attachment(draft: &mut Draft<'_>, instance: ResourceIdx, node: NodeIdx) -> Option<Score> {
     let mut scores = Scores::single(node, Some(draft.state.node_state(node).base_score));
     for first in [Direction::Outgoing, Direction::Incoming] {
@@ -63,7 +61,7 @@ fn attachment(draft: &mut Draft<'_>, instance: ResourceIdx, node: NodeIdx) -> Op
             if first == Direction::Outgoing
                 || has_influence(draft.state, &draft.decisions, &draft.colocations[index], instance)
             {
-                scores = blend(draft, instance, scores, index, mode);
+                scores = blend(draft, instance, scores, index, mode).scores;
             }
         }
     }
@@ -111,7 +109,9 @@ enum Awaited {
 pub(super) struct Distribution {
     parent: ResourceIdx,
     node_limit: u32,
-    /// I3.2.
+    /// The places that are taken or reserved on each node.
+    counts: NodeMap<u32>,
+    /// The most instances that may stay on one node in the first round, so that a clone spreads out (I3.2).
     share: u32,
     /// The places that remain under the total limit.
     remaining: usize,
@@ -130,7 +130,7 @@ impl Job for Distribution {
             }
             Some(Awaited::Final(instance)) => {
                 if let Some(node) = node_of(draft, instance) {
-                    self.count(draft, node, 1);
+                    self.count(node, 1);
                     self.remaining -= 1;
                 }
             }
@@ -147,7 +147,7 @@ impl Job for Distribution {
                 return Some(self.attempt(draft, Trial { instance, current, tables, reserved: Vec::new() }));
             }
         }
-        // I3.5.
+        // The remaining instances take the best open nodes, up to the total limit (I3.5).
         while let Some(instance) = self.second_round.find(|instance| draft.decisions[*instance].is_waiting())
         {
             if self.remaining > 0 {
@@ -163,13 +163,12 @@ impl Job for Distribution {
 
 impl Distribution {
     pub fn new(
-        draft: &mut Draft<'_>,
+        draft: &Draft<'_>,
         parent: ResourceIdx,
         order: Vec<ResourceIdx>,
         total_limit: u32,
         node_limit: u32,
     ) -> Distribution {
-        draft.decisions[parent].counts = NodeMap::default();
         let runs = draft.tables[parent].scores().zip(draft.nodes.available());
         let available = runs
             .filter(|(_, score, available)| score.is_some() && *available)
@@ -178,6 +177,7 @@ impl Distribution {
         Distribution {
             parent,
             node_limit,
+            counts: NodeMap::default(),
             share: total_limit.checked_div(available).unwrap_or(0).max(1),
             remaining: total_limit as usize,
             first_round: order.clone().into_iter(),
@@ -186,9 +186,8 @@ impl Distribution {
         }
     }
 
-    fn count(&self, draft: &mut Draft<'_>, node: NodeIdx, change: i32) {
-        let counts = &mut draft.decisions[self.parent].counts;
-        counts.set(node, counts.get(node).saturating_add_signed(change));
+    fn count(&mut self, node: NodeIdx, change: i32) {
+        self.counts.set(node, self.counts.get(node).saturating_add_signed(change));
     }
 
     /// The current node of an instance that takes part in the first round (I3.2).
@@ -199,7 +198,7 @@ impl Distribution {
                 && !draft.decisions[instance].failed
                 && draft.nodes.is_eligible(draft.tables[instance].scores(), node)
                 && draft.state.node_state(node).base_score >= Score::ZERO
-                && draft.decisions[self.parent].counts.get(node) < self.share
+                && self.counts.get(node) < self.share
         })
     }
 
@@ -214,7 +213,7 @@ impl Distribution {
     fn judge(&mut self, draft: &mut Draft<'_>, mut trial: Trial) -> Option<Trial> {
         let chosen = node_of(draft, trial.instance);
         if chosen == Some(trial.current) {
-            self.count(draft, trial.current, 1);
+            self.count(trial.current, 1);
             self.remaining -= 1;
         } else {
             draft.decisions[trial.instance].is_decided = false;
@@ -228,7 +227,7 @@ impl Distribution {
                 }
             }
             if let Some(node) = chosen {
-                self.count(draft, node, 1);
+                self.count(node, 1);
                 trial.reserved.push(node);
                 if trial.reserved.len() < self.remaining {
                     return Some(trial);
@@ -236,7 +235,7 @@ impl Distribution {
             }
         }
         for node in trial.reserved {
-            self.count(draft, node, -1);
+            self.count(node, -1);
         }
         None
     }
@@ -247,7 +246,7 @@ impl Distribution {
         let usable = draft.tables[self.parent]
             .scores()
             .combine(draft.nodes.available(), |score, available| (permits(score), available));
-        let facts = usable.combine(&draft.decisions[self.parent].counts, |usable, count| (usable, count));
+        let facts = usable.combine(&self.counts, |usable, count| (usable, count));
         let facts = facts.combine(draft.tables[instance].scores(), |facts, own| (facts, own.is_some()));
         for part in draft.state.config.subtree(instance) {
             draft.tables[part].revise(

@@ -46,7 +46,7 @@ pub(super) fn apply(state: &ClusterState, constraints: &Constraints, tables: &mu
     deferred
 }
 
-/// S5.2.
+/// Treats the health of the nodes as a location constraint on every resource (S5.2).
 pub(super) fn apply_health(state: &ClusterState, tables: &mut ScoreTables, deferred: &mut Deferred) {
     let options = &state.config.options;
     if options.health_strategy == HealthStrategy::None {
@@ -81,12 +81,12 @@ impl Source<'_> {
         }
     }
 
-    /// S3.6.
+    /// Whether the source applies to the role that the resource is already known to get (S3.6).
     fn fits(self, state: &ClusterState, resource: ResourceIdx) -> bool {
         self.role.is_none_or(|role| role == state.resource_state(resource).next_role)
     }
 
-    /// S3.5.
+    /// Adds the scores to a resource and its parts. A colocated group counts them once, in its first member (S3.5).
     fn add_to(self, state: &ClusterState, resource: ResourceIdx, tables: &mut ScoreTables) {
         if self.fits(state, resource) {
             let table = &mut tables[resource];

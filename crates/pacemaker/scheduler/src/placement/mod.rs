@@ -6,6 +6,7 @@
 
 mod agenda;
 mod blend;
+mod budget;
 mod collective;
 mod colocations;
 mod decision;
@@ -28,6 +29,7 @@ mod utilization;
 use std::borrow::Cow;
 
 use base::Score;
+use budget::Budgets;
 use colocations::{Colocations, Direction};
 use decision::Decisions;
 pub use decision::{Decision, Verdict};
@@ -39,6 +41,7 @@ pub use table::{ScoreReason, ScoreStep, ScoreTable, ScoreTables};
 pub use utilization::Amounts;
 
 use crate::constraints::{Colocation, ColocationIdx, Constraints};
+use crate::ids::IndexVec;
 use crate::observed::ShutdownLock;
 use crate::{ClusterState, Messages, NodeIdx, Recheck, ResourceIdx, Role};
 
@@ -50,6 +53,7 @@ pub struct Placement {
     decisions: Decisions,
     nodes: Nodes,
     colocations: Colocations,
+    budgets: Budgets,
     /// The nodes that are to be fenced because a ticket was revoked (S6.2).
     pub ticket_fencing: Vec<NodeIdx>,
     /// The history entries to delete because their locked resource is active again (S7.1).
@@ -69,17 +73,20 @@ struct Draft<'a> {
     colocations: Colocations,
     locations: locations::Deferred,
     matcher: matching::Matcher,
-    blender: blend::Blender,
+    budgets: Budgets,
+    /// The resources that a blend skips, which ends loops. All false between blends, except during the sorting of I5.4.
+    on_chain: IndexVec<ResourceIdx, bool>,
     sums: sums::Sums,
     messages: Messages,
 }
 
 pub fn place(state: &ClusterState, constraints: &Constraints) -> Placement {
-    let (mut decisions, mut nodes, mut recheck) =
-        (Decisions::new(state), Nodes::new(state), constraints.recheck);
+    let mut decisions = Decisions::new(state);
+    let mut nodes = Nodes::new(state);
+    let mut recheck = constraints.recheck;
     let mut messages = Messages::default();
 
-    // The order of S1.4.
+    // The order of these sources matters once a sum is infinite or an entry is created (S1.4).
     let mut tables = scores_from_history(state);
     let ticket_fencing = restrictions::apply_tickets(state, constraints, &mut tables, &mut decisions);
     for &node in &ticket_fencing {
@@ -102,14 +109,23 @@ pub fn place(state: &ClusterState, constraints: &Constraints) -> Placement {
         decisions,
         nodes,
         matcher: matching::Matcher::new(state, &colocations),
+        budgets: Budgets::new(state, &colocations),
         colocations,
         locations,
-        blender: blend::Blender::new(state),
+        on_chain: IndexVec::filled(false, state.config.resources.len()),
         sums: sums::Sums::default(),
         messages,
     };
     let resource_order = agenda::decide_all(&mut draft);
-    let Draft { tables, mut decisions, nodes, colocations, messages, .. } = draft;
+    let Draft { tables, mut decisions, nodes, colocations, budgets, mut messages, .. } = draft;
+    for leader in budgets.exhausted() {
+        messages.warning(format!(
+            "Too many interdependent colocations around {}: optional ones count only between the resources \
+             that they name. Check the colocation constraints for loops and large sets",
+            state.resource(leader).id
+        ));
+    }
+
     decisions.finish(state);
     Placement {
         resource_order,
@@ -117,6 +133,7 @@ pub fn place(state: &ClusterState, constraints: &Constraints) -> Placement {
         decisions,
         nodes,
         colocations,
+        budgets,
         ticket_fencing,
         released_locks,
         messages,
@@ -240,7 +257,7 @@ impl Placement {
         runs.flat_map(|(run, _)| crate::node_map::nodes_in(run))
     }
 
-    /// S8.1.
+    /// Whether the resource is probed only on its [`Placement::exclusive_nodes`] (S8.1).
     pub fn has_exclusive_discovery(&self, resource: ResourceIdx) -> bool {
         self.tables[resource].has_exclusive_discovery
     }
@@ -269,6 +286,16 @@ impl Placement {
         list.into_owned().into_iter().map(|colocation| self.colocation(colocation))
     }
 
+    /// Whether the resource belongs to a set with too many chains of colocations to follow them all (L5.7).
+    pub fn has_reached_colocation_limit(&self, resource: ResourceIdx) -> bool {
+        self.budgets.is_exhausted(resource)
+    }
+
+    /// One top-level resource of each such set.
+    pub fn sets_at_colocation_limit(&self) -> impl Iterator<Item = ResourceIdx> {
+        self.budgets.exhausted()
+    }
+
     pub fn node_state(&self, node: NodeIdx) -> NodeStatus {
         self.nodes.status(node)
     }
@@ -283,7 +310,7 @@ impl Placement {
 }
 
 impl Draft<'_> {
-    /// H6.4.
+    /// The active node that counts as the resource's own, by the node states that placement has revised (H6.4).
     fn current_node(&self, resource: ResourceIdx) -> Option<NodeIdx> {
         self.state.current_node_if(resource, |node| {
             self.nodes.status(node).online && !self.nodes.status(node).unclean

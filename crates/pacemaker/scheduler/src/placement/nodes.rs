@@ -82,6 +82,13 @@ impl Nodes {
         scores.zip(&self.available).any(|(_, score, available)| available && permits(score))
     }
 
+    /// Whether more than one node is eligible.
+    pub fn has_choice(&self, scores: &Scores) -> bool {
+        let eligible =
+            scores.zip(&self.available).filter(|(_, score, available)| *available && permits(*score));
+        eligible.flat_map(|(run, _, _)| run).nth(1).is_some()
+    }
+
     pub fn capacity(&self, node: NodeIdx) -> &Amounts {
         &self.capacities[node]
     }

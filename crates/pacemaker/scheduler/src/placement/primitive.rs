@@ -72,7 +72,7 @@ impl Job for PrimitiveJob {
     }
 }
 
-/// P3.3.
+/// Bans a primitive that must stop, holds its role under a quorum freeze, and records the final scores (P3.3).
 fn finish_scores(draft: &mut Draft<'_>, primitive: ResourceIdx) {
     let (options, decision) = (&draft.state.config.options, &mut draft.decisions[primitive]);
     if decision.next_role == Role::Stopped {
@@ -89,7 +89,7 @@ fn finish_scores(draft: &mut Draft<'_>, primitive: ResourceIdx) {
     }
 }
 
-/// P3.4 and P3.6.
+/// Gives a primitive its node or none, and records what has determined that (P3.4 and P3.6).
 fn decide(draft: &mut Draft<'_>, need: Need) {
     let (state, primitive) = (draft.state, need.resource);
     let decision = &mut draft.decisions[primitive];
@@ -116,13 +116,13 @@ fn decide(draft: &mut Draft<'_>, need: Need) {
             (draft.decisions[primitive].verdict, draft.decisions[primitive].placement_score) =
                 (verdict, score);
         }
-        // I3.4.
+        // The instance gets another chance in the second round (I3.4).
         None if need.on_trial && verdict != Verdict::Unmanaged => {}
         None => draft.decisions.stop(state, &mut draft.nodes, primitive, verdict),
     }
 }
 
-/// P3.5.
+/// The best node and its score. Ties favour the preferred node and then the current one, which avoids moves (P3.5).
 fn choose(draft: &Draft<'_>, primitive: ResourceIdx, preferred: Option<NodeIdx>) -> Option<(NodeIdx, Score)> {
     let (state, nodes, scores) = (draft.state, &draft.nodes, draft.tables[primitive].scores());
     let current = draft.current_node(primitive);
@@ -138,7 +138,7 @@ fn choose(draft: &Draft<'_>, primitive: ResourceIdx, preferred: Option<NodeIdx>)
         .then_some((node, score))
 }
 
-/// P3.7.
+/// Makes a remote or guest node usable for later decisions only if its connection is going to run (P3.7).
 fn update_remote_node(draft: &mut Draft<'_>, connection: ResourceIdx, node: NodeIdx) {
     let (decision, before) = (&draft.decisions[connection], draft.nodes.status(node));
     let after = if decision.node.is_some() && decision.next_role != Role::Stopped {

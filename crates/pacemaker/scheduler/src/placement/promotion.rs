@@ -20,7 +20,7 @@ pub struct Promotion {
     pub node: Option<NodeIdx>,
     /// The steps that lead to its bid (I5.2). A bid of 0 or more enters the clone's table, which has the further steps.
     pub bid: Vec<ScoreStep>,
-    /// I5.4.
+    /// The score by which instances are ranked for promotion (I5.4).
     pub score: Score,
     /// `None` if it is promoted.
     pub refusal: Option<Refusal>,
@@ -113,7 +113,7 @@ impl<'a> AgentScores<'a> {
     }
 }
 
-/// I4.3.
+/// Draws instances to the nodes that the agent rates best, so that one is there to be promoted (I4.3).
 pub(super) fn add_agent_scores(draft: &mut Draft<'_>, clone: ResourceIdx) {
     let mut agent = AgentScores::new(draft.state, clone);
     for &instance in &draft.state.resource(clone).children {
@@ -130,7 +130,7 @@ pub(super) fn add_agent_scores(draft: &mut Draft<'_>, clone: ResourceIdx) {
     }
 }
 
-/// I5.
+/// Promotes the best eligible instances within the clone's limits, and records why each other one is not (I5).
 pub(super) fn choose_roles(draft: &mut Draft<'_>, clone: ResourceIdx, settings: CloneSettings) {
     let (state, instances) = (draft.state, draft.decisions[clone].children.clone());
     let mut agent = AgentScores::new(state, clone);
@@ -138,7 +138,7 @@ pub(super) fn choose_roles(draft: &mut Draft<'_>, clone: ResourceIdx, settings: 
         instances.iter().map(|&instance| (instance, bid(draft, &mut agent, instance))).collect();
     add_bids(draft, clone, &bids);
     for (instance, mut promotion) in bids {
-        // I5.4.
+        // A negative bid stands, so that no dependent can get an outdated replica promoted (I5.4).
         let decision = &mut draft.decisions[instance];
         promotion.score = match promotion.node.zip(promotion.current_bid()) {
             _ if !decision.managed && decision.next_role == Role::Promoted => Score::INFINITY,
@@ -149,11 +149,11 @@ pub(super) fn choose_roles(draft: &mut Draft<'_>, clone: ResourceIdx, settings: 
         };
         decision.promotion = Some(Box::new(promotion));
     }
-    draft.blender.on_chain[clone] = true;
+    draft.on_chain[clone] = true;
     let order = instances::sorted(draft, clone, &instances, |draft, instance| {
         Reverse((score_of(draft, instance), draft.decisions.highest_role(instance)))
     });
-    draft.blender.on_chain[clone] = false;
+    draft.on_chain[clone] = false;
     let mut promoted_on = Vec::new();
     for &instance in &order {
         let result = check(draft, clone, settings, instance, &promoted_on);
@@ -161,7 +161,7 @@ pub(super) fn choose_roles(draft: &mut Draft<'_>, clone: ResourceIdx, settings: 
         if let Some(promotion) = &mut draft.decisions[instance].promotion {
             promotion.refusal = result.err();
         }
-        // I5.6.
+        // The members of a cloned group get their roles together (I5.6).
         for part in state.config.subtree(instance) {
             draft.decisions[part].next_role = match (result, draft.decisions[part].next_role) {
                 (Ok(_), Role::Unknown) => Role::Promoted,
@@ -178,7 +178,7 @@ fn score_of(draft: &Draft<'_>, instance: ResourceIdx) -> Option<Score> {
     draft.decisions[instance].promotion.as_ref().map(|promotion| promotion.score)
 }
 
-/// I5.1 and I5.2.
+/// An instance's own claim to promotion: its agent score and the constraints on its promoted role (I5.1 and I5.2).
 fn bid(draft: &mut Draft<'_>, agent: &mut AgentScores<'_>, instance: ResourceIdx) -> Promotion {
     if draft.decisions.highest_role(instance) == Role::Started {
         for part in draft.state.config.subtree(instance) {
@@ -245,7 +245,7 @@ fn apply_colocation(draft: &mut Draft<'_>, target: ResourceIdx, index: Colocatio
     amount
 }
 
-/// I5.3.
+/// Turns the clone's table into promotion scores, with the bids, the dependents of the role, and tickets (I5.3).
 fn add_bids(draft: &mut Draft<'_>, clone: ResourceIdx, bids: &[(ResourceIdx, Promotion)]) {
     draft.decisions[clone].has_bids = true;
     for (instance, promotion) in bids {
@@ -271,7 +271,7 @@ fn add_bids(draft: &mut Draft<'_>, clone: ResourceIdx, bids: &[(ResourceIdx, Pro
     }
 }
 
-/// I5.5. Returns the node on which the instance may be promoted.
+/// The node on which the instance may be promoted, given the promotions so far (I5.5).
 fn check(
     draft: &Draft<'_>,
     clone: ResourceIdx,

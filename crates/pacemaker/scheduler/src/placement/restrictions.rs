@@ -12,7 +12,8 @@ use crate::node_map::NodeMask;
 use crate::observed::ShutdownLock;
 use crate::{ClusterState, Messages, NodeIdx, Recheck, ResourceIdx, Role};
 
-/// S6.2. Returns the nodes that are to be fenced.
+/// Bans or blocks the resources that lack a ticket, which another site may hold (S6.2).
+/// Returns the nodes that are to be fenced.
 pub(super) fn apply_tickets(
     state: &ClusterState,
     constraints: &Constraints,
@@ -60,7 +61,7 @@ pub(super) fn expect_fencing(
     }
 }
 
-/// S7. Returns the locks that are released.
+/// Keeps the resources of a node that was shut down from failing over (S7). Returns the locks that are released.
 pub(super) fn apply_locks(
     state: &ClusterState,
     nodes: &Nodes,
@@ -109,7 +110,7 @@ pub(super) fn apply_locks(
     released
 }
 
-/// F3.2.
+/// Bans each resource from the nodes on which it has reached its migration threshold (F3.2).
 pub(super) fn apply_thresholds(state: &ClusterState, messages: &mut Messages, tables: &mut ScoreTables) {
     let mut previous = None;
     for reached in state.observed.reached_thresholds.iter().filter(|reached| !reached.is_cleared) {
@@ -129,7 +130,7 @@ pub(super) fn apply_thresholds(state: &ClusterState, messages: &mut Messages, ta
     }
 }
 
-/// S8.2.
+/// Keeps resources off the nodes where they are not probed, because they could run there unnoticed (S8.2).
 pub(super) fn apply_exclusive_discovery(state: &ClusterState, tables: &mut ScoreTables) {
     for resource in state.config.resources.indices() {
         if tables[state.config.top(resource)].has_exclusive_discovery
@@ -141,7 +142,7 @@ pub(super) fn apply_exclusive_discovery(state: &ClusterState, tables: &mut Score
     }
 }
 
-/// S9.1 and S9.2.
+/// Keeps connections and fence devices on cluster nodes, and the resources of a guest inside it (S9.1 and S9.2).
 pub(super) fn apply_remote_rules(state: &ClusterState, decisions: &Decisions, tables: &mut ScoreTables) {
     let connected = NodeMask::from_pairs(
         state.config.resources.iter().filter_map(|resource| Some((resource.remote_node?, true))),

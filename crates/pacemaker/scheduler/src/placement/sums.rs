@@ -7,7 +7,7 @@
 use base::Score;
 use cib_model::fast_hash::FastMap;
 
-use super::blend::{followers, preferences, representative};
+use super::blend::{Blended, bans_of, followers, preferences, representative};
 use super::colocations::Direction;
 use super::matching::may_use_host;
 use super::{Draft, permits};
@@ -19,7 +19,7 @@ use crate::node_map::Scores;
 #[derive(Default)]
 pub(super) struct Sums {
     /// The preferences of a colocation's dependent and all its followers; `None` if they must be added one by one.
-    totals: FastMap<ColocationIdx, Option<Scores>>,
+    totals: FastMap<ColocationIdx, Option<Blended>>,
     /// The totals that include a resource's table directly.
     readers: FastMap<ResourceIdx, Vec<ColocationIdx>>,
     /// The totals that include another total.
@@ -42,7 +42,7 @@ pub(super) fn add(
     owner: ResourceIdx,
     scores: &Scores,
     colocation: ColocationIdx,
-) -> Option<Scores> {
+) -> Option<Blended> {
     let dependent = representative(draft.state, draft.colocations[colocation].dependent);
     if draft.colocations_of(dependent, Direction::Incoming).is_empty() {
         return None;
@@ -51,14 +51,15 @@ pub(super) fn add(
         draft.sums.invalidate(resource);
     }
     compute(draft, owner, colocation);
-    let total = draft.sums.totals.get(&colocation)?.as_ref()?;
+    let Blended { scores: total, banned } = draft.sums.totals.get(&colocation)?.as_ref()?;
     // A node that is eligible before and after is eligible at every step, so L5.5 drops nothing.
     let keeps_a_node = draft.nodes.any_eligible(&scores.combine(total, Option::min));
     // A total that has reached `INFINITY` might not have done so from a negative start.
     let is_exact = !scores
         .zip(total)
         .any(|(_, score, total)| is_finite_negative(score) && total == Some(Score::INFINITY));
-    (keeps_a_node && is_exact).then(|| scores.combine(total, plus))
+    (keeps_a_node && is_exact)
+        .then(|| Blended { scores: scores.combine(total, plus), banned: banned.clone() })
 }
 
 fn plus(score: Option<Score>, preference: Option<Score>) -> Option<Score> {
@@ -77,10 +78,15 @@ fn compute(draft: &mut Draft<'_>, owner: ResourceIdx, first: ColocationIdx) {
         let resource = representative(draft.state, colocation.dependent);
         if let Some(followers) = finished {
             let own = Some(preferences(draft, owner, colocation, resource));
-            let mut total = own.filter(|own| !own.runs().any(|(_, score)| is_finite_negative(score)));
+            let mut total = own
+                .filter(|own| !own.runs().any(|(_, score)| is_finite_negative(score)))
+                .map(|scores| Blended { banned: bans_of(draft, resource, &scores), scores });
             for follower in followers {
-                total = total
-                    .and_then(|total| Some(total.combine(draft.sums.totals.get(&follower)?.as_ref()?, plus)));
+                let rest = draft.sums.totals.get(&follower).and_then(Option::as_ref);
+                total = total.zip(rest).map(|(total, rest)| Blended {
+                    scores: total.scores.combine(&rest.scores, plus),
+                    banned: total.banned.combine(&rest.banned, Option::or),
+                });
                 if total.is_some() {
                     draft.sums.users.entry(follower).or_default().push(index);
                 }

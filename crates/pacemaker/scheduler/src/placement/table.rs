@@ -18,32 +18,36 @@ pub enum ScoreReason {
     /// A bundle node runs the instance of its replica and nothing else (S2.3, I6.2, I6.3).
     BundleNode,
     History(HistoryReason),
-    /// S6.2.
+    /// A ticket that the resource needs is not granted, or is in standby (S6.2).
     Ticket(TicketConstraintIdx),
-    /// S6.3.
+    /// The same for a ticket that only the promoted role needs (S6.3).
     PromotionTicket(TicketConstraintIdx),
-    /// S7.3.
+    /// The resource is locked to another node, which was shut down (S7.3).
     ShutdownLock,
     Location(LocationIdx),
-    /// S5.2.
+    /// The node's health attributes (S5.2).
     Health,
-    /// S4.1.
+    /// The resource is active on the node (S4.1).
     Stickiness,
     /// This primitive has reached its migration threshold (F3.2).
     Threshold(ResourceIdx),
-    /// S8.2.
+    /// Constraints with `resource-discovery=exclusive` name only other nodes (S8.2).
     ExclusiveDiscovery,
-    /// S9.1.
+    /// Connections, their launchers and fence devices cannot run on remote or guest nodes (S9.1).
     NeedsClusterNode,
     /// It runs inside the node of this connection (S9.2).
     InsideNode(ResourceIdx),
     /// The placement of the colocation's primary (L3, L4).
     Primary(ColocationIdx),
     /// The preferences of the colocation's dependent and of its followers (L5).
-    Dependent(ColocationIdx),
+    Dependent {
+        colocation: ColocationIdx,
+        /// The resource among those whose ban from the node is inherited.
+        banned: Option<ResourceIdx>,
+    },
     /// The next role rules out running (P3.3) or promotion (I5.1).
     NextRole,
-    /// P5.4.
+    /// The node has too little capacity left (P5.4).
     Capacity,
     /// Instances may not use a node that is not available (I3.1).
     NodeUnavailable,
@@ -51,7 +55,7 @@ pub enum ScoreReason {
     ParentExcluded(ResourceIdx),
     /// The node has, or is reserved for, as many instances as it may have (I3.1).
     NodeLimit,
-    /// I3.5.
+    /// The clone or bundle already has as many instances as it may have (I3.5).
     TotalLimit,
     /// The agent's promotion score (I4).
     AgentScore,
@@ -187,7 +191,7 @@ impl ScoreTables {
         ScoreTables { tables: IndexVec::filled(table, count), modified: Vec::new() }
     }
 
-    /// S1.3.
+    /// Adds a score on one node to a resource and all its descendants (S1.3).
     pub(super) fn give(
         &mut self,
         state: &ClusterState,

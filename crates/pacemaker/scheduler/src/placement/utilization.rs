@@ -26,7 +26,7 @@ struct Amount {
     text: Option<Str>,
 }
 
-/// P5.1.
+/// Reads a utilization value. As in Pacemaker, one that is not a number is the lowest possible (P5.1).
 fn amount(text: &str) -> i32 {
     parse_int(text).map_or(i32::MIN, |value| value.clamp(i32::MIN.into(), i32::MAX.into()) as i32)
 }
@@ -127,7 +127,7 @@ fn moves_as_one(resource: &Resource) -> bool {
     resource.as_group().is_some_and(|group| group.colocated || resource.parent.is_some())
 }
 
-/// P5.2.
+/// The resources that must share the primitive's node, and so need room there too (P5.2).
 fn companions(draft: &Draft<'_>, primitive: ResourceIdx) -> BTreeSet<ResourceIdx> {
     let is_clone = |resource| draft.state.resource(resource).as_clone().is_some();
     let (mut found, mut waiting) = (BTreeSet::new(), vec![primitive]);
@@ -160,7 +160,7 @@ fn companions(draft: &Draft<'_>, primitive: ResourceIdx) -> BTreeSet<ResourceIdx
     found
 }
 
-/// P5.3.
+/// The capacity that the undecided companions will need on one node (P5.3).
 fn joint_demand(draft: &Draft<'_>, companions: &BTreeSet<ResourceIdx>) -> Amounts {
     let config = &draft.state.config;
     let is_undecided = |resource: &ResourceIdx| !draft.decisions[*resource].is_decided;

@@ -9,6 +9,7 @@ mod config;
 mod constraints;
 mod dice;
 mod evolve;
+mod loops;
 mod minimise;
 mod mixtures;
 mod mutate;
@@ -24,6 +25,7 @@ pub use compare::{REFUSED, Reference, Verdict, compare, has_conflicting_options,
 pub use config::cib;
 pub use dice::Dice;
 pub use evolve::Events;
+pub use loops::has_bundle_in_loop;
 pub use minimise::minimise;
 pub use mutate::{Pool, inputs};
 

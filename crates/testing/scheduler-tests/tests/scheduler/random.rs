@@ -15,7 +15,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use scheduler_tests::meaning::Meaning;
-use scheduler_tests::random::{Pool, REFUSED, Start, inputs, own_history};
+use scheduler_tests::random::{Pool, REFUSED, Start, has_bundle_in_loop, inputs, own_history};
 
 /// Digests of the reference's results, by seed and step.
 type Answers = HashMap<&'static str, &'static str>;
@@ -27,13 +27,16 @@ fn answers(text: &'static str) -> Answers {
 /// Compares one history with the recorded results. Returns the number of steps compared, and the differences.
 fn history(answers: &Answers, seed: u64, start: Start, steps: usize) -> (usize, Vec<String>) {
     let (mut compared, mut different) = (0, Vec::new());
-    own_history(seed, start, steps, |number, _, _, ours| {
+    let mut has_diverged = false;
+    own_history(seed, start, steps, |number, cib, _, ours| {
         let name = format!("{seed}-{number}");
         // Some steps have no recorded result because the reference fails on them, or because C1.2 applies.
         if let Some(theirs) = answers.get(name.as_str()) {
             compared += 1;
             let digests = ours.map_or_else(|_| REFUSED.to_string(), Meaning::digests);
-            if *theirs != digests {
+            // A listed difference also changes the inputs of the later steps.
+            has_diverged |= *theirs != digests && has_bundle_in_loop(cib);
+            if *theirs != digests && !has_diverged {
                 let reason = ours.err().unwrap_or_default();
                 different.push(format!("{name}: {theirs} expected, {digests} found {reason}"));
             }

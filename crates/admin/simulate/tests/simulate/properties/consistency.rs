@@ -62,6 +62,7 @@ fn named(kind: &ReasonKind) -> Vec<&str> {
         ReasonKind::Colocation(colocation) => vec![&colocation.dependent, &colocation.primary],
         ReasonKind::ParentExcluded { resource }
         | ReasonKind::Dependent { resource, .. }
+        | ReasonKind::InheritedBan { resource, .. }
         | ReasonKind::OrderedAfter { resource }
         | ReasonKind::OrderedAfterDisabled { resource }
         | ReasonKind::OrderedAfterPromotion { resource }
@@ -74,7 +75,7 @@ fn named(kind: &ReasonKind) -> Vec<&str> {
 fn is_safe(state: &ClusterState, kind: &ReasonKind, remedy: &Remedy) -> bool {
     match remedy {
         Remedy::ClearResource(_) => {
-            matches!(kind, ReasonKind::LeftOver { constraint } if is_left_over(constraint))
+            matches!(kind.root(), ReasonKind::LeftOver { constraint } if is_left_over(constraint))
         }
         Remedy::FenceNode(_) => {
             state.config.options.has_quorum && !matches!(kind, ReasonKind::PreferredNode(_))
@@ -122,6 +123,13 @@ fn check(cases: &Cases) -> Findings {
                     place.steps.iter().try_fold(None, |score, step| (step.from == score).then_some(step.to));
                 check(sum == Some(place.score), place);
             }
+            if let Some(candidacy) = &answer.promotion {
+                let sum = candidacy
+                    .steps
+                    .iter()
+                    .try_fold(None, |score, step| (step.from == score).then_some(step.to));
+                check(sum == Some(Some(candidacy.score)), candidacy);
+            }
             let is_unclean =
                 state.resource_state(index).active_on.iter().any(|node| state.node_state(*node).unclean);
             check(!is_unclean || matches!(answer.progress, Some(Progress::Unknown { .. })), &answer.progress);
@@ -134,10 +142,13 @@ fn check(cases: &Cases) -> Findings {
             let obstacle = answer.wanted_on.is_none().then(|| obstacle_now(&schedule, id)).flatten();
             check(answer.wanted_on.is_some() || obstacle.is_some() || answer.nodes.is_empty(), &"no reason");
             let root = obstacle.as_ref().and_then(|reason| roots.of(reason));
-            let of_nodes = answer
-                .nodes
-                .iter()
-                .flat_map(|place| place.steps.iter().map(|step| &step.reason).chain(&place.unusable));
+            let of_nodes = answer.nodes.iter().flat_map(|place| {
+                place
+                    .steps
+                    .iter()
+                    .flat_map(|step| step.origin.iter().chain([&step.reason]))
+                    .chain(&place.unusable)
+            });
             for reason in
                 of_nodes.chain(&answer.reasons).chain(&obstacle).chain(root.as_ref().map(|root| &root.reason))
             {

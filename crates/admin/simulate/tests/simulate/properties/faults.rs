@@ -60,7 +60,9 @@ impl Fault {
 
     fn is_named_by(self, reason: &Reason, primitive: &str) -> bool {
         match self {
-            Fault::Disabled => reason.remedy == Some(Remedy::EnableResource(primitive.into())),
+            Fault::Disabled => {
+                matches!(&reason.remedy, Some(Remedy::EnableResource(resource) | Remedy::SetMeta { resource, name: "target-role", .. }) if resource == primitive)
+            }
             Fault::FailedEverywhere => reason.remedy == Some(Remedy::CleanUpResource(primitive.into())),
             Fault::NoTicket => matches!(reason.kind, ReasonKind::TicketNotGranted | ReasonKind::TicketLost),
             Fault::NoConnectivity | Fault::PromotionBanned => reason.cause == "fault-rule",

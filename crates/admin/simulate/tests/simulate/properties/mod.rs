@@ -1,5 +1,6 @@
 //! Explanations are checked against the scheduler, on generated clusters and on the inputs of Pacemaker's suite.
 
+mod actions;
 mod consistency;
 mod faults;
 mod repairs;

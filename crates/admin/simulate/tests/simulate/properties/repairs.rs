@@ -52,10 +52,10 @@ fn rejoin(cib: &mut Document, name: &str) -> bool {
 /// Follows the advice, or else removes what the reason names. Returns false for a cause that the test cannot remove,
 /// such as a missing promotion score.
 fn repair(cib: &mut Document, reason: &Reason) -> bool {
-    match (&reason.remedy, &reason.kind) {
+    match (&reason.remedy, reason.kind.root()) {
         (Some(Remedy::EnableResource(id)), _) => set_meta(cib, id, "target-role", "Started"),
         (Some(Remedy::ManageResource(id)), _) => set_meta(cib, id, "is-managed", "true"),
-        (Some(Remedy::EndResourceMaintenance(id)), _) => set_meta(cib, id, "maintenance", "false"),
+        (Some(Remedy::SetMeta { resource, name, value }), _) => set_meta(cib, resource, name, value),
         (Some(Remedy::SetProperty { name, value: false }), _) => unset(cib, name),
         (Some(Remedy::CleanUpResource(id)), _) => remove(cib, |element| {
             let counted = || element.attr("name")?.strip_prefix("fail-count-")?.split('#').next();
@@ -68,7 +68,14 @@ fn repair(cib: &mut Document, reason: &Reason) -> bool {
         {
             return rejoin(cib, node);
         }
-        (Some(Remedy::EndStandby(node) | Remedy::EndMaintenance(node)), _) => remove(cib, |pair| {
+        (
+            Some(
+                Remedy::EndStandby(node)
+                | Remedy::EndMaintenance(node)
+                | Remedy::DeleteTransientAttribute { node, .. },
+            ),
+            _,
+        ) => remove(cib, |pair| {
             pair.attr("name") == Some(&reason.cause)
                 && std::iter::successors(Some(pair), |element| element.parent())
                     .any(|owner| owner.attr("uname") == Some(node))

@@ -1,0 +1,99 @@
+//! Traces a ban that a resource has through colocations to the resource and the reason with which it began.
+
+use base::Score;
+use scheduler::constraints::Colocation;
+use scheduler::placement::{ScoreReason, ScoreStep};
+use scheduler::{NodeIdx, ResourceIdx, Role, Schedule};
+use status::Remedy;
+
+use super::{Reason, ReasonKind, causes};
+
+/// The most primaries that are followed. This ends loops, and keeps the overview of a long chain linear.
+const PRIMARIES_MAX: usize = 64;
+
+/// The origin of the ban that a step passes on to a resource; `None` if the step is not an inherited ban.
+pub(super) fn origin(
+    schedule: &Schedule,
+    own: ResourceIdx,
+    node: NodeIdx,
+    step: ScoreStep,
+) -> Option<Reason> {
+    if step.to >= step.from || !schedule.placement.is_available(node) {
+        return None;
+    }
+    let mut source = source_of(schedule, node, step.reason)?;
+    for _ in 0..PRIMARIES_MAX {
+        match source.reason.and_then(|reason| source_of(schedule, node, reason)) {
+            Some(earlier) => source = earlier,
+            None => break,
+        }
+    }
+
+    let ban = match source.reason {
+        // The primary is not banned; it has merely chosen another node.
+        Some(ScoreReason::Primary(index)) if schedule.placement.colocation(index).score > Score::ZERO => {
+            return None;
+        }
+        Some(reason) => causes::of_score(schedule, source.resource, node, reason),
+        None if schedule.state.config.options.symmetric => return None,
+        None => Reason::new("symmetric-cluster", ReasonKind::NodeNotAllowed, Some(Remedy::ShowConstraints)),
+    };
+    if source.resource == own || ban.kind.is_routine() {
+        return None;
+    }
+    let resource = schedule.state.resource(source.resource).id.to_string();
+    Some(ban.wrapped(|ban| ReasonKind::InheritedBan { resource, ban }))
+}
+
+/// A banned resource. It has no reason if the node is absent from its table.
+struct Source {
+    resource: ResourceIdx,
+    reason: Option<ScoreReason>,
+}
+
+fn source_of(schedule: &Schedule, node: NodeIdx, reason: ScoreReason) -> Option<Source> {
+    match reason {
+        ScoreReason::Dependent { banned, .. } => banned_from(schedule, banned?, node),
+        ScoreReason::Primary(index) => banned_primary(schedule, schedule.placement.colocation(index), node),
+        _ => None,
+    }
+}
+
+/// The first step that bans a resource, or that a clone has softened to a low score.
+fn first_ban(mut steps: impl Iterator<Item = ScoreStep>) -> Option<ScoreReason> {
+    let ban = steps.find(|step| {
+        step.to == Some(Score::MINUS_INFINITY)
+            || matches!(step.reason, ScoreReason::Dependent { banned: Some(_), .. })
+    });
+    ban.map(|step| step.reason)
+}
+
+fn banned_from(schedule: &Schedule, resource: ResourceIdx, node: NodeIdx) -> Option<Source> {
+    let table = schedule.placement.deciding_scores(resource);
+    let reason = first_ban(table.steps(node));
+    (reason.is_some() || table.score(node).is_none()).then_some(Source { resource, reason })
+}
+
+fn banned_primary(schedule: &Schedule, colocation: &Colocation, node: NodeIdx) -> Option<Source> {
+    let Schedule { state, placement, .. } = schedule;
+    if colocation.score != Score::INFINITY {
+        return None;
+    }
+    let primary = colocation.primary;
+
+    if colocation.primary_role == Some(Role::Promoted) {
+        let promotions =
+            state.config.subtree(primary).filter_map(|part| placement.decision(part).promotion.as_deref());
+        let bids =
+            promotions.filter(|promotion| promotion.node == Some(node)).flat_map(|promotion| &promotion.bid);
+        if let Some(reason) = first_ban(bids.copied()) {
+            return Some(Source { resource: primary, reason: Some(reason) });
+        }
+    }
+
+    // The first member chooses the node for a whole group.
+    let mut lineage = state.config.lineage(primary).map(|part| state.resource(part));
+    let group = lineage.find(|part| part.as_group().is_some_and(|group| group.colocated));
+    let chooser = group.and_then(|group| group.children.first().copied());
+    banned_from(schedule, chooser.unwrap_or(primary), node)
+}
