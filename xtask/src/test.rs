@@ -76,6 +76,10 @@ fn without_labs(report: &mut Report, alone: Vec<Program>, tier: Tier, scope: Sco
         report.step("simulator", || {
             in_background(&[&sim, "--seeds", SIMULATIONS[usize::from(tier == Tier::Full)]])
         });
+        if tier == Tier::Full {
+            report.step("exhaustive search", || in_background(&[&sim, "search", "full"]));
+            report.step("long histories", || in_background(&[&sim, "histories", "0", "12"]));
+        }
     }
     report.tests("tests", || programs::run(alone, 1, scope));
     report.tests("examples", programs::run_examples);
