@@ -10,10 +10,13 @@
 //! A device may refuse a request, which is then retried. The nodes therefore alternate in time slots ("turns"): a request is
 //! sent only at the start of a turn, and the device has until its end. There is no arbiter, so a device that acts later than
 //! that can still lose the race.
+//!
+//! If each node has its own device, one may be slower by the length of a turn. Upstream then keeps the node with the faster
+//! device, and turns would make both commands coincide. So the second node waits once, for longer than any device takes.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
-use base::{NodeId, OcfExit, Task};
+use base::{NodeId, OcfExit};
 use cib_model::nvset::{self, SetKind};
 use cib_model::status::{self, Activity, NodeState, Record, ResourceHistory};
 use serde::{Deserialize, Serialize};
@@ -30,9 +33,8 @@ const TURN_MS: u64 = 5_000;
 const TURNS: u64 = 3;
 /// How long after the start of a turn a request may still be sent, in ms.
 const LATE_MS: u64 = 1_000;
-/// Devices whose response times differ by this much, in ms, decide the race themselves. It is just below the time that a fast
-/// device takes to switch a node off.
-const UNEQUAL_MS: i64 = 900;
+/// The time between the requests of two nodes with separate devices, in ms. It covers devices that take up to 20 s.
+const HEAD_START_MS: u64 = 21_000;
 /// A change on a node that is more recent than this, in ms, may not have reached the peer.
 const PROPAGATION_MS: u64 = 10_000;
 
@@ -74,6 +76,18 @@ impl FenceRace {
         }
         let next = (turn + 1..=turn + 2 * TURNS).find(|turn| self.is_own(*turn)).unwrap_or(turn + TURNS);
         let wait_ms = (next * TURN_MS).saturating_sub(passed_ms);
+        i64::try_from(wait_ms.div_ceil(1_000)).unwrap_or(i64::MAX)
+    }
+
+    /// The same with separate devices. The two nodes' requests are a whole head start apart or, if their views differ,
+    /// simultaneous as upstream's.
+    fn separate_delay_s(self, now_ms: u64) -> i64 {
+        let head_starts = match (self.waits, self.is_unplugged) {
+            (false, false) => 0,
+            (true, _) => 1,
+            (false, true) => 2,
+        };
+        let wait_ms = (head_starts * HEAD_START_MS).saturating_sub(now_ms.saturating_sub(self.since_ms));
         i64::try_from(wait_ms.div_ceil(1_000)).unwrap_or(i64::MAX)
     }
 }
@@ -168,7 +182,11 @@ impl Race {
     fn begin(&mut self, cx: &mut Context, env: &Env<'_>, other: NodeId) {
         let own = cx.config.id;
         let is_first = own < other;
-        let recent_operations = self.recent_operations.resources(env.now_ms);
+        let mut recent_operations = self.recent_operations.resources(env.now_ms);
+        // With separate devices, making both nodes wait would prevent no tie, and would only delay a failover.
+        if has_separate_devices(env.cib) {
+            recent_operations.clear();
+        }
         let waits = has_to_wait(env.cib, &recent_operations, own, other, is_first);
         self.set(cx, Some(FenceRace::new(env.now_ms, is_first, waits)));
     }
@@ -189,7 +207,7 @@ impl Race {
         if !is_other || cx.peers.is_member(other) {
             return 0;
         }
-        if has_configured_delay(env) || has_unequal_devices(env.cib) {
+        if has_configured_delay(env) {
             return 0;
         }
 
@@ -201,7 +219,11 @@ impl Race {
             let is_first = cx.config.id < other;
             self.set(cx, Some(FenceRace::new(since_ms, is_first, true)));
         }
-        self.turns.map_or(0, |turns| turns.delay_s(env.now_ms))
+        match self.turns {
+            Some(turns) if has_separate_devices(env.cib) => turns.separate_delay_s(env.now_ms),
+            Some(turns) => turns.delay_s(env.now_ms),
+            None => 0,
+        }
     }
 }
 
@@ -237,52 +259,43 @@ fn running(cib: &Document, node: NodeId) -> BTreeSet<&str> {
     histories.filter(runs).filter_map(ResourceHistory::id).collect()
 }
 
-/// Whether one device responds much sooner than another. Without turns, the node that uses it wins. If that node waited for its
-/// turn, both commands could coincide, and both nodes would be powered off.
-fn has_unequal_devices(cib: &Document) -> bool {
-    let mut times = response_times_ms(cib);
-    times.retain(|device, _| !is_fallback(cib, device));
-    match (times.values().min(), times.values().max()) {
-        (Some(fastest), Some(slowest)) => slowest.saturating_sub(*fastest) >= UNEQUAL_MS,
-        _ => false,
-    }
-}
-
-/// The shortest successful start or monitor of each fence device. Both log in to the device, as a fencing does before it sends
-/// its command.
-fn response_times_ms(cib: &Document) -> BTreeMap<&str, i64> {
-    let mut times = BTreeMap::new();
-    let histories = status::nodes(cib).flat_map(NodeState::histories);
-    for history in histories.filter(|history| history.class() == Some("stonith")) {
-        for record in history.records() {
-            let runs_agent = record.task() == Some(Task::Start) || record.interval_ms() > 0;
-            if runs_agent
-                && record.exit() == Some(OcfExit::OK)
-                && let Some((device, ms)) = history.id().zip(record.exec_time_ms())
-            {
-                let shortest = times.entry(device).or_insert(ms);
-                *shortest = ms.min(*shortest);
-            }
-        }
-    }
-    times
-}
-
-/// Whether a device is used only after an earlier fencing level has failed.
-fn is_fallback(cib: &Document, device: &str) -> bool {
-    let Some(topology) = cib.root_element().path(&["configuration", "fencing-topology"]) else {
+/// Whether the two nodes may be fenced through different devices. They are not if there is only one, or if their first fencing
+/// levels are equal.
+fn has_separate_devices(cib: &Document) -> bool {
+    if devices(cib).len() <= 1 {
         return false;
-    };
-    let index = |level: Element<'_>| level.attr("index")?.parse::<u32>().ok();
-    let is_later = |level: &Element<'_>| {
-        topology
-            .children()
-            .any(|other| other.attr("target") == level.attr("target") && index(other) < index(*level))
-    };
+    }
+    let Some(topology) = cib.root_element().path(&["configuration", "fencing-topology"]) else { return true };
 
     let mut levels: Vec<Element<'_>> = topology.children().collect();
-    levels.retain(|level| level.attr("devices").is_some_and(|ids| ids.split(',').any(|id| id == device)));
-    !levels.is_empty() && levels.iter().all(is_later)
+    levels.sort_by_key(|level| level.attr("index").and_then(|index| index.parse::<u32>().ok()));
+    let mut targets = BTreeSet::new();
+    levels.retain(|level| {
+        targets.insert(
+            ["target", "target-pattern", "target-attribute", "target-value"].map(|name| level.attr(name)),
+        )
+    });
+
+    match levels.as_slice() {
+        [] => true,
+        // A node without levels may be fenced through any device.
+        [only] => only.attr("target-pattern") != Some(".*"),
+        [first, others @ ..] => others.iter().any(|other| other.attr("devices") != first.attr("devices")),
+    }
+}
+
+/// The fence devices, each with its template if it has one.
+fn devices(cib: &Document) -> Vec<(Element<'_>, Option<Element<'_>>)> {
+    let Some(resources) = cib.root_element().path(&["configuration", "resources"]) else { return Vec::new() };
+
+    let mut devices = Vec::new();
+    for primitive in resources.descendants().filter(|element| element.name() == "primitive") {
+        let template = primitive.attr("template").and_then(|id| resources.find_id(id));
+        if template.unwrap_or(primitive).attr("class") == Some("stonith") {
+            devices.push((primitive, template));
+        }
+    }
+    devices
 }
 
 /// Whether the administrator has configured a fencing delay. It chooses the survivor, and a turn that is added to the other
@@ -298,18 +311,13 @@ fn has_configured_delay(env: &Env<'_>) -> bool {
 /// The parameters of all fence devices, including those from templates, references, groups and clones. Rules are ignored,
 /// because both nodes must reach the same result although their attributes and clocks differ.
 fn device_parameters(cib: &Document) -> Vec<(&str, &str)> {
-    let Some(resources) = cib.root_element().path(&["configuration", "resources"]) else { return Vec::new() };
-
     let mut owners: Vec<Element<'_>> = Vec::new();
-    for primitive in resources.descendants().filter(|element| element.name() == "primitive") {
-        let template = primitive.attr("template").and_then(|id| resources.find_id(id));
-        if template.unwrap_or(primitive).attr("class") == Some("stonith") {
-            owners.extend(template);
-            owners.extend(std::iter::successors(Some(primitive), |element| element.parent()));
-            // The start operation registers the device with its own parameters.
-            let operations = template.into_iter().chain([primitive]).flat_map(|owner| owner.descendants());
-            owners.extend(operations.filter(|element| element.name() == "op"));
-        }
+    for (primitive, template) in devices(cib) {
+        owners.extend(template);
+        owners.extend(std::iter::successors(Some(primitive), |element| element.parent()));
+        // The start operation registers the device with its own parameters.
+        let operations = template.into_iter().chain([primitive]).flat_map(|owner| owner.descendants());
+        owners.extend(operations.filter(|element| element.name() == "op"));
     }
 
     let sets = owners.into_iter().flat_map(|owner| nvset::sets(owner, SetKind::Instance));

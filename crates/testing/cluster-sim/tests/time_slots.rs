@@ -9,44 +9,50 @@ use cluster_sim::{DeviceTiming, Race};
 const TIMINGS: [(u64, u64); 9] =
     [(0, 1), (0, 4), (0, 6), (0, 20), (2, 10), (5, 1), (10, 1), (10, 10), (19, 1)];
 
-fn races() -> Vec<Race> {
-    let timings = TIMINGS.map(|(login_s, switching_s)| DeviceTiming {
+fn timings() -> [DeviceTiming; 9] {
+    TIMINGS.map(|(login_s, switching_s)| DeviceTiming {
         login: Duration::from_secs(login_s),
         switching: Duration::from_secs(switching_s),
-    });
-    let mut races = Vec::new();
-    for first in timings {
-        for second in timings {
-            races.extend([1, 2].map(|id| Race {
-                devices: [first, second],
-                active: NodeId(id),
-                has_slots: true,
-            }));
-        }
-    }
-    races
+    })
 }
 
-fn has_survivor_without_slots(race: Race) -> bool {
-    Race { has_slots: false, ..race }.has_survivor().unwrap()
+/// A node must survive if `must_survive`, and wherever one survives upstream.
+fn check(race: Race, must_survive: bool) {
+    if !race.has_survivor().unwrap() {
+        assert!(!must_survive, "both nodes went down: {race:?}");
+        assert!(!Race { has_slots: false, ..race }.has_survivor().unwrap(), "worse than upstream: {race:?}");
+    }
 }
 
 #[test]
-fn slots_never_lose_both_nodes_where_upstream_keeps_one() {
-    let mut worse = races();
-    worse.retain(|race| !race.has_survivor().unwrap() && has_survivor_without_slots(*race));
-    assert!(worse.is_empty(), "{} races: {worse:?}", worse.len());
+fn separate_devices_are_never_worse_than_upstream() {
+    for first in timings() {
+        for second in timings() {
+            for active in [1, 2].map(NodeId) {
+                let race = Race { devices: [first, second], is_shared: false, active, has_slots: true };
+                // A fencing may have to wait for the start of its device, which logs in too.
+                let is_in_time = race
+                    .devices
+                    .iter()
+                    .all(|device| 2 * device.login + device.switching <= Duration::from_secs(20));
+                check(race, is_in_time);
+            }
+        }
+    }
 }
 
 #[test]
-fn slots_keep_one_node_where_equal_devices_would_switch_off_both() {
-    let mut gains = 0;
-    for race in races() {
-        let [first, second] = race.devices;
-        if first.login == second.login && first.switching.max(second.switching) <= Duration::from_secs(4) {
-            assert!(race.has_survivor().unwrap(), "{race:?}");
-            gains += u32::from(!has_survivor_without_slots(race));
+fn a_shared_device_is_never_worse_than_upstream() {
+    for device in timings() {
+        for active in [1, 2].map(NodeId) {
+            let race = Race { devices: [device; 2], is_shared: true, active, has_slots: true };
+            check(race, device.login + device.switching <= Duration::from_secs(4));
         }
     }
-    assert!(gains > 0, "a node survived each race without slots too");
+}
+
+#[test]
+fn both_nodes_go_down_without_slots() {
+    let race = Race { devices: [timings()[0]; 2], is_shared: true, active: NodeId(1), has_slots: false };
+    assert!(!race.has_survivor().unwrap());
 }

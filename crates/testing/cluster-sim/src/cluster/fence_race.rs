@@ -21,11 +21,13 @@ pub struct DeviceTiming {
     pub switching: Duration,
 }
 
-/// A split of two nodes that each have their own fence device.
+/// A split of two nodes.
 #[derive(Debug, Clone, Copy)]
 pub struct Race {
     /// The devices that fence n1 and n2.
     pub devices: [DeviceTiming; 2],
+    /// The first device fences both nodes instead, and the second is only their second fencing level.
+    pub is_shared: bool,
     /// The node that runs the only resource.
     pub active: NodeId,
     /// Without time slots, both nodes fence at once, as upstream's do.
@@ -42,8 +44,13 @@ impl Race {
         const UPTIME: Duration = Duration::from_secs(11);
 
         let resources = vec![Resource { prefers: vec![self.active], ..Resource::new("web", "Sim") }];
-        let layout =
-            Layout { nodes: 2, resources, devices: 2, has_device_per_node: true, ..Layout::default() };
+        let layout = Layout {
+            nodes: 2,
+            resources,
+            devices: 2,
+            has_device_per_node: !self.is_shared,
+            ..Layout::default()
+        };
         let mut script = Script::default();
         for timing in self.devices {
             script.devices.push(Device { usual: timing.switching, login: timing.login, does: Does::Its });
