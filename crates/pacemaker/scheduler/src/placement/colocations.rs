@@ -158,7 +158,24 @@ impl List<'_, '_> {
             self.items = other.into();
         } else if let Some(first) = other.first() {
             self.insert(*first, other.len());
+            for index in other.iter().skip(1) {
+                if self.carries_failover(*index) {
+                    self.insert(*index, 1);
+                }
+            }
         }
+    }
+
+    /// Whether a mandatory dependent has reached its migration threshold. It would stay stopped unless its primary moved.
+    fn carries_failover(&self, index: ColocationIdx) -> bool {
+        let colocation = &self.colocations[index];
+        if self.direction != Direction::Incoming || colocation.score != Score::INFINITY {
+            return false;
+        }
+
+        let dependent = self.state.config.top(colocation.dependent);
+        let mut thresholds = self.state.observed.reached_thresholds.iter();
+        thresholds.any(|reached| !reached.is_cleared && self.state.config.top(reached.resource) == dependent)
     }
 
     /// Adds the colocations of a group's clone, and the explicit ones of its members.
