@@ -18,8 +18,7 @@ const LOG_NAME: &str = "pacemaker-based";
 impl Pacemaker {
     pub(crate) fn cib_members(&mut self, members: &[NodeId]) {
         self.cib.handle_members(members);
-        self.restore_status(members);
-        self.save_status();
+        self.offer_status();
     }
 
     /// A message of the CIB's process group.
@@ -32,6 +31,7 @@ impl Pacemaker {
         for event in events {
             self.cib_event(&message, event);
         }
+        self.receive_status_offer(node, &message);
         self.note_clock(from, message.root_element());
         self.restore_history(&message);
     }
@@ -57,7 +57,7 @@ impl Pacemaker {
 
     fn cib_changed(&mut self, message: &Document, before: &Before, is_replaced: bool) {
         // This precedes the reply, so a crash cannot bring back a ticket whose revocation was acknowledged.
-        self.save_status();
+        self.save_status_after(message.root_element());
 
         let mut patch = None;
         if self.clients.has_listeners() {

@@ -111,7 +111,7 @@ pub enum Output {
     },
     /// Save this node's transient attributes for a restart after a crash, or (`None`) discard them.
     SaveAttributes(Option<Document>),
-    /// The same for the tickets and the states of the other nodes.
+    /// The same for the tickets and the states of the absent nodes.
     SaveStatus(Option<Document>),
     /// Run a fence agent; answer with [`Input::FenceAgentEnd`](crate::Input::FenceAgentEnd).
     RunFenceAgent(fencer::Run),

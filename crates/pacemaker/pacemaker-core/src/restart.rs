@@ -17,7 +17,7 @@ use xml::{Document, Element};
 
 use crate::attrd::Attrd;
 use crate::core::{Now, Pacemaker, env};
-use crate::output::Output;
+use crate::output::{Group, Output};
 use crate::recording::format::text;
 use crate::saved_status::{SavedStatus, StatusKeeper};
 
@@ -162,23 +162,49 @@ impl Pacemaker {
         }
     }
 
-    pub(crate) fn restore_status(&mut self, members: &[NodeId]) {
-        if let Some(status) = self.restart.status.take_inherited(members) {
-            self.log.notice("pacemaker-based", "Restoring the tickets and node states after a crash");
-            self.cib.restore_status(&status);
-            self.controller.handle_saved_status(&env!(self));
+    /// Call when the members of the CIB's group have changed.
+    pub(crate) fn offer_status(&mut self) {
+        if let Some(status) = self.restart.status.handle_members(self.cib.members(), self.identity.id) {
+            self.restore_status(&status);
+        }
+        self.save_status();
+
+        if let Some(offer) = self.restart.status.offer(self.cib.members(), &self.identity.name) {
+            self.send(Group::Cib, None, offer.to_text());
         }
     }
 
-    pub(crate) fn save_status(&mut self) {
+    pub(crate) fn receive_status_offer(&mut self, from: NodeId, message: &Document) {
+        if let Some(status) = self.restart.status.handle_message(self.cib.members(), from, message) {
+            self.restore_status(&status);
+            self.save_status();
+        }
+    }
+
+    fn restore_status(&mut self, status: &Document) {
+        self.log.notice("pacemaker-based", "Restoring the tickets and node states after a crash");
+        self.cib.restore_status(status);
+        self.controller.handle_saved_status(&env!(self));
+    }
+
+    /// Most changes are operation results, which concern neither tickets nor absent nodes.
+    pub(crate) fn save_status_after(&mut self, change: Element<'_>) {
+        let is_result = change.attr("cib_clientid") == Some(cib::message::INTERNAL)
+            && number(change, "cib_callid") == Some(crate::results::CALL.into());
+        if !is_result || self.restart.status.has_inherited() {
+            self.save_status();
+        }
+    }
+
+    fn save_status(&mut self) {
         if !self.has_left() {
-            self.outputs.extend(self.restart.status.follow(&self.cib, &self.identity.name));
+            self.outputs.extend(self.restart.status.follow(&self.cib, self.identity.id));
         }
     }
 
     pub(crate) fn restore_attributes(&mut self, now: Now, saved: &Document) {
         self.begin(now);
-        let was_alone = self.restart.status.has_inherited();
+        let was_alone = self.restart.status.was_alone();
         self.with_attrd(|attrd, context| attrd.restore(context, saved, was_alone));
         self.controller.note_restored_state();
         // The node has not been started again, so `PCMK_node_start_state` must not put it in standby.

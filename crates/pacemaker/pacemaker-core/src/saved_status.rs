@@ -1,8 +1,11 @@
-//! Tickets and the states of the other nodes, across a crash of the last controller.
+//! Tickets and the states of the absent nodes, across a crash of all controllers.
 //!
-//! They exist only in the status section, so a node that has the only copy saves them. The next daemon uses them only if no
-//! other Pacemaker can have run in between. Otherwise a node that has started resources meanwhile would look cleanly stopped,
-//! or a revoked ticket granted.
+//! They exist only in the status section, so every node saves them, with the list of its *witnesses*: the other nodes that
+//! had a copy, and may have seen a later change. Restarted daemons offer each other what they have saved. Once all witnesses
+//! have done so, each daemon restores the parts on which all offers agree. A node with a live copy makes no offer, so nothing
+//! is restored over it. Otherwise a node that has started resources would look cleanly stopped, or a revoked ticket granted.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
 use cib_model::status::{self, TicketState};
@@ -14,6 +17,10 @@ use crate::recording::format::text;
 
 /// The longest absence that counts as a crash and an immediate restart, in ms. It includes the time between two heartbeats.
 const BRIEF_ABSENCE_MS: u64 = 5_000;
+/// The attribute of a saved status that lists the ids of its witnesses.
+const WITNESSES: &str = "witnesses";
+/// Marks a `noop` message, which upstream ignores, as an offer. The value lists the members for which it was made.
+const OFFER: &str = "relevo_saved_status";
 
 /// What an earlier daemon has saved, and what has happened since.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -58,8 +65,10 @@ impl SavedStatus {
 pub(crate) struct StatusKeeper {
     /// What the driver has.
     saved: Option<Document>,
-    /// A current status that waits for the first membership of the CIB's group.
+    /// A current status that waits for its witnesses.
     inherited: Option<Document>,
+    /// The offers since the last membership change of the CIB's group.
+    offers: BTreeMap<NodeId, Document>,
 }
 
 impl StatusKeeper {
@@ -68,7 +77,6 @@ impl StatusKeeper {
         if !saved.is_current() {
             return false;
         }
-        self.saved = Some(saved.status.clone());
         self.inherited = Some(saved.without_lapsed_tickets(wall_s));
         true
     }
@@ -77,41 +85,126 @@ impl StatusKeeper {
         self.inherited.is_some()
     }
 
-    /// The status to restore, once the members are known. Another member has started meanwhile, and may have changed it.
-    pub fn take_inherited(&mut self, members: &[NodeId]) -> Option<Document> {
-        let status = self.inherited.take()?;
-        (members.len() == 1).then_some(status)
+    /// Whether no other node has run since the inherited status was saved.
+    pub fn was_alone(&self) -> bool {
+        self.inherited.as_ref().is_some_and(|status| witnesses(status).is_empty())
     }
 
-    /// The output that brings the saved status up to date, if it is not.
-    pub fn follow(&mut self, cib: &cib::Replica, own: &str) -> Option<Output> {
-        if cib.members().len() != 1 {
-            self.saved.take()?;
-            return Some(Output::SaveStatus(None));
-        }
+    /// Returns the status to restore if it needs no witness.
+    pub fn handle_members(&mut self, members: &BTreeSet<NodeId>, own: NodeId) -> Option<Document> {
+        self.offers.clear();
+        let status = self.inherited.as_mut()?;
 
-        // This node's state is saved separately, and connections to remote nodes end with the daemon.
-        let others = status::nodes(cib)
-            .filter(|node| !node.is_remote() && node.name().is_some_and(|name| name != own));
-        let tickets = cib.root_element().path(&["status", "tickets"]);
-        let parts: Vec<Element<'_>> = others.map(|node| node.element()).chain(tickets).collect();
-        if self.saved.as_ref().is_some_and(|saved| consists_of(saved, &parts)) {
+        // A member may have changed the status, even if it leaves again.
+        let mut nodes = witnesses(status);
+        nodes.extend(members.iter().filter(|id| **id != own));
+        status.set_attr(status.root(), WITNESSES, &id_list(&nodes));
+
+        self.inherited.take_if(|_| nodes.is_empty())
+    }
+
+    /// The message that offers the inherited status to these members.
+    pub fn offer(&self, members: &BTreeSet<NodeId>, own_name: &str) -> Option<Document> {
+        let status = self.inherited.as_ref()?;
+        let mut message = Document::new("cib_command");
+        for (name, value) in [("t", "cib"), ("cib_op", "noop"), ("src", own_name), (OFFER, &id_list(members))]
+        {
+            message.set_attr(message.root(), name, value);
+        }
+        message.import(message.root(), status, status.root());
+        Some(message)
+    }
+
+    /// Returns the status to restore if this message is the last offer that was missing.
+    pub fn handle_message(
+        &mut self,
+        members: &BTreeSet<NodeId>,
+        from: NodeId,
+        message: &Document,
+    ) -> Option<Document> {
+        let root = message.root_element();
+        // The sender of an offer for an earlier membership may have seen a change that a new member has missed.
+        if !self.has_inherited() || root.attr(OFFER)? != id_list(members) {
+            return None;
+        }
+        self.offers.insert(from, message.extract(root.child("status")?.id()));
+
+        let is_complete = self.offers.keys().eq(members)
+            && self.offers.values().all(|offer| witnesses(offer).is_subset(members));
+        if !is_complete {
             return None;
         }
 
-        let mut status = Document::new("status");
-        for part in parts {
-            status.import(status.root(), cib, part.id());
+        let mut status = self.inherited.take()?;
+        for offer in std::mem::take(&mut self.offers).values() {
+            keep_common_entries(&mut status, offer);
+        }
+        Some(status)
+    }
+
+    /// The output that brings the saved status up to date, if it is not.
+    pub fn follow(&mut self, cib: &cib::Replica, own: NodeId) -> Option<Output> {
+        // Whatever a DC, a client or another node's copy has put there is newer.
+        if cib.root_element().child("status").is_some_and(|status| status.children().next().is_some()) {
+            self.inherited = None;
+            self.offers.clear();
+        }
+
+        let status = self.inherited.clone().unwrap_or_else(|| status_to_save(cib, own));
+        if self.saved.as_ref().is_some_and(|saved| is_same(saved.root_element(), status.root_element())) {
+            return None;
         }
         self.saved = Some(status.clone());
         Some(Output::SaveStatus(Some(status)))
     }
 }
 
-fn consists_of(status: &Document, parts: &[Element<'_>]) -> bool {
+fn status_to_save(cib: &cib::Replica, own: NodeId) -> Document {
+    let mut status = Document::new("status");
+    let mut others = cib.members().clone();
+    others.remove(&own);
+    status.set_attr(status.root(), WITNESSES, &id_list(&others));
+
+    // Each member saves its own state, and connections to remote nodes end with the daemons.
+    let states = status::nodes(cib).filter(|node| !node.is_remote()).map(|node| node.element());
+    let absent = states.filter(|state| {
+        state.attr("id").and_then(parse_id).is_some_and(|id| id != own && !others.contains(&id))
+    });
+    for part in absent.chain(cib.root_element().path(&["status", "tickets"])) {
+        status.import(status.root(), cib, part.id());
+    }
+    status
+}
+
+fn parse_id(text: &str) -> Option<NodeId> {
+    text.parse().ok().map(NodeId)
+}
+
+fn id_list(nodes: &BTreeSet<NodeId>) -> String {
+    nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ")
+}
+
+fn witnesses(status: &Document) -> BTreeSet<NodeId> {
+    let list = status.root_element().attr(WITNESSES).unwrap_or_default();
+    list.split_whitespace().filter_map(parse_id).collect()
+}
+
+fn is_same(left: Element<'_>, right: Element<'_>) -> bool {
+    left.document().is_same(left.id(), right.document(), right.id())
+}
+
+/// The states of the single nodes and tickets.
+fn entries(status: &Document) -> impl Iterator<Item = Element<'_>> {
     let root = status.root_element();
-    root.children().count() == parts.len()
-        && root.children().zip(parts).all(|(old, new)| status.is_same(old.id(), new.document(), new.id()))
+    root.children_named("node_state").chain(root.children_named("tickets").flat_map(Element::children))
+}
+
+/// Removes what has changed between two crashes. Without its entry, a ticket is not granted and a node is unseen.
+fn keep_common_entries(status: &mut Document, other: &Document) {
+    let disputed = entries(status).filter(|ours| !entries(other).any(|theirs| is_same(*ours, theirs)));
+    for entry in disputed.map(Element::id).collect::<Vec<_>>() {
+        status.remove(entry);
+    }
 }
 
 #[cfg(test)]
@@ -121,14 +214,43 @@ mod tests {
     const TICKETS: &str = "<status><tickets><ticket_state id='manual'/><ticket_state id='leased' expires='200'/>\
         <ticket_state id='expired' expires='99'/></tickets></status>";
 
-    fn restored(absent_ms: u64, unchanged_ring: Option<usize>, members: &[NodeId]) -> Option<String> {
+    fn keeper(status: &str, absent_ms: u64, unchanged_ring: Option<usize>) -> StatusKeeper {
         let mut keeper = StatusKeeper::default();
         keeper.inherit(
-            SavedStatus { status: Document::parse(TICKETS).unwrap(), absent_ms, unchanged_ring },
+            SavedStatus { status: Document::parse(status).unwrap(), absent_ms, unchanged_ring },
             100,
         );
-        let status = keeper.take_inherited(members)?;
-        Some(status.root_element().descendants().filter_map(|it| it.attr("id")).collect::<Vec<_>>().join(" "))
+        keeper
+    }
+
+    fn ids(status: &Document) -> String {
+        entries(status).filter_map(|entry| entry.attr("id")).collect::<Vec<_>>().join(" ")
+    }
+
+    fn restored(absent_ms: u64, unchanged_ring: Option<usize>, members: &[NodeId]) -> Option<String> {
+        let members = members.iter().copied().collect();
+        keeper(TICKETS, absent_ms, unchanged_ring).handle_members(&members, NodeId(1)).as_ref().map(ids)
+    }
+
+    /// What node 1 restores when it meets node 2.
+    fn agreed(ours: &str, theirs: &str) -> Option<String> {
+        let members = BTreeSet::from([NodeId(1), NodeId(2)]);
+        let mut first = keeper(ours, 500, Some(3));
+        let mut second = keeper(theirs, 500, Some(3));
+        assert!(first.handle_members(&members, NodeId(1)).is_none());
+        assert!(second.handle_members(&members, NodeId(2)).is_none());
+
+        let offer = first.offer(&members, "n1").unwrap();
+        assert!(first.handle_message(&members, NodeId(1), &offer).is_none());
+        let offer = second.offer(&members, "n2").unwrap();
+        first.handle_message(&members, NodeId(2), &offer).as_ref().map(ids)
+    }
+
+    #[test]
+    fn only_what_all_witnesses_confirm_is_restored() {
+        let ours = "<status witnesses='2'><node_state id='3'/><node_state id='4'/></status>";
+        assert_eq!(agreed(ours, "<status><node_state id='4'/></status>").as_deref(), Some("4"));
+        assert_eq!(agreed(ours, "<status witnesses='3'><node_state id='4'/></status>"), None);
     }
 
     #[test]
