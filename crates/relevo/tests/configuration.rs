@@ -74,10 +74,17 @@ fn the_quorate_partition_wins_and_the_changes_of_the_other_are_saved() {
         c.run("nodo3", "crm_mon -1").1.contains("partition WITHOUT quorum")
             && c.run("nodo1", "crm_mon -1").1.contains("OFFLINE: [ nodo3.example.com ]")
     });
-    c.ok("nodo1", "crm_attribute --name majority --update 1");
+    assert_eq!(c.ok("nodo1", "crm_attribute --name majority --update 1"), "");
     // Both partitions react to the same problem by setting the same option.
     c.ok("nodo1", "pcs property set batch-limit=7");
-    c.ok("nodo3", "pcs property set batch-limit=9");
+    for (line, warns) in [
+        ("pcs property set batch-limit=9", true),
+        ("crm_attribute --name by-hand --update 1", true),
+        ("OCF_RESOURCE_INSTANCE=db crm_attribute --name by-agent --update 1", false),
+        ("crm_ticket --ticket site --grant --force", false),
+    ] {
+        assert_eq!(c.ok("nodo3", line).contains("Warning: This node has no quorum"), warns, "{line}");
+    }
     for n in 0..10 {
         c.ok("nodo3", &format!("crm_attribute --name minority-{n} --update 1"));
     }

@@ -1,5 +1,6 @@
 //! Client for the CIB, live or in a file.
 
+use std::io::Write;
 use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
@@ -315,7 +316,18 @@ impl LiveCib {
                 calls.receive(self.limit)?.ok_or(Error::Timeout)?
             }
         };
+        show_warning(reply.root_element());
         answer(reply.root_element(), &call_id)
+    }
+}
+
+/// Prints the daemon's warning about a successful change. Resource agents get none, since they may parse a tool's output.
+fn show_warning(reply: Element<'_>) {
+    if let Some(warning) = reply.attr("relevo_warning")
+        && std::env::var_os("OCF_RESOURCE_INSTANCE").is_none()
+    {
+        // The change has been made, so a closed standard error must not fail the command.
+        let _ = writeln!(std::io::stderr(), "Warning: {warning}");
     }
 }
 

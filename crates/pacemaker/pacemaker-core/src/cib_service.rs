@@ -12,6 +12,8 @@ use crate::output::Group;
 
 /// Call number of changes whose reply is not needed.
 const NO_CALL: u32 = 0;
+/// A text for the user. It is set on a request and copied to the reply, where upstream's clients ignore it.
+pub(crate) const WARNING: &str = "relevo_warning";
 
 impl Pacemaker {
     /// A request on one of the CIB's endpoints.
@@ -237,6 +239,10 @@ fn reply_text(message: &Document, rc: i32, data: Option<Element<'_>>) -> String 
     ] {
         reply.set_attr(top, name, value);
     }
+    if let Some(warning) = asked.attr(WARNING) {
+        reply.set_attr(top, WARNING, warning);
+    }
+
     let text = reply.to_text();
     let Some(data) = data else { return text };
     let start = text.strip_suffix("/>").unwrap_or(&text);

@@ -9,11 +9,16 @@ use controller::Env;
 use jiff::tz::{Offset, TimeZone};
 use xml::{Document, Element};
 
+use crate::cib_service::WARNING;
 use crate::core::{Now, Pacemaker, env};
 use crate::output::{Group, Output};
 use crate::results;
 
 const LOG_NAME: &str = "pacemaker-based";
+/// Marks a request that has changed the configuration, while its reply is pending.
+const CONFIGURES: &str = "relevo_configures";
+const NO_QUORUM_WARNING: &str = "This node has no quorum. The change is in effect here, but will be discarded if the \
+    other nodes have quorum; in that case, repeat it on one of them";
 
 impl Pacemaker {
     pub(crate) fn cib_members(&mut self, members: &[NodeId]) {
@@ -22,12 +27,17 @@ impl Pacemaker {
     }
 
     /// A message of the CIB's process group.
-    pub(crate) fn cib_message(&mut self, node: NodeId, from: &str, message: Document) {
+    pub(crate) fn cib_message(&mut self, node: NodeId, from: &str, mut message: Document) {
         let written = self.written_now();
         let dc = self.controller.dc_name().map(str::to_string);
         let expects_copy = self.controller.expects_copy();
         let moment = cib::Moment { written: &written, expects_copy, dc: dc.as_deref() };
+        let epochs = self.cib.epochs();
         let events = self.cib.deliver(node, from, &message, &moment);
+        if node == self.identity.id && self.cib.epochs() != epochs {
+            message.set_attr(message.root(), CONFIGURES, "1");
+        }
+
         for event in events {
             self.cib_event(&message, event);
         }
@@ -164,10 +174,16 @@ impl Pacemaker {
                     // The change may also survive, so it is not reported as refused.
                     self.cib_reply(&change, CibError::Timeout.code(), None);
                 }
-                Turn::Answer { change, is_late } => {
+                Turn::Answer { mut change, is_late } => {
                     if is_late {
                         let text = "Acknowledged a CIB update that may not have been written to disk on enough nodes";
                         self.log.error(LOG_NAME, text);
+                    }
+
+                    // A copy without a known term competes by its version, as upstream.
+                    let may_be_discarded = !is_quorate && self.cib.generation().is_known;
+                    if may_be_discarded && change.root_element().attr(CONFIGURES).is_some() {
+                        change.set_attr(change.root(), WARNING, NO_QUORUM_WARNING);
                     }
                     self.cib_reply(&change, 0, None);
                 }
