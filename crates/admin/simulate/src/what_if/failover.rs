@@ -48,6 +48,8 @@ const FORMING_MS: u64 = 100;
 const FENCING_MS: u64 = 60_000;
 /// The longest delay, in ms, with which one of two nodes avoids a fence race if no delay is configured.
 const RACE_DELAY_MS: u64 = 10_000;
+/// The same if the nodes may be fenced through separate devices.
+const SEPARATE_RACE_DELAY_MS: u64 = 21_000;
 
 /// An outage from the event log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -252,7 +254,18 @@ fn wait_ms(cib: &Document, is_race: bool) -> u64 {
         let times = values.flat_map(|text| text.split([';', ',', ' ']));
         times.filter_map(|time| base::configured_interval_ms(time.rsplit(':').next()?)).max().unwrap_or(0)
     };
-    match longest(&["pcmk_delay_base", "pcmk_delay_max"]) + longest(&["priority-fencing-delay"]) {
+
+    let resources =
+        cib.root_element().path(&["configuration", "resources"]).into_iter().flat_map(Element::descendants);
+    let devices: Vec<Element<'_>> =
+        resources.filter(|element| element.attr("class") == Some("stonith")).collect();
+    let agent_delays =
+        devices.iter().flat_map(|device| nvset::pairs_below(*device)).filter(|pair| pair.is_named("delay"));
+    let agent_ms =
+        agent_delays.filter_map(|pair| base::configured_interval_ms(pair.value()?)).max().unwrap_or(0);
+
+    match longest(&["pcmk_delay_base", "pcmk_delay_max"]) + longest(&["priority-fencing-delay"]) + agent_ms {
+        0 if is_race && devices.len() > 1 => SEPARATE_RACE_DELAY_MS,
         0 if is_race => RACE_DELAY_MS,
         configured_ms => configured_ms,
     }
@@ -539,5 +552,12 @@ mod tests {
         let base = "<nvpair name='pcmk_delay_base' value='n1:3s;n2:15s'/>";
         let priority = "<nvpair name='priority-fencing-delay' value='5s'/>";
         assert_eq!(wait_ms(&cib(&format!("{base}{priority}")), true), 20_000);
+
+        for (parameter, expected_ms) in [("", 21_000), ("<nvpair name='delay' value='5'/>", 5_000)] {
+            let devices =
+                format!("<primitive class='stonith'/><primitive class='stonith'>{parameter}</primitive>");
+            let text = format!("<configuration><resources>{devices}</resources></configuration>");
+            assert_eq!(wait_ms(&cib(&text), true), expected_ms);
+        }
     }
 }
