@@ -155,6 +155,7 @@ impl SavedResource {
 impl Pacemaker {
     pub(crate) fn inherit_status(&mut self, now: Now, saved: SavedStatus) {
         self.begin(now);
+        self.controller.note_former_members(&saved.joined_nodes());
         if !self.restart.status.inherit(saved, now.wall_s) {
             let text = "Discarding the saved tickets and node states: another node may have run meanwhile";
             self.log.warning("pacemaker-based", text);

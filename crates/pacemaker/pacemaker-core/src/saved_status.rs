@@ -34,6 +34,13 @@ pub struct SavedStatus {
 }
 
 impl SavedStatus {
+    /// The nodes that were running or lost, and may still run resources even if the rest of this status is outdated.
+    pub(crate) fn joined_nodes(&self) -> BTreeSet<NodeId> {
+        let states = self.status.root_element().children_named("node_state").map(status::NodeState::new);
+        let lost = states.filter(|state| state.expected() == Some(status::Join::Member));
+        lost.filter_map(|state| parse_id(state.id()?)).chain(witnesses(&self.status)).collect()
+    }
+
     fn is_current(&self) -> bool {
         match self.unchanged_ring {
             None => false,

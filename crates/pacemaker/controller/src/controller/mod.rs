@@ -352,6 +352,13 @@ impl Controller {
         Exchange::merge_status(&mut self.cx, env.cib, env.now_ms);
     }
 
+    /// These nodes had joined when this node's previous controller ended.
+    pub fn note_former_members(&mut self, nodes: &BTreeSet<NodeId>) {
+        for peer in nodes.iter().filter_map(|id| self.cx.peers.get(*id)) {
+            self.cx.account.recall_join(&peer.name);
+        }
+    }
+
     /// Clears a shutdown lock without involving its node.
     pub fn lift_lock(&mut self, node: &str, resource: &str) {
         shutdown_locks::lift(&mut self.cx.out, node, resource);

@@ -110,16 +110,20 @@ impl Account {
 
     /// A node's controller has appeared. Evidence for its earlier incarnation would let its new resources run twice.
     pub fn note_arrival(&mut self, node: &str, now_ms: u64) {
-        let standing = if self.has_joined(node) {
-            Standing::Joined
-        } else {
-            Standing::Seen { earlier: self.evidence(node) }
-        };
-        self.set(node, standing, now_ms);
+        if !self.has_joined(node) {
+            self.set(node, Standing::Seen { earlier: self.evidence(node) }, now_ms);
+        }
     }
 
     pub fn note_join(&mut self, node: &str, now_ms: u64) {
         self.set(node, Standing::Joined, now_ms);
+    }
+
+    /// A node had joined before this controller started. If only its Corosync is left, it must not pass for a node that has
+    /// never run anything.
+    pub fn recall_join(&mut self, node: &str) {
+        self.entries
+            .insert(node.to_string(), Entry { standing: Standing::Joined, since_ms: 0, is_current: false });
     }
 
     /// An upstream DC tells only the node itself that it may exit, so its request is all that the others see.
