@@ -4,7 +4,7 @@ use base::iso8601::Moment;
 use base::{OcfExit, Task};
 use cib_model::resource::Resource;
 use cib_model::rules::RuleInput;
-use cib_model::status::{Activity, Record, ResourceHistory};
+use cib_model::status::{Activity, NodeState, Record, ResourceHistory};
 use xml::Document;
 
 use crate::Env;
@@ -19,6 +19,18 @@ pub(crate) fn presumed_activity(history: ResourceHistory<'_>) -> Activity {
         Some(Activity::Stopped) if !last.is_unusable_probe() => Activity::Stopped,
         _ => presume(last),
     }
+}
+
+/// Whether a node's history has a start, stop or the like that has not ended.
+pub(crate) fn has_change_in_flight(state: NodeState<'_>) -> bool {
+    let mut records = state.histories().flat_map(ResourceHistory::records);
+    records.any(|record| record.is_pending() && record.task() != Some(Task::Monitor))
+}
+
+/// Whether a node's history shows all resources as stopped. One whose stop is pending or has failed may still be running.
+pub(crate) fn has_stopped_everything(state: NodeState<'_>) -> bool {
+    !has_change_in_flight(state)
+        && state.histories().all(|history| presumed_activity(history) == Activity::Stopped)
 }
 
 /// The state to assume after an inconclusive operation.

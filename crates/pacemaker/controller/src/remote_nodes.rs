@@ -1,11 +1,11 @@
 //! The DC's part in running remote and guest nodes. Their actions go to the cluster node that holds their connection, which
 //! the scheduler names as the router.
 
-use cib_model::status::{Activity, NodeState, Presence};
+use cib_model::status::{NodeState, Presence};
 use xml::Document;
 
 use crate::Env;
-use crate::active::presumed_activity;
+use crate::active::has_stopped_everything;
 use crate::evidence::Evidence;
 use crate::output::{Outbox, Output, element};
 
@@ -31,11 +31,8 @@ pub(crate) fn is_clean(cib: &Document, node: &str) -> bool {
     state.is_some_and(|state| state.membership() == Presence::Absent) && runs_nothing(cib, node)
 }
 
-/// Whether a remote node's history shows all resources as stopped. One whose stop has failed may still be running.
 pub(crate) fn runs_nothing(cib: &Document, node: &str) -> bool {
-    let state = cib_model::remote::state(cib, node).map(NodeState::new);
-    state
-        .is_some_and(|state| state.histories().all(|history| presumed_activity(history) == Activity::Stopped))
+    cib_model::remote::state(cib, node).map(NodeState::new).is_some_and(has_stopped_everything)
 }
 
 /// Keeps resources and probes off a node, in an input of the scheduler.

@@ -3,6 +3,7 @@
 use base::NodeId;
 
 use super::Controller;
+use crate::active::has_stopped_everything;
 use crate::isolation::{FinalStop, delay_takeover};
 use crate::membership::{Departure, Processes, Quorum};
 use crate::status::{absent, facts, node_states};
@@ -171,7 +172,8 @@ impl Controller {
         if processes.is_after_pause {
             self.cx.account.stop_vouching();
         }
-        self.cx.account.note_departure(node, !processes.dead.contains(&id), env.now_ms);
+        let is_idle = cib_model::status::node_named(env.cib, node).is_some_and(has_stopped_everything);
+        self.cx.account.note_departure(node, is_idle && !processes.dead.contains(&id), env.now_ms);
         self.exchange.note_departure(id);
 
         let how = if self.cx.account.evidence(node).is_some() {

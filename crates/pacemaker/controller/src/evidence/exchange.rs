@@ -10,6 +10,7 @@ use cib_model::status::{self, NodeState, Presence};
 use xml::{Document, Element};
 
 use super::{Account, Cause, Entry, Evidence, Standing};
+use crate::active::has_change_in_flight;
 use crate::context::{Context, Env};
 use crate::membership::{Join, Peer};
 use crate::message::Route;
@@ -89,6 +90,8 @@ fn reported(state: NodeState<'_>) -> Option<(&str, Standing)> {
         _ if state.is_remote() && state.was_fenced() => Standing::Down(Evidence(Cause::Reported)),
         _ if state.is_remote() && state.membership().is_present() => Standing::Joined,
         _ if state.is_remote() || state.membership() == Presence::Unknown => return None,
+        // Upstream expects a node to be down as soon as it asks for a shutdown.
+        _ if has_change_in_flight(state) => Standing::Joined,
         Some(status::Join::Down) => Standing::Down(Evidence(Cause::Reported)),
         Some(_) => Standing::Joined,
         None => Standing::Down(Evidence(Cause::NeverJoined)),

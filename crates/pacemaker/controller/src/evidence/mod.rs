@@ -133,7 +133,8 @@ impl Account {
         }
     }
 
-    /// A node's controller has left. `has_exited`: the process has ended, as opposed to the node falling silent.
+    /// A node's controller has left. `has_exited`: the process has ended with nothing active, as opposed to the node falling
+    /// silent or crashing during its stops.
     pub fn note_departure(&mut self, node: &str, has_exited: bool, now_ms: u64) {
         match self.standing(node) {
             // The DC has given this incarnation nothing to run, and upstream would not fence it.

@@ -10,11 +10,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::{NodeId, Task};
-use cib_model::status::{NodeState, Record, ResourceHistory};
+use cib_model::status::NodeState;
 use xml::Document;
 
 use super::{Departure, Join, Peer, Peers};
 use crate::Level;
+use crate::active::has_change_in_flight;
 use crate::context::{Context, Env};
 use crate::fencing::has_fencing;
 use crate::status::node_states::state_of;
@@ -187,12 +188,11 @@ impl Returns {
     /// and take a pending promotion for a complete one. The former DC would have waited too, but recovery from the
     /// loss of that DC does not, as upstream.
     pub fn awaits_earlier_actions(&self, cx: &Context, cib: &Document) -> bool {
-        let states = self.busy_until_ms.keys().filter_map(|id| state_of(cib, *id)).map(NodeState::new);
-        let mut entries = states.flat_map(NodeState::histories).flat_map(ResourceHistory::records);
+        let mut states = self.busy_until_ms.keys().filter_map(|id| state_of(cib, *id)).map(NodeState::new);
         let has_lost_dc = self
             .former_dc
             .is_some_and(|id| cx.account.has_joined(cx.peers.name(id)) && !cx.peers.is_running(id));
-        !has_lost_dc && entries.any(is_change_in_flight)
+        !has_lost_dc && states.any(has_change_in_flight)
     }
 
     /// Reduces a graph to its probes and fencing, if it probes nodes that have returned; also returns their names. The
@@ -220,9 +220,4 @@ impl Returns {
         let probes = Graph::read_some(graph, id, |action| is_probe(action) || is_fencing(action));
         Some((probes, Vec::from_iter(returned).join(" ")))
     }
-}
-
-/// Whether a history entry is a start, stop or the like that has not ended.
-fn is_change_in_flight(entry: Record<'_>) -> bool {
-    entry.is_pending() && entry.task() != Some(Task::Monitor)
 }

@@ -1,7 +1,7 @@
 //! Which absent nodes are fenced. No fence device works here, so a node that must be fenced stays unclean.
 
 use base::NodeId;
-use pacemaker_core::Input;
+use pacemaker_core::{Group, Input, Members};
 
 use super::cluster::Cluster;
 use super::quorum::DEVICE;
@@ -85,5 +85,31 @@ fn a_dc_that_has_just_started_learns_of_a_clean_stop() {
         assert_eq!(cluster.state(NodeId(1)), "S_IDLE", "{hides_accounts}");
         assert!(cluster.cib(NodeId(1)).contains("name=\"startup-fencing\" value=\"true\""));
         assert!(!cluster.has_noted(NodeId(1), "Requesting fencing"), "{hides_accounts}");
+    }
+}
+
+#[test]
+fn an_upstream_dc_that_exits_before_its_stops_is_fenced() {
+    // Only n2 runs the resource.
+    for (dc, other, is_fenced) in [(2, 3, true), (3, 2, false)] {
+        let mut cluster = running(false);
+        cluster.hung.extend([2, 3].map(NodeId));
+        for task in ["vote", "join_offer", "req_shutdown"] {
+            cluster.hear(
+                NodeId(1),
+                NodeId(dc),
+                &format!("<m subt='request' crm_task='{task}' version='3.1.0'/>"),
+            );
+        }
+
+        cluster.hung.remove(&NodeId(other));
+        let members = Members { nodes: vec![NodeId(1), NodeId(other)], ..Members::default() };
+        for node in [other, 1] {
+            for group in Group::ALL {
+                cluster.tell(NodeId(node), Input::Members { group, members: members.clone() });
+            }
+        }
+        cluster.wait(30_000);
+        assert_eq!(cluster.has_noted(NodeId(1), "Requesting fencing"), is_fenced, "{dc}");
     }
 }
