@@ -222,7 +222,7 @@ impl Replica {
         self.transfers.handle_members(self.terms.members());
     }
 
-    /// Fills the empty status section of a copy from the disk. No message is sent, so this node must be the only member.
+    /// Fills the empty status section of a copy from the disk. No message is sent, so all members must restore the same.
     pub fn restore_status(&mut self, saved: &Document) {
         let root = self.cib.root();
         let Some(status) = self.cib.child(root, "status") else { return };
