@@ -3,7 +3,7 @@
 use base::{OcfExit, OpStatus, Score, Task};
 use cib_model::text::ms_to_s;
 
-use super::entry::Report;
+use super::report::Report;
 use super::{FailCount, fail_counts};
 use crate::{ClusterState, NodeIdx, ResourceIdx};
 
@@ -94,10 +94,7 @@ impl Expiry {
             _ => (false, Clearing::No),
         };
         let shows_state = report.is_probe()
-            && matches!(
-                report.exit.effective(),
-                OcfExit::OK | OcfExit::NOT_RUNNING | OcfExit::RUNNING_PROMOTED
-            );
+            && matches!(report.exit, OcfExit::OK | OcfExit::NOT_RUNNING | OcfExit::RUNNING_PROMOTED);
         Expiry {
             has_expired: is_obsolete && !shows_state,
             clearing,

@@ -211,6 +211,7 @@ pub enum Demand {
         resource: ResourceIdx,
         node: NodeIdx,
         managed: bool,
+        offline: bool,
         after_fencing: Option<NodeIdx>,
     },
     /// H7.1.

@@ -53,12 +53,17 @@ pub(super) fn list_failure(state: &mut ClusterState, failure: Failure, record: R
     }
 }
 
+/// Whether the node cannot receive actions. A guest that is merely down can still be started (AC2.2).
+pub(super) fn is_out_of_reach(state: &ClusterState, node: NodeIdx) -> bool {
+    let target = state.node_state(node);
+    !target.online && (!state.node(node).is_guest() || target.needs_reset)
+}
+
 /// AC3.1 and AC2.3.
 pub(super) fn demand_stop(state: &mut ClusterState, resource: ResourceIdx, node: NodeIdx) {
     let managed = state.resource_state(resource).managed;
     state.observed.resources[resource].stops_demanded.push(node);
-    let target = state.node_state(node);
-    let offline = !target.online && (!state.node(node).is_guest() || target.needs_reset);
+    let offline = is_out_of_reach(state, node);
     state.observed.demands.push(Demand::Stop { resource, node, managed, offline });
     if managed && offline && !state.node_state(node).unclean {
         fencing::request(state, node, FenceReason::StopUnrunnable);
