@@ -50,9 +50,6 @@ pub(super) struct Course {
     pub migration: Option<Migration>,
 }
 
-/// The columns of AC4.5.
-const PHASES: [Phase; 4] = [Phase::Demote, Phase::Stop, Phase::Start, Phase::Promote];
-
 /// AC4.5.
 fn parts(role: Role, next_role: Role) -> [Option<Part>; 4] {
     use Role::{Promoted, Started, Stopped, Unknown, Unpromoted};
@@ -131,7 +128,7 @@ impl Course {
         // AC4.6
         let parts = parts(goal.role, goal.next_role);
         let steps = std::array::from_fn(|column| {
-            let (part, phase) = (parts[column]?, PHASES[column]);
+            let (part, phase) = (parts[column]?, Phase::LIFE_CYCLE[column]);
             let cause = match (part, phase) {
                 (Part::Change, Phase::Demote | Phase::Stop) => restart.or(Some(Cause::RoleChange)),
                 (Part::Change, Phase::Start | Phase::Promote) => Some(Cause::RoleChange),

@@ -128,11 +128,6 @@ impl Goals {
         }
     }
 
-    /// A resource and its descendants, each before its children.
-    pub fn subtree(&self, inputs: Inputs<'_>, resource: ResourceIdx) -> Vec<ResourceIdx> {
-        self.subtrees(inputs, &[resource])
-    }
-
     /// All primitives, in resource order.
     pub fn primitives(&self, inputs: Inputs<'_>) -> Vec<ResourceIdx> {
         self.primitives_in(inputs, self.resource_order(inputs))

@@ -175,7 +175,9 @@ impl Prober<'_> {
                 self.primitive(part, node);
             }
             if let Some(probe) = replica.connection.and_then(|connection| self.primitive(connection, node)) {
-                declare(self.inputs, self.plan, (replica.container, Start), probe, Marks::NESTED);
+                // A connection can be probed only in a running container.
+                let marks = if self.inputs.is_active(replica.container) { Marks::PLAIN } else { Marks::GATE };
+                declare(self.inputs, self.plan, (replica.container, Start), probe, marks);
             }
         }
     }

@@ -109,8 +109,7 @@ pub fn build(inputs: Inputs<'_>, order: &Order) -> Graph {
         published_recheck: plan.recheck,
         recheck: plan.recheck,
     };
-    let mut builder =
-        Builder { inputs, plan, graph, outdated: order.before_notifications.clone(), edges: Vec::new() };
+    let mut builder = Builder { inputs, plan, graph, edges: Vec::new() };
     for &resource in plan.goals.resource_order(inputs) {
         builder.add_resource(resource);
     }
@@ -126,8 +125,6 @@ struct Builder<'a> {
     inputs: Inputs<'a>,
     plan: &'a Actions,
     graph: Graph,
-    /// How the pseudo-actions of clones appear until their clone is reached (GR2.5).
-    outdated: FastMap<ActionIdx, Action>,
     /// Space for merging the edges of one action.
     edges: Vec<(ActionIdx, Marks)>,
 }
@@ -144,11 +141,6 @@ impl Builder<'_> {
                 }
             }
             Details::Clone(_) => {
-                if !self.outdated.is_empty() {
-                    for id in inputs.state.config.subtree(resource).flat_map(|part| plan.table.of(part)) {
-                        self.outdated.remove(id);
-                    }
-                }
                 for &instance in plan.goals.children(inputs, resource) {
                     self.add_resource(instance);
                 }
@@ -186,8 +178,7 @@ impl Builder<'_> {
         self.edges.sort_unstable_by_key(|(first, _)| *first);
         for parallel in self.edges.chunk_by(|one, other| one.0 == other.0) {
             let (first, marks) = (parallel[0].0, parallel.iter().map(|(_, marks)| *marks).collect());
-            let seen = self.outdated.get(&first).unwrap_or(&plan.table[first]);
-            if waiting::is_input(self.inputs, plan, seen, action, marks) {
+            if waiting::is_input(self.inputs, plan, &plan.table[first], action, marks) {
                 graph.inputs.push(first);
             }
         }

@@ -61,7 +61,7 @@ impl RestartSearch {
             plan.table.ids().filter(|id| undoing(plan, *id).next().is_some()).collect();
         while let Some(action) = work.pop() {
             if !std::mem::replace(&mut leads_to_restart[action.index()], true) {
-                for (_, edge) in plan.edges.all_incoming(action) {
+                for (_, edge) in plan.edges.incoming(action) {
                     if edge.marks.contains(Marks::TRIGGER) || descent(inputs, plan, edge).is_some() {
                         work.push(edge.first);
                     }
