@@ -33,7 +33,7 @@ pub(super) fn request_demanded(inputs: Inputs<'_>, plan: &mut Actions) {
                 if !offline && plan.goals.can_be_fenced(inputs, node) {
                     plan.table[clearing].blocker.take_if(|blocker| *blocker == Blocker::NodeOffline);
                 }
-                // FN3.4
+                // Clearing permits a reconnection, which must not overtake the fencing (FN3.4).
                 if let Some(remote) = after_fencing {
                     let fencing = fence_requests::fencing(inputs, plan, remote);
                     plan.edges.add(fencing, clearing, Marks::TRIGGER);
@@ -98,7 +98,7 @@ pub(super) fn order_with_probes(inputs: Inputs<'_>, plan: &mut Actions) {
     }
 }
 
-/// AC6.2.
+/// Clears the failures of removed resources, which a new resource with the same ID would inherit (AC6.2).
 pub(super) fn clear_orphans(inputs: Inputs<'_>, plan: &mut Actions) {
     if !inputs.options().stop_removed_resources {
         return;

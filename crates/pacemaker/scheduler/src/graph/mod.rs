@@ -130,7 +130,7 @@ struct Builder<'a> {
 }
 
 impl Builder<'_> {
-    /// GR1.3.
+    /// Adds a resource's actions in the order in which the controller is to consider them (GR1.3).
     fn add_resource(&mut self, resource: ResourceIdx) {
         let (inputs, plan) = (self.inputs, self.plan);
         match &inputs.resource(resource).details {
@@ -172,7 +172,7 @@ impl Builder<'_> {
         if graph.contains(id) || !belongs(self.inputs, plan, action) {
             return;
         }
-        // GR2.1
+        // Parallel edges are judged together, so that a weak one cannot excuse what a strict one demands (GR2.1).
         self.edges.clear();
         self.edges.extend(plan.edges.incoming(id).map(|(_, edge)| (edge.first, edge.marks)));
         self.edges.sort_unstable_by_key(|(first, _)| *first);
@@ -187,7 +187,7 @@ impl Builder<'_> {
     }
 }
 
-/// GR1.1.
+/// Whether the controller receives the action. An unmanaged resource is only observed (GR1.1).
 fn belongs(inputs: Inputs<'_>, plan: &Actions, action: &Action) -> bool {
     if !action.is_runnable() || !action.is_wanted() {
         return false;

@@ -11,9 +11,9 @@ use crate::{ClusterState, NodeIdx, ResourceIdx};
 pub(super) struct Expiry {
     pub has_expired: bool,
     pub clearing: Clearing,
-    /// F1.4.
+    /// The failure blocks the resource, and must not expire without an administrator (F1.4).
     pub cancels_timeout: bool,
-    /// F2.5.
+    /// When the failure will expire, so that the scheduler has to run again (F2.5).
     pub recheck_s: Option<i64>,
 }
 
@@ -77,7 +77,7 @@ impl Timing {
 }
 
 impl Expiry {
-    /// F2.2.
+    /// A record expires only with its fail count, so a newer failure keeps older ones alive (F2.2).
     pub fn of(state: &ClusterState, report: &Report<'_>) -> Expiry {
         if report.status == OpStatus::NotInstalled {
             return Expiry::default();

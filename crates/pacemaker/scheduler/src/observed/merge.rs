@@ -12,7 +12,7 @@ use crate::digest::{Subject, Verdict};
 use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
 use base::Task;
 
-/// F1.4, F2.4 and F2.5.
+/// Asks for obsolete failures to be cleared, and for a new run when the next one expires (F1.4, F2.4 and F2.5).
 pub(super) fn expiry(state: &mut ClusterState, report: &Report<'_>, expiry: Expiry) {
     let Report { resource, node, .. } = *report;
     if expiry.cancels_timeout {
@@ -131,7 +131,7 @@ fn into_demands(
     None
 }
 
-/// F5.2 and H6.3.
+/// A resource has the worst health and the highest role among its entries (F5.2 and H6.3).
 fn into_resource(state: &mut ClusterState, entry: &Entry<'_>, diagnosis: Diagnosis) {
     let Entry { resource, node, role, .. } = *entry;
     let (configured, own) = (&state.config.resources[resource], &mut state.observed.resources[resource]);

@@ -76,7 +76,7 @@ fn tickets(cib: &Document) -> Vec<Ticket> {
     tickets
 }
 
-/// H1.1.
+/// Whether a node's history can be judged yet. That of a remote or guest node depends on its connection (H1.1).
 fn is_ready(state: &ClusterState, node: NodeIdx) -> bool {
     let options = &state.config.options;
     if state.node(node).is_cluster_node() {
@@ -183,7 +183,7 @@ impl<'a> Reader<'a> {
             else {
                 continue;
             };
-            // N3.5
+            // A remote node shuts down by having its connection stopped (N3.5).
             if state.node_state(node).shutting_down {
                 state.observed.resources[connection].next_role = Role::Stopped;
             }
@@ -219,7 +219,7 @@ fn examine<'a>(
     Some(Evidence::new(state, report, finding, expiry.has_expired, migrated_role))
 }
 
-/// H7.1.
+/// Keeps a resource from moving while its node is cleanly shut down, up to the limit (H7.1).
 fn read_lock(state: &mut ClusterState, resource: ResourceIdx, node: NodeIdx, history: ResourceHistory<'_>) {
     let Some(since_s) = history.shutdown_lock_s() else { return };
     let limit_s = ms_to_s(state.config.options.shutdown_lock_limit_ms);

@@ -8,7 +8,7 @@ use cib_model::text::{merge_sort, parse_transition_magic};
 
 use crate::{ClusterState, NodeIdx, ResourceIdx};
 
-/// H3.1.
+/// The records in the order in which their operations happened (H3.1).
 pub fn oldest_first(history: ResourceHistory<'_>) -> Vec<Record<'_>> {
     let mut records: Vec<Record<'_>> = history.records().collect();
     records.reverse();
@@ -90,7 +90,7 @@ pub fn since_start(history: ResourceHistory<'_>) -> Vec<Record<'_>> {
 #[derive(Debug, Clone)]
 pub struct EntryToCheck<'a> {
     pub resource: ResourceIdx,
-    /// CH2.2.
+    /// The history was recorded for another agent (CH2.2).
     pub agent_changed: bool,
     /// The records that CH2.3 examines, oldest first.
     pub records: Vec<Record<'a>>,

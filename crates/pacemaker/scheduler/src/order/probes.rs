@@ -22,7 +22,7 @@ pub(super) fn order(inputs: Inputs<'_>, plan: &mut Actions, declared: &[Declared
     }
 }
 
-/// PR3.2.
+/// An instance may be running where it cannot be probed, so no further one starts (PR3.2).
 fn gate_inactive_instances(inputs: Inputs<'_>, plan: &mut Actions, probe: ActionIdx, primitive: ResourceIdx) {
     if inputs.parent(primitive).is_none() || plan.table[probe].is_runnable() {
         return;
@@ -130,7 +130,7 @@ fn descent(inputs: Inputs<'_>, plan: &Actions, edge: &Edge) -> Option<(ResourceI
         .then_some((collective, part))
 }
 
-/// PR3.4.
+/// What waits for a stop also waits for the probes, which may find another copy to stop (PR3.4).
 fn order_like_stop(inputs: Inputs<'_>, plan: &mut Actions, ordering: &Declared) {
     let Some((primitive, Operation::Stop)) = ordering.first.key(&plan.table) else { return };
     if !inputs.is_primitive(primitive) || plan.table.probes(primitive).is_empty() {

@@ -45,7 +45,7 @@ fn is_dispensable(inputs: Inputs<'_>, plan: &Actions, first: &Action, then: &Act
     is_impossible || is_replaced || is_abandoned
 }
 
-/// RM3.2.
+/// A launcher never waits for an action inside its own guest, which could not run without it (RM3.2).
 pub(super) fn free_launchers(inputs: Inputs<'_>, plan: &mut Actions) {
     for connection in inputs.state.config.resources.iter() {
         let (Some(guest), Some(launcher)) = (connection.remote_node, connection.launcher) else { continue };
@@ -67,7 +67,7 @@ pub(super) fn free_launchers(inputs: Inputs<'_>, plan: &mut Actions) {
     }
 }
 
-/// GR3.1.
+/// Two resources that migrate in opposite directions would each wait for the other to make room (GR3.1).
 pub(super) fn break_capacity_loops(inputs: Inputs<'_>, plan: &mut Actions) {
     for action in plan.table.ids().rev() {
         if plan.table[action].operation != Operation::MigrateTo {
