@@ -54,8 +54,6 @@ pub enum NotifyStep {
 }
 
 impl NotifyStep {
-    pub(crate) const ALL: [NotifyStep; 4] = [Self::Pre, Self::ConfirmedPre, Self::Post, Self::ConfirmedPost];
-
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Pre => "pre",
