@@ -3,7 +3,7 @@
 use scheduler_tests::meaning::Meaning;
 use scheduler_tests::random::{
     Clusters, Events, Pool, REFUSED, Reference, Start, Step, Verdict, compare, has_conflicting_options,
-    history, history_of_incidents, inputs, installed, minimise, own_history,
+    history, history_of_incidents, inputs, installed, is_accident_of_order, listed, minimise, own_history,
 };
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -55,6 +55,7 @@ struct Args {
 #[derive(Default)]
 struct Count {
     same: usize,
+    listed: usize,
     different: usize,
     refused: usize,
     broken: usize,
@@ -146,6 +147,11 @@ impl Count {
             let name = format!("{prefix}{seed}-{}", step.number);
             match &step.verdict {
                 Verdict::Same(_) => self.same += 1,
+                Verdict::Different(found, _) if let Some(reason) = listed(&step.cib, found) => {
+                    self.listed += 1;
+                    let aspects: Vec<&str> = found.iter().map(|(aspect, _)| *aspect).collect();
+                    println!("LISTED {name} ({}): {reason}", aspects.join(" "));
+                }
                 Verdict::Different(found, _) => {
                     self.different += 1;
                     report(args, reference, &name, (&step.cib, &step.events), found);
@@ -230,15 +236,15 @@ fn record(args: &Args, starts: &Starts, reference: &Reference) -> String {
                     Err(Verdict::Refused(_)) => REFUSED.to_string(),
                     Err(_) => return,
                 };
-                out += &format!("{seed}-{number} {theirs}\n");
+                let name = format!("{seed}-{number}");
                 if ours != theirs {
-                    let (name, verdict) = (format!("{seed}-{number}"), compare(reference, cib, events));
-                    if let Verdict::Different(found, _) = &verdict {
-                        report(args, reference, &name, (cib, events), found);
-                    } else {
-                        println!("DIFFERENT {name} (only the digest)");
+                    match compare(reference, cib, events) {
+                        Verdict::Different(found, _) if is_accident_of_order(&found) => return,
+                        Verdict::Different(found, _) => report(args, reference, &name, (cib, events), &found),
+                        _ => println!("DIFFERENT {name} (only the digest)"),
                     }
                 }
+                out += &format!("{name} {theirs}\n");
             });
         }
     }
@@ -291,10 +297,10 @@ fn main() -> ExitCode {
     }
     let count = run(&args, &starts, &reference);
     let _ = std::fs::remove_dir_all(&scratch);
-    let all = count.same + count.different;
+    let all = count.same + count.listed + count.different;
     println!(
-        "{} of {all} decisions equal, {} different; the reference refused {}, failed {}",
-        count.same, count.different, count.refused, count.broken
+        "{} of {all} decisions equal, {} with listed differences, {} different; the reference refused {}, failed {}",
+        count.same, count.listed, count.different, count.refused, count.broken
     );
     if count.different == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }

@@ -11,6 +11,7 @@ mod dice;
 mod evolve;
 mod loops;
 mod incidents;
+mod listed;
 mod minimise;
 mod mixtures;
 mod mutate;
@@ -28,6 +29,7 @@ pub use dice::Dice;
 pub use evolve::Events;
 pub use loops::has_bundle_in_loop;
 pub use incidents::Clusters;
+pub use listed::{is_accident_of_order, listed};
 pub use minimise::minimise;
 pub use mutate::{Pool, inputs};
 

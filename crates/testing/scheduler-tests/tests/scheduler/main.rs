@@ -2,6 +2,8 @@
 
 mod activity;
 mod extremes;
+mod incidents;
 mod random;
 mod robust;
+mod shuffle;
 mod suite;
