@@ -104,6 +104,8 @@ fn presence(report: &Report<'_>, finding: Finding, has_expired: bool, lowest: Ro
         matches!(report.answer(), Some(OcfExit::RUNNING_PROMOTED | OcfExit::FAILED_PROMOTED));
     match (&report.task, finding) {
         (_, Expired) => Unchanged,
+        // Ignoring a failed check for absence proves neither absence nor presence.
+        (_, Excused(_)) if report.expected == Some(OcfExit::NOT_RUNNING) && !claims_promotion => Unchanged,
         (_, Unverified) => In(Role::Unknown),
         (_, Absent | Unusable) | (Task::Stop, Succeeded | Excused(_)) => In(Role::Stopped),
 
@@ -120,7 +122,6 @@ fn presence(report: &Report<'_>, finding: Finding, has_expired: bool, lowest: Ro
         // The operation implies no role, so the agent's answer decides.
         _ if claims_promotion && (!has_expired || report.is_expected()) => In(Role::Promoted),
         (_, Failed(_)) if report.is_probe() && report.exit == OcfExit::NOT_INSTALLED => In(Role::Stopped),
-        (_, Excused(_)) if report.expected == Some(OcfExit::NOT_RUNNING) => Unchanged,
         (Task::MigrateTo, Succeeded | Excused(_)) => Unchanged,
         _ => Active(lowest),
     }

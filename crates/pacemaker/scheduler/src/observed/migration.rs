@@ -88,6 +88,7 @@ fn own_node_has_moved_on(state: &ClusterState, report: &Report<'_>) -> bool {
 /// Compares one half of a migration with the other node's history. Returns the role on the record's node, if that shows one.
 pub(super) fn reconcile(state: &mut ClusterState, report: &Report<'_>, finding: Finding) -> Option<Role> {
     match (&report.task, finding) {
+        (_, Finding::Excused(_)) if report.expected == Some(OcfExit::NOT_RUNNING) => None,
         (Task::MigrateTo, Finding::Succeeded | Finding::Excused(_)) => after_success(state, report),
         (Task::MigrateTo | Task::MigrateFrom, Finding::Failed(_)) => after_failure(state, report),
         _ => None,

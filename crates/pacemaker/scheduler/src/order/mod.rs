@@ -63,14 +63,19 @@ pub fn resolve_shuffled(inputs: Inputs<'_>, mut plan: Actions, mut random: impl 
 }
 
 fn link(inputs: Inputs<'_>, mut plan: Actions) -> Actions {
-    // A constraint takes precedence over another ordering between the same actions (OR2.4).
+    // The position of a constraint in the configuration is significant (OR2.2).
     let mut orderings = std::mem::take(&mut plan.configured);
-    linking::add_placeholders(inputs, &mut plan, &orderings);
+    for constraint in orderings.chunks(1) {
+        linking::add_placeholders(inputs, &mut plan, constraint);
+        linking::add_edges(inputs, &mut plan, constraint, usize::MAX);
+    }
+
+    let configured = orderings.len();
     let spare = plan.table.ids().len();
     orderings.extend(std::mem::take(&mut plan.implied));
     orderings.extend(std::mem::take(&mut plan.declared));
-    linking::add_placeholders(inputs, &mut plan, &orderings);
-    linking::add_edges(inputs, &mut plan, &orderings, spare);
+    linking::add_placeholders(inputs, &mut plan, &orderings[configured..]);
+    linking::add_edges(inputs, &mut plan, &orderings[configured..], spare);
     probes::order(inputs, &mut plan, &orderings);
     plan
 }

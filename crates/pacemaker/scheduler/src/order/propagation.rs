@@ -300,8 +300,9 @@ impl<'a> Rules<'a> {
                 parts.map(|part| Some((Blocked, table.newest(*part, operation)?))).collect();
             let Some(stuck @ [.., (_, witness)]) = stuck.as_deref() else { continue };
             // Interleaving has changed the placement after the fact. That is no reason to stop what runs.
-            let spares_active =
-                stuck.iter().any(|(_, id)| matches!(table[*id].blocker, Some(Blocker::NoPartner(_))));
+            let mut arrivals =
+                self.inputs.state.config.primitives(primary).flat_map(|part| table.matching(part, operation));
+            let spares_active = arrivals.any(|id| matches!(table[id].blocker, Some(Blocker::NoPartner(_))));
             for colocation in self.inputs.mandatory_dependents(primary) {
                 if operation == Operation::Promote && colocation.primary_role != Some(Role::Promoted) {
                     continue;

@@ -5,6 +5,9 @@ use scheduler_tests::random::{Clusters, Reference, Verdict, history_of_incidents
 const SEEDS: u64 = 100;
 const STEPS: usize = 4;
 
+/// Seeds of larger runs that have found a bug: a guest that is being recovered got no `clear_failcount`.
+const ONCE_DIFFERENT: [u64; 1] = [1514];
+
 #[test]
 fn decisions_after_incidents_match_pacemaker_3() {
     let Some(suite) = test_support::upstream_data(test_support::SCHEDULER_SUITE) else { return };
@@ -18,7 +21,7 @@ fn decisions_after_incidents_match_pacemaker_3() {
 
     let mut equal = 0;
     let mut unexplained = Vec::new();
-    for seed in 1..=SEEDS {
+    for seed in (1..=SEEDS).chain(ONCE_DIFFERENT) {
         let (name, cib) = clusters.get(seed).expect("the suite has small clusters");
         history_of_incidents(&reference, seed, cib, STEPS, |step| match step.verdict {
             Verdict::Same(_) => equal += 1,
