@@ -45,6 +45,8 @@ pub(super) enum Reason {
     /// This stop of a blocked resource, or this action of a member, cannot run.
     Awaits(ActionIdx),
     Ordering(ActionIdx),
+    /// An ordering with this probe.
+    Probe(ActionIdx),
     /// Whatever the reason for this fact about the enclosing collective is.
     Inherited(Fact),
     Colocation(ActionIdx),
@@ -77,6 +79,9 @@ pub(super) fn record(table: &mut ActionTable, conclusions: Vec<(Fact, Reason)>) 
         if let Reason::Inherited(whole) = reason {
             reason = heritable.get(&whole).copied().unwrap_or(Reason::Parts);
         }
+        if let Reason::Probe(probe) = reason {
+            reason = Reason::Ordering(probe);
+        }
         let remark = remark(table, fact, reason);
         let action = &mut table[id];
         action.remark = action.remark.or(remark);
@@ -103,7 +108,9 @@ impl Reason {
 
     fn blocker(self) -> Blocker {
         match self {
-            Reason::Ordering(other) | Reason::Awaits(other) => Blocker::Ordering(other),
+            Reason::Ordering(other) | Reason::Probe(other) | Reason::Awaits(other) => {
+                Blocker::Ordering(other)
+            }
             Reason::Colocation(primary) => Blocker::Colocation(primary),
             Reason::Migration(step) => Blocker::MigrationAbandoned(step),
             Reason::Votes => Blocker::TooFewInputs,

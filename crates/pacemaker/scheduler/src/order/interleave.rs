@@ -22,7 +22,7 @@ pub(super) fn pair_instances(inputs: Inputs<'_>, plan: &mut Actions) {
     while !round.is_empty() {
         let mut partners = Partners::default();
         let mut stranded: Vec<_> =
-            round.iter().flat_map(|edge| pair(inputs, plan, &mut partners, edge)).collect();
+            round.iter().flat_map(|edge| pair(inputs, plan, &mut partners, edge, true)).collect();
         stranded.sort_unstable();
 
         let mut changed = Vec::new();
@@ -38,14 +38,22 @@ pub(super) fn pair_instances(inputs: Inputs<'_>, plan: &mut Actions) {
         round.clone_from(&interleaved);
         round.retain(|edge| changed.contains(&plan.table[edge.first].resource));
     }
+
+    // An instance without a node may take any partner. One that is about to lose its node would make it count as restarting.
+    let mut partners = Partners::default();
+    for edge in &interleaved {
+        pair(inputs, plan, &mut partners, edge, false);
+    }
 }
 
-/// Adds the edges of the pairs. Returns the instances that cannot run, each with the collective that has no partner for it.
+/// Adds the edges for the instances that are `placed` on a node, or for the others.
+/// Returns the instances that cannot run, each with the collective that has no partner for it.
 fn pair(
     inputs: Inputs<'_>,
     plan: &mut Actions,
     partners: &mut Partners,
     edge: &Edge,
+    placed: bool,
 ) -> Vec<(ResourceIdx, ResourceIdx)> {
     let mut stranded = Vec::new();
     let [first, then] = [edge.first, edge.then].map(|end| plan.table[end]);
@@ -57,7 +65,8 @@ fn pair(
             stranded.extend(needs_partner.then_some((instance, earlier)));
             continue;
         };
-        if let Some(first) = first_in(inputs, plan, partner, first.operation)
+        if placed == plan.goals.only_node(inputs, instance).is_some()
+            && let Some(first) = first_in(inputs, plan, partner, first.operation)
             && let Some(then) = then_in(inputs, plan, instance, then.operation)
         {
             plan.edges.push(first, then, edge.marks & PAIRED);

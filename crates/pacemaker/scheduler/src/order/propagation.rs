@@ -176,7 +176,8 @@ impl<'a> Rules<'a> {
         if self.is_interleaved(edge) {
             return;
         }
-        let reason = Reason::Ordering(first);
+        let reason =
+            if self.plan.table[first].is_probe() { Reason::Probe(first) } else { Reason::Ordering(first) };
         let has_resource = self.plan.table[then].resource.is_some();
         if marks.contains(Marks::GATE) {
             self.impose(&[self.fails(first)], Gated, then, reason);
@@ -310,12 +311,20 @@ impl<'a> Rules<'a> {
                 let is_promotion = colocation.dependent_role == Some(Role::Promoted);
                 let arrival = if is_promotion { Operation::Promote } else { Operation::Start };
                 let dependents = self.inputs.state.config.subtree(colocation.dependent);
-                let dependents = dependents.filter(|part| !(spares_active && self.inputs.is_active(*part)));
                 for id in dependents.flat_map(|part| table.matching(part, arrival)) {
-                    self.known.all(stuck, (Blocked, id), Reason::Colocation(*witness));
+                    if !(spares_active && self.stays_in_place(id)) {
+                        self.known.all(stuck, (Blocked, id), Reason::Colocation(*witness));
+                    }
                 }
             }
         }
+    }
+
+    /// Whether the action's resource is already active on its node, or anywhere if it is a collective.
+    fn stays_in_place(&self, id: ActionIdx) -> bool {
+        let action = &self.plan.table[id];
+        let active = action.resource.map_or(&[][..], |resource| self.inputs.active_nodes(resource));
+        action.node.map_or(!active.is_empty(), |node| active.contains(&node))
     }
 
     /// The pseudo-actions that enclose work. Without them in the graph, what follows would not wait for that work (PG6.1).

@@ -236,3 +236,21 @@ fn a_long_loop_of_orderings_is_followed_on_a_small_stack() {
     let thread = std::thread::Builder::new().stack_size(STACK_BYTES).spawn(count_stops).unwrap();
     assert_eq!(thread.join().unwrap(), LENGTH);
 }
+
+/// PG2.1.
+#[test]
+fn the_dependent_of_a_group_restarts_with_a_member_wherever_it_is_configured() {
+    let group = |id| {
+        format!("<group id='{id}'><primitive id='{id}1' {AGENT}/><primitive id='{id}2' {AGENT}/></group>")
+    };
+    let mut resources = [group("db"), format!("<primitive id='web' {AGENT}/>"), group("disk")];
+    for _ in 0..resources.len() {
+        let mut example = Example { resources: resources.concat(), ..Example::default() };
+        for id in ["db1", "db2", "web", "disk1", "disk2"] {
+            example = example.started(id, 1, u8::from(id == "disk1"));
+        }
+        let schedule = example.order("db", "web").order("disk", "db2").schedule();
+        assert_sequence(&schedule, &["web_stop_0 n1", "db2_stop_0 n1", "db2_start_0 n1", "web_start_0 n1"]);
+        resources.rotate_left(1);
+    }
+}
