@@ -127,8 +127,10 @@ impl Meaning {
         for subject in expected.scores.keys().chain(self.scores.keys()).collect::<BTreeSet<_>>() {
             let [right, found] =
                 [expected, self].map(|side| side.scores.get(subject).map_or(&[][..], Vec::as_slice));
-            // Pacemaker 3.0.0 also lists bundle nodes, which have no capacity.
-            if right == [""] && found.is_empty() {
+            // Pacemaker 3.0.0 also lists the capacity of bundle nodes.
+            if found.is_empty()
+                && (right == [""] || (subject.contains("-bundle-") && !subject.contains(" on ")))
+            {
                 continue;
             }
             if found.is_empty() || found.iter().any(|value| !right.contains(value)) {

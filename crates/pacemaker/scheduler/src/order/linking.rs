@@ -4,6 +4,7 @@ use super::parts::effective_node;
 use crate::actions::{
     Action, ActionIdx, Actions, Blocker, Declared, Edge, End, Inputs, Kind, Marks, NotifyStep, Operation,
 };
+use crate::config::Details;
 use crate::ids::Idx;
 use crate::{ResourceIdx, Role};
 
@@ -39,7 +40,7 @@ pub(super) fn add_placeholders(inputs: Inputs<'_>, plan: &mut Actions, orderings
 
 /// Joins all actions that fit the ends of each ordering.
 ///
-/// The actions from `spare` on are placeholders that no constraint names. Only probes and members of the same group precede
+/// The actions from `spare` on are placeholders that no constraint names. Only probes and their own group precede
 /// them. The stop of an instance would otherwise count as a restart, and restart everything that depends on its clone.
 pub(super) fn add_edges(inputs: Inputs<'_>, plan: &mut Actions, orderings: &[Declared], spare: usize) {
     let table = &plan.table;
@@ -50,6 +51,10 @@ pub(super) fn add_edges(inputs: Inputs<'_>, plan: &mut Actions, orderings: &[Dec
                     && !table[first].is_probe()
                     && !are_fellow_members(inputs, &table[first], &table[then])
                 {
+                    // In an unordered group, only this edge leads the probes to the stop of a member that stays down (PR3.3).
+                    if raises_unordered_group(inputs, &table[first], &table[then]) {
+                        plan.edges.add(first, then, ordering.marks | Marks::TRIGGER);
+                    }
                     continue;
                 }
                 let only_cleans_up = is_left_by_migration(inputs, &table[first])
@@ -58,6 +63,17 @@ pub(super) fn add_edges(inputs: Inputs<'_>, plan: &mut Actions, orderings: &[Dec
             }
         }
     }
+}
+
+fn raises_unordered_group(inputs: Inputs<'_>, whole: &Action, part: &Action) -> bool {
+    let parent = part
+        .resource
+        .and_then(|member| inputs.parent(member))
+        .filter(|parent| whole.resource == Some(*parent));
+    matches!(whole.operation, Operation::Start | Operation::Promote)
+        && parent.is_some_and(
+            |parent| matches!(&inputs.resource(parent).details, Details::Group(group) if !group.ordered),
+        )
 }
 
 fn are_fellow_members(inputs: Inputs<'_>, one: &Action, other: &Action) -> bool {

@@ -180,7 +180,14 @@ impl<'a> Rules<'a> {
             if self.plan.table[first].is_probe() { Reason::Probe(first) } else { Reason::Ordering(first) };
         let has_resource = self.plan.table[then].resource.is_some();
         if marks.contains(Marks::GATE) {
-            self.impose(&[self.fails(first)], Gated, then, reason);
+            match self.promotion_vetoes(first, then) {
+                None => self.impose(&[self.fails(first)], Gated, then, reason),
+                Some(vetoes) => {
+                    for veto in vetoes {
+                        self.impose(&[self.fails(first), veto], Gated, then, reason);
+                    }
+                }
+            }
         }
         if marks.contains(Marks::ONE_WAY) && has_resource {
             self.impose(&[(Blocked, first)], Withheld, then, reason);
@@ -192,6 +199,47 @@ impl<'a> Rules<'a> {
                 self.impose(premises, Triggered, then, reason);
             }
         }
+    }
+
+    /// Pacemaker leaves an active resource running if it is configured after a clone whose promotion fails only because its
+    /// instances may not start. Stopping it would cause an outage when the DC changes (PG3.6).
+    ///
+    /// For such an edge, returns the facts that count nevertheless: orderings that forbid the promotion itself.
+    fn promotion_vetoes(&self, first: ActionIdx, then: ActionIdx) -> Option<Vec<Fact>> {
+        let table = &self.plan.table;
+        let clone = self.collectives[first.index()]?;
+        if table[first].operation.unframed() != Operation::Promoted || !self.inputs.has_instances(clone) {
+            return None;
+        }
+        let dependent = table[then].resource?;
+        let instances = parts::of(self.inputs, table, clone, Operation::Promoted);
+        let is_planned = instances.iter().any(|id| table[*id].is_runnable() && !self.is_collective(*id));
+        if !is_planned || then < first || !self.inputs.is_active(dependent) {
+            return None;
+        }
+
+        let promote = table.newest(clone, Operation::Promote)?;
+        let mut vetoes = vec![(Withheld, promote)];
+        for (_, edge) in self.plan.edges.incoming(promote) {
+            if edge.marks.contains(Marks::GATE) && table[edge.first].resource != Some(clone) {
+                vetoes.push(self.fails(edge.first));
+            }
+        }
+        Some(vetoes)
+    }
+
+    /// Whether the action prevents the live migration of a dependent. As in Pacemaker, that of a collective does so only if it was
+    /// needed before any ordering was applied (PG3.6).
+    fn prevents_migration(&self, id: ActionIdx) -> bool {
+        let table = &self.plan.table;
+        self.collectives[id.index()].is_none_or(|collective| {
+            let service =
+                self.inputs.inner_clone(collective).filter(|_| table[id].operation == Operation::Demote);
+            let primitives = self.inputs.state.config.primitives(service.unwrap_or(collective));
+            primitives
+                .flat_map(|part| table.matching(part, table[id].operation))
+                .any(|part| table[part].is_required())
+        })
     }
 
     /// Whether the edge acts through pairs of instances, which have their own edges.
@@ -252,7 +300,7 @@ impl<'a> Rules<'a> {
         if !self.plan.table[first].is_migrating() || self.is_collective(first) {
             return;
         }
-        if marks.intersects(Marks::RESTART | Marks::UNWIND) {
+        if marks.intersects(Marks::RESTART | Marks::UNWIND) && self.prevents_migration(then) {
             self.known.all(
                 &[(Required, then), (NotMigrating, then)],
                 (NotMigrating, first),

@@ -254,3 +254,25 @@ fn the_dependent_of_a_group_restarts_with_a_member_wherever_it_is_configured() {
         resources.rotate_left(1);
     }
 }
+
+/// PG3.6.
+#[test]
+fn a_dependent_migrates_although_an_ordering_restarts_its_group() {
+    let mut example = Example::default().primitive("disk", "").primitive("vm", "allow-migrate=true");
+    example.resources += &format!("<group id='base'><primitive id='fs' {AGENT}/></group>");
+    let example = example.order("disk", "base").order("base", "vm").prefer("vm", "n2");
+    let schedule = example.started("disk", 1, 1).started("fs", 1, 0).started("vm", 1, 0).schedule();
+    assert!(action(&schedule, "vm_migrate_to_0 n1").is_runnable());
+}
+
+/// PG3.6.
+#[test]
+fn an_active_dependent_is_not_gated_by_a_promotion_that_lacks_its_start() {
+    let example = Example::default().primitive("disk", "target-role=Stopped");
+    let mut example = example.cloned("db", "promotable=true").primitive("web", "").order("disk", "db-clone");
+    example.constraints += "<rsc_order id='p' first='db-clone' first-action='promote' then='web' then-action='start'/>\
+                            <rsc_location id='r' rsc='db-clone' role='Promoted' node='n1' score='100'/>";
+    let schedule = example.started("db", 1, 0).started("web", 1, 0).schedule();
+    assert!(!action(&schedule, "db_promote_0 n1").is_runnable());
+    assert!(action(&schedule, "web_start_0 n1").is_runnable());
+}

@@ -8,13 +8,25 @@ use crate::meaning::Differences;
 
 /// Whether only aspects differ that depend on Pacemaker's order of evaluation. The same actions then run, and none earlier.
 pub fn is_accident_of_order(found: &Differences) -> bool {
-    found.iter().all(|(aspect, _)| ["reasons", "extra-orderings", "stalled"].contains(aspect))
+    let stalled = found.iter().find(|(aspect, _)| *aspect == "stalled").map_or("", |(_, text)| text);
+    let names =
+        |sign| stalled.lines().filter_map(move |line| line.strip_prefix(sign)?.split(" after ").next());
+    let stalls_only_here = names('+').any(|name| !names('-').any(|other| other == name));
+    // The summary calls an action blocked that Pacemaker announces and never runs.
+    let is_harmless = |aspect| {
+        matches!(aspect, "reasons" | "extra-orderings" | "stalled")
+            || (aspect == "summary" && !stalled.is_empty())
+    };
+    !stalls_only_here && found.iter().all(|(aspect, _)| is_harmless(*aspect))
 }
 
 /// The name of the listed difference that explains these, if there is one.
 pub fn listed(cib: &Document, found: &Differences) -> Option<&'static str> {
     if is_accident_of_order(found) {
         return Some("order of evaluation");
+    }
+    if super::has_bundle_in_loop(cib) {
+        return Some("bundle in a colocation loop");
     }
     let state = ClusterState::read(cib.clone(), &Settings { now_s: NOW_S, ..Settings::default() });
     let parts = || state.config.resources.enumerate().filter(|(_, resource)| resource.parent.is_some());

@@ -9,9 +9,9 @@ mod config;
 mod constraints;
 mod dice;
 mod evolve;
-mod loops;
 mod incidents;
 mod listed;
+mod loops;
 mod minimise;
 mod mixtures;
 mod mutate;
@@ -27,9 +27,9 @@ pub use compare::{REFUSED, Reference, Verdict, compare, has_conflicting_options,
 pub use config::cib;
 pub use dice::Dice;
 pub use evolve::Events;
-pub use loops::has_bundle_in_loop;
 pub use incidents::Clusters;
 pub use listed::{is_accident_of_order, listed};
+pub use loops::has_bundle_in_loop;
 pub use minimise::minimise;
 pub use mutate::{Pool, inputs};
 

@@ -5,8 +5,9 @@ use scheduler_tests::random::{Clusters, Reference, Verdict, history_of_incidents
 const SEEDS: u64 = 100;
 const STEPS: usize = 4;
 
-/// Seeds of larger runs that have found a bug: a guest that is being recovered got no `clear_failcount`.
-const ONCE_DIFFERENT: [u64; 1] = [1514];
+/// Seeds of larger runs that have found a bug: a stop in an unordered group did not wait for probes, and
+/// a guest that is being recovered got no `clear_failcount`.
+const ONCE_DIFFERENT: [u64; 2] = [1003, 1514];
 
 #[test]
 fn decisions_after_incidents_match_pacemaker_3() {
