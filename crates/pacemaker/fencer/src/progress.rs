@@ -156,7 +156,8 @@ impl Fencer {
         op.answers.retain(|answer| self.is_member(&answer.host));
         let gone = before - op.answers.len();
         op.replies = op.replies.saturating_sub(gone);
-        op.replies_expected = op.replies_expected.saturating_sub(gone);
+        // A node that returns has missed the query, and waiting for it would hold up recovery until the timeout.
+        op.replies_expected = op.replies_expected.saturating_sub(gone).min(self.members.len());
         self.operations.insert(id.to_string(), op);
     }
 

@@ -762,3 +762,18 @@ fn a_later_timeout_is_not_taken_for_the_watchdog_timeout() {
     c.run(10_000);
     assert_eq!(c.heard(NodeId(1), "n3"), [false]);
 }
+
+/// n2 restarts while the nodes list their devices' targets, so it never answers. n1 cannot fence the target.
+#[test]
+fn the_query_does_not_wait_for_a_node_that_has_restarted() {
+    let mut c = Cluster::new(3, Box::new(|node, _| (node == "n1").then_some((End::Exited(0), 1_000))));
+    c.printed = "other\n".into();
+    c.configure(&[("f", &[("pcmk_host_check", "dynamic-list")])], "");
+    c.lose(NodeId(3));
+    c.fence(NodeId(1), "dc", "n3", "reboot", 600);
+    c.run(200);
+    c.lose(NodeId(2));
+    c.join(NodeId(2));
+    c.run(5_000);
+    assert_eq!(c.heard(NodeId(1), "n3"), [false]);
+}
