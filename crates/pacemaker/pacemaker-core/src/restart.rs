@@ -234,6 +234,11 @@ impl Pacemaker {
         self.begin(now);
         self.restart.hold_results();
         let has_state = self.attrd.is_restored();
+        // A clean stop leaves no resources behind.
+        if !has_state && !restored.resources.is_empty() {
+            self.controller.note_lost_state();
+        }
+
         let mut agents: BTreeMap<String, InheritedAgent> =
             restored.agents.into_iter().map(|agent| (agent.operation.resource.clone(), agent)).collect();
         for saved in restored.resources {

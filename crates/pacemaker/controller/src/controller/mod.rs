@@ -359,6 +359,13 @@ impl Controller {
         }
     }
 
+    /// This node's previous controller has crashed, and its saved state is unusable.
+    pub fn note_lost_state(&mut self) {
+        for peer in self.cx.peers.all() {
+            self.cx.account.note_forgotten(&peer.name);
+        }
+    }
+
     /// Clears a shutdown lock without involving its node.
     pub fn lift_lock(&mut self, node: &str, resource: &str) {
         shutdown_locks::lift(&mut self.cx.out, node, resource);

@@ -6,7 +6,7 @@
 
 mod exchange;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use cib_model::ClusterOptions;
 pub(crate) use exchange::{ACCOUNT, Exchange};
@@ -64,6 +64,8 @@ struct Entry {
 #[derive(Debug, Default)]
 pub(crate) struct Account {
     entries: BTreeMap<String, Entry>,
+    /// Nodes whose entries were lost in a crash, together with this node's saved state.
+    forgotten: BTreeSet<String>,
     /// The other nodes may not know all entries.
     has_news: bool,
 }
@@ -126,6 +128,11 @@ impl Account {
             .insert(node.to_string(), Entry { standing: Standing::Joined, since_ms: 0, is_current: false });
     }
 
+    /// The previous controller may have seen this node join, so `startup-fencing` applies even if its Corosync runs.
+    pub fn note_forgotten(&mut self, node: &str) {
+        self.forgotten.insert(node.to_string());
+    }
+
     /// An upstream DC tells only the node itself that it may exit, so its request is all that the others see.
     pub fn note_request_to_upstream(&mut self, node: &str, now_ms: u64) {
         if self.evidence(node).is_none() {
@@ -172,7 +179,7 @@ impl Account {
 
     /// A node is in the ring without a controller. That says nothing about a node that has had one.
     pub fn note_pending(&mut self, node: &str, now_ms: u64) {
-        if !self.knows(node) {
+        if !self.knows(node) && !self.forgotten.contains(node) {
             self.set(node, Standing::Down(Evidence(Cause::NeverJoined)), now_ms);
         }
     }

@@ -58,6 +58,14 @@ fn startup_fencing_excuses_only_nodes_that_have_not_joined() {
 }
 
 #[test]
+fn a_forgotten_node_does_not_pass_for_one_that_never_joined() {
+    let mut account = Account::default();
+    account.note_forgotten("n");
+    account.note_pending("n", 1);
+    assert!(!is_down(&account, "other"));
+}
+
+#[test]
 fn a_request_to_an_upstream_dc_counts_only_with_an_exit() {
     for has_exited in [true, false] {
         let mut account = Account::default();
