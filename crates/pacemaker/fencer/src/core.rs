@@ -409,6 +409,12 @@ impl Fencer {
         self.ids_of(node).any(|id| self.incarnations.is_flapping(id))
     }
 
+    pub(crate) fn forget_joins(&mut self, node: &str) {
+        for id in self.ids_of(node).collect::<Vec<_>>() {
+            self.incarnations.forget_joins(id);
+        }
+    }
+
     /// Resolves a node name; some clients pass the node id instead.
     pub(crate) fn node_name(&self, text: &str, call_options: u32) -> String {
         let known = text.parse::<NodeId>().ok().filter(|_| call_options & options::NODE_ID != 0);

@@ -46,6 +46,12 @@ impl Incarnations {
         life.joins_ms.insert(0, now_ms);
     }
 
+    pub fn forget_joins(&mut self, id: NodeId) {
+        if let Some(life) = self.0.get_mut(&id) {
+            life.joins_ms.clear();
+        }
+    }
+
     /// Whether a node had joined too often when it last joined.
     pub fn is_flapping(&self, id: NodeId) -> bool {
         self.0.get(&id).is_some_and(|life| life.joins_ms.len() > JOINS_MAX)
