@@ -6,11 +6,14 @@ use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use simulate::what_if::{Error, failover, live_quorum};
 
 /// The most recorded outages that are shown.
 const OUTAGES_MAX: usize = 10;
+/// `relevo why` also answers while the DC hangs.
+const DC_ANSWER_WAIT: Duration = Duration::from_secs(1);
 
 /// Runs `crm_simulate` and returns its exit status.
 pub fn crm_simulate(arguments: Vec<OsString>) -> i32 {
@@ -21,11 +24,18 @@ pub fn crm_simulate(arguments: Vec<OsString>) -> i32 {
 /// Runs `relevo why` and returns its exit status.
 pub fn why(arguments: Vec<OsString>) -> i32 {
     const CLIENT: &str = "relevo why";
-    simulate::why::main(arguments, &|| live(CLIENT), || {
+    let fence_history = || {
         let overview =
             pacemaker_client::overview(CLIENT, &pacemaker_client::Place::chosen(None).ok()?).ok()?;
         status::fencing::known(overview.fence_history(CLIENT))
-    })
+    };
+    let dc_wait = || {
+        let place = pacemaker_client::Place::chosen(None).ok().filter(|place| place.path().is_none())?;
+        let mut controller = pacemaker_client::Controller::open(CLIENT, &place).ok()?;
+        controller.limit(DC_ANSWER_WAIT);
+        controller.ping(None).ok()?.wait
+    };
+    simulate::why::main(arguments, &|| live(CLIENT), fence_history, dc_wait)
 }
 
 /// Runs `relevo what-if` and returns its exit status.

@@ -36,9 +36,14 @@ struct Args {
     help: bool,
 }
 
-/// Runs `relevo why` with these arguments and returns the exit status.
-pub fn main(words: Vec<OsString>, live: Live<'_>, fence_history: fn() -> Known) -> i32 {
-    query::print("relevo why", parse(words).and_then(|args| run(&args, live, fence_history)))
+/// Runs `relevo why` with these arguments and returns the exit status. `dc_wait` says what holds up the live scheduler.
+pub fn main(
+    words: Vec<OsString>,
+    live: Live<'_>,
+    fence_history: fn() -> Known,
+    dc_wait: fn() -> Option<String>,
+) -> i32 {
+    query::print("relevo why", parse(words).and_then(|args| run(&args, live, fence_history, dc_wait)))
 }
 
 fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
@@ -67,7 +72,12 @@ fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
 const NO_DC: &str = "No DC has been elected yet, so all nodes are shown as offline, including those that have started. \
     Next: pcs status\n";
 
-fn run(args: &Args, live: Live<'_>, fence_history: fn() -> Known) -> Result<String, Failure> {
+fn run(
+    args: &Args,
+    live: Live<'_>,
+    fence_history: fn() -> Known,
+    dc_wait: fn() -> Option<String>,
+) -> Result<String, Failure> {
     if args.help {
         return Ok(HELP.to_string());
     }
@@ -81,15 +91,23 @@ fn run(args: &Args, live: Live<'_>, fence_history: fn() -> Known) -> Result<Stri
     let schedule =
         scheduler::schedule(cib, &options).map_err(|error| Failure(ExitCode::DATAERR, error.to_string()))?;
     let has_no_dc = args.file.is_none() && schedule.state.config.cib.root_element().attr("dc-uuid").is_none();
-    let note =
-        if has_no_dc && schedule.state.observed.nodes.iter().all(|node| !node.online) { NO_DC } else { "" };
+    let note = if args.file.is_some() || args.json {
+        String::new()
+    } else if has_no_dc && schedule.state.observed.nodes.iter().all(|node| !node.online) {
+        NO_DC.to_string()
+    } else {
+        dc_wait()
+            .map(|wait| format!("{wait}. What follows may change when that wait ends.\n"))
+            .unwrap_or_default()
+    };
+
     match &args.resource {
         Some(id) => {
             let answers = explain(&schedule, id).ok_or_else(|| unknown(&schedule, id))?;
             Ok(if args.json {
                 json_of(answers)
             } else {
-                note.to_string() + &displaced(&schedule, Some(id)) + &long(&schedule, &answers)
+                note + &displaced(&schedule, Some(id)) + &long(&schedule, &answers)
             })
         }
         None => {
@@ -100,7 +118,7 @@ fn run(args: &Args, live: Live<'_>, fence_history: fn() -> Known) -> Result<Stri
             Ok(if args.json {
                 json_of(answers)
             } else {
-                note.to_string() + &short(&schedule, answers) + &protection.unwrap_or_default()
+                note + &short(&schedule, answers) + &protection.unwrap_or_default()
             })
         }
     }
