@@ -50,7 +50,10 @@ pub(super) struct Course {
     pub migration: Option<Migration>,
 }
 
-/// For each phase of the life cycle, whether the change of role needs it or only a restart would (AC4.5).
+/// The columns of AC4.5.
+const PHASES: [Phase; 4] = [Phase::Demote, Phase::Stop, Phase::Start, Phase::Promote];
+
+/// AC4.5.
 fn parts(role: Role, next_role: Role) -> [Option<Part>; 4] {
     use Role::{Promoted, Started, Stopped, Unknown, Unpromoted};
     const CHANGE: Option<Part> = Some(Part::Change);
@@ -75,7 +78,7 @@ fn parts(role: Role, next_role: Role) -> [Option<Part>; 4] {
 impl Course {
     pub fn of(inputs: Inputs<'_>, Actions { goals, table, .. }: &Actions, id: ResourceIdx) -> Course {
         let goal = goals[id];
-        // A move can be live only if the resource and both nodes are in a known, healthy state (AC4.2 and MG1.2).
+        // AC4.2 and MG1.2
         let route = goals
             .current_node(inputs, id)
             .zip(goal.node)
@@ -113,7 +116,7 @@ impl Course {
             .filter(|_| goal.managed)
             .and_then(|node| table.find(id, Operation::Start, 0, Some(node)));
 
-        // The reason, if any, to take the resource through a stop and a start (AC4.4).
+        // AC4.4
         let restart = match (spread, route, condition) {
             (Spread::MigrationAbandoned, ..) => Some(Cause::UnfinishedMigration),
             (Spread::Multiple(MultipleActive::StopStart | MultipleActive::StopUnexpected), ..) => {
@@ -125,10 +128,10 @@ impl Course {
             (_, None, Condition::Degraded) => None,
             (_, None, Condition::Sound) => earlier_start.and_then(|start| table[start].cause),
         };
-        // Without such a reason the steps of a restart stay optional, so that an ordering can still require them (AC4.6).
+        // AC4.6
         let parts = parts(goal.role, goal.next_role);
         let steps = std::array::from_fn(|column| {
-            let (part, phase) = (parts[column]?, Phase::LIFE_CYCLE[column]);
+            let (part, phase) = (parts[column]?, PHASES[column]);
             let cause = match (part, phase) {
                 (Part::Change, Phase::Demote | Phase::Stop) => restart.or(Some(Cause::RoleChange)),
                 (Part::Change, Phase::Start | Phase::Promote) => Some(Cause::RoleChange),

@@ -109,7 +109,8 @@ pub fn build(inputs: Inputs<'_>, order: &Order) -> Graph {
         published_recheck: plan.recheck,
         recheck: plan.recheck,
     };
-    let mut builder = Builder { inputs, plan, graph, edges: Vec::new() };
+    let mut builder =
+        Builder { inputs, plan, graph, outdated: order.before_notifications.clone(), edges: Vec::new() };
     for &resource in plan.goals.resource_order(inputs) {
         builder.add_resource(resource);
     }
@@ -125,12 +126,14 @@ struct Builder<'a> {
     inputs: Inputs<'a>,
     plan: &'a Actions,
     graph: Graph,
+    /// How the pseudo-actions of clones appear until their clone is reached (GR2.5).
+    outdated: FastMap<ActionIdx, Action>,
     /// Space for merging the edges of one action.
     edges: Vec<(ActionIdx, Marks)>,
 }
 
 impl Builder<'_> {
-    /// Adds a resource's actions in the order in which the controller is to consider them (GR1.3).
+    /// GR1.3.
     fn add_resource(&mut self, resource: ResourceIdx) {
         let (inputs, plan) = (self.inputs, self.plan);
         match &inputs.resource(resource).details {
@@ -141,6 +144,11 @@ impl Builder<'_> {
                 }
             }
             Details::Clone(_) => {
+                if !self.outdated.is_empty() {
+                    for id in inputs.state.config.subtree(resource).flat_map(|part| plan.table.of(part)) {
+                        self.outdated.remove(id);
+                    }
+                }
                 for &instance in plan.goals.children(inputs, resource) {
                     self.add_resource(instance);
                 }
@@ -172,13 +180,14 @@ impl Builder<'_> {
         if graph.contains(id) || !belongs(self.inputs, plan, action) {
             return;
         }
-        // Parallel edges are judged together, so that a weak one cannot excuse what a strict one demands (GR2.1).
+        // GR2.1
         self.edges.clear();
         self.edges.extend(plan.edges.incoming(id).map(|(_, edge)| (edge.first, edge.marks)));
         self.edges.sort_unstable_by_key(|(first, _)| *first);
         for parallel in self.edges.chunk_by(|one, other| one.0 == other.0) {
             let (first, marks) = (parallel[0].0, parallel.iter().map(|(_, marks)| *marks).collect());
-            if waiting::is_input(self.inputs, plan, &plan.table[first], action, marks) {
+            let seen = self.outdated.get(&first).unwrap_or(&plan.table[first]);
+            if waiting::is_input(self.inputs, plan, seen, action, marks) {
                 graph.inputs.push(first);
             }
         }
@@ -187,7 +196,7 @@ impl Builder<'_> {
     }
 }
 
-/// Whether the controller receives the action. An unmanaged resource is only observed (GR1.1).
+/// GR1.1.
 fn belongs(inputs: Inputs<'_>, plan: &Actions, action: &Action) -> bool {
     if !action.is_runnable() || !action.is_wanted() {
         return false;

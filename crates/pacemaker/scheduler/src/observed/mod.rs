@@ -1,8 +1,6 @@
 //! The observed stage: what runs where, what has failed, and which nodes must be fenced (N, H, F).
 
-mod aftermath;
 mod entry;
-mod evidence;
 mod expiry;
 mod facts;
 mod fail_counts;
@@ -15,7 +13,6 @@ mod policy;
 mod reading;
 mod records;
 mod recovery;
-mod report;
 mod resources;
 #[cfg(test)]
 mod tests;

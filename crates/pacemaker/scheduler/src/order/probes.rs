@@ -22,7 +22,7 @@ pub(super) fn order(inputs: Inputs<'_>, plan: &mut Actions, declared: &[Declared
     }
 }
 
-/// An instance may be running where it cannot be probed, so no further one starts (PR3.2).
+/// PR3.2.
 fn gate_inactive_instances(inputs: Inputs<'_>, plan: &mut Actions, probe: ActionIdx, primitive: ResourceIdx) {
     if inputs.parent(primitive).is_none() || plan.table[probe].is_runnable() {
         return;
@@ -61,7 +61,7 @@ impl RestartSearch {
             plan.table.ids().filter(|id| undoing(plan, *id).next().is_some()).collect();
         while let Some(action) = work.pop() {
             if !std::mem::replace(&mut leads_to_restart[action.index()], true) {
-                for (_, edge) in plan.edges.incoming(action) {
+                for (_, edge) in plan.edges.all_incoming(action) {
                     if edge.marks.contains(Marks::TRIGGER) || descent(inputs, plan, edge).is_some() {
                         work.push(edge.first);
                     }
@@ -130,7 +130,7 @@ fn descent(inputs: Inputs<'_>, plan: &Actions, edge: &Edge) -> Option<(ResourceI
         .then_some((collective, part))
 }
 
-/// What waits for a stop also waits for the probes, which may find another copy to stop (PR3.4).
+/// PR3.4.
 fn order_like_stop(inputs: Inputs<'_>, plan: &mut Actions, ordering: &Declared) {
     let Some((primitive, Operation::Stop)) = ordering.first.key(&plan.table) else { return };
     if !inputs.is_primitive(primitive) || plan.table.probes(primitive).is_empty() {

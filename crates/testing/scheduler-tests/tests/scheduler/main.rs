@@ -2,8 +2,6 @@
 
 mod activity;
 mod extremes;
-mod incidents;
 mod random;
 mod robust;
-mod shuffle;
 mod suite;
