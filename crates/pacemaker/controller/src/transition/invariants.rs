@@ -412,6 +412,11 @@ mod tests {
                     graph.holders.forget(&node);
                     cx.account.note_fencing(&node, 1);
                 }
+                // A recurring monitor starts nothing, and in bug-rh-1097457 one is planned where its resource has stopped.
+                if operation == Task::Monitor && !graph.action(id).unwrap().is_probe() {
+                    graph.confirm(id, false);
+                    continue;
+                }
                 let (key, interval_ms, status) = (None, 0, OpStatus::Done);
                 graph.holders.note(&OperationResult {
                     resource,

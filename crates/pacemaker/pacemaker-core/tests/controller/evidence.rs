@@ -36,8 +36,8 @@ fn an_edited_status_does_not_release_a_lost_node() {
              <lrm_rsc_op id='A_last_0' operation='stop' operation_key='A_stop_0'/>\
              </lrm_resource></lrm_resources></lrm></node_state>",
         );
-        cluster.modify(section, &edit);
         cluster.notes.clear();
+        cluster.modify(section, &edit);
         cluster.wait(200_000);
 
         assert!(cluster.calls.is_empty(), "{edit}");
