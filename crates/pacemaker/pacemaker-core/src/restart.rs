@@ -159,7 +159,7 @@ impl Pacemaker {
         if !self.restart.status.inherit(saved, now.wall_s) {
             let text = "Discarding the saved tickets and node states: another node may have run meanwhile";
             self.log.warning("pacemaker-based", text);
-            self.outputs.push_back(Output::SaveStatus(None));
+            self.save_status();
         }
     }
 
@@ -199,7 +199,8 @@ impl Pacemaker {
 
     fn save_status(&mut self) {
         if !self.has_left() {
-            self.outputs.extend(self.restart.status.follow(&self.cib, self.identity.id));
+            let joined = self.controller.joined_peers();
+            self.outputs.extend(self.restart.status.follow(&self.cib, self.identity.id, &joined));
         }
     }
 

@@ -19,6 +19,8 @@ use crate::recording::format::text;
 const BRIEF_ABSENCE_MS: u64 = 5_000;
 /// The attribute of a saved status that lists the ids of its witnesses.
 const WITNESSES: &str = "witnesses";
+/// The attribute that lists the nodes that may run resources. After a restart, the status section does not show them yet.
+const JOINED: &str = "joined";
 /// Marks a `noop` message, which upstream ignores, as an offer. The value lists the members for which it was made.
 const OFFER: &str = "relevo_saved_status";
 
@@ -36,9 +38,7 @@ pub struct SavedStatus {
 impl SavedStatus {
     /// The nodes that were running or lost, and may still run resources even if the rest of this status is outdated.
     pub(crate) fn joined_nodes(&self) -> BTreeSet<NodeId> {
-        let states = self.status.root_element().children_named("node_state").map(status::NodeState::new);
-        let lost = states.filter(|state| state.expected() == Some(status::Join::Member));
-        lost.filter_map(|state| parse_id(state.id()?)).chain(witnesses(&self.status)).collect()
+        &listed_ids(&self.status, JOINED) | &witnesses(&self.status)
     }
 
     fn is_current(&self) -> bool {
@@ -150,14 +150,15 @@ impl StatusKeeper {
     }
 
     /// The output that brings the saved status up to date, if it is not.
-    pub fn follow(&mut self, cib: &cib::Replica, own: NodeId) -> Option<Output> {
+    pub fn follow(&mut self, cib: &cib::Replica, own: NodeId, joined: &BTreeSet<NodeId>) -> Option<Output> {
         // Whatever a DC, a client or another node's copy has put there is newer.
         if cib.root_element().child("status").is_some_and(|status| status.children().next().is_some()) {
             self.inherited = None;
             self.offers.clear();
         }
 
-        let status = self.inherited.clone().unwrap_or_else(|| status_to_save(cib, own));
+        let mut status = self.inherited.clone().unwrap_or_else(|| status_to_save(cib, own));
+        status.set_attr(status.root(), JOINED, &id_list(joined));
         if self.saved.as_ref().is_some_and(|saved| is_same(saved.root_element(), status.root_element())) {
             return None;
         }
@@ -192,7 +193,11 @@ fn id_list(nodes: &BTreeSet<NodeId>) -> String {
 }
 
 fn witnesses(status: &Document) -> BTreeSet<NodeId> {
-    let list = status.root_element().attr(WITNESSES).unwrap_or_default();
+    listed_ids(status, WITNESSES)
+}
+
+fn listed_ids(status: &Document, attribute: &str) -> BTreeSet<NodeId> {
+    let list = status.root_element().attr(attribute).unwrap_or_default();
     list.split_whitespace().filter_map(parse_id).collect()
 }
 

@@ -352,6 +352,12 @@ impl Controller {
         Exchange::merge_status(&mut self.cx, env.cib, env.now_ms);
     }
 
+    /// The other cluster nodes that may run resources, for the next controller's [`Controller::note_former_members`].
+    pub fn joined_peers(&self) -> BTreeSet<NodeId> {
+        let others = self.cx.peers.all().filter(|peer| peer.id != self.cx.config.id);
+        others.filter(|peer| self.cx.account.may_have_joined(&peer.name)).map(|peer| peer.id).collect()
+    }
+
     /// These nodes had joined when this node's previous controller ended.
     pub fn note_former_members(&mut self, nodes: &BTreeSet<NodeId>) {
         for peer in nodes.iter().filter_map(|id| self.cx.peers.get(*id)) {

@@ -94,6 +94,11 @@ impl Account {
         matches!(self.standing(node), Some(Standing::Joined | Standing::Stopping))
     }
 
+    /// Whether a node has joined, or a crash has erased what was known about it.
+    pub fn may_have_joined(&self, node: &str) -> bool {
+        self.has_joined(node) || (!self.knows(node) && self.forgotten.contains(node))
+    }
+
     /// Whether the node would be down if its controller exited now.
     pub fn expects_exit(&self, node: &str) -> bool {
         matches!(
