@@ -39,6 +39,8 @@ const FOR_TESTS: &[&str] = &[
     // `crm cluster`. The server is in `UNPACKED`, and needs this library.
     "openssh-client",
     "libwrap0",
+    // Unpacks programs of Debian 13.
+    "mmdebstrap",
     // Shell completion.
     "zsh",
     "fish",
@@ -73,7 +75,6 @@ pub const FOR_FULL: &[&str] = &[
     "g++",
     "iptables",
     "lintian",
-    "mmdebstrap",
     "podman",
     "qemu-system-x86",
     "rpm",
@@ -108,6 +109,7 @@ pub fn install(is_full: bool) -> Result<(), String> {
         command("env", &[&install, packages.as_slice()].concat())?;
     }
     unpack()?;
+    command("sh", &["tests/tools/unpack-pacemaker-3.sh", &target().join("pacemaker-3").to_string_lossy()])?;
     python_tools("tests/tools/requirements.txt")?;
     npm_tools()
 }
