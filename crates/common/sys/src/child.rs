@@ -50,6 +50,8 @@ pub struct Spawn {
     pub output_limit_bytes: usize,
     /// Run as this user and group.
     pub user: Option<(u32, u32)>,
+    /// See [`Spawn::in_foreground`].
+    pub is_foreground: bool,
 }
 
 /// Default number of bytes kept of each stream.
@@ -84,6 +86,18 @@ impl Spawn {
         self
     }
 
+    pub fn args(mut self, args: impl IntoIterator<Item = impl Into<OsString>>) -> Spawn {
+        self.args.extend(args.into_iter().map(Into::into));
+        self
+    }
+
+    /// Keeps the program in this process group, so that it can use the terminal and Ctrl-C ends it too. Signals from this
+    /// process then reach only the program itself.
+    pub fn in_foreground(mut self) -> Spawn {
+        self.is_foreground = true;
+        self
+    }
+
     pub fn env(mut self, key: impl Into<OsString>, value: impl Into<OsString>) -> Spawn {
         self.environment.push((key.into(), value.into()));
         self
@@ -109,7 +123,10 @@ impl Spawn {
 
     fn command(&self) -> io::Result<Command> {
         let mut command = Command::new(&self.program);
-        command.args(&self.args).process_group(0);
+        command.args(&self.args);
+        if !self.is_foreground {
+            command.process_group(0);
+        }
         reset_signals(&mut command);
         if self.clear_environment {
             command.env_clear();
@@ -153,6 +170,7 @@ impl Spawn {
             limit: self.output_limit_bytes,
             exit: None,
             launch_errors,
+            leads_group: !self.is_foreground,
         })
     }
 
@@ -220,11 +238,20 @@ pub struct Child {
     limit: usize,
     exit: Option<ChildExit>,
     launch_errors: Option<OwnedFd>,
+    leads_group: bool,
 }
 
 impl Drop for Child {
     fn drop(&mut self) {
-        if self.launch_errors.is_none() || self.try_wait() != Ok(None) {
+        if self.launch_errors.is_some() {
+            self.reap_in_background();
+        }
+    }
+}
+
+impl Child {
+    pub(crate) fn reap_in_background(&mut self) {
+        if self.try_wait() != Ok(None) {
             return;
         }
         // Without a descriptor or a thread, a zombie remains.
@@ -233,9 +260,7 @@ impl Drop for Child {
             let _ = std::thread::Builder::new().spawn(reap);
         }
     }
-}
 
-impl Child {
     /// Process id, also the id of its process group.
     pub fn pid(&self) -> i32 {
         self.pid
@@ -306,7 +331,8 @@ impl Child {
         if self.exit.is_some() {
             return Ok(());
         }
-        match signal::kill_group(self.pid, number) {
+        let send = if self.leads_group { signal::kill_group } else { signal::kill };
+        match send(self.pid, number) {
             Err(Errno::SRCH) => Ok(()),
             other => other,
         }

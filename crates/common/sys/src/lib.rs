@@ -23,6 +23,7 @@ pub mod pam;
 pub mod poll;
 pub mod pty;
 pub mod rtnl;
+mod run;
 pub mod service;
 pub mod shm;
 pub mod signal;
@@ -32,6 +33,7 @@ pub mod udp;
 
 pub use child::{Child, ChildExit, Spawn};
 pub use poll::{EventFd, Interest, Poller, Ready, TimerFd};
+pub use run::{Finished, RunError};
 pub use rustix::io::Errno;
 pub use signal::SignalFd;
 pub use socket::Credentials;

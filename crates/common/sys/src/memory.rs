@@ -59,15 +59,6 @@ pub fn set_nice(nice: i32) -> Result<()> {
     check(unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, nice) }).map(drop)
 }
 
-/// Moves the calling process to the root of the CPU controller's tree, where real-time time slices exist
-/// (cgroup v1 with RT group scheduling only). Quietly does nothing elsewhere.
-pub fn leave_cpu_cgroup() {
-    let path = "/sys/fs/cgroup/cpu/tasks";
-    if std::path::Path::new(path).exists() {
-        let _ = std::fs::write(path, std::process::id().to_string());
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -150,10 +150,6 @@ impl Rtnl {
         self.change_link(index, 0, 0, |m| m.attribute(libc::IFLA_MASTER, &master.to_ne_bytes()))
     }
 
-    pub fn set_mac(&mut self, index: u32, mac: [u8; 6]) -> Result<()> {
-        self.change_link(index, 0, 0, |m| m.attribute(libc::IFLA_ADDRESS, &mac))
-    }
-
     /// Enables or disables forwarding on a bridge port. Takes effect immediately; the link itself stays up.
     pub fn set_port_forwarding(&mut self, index: u32, forward: bool) -> Result<()> {
         let mut body = link_body(index, 0, 0);

@@ -1,9 +1,25 @@
-//! Notifications to the service manager that started this process (sd_notify(3)).
+//! The service manager: questions to it, and notifications from a process that it started (sd_notify(3)).
 
 use std::ffi::OsStr;
 use std::io;
 use std::os::linux::net::SocketAddrExt as _;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
+use std::time::Duration;
+
+use crate::{Finished, RunError, Spawn};
+
+/// The time limit for a question. It exceeds the 25 s after which `systemctl` itself gives up on the bus.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A call of `systemctl`.
+pub fn systemctl(arguments: &[&str]) -> Spawn {
+    Spawn::new("systemctl").args(arguments)
+}
+
+/// Runs a command of `systemctl` that changes nothing, such as `is-enabled`.
+pub fn query(arguments: &[&str]) -> Result<Finished, RunError> {
+    systemctl(arguments).run(QUERY_TIMEOUT)
+}
 
 /// Tells a service manager that waits for it (`Type=notify`) that this process is ready.
 pub fn ready() {
