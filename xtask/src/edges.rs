@@ -30,7 +30,7 @@ const LAYERS: &[&[&str]] = &[
     &["api", "web", "tools"],
     &["pcsd"],
     &["pcs", "crm"],
-    &["lab"],
+    &["lab", "cli"],
     &["relevo"],
     &["xtask"],
 ];

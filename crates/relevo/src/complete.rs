@@ -29,11 +29,16 @@ pub fn main(args: Vec<OsString>) -> i32 {
 }
 
 fn possible(program: &str, before: &[&str], last: &str) -> Words {
+    if let Some(command) = cli::find(program) {
+        return command.completions(before).into_iter().map(|(word, about)| (word, short(about))).collect();
+    }
+
     let is_option = last.starts_with('-');
     match (program, before) {
         ("pcs", _) if is_option => pcs_options(before),
         ("pcs", _) => pcs_words(before),
         ("crm", _) => crm_words(before, last),
+        ("help", []) => crate::own_commands().map(|(word, about)| (word.into(), about.into())).collect(),
         ("relevo", []) => own_words().map(|(word, about)| (word.to_owned(), about.to_owned())).collect(),
         ("relevo", [program, rest @ ..]) => possible(program, rest, last),
         _ => options(program, &usage(program)),
@@ -42,7 +47,7 @@ fn possible(program: &str, before: &[&str], last: &str) -> Words {
 
 /// The subcommands of `relevo`.
 fn own_words() -> impl Iterator<Item = (&'static str, &'static str)> {
-    crate::names().map(|name| (name, "")).chain(crate::COMMANDS.iter().copied())
+    crate::names().map(|name| (name, "")).chain(crate::own_commands())
 }
 
 /// The first sentence of a description.

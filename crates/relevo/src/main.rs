@@ -2,7 +2,6 @@
 
 mod complete;
 mod daemons;
-mod doctor;
 mod manager;
 mod remoted;
 
@@ -40,40 +39,10 @@ const WORDS: &[(&str, Entry)] = &[
     ("systemctl", lab::systemctl_main),
     ("ping", lab::ping_main),
     ("fence_lab", lab::fence_lab_main),
-    ("status", tools::status),
-    ("events", tools::events),
-    ("incidents", tools::incidents),
-    ("notify", tools::notify),
-    ("warnings", tools::warnings),
-    ("why", tools::why),
-    ("what-if", |arguments| tools::what_if(arguments, pcs::router::refuses_file)),
-    ("failover-time", tools::failover_time),
-    ("replay", pacemakerd::replay_main),
     (pacemakerd::holder::COMMAND, pacemakerd::holder::main),
     ("complete", complete::main),
     ("capabilities", pcs::capabilities::main),
-    ("doctor", doctor::main),
-    ("vip", pcs::vip::main),
-    ("protect", pcs::protect::main),
-    ("metrics-token", pcsd::metrics_token_main),
-];
-
-/// The user-facing subcommands, with their descriptions.
-const COMMANDS: &[(&str, &str)] = &[
-    ("status", "Show the cluster status"),
-    ("events", "Show the event log"),
-    ("incidents", "Show what went wrong, why, and what was affected"),
-    ("notify", "Send incidents by mail, webhook or script"),
-    ("why", "Explain the placement of resources"),
-    ("what-if", "Simulate a failure or a change"),
-    ("failover-time", "Show the worst-case downtime when a node fails"),
-    ("doctor", "Check the nodes for problems"),
-    ("vip", "Put a virtual IP in front of a service"),
-    ("protect", "Find out how the nodes can be fenced, set that up, and test it"),
-    ("warnings", "List warnings, and silence those that you accept"),
-    ("metrics-token", "Issue a token that can only read this node's metrics"),
-    ("lab", "Run a test cluster on this machine"),
-    ("replay", "Replay a Pacemaker recording"),
+    ("help", help),
 ];
 
 /// Agents are subcommands too; as programs they are installed in the agent directories.
@@ -92,7 +61,7 @@ fn run() -> u8 {
     // sbd and container images need `pacemaker-remoted` to be a copy of this program, not a link. The daemon then starts
     // its built-in agents under that name.
     let is_subcommand = remoted::NAMES.contains(&name.as_str())
-        && rest.first().is_some_and(|word| word.to_str().and_then(find).is_some());
+        && rest.first().is_some_and(|word| word.to_str().is_some_and(is_known));
     if let Some(entry) = find(&name).filter(|_| !is_subcommand) {
         end_with_the_reader(&name, &rest);
         return delivered(&name, status(entry(rest)));
@@ -103,6 +72,12 @@ fn run() -> u8 {
         return USAGE;
     }
     let word = rest.remove(0).to_string_lossy().into_owned();
+    if let Some(command) = cli::find(&word) {
+        end_with_the_reader(&word, &rest);
+        let programs = names().filter(|name| !remoted::NAMES.contains(name)).collect();
+        return delivered(&word, status(cli::run(command, rest, programs)));
+    }
+
     let status = match word.as_str() {
         "--names" => {
             names().for_each(|name| sys::outln!("{name}"));
@@ -122,7 +97,7 @@ fn run() -> u8 {
                 return delivered(&word, status(entry(rest)));
             }
             None => {
-                let near = base::nearest(&word, names().chain(COMMANDS.iter().map(|(word, _)| *word)));
+                let near = base::nearest(&word, names().chain(own_commands().map(|(word, _)| word)));
                 let hint = near.map_or("relevo --names lists them".to_string(), |near| {
                     format!("did you mean '{near}'?")
                 });
@@ -179,13 +154,37 @@ fn find(name: &str) -> Option<Entry> {
     found.next().map(|(_, entry)| entry)
 }
 
+fn is_known(word: &str) -> bool {
+    find(word).is_some() || cli::find(word).is_some()
+}
+
+/// The user-facing subcommands, with their descriptions.
+fn own_commands() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let others = [("lab", "Run a test cluster on this machine"), ("help", "Show the help of a command")];
+    cli::COMMANDS.iter().map(|command| (command.name, command.about)).chain(others)
+}
+
+fn help(words: Vec<OsString>) -> i32 {
+    let name = words.first().map_or("help".into(), |word| word.to_string_lossy());
+    match (cli::find(&name), &*name) {
+        (Some(command), _) => sys::out!("{}", command.help()),
+        (None, "help" | "--help" | "-h") => sys::out!("{}", usage()),
+        (None, "lab") => return lab::main(vec!["--help".into()]),
+        (None, _) => {
+            sys::errln!("relevo help: '{name}' is not one of Relevo's own commands (relevo help lists them)");
+            return USAGE.into();
+        }
+    }
+    0
+}
+
 fn status(code: i32) -> u8 {
     u8::try_from(code).unwrap_or(1)
 }
 
 fn usage() -> String {
     let names: Vec<&str> = names().collect();
-    let commands: Vec<String> = COMMANDS.iter().map(|(word, about)| format!("  {word:15}{about}")).collect();
+    let commands: Vec<String> = own_commands().map(|(word, about)| format!("  {word:15}{about}")).collect();
     let programs: Vec<String> = names.chunks(4).map(|line| line.join(" ")).collect();
     format!(
         "Usage: relevo PROGRAM [ARGUMENTS…]   (or run it through a link with the program's \

@@ -15,13 +15,11 @@ mod format;
 mod local;
 mod old_spellings;
 pub mod options;
-pub mod protect;
 pub mod report;
 pub mod router;
-mod standalone;
+pub mod standalone;
 #[cfg(test)]
 mod testing;
-pub mod vip;
 pub mod words;
 
 use std::ffi::OsString;

@@ -9,7 +9,7 @@ use crate::options::Options;
 use crate::report::{Console, Failure, Outcome};
 
 /// Runs a command on the console, and returns its exit status. `yes` confirms its questions in advance.
-pub(crate) fn run(name: &'static str, yes: bool, command: impl FnOnce(&mut Context<'_>) -> Outcome) -> i32 {
+pub fn run(name: &'static str, yes: bool, command: impl FnOnce(&mut Context<'_>) -> Outcome) -> i32 {
     let store: Box<dyn Store> = match Place::chosen(None) {
         Ok(Place::Live) => Box::new(live::LiveStore::for_client(name)),
         Ok(place) => Box::new(FileStore::new(place)),
@@ -26,7 +26,7 @@ pub(crate) fn run(name: &'static str, yes: bool, command: impl FnOnce(&mut Conte
     command(&mut context).map_or_else(|failure| crate::finish(&mut context, failure), |()| 0)
 }
 
-pub(crate) fn require_root() -> Outcome {
+pub fn require_root() -> Outcome {
     if !rustix::process::geteuid().is_root() {
         return Err(Failure::error("Run this command as root"));
     }
@@ -34,7 +34,7 @@ pub(crate) fn require_root() -> Outcome {
 }
 
 /// Runs `pcs host auth`, which asks for the password.
-pub(crate) fn authenticate(context: &mut Context<'_>, hosts: &[String]) -> Outcome {
+pub fn authenticate(context: &mut Context<'_>, hosts: &[String]) -> Outcome {
     let words = [&["host".into(), "auth".into()], hosts, &["-u".into(), "hacluster".into()]].concat();
     context.info(format!("+ pcs {}", words.join(" ")));
     match crate::run(&words, context.paths.clone(), context.sink) {

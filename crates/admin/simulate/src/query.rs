@@ -1,4 +1,4 @@
-//! Input, output format and error handling that `relevo why`, `what-if` and `failover-time` share.
+//! Input and error handling that `relevo why`, `what-if` and `failover-time` share.
 
 use std::io::Write;
 use std::path::Path;
@@ -22,15 +22,6 @@ pub(crate) fn print(program: &str, answer: Result<String, Failure>) -> i32 {
             let _ = writeln!(std::io::stderr().lock(), "{program}: {message}");
             code.0
         }
-    }
-}
-
-/// Whether `--output-as` asks for JSON.
-pub(crate) fn is_json(format: &str) -> Result<bool, Failure> {
-    match format {
-        "json" => Ok(true),
-        "text" => Ok(false),
-        other => Err(Failure(ExitCode::USAGE, format!("unknown output format '{other}': use text or json"))),
     }
 }
 

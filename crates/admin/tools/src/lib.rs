@@ -12,16 +12,11 @@ mod cibadmin;
 mod codes;
 mod dates;
 mod diff;
-mod events;
 mod fence_agent;
-mod incidents;
 mod list_options;
 mod mon;
 mod node;
-mod notify;
-mod operation;
 mod output;
-mod relevo_status;
 mod resource;
 mod secret;
 pub mod session;
@@ -30,8 +25,6 @@ mod show_access;
 mod stonith;
 mod ticket;
 mod verify;
-mod warnings;
-mod what_if;
 mod xml_result;
 
 use std::ffi::OsString;
@@ -59,18 +52,19 @@ pub const ENTRIES: &[(&str, Entry)] = &[
     ("crm_rule", dates::crm_rule),
     ("iso8601", dates::iso8601),
     ("stonith_admin", stonith::main),
-    ("crm_simulate", what_if::crm_simulate),
+    ("crm_simulate", crm_simulate),
     ("cibsecret", secret::main),
     ("crm_report", bug_report::main),
 ];
 
-pub use events::main as events;
-pub use incidents::main as incidents;
-pub use notify::main as notify;
+pub use mon::main as crm_mon;
 use output::{err, out, out_raw};
-pub use relevo_status::main as status;
-pub use warnings::main as warnings;
-pub use what_if::{failover_time, what_if, why};
+
+/// Runs `crm_simulate` and returns its exit status.
+fn crm_simulate(arguments: Vec<OsString>) -> i32 {
+    let place = pacemaker_client::Place::chosen(None).unwrap_or_default();
+    simulate::main_on(arguments, &|| session::query_cib("crm_simulate"), place.path())
+}
 
 /// Opens the CIB that the environment selects.
 fn open_cib(client: &str) -> Result<pacemaker_client::Cib, pacemaker_client::Error> {

@@ -80,3 +80,9 @@ pub fn local_node(tool: &str) -> Result<String, Error> {
     let info = controller(tool)?.node_info(None)?;
     info.name.ok_or_else(|| Error::Protocol("the local node has no name yet".into()))
 }
+
+/// The CIB that the environment selects, or why it cannot be read.
+pub fn query_cib(client: &str) -> Result<Document, String> {
+    let loaded = crate::open_cib(client).and_then(|mut cib| cib.query(None, 0));
+    loaded.map_err(|error| error.to_string())
+}

@@ -1,6 +1,5 @@
 //! `relevo replay`: replays a recording against this program's core, and prints what happened.
 
-use std::ffi::OsString;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
@@ -10,29 +9,13 @@ use pacemaker_core::Now;
 use pacemaker_core::recording::{Difference, Ending, Replay, Step};
 use runner::own_agents;
 
-const EXIT_USAGE: i32 = 64;
 const EXIT_DATA: i32 = 65;
 const EXIT_NO_INPUT: i32 = 66;
 /// The current program behaves differently.
 const EXIT_DIFFERS: i32 = 1;
-const USAGE: &str = "relevo replay: show a Pacemaker recording and check that this version behaves the same\n\nUsage: \
-    relevo replay FILE\n\npacemakerd writes /var/log/pacemaker/recording when PCMK_record=yes is set in \
-    /etc/default/pacemaker.\nExit status: 0 if the replay matches, 1 if it differs, 65 if the file is \
-    corrupt.";
 
-/// The entry point.
-pub fn main(args: Vec<OsString>) -> i32 {
-    let file = match args.as_slice() {
-        [word] if matches!(word.to_str(), Some("--help" | "-h")) => {
-            sys::outln!("{USAGE}");
-            return 0;
-        }
-        [file] if !file.to_string_lossy().starts_with('-') => Path::new(file),
-        _ => {
-            sys::errln!("{USAGE}");
-            return EXIT_USAGE;
-        }
-    };
+/// Replays a file, and returns the exit status.
+pub fn main(file: &Path) -> i32 {
     let complain = |cause: &dyn std::fmt::Display| sys::errln!("relevo replay: {}: {cause}", file.display());
     let bytes = match sys::file::read_input(file) {
         Ok(bytes) => bytes,

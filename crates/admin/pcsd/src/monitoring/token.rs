@@ -1,7 +1,5 @@
 //! `relevo metrics-token`: issues a token that can only read `/metrics`.
 
-use std::ffi::OsString;
-
 use base::ExitCode;
 
 use crate::auth::tokens::Tokens;
@@ -11,30 +9,8 @@ use crate::settings::Places;
 /// for earlier releases and for upstream, which read the same file.
 pub const OWNER: &str = ":metrics";
 
-const HELP: &str = "\
-relevo metrics-token - issue a token that can only read this node's metrics
-
-Usage: relevo metrics-token
-
-Prints a new token for https://NODE:2224/metrics. It is valid only on this node, and for nothing else.
-Run it as root. 'pcs pcsd deauth TOKEN' revokes the token.
-";
-
-/// Returns the exit status.
-pub fn main(words: Vec<OsString>) -> i32 {
-    match words.as_slice() {
-        [] => {}
-        [word] if word == "--help" || word == "-h" => {
-            sys::out!("{HELP}");
-            return 0;
-        }
-        _ => {
-            sys::errln!(
-                "relevo metrics-token: this command takes no arguments (relevo metrics-token --help)"
-            );
-            return ExitCode::USAGE.0;
-        }
-    }
+/// Prints a new token, and returns the exit status.
+pub fn main() -> i32 {
     if sys::namespace::effective_uid() != 0 {
         sys::errln!("relevo metrics-token: run this command as root");
         return ExitCode::INSUFFICIENT_PRIV.0;

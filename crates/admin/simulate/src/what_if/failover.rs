@@ -4,7 +4,6 @@
 //! action taking its full timeout. Failure detection and the fencing delay of a two-node cluster come before it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -13,7 +12,6 @@ use base::iso8601::Zone;
 use cib_model::nvset::{self, NvPair};
 use corosync_client::Detection;
 use event_log::seconds;
-use lexopt::{Arg, Parser, ValueExt};
 use scheduler::{ClusterState, Role, Settings};
 use serde_json::json;
 use xml::{Document, Element};
@@ -27,19 +25,6 @@ use crate::Live;
 use crate::query::{self, Failure};
 use crate::sim::{Request, run_shared};
 
-const HELP: &str = "relevo failover-time - show the worst-case downtime when a node fails
-
-Usage: relevo failover-time [options] [NODE…]
-
-  -x, --xml-file=FILE   Use this CIB instead of the live one (- for standard input)
-  --output-as=FORMAT    text (default) or json
-  -?, --help            Show this help
-
-Without NODE, all cluster nodes are shown. Remote and guest nodes are shown only by name.
-
-The worst case assumes that every action runs until its timeout. To shorten a timeout:
-pcs resource update web op start timeout=20s
-";
 /// The failure detection time with Corosync's defaults, in ms. Used if Corosync does not report its own.
 const DETECTION_MS: u64 = 3_000 + 3_600;
 /// How long the remaining nodes may take to form a new ring once they agree, in ms.
@@ -98,45 +83,19 @@ impl Case {
     }
 }
 
-#[derive(Default)]
-struct Args {
-    nodes: Vec<String>,
-    file: Option<PathBuf>,
-    json: bool,
-    help: bool,
+/// What is asked. Without a `file`, the question is about the running cluster.
+pub struct Args {
+    pub nodes: Vec<String>,
+    pub file: Option<PathBuf>,
+    pub json: bool,
 }
 
 /// Runs `relevo failover-time` with these arguments and returns the exit status.
-pub fn main(words: Vec<OsString>, facts: &Facts<'_>) -> i32 {
-    query::print("relevo failover-time", parse(words).and_then(|args| run(&args, facts)))
-}
-
-fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
-    let usage =
-        |error: lexopt::Error| Failure(ExitCode::USAGE, format!("{error} (relevo failover-time --help)"));
-    let mut args = Args::default();
-    let mut parser = Parser::from_args(words);
-    while let Some(arg) = parser.next().map_err(usage)? {
-        match arg {
-            Arg::Short('?' | 'h') | Arg::Long("help") => args.help = true,
-            Arg::Short('x') | Arg::Long("xml-file") => {
-                args.file = Some(parser.value().map_err(usage)?.into())
-            }
-            Arg::Long("output-as") => {
-                let format = parser.value().and_then(ValueExt::string).map_err(usage)?;
-                args.json = query::is_json(&format)?;
-            }
-            Arg::Value(node) => args.nodes.push(node.string().map_err(usage)?),
-            other => return Err(usage(other.unexpected())),
-        }
-    }
-    Ok(args)
+pub fn main(args: Args, facts: &Facts<'_>) -> i32 {
+    query::print("relevo failover-time", run(&args, facts))
 }
 
 fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
-    if args.help {
-        return Ok(HELP.to_string());
-    }
     let wrong = |error: Error| Failure(ExitCode::DATAERR, error.to_string());
     let (now_s, zone) = (sys::clock::now_s(), Zone::Local(sys::clock::utc_offset_s));
     let cib = query::load(args.file.as_deref(), facts.live)?;

@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 use base::iso8601::Zone;
 use cib_model::text::op_key;
-pub use command::{Programs, main};
+pub use command::{Args, Programs, main};
 pub use error::Error;
 pub use quorum::{LiveQuorum, keeps_quorum, live_quorum};
 use scheduler::actions::Operation;

@@ -1,11 +1,9 @@
-//! The command line of `relevo why`.
+//! The output of `relevo why`.
 
-use std::ffi::OsString;
 use std::path::PathBuf;
 
 use base::ExitCode;
 use base::iso8601::Zone;
-use lexopt::{Arg, Parser, ValueExt};
 use scheduler::{Schedule, Settings};
 use serde_json::{Value, json};
 use status::fencing::Known;
@@ -16,57 +14,21 @@ use super::{
 use crate::Live;
 use crate::query::{self, Failure};
 
-const HELP: &str = "relevo why - explain the placement of resources
-
-Usage: relevo why [RESOURCE] [options]
-
-Without a resource, shows one line per resource and the fencing status. With a resource, shows its score on every node,
-the constraints and events that contributed to it, and the commands that would change the outcome.
-
-  -x, --xml-file=FILE   Use this CIB instead of the live one (- for standard input)
-  --output-as=FORMAT    text (default) or json
-  -?, --help            Show this help
-";
-
-#[derive(Default)]
-struct Args {
-    resource: Option<String>,
-    file: Option<PathBuf>,
-    json: bool,
-    help: bool,
+/// What is asked. Without a `file`, the question is about the running cluster.
+pub struct Args {
+    pub resource: Option<String>,
+    pub file: Option<PathBuf>,
+    pub json: bool,
 }
 
 /// Runs `relevo why` with these arguments and returns the exit status. `dc_wait` says what holds up the live scheduler.
 pub fn main(
-    words: Vec<OsString>,
+    args: Args,
     live: Live<'_>,
     fence_history: fn() -> Known,
     dc_wait: fn() -> Option<String>,
 ) -> i32 {
-    query::print("relevo why", parse(words).and_then(|args| run(&args, live, fence_history, dc_wait)))
-}
-
-fn parse(words: Vec<OsString>) -> Result<Args, Failure> {
-    let usage = |error: lexopt::Error| Failure(ExitCode::USAGE, format!("{error} (relevo why --help)"));
-    let mut args = Args::default();
-    let mut parser = Parser::from_args(words);
-    while let Some(arg) = parser.next().map_err(usage)? {
-        match arg {
-            Arg::Short('?' | 'h') | Arg::Long("help") => args.help = true,
-            Arg::Short('x') | Arg::Long("xml-file") => {
-                args.file = Some(parser.value().map_err(usage)?.into());
-            }
-            Arg::Long("output-as") => {
-                let format = parser.value().and_then(ValueExt::string).map_err(usage)?;
-                args.json = query::is_json(&format)?;
-            }
-            Arg::Value(word) if args.resource.is_none() => {
-                args.resource = Some(word.to_string_lossy().into_owned());
-            }
-            other => return Err(usage(other.unexpected())),
-        }
-    }
-    Ok(args)
+    query::print("relevo why", run(&args, live, fence_history, dc_wait))
 }
 
 const NO_DC: &str = "No DC has been elected yet, so all nodes are shown as offline, including those that have started. \
@@ -78,9 +40,6 @@ fn run(
     fence_history: fn() -> Known,
     dc_wait: fn() -> Option<String>,
 ) -> Result<String, Failure> {
-    if args.help {
-        return Ok(HELP.to_string());
-    }
     let cib = query::load(args.file.as_deref(), live)?;
     let options = Settings {
         now_s: sys::clock::now_s(),

@@ -1,67 +1,64 @@
 //! `relevo incidents`: lists incidents, and shows one as a report.
 
-use std::ffi::OsString;
 use std::path::Path;
 
 use base::ExitCode;
 use event_log::incident::{self, Incident};
 use event_log::{Entry, Mask};
 use jiff::{Timestamp, tz::TimeZone};
-use lexopt::{Arg, Parser, ValueExt};
 use serde_json::json;
 use snapshot::incidents::{now_ms, zoned_time};
 use xml::Document;
 
-use crate::{err, events, out, out_raw};
+use crate::definition::{Command, Form, JSON, Opt};
+use crate::{Call, Exit, err, events, out, out_json};
 
-const HELP: &str = "\
-relevo incidents - show what went wrong, why, and what was affected
+const OPEN: Opt = Opt::flag("open", "List only the incidents that are not over");
+const SINCE: Opt =
+    Opt::value("since", "WHEN", "Omit those that ended before this time: '2h', '3d' or '2026-12-24 18:00'");
 
-Usage: relevo incidents [OPTIONS]           List the incidents, oldest first
-       relevo incidents ID|last [--json]    Show one as a report
+pub(crate) const COMMAND: Command = Command {
+    name: "incidents",
+    about: "Show what went wrong, why, and what was affected",
+    forms: &[
+        Form {
+            usage: "",
+            about: Some("List the incidents, oldest first"),
+            options: &[OPEN, SINCE, JSON],
+            run: run,
+        },
+        Form {
+            usage: "ID|last",
+            about: Some("Show one as a report"),
+            options: &[OPEN, SINCE, JSON],
+            run: run,
+        },
+    ],
+    notes: || NOTES.into(),
+};
 
-  --open         List only the incidents that are not over
-  --since WHEN   Omit those that ended before this time: '2h', '3d' or '2026-12-24 18:00'
-  --json         Print JSON; docs/reference/incidents.md describes the fields
-  -?, --help     Show this help
+const NOTES: &str = "\
+To be told of incidents by mail, webhook or script: relevo help notify";
 
-To be told of incidents by mail, webhook or script: relevo notify --help
-";
-
-#[derive(Default)]
 struct Request {
     id: Option<String>,
     only_open: bool,
     since_ms: Option<i64>,
     is_json: bool,
-    wants_help: bool,
 }
 
-/// Runs the command and returns its exit status.
-pub fn main(arguments: Vec<OsString>) -> i32 {
-    let request =
-        parse(arguments).map_err(|error| (ExitCode::USAGE, format!("{error} (relevo incidents --help)")));
-    let Err((status, problem)) = request.and_then(|request| show(&request)) else { return 0 };
+fn run(call: &Call) -> Exit {
+    let since = call.value(SINCE).map(|text| events::moment(&text, Timestamp::now(), &TimeZone::system()));
+    let request = Request {
+        id: call.operands.first().cloned(),
+        only_open: call.has(OPEN),
+        since_ms: since.transpose()?,
+        is_json: call.is_json(),
+    };
+
+    let Err((status, problem)) = show(&request) else { return Ok(ExitCode::OK) };
     err(&format!("relevo incidents: {problem}"));
-    status.0
-}
-
-fn parse(arguments: Vec<OsString>) -> Result<Request, lexopt::Error> {
-    let (mut request, mut parser) = (Request::default(), Parser::from_args(arguments));
-    while let Some(argument) = parser.next()? {
-        match argument {
-            Arg::Short('?' | 'h') | Arg::Long("help") => request.wants_help = true,
-            Arg::Long("open") => request.only_open = true,
-            Arg::Long("json") => request.is_json = true,
-            Arg::Long("since") => {
-                request.since_ms =
-                    Some(events::moment(&parser.value()?.string()?, Timestamp::now(), &TimeZone::system())?);
-            }
-            Arg::Value(id) if request.id.is_none() => request.id = Some(id.string()?),
-            other => return Err(other.unexpected()),
-        }
-    }
-    Ok(request)
+    Ok(status)
 }
 
 /// The event log in order, without the secrets that agents have put into their exit reasons.
@@ -78,10 +75,6 @@ pub(crate) fn masked_log(cib: Option<&Document>) -> std::io::Result<Vec<Entry>> 
 }
 
 fn show(request: &Request) -> Result<(), (ExitCode, String)> {
-    if request.wants_help {
-        out_raw(HELP);
-        return Ok(());
-    }
     let cib = snapshot::live::connect("relevo incidents", "").ok().map(|overview| overview.cib);
     let entries = masked_log(cib.as_ref())
         .map_err(|error| (ExitCode::NOPERM, format!("cannot read the event log: {error}. Run it as root")))?;
@@ -103,10 +96,9 @@ fn show(request: &Request) -> Result<(), (ExitCode, String)> {
         let mut data = json!(incident);
         let timeline = incident.timeline(&entries).into_iter();
         data["timeline"] = timeline.map(|(at_ms, text)| json!({"at_ms": at_ms, "text": text})).collect();
-        data["schema"] = snapshot::SCHEMA.into();
-        out(&format!("{data:#}"));
+        out_json(data);
     } else {
-        out_raw(&incident.report(&entries, now_ms(), &zoned_time));
+        sys::out!("{}", incident.report(&entries, now_ms(), &zoned_time));
     }
     Ok(())
 }

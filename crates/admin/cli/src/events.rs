@@ -2,7 +2,6 @@
 
 mod summary;
 
-use std::ffi::OsString;
 use std::time::Duration;
 
 use base::{ExitCode, parse_interval_ms};
@@ -10,29 +9,39 @@ use event_log::{Entry, Formatter};
 use jiff::civil::DateTime;
 use jiff::{Timestamp, tz::TimeZone};
 
-use crate::{err, out, out_raw};
+use crate::definition::{Command, Form, JSON, Opt};
+use crate::{Call, Exit, err, out};
 
-const HELP: &str = "\
-relevo events - show the cluster's event log
+const SINCE: Opt =
+    Opt::value("since", "WHEN", "Start at this time: '2h', '3d', '2026-12-24' or '2026-12-24 18:00'")
+        .short('S');
+const FAILURES: Opt = Opt::flag("failures", "Show only failures and fencing");
+const FOLLOW: Opt = Opt::flag("follow", "Keep printing new entries").short('f');
+const SUMMARY: Opt =
+    Opt::flag("summary", "Show availability, downtime and failovers (default period: 30 days)");
 
-Usage: relevo events [OPTIONS] [WORD…]
+pub(crate) const COMMAND: Command = Command {
+    name: "events",
+    about: "Show the event log",
+    forms: &[Form {
+        usage: "[WORD…]",
+        about: Some("Show the entries that contain these words"),
+        options: &[SINCE, FAILURES, FOLLOW, SUMMARY, JSON],
+        run: run,
+    }],
+    notes: || NOTES.into(),
+};
 
-  WORD…          Show only entries that contain these words, such as a node or resource
-  --since WHEN   Start at this time: '2h', '3d', '2026-12-24' or '2026-12-24 18:00'
-  --failures     Show only failures and fencing
-  --follow       Keep printing new entries
-  --summary      Show availability, downtime and failovers (default period: 30 days);
-                 WORD then selects resources
-  --json         Print JSON: one object per entry, or one for the summary
-  -?, --help     Show this help
+const NOTES: &str = "\
+With --summary, the words select resources.
 
 Every node keeps the same log. A node that rejoins receives the entries that it missed.
 For the same events grouped by their cause: relevo incidents
 
 Examples: relevo events --since 1h
           relevo events vip
-          relevo events --summary --since 7d
-";
+          relevo events --summary --since 7d";
+
 /// How often `--follow` checks for new entries.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -47,43 +56,21 @@ struct Request {
     is_summary: bool,
 }
 
-/// Runs the command and returns its exit status.
-pub fn main(arguments: Vec<OsString>) -> i32 {
-    let words: Vec<String> = arguments.iter().map(|word| word.to_string_lossy().into_owned()).collect();
-    if words.iter().any(|word| ["--help", "-?", "-h"].contains(&word.as_str())) {
-        out_raw(HELP);
-        return 0;
-    }
-    match read(&words, Timestamp::now(), &TimeZone::system()) {
-        Ok(request) if request.is_summary => summary::show(&request).0,
-        Ok(request) => show(&request).0,
-        Err(problem) => {
-            err(&format!("relevo events: {problem} (relevo events --help)"));
-            ExitCode::USAGE.0
-        }
-    }
+fn run(call: &Call) -> Exit {
+    let request = read(call, Timestamp::now(), &TimeZone::system())?;
+    Ok(if request.is_summary { summary::show(&request) } else { show(&request) })
 }
 
-fn read(words: &[String], now: Timestamp, zone: &TimeZone) -> Result<Request, String> {
-    let mut request = Request::default();
-    let mut rest = words.iter();
-    while let Some(word) = rest.next() {
-        match word.as_str() {
-            "--follow" | "-f" => request.follows = true,
-            "--failures" => request.only_failures = true,
-            "--summary" => request.is_summary = true,
-            "--json" => request.is_json = true,
-            "--since" | "-S" => {
-                let text = rest.next().ok_or("--since needs a time, such as 2h")?;
-                request.since_ms = Some(moment(text, now, zone)?);
-            }
-            option if option.starts_with("--since=") => {
-                request.since_ms = Some(moment(&option["--since=".len()..], now, zone)?);
-            }
-            option if option.starts_with('-') => return Err(format!("unknown option '{option}'")),
-            word => request.words.push(word.to_lowercase()),
-        }
-    }
+fn read(call: &Call, now: Timestamp, zone: &TimeZone) -> Result<Request, String> {
+    let request = Request {
+        words: call.operands.iter().map(|word| word.to_lowercase()).collect(),
+        since_ms: call.value(SINCE).map(|text| moment(&text, now, zone)).transpose()?,
+        follows: call.has(FOLLOW),
+        only_failures: call.has(FAILURES),
+        is_json: call.is_json(),
+        is_summary: call.has(SUMMARY),
+    };
+
     if request.is_summary && request.follows {
         return Err("--summary cannot be combined with --follow".into());
     }
@@ -182,8 +169,7 @@ mod tests {
     fn ages_and_dates_are_parsed() {
         let now: Timestamp = "2026-12-24T18:00:00Z".parse().unwrap();
         let since = |text: &str| {
-            let request = read(&["--since".into(), text.into()], now, &TimeZone::UTC)?;
-            Ok::<i64, String>((now.as_millisecond() - request.since_ms.unwrap()) / 60_000)
+            moment(text, now, &TimeZone::UTC).map(|since_ms| (now.as_millisecond() - since_ms) / 60_000)
         };
         for (text, minutes) in [
             ("30min", 30),
@@ -198,6 +184,5 @@ mod tests {
         for wrong in ["yesterdax", "", "24.12.2026"] {
             assert!(since(wrong).unwrap_err().contains("is not a valid time"), "{wrong}");
         }
-        assert!(read(&["--sicne".into()], now, &TimeZone::UTC).unwrap_err().contains("--sicne"));
     }
 }

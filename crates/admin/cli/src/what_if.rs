@@ -1,28 +1,75 @@
-//! `crm_simulate`, `relevo why` and `relevo what-if` on the configuration of the running cluster.
+//! The questions to the scheduler: `relevo why`, `what-if` and `failover-time`.
 
-use std::ffi::OsString;
 use std::fs::OpenOptions;
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::{self, Stdio};
 use std::time::Duration;
 
-use simulate::what_if::{Error, failover, live_quorum};
+use base::ExitCode;
+use simulate::what_if::{Error, Scenario, failover, live_quorum};
+use tools::session::query_cib;
+
+use crate::definition::{Command, Form, JSON, Opt};
+use crate::{Call, Exit};
 
 /// The most recorded outages that are shown.
 const OUTAGES_MAX: usize = 10;
 /// `relevo why` also answers while the DC hangs.
 const DC_ANSWER_WAIT: Duration = Duration::from_secs(1);
 
-/// Runs `crm_simulate` and returns its exit status.
-pub fn crm_simulate(arguments: Vec<OsString>) -> i32 {
-    let place = pacemaker_client::Place::chosen(None).unwrap_or_default();
-    simulate::main_on(arguments, &|| live("crm_simulate"), place.path())
-}
+const XML_FILE: Opt =
+    Opt::value("xml-file", "FILE", "Use this CIB instead of the live one (- for standard input)").short('x');
+const NODE_DOWN: Opt = Opt::value("node-down", "NODE", "Simulate a power failure of the node");
+const FAIL: Opt = Opt::value("fail", "RESOURCE", "Simulate a failure of the resource's next monitor");
+const STANDBY: Opt = Opt::value("standby", "NODE", "Simulate pcs node standby NODE");
 
-/// Runs `relevo why` and returns its exit status.
-pub fn why(arguments: Vec<OsString>) -> i32 {
+pub(crate) const WHY: Command = Command {
+    name: "why",
+    about: "Explain the placement of resources",
+    forms: &[Form { usage: "[RESOURCE]", about: Some(""), options: &[XML_FILE, JSON], run: why }],
+    notes: || WHY_NOTES.into(),
+};
+
+const WHY_NOTES: &str = "\
+Without a resource, shows one line per resource and the fencing status. With a resource, shows its score on every node,
+the constraints and events that contributed to it, and the commands that would change the outcome.";
+
+pub(crate) const WHAT_IF: Command = Command {
+    name: "what-if",
+    about: "Simulate a failure or a change",
+    forms: &[Form {
+        usage: "[COMMAND…]",
+        about: Some("The cluster is not affected"),
+        options: &[NODE_DOWN, FAIL, STANDBY, XML_FILE, JSON],
+        run: what_if,
+    }],
+    notes: || WHAT_IF_NOTES.into(),
+};
+
+const WHAT_IF_NOTES: &str = "\
+Options may be repeated. COMMAND is a pcs command, written after the options and '--'. It is applied first, to a
+copy of the CIB. With a CIB file, each node has one vote.
+
+Examples:
+  relevo what-if --node-down nodo1
+  relevo what-if -- pcs resource disable web";
+
+pub(crate) const FAILOVER_TIME: Command = Command {
+    name: "failover-time",
+    about: "Show the worst-case downtime when a node fails",
+    forms: &[Form { usage: "[NODE…]", about: Some(""), options: &[XML_FILE, JSON], run: failover_time }],
+    notes: || FAILOVER_TIME_NOTES.into(),
+};
+
+const FAILOVER_TIME_NOTES: &str = "\
+Without NODE, all cluster nodes are shown. Remote and guest nodes are shown only by name.
+
+The worst case assumes that every action runs until its timeout. To shorten a timeout:
+pcs resource update web op start timeout=20s";
+
+fn why(call: &Call) -> Exit {
     const CLIENT: &str = "relevo why";
     let fence_history = || {
         let overview =
@@ -35,31 +82,57 @@ pub fn why(arguments: Vec<OsString>) -> i32 {
         controller.limit(DC_ANSWER_WAIT);
         controller.ping(None).ok()?.wait
     };
-    simulate::why::main(arguments, &|| live(CLIENT), fence_history, dc_wait)
-}
 
-/// Runs `relevo what-if` and returns its exit status.
-///
-/// `needs_cluster` tells whether a pcs command line cannot work on a CIB file.
-pub fn what_if(arguments: Vec<OsString>, needs_cluster: fn(&[String]) -> bool) -> i32 {
-    let programs = simulate::what_if::Programs {
-        live: &|| live("relevo what-if"),
-        keeps_quorum: &live_quorum,
-        pcs: &|cib, words| after_pcs(cib, words, needs_cluster),
+    let args = simulate::why::Args {
+        resource: call.operands.first().cloned(),
+        file: call.parsed(XML_FILE)?,
+        json: call.is_json(),
     };
-    simulate::what_if::main(arguments, &programs)
+    Ok(ExitCode(simulate::why::main(args, &|| query_cib(CLIENT), fence_history, dc_wait)))
 }
 
-/// Runs `relevo failover-time` and returns its exit status.
-pub fn failover_time(arguments: Vec<OsString>) -> i32 {
+fn what_if(call: &Call) -> Exit {
+    let commands = match call.operands.split_first() {
+        Some((program, words)) if program == "pcs" && !words.is_empty() => vec![words.to_vec()],
+        Some((program, _)) => {
+            let example = "pcs resource disable web";
+            return Err(
+                format!("expected a pcs command after --, such as '{example}', not '{program}'").into()
+            );
+        }
+        None if call.has(NODE_DOWN) || call.has(FAIL) || call.has(STANDBY) => Vec::new(),
+        None => {
+            let choices = "--node-down NODE, --fail RESOURCE, --standby NODE or -- pcs COMMAND…";
+            return Err(format!("specify what to simulate: {choices}").into());
+        }
+    };
+
+    let args = simulate::what_if::Args {
+        scenario: Scenario { lost: call.values(NODE_DOWN), failed: call.values(FAIL), ..Scenario::default() },
+        standby: call.values(STANDBY),
+        commands,
+        file: call.parsed(XML_FILE)?,
+        json: call.is_json(),
+    };
+    let programs = simulate::what_if::Programs {
+        live: &|| query_cib("relevo what-if"),
+        keeps_quorum: &live_quorum,
+        pcs: &after_pcs,
+    };
+    Ok(ExitCode(simulate::what_if::main(args, &programs)))
+}
+
+fn failover_time(call: &Call) -> Exit {
+    let args =
+        failover::Args { nodes: call.operands.clone(), file: call.parsed(XML_FILE)?, json: call.is_json() };
     let facts = failover::Facts {
-        live: &|| live("relevo failover-time"),
+        live: &|| query_cib("relevo failover-time"),
         keeps_quorum: &live_quorum,
         detection: &|| corosync_client::Detection::read().ok().flatten(),
         outages: &outages,
         device_vote_ms: &|| Some(snapshot::live::ring()?.device?.vote_ms()),
     };
-    failover::main(arguments, &facts)
+    Ok(ExitCode(failover::main(args, &facts)))
 }
 
 /// For each recorded loss of a node, the resource that was down longest; oldest first.
@@ -94,20 +167,16 @@ fn outages() -> Vec<failover::Outage> {
 }
 
 /// Runs a pcs command on a copy of the CIB. With `-f`, pcs refuses every command that would change anything else.
-fn after_pcs(
-    cib: &xml::Document,
-    words: &[String],
-    needs_cluster: fn(&[String]) -> bool,
-) -> Result<xml::Document, Error> {
+fn after_pcs(cib: &xml::Document, words: &[String]) -> Result<xml::Document, Error> {
     let command = words.iter().map(|word| base::shown_argument(word)).collect::<Vec<_>>().join(" ");
-    if needs_cluster(words) {
+    if pcs::router::refuses_file(words) {
         return Err(Error::NeedsCluster { command });
     }
     let copy = Copy::new(&cib.to_text()).map_err(Error::Copy)?;
     let run = || {
         let arguments = [&["-f".to_string(), copy.0.display().to_string()], words].concat();
         let input = sys::arguments::encode(&arguments)?;
-        let mut pcs = Command::new(sys::child::own_program());
+        let mut pcs = process::Command::new(sys::child::own_program());
         pcs.args(["pcs", sys::arguments::FROM_STDIN]).stdin(Stdio::piped());
         let mut pcs = pcs.stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?;
         pcs.stdin.take().map_or(Ok(()), |mut stdin| stdin.write_all(&input))?;
@@ -141,9 +210,4 @@ impl Drop for Copy {
     fn drop(&mut self) {
         let _ = std::fs::remove_file(&self.0);
     }
-}
-
-fn live(client: &str) -> Result<xml::Document, String> {
-    let loaded = crate::open_cib(client).and_then(|mut cib| cib.query(None, 0));
-    loaded.map_err(|error| error.to_string())
 }

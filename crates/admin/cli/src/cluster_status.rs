@@ -1,38 +1,29 @@
 //! `relevo status`: the state of the cluster, as `crm_mon` shows it or as JSON.
 
-use std::ffi::OsString;
 use std::sync::Arc;
 
 use base::ExitCode;
 use serde_json::json;
 use snapshot::{Snapshot, live};
 
-use crate::{err, out, out_raw};
+use crate::definition::{Command, Form, JSON};
+use crate::{Call, Exit, err, out};
 
-const HELP: &str = "relevo status - show the cluster status
+pub(crate) const COMMAND: Command = Command {
+    name: "status",
+    about: "Show the cluster status",
+    forms: &[Form { usage: "", about: Some(""), options: &[JSON], run: run }],
+    notes: || NOTES.into(),
+};
 
-Usage: relevo status [--json]
+const NOTES: &str = "\
+Exit status: 0, or 102 if the cluster is not running on this node.";
 
-  --json       Print JSON; docs/reference/json.md describes the fields
-  -?, --help   Show this help
-
-Exit status: 0, or 102 if the cluster is not running on this node.
-";
-
-pub fn main(arguments: Vec<OsString>) -> i32 {
-    let words: Vec<String> = arguments.iter().map(|word| word.to_string_lossy().into_owned()).collect();
-    match words.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
-        [] => crate::mon::main(vec!["--one-shot".into(), "--inactive".into()]),
-        ["--json"] => json().0,
-        ["--help" | "-?" | "-h"] => {
-            out_raw(HELP);
-            0
-        }
-        [word, ..] => {
-            err(&format!("relevo status: unknown option '{word}' (relevo status --help)"));
-            ExitCode::USAGE.0
-        }
+fn run(call: &Call) -> Exit {
+    if call.is_json() {
+        return Ok(json());
     }
+    Ok(ExitCode(tools::crm_mon(vec!["--one-shot".into(), "--inactive".into()])))
 }
 
 fn json() -> ExitCode {

@@ -5,7 +5,6 @@ mod cluster;
 mod others;
 mod resources;
 
-use std::ffi::OsString;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -19,6 +18,9 @@ use sys::networkd;
 use sys::rtnl::Rtnl;
 use xml::Document;
 
+use crate::Call;
+use crate::definition::{self, Form, JSON, Opt};
+
 const CONFIGURATION: &str = "/etc/corosync/corosync.conf";
 const USER: &str = "hacluster";
 const GROUP: &str = "haclient";
@@ -26,19 +28,27 @@ const GROUP: &str = "haclient";
 /// A passed check, or a problem and its fix.
 type Finding = Result<String, (String, String)>;
 
-const HELP: &str = "\
-Usage: relevo doctor [--local] [--no-pcs] [--resources] [--json]
+const LOCAL: Opt = Opt::flag("local", "Check this host only");
+const NO_PCS: Opt =
+    Opt::flag("no-pcs", "Skip the checks that matter only to pcs and pcsd, for a cluster managed with crm");
+const RESOURCES: Opt =
+    Opt::flag("resources", "Check only whether Relevo supports everything in the configuration");
 
-Checks this host and the other nodes of its cluster for common problems, and suggests a fix for each.
+pub(crate) const COMMAND: definition::Command = definition::Command {
+    name: "doctor",
+    about: "Check the nodes for problems",
+    forms: &[Form {
+        usage: "",
+        about: Some("Check all nodes, and suggest a fix for each problem"),
+        options: &[LOCAL, NO_PCS, RESOURCES, JSON],
+        run: |call| Ok(base::ExitCode(run(call))),
+    }],
+    notes: || NOTES.into(),
+};
 
-  --local       Check this host only
-  --no-pcs      Skip the checks that matter only to pcs and pcsd, for a cluster that is managed with crm
-  --resources   Check only whether Relevo supports everything in the configuration. This also works before
-                Relevo's Pacemaker is installed; set CIB_file to check another configuration
-  --json        Print JSON, for this host only
-
-To accept a problem permanently, see relevo warnings --help.
-";
+const NOTES: &str = "\
+--resources also works before Relevo's Pacemaker is installed; set CIB_file to check another configuration.
+JSON covers this host only. To accept a problem permanently, see relevo help warnings.";
 
 /// A host's report for its peers.
 #[derive(Debug, Serialize, Deserialize)]
@@ -102,47 +112,36 @@ impl Found {
     }
 }
 
-pub fn main(args: Vec<OsString>) -> i32 {
-    let is_known =
-        |word: &OsString| matches!(word.to_str(), Some("--local" | "--no-pcs" | "--resources" | "--json"));
-    if let Some(word) = args.iter().find(|word| !is_known(word)) {
-        if word == "--help" || word == "-h" {
-            sys::out!("{HELP}");
-            return 0;
-        }
-        sys::errln!("relevo doctor: unknown option '{}' (relevo doctor --help)", word.display());
-        return 64;
-    }
-    let has = |option: &str| args.iter().any(|word| word == option);
-    let (cib, is_live) = if has("--resources") { (None, false) } else { cluster::cib() };
+fn run(call: &Call) -> i32 {
+    let (cib, is_live) = if call.has(RESOURCES) { (None, false) } else { cluster::cib() };
     let silenced = cib.as_ref().map(Silenced::of).unwrap_or_default();
     let is_corosync_only = cib.is_none() && has_only_corosync();
-    let mut findings: Vec<Found> = match has("--resources") {
+    let mut findings: Vec<Found> = match call.has(RESOURCES) {
         true => resources::look(true).into_iter().map(Found::from).collect(),
         false if snapshot::live::is_remote_host() => {
             remote_host(is_live).into_iter().map(Found::from).collect()
         }
         false if is_corosync_only => corosync_host().into_iter().map(Found::from).collect(),
-        false => machine(cib.as_ref(), &silenced, !has("--no-pcs")),
+        false => machine(cib.as_ref(), &silenced, call),
     };
-    findings.extend(expiring_certificates().filter(|_| !has("--resources")).map(Found::from));
+    findings.extend(expiring_certificates().filter(|_| !call.has(RESOURCES)).map(Found::from));
     findings.extend(cib.iter().filter(|_| is_live).flat_map(addresses::conflicts).map(Found::from));
-    let timeouts = Detection::read().ok().flatten().filter(|_| !has("--resources"));
-    let own_sbd = (!has("--resources")).then(|| admin::sbd::local::state(&admin::Paths::default()));
+    let timeouts = Detection::read().ok().flatten().filter(|_| !call.has(RESOURCES));
+    let own_sbd = (!call.has(RESOURCES)).then(|| admin::sbd::local::state(&admin::Paths::default()));
     let mut sbd = Vec::from_iter(own_sbd.clone().map(|state| (here(), state)));
     let hazards = |sbd| -> Vec<Found> {
-        let found = if has("--resources") || is_corosync_only {
+        let found = if call.has(RESOURCES) || is_corosync_only {
             Vec::new()
         } else {
             cluster::hazards(cib.as_ref(), sbd)
         };
         found.into_iter().map(Found::from).collect()
     };
-    if has("--json") {
+    if call.is_json() {
         return print_json(findings, hazards(sbd), own_sbd.flatten(), timeouts.as_ref());
     }
-    let is_for_cluster = !has("--local") && !has("--resources") && !is_corosync_only;
-    if is_for_cluster && !has("--no-pcs") {
+    let is_for_cluster = !call.has(LOCAL) && !call.has(RESOURCES) && !is_corosync_only;
+    if is_for_cluster && !call.has(NO_PCS) {
         findings.extend(others::look(&others::nodes(&snapshot::live::host_name()), &silenced, &mut sbd));
     }
     findings.extend(hazards(sbd));
@@ -172,10 +171,11 @@ fn here() -> String {
     snapshot::live::facts(None).map_or_else(snapshot::live::host_name, |facts| facts.here)
 }
 
-fn machine(cib: Option<&Document>, silenced: &Silenced, uses_pcs: bool) -> Vec<Found> {
+fn machine(cib: Option<&Document>, silenced: &Silenced, call: &Call) -> Vec<Found> {
+    let uses_pcs = !call.has(NO_PCS);
     let here = here();
     let silenceable = |topic: Topic, finding| Found::silenceable(finding, &topic.of(&here), silenced);
-    let mut findings = vec![programs(uses_pcs).into(), user().into()];
+    let mut findings = vec![programs(&call.programs, uses_pcs).into(), user().into()];
     findings.extend(uses_pcs.then(|| silenceable(Topic::Password, password())));
     findings.extend([agents().into(), silenceable(Topic::FenceAgents, fence_agents())]);
     findings.extend(uses_pcs.then(|| log_in().into()));
@@ -310,11 +310,11 @@ fn is_installed(program: &str) -> bool {
         .any(|directory| directory.join(program).is_file())
 }
 
-fn programs(uses_pcs: bool) -> Finding {
-    // The crm shell and Pacemaker Remote are separate, optional packages.
-    let is_optional = |name: &str| name == "crm" || crate::remoted::NAMES.contains(&name);
-    let is_needed = |name: &&str| !is_optional(name) && (uses_pcs || !matches!(*name, "pcs" | "pcsd"));
-    let missing: Vec<&str> = crate::names().filter(|name| is_needed(name) && !is_installed(name)).collect();
+fn programs(names: &[&str], uses_pcs: bool) -> Finding {
+    // The crm shell is a separate, optional package.
+    let is_needed = |name: &str| name != "crm" && (uses_pcs || !matches!(name, "pcs" | "pcsd"));
+    let missing: Vec<&str> =
+        names.iter().copied().filter(|name| is_needed(name) && !is_installed(name)).collect();
     let wrong = format!("missing programs: {}", missing.join(" "));
     check(
         missing.is_empty(),

@@ -1,0 +1,198 @@
+//! Parses a command line according to the definition of its command.
+
+use std::ffi::OsString;
+use std::fmt::Display;
+use std::str::FromStr;
+
+use lexopt::{Arg, Parser, ValueExt};
+
+use crate::definition::{Command, Form, HELP, JSON, OUTPUT_AS, Opt, options_of};
+
+/// What is wrong with a command line.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct UsageError(pub String);
+
+impl<T: Display> From<T> for UsageError {
+    fn from(problem: T) -> UsageError {
+        UsageError(problem.to_string())
+    }
+}
+
+pub(crate) enum Parsed {
+    Help,
+    Run(&'static Form, Call),
+}
+
+/// A command line that fits one form of its command.
+#[derive(Debug, Default)]
+pub(crate) struct Call {
+    given: Vec<(Opt, String)>,
+    /// The words other than the form's keywords.
+    pub operands: Vec<String>,
+    /// The names under which a cluster node has this program.
+    pub programs: Vec<&'static str>,
+}
+
+impl Call {
+    pub fn has(&self, option: Opt) -> bool {
+        self.value(option).is_some()
+    }
+
+    pub fn values(&self, option: Opt) -> Vec<String> {
+        self.given.iter().filter(|(given, _)| *given == option).map(|(_, value)| value.clone()).collect()
+    }
+
+    /// The last value that was given.
+    pub fn value(&self, option: Opt) -> Option<String> {
+        self.values(option).pop()
+    }
+
+    pub fn parsed<T: FromStr<Err: Display>>(&self, option: Opt) -> Result<Option<T>, UsageError> {
+        let Some(text) = self.value(option) else { return Ok(None) };
+        match text.parse() {
+            Ok(value) => Ok(Some(value)),
+            Err(error) => Err(format!("'{text}' is not a valid value of --{}: {error}", option.long).into()),
+        }
+    }
+
+    /// The first operand of a form that requires one.
+    pub fn operand(&self) -> &str {
+        &self.operands[0]
+    }
+
+    pub fn is_json(&self) -> bool {
+        self.has(JSON) || self.value(OUTPUT_AS).is_some_and(|format| format == "json")
+    }
+
+    fn give(&mut self, option: Opt, value: String) -> Result<(), UsageError> {
+        if option.is_single && self.has(option) {
+            return Err(format!("--{} can be given only once", option.long).into());
+        }
+        if option == OUTPUT_AS && !matches!(value.as_str(), "text" | "json") {
+            return Err(format!("unknown output format '{value}': use text or json").into());
+        }
+
+        self.given.push((option, value));
+        Ok(())
+    }
+}
+
+pub(crate) fn parse(command: &Command, arguments: Vec<OsString>) -> Result<Parsed, UsageError> {
+    let options = options_of(command.forms);
+    let mut parser = Parser::from_args(arguments);
+    let mut call = Call::default();
+    let mut words = Vec::new();
+
+    while let Some(argument) = parser.next()? {
+        let option = match argument {
+            Arg::Value(word) => {
+                words.push(word.string()?);
+                continue;
+            }
+            Arg::Short('?') => HELP,
+            Arg::Short(letter) => {
+                let found = options.iter().find(|option| option.short == Some(letter));
+                *found.ok_or(format!("unknown option '-{letter}'"))?
+            }
+            Arg::Long(name) => {
+                let found = options.iter().find(|option| option.long == name);
+                *found.ok_or(format!("unknown option '--{name}'"))?
+            }
+        };
+        if option == HELP {
+            return Ok(Parsed::Help);
+        }
+
+        let value = if option.value.is_some() { parser.value()?.string()? } else { String::new() };
+        call.give(option, value)?;
+    }
+
+    let found = command.forms.iter().find_map(|form| Some((form, form.operands(&words)?)));
+    let (form, operands) = found.ok_or_else(|| expected(command, &words))?;
+    if let Some((option, _)) = call.given.iter().find(|(option, _)| !form.accepts(option)) {
+        return Err(format!("--{} does not apply to '{}'", option.long, form.usage).into());
+    }
+
+    call.operands = operands;
+    Ok(Parsed::Run(form, call))
+}
+
+/// Names the forms that begin with the first word, or else all forms.
+fn expected(command: &Command, words: &[String]) -> String {
+    let begins_alike = |form: &&Form| form.keywords().first().copied() == words.first().map(String::as_str);
+    let mut forms: Vec<&Form> = command.public_forms().filter(begins_alike).collect();
+    if forms.is_empty() {
+        forms = command.public_forms().collect();
+    }
+
+    let describe = |form: &&Form| match form.usage {
+        "" => "no arguments".to_string(),
+        usage => format!("'{usage}'"),
+    };
+    format!("expected {}", forms.iter().map(describe).collect::<Vec<_>>().join(" or "))
+}
+
+/// Parses a line that begins with the name of a command.
+#[cfg(test)]
+pub(crate) fn of_line(line: &str) -> Result<Call, UsageError> {
+    let mut words = line.split(' ');
+    let command = words.next().and_then(crate::find).expect("a command");
+    match parse(command, words.map(OsString::from).collect())? {
+        Parsed::Run(_, call) => Ok(call),
+        Parsed::Help => Err("help".into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_report_takes_both_spellings_of_json() {
+        let reports = "status events incidents notify why what-if failover-time doctor vip protect warnings";
+        for name in reports.split(' ') {
+            for spelling in ["--json", "--output-as=json", "--output-as json"] {
+                assert!(of_line(&format!("{name} {spelling}")).unwrap().is_json(), "{name} {spelling}");
+            }
+            assert!(!of_line(&format!("{name} --output-as=text")).unwrap().is_json());
+            assert!(of_line(&format!("{name} --output-as=yaml")).is_err());
+        }
+    }
+
+    #[test]
+    fn words_select_a_form_and_its_options() {
+        assert_eq!(of_line("warnings silence a b").unwrap().operands, ["a", "b"]);
+        assert_eq!(of_line("what-if -- pcs resource -h").unwrap().operands, ["pcs", "resource", "-h"]);
+        assert!(of_line("warnings list").unwrap().operands.is_empty());
+
+        for (line, problem) in [
+            ("warnings silence", "expected 'silence KEY…'"),
+            ("warnings silence a --all", "--all does not apply to 'silence KEY…'"),
+            ("why a b", "expected '[RESOURCE]'"),
+            ("doctor now", "expected no arguments"),
+            ("events --sicne", "unknown option '--sicne'"),
+        ] {
+            assert_eq!(of_line(line).unwrap_err().0, problem);
+        }
+    }
+
+    #[test]
+    fn no_two_options_of_a_command_share_a_name() {
+        for command in crate::COMMANDS {
+            let options = options_of(command.forms);
+            for option in &options {
+                let alike = options.iter().filter(|other| other.long == option.long);
+                assert_eq!(alike.count(), 1, "{} --{}", command.name, option.long);
+            }
+        }
+    }
+
+    #[test]
+    fn completions_follow_the_keywords() {
+        let words = |before: &[&str]| -> Vec<String> {
+            crate::warnings::COMMAND.completions(before).into_iter().map(|(word, _)| word).collect()
+        };
+        assert_eq!(words(&[])[..3], ["list", "silence", "unsilence"]);
+        assert_eq!(words(&["unsilence"]), ["--all", "--help"]);
+    }
+}

@@ -1,0 +1,173 @@
+//! The definition of a command, and the help and completions that follow from it.
+
+use crate::{Call, Exit};
+
+#[derive(Debug)]
+pub struct Command {
+    pub name: &'static str,
+    pub about: &'static str,
+    pub(crate) forms: &'static [Form],
+    /// The paragraphs at the end of the help.
+    pub(crate) notes: fn() -> String,
+}
+
+/// One way to call a command.
+#[derive(Debug)]
+pub(crate) struct Form {
+    /// Keywords in lower case, then operands in upper case. `[X]` is optional, and `X…` may be repeated.
+    pub usage: &'static str,
+    /// `None` hides a form that only the daemon calls.
+    pub about: Option<&'static str>,
+    pub options: &'static [Opt],
+    pub run: fn(&Call) -> Exit,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Opt {
+    pub long: &'static str,
+    pub short: Option<char>,
+    /// The name of its value in the help.
+    pub value: Option<&'static str>,
+    /// A second value is refused, because ignoring one would change the cluster in a way that was not asked for.
+    pub is_single: bool,
+    about: &'static str,
+}
+
+pub(crate) const JSON: Opt = Opt::flag("json", "Print JSON; docs/reference/json.md describes the fields");
+/// Accepted wherever [`JSON`] is.
+pub(crate) const OUTPUT_AS: Opt = Opt::value("output-as", "FORMAT", "text (default) or json");
+pub(crate) const HELP: Opt = Opt::flag("help", "Show this help").short('h');
+pub(crate) const YES: Opt = Opt::flag("yes", "Do not ask for confirmation").short('y');
+
+impl Opt {
+    pub const fn flag(long: &'static str, about: &'static str) -> Opt {
+        Opt { long, short: None, value: None, is_single: false, about }
+    }
+
+    pub const fn value(long: &'static str, name: &'static str, about: &'static str) -> Opt {
+        Opt { value: Some(name), ..Opt::flag(long, about) }
+    }
+
+    pub const fn single(long: &'static str, name: &'static str, about: &'static str) -> Opt {
+        Opt { is_single: true, ..Opt::value(long, name, about) }
+    }
+
+    pub const fn short(self, letter: char) -> Opt {
+        Opt { short: Some(letter), ..self }
+    }
+
+    fn synopsis(&self) -> String {
+        let short = self.short.map(|letter| format!("-{letter}, ")).unwrap_or_default();
+        let value = self.value.map(|name| format!(" {name}")).unwrap_or_default();
+        format!("{short}--{}{value}", self.long)
+    }
+}
+
+/// The keyword that a word of a usage stands for, unless it is an operand.
+fn keyword(word: &str) -> Option<&str> {
+    let bare = word.trim_matches(['[', ']']);
+    bare.starts_with(char::is_lowercase).then_some(bare)
+}
+
+impl Form {
+    pub fn keywords(&self) -> Vec<&'static str> {
+        self.usage.split_whitespace().map_while(keyword).collect()
+    }
+
+    /// The operands among `words`, if the words have this form.
+    pub fn operands(&self, words: &[String]) -> Option<Vec<String>> {
+        let mut rest = words.iter().cloned().peekable();
+        let mut operands = Vec::new();
+
+        for expected in self.usage.split_whitespace() {
+            let keyword = keyword(expected);
+            match rest.next_if(|word| keyword.is_none_or(|keyword| keyword == word)) {
+                Some(word) if keyword.is_none() => operands.push(word),
+                None if !expected.starts_with('[') => return None,
+                _ => {}
+            }
+            if expected.contains('…') {
+                operands.extend(rest.by_ref());
+            }
+        }
+
+        rest.next().is_none().then_some(operands)
+    }
+
+    pub fn accepts(&self, option: &Opt) -> bool {
+        self.options.contains(option) || (*option == OUTPUT_AS && self.options.contains(&JSON))
+    }
+}
+
+/// The options of these forms, each once.
+pub(crate) fn options_of<'a>(forms: impl IntoIterator<Item = &'a Form>) -> Vec<Opt> {
+    let mut all = Vec::new();
+    for option in forms.into_iter().flat_map(|form| form.options) {
+        if all.contains(option) {
+            continue;
+        }
+        all.push(*option);
+        if *option == JSON {
+            all.push(OUTPUT_AS);
+        }
+    }
+
+    all.push(HELP);
+    all
+}
+
+impl Command {
+    pub(crate) fn public_forms(&self) -> impl Iterator<Item = &'static Form> {
+        self.forms.iter().filter(|form| form.about.is_some())
+    }
+
+    pub fn help(&self) -> String {
+        let mut forms = Vec::new();
+        for form in self.public_forms() {
+            let options = if form.options.is_empty() { "" } else { "[OPTIONS]" };
+            let mut words = vec!["relevo", self.name, form.usage, options];
+            words.retain(|word| !word.is_empty());
+            forms.push((words.join(" "), form.about.unwrap_or_default()));
+        }
+
+        let options = options_of(self.public_forms());
+        let options: Vec<_> = options.iter().map(|option| (option.synopsis(), option.about)).collect();
+
+        format!(
+            "relevo {} - {}\n\nUsage:\n{}\nOptions:\n{}\n{}\n",
+            self.name,
+            self.about,
+            columns(&forms),
+            columns(&options),
+            (self.notes)().trim_end()
+        )
+    }
+
+    /// The keywords and options that may follow `before`, with their descriptions.
+    pub fn completions(&self, before: &[&str]) -> Vec<(String, &'static str)> {
+        let words: Vec<&str> = before.iter().copied().take_while(|word| !word.starts_with('-')).collect();
+        let fits = |form: &&Form| form.keywords().iter().zip(&words).all(|(keyword, word)| keyword == word);
+        let forms: Vec<&Form> = self.public_forms().filter(fits).collect();
+
+        let mut candidates = Vec::new();
+        for form in &forms {
+            if let Some(next) = form.keywords().get(before.len()) {
+                candidates.push((next.to_string(), form.about.unwrap_or_default()));
+            }
+        }
+        for option in options_of(forms) {
+            candidates.push((format!("--{}", option.long), option.about));
+        }
+        candidates
+    }
+}
+
+fn columns(rows: &[(String, &str)]) -> String {
+    let width = rows.iter().map(|(left, _)| left.chars().count()).max().unwrap_or(0);
+    let mut text = String::new();
+    for (left, right) in rows {
+        text += format!("  {left:width$}   {right}").trim_end();
+        text.push('\n');
+    }
+    text
+}

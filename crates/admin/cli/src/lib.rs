@@ -1,0 +1,83 @@
+//! Relevo's own commands. Each is a [`Command`], from which its parser, its help and its completions follow.
+
+mod call;
+mod cluster_status;
+mod definition;
+mod doctor;
+mod events;
+mod incidents;
+mod metrics_token;
+mod notify;
+mod operation;
+mod protect;
+mod replay;
+mod vip;
+mod warnings;
+mod what_if;
+
+use std::ffi::OsString;
+
+use base::ExitCode;
+
+use call::{Call, Parsed, UsageError};
+pub use definition::Command;
+
+/// The commands, in the order of `relevo help`.
+pub const COMMANDS: &[Command] = &[
+    cluster_status::COMMAND,
+    events::COMMAND,
+    incidents::COMMAND,
+    notify::COMMAND,
+    what_if::WHY,
+    what_if::WHAT_IF,
+    what_if::FAILOVER_TIME,
+    doctor::COMMAND,
+    vip::COMMAND,
+    protect::COMMAND,
+    warnings::COMMAND,
+    metrics_token::COMMAND,
+    replay::COMMAND,
+];
+
+/// The exit status of a command, or what is wrong with its command line.
+type Exit = Result<ExitCode, UsageError>;
+
+pub fn find(name: &str) -> Option<&'static Command> {
+    COMMANDS.iter().find(|command| command.name == name)
+}
+
+/// Runs a command and returns its exit status. `programs` are the names under which a cluster node has this program.
+pub fn run(command: &Command, arguments: Vec<OsString>, programs: Vec<&'static str>) -> i32 {
+    let exit = call::parse(command, arguments).and_then(|parsed| match parsed {
+        Parsed::Help => {
+            sys::out!("{}", command.help());
+            Ok(ExitCode::OK)
+        }
+        Parsed::Run(form, mut call) => {
+            call.programs = programs;
+            (form.run)(&call)
+        }
+    });
+
+    match exit {
+        Ok(status) => status.0,
+        Err(UsageError(problem)) => {
+            sys::errln!("relevo {0}: {problem} (relevo {0} --help)", command.name);
+            ExitCode::USAGE.0
+        }
+    }
+}
+
+fn out(line: &str) {
+    sys::outln!("{line}");
+}
+
+fn err(line: &str) {
+    sys::errln!("{line}");
+}
+
+/// Prints a JSON object together with the version of its schema.
+fn out_json(mut object: serde_json::Value) {
+    object["schema"] = snapshot::SCHEMA.into();
+    sys::outln!("{object:#}");
+}
