@@ -33,6 +33,11 @@ pub enum Output {
     Cancelled(Box<Report>),
 }
 
+/// A deadline that is noticed later than this has passed during a stall of the daemon, in ms.
+const STALL_MS: u64 = 50;
+/// The time that the daemon then has to read the agent's result, in ms.
+const EXTENSION_MS: u64 = 500;
+
 /// Why an agent is killed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kill {
@@ -58,6 +63,8 @@ struct Running {
     started_ms: u64,
     started_wall_s: i64,
     deadline_ms: u64,
+    /// The deadline was moved after a stall of the daemon, which happens only once.
+    is_extended: bool,
     killed: Option<Kill>,
     /// This is a repeat of a recurring call that has already reported a result.
     answered: bool,
@@ -262,6 +269,7 @@ impl Executor {
             started_ms,
             started_wall_s,
             deadline_ms: started_ms.saturating_add(operation.timeout_ms),
+            is_extended: false,
             killed: None,
             answered: false,
             has_slot: false,
@@ -511,12 +519,22 @@ impl Executor {
 
     fn expire(&mut self, id: &str, now_ms: u64) {
         let running = self.resources.get_mut(id).and_then(|resource| resource.running.as_mut());
-        if let Some(running) =
+        let Some(running) =
             running.filter(|running| running.killed.is_none() && running.deadline_ms <= now_ms)
-        {
-            running.killed = Some(Kill::TooLong);
-            self.outputs.push_back(Output::Kill { call_id: running.call_id, why: Kill::TooLong });
+        else {
+            return;
+        };
+
+        // The daemon itself has stalled, so the result may be waiting to be read. A stop that had succeeded long ago would get
+        // the node fenced.
+        if now_ms - running.deadline_ms > STALL_MS && !running.is_extended {
+            running.is_extended = true;
+            running.deadline_ms = now_ms + EXTENSION_MS;
+            return;
         }
+
+        running.killed = Some(Kill::TooLong);
+        self.outputs.push_back(Output::Kill { call_id: running.call_id, why: Kill::TooLong });
     }
 
     /// Starts what is ready: requested operations first, then recurring ones.
@@ -550,6 +568,7 @@ impl Executor {
             started_ms: now_ms,
             started_wall_s: wall_s,
             deadline_ms: now_ms.saturating_add(operation.timeout_ms),
+            is_extended: false,
             killed: None,
             answered,
             has_slot: needs_place,

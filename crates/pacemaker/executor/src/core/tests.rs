@@ -126,6 +126,23 @@ fn a_hanging_agent_is_killed_and_reported() {
 }
 
 #[test]
+fn a_stall_of_the_daemon_extends_a_deadline_once() {
+    let mut executor = Executor::new();
+    executor.execute(0, 0, op("stop", 0));
+    drain(&mut executor);
+    executor.handle_timeout(16_000, 0);
+    executor.finished(16_001, 0, 1, done(0));
+    assert_eq!(drain(&mut executor), ["report stop 0 false"]);
+
+    executor.execute(20_000, 0, op("start", 0));
+    drain(&mut executor);
+    executor.handle_timeout(30_000, 0);
+    assert_eq!(executor.poll_timeout(), Some(30_000 + EXTENSION_MS));
+    executor.handle_timeout(40_000, 0);
+    assert_eq!(drain(&mut executor), ["kill"]);
+}
+
+#[test]
 fn stop_cancels_recurring_operations() {
     let mut executor = Executor::new();
     executor.execute(0, 0, op("monitor", 100));
