@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use base::NodeId;
-use totem::{Configuration, Level, RingId};
+use totem::{Configuration, Instant, Level, RingId};
 
 use crate::output::{Client, Ctx, Message};
 use crate::short_timeouts::Agreement;
@@ -86,6 +86,7 @@ pub(crate) struct Cpg {
     /// synchronisation.
     meanwhile: Option<BTreeMap<(Process, Group), bool>>,
     agreement: Agreement,
+    last_peer_message: Option<Instant>,
 }
 
 /// A name field: length as u32, then 128 bytes from offset 8.
@@ -131,6 +132,10 @@ impl Cpg {
 
     pub(crate) fn agreement(&self) -> Agreement {
         self.agreement
+    }
+
+    pub(crate) fn last_peer_message(&self) -> Option<Instant> {
+        self.last_peer_message
     }
 
     pub(crate) fn lockspace_clients(&self) -> impl Iterator<Item = Client> {
@@ -332,7 +337,11 @@ impl Cpg {
         }
     }
 
-    fn deliver_message(&self, ctx: &mut Ctx<'_>, sender: NodeId, group: &Group, event: Message) {
+    fn deliver_message(&mut self, ctx: &mut Ctx<'_>, sender: NodeId, group: &Group, event: Message) {
+        if sender != ctx.me {
+            self.last_peer_message = Some(ctx.now);
+        }
+
         let is_known = self.processes.iter().any(|(p, g)| p.node == sender && g == group);
         let mut last = None;
         for (client, connection) in &self.clients {

@@ -193,6 +193,13 @@ impl Services {
         self.sync.is_running()
     }
 
+    /// When another node last sent a message to any process group. A restarted client can tell from that whether it has
+    /// missed one.
+    #[must_use]
+    pub fn last_peer_message(&self) -> Option<Instant> {
+        self.cpg.last_peer_message()
+    }
+
     /// Whether the members agree on the short timeouts.
     #[must_use]
     pub fn agreement(&self) -> Agreement {

@@ -135,6 +135,9 @@ pub fn collect(node: &Node, counters: Counters, now: Instant) -> BTreeMap<String
         put(&format!("relevo.node{node}.longest_stall_ms"), Value::from(ms(stall)));
     }
     put("relevo.interruption_ms", Value::from(ms(ring.interruption())));
+    if let Some(at) = node.engine.last_peer_message() {
+        put("relevo.since_peer_message_ms", Value::from(ms(now.since(at))));
+    }
     put("ipcs.global.active", Value::from(counters.connections));
     put("ipcs.global.closed", Value::from(counters.closed));
     values

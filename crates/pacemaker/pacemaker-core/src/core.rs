@@ -306,6 +306,7 @@ impl Pacemaker {
         if quorate != self.controller.is_quorate() {
             self.note(Event::Quorum { has: quorate });
         }
+        self.forget_lost_witnesses(members);
         self.controller.handle_membership(&env!(self), members, quorate);
         self.alert_members(members);
     }

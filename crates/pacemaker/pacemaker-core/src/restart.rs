@@ -163,6 +163,12 @@ impl Pacemaker {
         }
     }
 
+    pub(crate) fn forget_lost_witnesses(&mut self, ring: &[NodeId]) {
+        if self.restart.status.handle_ring(ring) && self.cib.members().contains(&self.identity.id) {
+            self.offer_status();
+        }
+    }
+
     /// Call when the members of the CIB's group have changed.
     pub(crate) fn offer_status(&mut self) {
         if let Some(status) = self.restart.status.handle_members(self.cib.members(), self.identity.id) {

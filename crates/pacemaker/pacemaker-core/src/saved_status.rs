@@ -21,6 +21,8 @@ const BRIEF_ABSENCE_MS: u64 = 5_000;
 const WITNESSES: &str = "witnesses";
 /// The attribute that lists the nodes that may run resources. After a restart, the status section does not show them yet.
 const JOINED: &str = "joined";
+/// Marks an inherited status whose witnesses may have changed it. The mark outlasts further crashes.
+const UNCERTAIN: &str = "uncertain";
 /// Marks a `noop` message, which upstream ignores, as an offer. The value lists the members for which it was made.
 const OFFER: &str = "relevo_saved_status";
 
@@ -33,6 +35,9 @@ pub struct SavedStatus {
     pub absent_ms: u64,
     /// The number of Corosync's members, if the ring is still the one that it last saw.
     pub unchanged_ring: Option<usize>,
+    /// No other node has sent a message that the daemon did not handle.
+    #[serde(default)]
+    pub has_missed_nothing: bool,
 }
 
 impl SavedStatus {
@@ -46,7 +51,7 @@ impl SavedStatus {
             None => false,
             Some(1) => true,
             // Pacemaker can start and end on another member without a new ring, but not this fast.
-            Some(_) => self.absent_ms <= BRIEF_ABSENCE_MS,
+            Some(_) => self.has_missed_nothing || self.absent_ms <= BRIEF_ABSENCE_MS,
         }
     }
 
@@ -79,12 +84,37 @@ pub(crate) struct StatusKeeper {
 }
 
 impl StatusKeeper {
-    /// Returns whether the status is current.
+    /// Returns whether any part of the status is current.
     pub fn inherit(&mut self, saved: SavedStatus, wall_s: i64) -> bool {
-        if !saved.is_current() {
+        let is_current = saved.is_current();
+        let has_missed_nothing = saved.has_missed_nothing;
+        if !is_current && !has_missed_nothing {
             return false;
         }
-        self.inherited = Some(saved.without_lapsed_tickets(wall_s));
+
+        let mut status = saved.without_lapsed_tickets(wall_s);
+        if !is_current {
+            remove_node_states(&mut status);
+        }
+        if !has_missed_nothing {
+            status.set_attr(status.root(), UNCERTAIN, "true");
+        }
+        self.inherited = Some(status);
+        true
+    }
+
+    /// Stops waiting for witnesses that have left the ring without sending anything, and returns whether there were any. A
+    /// daemon that had not crashed would have kept its tickets too.
+    pub fn handle_ring(&mut self, members: &[NodeId]) -> bool {
+        let Some(status) = &mut self.inherited else { return false };
+        let mut nodes = witnesses(status);
+        if status.root_element().attr(UNCERTAIN).is_some() || nodes.iter().all(|id| members.contains(id)) {
+            return false;
+        }
+
+        nodes.retain(|id| members.contains(id));
+        status.set_attr(status.root(), WITNESSES, &id_list(&nodes));
+        remove_node_states(status);
         true
     }
 
@@ -106,6 +136,9 @@ impl StatusKeeper {
         let mut nodes = witnesses(status);
         nodes.extend(members.iter().filter(|id| **id != own));
         status.set_attr(status.root(), WITNESSES, &id_list(&nodes));
+        if members.iter().any(|id| *id != own) {
+            status.set_attr(status.root(), UNCERTAIN, "true");
+        }
 
         self.inherited.take_if(|_| nodes.is_empty())
     }
@@ -184,6 +217,14 @@ fn status_to_save(cib: &cib::Replica, own: NodeId) -> Document {
     status
 }
 
+/// After a change of the ring, a node that was down may have joined another partition and started resources.
+fn remove_node_states(status: &mut Document) {
+    let states: Vec<_> = status.root_element().children_named("node_state").map(Element::id).collect();
+    for state in states {
+        status.remove(state);
+    }
+}
+
 fn parse_id(text: &str) -> Option<NodeId> {
     text.parse().ok().map(NodeId)
 }
@@ -229,7 +270,12 @@ mod tests {
     fn keeper(status: &str, absent_ms: u64, unchanged_ring: Option<usize>) -> StatusKeeper {
         let mut keeper = StatusKeeper::default();
         keeper.inherit(
-            SavedStatus { status: Document::parse(status).unwrap(), absent_ms, unchanged_ring },
+            SavedStatus {
+                status: Document::parse(status).unwrap(),
+                absent_ms,
+                unchanged_ring,
+                has_missed_nothing: false,
+            },
             100,
         );
         keeper

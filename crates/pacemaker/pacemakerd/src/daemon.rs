@@ -285,7 +285,14 @@ impl Daemon {
         if let Some(status) = status {
             let unchanged_ring = self.heartbeat.ring().and_then(crate::node::members_of_ring);
             let absent_ms = self.heartbeat.absent_ms();
-            self.handle_input(Input::SavedStatus(SavedStatus { status, absent_ms, unchanged_ring }));
+            let has_missed_nothing =
+                self.heartbeat.handled_ms().is_some_and(crate::node::have_peers_been_silent);
+            self.handle_input(Input::SavedStatus(SavedStatus {
+                status,
+                absent_ms,
+                unchanged_ring,
+                has_missed_nothing,
+            }));
         }
         if let Some(saved) = attributes {
             self.handle_input(Input::SavedAttributes(saved));

@@ -80,6 +80,14 @@ pub fn members_of_ring(sequence: u64) -> Option<usize> {
     }
 }
 
+/// Whether Corosync confirms that no other node has sent a group message since this time. Upstream's cannot.
+pub fn have_peers_been_silent(since_ms: u64) -> bool {
+    let statistics = Cmap::open_map(corosync_client::Map::Statistics);
+    let value = statistics.and_then(|mut map| map.find("stats.relevo.since_peer_message_ms"));
+    let silence_ms = value.ok().flatten().and_then(|value| value.as_u64());
+    silence_ms.is_some_and(|ms| ms > sys::clock::monotonic_ms().saturating_sub(since_ms))
+}
+
 /// The nodes' cluster communication addresses.
 pub fn addresses(cfg: &mut Cfg, identity: &Identity) -> Vec<(IpAddr, String)> {
     let mut found = Vec::new();

@@ -37,6 +37,8 @@ pub struct Beat {
     pub serving: Option<Serving>,
     /// When this daemon or an earlier one last managed the resources; `None` while the saved state is incomplete.
     served_ms: Option<u64>,
+    /// All messages that had arrived by this time were handled.
+    handled_ms: Option<u64>,
     /// The sequence number of the last ring whose events were handled.
     ring: Option<u64>,
     /// The daemon is exiting deliberately with this status.
@@ -74,6 +76,8 @@ pub struct Heartbeat {
     file: File,
     last: Cell<Beat>,
     is_state_complete: Cell<bool>,
+    /// When the present iteration of a serving daemon began.
+    iteration_ms: Cell<Option<u64>>,
 }
 
 impl Heartbeat {
@@ -82,13 +86,26 @@ impl Heartbeat {
     pub fn start(path: &Path) -> io::Result<Heartbeat> {
         let earlier = Beat::read(path);
         let served_ms = earlier.and_then(|earlier| earlier.served_ms);
+        let handled_ms = earlier.and_then(|earlier| earlier.handled_ms);
         let ring = earlier.and_then(|earlier| earlier.ring);
 
         let file = lock(path)?;
         let process = Process::of(std::process::id().cast_signed()).ok_or(io::ErrorKind::NotFound)?;
-        let last =
-            Beat { process, at_ms: sys::clock::monotonic_ms(), serving: None, served_ms, ring, exit: None };
-        let heartbeat = Heartbeat { file, last: Cell::new(last), is_state_complete: Cell::new(true) };
+        let last = Beat {
+            process,
+            at_ms: sys::clock::monotonic_ms(),
+            serving: None,
+            served_ms,
+            handled_ms,
+            ring,
+            exit: None,
+        };
+        let heartbeat = Heartbeat {
+            file,
+            last: Cell::new(last),
+            is_state_complete: Cell::new(true),
+            iteration_ms: Cell::new(None),
+        };
         heartbeat.write(last)?;
         Ok(heartbeat)
     }
@@ -102,6 +119,10 @@ impl Heartbeat {
     pub fn absent_ms(&self) -> u64 {
         let served_ms = self.last.get().served_ms;
         served_ms.and_then(|at_ms| sys::clock::monotonic_ms().checked_sub(at_ms)).unwrap_or(u64::MAX)
+    }
+
+    pub fn handled_ms(&self) -> Option<u64> {
+        self.last.get().handled_ms
     }
 
     pub fn ring(&self) -> Option<u64> {
@@ -131,6 +152,7 @@ impl Heartbeat {
         let mut beat = Beat { at_ms: sys::clock::monotonic_ms(), serving, ..last };
         if serving.is_some() && self.is_state_complete.get() {
             beat.served_ms = Some(beat.at_ms);
+            beat.handled_ms = self.iteration_ms.replace(Some(beat.at_ms)).or(last.handled_ms);
         }
 
         let has_news = serving != last.serving || beat.served_ms.is_some() != last.served_ms.is_some();

@@ -78,7 +78,9 @@ impl Cluster {
         let host = self.hosts.get(&id)?;
         let is_same_ring =
             self.ring.ring_since.get(&id).is_some_and(|since| since.0 / 1_000_000 <= host.turn_ms);
+        let last_message = self.ring.nodes.get(&id)?.core.engine.last_peer_message();
         Some(SavedStatus {
+            has_missed_nothing: last_message.is_some_and(|at| at.0 / 1_000_000 < host.turn_ms),
             status: host.status.clone()?,
             absent_ms: self.now_ms() - host.turn_ms,
             unchanged_ring: is_same_ring.then_some(self.ring.nodes.get(&id)?.core.engine.members().len()),
