@@ -21,6 +21,7 @@ pub mod rules;
 pub mod secrets;
 pub mod status;
 pub mod text;
+pub mod vip;
 
 pub use cluster_options::{ClusterOptions, FIRST_SET};
 pub use pairs::Pairs;

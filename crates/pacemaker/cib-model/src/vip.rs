@@ -1,0 +1,256 @@
+//! A virtual IP of `relevo vip` as one service: its resources, its checks, and their results on each node.
+//!
+//! Each part has the meta attribute [`OWNER`]. In the legacy layout, which has no such attribute, the checks of the address
+//! `ID` are named `ID-link`, `ID-check` and `ID-gateway`.
+
+use std::net::IpAddr;
+
+use xml::Document;
+
+use crate::constraint::{self, Constraint};
+use crate::resource::{Kind, Resource};
+use crate::status;
+
+/// The meta attribute with the id of the virtual IP for which a primitive was created.
+pub const OWNER: &str = "relevo-vip";
+/// The ids of the constraints that `relevo vip` maintains begin with this.
+pub const CONSTRAINT_PREFIX: &str = "relevo-";
+const LEGACY_CHECKS: [&str; 3] = ["link", "check", "gateway"];
+
+/// What a primitive does for a virtual IP.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Part {
+    Address,
+    /// Does nothing, but is colocated with the address and banned where a check fails. The scheduler therefore moves the
+    /// address if another node passes that check, and otherwise stops only the marker.
+    Marker,
+    Route,
+    /// Runs commands when a node gains or loses the address.
+    Hook,
+    /// Cloned; publishes a [`Level`] in the node attribute with its own id.
+    Check,
+    /// Like [`Part::Check`], but publishes no reason.
+    Gateway,
+}
+
+impl Part {
+    pub const fn agent(self) -> &'static str {
+        match self {
+            Part::Address => "ocf:heartbeat:IPaddr2",
+            Part::Marker => "ocf:pacemaker:Dummy",
+            Part::Route => "ocf:relevo:vip-route",
+            Part::Hook => "ocf:relevo:vip-hook",
+            Part::Check => "ocf:relevo:healthcheck",
+            Part::Gateway => "ocf:pacemaker:ping",
+        }
+    }
+
+    /// The part that has this resource's agent, whoever created the resource.
+    pub fn by_agent(resource: Resource<'_>) -> Option<Part> {
+        let agent = resource.agent().to_string();
+        [Part::Address, Part::Marker, Part::Route, Part::Hook, Part::Check, Part::Gateway]
+            .into_iter()
+            .find(|part| part.agent() == agent)
+    }
+
+    /// `None` unless the resource has an [`OWNER`].
+    pub fn of(resource: Resource<'_>) -> Option<Part> {
+        resource.meta(OWNER).and_then(|_| Part::by_agent(resource))
+    }
+
+    pub fn is_check(self) -> bool {
+        matches!(self, Part::Check | Part::Gateway)
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Level {
+    Failed,
+    /// The latest results contradict the previous level, but are too few to change it.
+    Uncertain,
+    Healthy,
+}
+
+impl Level {
+    /// The value of the node attribute, which the legacy layout uses as a score.
+    pub const fn score(self) -> u32 {
+        match self {
+            Level::Failed => 0,
+            Level::Uncertain => 700,
+            Level::Healthy => 1_000,
+        }
+    }
+
+    pub fn of_attribute(value: &str) -> Option<Level> {
+        [Level::Failed, Level::Uncertain, Level::Healthy]
+            .into_iter()
+            .find(|level| value.parse() == Ok(level.score()))
+    }
+}
+
+/// The node attribute that says why the latest attempt of a check failed.
+pub fn reason_attribute(check: &str) -> String {
+    format!("{check}-reason")
+}
+
+/// The node attribute with the Unix time, in ms, of the first of a check's consecutive failures.
+pub fn since_attribute(check: &str) -> String {
+    format!("{check}-since")
+}
+
+/// What a check has published on one node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CheckResult<'a> {
+    pub check: &'a str,
+    /// `None` if there is no result.
+    pub level: Option<Level>,
+    pub reason: Option<&'a str>,
+    pub failing_since_ms: Option<u64>,
+}
+
+impl<'a> CheckResult<'a> {
+    pub fn read(cib: &'a Document, node: &str, check: &'a str) -> CheckResult<'a> {
+        let state = status::node_named(cib, node);
+        let attribute = |name: &str| state?.attribute(name);
+        CheckResult {
+            check,
+            level: attribute(check).and_then(Level::of_attribute),
+            reason: attribute(&reason_attribute(check)),
+            failing_since_ms: attribute(&since_attribute(check)).and_then(|text| text.parse().ok()),
+        }
+    }
+
+    /// Why the node does not count as healthy.
+    pub fn problem(&self) -> Option<String> {
+        let check = self.check;
+        match self.level {
+            Some(Level::Healthy) => None,
+            Some(Level::Uncertain) => Some(format!("the result of {check} is changing")),
+            Some(Level::Failed) => Some(self.reason.map_or_else(|| format!("{check} fails"), str::to_string)),
+            None => Some(format!("{check} has no result")),
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct Check<'a> {
+    /// The cloned primitive. Several virtual IPs may share it.
+    pub resource: Resource<'a>,
+    /// A node that fails this check never holds the address, even if no other node can.
+    pub is_required: bool,
+}
+
+#[derive(Debug, Clone)]
+pub struct VirtualIp<'a> {
+    /// Also the id of [`VirtualIp::leader`], unless the first address has been removed.
+    pub id: &'a str,
+    /// The address with which all other members are colocated.
+    pub leader: Resource<'a>,
+    /// The primitives that move together: addresses, markers, routes and the hook.
+    pub members: Vec<(Part, Resource<'a>)>,
+    pub checks: Vec<Check<'a>>,
+    pub is_legacy: bool,
+    cib: &'a Document,
+}
+
+/// The virtual IPs of both layouts. A plain IPaddr2 resource is not one.
+pub fn all(cib: &Document) -> Vec<VirtualIp<'_>> {
+    let mut found: Vec<VirtualIp<'_>> = Vec::new();
+    let primitives: Vec<_> = Resource::all(cib)
+        .filter(|resource| resource.is(Kind::Primitive))
+        .filter_map(|resource| Some((Part::by_agent(resource)?, resource)))
+        .collect();
+    let checks: Vec<_> = primitives.iter().filter(|(part, _)| part.is_check()).map(|(_, one)| *one).collect();
+
+    for &(_, leader) in primitives.iter().filter(|(part, _)| *part == Part::Address) {
+        let Some(id) = leader.meta(OWNER) else {
+            found.extend(VirtualIp::legacy(cib, leader, &checks));
+            continue;
+        };
+        if found.iter().any(|known| known.id == id) {
+            continue;
+        }
+
+        let mut members = primitives.clone();
+        members.retain(|(part, resource)| !part.is_check() && resource.meta(OWNER) == Some(id));
+        let mut vip = VirtualIp { id, leader, members, checks: Vec::new(), is_legacy: false, cib };
+        vip.checks = vip.followed(&checks);
+        found.push(vip);
+    }
+    found
+}
+
+/// Whether a rule of the constraint reads this node attribute.
+pub fn reads_attribute(constraint: Constraint<'_>, name: &str) -> bool {
+    let mut parts = constraint.element().descendants();
+    parts.any(|part| part.attr("attribute").or(part.attr("score-attribute")) == Some(name))
+}
+
+/// Whether a check has the id that the legacy layout gives to those of this address.
+pub fn is_legacy_check(check: &str, address: &str) -> bool {
+    check.rsplit_once('-').is_some_and(|(owner, suffix)| owner == address && LEGACY_CHECKS.contains(&suffix))
+}
+
+impl<'a> VirtualIp<'a> {
+    fn legacy(cib: &'a Document, leader: Resource<'a>, checks: &[Resource<'a>]) -> Option<VirtualIp<'a>> {
+        let id = leader.id();
+        let own = checks.iter().filter(|check| is_legacy_check(check.id(), id));
+        let checks: Vec<_> = own.map(|&resource| Check { resource, is_required: false }).collect();
+        let members = vec![(Part::Address, leader)];
+        (!checks.is_empty()).then_some(VirtualIp { id, leader, members, checks, is_legacy: true, cib })
+    }
+
+    /// Those of `checks` whose failure bans a member.
+    fn followed(&self, checks: &[Resource<'a>]) -> Vec<Check<'a>> {
+        let mut bans = self.constraints();
+        bans.retain(|one| one.rules().any(|rule| rule.attr("score") == Some("-INFINITY")));
+
+        let mut found = Vec::new();
+        for &resource in checks {
+            if let Some(ban) = bans.iter().find(|ban| reads_attribute(**ban, resource.id())) {
+                let is_required = self.parts(Part::Address).any(|address| ban.mentions(address.id()));
+                found.push(Check { resource, is_required });
+            }
+        }
+        found
+    }
+
+    pub fn parts(&self, wanted: Part) -> impl Iterator<Item = Resource<'a>> {
+        self.members.iter().filter(move |(part, _)| *part == wanted).map(|(_, resource)| *resource)
+    }
+
+    pub fn addresses(&self) -> impl Iterator<Item = (Resource<'a>, IpAddr)> {
+        self.parts(Part::Address)
+            .filter_map(|resource| Some((resource, resource.parameter("ip")?.parse().ok()?)))
+    }
+
+    /// The constraints that `relevo vip` has created for the members.
+    pub fn constraints(&self) -> Vec<Constraint<'a>> {
+        let is_own = |id: &str| {
+            id.starts_with(CONSTRAINT_PREFIX)
+                || id.strip_suffix("-prefer") == Some(self.id)
+                || id.strip_suffix("-score").is_some_and(|check| is_legacy_check(check, self.id))
+        };
+        constraint::all(self.cib)
+            .filter(|one| {
+                is_own(one.id()) && self.members.iter().any(|(_, member)| one.mentions(member.id()))
+            })
+            .collect()
+    }
+
+    /// The node to which the address returns whenever that node is healthy.
+    pub fn preferred_node(&self) -> Option<&'a str> {
+        let mut expressions = self.constraints().into_iter().flat_map(|one| one.element().descendants());
+        expressions.find(|part| part.attr("attribute") == Some("#uname"))?.attr("value")
+    }
+
+    /// The systemd unit that must be active.
+    pub fn unit(&self) -> Option<&'a str> {
+        self.checks.iter().find_map(|check| check.resource.parameter("unit"))
+    }
+
+    /// The result of each check on a node.
+    pub fn results(&self, node: &str) -> Vec<CheckResult<'a>> {
+        self.checks.iter().map(|check| CheckResult::read(self.cib, node, check.resource.id())).collect()
+    }
+}
