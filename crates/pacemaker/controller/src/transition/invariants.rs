@@ -241,7 +241,8 @@ pub(crate) fn objection(
     action: &Action,
 ) -> Option<String> {
     let Action { operation, node, .. } = action;
-    if !action.gives_up() && quorum_loss.is_awaited(cx) {
+    // A notification takes nothing over, and the other instances are owed one when the node of an action is lost.
+    if !action.gives_up() && *operation != Task::Notify && quorum_loss.is_awaited(cx) {
         return Some(format!(
             "{operation} on {node} was about to begin before other nodes stopped their resources; \
              if the cluster makes no progress, run: pcs cluster stop {node}, then pcs cluster \
