@@ -69,6 +69,10 @@ pub(crate) struct Fencings {
 }
 
 impl Fencings {
+    pub fn is_any_pending(&self) -> bool {
+        !self.pending.is_empty()
+    }
+
     /// A remote node has connected.
     pub fn note_connection(&mut self, node: &str) {
         if self.pending.contains_key(node) {

@@ -1,6 +1,7 @@
 //! Graceful shutdown: resources move away first, then the node leaves.
 
 use base::NodeId;
+use xml::Element;
 
 use crate::context::{Context, Env};
 use crate::evidence::Exchange;
@@ -11,6 +12,63 @@ use crate::transition::Transitions;
 
 /// Default of `shutdown-escalation`, in ms.
 const ESCALATION_MS: u64 = 20 * 60_000;
+
+/// How long a leaving DC waits for a witness, in ms. A hung controller is restarted within that time.
+const WITNESS_WAIT_MS: u64 = 35_000;
+/// Marks a `noop` message with which a leaving DC looks for a witness, and the answer to it.
+const WITNESS: &str = "relevo_witness";
+
+/// The last step of a DC's shutdown. Only a responsive controller can record the clean stop. One that is stalled, and then
+/// killed, would miss it and fence this node.
+#[derive(Debug, Default)]
+pub(crate) struct Handover {
+    /// The completed transition that shuts this node down.
+    transition: Option<i32>,
+    is_overdue: bool,
+}
+
+impl Handover {
+    pub fn begin(&mut self, cx: &mut Context, env: &Env<'_>, exchange: &Exchange, transition: i32) {
+        let own = cx.config.name.clone();
+        if self.is_overdue || !exchange.has_other_account(cx) {
+            return permit(cx, env, &own);
+        }
+
+        self.transition = Some(transition);
+        cx.timers.start_unless_set(Timer::Witness, env.now_ms, WITNESS_WAIT_MS);
+        cx.out.send(env, "find_witness", Route::to_all("noop"), None, &[(WITNESS, "wanted".into())]);
+    }
+
+    /// Call on a member for each `noop`.
+    pub fn answer(cx: &mut Context, env: &Env<'_>, message: Element<'_>) {
+        if message.attr(WITNESS) == Some("wanted") {
+            cx.out.send(env, "find_witness", Route::to_all("noop"), None, &[(WITNESS, "present".into())]);
+        }
+    }
+
+    /// Call on the DC for each `noop`.
+    pub fn receive(
+        &mut self,
+        cx: &mut Context,
+        env: &Env<'_>,
+        transitions: &Transitions,
+        message: Element<'_>,
+    ) {
+        if message.attr(WITNESS) != Some("present") {
+            return;
+        }
+
+        // A later change may have shown that a resource is active here.
+        if self.transition.take().is_some_and(|id| transitions.is_unchanged_since(id)) {
+            let own = cx.config.name.clone();
+            permit(cx, env, &own);
+        }
+    }
+
+    pub fn give_up(&mut self) {
+        self.is_overdue = true;
+    }
+}
 
 /// The shutdown of this node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

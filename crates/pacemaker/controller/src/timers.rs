@@ -35,6 +35,10 @@ pub(crate) enum Timer {
     Refusal,
     /// `cluster-recheck-interval`, or the next change of a rule.
     Recheck,
+    /// No other node has answered a DC that is about to exit.
+    Witness,
+    /// Actions have been in flight for so long that a virtual IP does not wait for them.
+    Overtaking,
     /// An action has not reported its result.
     Action,
 }
@@ -57,6 +61,8 @@ impl Timer {
         Timer::StopRetry,
         Timer::Refusal,
         Timer::Recheck,
+        Timer::Witness,
+        Timer::Overtaking,
         Timer::Action,
     ];
 }

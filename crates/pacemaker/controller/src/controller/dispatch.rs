@@ -44,8 +44,7 @@ impl Controller {
             // Whatever aborted the transition, the target state has not been reached.
             self.transitions.request_next(reason);
         } else if graph.shuts_down_dc {
-            let own = self.cx.config.name.clone();
-            shutdown::permit(&mut self.cx, env, &own);
+            self.handover.begin(&mut self.cx, env, &self.exchange, graph.id);
         } else if self.final_stop.is_some() {
             self.transitions.request_next("Checking that all resources are stopped");
         }

@@ -39,7 +39,11 @@ impl Controller {
             "req_shutdown" if self.admission.upstream_dc().is_some() => {
                 self.cx.account.note_request_to_upstream(self.cx.peers.name(from), env.now_ms);
             }
-            "noop" if !self.is_dc() => self.receive_account(from, message),
+            "noop" if self.is_dc() => self.handover.receive(&mut self.cx, env, &self.transitions, message),
+            "noop" => {
+                shutdown::Handover::answer(&mut self.cx, env, message);
+                self.receive_account(from, message);
+            }
             "do_shutdown" if is_from_dc || self.leadership.dc().is_none() => self.shutdown.exit(&mut self.cx),
             "throttle" => {
                 if let Some(throttle) = throttle::read(message) {

@@ -22,7 +22,7 @@ use crate::join::{Admission, Integration};
 use crate::leadership::{Leadership, Role};
 use crate::membership::{Peer, Returns};
 use crate::output::Output;
-use crate::shutdown::Shutdown;
+use crate::shutdown::{Handover, Shutdown};
 use crate::shutdown_locks;
 use crate::status::absent::Discarded;
 use crate::status::node_states;
@@ -79,6 +79,7 @@ pub struct Controller {
     /// Set when Corosync is permanently gone.
     final_stop: Option<FinalStop>,
     shutdown: Shutdown,
+    handover: Handover,
     /// SBD runs on this node.
     has_watchdog: bool,
     is_instant: Option<IsInstant>,
@@ -104,6 +105,7 @@ impl Controller {
             eviction: None,
             final_stop: None,
             shutdown: Shutdown::NotRequested,
+            handover: Handover::default(),
             has_watchdog: false,
             is_instant: None,
             logged_state: State::Starting,
@@ -179,6 +181,11 @@ impl Controller {
                 }
                 self.request_transition("Retrying failed stop");
             }
+            Timer::Witness => {
+                self.handover.give_up();
+                self.request_transition("No other node has answered");
+            }
+            Timer::Overtaking => self.transitions.overtaking.note_due(),
             Timer::Refusal => self.request_transition("Action refused"),
             Timer::Recheck => self.request_transition("Cluster recheck timer expired"),
             Timer::Action => {

@@ -146,9 +146,15 @@ impl Controller {
 
     pub(super) fn schedule_if_ready(&mut self, env: &Env<'_>) {
         self.transitions.restart_delay(&mut self.cx, env, self.final_stop.is_some());
-        if self.blocker(env).is_some() {
-            return;
-        }
+        let overtakes = match self.blocker(env) {
+            None => false,
+            Some(Blocker::Transition | Blocker::EarlierActions)
+                if self.may_overtake() && self.transitions.prepare_overtaking(&mut self.cx, env) =>
+            {
+                true
+            }
+            Some(_) => return,
+        };
 
         if !self.transitions.is_wanted() {
             // Nothing is left to do, so the excluded nodes could not or need not be fenced. Upstream lets them join too.
@@ -164,9 +170,15 @@ impl Controller {
 
         if self.transitions.may_correct_cib() && self.correct_cib(env) {
             self.transitions.note_correction();
+        } else if overtakes {
+            self.transitions.schedule_overtaking(&mut self.cx.out);
         } else {
             self.transitions.schedule(&mut self.cx.out);
         }
+    }
+
+    fn may_overtake(&self) -> bool {
+        self.final_stop.is_none() && !self.fencings.is_any_pending()
     }
 
     /// Writes by other nodes, or an adopted copy, may show an absent node as online or the cluster as inquorate. Returns
@@ -239,6 +251,11 @@ impl Controller {
         if self.is_dc() && !self.transitions.is_wanted() {
             let graph = self.read_graph(env, run as i32, graph);
             self.begin_regular_graph(env, graph);
+        } else if self.is_dc() && self.transitions.overtaking.is_current() && self.may_overtake() {
+            let whole = self.read_graph(env, run as i32, graph);
+            if let Some(moves) = self.transitions.overtaking.reduce(whole, graph) {
+                self.begin_graph(moves);
+            }
         }
         self.progress(env);
     }

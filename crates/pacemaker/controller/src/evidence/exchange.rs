@@ -154,6 +154,12 @@ impl Exchange {
         self.follows_status &= self.dc.is_some() && !self.has_dc_account;
     }
 
+    /// Whether another member of this DC keeps an account.
+    pub fn has_other_account(&self, cx: &Context) -> bool {
+        let members = cx.peers.in_phase(Join::Confirmed);
+        members.iter().any(|id| *id != cx.config.id && !self.nodes_without_account.contains(id))
+    }
+
     pub fn follows_status(&self) -> bool {
         self.follows_status
     }

@@ -461,6 +461,21 @@ impl Graph {
         self.actions.values().filter(is_start).filter_map(Action::resource).map(instance_of).collect()
     }
 
+    pub fn actions(&self) -> impl Iterator<Item = &Action> {
+        self.actions.values()
+    }
+
+    /// The ids that each action still waits for, including those that the scheduler left out of the graph.
+    pub fn inputs(&self) -> BTreeMap<i32, Vec<i32>> {
+        let mut inputs: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
+        for (input, followers) in &self.followers {
+            for follower in followers {
+                inputs.entry(*follower).or_default().push(*input);
+            }
+        }
+        inputs
+    }
+
     pub fn action(&self, id: i32) -> Option<&Action> {
         self.actions.get(&id)
     }

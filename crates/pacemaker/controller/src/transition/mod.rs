@@ -7,7 +7,9 @@ pub mod event;
 mod graph;
 pub mod invariants;
 mod job_limits;
+mod overtaking;
 pub mod results;
+mod ties;
 
 use std::collections::BTreeSet;
 
@@ -16,6 +18,7 @@ use attribute_waits::Waits;
 use base::Task;
 pub(crate) use blocker::{Blocker, Wait};
 pub(crate) use graph::{Action, Graph, Kind, Purpose};
+use overtaking::Overtaking;
 
 use crate::context::{Context, Env};
 use crate::evidence::Evidence;
@@ -34,7 +37,7 @@ const REFUSAL_PAUSE_MS: u64 = 2_000;
 
 #[derive(Debug, Default)]
 pub(crate) struct Transitions {
-    /// The regular transition, and urgent stops.
+    /// The regular transition, moves of virtual IPs that overtake it, and urgent stops.
     graphs: Vec<Graph>,
     /// Why the scheduler must run again.
     wanted: Option<String>,
@@ -47,6 +50,7 @@ pub(crate) struct Transitions {
     corrections: u32,
     waits: Waits,
     attempts: Attempts,
+    pub overtaking: Overtaking,
 }
 
 impl Transitions {
@@ -54,6 +58,7 @@ impl Transitions {
     pub fn request(&mut self, reason: &str) {
         self.request_next(reason);
         self.restarts_delay = true;
+        self.overtaking.note_change();
         for graph in &mut self.graphs {
             graph.abort(reason);
         }
@@ -68,14 +73,25 @@ impl Transitions {
         self.wanted.is_some()
     }
 
+    /// Whether this is the latest transition, and no other is wanted.
+    pub fn is_unchanged_since(&self, id: i32) -> bool {
+        !self.is_wanted() && i64::from(self.last_run) == i64::from(id)
+    }
+
     pub fn is_scheduling(&self) -> bool {
         self.scheduling.is_some()
     }
 
     pub fn blocker(&self, cx: &Context) -> Option<Blocker> {
         if !self.graphs.is_empty() {
-            Some(Blocker::Transition)
-        } else if self.is_scheduling() {
+            return Some(Blocker::Transition);
+        }
+        self.blocker_of_input(cx)
+    }
+
+    /// What blocks a scheduler run apart from the actions in flight.
+    pub fn blocker_of_input(&self, cx: &Context) -> Option<Blocker> {
+        if self.is_scheduling() {
             Some(Blocker::Scheduler)
         } else if cx.timers.is_set(Timer::TransitionDelay) {
             Some(Blocker::Delay)
@@ -117,6 +133,25 @@ impl Transitions {
         out.log(format!("Calculating transition {}: {reason}", self.last_run + 1));
         self.scheduling = Some(self.run_scheduler(out));
         self.corrections = 0;
+        self.overtaking = Overtaking::default();
+    }
+
+    /// Whether the scheduler should run now for the virtual IPs alone.
+    pub fn prepare_overtaking(&mut self, cx: &mut Context, env: &Env<'_>) -> bool {
+        // A transition that still releases actions could begin one that conflicts with the move.
+        let is_draining = self.is_wanted() && self.graphs.iter().all(|graph| graph.aborted.is_some());
+        is_draining && self.blocker_of_input(cx).is_none() && self.overtaking.prepare(cx, env, &self.graphs)
+    }
+
+    /// The wanted transition still follows when all actions have ended.
+    pub fn schedule_overtaking(&mut self, out: &mut Outbox) {
+        out.log(format!(
+            "Calculating transition {}: virtual IPs do not wait for unrelated actions",
+            self.last_run + 1
+        ));
+        self.scheduling = Some(self.run_scheduler(out));
+        self.corrections = 0;
+        self.overtaking.note_run();
     }
 
     /// Returns the number of the run.

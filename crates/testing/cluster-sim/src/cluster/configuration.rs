@@ -99,6 +99,11 @@ impl Resource {
         }
     }
 
+    /// An address of `relevo vip`.
+    pub fn address(name: &str) -> Resource {
+        Resource { meta: vec![(cib_model::vip::OWNER.into(), name.into())], ..Resource::new(name, "IPaddr2") }
+    }
+
     fn to_xml(&self) -> String {
         match self.behaviour {
             Behaviour::Migrating => self.to_xml_with(&self.operations(&["migrate_to", "migrate_from"])),

@@ -98,6 +98,9 @@ fn draw_layout(random: &mut Random, has_remotes: bool, grows: bool) -> Layout {
     }
     if has_remotes {
         layout.add_remotes();
+    } else if random.chance(600) {
+        let needs = Some(PING_ATTRIBUTE.into());
+        layout.resources.push(Resource { needs, prefers: vec![NodeId(1)], ..Resource::address("vip") });
     }
     layout
 }

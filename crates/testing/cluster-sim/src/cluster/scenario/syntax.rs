@@ -11,11 +11,12 @@ use crate::cluster::configuration::{Behaviour, FENCE_AGENTS, Layout, Resource, n
 use crate::node_ids;
 
 /// The keywords of lines that describe the cluster, which must precede all other lines.
-const SETUP: [&str; 20] = [
+const SETUP: [&str; 21] = [
     "nodes",
     "fencing",
     "second",
     "resource",
+    "address",
     "promotable",
     "database",
     "migrating",
@@ -342,6 +343,7 @@ impl Scenario {
                 let (name, agent) = (words.new_resource()?, words.name("an agent, such as Dummy,")?);
                 layout.resources.push(Resource::new(&name, &agent));
             }
+            "address" => layout.resources.push(Resource::address(&words.new_resource()?)),
             "promotable" => layout.promotables.push(Resource::new(&words.new_resource()?, "Stateful")),
             "database" => {
                 let database = Resource::new(&words.new_resource()?, "Database");
