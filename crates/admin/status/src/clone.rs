@@ -78,7 +78,7 @@ pub(crate) fn clone(
         lines.push(name_list("Stopped", stopped));
     }
 
-    // SD6.5
+    // A title without anything below it is left out (SD6.5).
     if in_full.is_empty() && !shows_stopped && lines.iter().all(Option::is_none) {
         return None;
     }

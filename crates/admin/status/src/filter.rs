@@ -13,20 +13,20 @@ pub fn is_fully_up(cluster: &ClusterState, resource: ResourceIdx) -> bool {
     cluster.config.primitives(resource).all(|primitive| cluster.is_running(primitive))
 }
 
-/// SD2.1.
+/// Whether the resource filter is empty or has this resource's ID (SD2.1).
 pub(crate) fn is_named(cluster: &ClusterState, resource: ResourceIdx, show: &Show) -> bool {
     let resource = cluster.resource(resource);
     show.names_rsc(&resource.id) || show.names_rsc(resource.display_id())
 }
 
-/// SD2.1.
+/// Whether the filter names the resource or anything in it (SD2.1).
 pub(crate) fn is_selected(cluster: &ClusterState, resource: ResourceIdx, show: &Show) -> bool {
     cluster.config.subtree(resource).any(|part| is_named(cluster, part, show))
         || (cluster.resource(resource).kind() == Kind::Clone
             && show.names_rsc(crate::clone::cloned_id(cluster, resource)))
 }
 
-/// SD2.2.
+/// Whether the resource filter allows the resource to be shown at all (SD2.2).
 pub(crate) fn is_in_scope(cluster: &ClusterState, resource: ResourceIdx, show: &Show) -> bool {
     let top = cluster.config.top(resource);
     match cluster.resource(resource).kind() {
@@ -35,7 +35,7 @@ pub(crate) fn is_in_scope(cluster: &ClusterState, resource: ResourceIdx, show: &
     }
 }
 
-/// SD2.3.
+/// Whether the resource runs only on nodes that the node filter leaves out (SD2.3).
 pub(crate) fn is_elsewhere(cluster: &ClusterState, resource: ResourceIdx, show: &Show) -> bool {
     let mut nodes = cluster.resource_state(resource).active_on.iter();
     !show.only_nodes.is_empty()
@@ -58,7 +58,7 @@ pub(crate) fn listed(cluster: &ClusterState, show: &Show) -> Vec<ResourceIdx> {
     cluster.config.top_level.iter().copied().filter(belongs).collect()
 }
 
-/// SD5.2.
+/// The members of a group that are shown (SD5.2).
 pub(crate) fn members(cluster: &ClusterState, group: ResourceIdx, show: &Show) -> Vec<ResourceIdx> {
     let whole = is_named(cluster, group, show);
     let is_shown = |&member: &ResourceIdx| {

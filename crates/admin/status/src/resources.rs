@@ -12,7 +12,7 @@ use crate::sections::plural;
 use crate::tree::Item;
 use crate::{Show, bundle, clone, filter};
 
-/// SD3.1.
+/// The section that lists the resources (SD3.1).
 pub(crate) fn list(cluster: &ClusterState, show: &Show) -> Option<Item> {
     let (title, if_empty) = match (show.by_node, show.inactive) {
         (false, false) => ("Active Resources", "No active resources"),
@@ -75,7 +75,7 @@ pub(crate) fn counts(
     lines
 }
 
-/// SD1.3.
+/// The name of a primitive's agent, as the status shows it (SD1.3).
 pub fn agent(cluster: &ClusterState, primitive: ResourceIdx) -> String {
     let agent = cluster.resource(primitive).agent();
     let [class, kind] = [&agent.class, &agent.kind].map(|part| part.as_deref().unwrap_or("unknown"));
@@ -147,7 +147,7 @@ pub(crate) fn pending_task<'a>(
     cluster.resource_state(resource).pending.as_ref().filter(|_| show.pending).map(|pending| &pending.task)
 }
 
-/// SD4.2.
+/// The role, or the operation that is changing it (SD4.2).
 pub(crate) fn state_word(cluster: &ClusterState, primitive: ResourceIdx, show: &Show) -> &'static str {
     match (pending_task(cluster, primitive, show), cluster.role(primitive)) {
         (Some(Task::Start), _) => "Starting",
@@ -160,7 +160,7 @@ pub(crate) fn state_word(cluster: &ClusterState, primitive: ResourceIdx, show: &
     }
 }
 
-/// SD4.3.
+/// The remarks in parentheses at the end of a primitive's line (SD4.3).
 fn flags(cluster: &ClusterState, primitive: ResourceIdx, node: Option<NodeIdx>, show: &Show) -> Vec<String> {
     let (resource, state) = (cluster.resource(primitive), cluster.resource_state(primitive));
     let target_role = format!("target-role:{}", resource.meta.get("target-role").unwrap_or_default());
@@ -208,7 +208,7 @@ pub(crate) fn probe_problem(
     Some(ExitCode(probe.exit()?.0).text())
 }
 
-/// SD5.
+/// A group with the lines of its members (SD5).
 pub(crate) fn group(cluster: &ClusterState, group: ResourceIdx, show: &Show) -> Option<Item> {
     let members = &cluster.resource(group).children;
     let items = if show.brief {

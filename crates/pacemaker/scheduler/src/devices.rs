@@ -21,7 +21,7 @@ pub fn fence_devices(cib: &Document, node: &str, settings: &Settings) -> Vec<Fen
         return Vec::new();
     };
     let scores = placement::scores_from_constraints(&state, &constraints::read(&state));
-    // FN7.1
+    // A device need not be running to be used, but must be neither banned from the node nor disabled (FN7.1).
     let is_usable = |part| {
         scores[part].score(node).is_some_and(|score| score.value() >= 0)
             && state.resource(part).role_limit != Some(Role::Stopped)

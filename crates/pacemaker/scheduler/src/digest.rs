@@ -43,12 +43,12 @@ impl ParameterSet {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
-    /// DG1.1.
+    /// The digest that is stored with an operation's result (DG1.1).
     pub fn digest(&self) -> String {
         digest_of_pairs(self.iter())
     }
 
-    /// DG1.3.
+    /// Versions of Pacemaker escape values differently. Accepting each form keeps an upgrade from restarting resources (DG1.3).
     fn matches(&self, digest: &str) -> bool {
         let mut ways = [Escapes::Old, Escapes::New, Escapes::Xml].into_iter();
         ways.any(|escapes| md5_hex(parameters_text(self.iter(), escapes).as_bytes()) == digest)
@@ -58,13 +58,13 @@ impl ParameterSet {
         ParameterSet(self.0.iter().filter(|(name, _)| keep(name)).cloned().collect())
     }
 
-    /// DG2.2.
+    /// The parameters that the agent cannot reload (DG2.2).
     fn restart_part(&self, record: Record<'_>) -> ParameterSet {
         let names = record.restart_parameters();
         self.filtered(|name| names.is_none_or(|names| is_listed(name, names)))
     }
 
-    /// DG2.3.
+    /// The parameters that are not secret (DG2.3).
     fn public_part(&self, record: Option<Record<'_>>) -> ParameterSet {
         let private =
             record.map_or(DEFAULT_PRIVATE, |record| record.private_parameters().unwrap_or_default());
@@ -117,7 +117,7 @@ impl Subject {
         ParameterSet::new(&all)
     }
 
-    /// DG2.3 and DG2.4.
+    /// The parameters that are not secret, as the version that wrote the record selected them (DG2.3 and DG2.4).
     fn public_set(
         self,
         state: &ClusterState,
@@ -139,7 +139,7 @@ impl Subject {
     }
 }
 
-/// DG3.1.
+/// How the configuration differs from what an operation ran with (DG3.1).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
     Same,
@@ -212,7 +212,7 @@ fn operation_of(record: Option<Record<'_>>) -> (Task, u32) {
     (record.and_then(Record::task).unwrap_or(Task::Start), record.map_or(0, Record::interval_ms))
 }
 
-/// FN5.1.
+/// The digests of a fence device with and without its secrets (FN5.1).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeviceDigests {
     pub full: String,

@@ -44,7 +44,7 @@ impl ClusterState {
         self.config.resources.iter().zip(self.observed.resources.iter())
     }
 
-    /// S5.2.
+    /// The score that a node's health attributes add up to (S5.2).
     pub fn health(&self, node: NodeIdx) -> Score {
         let options = &self.config.options;
         let base = match options.health_strategy {
@@ -104,7 +104,7 @@ impl ClusterState {
         }
     }
 
-    /// H6.4.
+    /// The one node that stands for a resource which may be active on several (H6.4).
     pub fn current_node(&self, resource: ResourceIdx) -> Option<NodeIdx> {
         self.current_node_if(resource, |node| self.node_state(node).is_online_and_clean())
     }
@@ -151,7 +151,7 @@ impl ClusterState {
         nodes.any(|node| node.online || node.unclean || !state.managed)
     }
 
-    /// F1.
+    /// How often a primitive has failed on a node, with and without expired failures (F1).
     pub fn fail_count(&self, primitive: ResourceIdx, node: NodeIdx) -> FailCount {
         FailCount::of(self, primitive, node)
     }
@@ -165,7 +165,7 @@ impl ClusterState {
         Record::new(self.config.cib.element(failure.record))
     }
 
-    /// C3.2.
+    /// A resource's instance attributes, with rules evaluated for the node (C3.2).
     pub fn parameters(
         &self,
         resource: ResourceIdx,

@@ -10,10 +10,27 @@ use xml::{Document, Element};
 const NODE_SETS: [&str; 3] =
     ["CRM_meta_notify_all_uname", "CRM_meta_notify_available_uname", "CRM_meta_notify_all_hosts"];
 
-pub const ASPECTS: [&str; 4] = ["status", "summary", "graph", "scores"];
+/// `actions` and the two kinds of orderings concern the actions that can be executed. `stalled` concerns those that are in the
+/// graph but wait for ever. `reasons` is whether a blocked line of the summary has a reason.
+pub const ASPECTS: [&str; 8] =
+    ["status", "summary", "reasons", "actions", "lost-orderings", "extra-orderings", "stalled", "scores"];
+
+/// The name of an input that is not in the graph, and therefore never completes.
+const NEVER: &str = "never";
 
 /// The aspects that differ, each with the expected (`-`) and the actual (`+`) lines.
 pub type Differences = Vec<(&'static str, String)>;
+
+/// An action that has an effect.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Action {
+    name: String,
+    xml: String,
+    /// The names of all such actions that it waits for, directly or not.
+    awaited: Vec<String>,
+    /// It waits for an input that is not in the graph, or for a loop.
+    is_stalled: bool,
+}
 
 /// The significant content of one run.
 #[derive(Debug, Clone, Default)]
@@ -21,8 +38,9 @@ pub struct Meaning {
     /// The warnings, and the cluster before and after the transition.
     status: Vec<String>,
     summary: Vec<String>,
-    /// Each action that has an effect, with all such actions that it waits for, directly or not.
-    graph: Vec<String>,
+    /// The attributes of the graph.
+    settings: String,
+    actions: Vec<Action>,
     /// All values that were printed for each score, in order.
     scores: BTreeMap<String, Vec<String>>,
 }
@@ -31,7 +49,18 @@ impl Meaning {
     /// `report` is the output of `-S`, `scores` that of `-s` and `graph` the file of `-G`.
     pub fn new(report: &str, scores: &str, graph: &Document) -> Meaning {
         let (status, summary) = sections(&without_real_times(report));
-        let mut meaning = Meaning { status, summary, graph: actions(graph), scores: BTreeMap::new() };
+        // Pacemaker 3.0.0 has the older name.
+        let settings =
+            attributes(graph.root_element(), "batch-limit").replace("stonith-timeout", "fencing-timeout");
+        let mut settings: Vec<&str> = settings.split(' ').collect();
+        settings.sort_unstable();
+        let mut meaning = Meaning {
+            status,
+            summary,
+            settings: settings.join(" "),
+            actions: actions(graph),
+            scores: BTreeMap::new(),
+        };
         for (subject, value) in scores.lines().filter_map(final_score) {
             meaning.scores.entry(subject).or_default().push(value.to_string());
         }
@@ -41,11 +70,55 @@ impl Meaning {
     pub fn differences_from(&self, expected: &Meaning) -> Differences {
         let texts = [
             difference(&expected.status, &self.status),
-            difference(&expected.summary, &self.summary),
-            difference(&expected.graph, &self.graph),
+            difference(&expected.changes(), &self.changes()),
+            if expected.changes() == self.changes() {
+                difference(&expected.summary, &self.summary)
+            } else {
+                String::new()
+            },
+            difference(&expected.executable(), &self.executable()),
+            expected.orderings_missing_in(self),
+            self.orderings_missing_in(expected),
+            difference(&expected.stalled(), &self.stalled()),
             self.score_difference(expected),
         ];
         ASPECTS.into_iter().zip(texts).filter(|(_, text)| !text.is_empty()).collect()
+    }
+
+    fn changes(&self) -> Vec<String> {
+        self.summary.iter().map(|line| line.replace("(blocked)", "blocked")).collect()
+    }
+
+    fn executable(&self) -> Vec<String> {
+        let actions = self.actions.iter().filter(|action| !action.is_stalled);
+        actions.map(|action| action.xml.clone()).chain([self.settings.clone()]).collect()
+    }
+
+    fn stalled(&self) -> Vec<String> {
+        let actions = self.actions.iter().filter(|action| action.is_stalled);
+        actions.map(|action| format!("{} after {:?}", action.name, action.awaited)).collect()
+    }
+
+    /// The orderings that only this run has, among the actions that both can execute.
+    fn orderings_missing_in(&self, other: &Meaning) -> String {
+        let executable = other.actions.iter().filter(|action| !action.is_stalled);
+        let mut awaited: HashMap<&String, Vec<&[String]>> = HashMap::new();
+        for action in executable {
+            awaited.entry(&action.name).or_default().push(&action.awaited);
+        }
+
+        let mut text = String::new();
+        for action in self.actions.iter().filter(|action| !action.is_stalled) {
+            let Some(theirs) = awaited.get(&action.name) else { continue };
+            for first in &action.awaited {
+                if theirs.iter().all(|names| names.binary_search(first).is_err())
+                    && awaited.contains_key(first)
+                {
+                    let _ = writeln!(text, "{first} before {}", action.name);
+                }
+            }
+        }
+        text
     }
 
     /// Where several values are expected for a score, any of them is correct.
@@ -54,6 +127,12 @@ impl Meaning {
         for subject in expected.scores.keys().chain(self.scores.keys()).collect::<BTreeSet<_>>() {
             let [right, found] =
                 [expected, self].map(|side| side.scores.get(subject).map_or(&[][..], Vec::as_slice));
+            // Pacemaker 3.0.0 also lists the capacity of bundle nodes.
+            if found.is_empty()
+                && (right == [""] || (subject.contains("-bundle-") && !subject.contains(" on ")))
+            {
+                continue;
+            }
             if found.is_empty() || found.iter().any(|value| !right.contains(value)) {
                 let _ = writeln!(text, "{subject}: expected {right:?}, found {found:?}");
             }
@@ -66,12 +145,19 @@ impl Meaning {
         let scores =
             self.scores.iter().map(|(subject, values)| format!("{subject} {:?}", values.last())).collect();
         let digest = |lines: &Vec<String>| xml::md5_hex(lines.join("\n").as_bytes())[..8].to_string();
-        [&self.status, &self.summary, &self.graph, &scores].map(digest).join(" ")
+        let actions =
+            self.actions.iter().map(|action| format!("{} after [{}]", action.xml, action.awaited.join(", ")));
+        let mut graph: Vec<String> = actions.chain([self.settings.clone()]).collect();
+        graph.sort();
+        [&self.status, &self.summary, &graph, &scores].map(digest).join(" ")
     }
 }
 
 fn difference(expected: &[String], found: &[String]) -> String {
     let mut text = String::new();
+    if expected == found {
+        return text;
+    }
     let [expected, found] =
         [expected, found].map(|lines| lines.iter().flat_map(|line| [line, "\n"]).collect::<String>());
     for line in base::diff::lines(&expected, &found) {
@@ -160,7 +246,23 @@ fn effective_name(action: Element<'_>) -> Option<String> {
     })
 }
 
-fn actions(graph: &Document) -> Vec<String> {
+/// For each action, whether it ever becomes ready. Inputs beyond the list are not in the graph.
+fn completing(inputs: &[Vec<usize>]) -> Vec<bool> {
+    let mut completes = vec![false; inputs.len()];
+    let mut waiting: Vec<usize> = (0..inputs.len()).collect();
+    loop {
+        let before = waiting.len();
+        waiting.retain(|&action| {
+            completes[action] = inputs[action].iter().all(|input| completes.get(*input) == Some(&true));
+            !completes[action]
+        });
+        if waiting.len() == before {
+            return completes;
+        }
+    }
+}
+
+fn actions(graph: &Document) -> Vec<Action> {
     let mut actions = Vec::new();
     for synapse in graph.root_element().children_named("synapse") {
         let members = synapse.children_named("action_set").flat_map(Element::children);
@@ -174,13 +276,13 @@ fn actions(graph: &Document) -> Vec<String> {
         for input in synapse.children_named("inputs").flat_map(Element::children).flat_map(Element::children)
         {
             inputs.push(*positions.entry(input.attr("id")).or_insert_with(|| {
-                // An input that is not in the graph never completes.
-                names.push(Some("never".to_string()));
+                names.push(Some(NEVER.to_string()));
                 names.len() - 1
             }));
         }
     }
-    let mut lines = vec![attributes(graph.root_element(), "batch-limit")];
+    let completes = completing(&inputs);
+    let mut effective = Vec::new();
     for (position, (_, action)) in
         actions.iter().enumerate().filter(|(position, _)| names[*position].is_some())
     {
@@ -188,15 +290,21 @@ fn actions(graph: &Document) -> Vec<String> {
             (vec![false; names.len()], inputs[position].clone(), Vec::new());
         while let Some(first) = queue.pop() {
             if !std::mem::replace(&mut seen[first], true) {
-                awaited.extend(names[first].as_deref());
+                awaited.extend(names[first].clone());
                 queue.extend(inputs.get(first).into_iter().flatten());
             }
         }
         awaited.sort_unstable();
-        lines.push(format!("{} after [{}]", canonical(*action, "id"), awaited.join(", ")));
+        let name = names[position].clone().unwrap_or_default();
+        effective.push(Action {
+            name,
+            xml: canonical(*action, "id"),
+            awaited,
+            is_stalled: !completes[position],
+        });
     }
-    lines.sort();
-    lines
+    effective.sort();
+    effective
 }
 
 #[cfg(test)]

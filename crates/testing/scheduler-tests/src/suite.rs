@@ -13,6 +13,10 @@ use crate::meaning::{ASPECTS, Differences, Meaning};
 /// Cases that Pacemaker's own test runner does not run.
 const NOT_RUN: [&str; 2] = ["bundle-interleave-down", "bundle-order-partial"];
 
+/// Cases with a listed difference, and the only aspect in which they may differ. In this one, Pacemaker leaves out the `start`
+/// of a bundle although that of its clone is needed, so a notification does not wait for a container to stop.
+const LISTED: [(&str, &str); 1] = [("no-promote-on-unrunnable-guest", "extra-orderings")];
+
 /// Effective times of cases that depend on one.
 const DATES: [(&str, &str); 4] = [
     ("date-1", "2005-020"),
@@ -49,7 +53,7 @@ pub fn run(dir: &Path, names: &[String], show_differences: bool) -> (bool, Strin
         let result = std::panic::catch_unwind(|| run_case(dir, name)).unwrap_or_else(|_| Err("panic".into()));
         let differences =
             result.unwrap_or_else(|error| ASPECTS.map(|aspect| (aspect, error.to_string())).into());
-        if differences.is_empty() {
+        if differences.iter().all(|(aspect, _)| LISTED.contains(&(name, aspect))) {
             continue;
         }
         let aspects: Vec<&str> = differences.iter().map(|(aspect, _)| *aspect).collect();

@@ -84,6 +84,7 @@ impl Case {
 }
 
 /// What is asked. Without a `file`, the question is about the running cluster.
+#[derive(Default)]
 pub struct Args {
     pub nodes: Vec<String>,
     pub file: Option<PathBuf>,

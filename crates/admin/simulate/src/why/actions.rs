@@ -116,7 +116,20 @@ fn need_of(schedule: &Schedule, index: ActionIdx) -> Need {
             let parts =
                 action.resource.into_iter().flat_map(|own| schedule.state.config.subtree(own).skip(1));
             let of_parts = parts.flat_map(|part| table.of(part)).copied();
-            Need::Through(of_parts.filter(|part| phase_of(&table[*part]) == phase_of(action)).collect())
+            let mut needed: Vec<ActionIdx> =
+                of_parts.filter(|part| phase_of(&table[*part]) == phase_of(action)).collect();
+
+            // A bundle starts and stops with its containers. The blocked start of a spare connection explains nothing.
+            let bundle = action.resource.and_then(|own| schedule.state.resource(own).as_bundle());
+            let replicas = bundle.map_or(&[][..], |bundle| &bundle.replicas);
+            let of_container = |part: &ActionIdx| {
+                table[*part].is_required()
+                    && replicas.iter().any(|replica| table[*part].resource == Some(replica.container))
+            };
+            if needed.iter().any(of_container) {
+                needed.retain(of_container);
+            }
+            Need::Through(needed)
         }
         Some(_) => Need::Own,
     }
@@ -162,7 +175,7 @@ fn describe(schedule: &Schedule, index: ActionIdx) -> Reason {
         }
         Some(Cause::MultiplyActive) => Some(Reason::plain(ReasonKind::ActiveOnSeveralNodes)),
         Some(Cause::UnfinishedMigration) => Some(Reason::plain(ReasonKind::UnfinishedMigration)),
-        Some(Cause::Blocked) => Some(conditions::blocked(&schedule.state, resource)),
+        Some(Cause::Blocked) => Some(conditions::blocked(schedule, resource)),
         Some(Cause::DefinitionChange) => Some(Reason::plain(ReasonKind::DefinitionChanged)),
         Some(Cause::Obsolete) => Some(Reason::plain(ReasonKind::ObsoleteHistory)),
         Some(Cause::UnknownState) => Some(Reason::plain(ReasonKind::NotProbed)),

@@ -35,10 +35,12 @@ pub(super) fn of_score(
         ScoreReason::History(reason) => of_history(state, resource, reason),
         ScoreReason::Ticket(index) => of_ticket(state, resource, &constraints.tickets[index]),
         ScoreReason::PromotionTicket(index) if constraints.tickets[index].granted => {
-            plain("__stateful_without_ticket__", ReasonKind::TicketInStandby)
+            let ticket = constraints.tickets[index].ticket.to_string();
+            plain("__stateful_without_ticket__", ReasonKind::TicketInStandby { ticket })
         }
-        ScoreReason::PromotionTicket(_) => {
-            plain("__stateful_without_ticket__", ReasonKind::PromotionTicketNotGranted)
+        ScoreReason::PromotionTicket(index) => {
+            let ticket = constraints.tickets[index].ticket.to_string();
+            plain("__stateful_without_ticket__", ReasonKind::PromotionTicketNotGranted { ticket })
         }
         ScoreReason::ShutdownLock => plain("shutdown-lock", ReasonKind::ShutdownLock),
         ScoreReason::Location(index) => of_location(state, &constraints.locations[index], node),
@@ -140,12 +142,13 @@ pub(super) fn exit_reason(record: Record<'_>) -> Option<String> {
 }
 
 fn of_ticket(state: &ClusterState, resource: ResourceIdx, constraint: &TicketConstraint) -> Reason {
+    let ticket = constraint.ticket.to_string();
     if constraint.granted {
-        Reason::new("__ticket_standby__", ReasonKind::TicketInStandby, None)
+        Reason::new("__ticket_standby__", ReasonKind::TicketInStandby { ticket }, None)
     } else if state.resource_state(resource).active_on.is_empty() {
-        Reason::new("__no_ticket__", ReasonKind::TicketNotGranted, None)
+        Reason::new("__no_ticket__", ReasonKind::TicketNotGranted { ticket }, None)
     } else {
-        Reason::new("__loss_of_ticket__", ReasonKind::TicketLost, None)
+        Reason::new("__loss_of_ticket__", ReasonKind::TicketLost { ticket }, None)
     }
 }
 

@@ -1,6 +1,7 @@
 //! The conditions of a node or resource that matter whatever the scores are.
 
 use cib_model::nvset::{self, SetKind};
+use scheduler::constraints::LossPolicy;
 use scheduler::observed::BlockReason;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 use status::Remedy;
@@ -82,7 +83,7 @@ pub(super) fn of_resource(schedule: &Schedule, primitive: ResourceIdx) -> Vec<Re
     if state.config.options.fencing_enabled && !state.config.has_fence_device {
         found.push(Reason::new("no-fencing", ReasonKind::NoFenceDevices, Some(Remedy::CreateFenceDevice)));
     } else if placement.is_blocked(primitive) {
-        found.push(blocked(state, primitive));
+        found.push(blocked(schedule, primitive));
     } else if !placement.is_managed(primitive) {
         found.push(unmanaged(state, primitive));
     }
@@ -174,7 +175,8 @@ impl Setting {
     }
 }
 
-pub(super) fn blocked(state: &ClusterState, primitive: ResourceIdx) -> Reason {
+pub(super) fn blocked(schedule: &Schedule, primitive: ResourceIdx) -> Reason {
+    let state = &schedule.state;
     let (kind, remedy) = match state.resource_state(primitive).blocked {
         Some(BlockReason::Failure(_)) => (
             ReasonKind::Blocked,
@@ -182,7 +184,19 @@ pub(super) fn blocked(state: &ClusterState, primitive: ResourceIdx) -> Reason {
         ),
         Some(BlockReason::MultiplyActive(_)) => (ReasonKind::MultipleActive, None),
         // Placement itself blocks a resource only for a ticket with `loss-policy=freeze`.
-        Some(BlockReason::Ticket) | None => (ReasonKind::TicketLost, None),
+        Some(BlockReason::Ticket) | None => {
+            let lost = schedule.constraints.tickets.iter().find(|constraint| {
+                !constraint.granted
+                    && constraint.loss_policy == LossPolicy::Freeze
+                    && state.config.lineage(primitive).any(|part| part == constraint.resource)
+            });
+            (
+                lost.map_or(ReasonKind::Blocked, |lost| ReasonKind::TicketLost {
+                    ticket: lost.ticket.to_string(),
+                }),
+                None,
+            )
+        }
     };
     Reason::new("blocked", kind, remedy)
 }

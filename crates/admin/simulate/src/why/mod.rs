@@ -125,7 +125,8 @@ impl Answer {
         };
         let disruptive =
             || self.actions.iter().filter(|action| action.is_disruptive() || starts_again(action));
-        let blockers = disruptive().filter_map(|action| action.blocked_by.as_ref());
+        let blockers =
+            disruptive().chain(self.delayed_activation()).filter_map(|action| action.blocked_by.as_ref());
         let mut found = Vec::new();
         for reason in blockers.chain(disruptive().map(|action| &action.cause)) {
             // `progress` reports an unclean node, and the other reasons say whether it can be fenced.
@@ -136,6 +137,16 @@ impl Answer {
             }
         }
         found
+    }
+
+    /// The start, or else the promotion, that the transition cannot perform although the resource has a node.
+    fn delayed_activation(&self) -> Option<&PlannedAction> {
+        let node = self.wanted_on.as_ref()?;
+        [Task::Start, Task::Promote].iter().find_map(|task| {
+            self.actions
+                .iter()
+                .find(|action| action.task == *task && action.node == *node && action.blocked_by.is_some())
+        })
     }
 
     /// Whether the transition performs this operation.
@@ -177,9 +188,19 @@ impl Place {
     }
 }
 
-/// One answer for each primitive in the resource; `None` if it does not exist.
+/// One answer for each primitive in the resource; `None` if it does not exist. The configured ID of a cloned resource stands for
+/// all its instances.
 pub fn explain(schedule: &Schedule, id: &str) -> Option<Vec<Answer>> {
-    Some(answers(schedule, [find(schedule, id)?]).collect())
+    let state = &schedule.state;
+    let is_instance = |part: &ResourceIdx| {
+        let resource = state.resource(*part);
+        resource.configured_id() == id && (!resource.is_orphan || state.is_running(*part))
+    };
+    let mut resources: Vec<ResourceIdx> = state.config.resources.indices().filter(is_instance).collect();
+    if resources.is_empty() {
+        resources.push(find(schedule, id)?);
+    }
+    Some(answers(schedule, resources).collect())
 }
 
 /// Answers for everything that is configured or active.

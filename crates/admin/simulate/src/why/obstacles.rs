@@ -179,6 +179,8 @@ enum Relevance {
     Rule,
     /// A constraint that is meant to hold, such as one that keeps a database off a node without its data.
     Intended,
+    /// A guest node that was not up when the resource was placed.
+    Unavailable,
     Routine,
 }
 
@@ -188,17 +190,17 @@ impl Relevance {
             _ if kind.is_routine() => Relevance::Routine,
             ReasonKind::Colocation(Colocation { missing: Some(_), .. })
             | ReasonKind::Failure { failure: Failure::Fatal, .. }
-            | ReasonKind::TicketNotGranted
-            | ReasonKind::TicketInStandby
-            | ReasonKind::TicketLost => Relevance::Everywhere,
+            | ReasonKind::TicketNotGranted { .. }
+            | ReasonKind::TicketInStandby { .. }
+            | ReasonKind::TicketLost { .. } => Relevance::Everywhere,
             ReasonKind::LeftOver { .. } => Relevance::LeftOver,
             ReasonKind::Location { rule: Some(_), facts, .. } if !facts.is_empty() => Relevance::Rule,
             ReasonKind::Location { .. }
             | ReasonKind::Colocation(_)
             | ReasonKind::ParentExcluded { .. }
             | ReasonKind::InsideNode { .. }
-            | ReasonKind::NodeUnavailable
             | ReasonKind::ExclusiveDiscovery => Relevance::Intended,
+            ReasonKind::NodeUnavailable => Relevance::Unavailable,
             _ => Relevance::Circumstance,
         }
     }

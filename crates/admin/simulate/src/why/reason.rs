@@ -75,10 +75,18 @@ pub enum ReasonKind {
     NoCapacity,
     CloneMaxReached,
     NoRoomForInstance,
-    TicketNotGranted,
-    TicketInStandby,
-    TicketLost,
-    PromotionTicketNotGranted,
+    TicketNotGranted {
+        ticket: String,
+    },
+    TicketInStandby {
+        ticket: String,
+    },
+    TicketLost {
+        ticket: String,
+    },
+    PromotionTicketNotGranted {
+        ticket: String,
+    },
     /// `nodes` is empty if the context names the node.
     Failure {
         failure: Failure,
@@ -298,10 +306,12 @@ impl fmt::Display for ReasonKind {
             Self::NoRoomForInstance => {
                 write!(f, "the node is taken by another instance (clone-node-max)")
             }
-            Self::TicketNotGranted => write!(f, "the required ticket is not granted"),
-            Self::TicketInStandby => write!(f, "the required ticket is in standby"),
-            Self::TicketLost => write!(f, "the required ticket was lost"),
-            Self::PromotionTicketNotGranted => write!(f, "the ticket for the promoted role is not granted"),
+            Self::TicketNotGranted { ticket } => write!(f, "the required ticket {ticket} is not granted"),
+            Self::TicketInStandby { ticket } => write!(f, "the required ticket {ticket} is in standby"),
+            Self::TicketLost { ticket } => write!(f, "the required ticket {ticket} was lost"),
+            Self::PromotionTicketNotGranted { ticket } => {
+                write!(f, "the ticket {ticket} for the promoted role is not granted")
+            }
             Self::Failure { failure, nodes, exit_reason } => {
                 let place =
                     if nodes.is_empty() { "there".into() } else { format!("on {}", nodes.join(", ")) };

@@ -27,12 +27,13 @@ pub(super) fn headline(answer: &Answer) -> String {
         ReasonKind::WaitsForFencing { node, .. } => Some(format!(" once {node} has been fenced")),
         _ => None,
     });
-    let (subject, condition) =
-        (format!("{} ({})", answer.resource, answer.agent), condition.unwrap_or_default());
+    let condition = condition.filter(|_| answer.delayed_activation().is_none()).unwrap_or_default();
+    let subject = format!("{} ({})", answer.resource, answer.agent);
     match &answer.progress {
         Some(progress @ Progress::Unknown { node: lost }) => {
             let next = match &answer.wanted_on {
                 _ if answer.outlook == Outlook::LeftAlone => "is not under cluster control".to_string(),
+                Some(node) if start_is_delayed(answer) => format!("cannot start on {node} yet"),
                 Some(node) if answer.active_on.contains(node) => format!("is to run on {node}{condition}"),
                 Some(node) => format!("will start on {node}{condition}"),
                 None => "cannot start on any other node".to_string(),
@@ -52,6 +53,10 @@ pub(super) fn headline(answer: &Answer) -> String {
     }
 }
 
+fn start_is_delayed(answer: &Answer) -> bool {
+    answer.delayed_activation().is_some_and(|action| action.task == Task::Start)
+}
+
 fn state_and_plan(answer: &Answer) -> String {
     let is_blocked = answer.reasons.iter().any(|reason| reason.kind == ReasonKind::Blocked);
     let now = match answer.active_on.as_slice() {
@@ -68,6 +73,10 @@ fn state_and_plan(answer: &Answer) -> String {
         _ if answer.outlook == Outlook::LeftAlone => "and is not under cluster control".to_string(),
         _ if answer.outlook == Outlook::Waiting => "and is waiting for other actions".to_string(),
         (None, _) => "and will be stopped".to_string(),
+        (Some(node), _) if start_is_delayed(answer) && answer.performs(&Task::Stop) => {
+            format!("and will be stopped, but cannot start on {node} yet")
+        }
+        (Some(node), _) if start_is_delayed(answer) => format!("and cannot start on {node} yet"),
         (Some(node), [_]) if answer.outlook == Outlook::Recovery => {
             format!("and will be recovered on {node}")
         }

@@ -5,6 +5,7 @@ use std::collections::{HashMap, VecDeque};
 use base::Task;
 use scheduler::actions::{Action, ActionIdx, Blocker, Operation, Phase};
 use scheduler::config::QuorumPolicy;
+use scheduler::graph::Stall;
 use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
 use status::Remedy;
 
@@ -27,10 +28,13 @@ fn own_action(schedule: &Schedule, primitive: ResourceIdx, operation: Operation)
     schedule.actions().on(primitive, operation, schedule.order.node(primitive)?)
 }
 
-/// An action that waits for ever is blocked too, although the scheduler counts it as runnable.
+/// An action that waits for an impossible start or promotion is blocked too, although the scheduler counts it as runnable.
 fn blocker(schedule: &Schedule, action: ActionIdx) -> Option<Blocker> {
     let actions = schedule.actions();
-    actions[action].blocker.or_else(|| schedule.graph.stalled_by(actions, action).map(Blocker::Ordering))
+    actions[action].blocker.or_else(|| match schedule.graph.stalled_by(actions, action)? {
+        Stall::Prerequisite(first) => Some(Blocker::Ordering(first)),
+        Stall::Missing(_) | Stall::Loop(_) => None,
+    })
 }
 
 fn blocked_action(schedule: &Schedule, primitive: ResourceIdx, operation: Operation) -> Option<ActionIdx> {
@@ -42,26 +46,68 @@ pub(crate) fn target_node(schedule: &Schedule, primitive: ResourceIdx) -> Option
     schedule.order.node(primitive).filter(|_| blocked_action(schedule, primitive, Operation::Start).is_none())
 }
 
+fn is_stalled(schedule: &Schedule, action: ActionIdx) -> bool {
+    schedule.graph.stalled_by(schedule.actions(), action).is_some()
+}
+
 /// Whether the transition stops a primitive on a node where it is active.
 pub(super) fn is_stopped_by_transition(schedule: &Schedule, primitive: ResourceIdx) -> bool {
     let nodes = schedule.state.resource_state(primitive).active_on.iter();
     nodes
         .filter_map(|node| schedule.actions().on(primitive, Operation::Stop, *node))
-        .any(|stop| schedule.graph.contains(stop))
+        .any(|stop| schedule.graph.contains(stop) && !is_stalled(schedule, stop))
 }
 
 /// Whether a primitive has to stop, but can do so on none of its nodes.
 pub(super) fn cannot_stop(schedule: &Schedule, primitive: ResourceIdx) -> bool {
     let actions = schedule.actions();
-    let mut own = actions.of(primitive).iter().map(|action| &actions[*action]);
-    own.any(|action| action.operation == Operation::Stop && action.is_required() && !action.is_runnable())
-        && !is_stopped_by_transition(schedule, primitive)
+    let mut own =
+        actions.of(primitive).iter().copied().filter(|id| actions[*id].operation == Operation::Stop);
+    own.any(|stop| {
+        (actions[stop].is_required() && !actions[stop].is_runnable()) || is_stalled(schedule, stop)
+    }) && !is_stopped_by_transition(schedule, primitive)
 }
 
 /// Why an action of a resource cannot run; `None` if it can.
 pub(super) fn obstacle_of(schedule: &Schedule, resource: ResourceIdx, action: ActionIdx) -> Option<Reason> {
-    blocker(schedule, action)?;
-    Some(of_blocked(schedule, resource, action))
+    if blocker(schedule, action).is_some() {
+        return Some(of_blocked(schedule, resource, action));
+    }
+    Some(match schedule.graph.stalled_by(schedule.actions(), action)? {
+        Stall::Prerequisite(awaited) | Stall::Missing(awaited) => {
+            behind_blocked_stop(schedule, resource, awaited)
+                .unwrap_or_else(|| Reason::plain(ReasonKind::WaitsFor { action: name_of(schedule, awaited) }))
+        }
+        Stall::Loop(member) => {
+            let task = schedule.actions().task(action).to_string();
+            let reason = format!("the orderings form a loop that includes {}", name_of(schedule, member));
+            Reason::new(
+                "ordering loop",
+                ReasonKind::Unrunnable { task, reason },
+                Some(Remedy::ShowConstraints),
+            )
+        }
+    })
+}
+
+/// As in "the stop of web on n1".
+fn name_of(schedule: &Schedule, index: ActionIdx) -> String {
+    let action = &schedule.actions()[index];
+    let mut name = match phase_of(action) {
+        Some(Phase::Start) => "the start".to_string(),
+        Some(Phase::Stop) => "the stop".to_string(),
+        Some(Phase::Promote) => "the promotion".to_string(),
+        Some(Phase::Demote) => "the demotion".to_string(),
+        None if action.is_probe() => "the probe".to_string(),
+        None => format!("the {} operation", schedule.actions().task(index)),
+    };
+    if let Some(resource) = action.resource {
+        name += &format!(" of {}", schedule.state.resource(resource).id);
+    }
+    if let Some(node) = action.node {
+        name += &format!(" on {}", schedule.state.node_name(node));
+    }
+    name
 }
 
 /// The stop or demotion of a primitive with which a chain of blocked stops and demotions begins.
@@ -92,11 +138,12 @@ fn first_blocked_stop(schedule: &Schedule, blocked: ActionIdx) -> Option<(Resour
 fn behind_blocked_stop(schedule: &Schedule, primitive: ResourceIdx, awaited: ActionIdx) -> Option<Reason> {
     let (other, stop) = first_blocked_stop(schedule, awaited)?;
     let cause = if schedule.placement.is_blocked(other) {
-        conditions::blocked(&schedule.state, other)
+        conditions::blocked(schedule, other)
     } else if !schedule.placement.was_managed(other) {
         conditions::unmanaged(&schedule.state, other)
     } else {
-        obstacle_of(schedule, other, stop)?
+        schedule.actions()[stop].blocker?;
+        of_blocked(schedule, other, stop)
     };
     if other == primitive {
         return Some(cause);

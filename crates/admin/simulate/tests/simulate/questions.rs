@@ -153,3 +153,50 @@ fn a_frozen_partition_waits_for_quorum_and_not_for_fencing() {
     let blocker = cluster.action("vip", &Task::Stop).blocked_by.expect("blocked");
     assert_eq!(blocker.kind.root(), &ReasonKind::NoQuorum { freeze: true });
 }
+
+#[test]
+fn the_id_of_a_cloned_primitive_stands_for_all_its_instances() {
+    let schedule = schedule(Cluster::running().0, &Settings::default()).expect("a CIB");
+    let nodes = |id| {
+        explain(&schedule, id).expect("configured").into_iter().flat_map(|answer| answer.active_on).count()
+    };
+    assert_eq!(["db", "db:1"].map(nodes), [3, 1]);
+}
+
+#[test]
+fn a_lost_ticket_is_named() {
+    let without_ticket = |policy| {
+        Cluster::running().with(
+            "constraints",
+            &format!("<rsc_ticket id='t' rsc='site' ticket='gold' loss-policy='{policy}'/>"),
+        )
+    };
+    let lost = ReasonKind::TicketLost { ticket: "gold".into() };
+    assert_eq!(without_ticket("stop").action("vip", &Task::Stop).cause.kind, lost);
+    assert_eq!(without_ticket("freeze").why("vip").reasons[0].kind, lost);
+}
+
+#[test]
+fn no_restart_is_promised_if_the_orderings_form_a_loop() {
+    let cluster = Cluster::running()
+        .with("constraints", "<rsc_order id='back' first='web' then='vip'/>")
+        .with("vip", &set("instance_attributes", "ip", "192.0.2.1"));
+    assert_eq!(cluster.why("fs").outlook, Outlook::Waiting);
+    for task in [Task::Stop, Task::Start] {
+        let blocker = cluster.action("fs", &task).blocked_by.expect("stalled");
+        assert_eq!(blocker.remedy, Some(Remedy::ShowConstraints), "{blocker}");
+    }
+}
+
+#[test]
+fn a_spare_replica_is_not_blamed_for_the_restart_of_a_bundle() {
+    let bundle = "<bundle id='box'><podman image='i' replicas='4'/><network control-port='3121'/>\
+                  <primitive id='app' class='ocf' provider='pacemaker' type='Dummy'/></bundle>";
+    let cluster = Cluster::running()
+        .with("resources", bundle)
+        .with("constraints", "<rsc_order id='o1' first='power' then='box'/>")
+        .with("constraints", "<rsc_order id='o2' first='box' then='site'/>");
+    let cluster = Cluster(at_rest(cluster.0, NOW_S, Zone::default()).expect("a CIB"))
+        .with("power", &set("instance_attributes", "ip", "192.0.2.1"));
+    assert_eq!(cluster.action("vip", &Task::Stop).cause.kind.root(), &ReasonKind::DefinitionChanged);
+}

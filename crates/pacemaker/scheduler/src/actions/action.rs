@@ -84,7 +84,7 @@ pub enum Blocker {
     MigrationAbandoned(ActionIdx),
 }
 
-/// What the transition summary prints after "due to" (SM3). It follows upstream in naming the first change to an action,
+/// What the transition summary prints after "due to" (SM3). It names the first change to an action,
 /// which need not be the decisive one. Explanations use [`Cause`] and [`Blocker`] instead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Remark {
@@ -109,10 +109,6 @@ bitflags::bitflags! {
         const CANCELS = 1 << 3;
         /// A recurring operation that is in effect, but must be started again (CH3.1).
         const RUN_AGAIN = 1 << 4;
-        /// Another action has made this one unnecessary, for good (PG3.1).
-        const SUPERSEDED = 1 << 5;
-        /// The action was requested without a node, and has one only for display (GR7.2).
-        const LOCATED_LATE = 1 << 6;
     }
 }
 
@@ -180,21 +176,13 @@ impl Action {
         self.is_required() || self.flags.contains(Flags::KEPT)
     }
 
-    /// Makes the action required. Returns whether that changed it.
-    pub(crate) fn require(&mut self, cause: Cause) -> bool {
-        let changes = !self.is_required() && !self.flags.contains(Flags::SUPERSEDED);
-        if changes {
-            self.cause = Some(cause);
-        }
-        changes
+    /// Makes the action required. An earlier cause stays.
+    pub(crate) fn require(&mut self, cause: Cause) {
+        self.cause.get_or_insert(cause);
     }
 
-    /// Makes the action unrunnable. Returns whether that changed it.
-    pub(crate) fn block(&mut self, blocker: Blocker) -> bool {
-        let changes = self.is_runnable();
-        if changes {
-            self.blocker = Some(blocker);
-        }
-        changes
+    /// Makes the action unrunnable. An earlier blocker stays.
+    pub(crate) fn block(&mut self, blocker: Blocker) {
+        self.blocker.get_or_insert(blocker);
     }
 }

@@ -1,113 +1,81 @@
-//! The pseudo-actions of groups, clones and bundles (AC5).
+//! The pseudo-actions that mark the beginning and the end of each phase of a group, clone or bundle (AC5).
 
 use cib_model::text::is_true;
 
-use super::{
-    Action, ActionIdx, Actions, Blocker, Cause, Flags, Inputs, Operation, Phase, notifications, primitives,
-};
+use super::{Action, Actions, Blocker, Cause, Flags, Inputs, Kind, Phase, notifications, primitives};
 use crate::ResourceIdx;
-use crate::config::{Bundle, Details};
 
 /// Requests the actions of a resource and of its parts.
 pub(super) fn request_for(inputs: Inputs<'_>, plan: &mut Actions, resource: ResourceIdx) {
-    match &inputs.resource(resource).details {
-        Details::Primitive => primitives::request_for(inputs, plan, resource),
-        Details::Group(_) => group(inputs, plan, resource),
-        Details::Clone(_) => clone(inputs, plan, resource),
-        Details::Bundle(settings) => bundle(inputs, plan, resource, settings),
+    if inputs.is_primitive(resource) {
+        return primitives::request_for(inputs, plan, resource);
     }
-}
-
-fn request_for_instances(inputs: Inputs<'_>, plan: &mut Actions, collective: ResourceIdx) {
-    for &instance in plan.goals.instances(inputs, collective) {
-        request_for(inputs, plan, instance);
+    for part in parts(inputs, plan, resource) {
+        request_for(inputs, plan, part);
     }
-}
-
-fn group(inputs: Inputs<'_>, plan: &mut Actions, group: ResourceIdx) {
-    request_for_instances(inputs, plan, group);
-    // A group in a promotable clone gets here twice (AC5.6).
-    if plan.table.newest(group, Operation::Running).is_some() {
-        return;
-    }
-    let is_promotable = is_true(inputs.resource(group).meta.get("promotable"));
-    for phase in [Phase::Start, Phase::Stop, Phase::Demote, Phase::Promote] {
-        if is_promotable || !phase.concerns_promotion() {
-            pair(plan, group, phase, false, true);
+    let has_roles = has_roles(inputs, resource);
+    for phase in Phase::ALL.into_iter().filter(|phase| has_roles || !phase.concerns_promotion()) {
+        for marker in markers(inputs, plan, resource, phase) {
+            plan.table.add(marker);
         }
     }
-}
-
-fn clone(inputs: Inputs<'_>, plan: &mut Actions, clone: ResourceIdx) {
-    start_and_stop(inputs, plan, clone);
-    notifications::add_frame(inputs, plan, clone, Phase::Start);
-    notifications::add_frame(inputs, plan, clone, Phase::Stop);
-    if inputs.resource(clone).is_promotable {
-        request_for_instances(inputs, plan, clone);
-        // AC5.3
-        for phase in [Phase::Promote, Phase::Demote] {
-            let is_required = inputs.state.config.primitives(clone).any(|primitive| {
-                plan.table.matching(primitive, phase.opening()).any(|id| plan.table[id].is_required())
-            });
-            pair(plan, clone, phase, is_required, true);
-            notifications::add_frame(inputs, plan, clone, phase);
-        }
-    }
-    notifications::order_frames(plan, clone);
-}
-
-/// AC5.5.
-fn bundle(inputs: Inputs<'_>, plan: &mut Actions, bundle: ResourceIdx, settings: &Bundle) {
-    for replica in &settings.replicas {
-        for part in [replica.ip, Some(replica.container), replica.connection].into_iter().flatten() {
-            primitives::request_for(inputs, plan, part);
-        }
-    }
-    start_and_stop(inputs, plan, bundle);
-    let Some(inner) = settings.inner_clone else { return };
-    clone(inputs, plan, inner);
-    if inputs.resource(inner).is_promotable {
-        pair(plan, bundle, Phase::Promote, false, true);
-        pair(plan, bundle, Phase::Demote, false, true);
+    if inputs.kind(resource) == Kind::Clone && inputs.resource(resource).notify {
+        notifications::add_frames(plan, resource);
     }
 }
 
-/// AC5.2.
-fn start_and_stop(inputs: Inputs<'_>, plan: &mut Actions, collective: ResourceIdx) {
-    request_for_instances(inputs, plan, collective);
-    let (mut starting, mut stopping, mut restarting, mut active) = (false, false, false, false);
-    for &primitive in
-        plan.goals.instances(inputs, collective).iter().flat_map(|instance| inputs.members_or_self(instance))
+/// What a bundle runs comes last, because its actions depend on the fate of the containers and connections.
+fn parts(inputs: Inputs<'_>, plan: &Actions, collective: ResourceIdx) -> Vec<ResourceIdx> {
+    let Some(bundle) = inputs.resource(collective).as_bundle() else {
+        return plan.goals.children(inputs, collective).to_vec();
+    };
+    let hosting =
+        bundle.replicas.iter().flat_map(|replica| [replica.ip, Some(replica.container), replica.connection]);
+    hosting.chain([bundle.inner_clone]).flatten().collect()
+}
+
+fn has_roles(inputs: Inputs<'_>, collective: ResourceIdx) -> bool {
+    match inputs.kind(collective) {
+        Kind::Group => is_true(inputs.resource(collective).meta.get("promotable")),
+        Kind::Bundle => inputs.inner_clone(collective).is_some_and(|clone| has_roles(inputs, clone)),
+        _ => inputs.resource(collective).is_promotable,
+    }
+}
+
+/// The opening and the closing action of a phase. Propagation adds what follows from the final state of the parts (AC5.2).
+fn markers(inputs: Inputs<'_>, plan: &Actions, collective: ResourceIdx, phase: Phase) -> [Action; 2] {
+    let mut opening = Action::pseudo(Some(collective), phase.opening());
+    let mut closing = Action::pseudo(Some(collective), phase.closing());
+    // The roles of a bundle are those of its primitive, even if the agent of a container reports one.
+    if !inputs.has_instances(collective)
+        || (inputs.kind(collective) == Kind::Bundle && phase.concerns_promotion())
     {
-        let required = |operation| {
-            plan.table
-                .matching(primitive, operation)
-                .map(|id| &plan.table[id])
-                .filter(|action| action.is_required())
-        };
-        let starts = required(Operation::Start).any(Action::is_runnable);
-        let stops = required(Operation::Stop).any(|stop| stop.is_runnable() || stop.is_pseudo());
-        starting |= starts;
-        stopping |= stops;
-        restarting |= starts && stops;
-        active |= inputs.is_active(primitive);
+        return [opening, closing];
     }
-    pair(plan, collective, Phase::Start, starting, starting || active);
-    let stop = pair(plan, collective, Phase::Stop, stopping, true);
-    plan.table[stop].flags.set(Flags::MIGRATING, !restarting);
-}
+    let primitives = || {
+        plan.goals
+            .instances(inputs, collective)
+            .iter()
+            .flat_map(|instance| inputs.members_or_self(instance))
+            .copied()
+    };
+    let undergoes = |primitive, phase: Phase| {
+        let mut actions = plan.table.matching(primitive, phase.opening());
+        actions.any(|id| plan.table[id].is_required() && plan.table[id].is_runnable())
+    };
 
-/// Adds the opening and the closing action of a phase, and returns the former.
-fn pair(
-    plan: &mut Actions,
-    collective: ResourceIdx,
-    phase: Phase,
-    is_required: bool,
-    can_close: bool,
-) -> ActionIdx {
-    let cause = is_required.then_some(Cause::Parts);
-    let blocker = (!can_close).then_some(Blocker::Parts);
-    let opening = plan.table.add(Action { cause, ..Action::pseudo(Some(collective), phase.opening()) });
-    plan.table.add(Action { cause, blocker, ..Action::pseudo(Some(collective), phase.closing()) });
-    opening
+    if primitives().any(|primitive| undergoes(primitive, phase)) {
+        opening.require(Cause::Parts);
+        closing.require(Cause::Parts);
+    } else if phase == Phase::Start && !primitives().any(|primitive| inputs.is_active(primitive)) {
+        closing.block(Blocker::Parts);
+    }
+    // If instances only leave, their dependents can migrate away live instead of being stopped.
+    if phase == Phase::Stop
+        && !primitives()
+            .any(|primitive| undergoes(primitive, Phase::Stop) && undergoes(primitive, Phase::Start))
+    {
+        opening.flags |= Flags::MIGRATING;
+    }
+    [opening, closing]
 }

@@ -50,10 +50,7 @@ pub(super) struct Course {
     pub migration: Option<Migration>,
 }
 
-/// The columns of AC4.5.
-const PHASES: [Phase; 4] = [Phase::Demote, Phase::Stop, Phase::Start, Phase::Promote];
-
-/// AC4.5.
+/// For each phase of the life cycle, whether the change of role needs it or only a restart would (AC4.5).
 fn parts(role: Role, next_role: Role) -> [Option<Part>; 4] {
     use Role::{Promoted, Started, Stopped, Unknown, Unpromoted};
     const CHANGE: Option<Part> = Some(Part::Change);
@@ -78,7 +75,7 @@ fn parts(role: Role, next_role: Role) -> [Option<Part>; 4] {
 impl Course {
     pub fn of(inputs: Inputs<'_>, Actions { goals, table, .. }: &Actions, id: ResourceIdx) -> Course {
         let goal = goals[id];
-        // AC4.2 and MG1.2
+        // A move can be live only if the resource and both nodes are in a known, healthy state (AC4.2 and MG1.2).
         let route = goals
             .current_node(inputs, id)
             .zip(goal.node)
@@ -116,7 +113,7 @@ impl Course {
             .filter(|_| goal.managed)
             .and_then(|node| table.find(id, Operation::Start, 0, Some(node)));
 
-        // AC4.4
+        // The reason, if any, to take the resource through a stop and a start (AC4.4).
         let restart = match (spread, route, condition) {
             (Spread::MigrationAbandoned, ..) => Some(Cause::UnfinishedMigration),
             (Spread::Multiple(MultipleActive::StopStart | MultipleActive::StopUnexpected), ..) => {
@@ -128,10 +125,10 @@ impl Course {
             (_, None, Condition::Degraded) => None,
             (_, None, Condition::Sound) => earlier_start.and_then(|start| table[start].cause),
         };
-        // AC4.6
+        // Without such a reason the steps of a restart stay optional, so that an ordering can still require them (AC4.6).
         let parts = parts(goal.role, goal.next_role);
         let steps = std::array::from_fn(|column| {
-            let (part, phase) = (parts[column]?, PHASES[column]);
+            let (part, phase) = (parts[column]?, Phase::LIFE_CYCLE[column]);
             let cause = match (part, phase) {
                 (Part::Change, Phase::Demote | Phase::Stop) => restart.or(Some(Cause::RoleChange)),
                 (Part::Change, Phase::Start | Phase::Promote) => Some(Cause::RoleChange),

@@ -65,7 +65,7 @@ pub(super) fn declare(
     }
 }
 
-/// MG4.1.
+/// Extends an ordering to the steps of a live migration, which would otherwise bypass it (MG4.1).
 fn order_migration(
     inputs: Inputs<'_>,
     plan: &mut Actions,

@@ -7,31 +7,30 @@ use super::ActionIdx;
 use crate::ids::Idx;
 
 bitflags::bitflags! {
-    /// The effects of an edge (OR1). Propagation applies them in the order of their bits (PG7.1).
+    /// The effects of an edge (OR1).
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
     pub(crate) struct Marks: u32 {
         const TRIGGER = 1;
         const RESTART = 1 << 1;
         const UNWIND = 1 << 2;
         const DEMOTE_FIRST = 1 << 3;
-        const NESTED = 1 << 4;
-        const GATE = 1 << 5;
-        const HANDOVER = 1 << 6;
-        const FALLBACK = 1 << 7;
-        const PLAIN = 1 << 8;
-        const ONE_WAY = 1 << 9;
-        const CLOSES = 1 << 10;
-        const OPENS = 1 << 11;
-        const SUPERSEDE = 1 << 12;
-        const VOTE = 1 << 13;
-        const SERIAL = 1 << 14;
-        const SAME_NODE = 1 << 15;
-        const CAPACITY = 1 << 16;
-        const VACATE = 1 << 17;
-        const UNLESS_MIGRATING = 1 << 18;
-        const CROSS_GUEST = 1 << 19;
-        /// The edge no longer affects its ends. It stays stored so that it is never added again.
-        const REMOVED = 1 << 20;
+        const GATE = 1 << 4;
+        const HANDOVER = 1 << 5;
+        const FALLBACK = 1 << 6;
+        const PLAIN = 1 << 7;
+        const ONE_WAY = 1 << 8;
+        const CLOSES = 1 << 9;
+        const OPENS = 1 << 10;
+        const SUPERSEDE = 1 << 11;
+        const VOTE = 1 << 12;
+        const SERIAL = 1 << 13;
+        const SAME_NODE = 1 << 14;
+        const CAPACITY = 1 << 15;
+        const VACATE = 1 << 16;
+        const UNLESS_MIGRATING = 1 << 17;
+        const CROSS_GUEST = 1 << 18;
+        /// The edge no longer affects its ends. It stays stored because the lists pass through it.
+        const REMOVED = 1 << 19;
     }
 }
 
@@ -39,11 +38,6 @@ impl Marks {
     /// These marks if the condition holds, and none otherwise.
     pub fn when(self, condition: bool) -> Marks {
         if condition { self } else { Marks::empty() }
-    }
-
-    /// The mark that is applied first.
-    pub fn first(self) -> Marks {
-        Marks::from_bits_retain(self.bits() & self.bits().wrapping_neg())
     }
 }
 
@@ -62,7 +56,7 @@ pub(crate) struct Edge {
     pub then: ActionIdx,
     pub marks: Marks,
     /// The next older edge into `then`, and the next older edge out of `first`.
-    pub older: Links,
+    older: Links,
 }
 
 impl Edge {
@@ -72,9 +66,9 @@ impl Edge {
 }
 
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Links {
-    pub incoming: Option<EdgeIdx>,
-    pub outgoing: Option<EdgeIdx>,
+struct Links {
+    incoming: Option<EdgeIdx>,
+    outgoing: Option<EdgeIdx>,
 }
 
 /// All edges, linked into two lists per action, newest first. Linked lists need no allocation per action, and a position
@@ -88,13 +82,8 @@ pub(crate) struct Edges {
 impl Edges {
     /// Adds an edge unless one between the same actions shares a mark with it (OR2.4). Returns whether it was added.
     pub fn add(&mut self, first: ActionIdx, then: ActionIdx, marks: Marks) -> bool {
-        let length = first.max(then).index() + 1;
-        if self.newest.len() < length {
-            self.newest.resize(length, Links::default());
-        }
-        let older = Links { incoming: self.newest(then).incoming, outgoing: self.newest(first).outgoing };
         // Such an edge would be in both lists, so the search can end with the shorter one.
-        let mut at = older;
+        let mut at = self.heads(first, then);
         while let (Some(incoming), Some(outgoing)) = (at.incoming, at.outgoing) {
             let (incoming, outgoing) = (&self[incoming], &self[outgoing]);
             if (incoming.first == first && incoming.marks.intersects(marks))
@@ -104,11 +93,25 @@ impl Edges {
             }
             at = Links { incoming: incoming.older.incoming, outgoing: outgoing.older.outgoing };
         }
+        self.push(first, then, marks);
+        true
+    }
+
+    fn heads(&self, first: ActionIdx, then: ActionIdx) -> Links {
+        Links { incoming: self.newest(then).incoming, outgoing: self.newest(first).outgoing }
+    }
+
+    /// Adds an edge, whatever other edges join the same actions.
+    pub fn push(&mut self, first: ActionIdx, then: ActionIdx, marks: Marks) {
+        let length = first.max(then).index() + 1;
+        if self.newest.len() < length {
+            self.newest.resize(length, Links::default());
+        }
+        let older = self.heads(first, then);
         self.edges.push(Edge { first, then, marks, older });
         let id = NonZeroU32::new(self.edges.len() as u32).map(EdgeIdx);
         self.newest[then.index()].incoming = id;
         self.newest[first.index()].outgoing = id;
-        true
     }
 
     pub fn remove(&mut self, edge: EdgeIdx) {
@@ -116,24 +119,33 @@ impl Edges {
     }
 
     /// The heads of an action's two lists.
-    pub fn newest(&self, action: ActionIdx) -> Links {
+    fn newest(&self, action: ActionIdx) -> Links {
         self.newest.get(action.index()).copied().unwrap_or_default()
     }
 
     /// The edges into an action that have not been removed, newest first.
     pub fn incoming(&self, action: ActionIdx) -> impl Iterator<Item = (EdgeIdx, &Edge)> {
-        self.all_incoming(action).filter(|(_, edge)| !edge.is_removed())
+        let ids = std::iter::successors(self.newest(action).incoming, |id| self[*id].older.incoming);
+        ids.map(|id| (id, &self[id])).filter(|(_, edge)| !edge.is_removed())
     }
 
-    /// The same, including removed edges.
-    pub fn all_incoming(&self, action: ActionIdx) -> impl Iterator<Item = (EdgeIdx, &Edge)> {
-        std::iter::successors(self.newest(action).incoming, |id| self[*id].older.incoming)
-            .map(|id| (id, &self[id]))
-    }
-
-    /// The edges out of an action, newest first. Removed ones count in this direction (PG7.2, PR3.3).
+    /// The same for the edges out of an action.
     pub fn outgoing(&self, action: ActionIdx) -> impl Iterator<Item = &Edge> {
-        std::iter::successors(self.newest(action).outgoing, |id| self[*id].older.outgoing).map(|id| &self[id])
+        let ids = std::iter::successors(self.newest(action).outgoing, |id| self[*id].older.outgoing);
+        ids.map(|id| &self[id]).filter(|edge| !edge.is_removed())
+    }
+
+    pub fn including_removed(&self) -> &[Edge] {
+        &self.edges
+    }
+
+    /// All edges that have not been removed.
+    pub fn iter(&self) -> impl Iterator<Item = (EdgeIdx, &Edge)> {
+        let mut number = 0;
+        self.edges.iter().filter_map(move |edge| {
+            number += 1;
+            if edge.is_removed() { None } else { Some((EdgeIdx(NonZeroU32::new(number)?), edge)) }
+        })
     }
 }
 
@@ -160,15 +172,5 @@ mod tests {
         assert!(edges.add(a, b, Marks::GATE));
         let marks: Vec<Marks> = edges.incoming(b).map(|(_, edge)| edge.marks).collect();
         assert_eq!(marks, [Marks::GATE, Marks::PLAIN]);
-    }
-
-    #[test]
-    fn a_removed_edge_is_not_added_again() {
-        let [a, b] = [0, 1].map(ActionIdx::new);
-        let mut edges = Edges::default();
-        edges.add(a, b, Marks::TRIGGER);
-        edges.remove(edges.newest(b).incoming.unwrap());
-        assert!(!edges.add(a, b, Marks::TRIGGER));
-        assert_eq!(edges.incoming(b).count(), 0);
     }
 }

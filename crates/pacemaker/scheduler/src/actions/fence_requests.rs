@@ -14,7 +14,7 @@ use crate::{NodeIdx, ResourceIdx, digest};
 pub struct Fencing {
     /// The first reason given. A required action has none if only a device's digest has changed (FN5.2).
     pub reason: Option<FenceReason>,
-    /// FN5.1.
+    /// The digests of the unfencing devices, which the node stores so that a later change is noticed (FN5.1).
     pub(crate) full_digests: String,
     pub(crate) public_digests: String,
 }
@@ -95,7 +95,7 @@ pub(super) fn propose(
     give_reason(plan, id, reason);
 }
 
-/// FN1.3.
+/// Requires a fencing or unfencing, provided that this partition can carry it out (FN1.3).
 pub(super) fn demand(inputs: Inputs<'_>, plan: &mut Actions, id: ActionIdx, reason: FenceReason) {
     give_reason(plan, id, reason);
     if plan.table[id].node.is_some_and(|node| plan.goals.can_be_fenced(inputs, node)) {
@@ -128,7 +128,7 @@ pub(super) fn request(inputs: Inputs<'_>, plan: &mut Actions, node: NodeIdx, rea
     }
 }
 
-/// FN4.1.
+/// Whether the node has recorded an unfencing (FN4.1).
 fn is_unfenced(inputs: Inputs<'_>, node: NodeIdx) -> bool {
     inputs.state.node_state(node).attribute("#node-unfenced").is_some_and(|value| value != "0")
 }
@@ -170,7 +170,7 @@ pub(super) fn unfence_after(inputs: Inputs<'_>, plan: &mut Actions, stop: Action
     }
 }
 
-/// FN4.4.
+/// Unfences again after a device has changed, because the node's access was granted under the old definition (FN4.4).
 pub(super) fn unfence_for_change(
     inputs: Inputs<'_>,
     plan: &mut Actions,
@@ -190,7 +190,7 @@ pub(super) fn unfence_for_change(
     }
 }
 
-/// FN5.1.
+/// The fence devices that provide unfencing (FN5.1).
 fn unfencing_devices(inputs: Inputs<'_>, plan: &mut Actions) -> Vec<ResourceIdx> {
     if !inputs.options().uses_unfencing {
         return Vec::new();

@@ -11,7 +11,7 @@ use crate::config::Requires;
 use crate::observed::FenceReason;
 use crate::{NodeIdx, ResourceIdx};
 
-/// FN2.1 and FN2.2.
+/// Plans all fencing and shutdowns. The DC goes last, because it runs the transition (FN2.1 and FN2.2).
 pub(super) fn take_nodes_down(inputs: Inputs<'_>, plan: &mut Actions) {
     let has_managed = inputs.state.config.resources.indices().any(|resource| plan.goals[resource].managed);
     let (mut fencings, mut shutdowns, mut of_dc) = (Vec::new(), Vec::new(), None);
@@ -61,7 +61,7 @@ pub(super) fn take_nodes_down(inputs: Inputs<'_>, plan: &mut Actions) {
     }
 }
 
-/// FN2.4.
+/// A guest has no fence device, and counts as fenced once its launcher is down (FN2.4).
 fn fence_guest(inputs: Inputs<'_>, plan: &mut Actions, guest: NodeIdx) {
     let Some(connection) = inputs.state.node(guest).connection else { return };
     let Some(launcher) = inputs.launcher(connection) else { return };
@@ -82,7 +82,7 @@ fn fence_guest(inputs: Inputs<'_>, plan: &mut Actions, guest: NodeIdx) {
     imply(inputs, plan, fencing, guest);
 }
 
-/// FN3.
+/// Orders all managed resources with one fencing (FN3).
 fn imply(inputs: Inputs<'_>, plan: &mut Actions, fencing: ActionIdx, target: NodeIdx) {
     for primitive in plan.goals.primitives(inputs) {
         if plan.goals[primitive].managed {
@@ -92,7 +92,7 @@ fn imply(inputs: Inputs<'_>, plan: &mut Actions, fencing: ActionIdx, target: Nod
     }
 }
 
-/// FN3.1.
+/// Keeps a resource from becoming active while it may still run on the target (FN3.1).
 fn delay_activation(
     inputs: Inputs<'_>,
     plan: &mut Actions,
@@ -102,7 +102,7 @@ fn delay_activation(
 ) {
     let resource = inputs.resource(primitive);
     if resource.requires_fencing() {
-        // MG2.3
+        // The first step of a migration that is still to be done stands for the start (MG2.3).
         let migration =
             if plan.goals[primitive].partial_migration.is_some() { MigrateFrom } else { MigrateTo };
         for &id in plan.table.of(primitive).iter().rev() {
@@ -122,7 +122,7 @@ fn delay_activation(
     }
 }
 
-/// FN3.2 and FN3.3.
+/// Lets the fencing take the place of the stop and demotion that its target can no longer perform (FN3.2 and FN3.3).
 fn imply_stop(
     inputs: Inputs<'_>,
     plan: &mut Actions,
@@ -166,7 +166,7 @@ fn stops_by_node(plan: &Actions) -> FastMap<NodeIdx, Vec<(ActionIdx, ResourceIdx
     stops
 }
 
-/// FN6.1.
+/// A node leaves only after its resources have stopped, or they would run on without supervision (FN6.1).
 fn shut_down(
     inputs: Inputs<'_>,
     plan: &mut Actions,

@@ -22,9 +22,9 @@ pub(crate) struct Goal {
     pub must_stop: bool,
     pub has_pending_start: bool,
     pub partial_migration: Option<Migration>,
-    /// CH3.2.
+    /// A changed parameter is applied without a restart (CH3.2).
     pub reloads: bool,
-    /// AC4.8.
+    /// It is multiply active, and stops only where it is not placed (AC4.8).
     pub stops_unexpected: bool,
     /// The children are in the order that placement gave them, not in numerical order (PR2.4).
     pub has_placed_order: bool,
@@ -45,7 +45,7 @@ impl NodeCondition {
         self.online && !self.unclean
     }
 
-    /// FN4.1.
+    /// Whether the node is up and is going to stay up (FN4.1).
     pub fn is_fit(self) -> bool {
         self.is_online_and_clean() && !self.shutting_down
     }
@@ -128,11 +128,6 @@ impl Goals {
         }
     }
 
-    /// A resource and its descendants, each before its children.
-    pub fn subtree(&self, inputs: Inputs<'_>, resource: ResourceIdx) -> Vec<ResourceIdx> {
-        self.subtrees(inputs, &[resource])
-    }
-
     /// All primitives, in resource order.
     pub fn primitives(&self, inputs: Inputs<'_>) -> Vec<ResourceIdx> {
         self.primitives_in(inputs, self.resource_order(inputs))
@@ -159,7 +154,7 @@ impl Goals {
         only(inputs.members_or_self(&resource).iter().filter_map(|member| self[*member].node))
     }
 
-    /// H6.3.
+    /// The highest role among the resource's primitives. A bundle has none (H6.3).
     pub fn current_role(&self, inputs: Inputs<'_>, resource: ResourceIdx) -> Role {
         if inputs.kind(resource) == Kind::Bundle {
             return Role::Unknown;
@@ -204,7 +199,7 @@ impl Goals {
         if self.is_placed { scores.score(node).is_some() } else { scores.was_allowed(node) }
     }
 
-    /// N5.1.
+    /// Whether this partition can fence the node, by the present state of the plan (N5.1).
     pub fn can_be_fenced(&self, inputs: Inputs<'_>, node: NodeIdx) -> bool {
         let is_online = |node: NodeIdx| self.nodes[node].online;
         let has_all_online = |connection| {

@@ -26,10 +26,14 @@ pub(super) fn request_demanded(inputs: Inputs<'_>, plan: &mut Actions) {
             Demand::Demote { resource, node, managed } => {
                 replay(inputs, plan, resource, Operation::Demote, node, managed.then_some(Cause::Failure));
             }
-            Demand::ClearFailures { resource, node, managed, after_fencing } => {
+            Demand::ClearFailures { resource, node, managed, offline, after_fencing } => {
                 let cause = managed.then_some(Cause::Obsolete);
                 let clearing = replay(inputs, plan, resource, Operation::ClearFailcount, node, cause);
-                // FN3.4
+                // A guest that was found to need recovery only afterwards gets the clearing when it is back.
+                if !offline && plan.goals.can_be_fenced(inputs, node) {
+                    plan.table[clearing].blocker.take_if(|blocker| *blocker == Blocker::NodeOffline);
+                }
+                // Clearing permits a reconnection, which must not overtake the fencing (FN3.4).
                 if let Some(remote) = after_fencing {
                     let fencing = fence_requests::fencing(inputs, plan, remote);
                     plan.edges.add(fencing, clearing, Marks::TRIGGER);
@@ -71,7 +75,30 @@ fn replay(
     id
 }
 
-/// AC6.2.
+/// Lets probes go before the actions that their results can make unnecessary (OR5.4).
+pub(super) fn order_with_probes(inputs: Inputs<'_>, plan: &mut Actions) {
+    for (id, resource) in inputs.state.config.resources.enumerate() {
+        if !plan.goals[id].managed {
+            continue;
+        }
+        // A guest's connection need not stop if its launcher turns out to be running.
+        if let Some(launcher) = resource.launcher.filter(|_| resource.is_connection) {
+            declare(inputs, plan, (launcher, Operation::Monitor), (id, Operation::Stop), Marks::PLAIN);
+        }
+        // Deleting a released lock's history would also delete the result of the probe.
+        if plan.table.newest(id, Operation::LrmDelete).is_some() {
+            declare(
+                inputs,
+                plan,
+                (id, Operation::LrmDelete),
+                (id, Operation::Monitor),
+                Marks::SAME_NODE | Marks::SUPERSEDE,
+            );
+        }
+    }
+}
+
+/// Clears the failures of removed resources, which a new resource with the same ID would inherit (AC6.2).
 pub(super) fn clear_orphans(inputs: Inputs<'_>, plan: &mut Actions) {
     if !inputs.options().stop_removed_resources {
         return;

@@ -1,262 +1,216 @@
-//! The orderings that resources imply by their structure (OR5, OR6).
+//! The orderings that follow from the structure of resources (OR5, OR6).
+//!
+//! There are three principles. A resource passes through its phases in the order of its life cycle. The phase of a whole
+//! encloses that of its parts. What rests on something else comes up after it and goes down before it.
+//!
+//! The result is a set: no ordering relies on the presence or the position of another.
 
-use cib_model::fast_hash::FastMap;
+use super::Phase::{Demote, Promote, Start, Stop};
+use super::{Actions, Inputs, Kind, Marks, Operation, Phase, declared};
+use crate::config::Details;
+use crate::{ResourceIdx, Role};
 
-use super::Operation::{
-    Demote, Demoted, MigrateTo, Monitor, Promote, Promoted, Running, Start, Stop, Stopped,
-};
-use super::{
-    Action, ActionIdx, Actions, Cause, End, Inputs, Marks, Operation, Phase, declared, fence_requests,
-};
-use crate::config::{Bundle, Details, PlacementStrategy, Requires};
-use crate::{NodeIdx, ResourceIdx, Role};
+/// How a resource rests on another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Support {
+    /// The previous member of its group.
+    Member,
+    /// The previous instance of an ordered clone. Instances take turns, but do not need each other.
+    Turn,
+    /// An instance before that. Waiting does not pass through an instance that has nothing to do.
+    EarlierTurn,
+    /// The container or virtual machine that it runs in.
+    Launcher,
+    /// The address that a bundle's container binds to.
+    Address,
+}
 
-/// The then needs the first, and restarts with it.
-const DEPENDS: Marks = Marks::TRIGGER.union(Marks::GATE);
-
-pub(super) fn declare(inputs: Inputs<'_>, plan: &mut Actions) {
-    let mut implied = Implied { inputs, plan, capacity_freed: FastMap::default() };
-    for &resource in &inputs.state.config.top_level {
-        implied.resource(resource);
+impl Support {
+    /// What the two owe each other in a phase, if they are ordered in it.
+    fn marks(self, phase: Phase) -> Option<Marks> {
+        match (self, phase) {
+            (Support::Launcher | Support::Address | Support::EarlierTurn, Promote | Demote) => None,
+            (Support::Turn | Support::EarlierTurn, _) | (Support::Member, Demote) => Some(Marks::PLAIN),
+            (Support::Member | Support::Launcher, Start | Promote) => Some(Marks::TRIGGER | Marks::GATE),
+            (Support::Member, Stop) => Some(Marks::PLAIN | Marks::RESTART),
+            (Support::Launcher | Support::Address, Stop) => Some(Marks::UNWIND),
+            // A container survives a restart of its address.
+            (Support::Address, Start) => Some(Marks::GATE),
+        }
     }
 }
 
-struct Implied<'a> {
-    inputs: Inputs<'a>,
-    plan: &'a mut Actions,
-    capacity_freed: FastMap<NodeIdx, ActionIdx>,
+pub(super) fn declare(inputs: Inputs<'_>, plan: &mut Actions) {
+    let mut structure = Structure { inputs, plan };
+    for resource in inputs.state.config.resources.indices() {
+        structure.life_cycle(resource);
+        for part in enclosed(inputs, resource) {
+            structure.nest(resource, part);
+        }
+        for (base, dependent, support) in structure.supports(resource) {
+            structure.stack(base, dependent, support);
+        }
+        if is_ordered_group(inputs, resource) {
+            structure.bridge_gaps(inputs.children(resource));
+        }
+    }
 }
 
-impl Implied<'_> {
-    fn order(&mut self, first: impl Into<End>, then: impl Into<End>, marks: Marks) {
+fn is_ordered_group(inputs: Inputs<'_>, resource: ResourceIdx) -> bool {
+    matches!(&inputs.resource(resource).details, Details::Group(group) if group.ordered)
+}
+
+/// The parts whose phases make up those of a collective. A bundle's addresses and connections only serve its containers.
+fn enclosed(inputs: Inputs<'_>, whole: ResourceIdx) -> impl Iterator<Item = ResourceIdx> {
+    let parts =
+        if inputs.kind(whole) == Kind::Bundle { inputs.containers(whole) } else { inputs.children(whole) };
+    parts.iter().copied().chain(inputs.inner_clone(whole))
+}
+
+struct Structure<'a> {
+    inputs: Inputs<'a>,
+    plan: &'a mut Actions,
+}
+
+impl Structure<'_> {
+    fn order(&mut self, first: (ResourceIdx, Operation), then: (ResourceIdx, Operation), marks: Marks) {
         declared::declare(self.inputs, self.plan, first, then, marks);
     }
 
-    fn resource(&mut self, resource: ResourceIdx) {
-        match &self.inputs.resource(resource).details {
-            Details::Primitive => self.primitive(resource),
-            Details::Group(settings) => self.group(resource, settings.ordered),
-            Details::Clone(settings) => self.clone_set(resource, settings.ordered),
-            Details::Bundle(settings) => self.bundle(resource, settings),
-        }
+    /// The phases that a resource is configured to have, in the order of the life cycle.
+    fn phases(&self, resource: ResourceIdx) -> &'static [Phase] {
+        let service = self.inputs.inner_clone(resource).unwrap_or(resource);
+        if self.inputs.state.config.can_be_promoted(service) { &Phase::LIFE_CYCLE } else { &[Stop, Start] }
     }
 
-    fn primitive(&mut self, primitive: ResourceIdx) {
-        let (inputs, goal) = (self.inputs, self.plan.goals[primitive]);
-        let resource = inputs.resource(primitive);
-        if !goal.managed {
+    /// Each phase ends before any later one begins, so that a role is given up before it is taken elsewhere (OR5.1).
+    fn life_cycle(&mut self, resource: ResourceIdx) {
+        let kind = self.inputs.kind(resource);
+        let goal = self.plan.goals[resource];
+        // A resource that is found promoted is demoted even if it is not promotable.
+        let phases = if goal.role == Role::Promoted { &Phase::LIFE_CYCLE } else { self.phases(resource) };
+        // Replicas without roles are independent, so one may start while another stops.
+        if (kind == Kind::Bundle && !phases.contains(&Promote)) || (kind == Kind::Primitive && !goal.managed)
+        {
             return;
         }
-        // OR5.1
-        self.order((primitive, Stop), (primitive, Start), Marks::PLAIN | Marks::TRIGGER | Marks::RESTART);
-        if inputs.state.config.can_be_promoted(primitive) || goal.role == Role::Promoted {
-            self.order((primitive, Demote), (primitive, Stop), Marks::DEMOTE_FIRST);
-            self.order((primitive, Start), (primitive, Promote), Marks::GATE);
-        }
-        // `changes` declares the same for each `delete` that it requests.
-        if inputs.options().shutdown_lock {
-            self.order(
-                (primitive, Operation::LrmDelete),
-                (primitive, Monitor),
-                Marks::SAME_NODE | Marks::SUPERSEDE,
-            );
-        }
-        // OR5.2
-        if resource.requires == Requires::Unfencing && inputs.options().uses_unfencing {
-            for &node in inputs.nodes() {
-                if self.plan.goals.allows(inputs, primitive, node) {
-                    let unfencing = fence_requests::action(inputs, self.plan, node, Operation::Unfence);
-                    self.order((primitive, Stop), unfencing, Marks::PLAIN | Marks::SAME_NODE);
-                    self.order(unfencing, (primitive, Start), Marks::TRIGGER | Marks::SAME_NODE);
-                }
+        for (position, &earlier) in phases.iter().enumerate() {
+            let end = if kind == Kind::Primitive { earlier.opening() } else { earlier.closing() };
+            if let Some(marks) = duration_marks(kind, earlier) {
+                self.order((resource, earlier.opening()), (resource, end), marks);
+            }
+            for &later in &phases[position + 1..] {
+                self.order(
+                    (resource, end),
+                    (resource, later.opening()),
+                    succession_marks(kind, earlier, later),
+                );
             }
         }
-        if !resource.utilization.is_empty()
-            && inputs.options().placement_strategy != PlacementStrategy::Default
-        {
-            self.capacity(primitive);
-        }
-        // OR5.4
-        let Some(launcher) = resource.launcher else { return };
-        if resource.is_connection {
-            self.order((launcher, Monitor), (primitive, Stop), Marks::PLAIN);
-        }
-        if resource.is_connection
-            || !(inputs.resource(launcher).is_connection || inputs.launches_guest(launcher))
-        {
-            self.order((launcher, Start), (primitive, Start), DEPENDS);
-            self.order((primitive, Stop), (launcher, Stop), Marks::UNWIND);
+    }
+
+    /// A part acts within the same phase of its whole, so that an ordering with the whole covers it (OR6.1).
+    fn nest(&mut self, whole: ResourceIdx, part: ResourceIdx) {
+        let is_instance = self.inputs.has_instances(whole) && !self.inputs.has_instances(part);
+        let is_foundation = is_ordered_group(self.inputs, whole) && self.inputs.children(whole)[0] == part;
+        for &phase in self.phases(part) {
+            let work = (part, phase.opening());
+            // No instance starts if its clone may not.
+            let entry = Marks::OPENS | Marks::GATE.when(is_instance && phase == Start);
+            // A group is not down while its first member is active on any node.
+            let exit = Marks::CLOSES | Marks::SERIAL.when(is_foundation && phase.lowers_role());
+            self.order((whole, phase.opening()), work, entry);
+            self.order(work, (whole, phase.closing()), exit);
         }
     }
 
-    /// OR5.3. Of the allowed nodes, only the assigned one can contribute an input (GR2.2), so the others are left out.
-    fn capacity(&mut self, primitive: ResourceIdx) {
-        for &node in self.inputs.active_nodes(primitive) {
-            let freed = self.capacity_freed(node);
-            self.order((primitive, Stop), freed, Marks::CAPACITY);
-        }
-        if let Some(node) = self.inputs.placement.node(primitive) {
-            let freed = self.capacity_freed(node);
-            self.order(freed, (primitive, Start), Marks::CAPACITY);
-            self.order(freed, (primitive, MigrateTo), Marks::CAPACITY);
-        }
-    }
-
-    fn capacity_freed(&mut self, node: NodeIdx) -> ActionIdx {
-        *self.capacity_freed.entry(node).or_insert_with(|| {
-            let action = Action::pseudo(None, Operation::CapacityFreed);
-            self.plan.table.add(Action { node: Some(node), cause: Some(Cause::Utilization), ..action })
-        })
-    }
-
-    /// OR6.1.
-    fn group(&mut self, group: ResourceIdx, ordered: bool) {
+    /// The pairs of a base and a dependent that a resource's definition creates.
+    fn supports(&self, id: ResourceIdx) -> Vec<(ResourceIdx, ResourceIdx, Support)> {
         let inputs = self.inputs;
-        let promotable = inputs.state.config.can_be_promoted(group);
-        self.order((group, Stop), (group, Stopped), Marks::GATE);
-        self.order((group, Stopped), (group, Start), Marks::PLAIN);
-        self.order((group, Start), (group, Running), Marks::GATE);
-        let (mut previous, mut last_active) = (None, None);
-        for &member in inputs.children(group) {
-            self.primitive(member);
-            let is_lead = ordered && previous.is_none();
-            let opens_down = Marks::OPENS | Marks::PLAIN.when(is_lead);
-            let closes_down = if is_lead { Marks::TRIGGER } else { Marks::CLOSES };
-            if promotable {
-                self.order((group, Demote), (member, Demote), opens_down);
-                self.order((member, Demote), (group, Demoted), closes_down);
-                self.order((member, Promote), (group, Promoted), DEPENDS | Marks::CLOSES);
-                self.order((group, Promote), (member, Promote), Marks::OPENS);
+        let resource = inputs.resource(id);
+        let parts = inputs.children(id);
+        match &resource.details {
+            Details::Group(group) if group.ordered => {
+                parts.windows(2).map(|pair| (pair[0], pair[1], Support::Member)).collect()
             }
-            self.order((group, Stop), (member, Stop), opens_down);
-            self.order((member, Stop), (group, Stopped), closes_down);
-            self.order((group, Start), (member, Start), Marks::OPENS);
-            self.order((member, Start), (group, Running), DEPENDS | Marks::CLOSES);
-            if !ordered {
-                self.order((group, Start), (member, Start), DEPENDS | Marks::OPENS);
-                if promotable {
-                    self.order((group, Promote), (member, Promote), DEPENDS | Marks::OPENS);
+            Details::Clone(clone) if clone.ordered => {
+                let mut pairs = Vec::new();
+                for (position, pair) in parts.windows(2).enumerate() {
+                    pairs.push((pair[0], pair[1], Support::Turn));
+                    pairs.extend(
+                        parts[..position].iter().map(|earlier| (*earlier, pair[1], Support::EarlierTurn)),
+                    );
                 }
-            } else if let Some(previous) = previous {
-                let follows_gap = inputs.is_active(member) && !inputs.is_active(previous);
-                self.order((previous, Start), (member, Start), DEPENDS);
-                self.order((member, Stop), (previous, Stop), Marks::PLAIN | Marks::RESTART);
-                if follows_gap {
-                    self.order((member, Stop), (previous, Start), Marks::UNWIND | Marks::GATE);
-                }
-                if promotable {
-                    self.order((previous, Promote), (member, Promote), DEPENDS);
-                    self.order((member, Demote), (previous, Demote), Marks::PLAIN);
-                }
-                if follows_gap && let Some(active) = last_active {
-                    self.order((member, Stop), (active, Stop), Marks::PLAIN);
-                }
+                pairs
             }
-            previous = Some(member);
-            if inputs.is_active(member) {
-                last_active = Some(member);
+            Details::Bundle(bundle) => bundle
+                .replicas
+                .iter()
+                .filter_map(|replica| Some((replica.ip?, replica.container, Support::Address)))
+                .collect(),
+            Details::Primitive if self.plan.goals[id].managed => {
+                // What runs on a remote or guest node is ordered with the connection instead (RM2).
+                let provides_node =
+                    |launcher| inputs.resource(launcher).is_connection || inputs.launches_guest(launcher);
+                let launcher =
+                    resource.launcher.filter(|launcher| resource.is_connection || !provides_node(*launcher));
+                launcher.map(|launcher| (launcher, id, Support::Launcher)).into_iter().collect()
             }
+            _ => Vec::new(),
         }
     }
 
-    /// OR6.2.
-    fn clone_set(&mut self, clone: ResourceIdx, ordered: bool) {
-        let promotable = self.inputs.resource(clone).is_promotable;
-        self.order((clone, Stopped), (clone, Start), Marks::PLAIN);
-        self.order((clone, Start), (clone, Running), Marks::GATE);
-        self.order((clone, Stop), (clone, Stopped), Marks::GATE);
-        if promotable {
-            self.order((clone, Demoted), (clone, Stop), Marks::PLAIN);
-            self.order((clone, Running), (clone, Promote), Marks::GATE);
-        }
-        let instances = self.inputs.children(clone);
-        for (position, &instance) in instances.iter().enumerate() {
-            self.resource(instance);
-            self.order((clone, Start), (instance, Start), Marks::GATE | Marks::OPENS);
-            self.order((instance, Start), (clone, Running), Marks::CLOSES);
-            self.order((clone, Stop), (instance, Stop), Marks::OPENS);
-            self.order((instance, Stop), (clone, Stopped), Marks::CLOSES);
-            if ordered {
-                for &later in &instances[position + 1..] {
-                    self.order((instance, Start), (later, Start), Marks::PLAIN);
-                    self.order((later, Stop), (instance, Stop), Marks::PLAIN);
-                }
-            }
-        }
-        if promotable {
-            self.promotion(clone, ordered);
+    /// A dependent rises after its base and descends before it, so that it is never active without it (OR6.2).
+    fn stack(&mut self, base: ResourceIdx, dependent: ResourceIdx, support: Support) {
+        for &phase in self.phases(dependent) {
+            let Some(marks) = support.marks(phase) else { continue };
+            let (first, then) = if phase.lowers_role() { (dependent, base) } else { (base, dependent) };
+            self.order((first, phase.opening()), (then, phase.opening()), marks);
         }
     }
 
-    /// OR6.3.
-    fn promotion(&mut self, clone: ResourceIdx, ordered: bool) {
-        self.role_sequence(clone);
-        let mut previous = None;
-        for &instance in self.inputs.children(clone) {
-            self.order((instance, Demote), (instance, Promote), Marks::PLAIN);
-            self.order((clone, Promote), (instance, Promote), Marks::PLAIN);
-            self.order((instance, Promote), (clone, Promoted), Marks::PLAIN);
-            if let Some(previous) = previous {
-                self.order((previous, Promote), (instance, Promote), Marks::PLAIN);
+    /// An inactive member has no stop to pass an ordering on. The active member after it must still be down before the gap is
+    /// filled, and before the members in front of the gap stop (OR6.3).
+    fn bridge_gaps(&mut self, members: &[ResourceIdx]) {
+        let inputs = self.inputs;
+        let runs: Vec<&[ResourceIdx]> =
+            members.chunk_by(|one, other| inputs.is_active(*one) == inputs.is_active(*other)).collect();
+        for pair in runs.windows(2) {
+            if let [[.., missing], [stranded, ..]] = *pair
+                && inputs.is_active(*stranded)
+            {
+                self.order(
+                    (*stranded, Operation::Stop),
+                    (*missing, Operation::Start),
+                    Marks::UNWIND | Marks::GATE,
+                );
             }
-            self.order((clone, Demote), (instance, Demote), Marks::OPENS);
-            self.order((instance, Demote), (clone, Demoted), Marks::CLOSES);
-            if let Some(previous) = previous {
-                self.order((instance, Demote), (previous, Demote), Marks::PLAIN);
+        }
+        for triple in runs.windows(3) {
+            if let [[.., base], _gap, [stranded, ..]] = *triple
+                && inputs.is_active(*stranded)
+            {
+                self.order((*stranded, Operation::Stop), (*base, Operation::Stop), Marks::PLAIN);
             }
-            previous = ordered.then_some(instance);
         }
     }
+}
 
-    fn role_sequence(&mut self, collective: ResourceIdx) {
-        const SEQUENCE: [(Operation, Operation); 7] = [
-            (Stopped, Start),
-            (Stopped, Promote),
-            (Demoted, Stop),
-            (Demoted, Start),
-            (Demoted, Promote),
-            (Running, Promote),
-            (Demote, Demoted),
-        ];
-        for (first, then) in SEQUENCE {
-            self.order((collective, first), (collective, then), Marks::PLAIN);
-        }
+/// What ties the end of a collective's phase to its beginning, even if no part acts.
+fn duration_marks(kind: Kind, phase: Phase) -> Option<Marks> {
+    match (kind, phase) {
+        (Kind::Group | Kind::Clone, Start | Stop) => Some(Marks::GATE),
+        (Kind::Clone | Kind::Bundle, Demote) => Some(Marks::PLAIN),
+        _ => None,
     }
+}
 
-    /// OR6.4 and OR6.5.
-    fn bundle(&mut self, bundle: ResourceIdx, settings: &Bundle) {
-        for replica in &settings.replicas {
-            let container = replica.container;
-            self.primitive(container);
-            self.order((bundle, Start), (container, Start), Marks::GATE | Marks::OPENS);
-            if let Some(instance) = replica.instance {
-                self.order((bundle, Stop), (instance, Stop), Marks::OPENS);
-            }
-            self.order((bundle, Stop), (container, Stop), Marks::OPENS);
-            self.order((container, Start), (bundle, Running), Marks::CLOSES);
-            self.order((container, Stop), (bundle, Stopped), Marks::CLOSES);
-            if let Some(ip) = replica.ip {
-                self.primitive(ip);
-                self.order((ip, Start), (container, Start), Marks::GATE | Marks::CROSS_GUEST);
-                self.order((container, Stop), (ip, Stop), Marks::UNWIND | Marks::CROSS_GUEST);
-            }
-            if let Some(connection) = replica.connection {
-                self.primitive(connection);
-            }
-        }
-        let Some(clone) = settings.inner_clone else { return };
-        self.enclose(bundle, clone, [Phase::Start, Phase::Stop]);
-        self.resource(clone);
-        if self.inputs.resource(clone).is_promotable {
-            self.role_sequence(bundle);
-            self.enclose(bundle, clone, [Phase::Demote, Phase::Promote]);
-        }
-    }
-
-    fn enclose(&mut self, bundle: ResourceIdx, clone: ResourceIdx, phases: [Phase; 2]) {
-        for phase in phases {
-            self.order((bundle, phase.opening()), (clone, phase.opening()), Marks::OPENS);
-            self.order((clone, phase.closing()), (bundle, phase.closing()), Marks::CLOSES);
-        }
+/// Most phases merely follow each other. These are the ones that need each other, because no role may be skipped.
+fn succession_marks(kind: Kind, earlier: Phase, later: Phase) -> Marks {
+    match (kind, earlier, later) {
+        (Kind::Primitive, Demote, Stop) => Marks::DEMOTE_FIRST,
+        (Kind::Primitive, Stop, Start) => Marks::PLAIN | Marks::TRIGGER | Marks::RESTART,
+        (Kind::Primitive | Kind::Clone, Start, Promote) => Marks::GATE,
+        _ => Marks::PLAIN,
     }
 }

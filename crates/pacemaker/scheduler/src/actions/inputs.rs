@@ -50,10 +50,6 @@ impl<'a> Inputs<'a> {
         self.resource(resource).parent
     }
 
-    pub(crate) fn top(self, resource: ResourceIdx) -> ResourceIdx {
-        self.state.config.top(resource)
-    }
-
     pub(crate) fn outermost(self, resource: ResourceIdx) -> ResourceIdx {
         self.state.config.outermost(resource)
     }

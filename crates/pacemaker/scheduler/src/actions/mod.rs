@@ -19,6 +19,7 @@ pub(crate) mod notifications;
 mod operation;
 mod primitives;
 mod probes;
+mod readiness;
 mod recurring;
 mod remote;
 mod request;
@@ -49,6 +50,11 @@ pub struct Actions {
     pub(crate) recheck: Recheck,
     /// The direct edges (OR2.1). The next stage adds the others.
     pub(crate) edges: Edges,
+    /// The orderings of the constraints.
+    pub(crate) configured: Vec<Declared>,
+    /// The orderings that follow from the structure of resources.
+    pub(crate) implied: Vec<Declared>,
+    /// All other orderings between actions that may not exist yet.
     pub(crate) declared: Vec<Declared>,
     pub(crate) goals: Goals,
     fencing: fence_requests::Register,
@@ -62,6 +68,8 @@ pub fn plan(inputs: Inputs<'_>) -> Actions {
         notes: Vec::new(),
         recheck: inputs.placement.recheck,
         edges: Edges::default(),
+        configured: Vec::new(),
+        implied: Vec::new(),
         declared: Vec::new(),
         goals: Goals::before_placement(inputs),
         fencing: fence_requests::Register::default(),
@@ -69,7 +77,11 @@ pub fn plan(inputs: Inputs<'_>) -> Actions {
     let plan = &mut actions;
     history::request_demanded(inputs, plan);
     declared::from_constraints(inputs, plan);
+    plan.configured = std::mem::take(&mut plan.declared);
     implied::declare(inputs, plan);
+    readiness::declare(inputs, plan);
+    plan.implied = std::mem::take(&mut plan.declared);
+    history::order_with_probes(inputs, plan);
     let deferred = changes::check(inputs, plan);
 
     plan.goals.adopt_placement(inputs);

@@ -11,55 +11,23 @@ use super::{
 };
 use crate::{NodeIdx, ResourceIdx, Role};
 
-/// A step of a frame and its confirmation. Notifications lie between the two.
-#[derive(Clone, Copy)]
-struct Bracket {
-    step: ActionIdx,
-    confirmation: ActionIdx,
-}
-
-/// Adds the steps around a clone's opening and closing action, if it has notifications (NT1.1, NT1.2).
-pub(super) fn add_frame(inputs: Inputs<'_>, plan: &mut Actions, clone: ResourceIdx, phase: Phase) {
-    let ends = plan.table.newest(clone, phase.opening()).zip(plan.table.newest(clone, phase.closing()));
-    let Some((opening, closing)) = ends.filter(|_| inputs.resource(clone).notify) else { return };
-    let [pre, confirmed_pre, post, confirmed_post] = NotifyStep::ALL.map(|step| {
-        add_step(plan, clone, Operation::Frame(step, phase), if step.is_after() { closing } else { opening })
-    });
-    plan.edges.add(pre, confirmed_pre, Marks::PLAIN);
-    plan.edges.add(confirmed_pre, opening, Marks::PLAIN);
-    plan.edges.add(closing, post, Marks::TRIGGER);
-    plan.edges.add(post, confirmed_post, Marks::TRIGGER);
-    plan.edges.add(confirmed_pre, post, Marks::PLAIN);
-}
-
-/// Requests a step that begins as required and as runnable as `event` is.
-fn add_step(plan: &mut Actions, resource: ResourceIdx, operation: Operation, event: ActionIdx) -> ActionIdx {
-    let existing = plan.table.find(resource, operation, 0, None);
-    let step = existing.unwrap_or_else(|| plan.table.add(Action::pseudo(Some(resource), operation)));
-    if plan.table[event].is_required() {
-        plan.table[step].require(Cause::Ordering(event));
+/// Surrounds each phase of a clone with a round of notifications before it and one after it. The framed phases follow the life
+/// cycle, so that an agent is never told of two changes at once (NT1).
+pub(super) fn add_frames(plan: &mut Actions, clone: ResourceIdx) {
+    let mut frames = Vec::new();
+    for phase in Phase::ALL {
+        let Some(opening) = plan.table.newest(clone, phase.opening()) else { continue };
+        let Some(closing) = plan.table.newest(clone, phase.closing()) else { continue };
+        let before =
+            Round::add(plan, clone, opening, [Pre, ConfirmedPre].map(|step| Operation::Frame(step, phase)));
+        let after =
+            Round::add(plan, clone, closing, [Post, ConfirmedPost].map(|step| Operation::Frame(step, phase)));
+        plan.edges.add(before.end, after.begin, Marks::PLAIN);
+        frames.push((Phase::LIFE_CYCLE.iter().position(|other| *other == phase), before.begin, after.end));
     }
-    if !plan.table[event].is_runnable() {
-        plan.table[step].block(Blocker::Ordering(event));
-    }
-    step
-}
-
-fn frame_step(plan: &Actions, clone: ResourceIdx, step: NotifyStep, phase: Phase) -> Option<ActionIdx> {
-    plan.table.find(clone, Operation::Frame(step, phase), 0, None)
-}
-
-/// NT1.3.
-pub(super) fn order_frames(plan: &mut Actions, clone: ResourceIdx) {
-    use Phase::{Demote, Promote, Start, Stop};
-
-    for (earlier, later) in
-        [(Stop, Start), (Stop, Promote), (Start, Promote), (Demote, Promote), (Demote, Start), (Demote, Stop)]
-    {
-        if let (Some(first), Some(then)) =
-            (frame_step(plan, clone, ConfirmedPost, earlier), frame_step(plan, clone, Pre, later))
-        {
-            plan.edges.add(first, then, Marks::PLAIN);
+    for &(rank, _, end) in &frames {
+        for &(_, begin, _) in frames.iter().filter(|(later, ..)| *later > rank) {
+            plan.edges.add(end, begin, Marks::PLAIN);
         }
     }
 }
@@ -72,121 +40,150 @@ pub(super) fn after_fencing(
     node: NodeIdx,
     fencing: ActionIdx,
 ) {
-    let [step, confirmation] =
-        [Post, ConfirmedPost].map(|step| add_step(plan, stopped, Operation::FencingFrame(step), fencing));
-    plan.edges.add(fencing, step, Marks::TRIGGER);
-    plan.edges.add(step, confirmation, Marks::TRIGGER);
-    let mut variables = Table::default();
-    variables.set("notify_stop_resource", inputs.resource(stopped).id.clone());
-    variables.set("notify_stop_uname", inputs.state.node_name(node));
-    let variables = Arc::new(variables);
-    let round = Round {
-        phase: Phase::Stop,
-        before: None,
-        after: Bracket { step, confirmation },
-        variables: &variables,
-    };
-    for primitive in plan.goals.primitives_in(inputs, &[inputs.outermost(stopped)]) {
-        share_variables(plan, primitive, &variables);
-        round.notify(inputs, plan, primitive);
-    }
+    let round = Round::add(plan, stopped, fencing, [Post, ConfirmedPost].map(Operation::FencingFrame));
+    let variables = Table::from_iter([
+        ("notify_stop_resource", inputs.resource(stopped).id.as_str()),
+        ("notify_stop_uname", inputs.state.node_name(node)),
+    ]);
+    let primitives = plan.goals.primitives_in(inputs, &[inputs.outermost(stopped)]);
+    announce(inputs, plan, &[round], &primitives, variables);
 }
 
 /// Requests a clone's notifications, once propagation has settled what its instances do (NT2).
 pub(crate) fn request_for(inputs: Inputs<'_>, plan: &mut Actions, clone: ResourceIdx) {
     let primitives = plan.goals.primitives_in(inputs, &[clone]);
-    let variables = Arc::new(variables(inputs, plan, clone, &primitives));
-    for &primitive in &primitives {
-        share_variables(plan, primitive, &variables);
+    let mut rounds = Round::all(plan, clone);
+    let happening: Vec<Phase> =
+        Phase::ALL.into_iter().filter(|phase| !activity(plan, &primitives, *phase).is_empty()).collect();
+    for round in rounds.iter().filter(|round| happening.contains(&round.phase)) {
+        plan.table[round.begin].require(Cause::Parts);
+        plan.table[round.end].require(Cause::Parts);
     }
-    for phase in Phase::ALL {
-        let bracket = |step, confirmation| {
-            Some(Bracket {
-                step: frame_step(plan, clone, step, phase)?,
-                confirmation: frame_step(plan, clone, confirmation, phase)?,
-            })
-        };
-        let (Some(before), Some(after)) = (bracket(Pre, ConfirmedPre), bracket(Post, ConfirmedPost)) else {
-            continue;
-        };
-        if !activity(plan, &primitives, phase).is_empty() {
-            for step in [before.step, before.confirmation, after.step, after.confirmation] {
-                plan.table[step].require(Cause::Parts);
-            }
-        } else if phase != Phase::Stop {
-            continue;
-        }
-        let round = Round { phase, before: Some(before), after, variables: &variables };
-        for &primitive in &primitives {
-            round.notify(inputs, plan, primitive);
-        }
-    }
+    // The rounds of a stop always stay, because they complete the variables of the notifications after a fencing (NT4.3).
+    rounds.retain(|round| round.phase == Phase::Stop || happening.contains(&round.phase));
+    let variables = variables(inputs, plan, clone, &primitives);
+    announce(inputs, plan, &rounds, &primitives, variables);
 }
 
-/// The notifications about one phase.
-struct Round<'a> {
+/// The calls before or after one event. They all lie between two pseudo-actions.
+#[derive(Clone, Copy)]
+struct Round {
     phase: Phase,
-    before: Option<Bracket>,
-    after: Bracket,
-    variables: &'a Arc<Table>,
+    moment: NotifyStep,
+    begin: ActionIdx,
+    end: ActionIdx,
 }
 
-impl Round<'_> {
-    /// NT2.3.
-    fn notify(&self, inputs: Inputs<'_>, plan: &mut Actions, primitive: ResourceIdx) {
-        let goal = plan.goals[primitive];
-        let newest = |resource, operation| plan.table.newest(resource, operation).map(|id| plan.table[id]);
-        if self.phase.lowers_role() {
-            let stop = newest(primitive, Operation::Stop);
-            let is_gone = self.phase == Phase::Stop && stop.is_some_and(|stop| stop.is_required());
-            for &node in inputs.active_nodes(primitive).iter().filter(|_| goal.role != Role::Stopped) {
-                let condition = plan.goals.nodes[node];
-                if (condition.unclean || condition.needs_reset) && stop.is_some_and(|stop| stop.is_pseudo()) {
-                    continue;
-                }
-                self.request(inputs, plan, primitive, node, Pre);
-                if !is_gone {
-                    self.request(inputs, plan, primitive, node, Post);
-                }
-            }
-        } else if let Some(node) = goal.node.filter(|_| goal.next_role != Role::Stopped) {
-            let start = newest(primitive, Operation::Start);
-            let connection = start.and_then(|start| inputs.connection_named_after(start.node?));
-            if connection
-                .and_then(|connection| newest(connection, Operation::Start))
-                .is_some_and(|start| !start.is_runnable())
-            {
-                return;
-            }
-            if self.phase != Phase::Start || !start.is_some_and(|start| start.is_required()) {
-                self.request(inputs, plan, primitive, node, Pre);
-            }
-            self.request(inputs, plan, primitive, node, Post);
+impl Round {
+    /// Adds a round next to its event. It is as needed and as possible as the event is.
+    fn add(plan: &mut Actions, owner: ResourceIdx, event: ActionIdx, operations: [Operation; 2]) -> Round {
+        let (moment, phase) = operations[0].notification().unwrap_or((Post, Phase::Stop));
+        let cause = plan.table[event].cause.and(Some(Cause::Ordering(event)));
+        let blocker = plan.table[event].blocker.and(Some(Blocker::Ordering(event)));
+        let [begin, end] = operations.map(|operation| {
+            let existing = plan.table.find(owner, operation, 0, None);
+            existing.unwrap_or_else(|| {
+                plan.table.add(Action { cause, blocker, ..Action::pseudo(Some(owner), operation) })
+            })
+        });
+
+        let (chain, marks) = if moment == Post {
+            ([event, begin, end], Marks::TRIGGER)
+        } else {
+            ([begin, end, event], Marks::PLAIN)
+        };
+        for link in chain.windows(2) {
+            plan.edges.add(link[0], link[1], marks);
         }
+        Round { phase, moment, begin, end }
     }
 
-    /// NT2.4 and NT2.5.
-    fn request(
-        &self,
-        inputs: Inputs<'_>,
-        plan: &mut Actions,
-        primitive: ResourceIdx,
-        node: NodeIdx,
-        when: NotifyStep,
-    ) {
-        let bracket = if when.is_after() { Some(self.after) } else { self.before };
-        let Some(Bracket { step, confirmation }) = bracket else { return };
-        if plan.goals.nodes[node].online && plan.table[step].is_runnable() {
-            let cause = plan.table[step].is_required().then_some(Cause::Ordering(step));
-            let id = request(inputs, plan, primitive, Operation::Notify(when, self.phase), node, cause);
-            set_variables(plan, id, Some(step), self.variables);
-            plan.edges.add(step, id, Marks::PLAIN);
-            plan.edges.add(id, confirmation, Marks::PLAIN);
+    /// The rounds of a clone. The end of each is the action after its beginning.
+    fn all(plan: &Actions, clone: ResourceIdx) -> Vec<Round> {
+        let as_round = |pair: &[ActionIdx]| match plan.table[pair[0]].operation {
+            Operation::Frame(moment @ (Pre | Post), phase) => {
+                Some(Round { phase, moment, begin: pair[0], end: pair[1] })
+            }
+            _ => None,
+        };
+        plan.table.of(clone).windows(2).filter_map(as_round).collect()
+    }
+}
+
+/// Where an instance can hear notifications on one side of the transition (NT2.3).
+#[derive(Default)]
+struct Listener {
+    nodes: Vec<NodeIdx>,
+    /// The round that it misses, because it is no longer or not yet running.
+    misses: Option<(NotifyStep, Phase)>,
+}
+
+impl Listener {
+    /// During demotions and stops, an instance is where it runs now, unless fencing ends it there.
+    fn outgoing(inputs: Inputs<'_>, plan: &Actions, primitive: ResourceIdx) -> Listener {
+        let stop = newest(plan, primitive, Operation::Stop);
+        let mut nodes = inputs.active_nodes(primitive).to_vec();
+        if stop.is_some_and(Action::is_pseudo) {
+            nodes.retain(|node| !plan.goals.nodes[*node].unclean && !plan.goals.nodes[*node].needs_reset);
         }
-        if when.is_after() {
-            for &id in plan.table.of(primitive).iter().rev() {
-                if plan.table[id].interval_ms > 0 && !plan.table[id].is_cancellation() {
-                    plan.edges.add(confirmation, id, Marks::PLAIN);
+        Listener { nodes, misses: stop.is_some_and(Action::is_required).then_some((Post, Phase::Stop)) }
+    }
+
+    /// During starts and promotions, it is where it will run, unless the connection to that node cannot start.
+    fn incoming(inputs: Inputs<'_>, plan: &Actions, primitive: ResourceIdx) -> Listener {
+        let goal = &plan.goals[primitive];
+        let start = newest(plan, primitive, Operation::Start);
+        let connecting = start
+            .and_then(|start| newest(plan, inputs.connection_named_after(start.node?)?, Operation::Start));
+        if goal.next_role == Role::Stopped || !connecting.is_none_or(Action::is_runnable) {
+            return Listener::default();
+        }
+        Listener {
+            nodes: Vec::from_iter(goal.node),
+            misses: start.is_some_and(Action::is_required).then_some((Pre, Phase::Start)),
+        }
+    }
+}
+
+fn newest(plan: &Actions, resource: ResourceIdx, operation: Operation) -> Option<&Action> {
+    plan.table.newest(resource, operation).map(|id| &plan.table[id])
+}
+
+/// Lets each instance take part in the rounds that it can hear.
+fn announce(
+    inputs: Inputs<'_>,
+    plan: &mut Actions,
+    rounds: &[Round],
+    primitives: &[ResourceIdx],
+    variables: Table,
+) {
+    let variables = Arc::new(variables);
+    for &primitive in primitives {
+        share_variables(plan, primitive, &variables);
+        let outgoing = Listener::outgoing(inputs, plan, primitive);
+        let incoming = Listener::incoming(inputs, plan, primitive);
+        let mut recurring = plan.table.of(primitive).to_vec();
+        recurring.retain(|id| plan.table[*id].interval_ms > 0 && !plan.table[*id].is_cancellation());
+
+        for &Round { phase, moment, begin, end } in rounds {
+            let listener = if phase.lowers_role() { &outgoing } else { &incoming };
+            if listener.nodes.is_empty() || listener.misses == Some((moment, phase)) {
+                continue;
+            }
+            let cause = plan.table[begin].cause.and(Some(Cause::Ordering(begin)));
+            for &node in &listener.nodes {
+                if plan.goals.nodes[node].online && plan.table[begin].is_runnable() {
+                    let call =
+                        request(inputs, plan, primitive, Operation::Notify(moment, phase), node, cause);
+                    set_variables(plan, call, Some(begin), &variables);
+                    plan.edges.add(begin, call, Marks::PLAIN);
+                    plan.edges.add(call, end, Marks::PLAIN);
+                }
+            }
+            // An agent may finish a change only when it is notified, and an earlier monitor would fail (NT2.5).
+            if moment == Post {
+                for &operation in &recurring {
+                    plan.edges.add(end, operation, Marks::PLAIN);
                 }
             }
         }
@@ -207,7 +204,7 @@ fn share_variables(plan: &mut Actions, primitive: ResourceIdx, variables: &Arc<T
     }
 }
 
-/// NT4.3.
+/// Later variables replace earlier ones, because those known at the time of a fencing are incomplete (NT4.3).
 fn set_variables(plan: &mut Actions, id: ActionIdx, step: Option<ActionIdx>, variables: &Arc<Table>) {
     match plan.table.detail_mut(id) {
         Some(Detail::Notified { variables: earlier, .. }) => *earlier = Arc::clone(variables),
@@ -215,7 +212,7 @@ fn set_variables(plan: &mut Actions, id: ActionIdx, step: Option<ActionIdx>, var
     }
 }
 
-/// NT2.2.
+/// The instances that really undergo a phase, with their nodes. A stop by fencing counts (NT2.2).
 fn activity(plan: &Actions, primitives: &[ResourceIdx], phase: Phase) -> Vec<(ResourceIdx, NodeIdx)> {
     let mut found = Vec::new();
     for &primitive in primitives {
@@ -230,7 +227,7 @@ fn activity(plan: &Actions, primitives: &[ResourceIdx], phase: Phase) -> Vec<(Re
     found
 }
 
-/// NT3.
+/// The lists that tell an agent what all instances are doing (NT3).
 fn variables(inputs: Inputs<'_>, plan: &Actions, clone: ResourceIdx, primitives: &[ResourceIdx]) -> Table {
     let (state, goals) = (inputs.state, &plan.goals);
     let id = |primitive: ResourceIdx| inputs.resource(primitive).id.as_str();

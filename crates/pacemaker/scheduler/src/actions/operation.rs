@@ -3,7 +3,7 @@
 use base::Task;
 
 /// One of the four changes of role, for each of which a collective has a pair of pseudo-actions (AC5.1).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Phase {
     Start,
     Stop,
@@ -13,6 +13,9 @@ pub enum Phase {
 
 impl Phase {
     pub(crate) const ALL: [Phase; 4] = [Phase::Start, Phase::Stop, Phase::Promote, Phase::Demote];
+
+    /// The order in which a resource passes through the phases within one transition.
+    pub(crate) const LIFE_CYCLE: [Phase; 4] = [Phase::Demote, Phase::Stop, Phase::Start, Phase::Promote];
 
     pub(crate) fn opening(self) -> Operation {
         match self {
@@ -42,7 +45,7 @@ impl Phase {
 }
 
 /// A step of the frame around a notified operation (NT1.1).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum NotifyStep {
     Pre,
     ConfirmedPre,
@@ -51,8 +54,6 @@ pub enum NotifyStep {
 }
 
 impl NotifyStep {
-    pub(crate) const ALL: [NotifyStep; 4] = [Self::Pre, Self::ConfirmedPre, Self::Post, Self::ConfirmedPost];
-
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Pre => "pre",
@@ -72,7 +73,7 @@ impl NotifyStep {
 }
 
 /// The operation of an action. With the resource and the interval it makes up the action's key (AC1.1).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Operation {
     Start,
     Stop,

@@ -15,7 +15,7 @@ use crate::{NodeIdx, ResourceIdx, Role};
 /// Requests a primitive's actions in the order of AC4.11.
 pub(super) fn request_for(inputs: Inputs<'_>, plan: &mut Actions, id: ResourceIdx) {
     let (options, goal) = (inputs.options(), &mut plan.goals[id]);
-    // AC2.2
+    // Without quorum this policy lets an instance run on, but the other partition may promote its own (AC2.2).
     if !options.has_quorum && options.no_quorum_policy == QuorumPolicy::Demote && goal.role > Role::Started {
         goal.next_role = goal.next_role.min(Role::Unpromoted);
     }
@@ -68,7 +68,7 @@ impl Primitive<'_> {
         request_key(self.inputs, self.plan, key, node, None)
     }
 
-    /// AC4.7 and AC4.8.
+    /// Requests one phase: downwards on the nodes where the resource is active, upwards on the assigned node (AC4.7 and AC4.8).
     fn step(&mut self, Step { phase, part, cause }: Step, spared: Option<NodeIdx>) {
         let keeps_running = spared.is_some() && part == Part::Cycle;
         let active = self.inputs.active_nodes(self.id);
@@ -92,7 +92,7 @@ impl Primitive<'_> {
 
     fn stop(&mut self, node: NodeIdx, cause: Option<Cause>, is_unexpected: bool) {
         let goal = self.plan.goals[self.id];
-        // MG3.1
+        // The copy on the target of a continuing migration is the one that is to survive (MG3.1).
         if goal.partial_migration.is_some_and(|migration| migration.target == node) {
             return;
         }
@@ -130,7 +130,7 @@ impl Primitive<'_> {
         None
     }
 
-    /// MG2.
+    /// Adds the two halves of a live migration. The stop and the start remain as the fallback (MG2).
     fn migrate(&mut self, Migration { source, target }: Migration) {
         let id = self.id;
         let start = self.request(Start, target, None);

@@ -22,7 +22,7 @@ pub(super) fn request_all(inputs: Inputs<'_>, plan: &mut Actions) {
     for &node in inputs.nodes() {
         let condition = prober.plan.goals.nodes[node];
         if !condition.online {
-            // PR1.2
+            // A node without a connection cannot be probed, so only fencing can show that nothing runs there (PR1.2).
             if Link::to(inputs, &prober.plan.goals, node) == Some(Link::Lost) {
                 fence_requests::request(inputs, prober.plan, node, FenceReason::ConnectionLost);
             }
@@ -125,7 +125,7 @@ impl Prober<'_> {
             }
             Details::Clone(_) if skips_clone(inputs, resource, node) => {}
             Details::Clone(_) => {
-                // PR2.4
+                // From here on the instances are taken by number, which decides the instance that probes a node (PR2.4).
                 self.plan.goals[resource].has_placed_order = false;
                 if inputs.resource(resource).is_unique {
                     for &instance in inputs.children(resource) {
@@ -167,7 +167,7 @@ impl Prober<'_> {
         Some(assigned.get(&node).copied().unwrap_or(first))
     }
 
-    /// PR2.5.
+    /// Probes the parts of each replica. The bundled primitive can only be on the replica's own node (PR2.5).
     fn bundle(&mut self, bundle: &Bundle, node: NodeIdx) {
         for replica in &bundle.replicas {
             let instance = replica.instance.filter(|_| replica.node == Some(node));
@@ -175,7 +175,9 @@ impl Prober<'_> {
                 self.primitive(part, node);
             }
             if let Some(probe) = replica.connection.and_then(|connection| self.primitive(connection, node)) {
-                declare(self.inputs, self.plan, (replica.container, Start), probe, Marks::NESTED);
+                // A connection can be probed only in a running container.
+                let marks = if self.inputs.is_active(replica.container) { Marks::PLAIN } else { Marks::GATE };
+                declare(self.inputs, self.plan, (replica.container, Start), probe, marks);
             }
         }
     }
@@ -198,7 +200,7 @@ impl Prober<'_> {
         if !is_discovered || waits_for_launcher(inputs, plan, outermost, node) {
             return None;
         }
-        // PR1.5
+        // A probe expects the state that the plan assumes, so that any other result aborts the transition (PR1.5).
         let mut action = Action::new(Some(primitive), Monitor, Some(node));
         action.cause = Some(Cause::UnknownState);
         if !inputs.active_nodes(primitive).contains(&node) {

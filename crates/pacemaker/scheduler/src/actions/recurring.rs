@@ -1,43 +1,75 @@
 //! Starts and cancels recurring operations (RO).
+//!
+//! Each node is to run the operations that fit the resource's next role there. The plan is the difference between those and the
+//! operations in effect.
 
 use base::Task;
 
 use super::Operation::{Demote, Monitor, Promote, ReloadAgent, Start, Stop};
 use super::declared::declare;
 use super::request::{Key, NOT_RUNNING, RUNNING_PROMOTED, request, request_key};
-use super::{ActionIdx, Actions, Blocker, Cause, Detail, Flags, Inputs, Marks};
+use super::{ActionIdx, Actions, Blocker, Cause, Detail, End, Flags, Inputs, Marks, Operation};
 use crate::config::{self, Resource};
 use crate::{NodeIdx, ResourceIdx, Role};
 
+/// A recurring operation on one node, as it is and as it should be.
+struct Watch {
+    key: Key,
+    node: NodeIdx,
+    /// It checks that the resource is not running.
+    expects_stopped: bool,
+    is_wanted: bool,
+    /// It is in effect, and nothing that is planned so far ends it.
+    continues: bool,
+}
+
 pub(super) fn request_for(inputs: Inputs<'_>, plan: &mut Actions, primitive: ResourceIdx) {
-    let (goal, resource) = (plan.goals[primitive], inputs.resource(primitive));
+    let goal = plan.goals[primitive];
     if goal.blocked || inputs.state.resource_state(primitive).maintenance {
         return;
     }
-    // RO2.1
     let stays_active = !goal.managed || goal.next_role != Role::Stopped;
-    let node = goal.node.filter(|node| stays_active && !inputs.state.node_state(*node).maintenance);
-    let start = node.map(|node| request(inputs, plan, primitive, Start, node, None));
-    for definition in resource.operations().iter().filter(|definition| definition.interval_ms > 0) {
-        if let Some(defect) = defect(resource, definition) {
-            plan.messages.error(defect);
-            continue;
-        }
-        if !definition.enabled {
-            continue;
-        }
-        let operation = plan.table.operations.intern(&definition.task);
-        let key = Key { resource: primitive, operation, interval_ms: definition.interval_ms };
-        let role = definition.role_text().and_then(Role::parse);
-        if role == Some(Role::Stopped) {
-            while_stopped(inputs, plan, key);
-        } else if let (Some(node), Some(start)) = (node, start) {
-            while_active(inputs, plan, key, role, node, start);
+    let home = goal.node.filter(|node| stays_active && !inputs.state.node_state(*node).maintenance);
+    if let Some(node) = home {
+        // An ordering can still restart the resource, and its operations must then begin again.
+        request(inputs, plan, primitive, Start, node, None);
+    }
+
+    for (key, role) in usable(inputs, plan, primitive) {
+        let nodes = match role {
+            // Another anonymous instance may rightly run where this one is stopped (RO3.1).
+            Some(Role::Stopped) if !inputs.resource(primitive).is_unique => &[],
+            Some(Role::Stopped) => inputs.nodes(),
+            _ => home.as_slice(),
+        };
+        for &node in nodes {
+            let watch = Watch::of(plan, key, role, node);
+            if watch.is_wanted {
+                watch.establish(inputs, plan);
+            } else if watch.continues {
+                watch.retire(inputs, plan);
+            }
         }
     }
 }
 
-/// RO1.2.
+/// The valid, enabled operations with their roles. Invalid ones are reported.
+fn usable(inputs: Inputs<'_>, plan: &mut Actions, primitive: ResourceIdx) -> Vec<(Key, Option<Role>)> {
+    let resource = inputs.resource(primitive);
+    let mut usable = Vec::new();
+    for definition in resource.operations().iter().filter(|definition| definition.interval_ms > 0) {
+        if let Some(defect) = defect(resource, definition) {
+            plan.messages.error(defect);
+        } else if definition.enabled {
+            let operation = plan.table.operations.intern(&definition.task);
+            let key = Key { resource: primitive, operation, interval_ms: definition.interval_ms };
+            usable.push((key, definition.role_text().and_then(Role::parse)));
+        }
+    }
+    usable
+}
+
+/// Why a configured recurring operation cannot be used (RO1.2).
 fn defect(resource: &Resource, definition: &config::Operation) -> Option<String> {
     use Task::{Demote, MigrateFrom, MigrateTo, Promote, ReloadAgent, Start, Stop};
 
@@ -58,108 +90,93 @@ fn defect(resource: &Resource, definition: &config::Operation) -> Option<String>
     }
 }
 
-/// RO1.1.
-fn in_effect(plan: &Actions, key: Key, node: NodeIdx) -> Option<ActionIdx> {
-    plan.table
-        .with_key(key.resource, key.operation, key.interval_ms)
-        .find(|id| plan.table[*id].node == Some(node))
-}
+impl Watch {
+    fn of(Actions { table, goals, .. }: &Actions, key: Key, role: Option<Role>, node: NodeIdx) -> Watch {
+        let goal = &goals[key.resource];
+        let is_wanted = match role {
+            Some(Role::Stopped) => goal.node != Some(node),
+            Some(role) => role == goal.next_role,
+            None => goal.next_role != Role::Promoted,
+        };
+        let expects_stopped = role == Some(Role::Stopped);
+        let starts = table.on(key.resource, Start, node).is_some_and(|start| table[start].is_required());
+        let continues = table.with_key(key.resource, key.operation, key.interval_ms).any(|id| {
+            let is_outdated = starts || table[id].flags.contains(Flags::RUN_AGAIN);
+            table[id].node == Some(node) && (expects_stopped || !is_outdated)
+        });
+        Watch { key, node, expects_stopped, is_wanted, continues }
+    }
 
-/// RO2.
-fn while_active(
-    inputs: Inputs<'_>,
-    plan: &mut Actions,
-    key: Key,
-    role: Option<Role>,
-    node: NodeIdx,
-    start: ActionIdx,
-) {
-    let (primitive, goal) = (key.resource, plan.goals[key.resource]);
-    let is_undisturbed = !plan.table[start].is_required()
-        && in_effect(plan, key, node).is_some_and(|id| !plan.table[id].flags.contains(Flags::RUN_AGAIN));
-    let fits = role.map_or(goal.next_role != Role::Promoted, |role| role == goal.next_role);
-    if !fits {
-        if is_undisturbed {
-            let cancellation = cancel(inputs, plan, key, node, Cause::WrongRole, None);
-            let then = match (goal.role, goal.next_role) {
-                (Role::Started | Role::Unpromoted, Role::Promoted) => Promote,
-                (Role::Started | Role::Unpromoted, Role::Stopped) => Stop,
-                (Role::Promoted, _) => Demote,
-                _ => return,
-            };
-            declare(inputs, plan, cancellation, (primitive, then), Marks::GATE);
-        }
-        return;
-    }
-    let action = request_on(inputs, plan, key, node, is_undisturbed);
-    if !plan.table[start].is_runnable() {
-        plan.table[action].block(Blocker::Ordering(start));
-    }
-    if goal.next_role == Role::Promoted {
-        plan.table[action].expected = RUNNING_PROMOTED;
-    }
-    if !goal.managed {
-        return;
-    }
-    declare(inputs, plan, (primitive, Start), action, Marks::TRIGGER | Marks::GATE);
-    if goal.reloads {
-        declare(inputs, plan, (primitive, ReloadAgent), action, Marks::TRIGGER | Marks::GATE);
-    }
-    if goal.next_role == Role::Promoted {
-        declare(inputs, plan, (primitive, Promote), action, Marks::PLAIN | Marks::GATE);
-    } else if goal.role == Role::Promoted {
-        declare(inputs, plan, (primitive, Demote), action, Marks::PLAIN | Marks::GATE);
-    }
-}
-
-/// RO3.
-fn while_stopped(inputs: Inputs<'_>, plan: &mut Actions, key: Key) {
-    let (primitive, goal) = (key.resource, plan.goals[key.resource]);
-    if !inputs.resource(primitive).is_unique {
-        return;
-    }
-    if let Some(node) = goal.node.filter(|node| in_effect(plan, key, *node).is_some()) {
-        let cancellation = cancel(inputs, plan, key, node, Cause::WrongRole, None);
-        if matches!(goal.next_role, Role::Started | Role::Unpromoted) {
-            declare(inputs, plan, cancellation, (primitive, Start), Marks::GATE);
-        }
-    }
-    for &node in inputs.nodes().iter().filter(|node| Some(**node) != goal.node) {
-        let action = request_on(inputs, plan, key, node, in_effect(plan, key, node).is_some());
-        plan.table[action].expected = NOT_RUNNING;
-        if let Some(probe) = plan.table.on(primitive, Monitor, node).filter(|_| goal.managed) {
-            plan.edges.add(probe, action, Marks::GATE);
-        }
-        let Some(stop) = plan.table.on(primitive, Stop, node) else { continue };
-        if !plan.table[stop].is_runnable() {
-            plan.table[action].block(Blocker::Ordering(stop));
-        }
+    /// Requests the operation. One that continues stays optional unless an ordering renews it (RO2.2).
+    fn establish(&self, inputs: Inputs<'_>, plan: &mut Actions) {
+        let goal = plan.goals[self.key.resource];
+        let cause = (!self.continues).then_some(Cause::NotInEffect);
+        let id = request_key(inputs, plan, self.key, Some(self.node), cause);
+        plan.table[id].blocker = plan.table[id].blocker.or(self.obstacle(plan));
+        plan.table[id].expected = match goal.next_role {
+            _ if self.expects_stopped => NOT_RUNNING,
+            Role::Promoted => RUNNING_PROMOTED,
+            _ => 0,
+        };
         if goal.managed {
-            declare(inputs, plan, stop, action, Marks::TRIGGER | Marks::GATE);
-        } else if plan.table[stop].is_required() {
-            plan.table[action].cause = None;
+            for (first, marks) in self.prerequisites(plan) {
+                declare(inputs, plan, first, id, marks | Marks::GATE);
+            }
+        }
+    }
+
+    /// Why the expected state will not be reached on the node.
+    fn obstacle(&self, plan: &Actions) -> Option<Blocker> {
+        let condition = plan.goals.nodes[self.node];
+        let change =
+            plan.table.on(self.key.resource, if self.expects_stopped { Stop } else { Start }, self.node);
+        match (condition.online, condition.unclean) {
+            (false, _) => Some(Blocker::NodeOffline),
+            (true, true) => Some(Blocker::NodeUnclean),
+            (true, false) => change.filter(|id| !plan.table[*id].is_runnable()).map(Blocker::Ordering),
+        }
+    }
+
+    /// The actions that bring about or confirm the expected state. Running before them would report a false failure. Those
+    /// with `TRIGGER` also end the operation, so it has to begin again.
+    fn prerequisites(&self, plan: &Actions) -> Vec<(End, Marks)> {
+        let resource = self.key.resource;
+        if self.expects_stopped {
+            let local =
+                |(operation, marks)| Some((plan.table.on(resource, operation, self.node)?.into(), marks));
+            return [(Monitor, Marks::PLAIN), (Stop, Marks::TRIGGER)].into_iter().filter_map(local).collect();
+        }
+        let reload = plan.goals[resource].reloads.then_some((ReloadAgent, Marks::TRIGGER));
+        let role_change = self.role_change(plan).map(|operation| (operation, Marks::PLAIN));
+        let all = [Some((Start, Marks::TRIGGER)), reload, role_change].into_iter().flatten();
+        all.map(|(operation, marks)| (End::All(resource, operation), marks)).collect()
+    }
+
+    /// The operation that takes an active resource into or out of the promoted role.
+    fn role_change(&self, plan: &Actions) -> Option<Operation> {
+        let goal = &plan.goals[self.key.resource];
+        match (goal.role, goal.next_role) {
+            (_, Role::Promoted) => Some(Promote),
+            (Role::Promoted, _) => Some(Demote),
+            _ => None,
+        }
+    }
+
+    /// Cancels the operation before the first action that would make it fail (RO2.3).
+    fn retire(&self, inputs: Inputs<'_>, plan: &mut Actions) {
+        let cancellation = cancel(inputs, plan, self.key, self.node, Cause::WrongRole, None);
+        let change = match plan.goals[self.key.resource].role {
+            _ if self.expects_stopped => Some(Start),
+            Role::Promoted => Some(Demote),
+            _ => self.role_change(plan),
+        };
+        if let Some(change) = change {
+            declare(inputs, plan, cancellation, (self.key.resource, change), Marks::GATE);
         }
     }
 }
 
-/// Requests a recurring operation, which can run only on a node that is online and clean.
-fn request_on(
-    inputs: Inputs<'_>,
-    plan: &mut Actions,
-    key: Key,
-    node: NodeIdx,
-    is_optional: bool,
-) -> ActionIdx {
-    let action = request_key(inputs, plan, key, Some(node), (!is_optional).then_some(Cause::NotInEffect));
-    if !plan.goals.nodes[node].online {
-        plan.table[action].block(Blocker::NodeOffline);
-    } else if plan.goals.nodes[node].unclean {
-        plan.table[action].block(Blocker::NodeUnclean);
-    }
-    action
-}
-
-/// RO4.1.
+/// Turns a recurring operation's action into its cancellation (RO4.1).
 pub(super) fn cancel(
     inputs: Inputs<'_>,
     plan: &mut Actions,

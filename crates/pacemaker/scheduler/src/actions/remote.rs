@@ -94,7 +94,7 @@ impl Link {
         Some(row[prospect as usize])
     }
 
-    /// RM2.1.
+    /// What an action on a remote or guest node needs from the connection in this state (RM2.1).
     fn needs(self, purpose: Purpose) -> &'static [Need] {
         const NONE: &[Need] = &[];
         const AFTER: &[Need] = &[Need::AfterConnection(Marks::empty())];
@@ -162,7 +162,7 @@ impl Requirements {
         for id in table.ids().rev() {
             let (action, this) = (table[id], End::Action(id));
             let (Some(resource), Some(node)) = (action.resource, action.node) else { continue };
-            // RM4.2
+            // A later clearing would also erase a failure of the new start (RM4.2).
             if action.operation == ClearFailcount && inputs.resource(resource).is_connection {
                 all.orderings.push((this, End::All(resource, Start), Marks::PLAIN));
                 continue;
@@ -172,7 +172,7 @@ impl Requirements {
             else {
                 continue;
             };
-            // RM4.1
+            // A resource is not stopped for a move until its destination is reachable (RM4.1).
             if action.operation == Start {
                 let elsewhere =
                     table.matching(resource, Stop).rev().filter(|stop| table[*stop].node != Some(node));

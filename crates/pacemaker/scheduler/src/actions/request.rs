@@ -10,7 +10,7 @@ use crate::{NodeIdx, ResourceIdx, Role};
 pub(super) const NOT_RUNNING: u8 = OcfExit::NOT_RUNNING.0 as u8;
 pub(super) const RUNNING_PROMOTED: u8 = OcfExit::RUNNING_PROMOTED.0 as u8;
 
-/// AC1.1.
+/// What identifies an action, apart from its node (AC1.1).
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Key {
     pub resource: ResourceIdx,
@@ -48,7 +48,7 @@ pub(super) fn request_key(
         action.cause = None;
     }
     assess(inputs, plan, id);
-    // AC2.3
+    // If the agent cannot be reached, only fencing can stop the resource (AC2.3).
     if key.operation == Operation::Stop
         && is_managed
         && plan.table[id].blocker == Some(Blocker::NodeOffline)
@@ -59,7 +59,7 @@ pub(super) fn request_key(
     id
 }
 
-/// AC1.3.
+/// Repeated requests share one action, so that nothing is executed twice (AC1.3).
 pub(super) fn find_or_add(plan: &mut Actions, key: Key, node: Option<NodeIdx>) -> ActionIdx {
     let Key { resource, operation, interval_ms } = key;
     let Some(id) = plan.table.find(resource, operation, interval_ms, node) else {

@@ -129,21 +129,9 @@ impl ActionTable {
 
     /// A resource's newest action with the name of this operation, whatever its interval.
     pub fn newest(&self, resource: ResourceIdx, operation: Operation) -> Option<ActionIdx> {
-        self.newest_on(resource, operation, None)
-    }
-
-    /// The same among the actions on `node`, if one is given.
-    pub(crate) fn newest_on(
-        &self,
-        resource: ResourceIdx,
-        operation: Operation,
-        node: Option<NodeIdx>,
-    ) -> Option<ActionIdx> {
         let fits = |id: &ActionIdx| {
             let action = &self[*id];
-            action.operation.has_same_name(operation)
-                && !action.is_cancellation()
-                && (node.is_none() || action.node == node)
+            action.operation.has_same_name(operation) && !action.is_cancellation()
         };
         let probes = if operation == Operation::Monitor { self.probes(resource) } else { &[] };
         self.of(resource).iter().copied().rfind(fits).max(probes.iter().copied().rfind(fits))

@@ -76,7 +76,7 @@ pub(super) fn add(
     Some(index)
 }
 
-/// E2.4.
+/// Adds the resources that make up one replica (E2.4).
 fn add_replica(
     config: &mut Configuration,
     source: &Source<'_>,
@@ -119,7 +119,7 @@ fn add_replica(
     replica
 }
 
-/// E3.7.
+/// Ties an instance of the bundled primitive to the replica that runs it (E3.7).
 fn attach_instance(
     config: &mut Configuration,
     replica: &mut Replica,
@@ -151,7 +151,7 @@ struct Source<'a> {
     has_primitive: bool,
 }
 
-/// E3.4.
+/// A path of the host that is visible in a container (E3.4).
 struct Mount<'a> {
     source: String,
     target: &'a str,
@@ -184,7 +184,7 @@ impl<'a> Source<'a> {
         self.network("control-port").unwrap_or(DEFAULT_CONTROL_PORT)
     }
 
-    /// E2.2.
+    /// How many replicas there are in all, on one host, and in the promoted role (E2.2).
     fn limits(&self) -> Bundle {
         let limit =
             |name, minimum| self.engine.attr(name).map(|text| min_int(Some(text), minimum).unsigned_abs());
@@ -201,7 +201,7 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// E2.3.
+    /// The clone that holds the instances of the bundled primitive (E2.3).
     fn inner_clone(&self, limits: &Bundle) -> Definition {
         let mut implied_meta = Table::from_iter([
             ("ordered", "true".to_string()),
@@ -221,7 +221,7 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// E2.6.
+    /// The IP address of each replica, if the bundle has a range (E2.6).
     fn addresses(&self, count: u32) -> Vec<Option<Str>> {
         let mut addresses: Vec<Option<Str>> = Vec::new();
         for _ in 0..count {
@@ -233,7 +233,7 @@ impl<'a> Source<'a> {
         addresses
     }
 
-    /// E3.1.
+    /// The resource that gives a replica its IP address (E3.1).
     fn ip(&self, address: Option<&str>) -> Definition {
         let netmask = self.network("host-netmask").or(Some("32"));
         let parameters =
@@ -241,7 +241,7 @@ impl<'a> Source<'a> {
         monitored_part(&format!("{}-ip-{}", self.id, address.unwrap_or(NO_ADDRESS)), "IPaddr2", parameters)
     }
 
-    /// E3.3.
+    /// The resource that runs a replica's container (E3.3).
     fn container(&self, addresses: &[Option<Str>], number: usize) -> Definition {
         let mounts = self.mounts(number);
         let mount_points: Vec<&str> =
@@ -264,7 +264,7 @@ impl<'a> Source<'a> {
         monitored_part(&format!("{}-{}-{number}", self.id, self.engine_name), self.engine_name, parameters)
     }
 
-    /// E3.4.
+    /// The configured mounts of a replica, and those that Pacemaker Remote needs (E3.4).
     fn mounts(&self, number: usize) -> Vec<Mount<'a>> {
         let shared = |source: &str, target, options| Mount {
             source: source.to_string(),
@@ -308,7 +308,7 @@ impl<'a> Source<'a> {
         configured.chain(self.has_primitive.then_some((self.control_port(), self.control_port())))
     }
 
-    /// E3.6.
+    /// The options for the container runtime. They enter the digest, so any change restarts the containers (E3.6).
     fn run_options(&self, mounts: &[Mount<'_>], addresses: &[Option<Str>], number: usize) -> String {
         let (id, network) = (self.id, self.engine.attr("network"));
         let mut text = String::new();

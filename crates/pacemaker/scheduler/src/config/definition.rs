@@ -82,7 +82,7 @@ impl Definition {
                 messages.error(format!("No template named '{name}'"));
                 return None;
             };
-            // C2.2
+            // The primitive's operations are combined with those of its template (C2.2).
             let lists = element.child("operations").zip(found.child("operations"));
             let inherits =
                 lists.is_none_or(|(own, other)| own.attr("id-ref").or(other.attr("id-ref")).is_none());

@@ -59,7 +59,7 @@ pub(super) fn read(
         return group(config, definition, element, templates, ancestors);
     }
     if ancestors.iter().any(|ancestor| ancestor.is_promotable) && !definition.agent.has_class("ocf") {
-        // C1.4
+        // Without any fence device, no fencing is scheduled (C1.4).
         config.has_fence_device |= definition.agent.has_class("stonith");
         let (id, class) = (&definition.id, definition.agent.class.as_deref().unwrap_or("unknown"));
         // Upstream's message names the first instance.
@@ -74,7 +74,7 @@ pub(super) fn read(
     Some(Draft::primitive(config, definition, ancestors))
 }
 
-/// C2.4.
+/// Reads a group and its members (C2.4).
 fn group(
     config: &mut Configuration,
     definition: Definition,
@@ -137,7 +137,7 @@ pub(super) fn clone(
             .warning(format!("Limiting {id} to {most} instances: clone-max {} is too large", settings.max));
         settings.max = most;
     }
-    // C5.3
+    // A little stickiness keeps instances from changing places for no gain (C5.3).
     meta.set("globally-unique", resource.is_unique.to_string());
     meta.add("resource-stickiness", "1");
     resource.details = Details::Clone(settings);

@@ -144,7 +144,7 @@ fn multiple_active(text: Option<&str>) -> MultipleActive {
     text.and_then(|text| keyword(text, &words)).unwrap_or(MultipleActive::StopStart)
 }
 
-/// C3.5.
+/// The highest role that `target-role` permits (C3.5).
 fn role_limit(
     config: &mut Configuration,
     id: &str,
@@ -164,7 +164,7 @@ fn role_limit(
     None
 }
 
-/// C3.6.
+/// What must be assured before the resource may start: nothing, quorum, fencing or unfencing (C3.6).
 fn requires(
     config: &mut Configuration,
     id: &str,

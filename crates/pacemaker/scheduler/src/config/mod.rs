@@ -45,7 +45,7 @@ pub struct Configuration {
     pub settings: Settings,
     pub options: Options,
     pub nodes: IndexVec<NodeIdx, Node>,
-    /// T2.1.
+    /// The order in which nodes are considered, which breaks ties (T2.1).
     pub node_order: Vec<NodeIdx>,
     pub dc: Option<NodeIdx>,
     pub resources: IndexVec<ResourceIdx, Resource>,
@@ -53,7 +53,7 @@ pub struct Configuration {
     pub top_level: Vec<ResourceIdx>,
     /// For each template that is used, the configured IDs of its primitives (C7.3).
     pub template_users: FastMap<Str, Vec<Str>>,
-    /// C1.4.
+    /// Whether there is any means of fencing (C1.4).
     pub has_fence_device: bool,
     pub messages: Messages,
     pub recheck: Recheck,

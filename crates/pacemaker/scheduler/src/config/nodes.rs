@@ -73,7 +73,7 @@ fn lower_case(text: &str) -> Str {
     }
 }
 
-/// N1.1.
+/// Reads the configured nodes (N1.1).
 pub(super) fn read(config: &mut Configuration, cib: &Document) {
     const KINDS: [(&str, NodeKind); 3] =
         [("member", NodeKind::Cluster), ("normal", NodeKind::Cluster), ("remote", NodeKind::Remote)];

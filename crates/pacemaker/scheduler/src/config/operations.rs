@@ -144,7 +144,7 @@ impl OperationSettings {
             values
         };
 
-        // C6.2
+        // The most specific source of a setting wins (C6.2).
         let mut meta = operation.map(|op| op.attributes.clone()).unwrap_or_default();
         meta.fill_from(&values_of(operation.and_then(|op| op.element)));
         if is_probe && let Some(timeout) = timeout_of_most_frequent_monitor(definition) {
@@ -159,7 +159,7 @@ impl OperationSettings {
             meta.set("timeout", timeout);
         }
 
-        // C6.3
+        // The executor and the digests expect times in milliseconds (C6.3).
         match interval_ms {
             0 => meta.remove("interval"),
             _ => meta.set("interval", interval_ms.to_string()),
@@ -193,7 +193,7 @@ fn timeout_of_most_frequent_monitor(definition: &Definition) -> Option<Str> {
     monitors.min_by_key(|op| op.interval_ms)?.attributes.get_str("timeout")
 }
 
-/// C6.4.
+/// The delay that aligns a recurring operation with its `interval-origin` (C6.4).
 fn delay_from_origin_ms(config: &Configuration, origin: &str, interval_ms: u32) -> Option<i64> {
     let origin = Time::parse(origin, config.settings.now().time()).ok()?;
     let delay_s = origin
@@ -203,7 +203,7 @@ fn delay_from_origin_ms(config: &Configuration, origin: &str, interval_ms: u32) 
     Some(delay_s * 1000)
 }
 
-/// C6.5.
+/// Adjusts `on-fail` where the configured value does not suit the operation (C6.5).
 fn correct_on_fail(meta: &mut Table, definition: &Definition, operation: Option<&Operation>, task: &Task) {
     match (task, meta.get("on-fail")) {
         (Task::LrmDelete, _) => meta.set("on-fail", "ignore"),

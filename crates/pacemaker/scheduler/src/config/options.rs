@@ -136,7 +136,7 @@ fn choice<T: Copy>(values: &ClusterOptions, name: &str, words: &[(&str, T)]) -> 
     keyword(values.get(name)?, words)
 }
 
-/// C1.3.
+/// What a partition without quorum does with its resources (C1.3).
 fn quorum_policy(
     cib: &Document,
     values: &ClusterOptions,
@@ -161,7 +161,7 @@ fn quorum_policy(
     }
 }
 
-/// S5.1.
+/// How health attributes translate into scores (S5.1).
 fn health(values: &ClusterOptions) -> (HealthStrategy, Health) {
     let words = [
         ("migrate-on-red", HealthStrategy::MigrateOnRed),
@@ -182,7 +182,7 @@ fn health(values: &ClusterOptions) -> (HealthStrategy, Health) {
     (strategy, Health { red, yellow, green })
 }
 
-/// C1.5.
+/// Whether the configuration calls for unfencing anywhere (C1.5).
 fn uses_unfencing(cib: &Document) -> bool {
     let sections = ["resources", "rsc_defaults"].into_iter().filter_map(|name| section(cib, name));
     let sets = sections.flat_map(Element::descendants).filter_map(NvSet::of);

@@ -29,6 +29,11 @@ const WORDS: [(&str, Policy); 10] = [
 ];
 
 impl Policy {
+    /// Whether the resource stays stopped until the failure is cleaned up or expires.
+    pub(crate) fn keeps_stopped(self, has_reconnect_interval: bool) -> bool {
+        self == Policy::Stop || (self == Policy::ResetConnection && has_reconnect_interval)
+    }
+
     /// Reads a value of `on-fail`.
     pub(crate) fn parse(text: &str) -> Option<Policy> {
         super::keyword(text, &WORDS)

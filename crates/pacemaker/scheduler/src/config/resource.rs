@@ -18,7 +18,7 @@ pub enum Requires {
     Unfencing,
 }
 
-/// H6.5.
+/// What to do with a resource that is found active on several nodes (H6.5).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MultipleActive {
     StopStart,
@@ -36,7 +36,7 @@ pub enum Details {
     Bundle(Box<Bundle>),
 }
 
-/// C2.4.
+/// How the members of a group are tied to each other (C2.4).
 #[derive(Debug, Clone, Copy)]
 pub struct GroupSettings {
     pub ordered: bool,
@@ -52,7 +52,7 @@ pub(super) enum UniquenessSource {
     Configured,
 }
 
-/// C5.1.
+/// How many instances a clone has, and how they relate (C5.1).
 #[derive(Debug, Clone, Copy)]
 pub struct CloneSettings {
     pub max: u32,
@@ -64,7 +64,7 @@ pub struct CloneSettings {
     pub ordered: bool,
 }
 
-/// E2.
+/// A bundle's limits, and the resources that it expands to (E2).
 #[derive(Debug, Clone)]
 pub struct Bundle {
     /// `docker` or `podman`.
@@ -80,7 +80,7 @@ pub struct Bundle {
     pub containers: Vec<ResourceIdx>,
 }
 
-/// E2.4.
+/// One container of a bundle, with the resources that belong to it (E2.4).
 #[derive(Debug, Clone)]
 pub struct Replica {
     pub address: Option<Str>,
@@ -128,7 +128,7 @@ pub struct Resource {
     pub stickiness: Score,
     pub migration_threshold: Score,
     pub multiple_active: MultipleActive,
-    /// C3.5.
+    /// The highest role that `target-role` permits (C3.5).
     pub role_limit: Option<Role>,
     pub requires: Requires,
     pub critical: bool,

@@ -12,7 +12,7 @@ use super::resource::UniquenessSource;
 use super::{Configuration, Definition, NodeKind, Resource, bundle, nodes, section};
 use crate::{Level, ResourceIdx, Topic};
 
-/// C2.1.
+/// Builds the resource tree from the `resources` section (C2.1).
 pub(super) fn read(config: &mut Configuration, cib: &Document) {
     let Some(resources) = section(cib, "resources") else { return };
     let mut templates = Templates::default();

@@ -125,7 +125,7 @@ fn is_sequential(set: &ResourceSet<'_>) -> bool {
 }
 
 impl Reader<'_, '_> {
-    /// L1.2.
+    /// Reads a colocation of two named resources (L1.2).
     fn without_sets(&mut self) -> Result<(), Defect> {
         let (constraint, references) = (self.constraint, self.references);
         let (dependent, primary) = (required(constraint, "rsc")?, required(constraint, "with-rsc")?);
@@ -147,7 +147,7 @@ impl Reader<'_, '_> {
         self.between(dependents, primaries, attribute)
     }
 
-    /// L1.3.
+    /// Colocates the members of one set with each other (L1.3).
     fn within(&mut self, set: &ResourceSet<'_>) -> Result<(), Defect> {
         let state = self.references.state;
         let score = set.element.attr("score").map_or(Ok(self.score), |text| super::score(state, text))?;

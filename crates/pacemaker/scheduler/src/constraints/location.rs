@@ -132,7 +132,7 @@ fn location(
     }))
 }
 
-/// S3.3.
+/// The scores that a location rule gives to the nodes (S3.3).
 fn rule_scores(
     state: &ClusterState,
     rule: Element<'_>,

@@ -60,7 +60,7 @@ impl Orderings {
         self.list.push(Ordering { first: threshold.clone(), then, marks: marks | Marks::GATE });
     }
 
-    /// OR7.1.
+    /// Resources that must be apart may not overlap even briefly, so one leaves a node before the other arrives (OR7.1).
     pub(super) fn add_implied_by(&mut self, colocation: &Colocation) {
         if colocation.score != Score::MINUS_INFINITY {
             return;
@@ -97,7 +97,7 @@ struct Strength {
 }
 
 impl Strength {
-    /// OR3.3.
+    /// The effects of a constraint in the direction in which it is written (OR3.3).
     fn forward(self, first: &Task) -> Marks {
         match self.kind {
             Kind::Optional => Marks::PLAIN,
@@ -145,7 +145,7 @@ struct Set<'a> {
 }
 
 impl<'a> Set<'a> {
-    /// OR4.4.
+    /// The members that are ordered directly after the previous set (OR4.4).
     fn head(&self) -> &[&'a str] {
         if self.sequential == Some(true) { &self.members[..self.members.len().min(1)] } else { &self.members }
     }
@@ -181,7 +181,7 @@ pub(super) fn read<'a>(
     if sets.is_empty() {
         return reader.without_sets(strength);
     }
-    // OR4.2
+    // Each set is ordered within itself and after the previous one (OR4.2).
     let mut previous = None;
     for later in &sets {
         reader.within(later)?;
@@ -211,7 +211,7 @@ struct Reader<'a, 'b> {
 }
 
 impl<'a> Reader<'a, '_> {
-    /// OR3.1.
+    /// How strict a constraint or set is, from `kind` or the older `score` (OR3.1).
     fn kind(&mut self, element: Element<'_>) -> Option<Kind> {
         let Some(text) = element.attr("kind") else {
             let score = self.references.state.config.options.score(element.attr("score")?);
@@ -234,7 +234,7 @@ impl<'a> Reader<'a, '_> {
         kind.or(Some(Kind::Mandatory))
     }
 
-    /// OR3.2.
+    /// Whether the opposite actions are ordered in reverse as well (OR3.2).
     fn is_symmetric(&mut self, element: Element<'_>, kind: Kind) -> bool {
         let written = [element, self.constraint].into_iter().find_map(|owner| flag(owner, "symmetrical"));
         if kind == Kind::Serialize && written == Some(true) {
@@ -257,7 +257,7 @@ impl<'a> Reader<'a, '_> {
         both.map(<[Task; 2]>::from)
     }
 
-    /// OR4.1.
+    /// The sets of a constraint, including those that tags and templates stand for (OR4.1).
     fn sets(&mut self, strength: Strength) -> Result<Vec<Set<'a>>, Defect> {
         let (references, constraint) = (self.references, self.constraint);
         let mut sets = Vec::new();
@@ -293,7 +293,7 @@ impl<'a> Reader<'a, '_> {
         Ok(sets)
     }
 
-    /// OR3.3 to OR3.5.
+    /// Reads an ordering of two named resources (OR3.3 to OR3.5).
     fn without_sets(&mut self, strength: Strength) -> Result<(), Defect> {
         let (references, constraint) = (self.references, self.constraint);
         let first = references.known_resource(required(constraint, "first")?)?;
@@ -327,7 +327,7 @@ impl<'a> Reader<'a, '_> {
         names.iter().map(|name| self.references.known_resource(name)).collect()
     }
 
-    /// OR4.3.
+    /// Orders the members of one set (OR4.3).
     fn within(&mut self, set: &Set<'_>) -> Result<(), Defect> {
         let (members, action, strength) = (self.resources(&set.members)?, &set.action, set.strength);
         let is_sequential = set.sequential != Some(false);
@@ -348,7 +348,7 @@ impl<'a> Reader<'a, '_> {
         Ok(())
     }
 
-    /// OR4.4 and OR4.5.
+    /// Orders two adjacent sets, through a threshold if one member of the first is enough (OR4.4 and OR4.5).
     fn between(&mut self, first: &SetEnd<'_>, then: &SetEnd<'_>, marks: Marks) -> Result<(), Defect> {
         if first.set.requires_all || matches!(first.action, Task::Stop | Task::Demote) {
             let later = self.resources(then.facing)?;

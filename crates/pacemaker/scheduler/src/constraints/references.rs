@@ -38,7 +38,7 @@ impl<'a> References<'a> {
         References { state, lists }
     }
 
-    /// C7.2.
+    /// The resource that a name in a constraint refers to (C7.2).
     pub fn resource(&self, name: &str) -> Option<ResourceIdx> {
         let found = self.state.find(name)?;
         Some(if self.state.resource(found).id.as_str() == name {

@@ -89,7 +89,7 @@ impl Attributes {
     }
 }
 
-/// GR4.3.
+/// Adds the meta attributes that describe the resource to its agent (GR4.3).
 fn from_resource(inputs: Inputs<'_>, id: ResourceIdx, all: &mut Attributes) {
     let resource = inputs.resource(id);
     if resource.is_primitive() {
@@ -118,7 +118,7 @@ fn from_resource(inputs: Inputs<'_>, id: ResourceIdx, all: &mut Attributes) {
     }
 }
 
-/// GR4.2.
+/// Adds the meta attributes that are particular to this action (GR4.2).
 fn from_action(inputs: Inputs<'_>, plan: &Actions, id: ActionIdx, all: &mut Attributes) {
     let (state, table, action) = (inputs.state, &plan.table, &plan.table[id]);
     if action.expected != 0 {
@@ -163,7 +163,7 @@ fn from_action(inputs: Inputs<'_>, plan: &Actions, id: ActionIdx, all: &mut Attr
                 .meta,
         );
     }
-    // NT2.4
+    // A notification learns from its round which event it is about (NT2.4).
     if let Some(Detail::Notified { step: Some(step), .. }) = table.detail(id) {
         from_action(inputs, plan, *step, all);
     }
@@ -198,7 +198,7 @@ fn deserves_head_start(inputs: Inputs<'_>, plan: &Actions, target: NodeIdx) -> b
         && members().any(|node| priority(node) < priority(target))
 }
 
-/// RM4.4.
+/// The host of a guest node, for agents that keep their node attributes there (RM4.4).
 fn physical_host(inputs: Inputs<'_>, plan: &Actions, action: &Action) -> Option<NodeIdx> {
     let launcher = inputs.state.config.node_launcher(action.node?).filter(|_| !action.is_cancellation())?;
     match subject(action) {

@@ -6,6 +6,7 @@ mod attributes;
 pub(crate) mod dot;
 pub(crate) mod names;
 mod recheck;
+mod stalls;
 pub(crate) mod summary;
 pub(crate) mod xml;
 
@@ -14,6 +15,7 @@ use std::sync::OnceLock;
 
 use cib_model::fast_hash::FastMap;
 
+pub use stalls::Stall;
 pub use summary::{Change, ResourceChange, Subject, SummaryLine};
 
 use crate::actions::{Action, ActionIdx, ActionTable, Actions, Inputs, Marks, Operation};
@@ -38,7 +40,7 @@ pub struct Graph {
     inputs: Vec<ActionIdx>,
     is_included: Vec<bool>,
     /// The results of [`Graph::stalled_by`], which only explanations need.
-    stalled: OnceLock<FastMap<ActionIdx, ActionIdx>>,
+    stalled: OnceLock<FastMap<ActionIdx, Stall>>,
     /// The time for the attribute `recheck-by`, which leaves out some rules (GR6.3).
     published_recheck: Recheck,
     pub(crate) recheck: Recheck,
@@ -58,39 +60,9 @@ impl Graph {
         self.is_included[action.index()]
     }
 
-    /// The unrunnable start or promotion for which an action of the graph waits, directly or not (GR2.4).
-    pub fn stalled_by(&self, table: &ActionTable, action: ActionIdx) -> Option<ActionIdx> {
-        self.stalled.get_or_init(|| self.find_stalled(table)).get(&action).copied()
-    }
-
-    fn find_stalled(&self, table: &ActionTable) -> FastMap<ActionIdx, ActionIdx> {
-        let stalls = |input: &Action| {
-            !input.is_runnable()
-                && input.operation.unframed().phase().is_some_and(|phase| !phase.lowers_role())
-        };
-        let mut work: Vec<_> = self
-            .inputs
-            .iter()
-            .filter(|input| stalls(&table[**input]))
-            .map(|input| (*input, *input))
-            .collect();
-        let mut stalled = FastMap::default();
-        if work.is_empty() {
-            return stalled;
-        }
-        let mut successors: FastMap<ActionIdx, Vec<ActionIdx>> = FastMap::default();
-        for synapse in self.synapses() {
-            for &input in synapse.inputs {
-                successors.entry(input).or_default().push(synapse.action);
-            }
-        }
-        while let Some((first, origin)) = work.pop() {
-            for then in successors.remove(&first).unwrap_or_default() {
-                stalled.entry(then).or_insert(origin);
-                work.push((then, origin));
-            }
-        }
-        stalled
+    /// Why an action of the graph never becomes ready.
+    pub fn stalled_by(&self, table: &ActionTable, action: ActionIdx) -> Option<Stall> {
+        self.stalled.get_or_init(|| stalls::find(self, table)).get(&action).copied()
     }
 
     pub fn is_empty(&self) -> bool {
@@ -109,8 +81,7 @@ pub fn build(inputs: Inputs<'_>, order: &Order) -> Graph {
         published_recheck: plan.recheck,
         recheck: plan.recheck,
     };
-    let mut builder =
-        Builder { inputs, plan, graph, outdated: order.before_notifications.clone(), edges: Vec::new() };
+    let mut builder = Builder { inputs, plan, graph, edges: Vec::new() };
     for &resource in plan.goals.resource_order(inputs) {
         builder.add_resource(resource);
     }
@@ -126,14 +97,12 @@ struct Builder<'a> {
     inputs: Inputs<'a>,
     plan: &'a Actions,
     graph: Graph,
-    /// How the pseudo-actions of clones appear until their clone is reached (GR2.5).
-    outdated: FastMap<ActionIdx, Action>,
     /// Space for merging the edges of one action.
     edges: Vec<(ActionIdx, Marks)>,
 }
 
 impl Builder<'_> {
-    /// GR1.3.
+    /// Adds a resource's actions in the order in which the controller is to consider them (GR1.3).
     fn add_resource(&mut self, resource: ResourceIdx) {
         let (inputs, plan) = (self.inputs, self.plan);
         match &inputs.resource(resource).details {
@@ -144,11 +113,6 @@ impl Builder<'_> {
                 }
             }
             Details::Clone(_) => {
-                if !self.outdated.is_empty() {
-                    for id in inputs.state.config.subtree(resource).flat_map(|part| plan.table.of(part)) {
-                        self.outdated.remove(id);
-                    }
-                }
                 for &instance in plan.goals.children(inputs, resource) {
                     self.add_resource(instance);
                 }
@@ -180,14 +144,13 @@ impl Builder<'_> {
         if graph.contains(id) || !belongs(self.inputs, plan, action) {
             return;
         }
-        // GR2.1
+        // Parallel edges are judged together, so that a weak one cannot excuse what a strict one demands (GR2.1).
         self.edges.clear();
         self.edges.extend(plan.edges.incoming(id).map(|(_, edge)| (edge.first, edge.marks)));
         self.edges.sort_unstable_by_key(|(first, _)| *first);
         for parallel in self.edges.chunk_by(|one, other| one.0 == other.0) {
             let (first, marks) = (parallel[0].0, parallel.iter().map(|(_, marks)| *marks).collect());
-            let seen = self.outdated.get(&first).unwrap_or(&plan.table[first]);
-            if waiting::is_input(self.inputs, plan, seen, action, marks) {
+            if waiting::is_input(self.inputs, plan, &plan.table[first], action, marks) {
                 graph.inputs.push(first);
             }
         }
@@ -196,7 +159,7 @@ impl Builder<'_> {
     }
 }
 
-/// GR1.1.
+/// Whether the controller receives the action. An unmanaged resource is only observed (GR1.1).
 fn belongs(inputs: Inputs<'_>, plan: &Actions, action: &Action) -> bool {
     if !action.is_runnable() || !action.is_wanted() {
         return false;

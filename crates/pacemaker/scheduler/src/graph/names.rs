@@ -71,7 +71,7 @@ pub(crate) fn executor_ids(state: &ClusterState, primitive: ResourceIdx) -> (&St
     }
 }
 
-/// GR7.1.
+/// An action's name in diagrams (GR7.1).
 pub(crate) fn label(state: &ClusterState, table: &ActionTable, id: ActionIdx) -> String {
     let action = &table[id];
     let mut label = String::from(if action.is_cancellation() { "Cancel " } else { "" });

@@ -1,7 +1,7 @@
 //! The recheck times that the rules of operations and parameters propose (GR6).
 
 use super::{Graph, attributes};
-use crate::actions::{Actions, Flags, Inputs, Operation};
+use crate::actions::{Actions, Inputs, Operation};
 
 pub(super) fn propose(inputs: Inputs<'_>, plan: &Actions, graph: &mut Graph) {
     let state = inputs.state;
@@ -18,7 +18,7 @@ pub(super) fn propose(inputs: Inputs<'_>, plan: &Actions, graph: &mut Graph) {
         let recheck = if is_notification { &mut graph.recheck } else { &mut graph.published_recheck };
         let task = attributes::defining_task(plan, id);
         state.operation_settings(resource, &task, action.interval_ms, action.node, recheck);
-        if let Some(node) = action.node.filter(|_| !action.flags.contains(Flags::LOCATED_LATE)) {
+        if let Some(node) = action.node {
             state.operation_parameters(resource, &task, action.interval_ms, node, recheck);
         }
         if graph.contains(id) {

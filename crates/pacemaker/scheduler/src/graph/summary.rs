@@ -2,7 +2,7 @@
 
 use super::names;
 use crate::actions::Operation::{Demote, MigrateFrom, Promote, Start, Stop};
-use crate::actions::{ActionIdx, Actions, Detail, Inputs, Remark};
+use crate::actions::{ActionIdx, Actions, Detail, Inputs, Operation, Remark};
 use crate::{NodeIdx, ResourceIdx, Role};
 
 /// The least width of the ID column and of the details column (SM2.6).
@@ -89,7 +89,7 @@ pub(crate) fn lines(inputs: Inputs<'_>, plan: &Actions) -> Vec<SummaryLine> {
             (" ".repeat(id_width - id.len()), " ".repeat(details_width - details.len()));
         let mut text =
             format!("{:<8}   {id}{after_id}   ( {before_details}{details} )", change.change.word());
-        // SM2.5
+        // Programs that read the summary expect these two forms of `blocked` (SM2.5).
         if let Some(remark) = change.remark {
             let reason = remark_text(inputs, plan, remark);
             text = format!("{text}  due to {reason}");
@@ -104,7 +104,7 @@ pub(crate) fn lines(inputs: Inputs<'_>, plan: &Actions) -> Vec<SummaryLine> {
     lines
 }
 
-/// SM1.
+/// The line for a required fencing or unfencing (SM1).
 fn fencing_line(inputs: Inputs<'_>, plan: &Actions, id: ActionIdx) -> Option<SummaryLine> {
     let action = &plan.table[id];
     let fence_action = action.operation.fence_action().filter(|_| action.is_required())?;
@@ -123,7 +123,7 @@ fn fencing_line(inputs: Inputs<'_>, plan: &Actions, id: ActionIdx) -> Option<Sum
     })
 }
 
-/// SM2.1.
+/// What happens to each managed primitive (SM2.1).
 pub(crate) fn changes(inputs: Inputs<'_>, plan: &Actions) -> Vec<ResourceChange> {
     let mut roots = Vec::new();
     for &top in plan.goals.resource_order(inputs) {
@@ -144,81 +144,136 @@ pub(crate) fn changes(inputs: Inputs<'_>, plan: &Actions) -> Vec<ResourceChange>
         let goal = &plan.goals[primitive];
         let is_arriving = goal.node.is_some() && !inputs.resource(primitive).is_orphan;
         if goal.managed && (is_arriving || inputs.is_active(primitive)) {
-            add_changes(inputs, plan, primitive, &mut changes);
+            changes.extend(Journey::of(inputs, plan, primitive).lines(inputs));
         }
     }
     changes
 }
 
-/// SM2.2 and SM2.3.
-fn add_changes(inputs: Inputs<'_>, plan: &Actions, resource: ResourceIdx, changes: &mut Vec<ResourceChange>) {
-    let (table, goal) = (&plan.table, &plan.goals[resource]);
-    let (source, destination) = (plan.goals.current_node(inputs, resource), goal.node);
-    let find = |operation, node| table.find(resource, operation, 0, node);
-    let is_required = |id: Option<ActionIdx>| id.is_some_and(|id| table[id].is_required());
-    let is_runnable = |id: Option<ActionIdx>| id.is_some_and(|id| table[id].is_runnable());
-    let remark = |id: Option<ActionIdx>| table[id?].remark;
-    let [start, promote, demote, migration] =
-        [Start, Promote, Demote, MigrateFrom].map(|operation| find(operation, destination));
-    let stop = find(Stop, source.filter(|_| is_runnable(start)))
-        .or_else(|| find(Stop, None).filter(|_| goal.stops_unexpected));
-    let changes_node = source.is_some() && destination.is_some() && source != destination;
+/// What the transition does to the service that a primitive provides (SM2.2).
+#[derive(Clone, Copy)]
+enum Continuity {
+    Begins,
+    Ends,
+    Interrupted,
+    Unbroken,
+}
 
-    let line = |change, action: Option<ActionIdx>| {
-        Some(ResourceChange {
+/// A primitive's way from its current node and role to the next ones.
+struct Journey<'a> {
+    plan: &'a Actions,
+    resource: ResourceIdx,
+    source: Option<NodeIdx>,
+    destination: Option<NodeIdx>,
+    keeps_role: bool,
+}
+
+impl<'a> Journey<'a> {
+    fn of(inputs: Inputs<'_>, plan: &'a Actions, resource: ResourceIdx) -> Journey<'a> {
+        let goal = &plan.goals[resource];
+        let source = plan.goals.current_node(inputs, resource);
+        Journey { plan, resource, source, destination: goal.node, keeps_role: goal.role == goal.next_role }
+    }
+
+    /// The action on the destination. A stop is the one that makes way for the start, or else any.
+    fn action(&self, operation: Operation) -> Option<ActionIdx> {
+        let on = |node| self.plan.table.find(self.resource, operation, 0, node);
+        match operation {
+            Stop => on(self.source.filter(|_| self.can(Start)))
+                .or_else(|| on(None).filter(|_| self.plan.goals[self.resource].stops_unexpected)),
+            _ => on(self.destination),
+        }
+    }
+
+    fn must(&self, operation: Operation) -> bool {
+        self.action(operation).is_some_and(|id| self.plan.table[id].is_required())
+    }
+
+    fn can(&self, operation: Operation) -> bool {
+        self.action(operation).is_some_and(|id| self.plan.table[id].is_runnable())
+    }
+
+    fn remark(&self, operation: Operation) -> Option<Remark> {
+        self.plan.table[self.action(operation)?].remark
+    }
+
+    fn continuity(&self) -> Continuity {
+        let goal = &self.plan.goals[self.resource];
+        let stays_down =
+            goal.next_role == Role::Stopped || (self.action(Start).is_some() && !self.can(Start));
+        if self.keeps_role && (self.can(MigrateFrom) || !self.must(Start)) {
+            Continuity::Unbroken
+        } else if stays_down && self.action(Stop).is_some() {
+            Continuity::Ends
+        } else if self.keeps_role || self.must(Stop) {
+            Continuity::Interrupted
+        } else if goal.role == Role::Stopped {
+            Continuity::Begins
+        } else {
+            Continuity::Unbroken
+        }
+    }
+
+    /// The net change, and the operation that stands for it.
+    fn change(&self) -> Option<(Change, Operation)> {
+        use Continuity::{Begins, Ends, Interrupted, Unbroken};
+
+        let goal = &self.plan.goals[self.resource];
+        let changes_node = self.source.zip(self.destination).is_some_and(|(from, to)| from != to);
+        Some(match (self.continuity(), goal.role, goal.next_role) {
+            (Ends, ..) => (Change::Stop, Stop),
+            (Interrupted, ..) if goal.failed && (goal.must_stop || self.keeps_role) => {
+                (Change::Recover, Stop)
+            }
+            (Interrupted, ..) if changes_node => (Change::Move, Stop),
+            (Interrupted, ..) => (Change::Restart, Start),
+            (Unbroken, ..) if self.can(MigrateFrom) => (Change::Migrate, Start),
+            (Unbroken, ..) if goal.reloads => (Change::Reload, Start),
+            (Unbroken, ..) if self.keeps_role => {
+                return (self.must(Demote) && self.must(Promote)).then_some((Change::Repromote, Promote));
+            }
+            (Unbroken, Role::Promoted, _) => (Change::Demote, Demote),
+            (Begins | Unbroken, _, Role::Promoted) => (Change::Promote, Promote),
+            (Begins, ..) => (Change::Start, Start),
+            (Unbroken, ..) => return None,
+        })
+    }
+
+    /// Puts the change into the form that readers of the summary expect (SM2.3).
+    fn lines(&self, inputs: Inputs<'_>) -> Vec<ResourceChange> {
+        let Journey { plan, resource, source, destination, keeps_role } = *self;
+        let Some((change, operation)) = self.change() else { return Vec::new() };
+        let Some(action) = self.action(operation) else { return Vec::new() };
+        let line = ResourceChange {
             change,
             resource,
             source,
             destination,
-            action: action?,
-            remark: remark(action),
-        })
-    };
-    let stop_line = |stop, source| {
-        let remark = remark(stop).or(remark(start));
-        line(Change::Stop, stop).map(|line| ResourceChange { source, destination: None, remark, ..line })
-    };
-    let change = if goal.role == goal.next_role {
-        if source.is_some() && is_runnable(migration) {
-            line(Change::Migrate, start)
-        } else if goal.reloads {
-            line(Change::Reload, start)
-        } else if !is_required(start) {
-            let line =
-                line(Change::Repromote, promote).filter(|_| is_required(promote) && is_required(demote));
-            line.map(|line| ResourceChange { remark: remark(demote), ..line })
-        } else if !is_runnable(start) {
-            stop_line(stop, source)
-        } else if changes_node {
-            line(if goal.failed { Change::Recover } else { Change::Move }, stop)
-        } else if goal.failed {
-            line(Change::Recover, stop).map(|line| ResourceChange { destination: None, ..line })
-        } else {
-            line(Change::Restart, start)
+            action,
+            remark: plan.table[action].remark,
+        };
+        // A stop without a reason of its own happens because the start is impossible.
+        let stop = |action: ActionIdx, source| {
+            let remark = plan.table[action].remark.or(self.remark(Start));
+            ResourceChange { action, source, destination: None, remark, ..line }
+        };
+        match (change, keeps_role) {
+            (Change::Stop, true) => vec![stop(action, source)],
+            (Change::Stop, false) => {
+                let nodes = inputs.active_nodes(resource).iter().copied().map(Some);
+                nodes.filter_map(|node| Some(stop(plan.table.find(resource, Stop, 0, node)?, node))).collect()
+            }
+            (Change::Recover, true) if source == destination => {
+                vec![ResourceChange { destination: None, ..line }]
+            }
+            (Change::Recover, false) => vec![ResourceChange { remark: self.remark(Start), ..line }],
+            (Change::Repromote, _) => vec![ResourceChange { remark: self.remark(Demote), ..line }],
+            _ => vec![line],
         }
-    } else if stop.is_some() && (goal.next_role == Role::Stopped || (start.is_some() && !is_runnable(start)))
-    {
-        let nodes = inputs.active_nodes(resource).iter().copied().map(Some);
-        return changes.extend(nodes.filter_map(|node| stop_line(find(Stop, node), node)));
-    } else if stop.is_some() && goal.failed && goal.must_stop {
-        line(Change::Recover, stop).map(|line| ResourceChange { remark: remark(start.or(stop)), ..line })
-    } else if changes_node {
-        line(Change::Move, stop)
-    } else if goal.reloads {
-        line(Change::Reload, start)
-    } else if is_required(stop) {
-        line(Change::Restart, start)
-    } else if goal.role == Role::Promoted {
-        line(Change::Demote, demote)
-    } else if goal.next_role == Role::Promoted {
-        line(Change::Promote, promote)
-    } else {
-        line(Change::Start, start).filter(|_| goal.role == Role::Stopped && goal.next_role > Role::Stopped)
-    };
-    changes.extend(change);
+    }
 }
 
-/// SM2.4.
+/// The nodes and roles of a line, as text and as XML attributes (SM2.4).
 fn details(inputs: Inputs<'_>, plan: &Actions, change: &ResourceChange) -> (String, XmlAttributes) {
     let goal = &plan.goals[change.resource];
     let (role, next) = (goal.role.as_str(), goal.next_role.as_str());
@@ -257,7 +312,7 @@ fn details(inputs: Inputs<'_>, plan: &Actions, change: &ResourceChange) -> (Stri
     (text, head.into_iter().chain(attrs.iter().map(|(name, value)| (*name, value.to_string()))).collect())
 }
 
-/// SM3.
+/// The text after "due to" (SM3).
 fn remark_text(inputs: Inputs<'_>, plan: &Actions, remark: Remark) -> String {
     let about = |adjective: &str, id: ActionIdx| {
         let operation = names::operation(inputs.state, &plan.table, id);

@@ -28,7 +28,7 @@ pub(crate) fn write(inputs: Inputs<'_>, plan: &Actions, graph: &Graph) -> Docume
     writer.doc
 }
 
-/// GR5.1.
+/// The root element, with the options that the controller needs for the transition (GR5.1).
 fn header(inputs: Inputs<'_>, graph: &Graph) -> Document {
     let options = inputs.options();
     let option = |name| (name, options.text(name));
@@ -125,7 +125,7 @@ impl Writer<'_> {
                 doc.append_with(list, "node", &[("id", node)]);
             }
         }
-        // GR5.6
+        // The controller learns from this list which remote nodes enter or leave maintenance (GR5.6).
         if action.operation == Operation::MaintenanceNodes {
             let list = doc.append(element, "maintenance");
             for node in maintenance_changes(inputs) {
@@ -139,7 +139,7 @@ impl Writer<'_> {
         }
     }
 
-    /// GR5.4.
+    /// Names the agent, so that the executor can register the resource (GR5.4).
     fn primitive(&mut self, parent: xml::NodeId, action: &Action, primitive: ResourceIdx) {
         if let Some(lock) = self.inputs.placement.lock(primitive)
             && action.node == Some(lock.node)
@@ -171,14 +171,14 @@ pub(crate) fn calls_executor(action: &Action) -> bool {
         && !matches!(action.operation, Operation::ClearFailcount | Operation::LrmDelete)
 }
 
-/// GR4.1.
+/// Whether a parameter can be written as an XML attribute (GR4.1).
 fn is_attribute_name(name: &str) -> bool {
     name.starts_with(|first: char| first.is_alphabetic() || first == '_')
         && name.chars().all(|other| other.is_alphanumeric() || matches!(other, '_' | '-' | '.'))
         && name != "xmlns"
 }
 
-/// RM4.3.
+/// The cluster node that holds the connection when an action for a remote node runs (RM4.3).
 fn router(inputs: Inputs<'_>, plan: &Actions, action: &Action, node: NodeIdx) -> Option<NodeIdx> {
     use Operation::{Demote, MigrateFrom, MigrateTo, Stop};
 

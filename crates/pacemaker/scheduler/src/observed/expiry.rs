@@ -3,7 +3,7 @@
 use base::{OcfExit, OpStatus, Score, Task};
 use cib_model::text::ms_to_s;
 
-use super::entry::Report;
+use super::report::Report;
 use super::{FailCount, fail_counts};
 use crate::{ClusterState, NodeIdx, ResourceIdx};
 
@@ -11,9 +11,9 @@ use crate::{ClusterState, NodeIdx, ResourceIdx};
 pub(super) struct Expiry {
     pub has_expired: bool,
     pub clearing: Clearing,
-    /// F1.4.
+    /// The failure blocks the resource, and must not expire without an administrator (F1.4).
     pub cancels_timeout: bool,
-    /// F2.5.
+    /// When the failure will expire, so that the scheduler has to run again (F2.5).
     pub recheck_s: Option<i64>,
 }
 
@@ -77,7 +77,7 @@ impl Timing {
 }
 
 impl Expiry {
-    /// F2.2.
+    /// A record expires only with its fail count, so a newer failure keeps older ones alive (F2.2).
     pub fn of(state: &ClusterState, report: &Report<'_>) -> Expiry {
         if report.status == OpStatus::NotInstalled {
             return Expiry::default();
@@ -94,10 +94,7 @@ impl Expiry {
             _ => (false, Clearing::No),
         };
         let shows_state = report.is_probe()
-            && matches!(
-                report.exit.effective(),
-                OcfExit::OK | OcfExit::NOT_RUNNING | OcfExit::RUNNING_PROMOTED
-            );
+            && matches!(report.exit, OcfExit::OK | OcfExit::NOT_RUNNING | OcfExit::RUNNING_PROMOTED);
         Expiry {
             has_expired: is_obsolete && !shows_state,
             clearing,

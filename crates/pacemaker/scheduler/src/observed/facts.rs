@@ -10,7 +10,7 @@ use crate::config::Attributes;
 use crate::ids::NodeSet;
 use crate::{NodeIdx, ResourceIdx, Role};
 
-/// N1 to N4.
+/// The condition of a node according to the status section (N1 to N4).
 #[derive(Debug, Clone, Default)]
 pub struct NodeState {
     pub online: bool,
@@ -23,25 +23,25 @@ pub struct NodeState {
     pub shutting_down: bool,
     /// A cluster node that is expected to be a member.
     pub expected_up: bool,
-    /// N3.6.
+    /// If the node is unclean, a successful reconnection spares it the fencing (N3.6).
     pub unconfirmed: bool,
-    /// N3.2.
+    /// A remote or guest node that must be recovered before it is used again (N3.2).
     pub needs_reset: bool,
-    /// N3.4.
+    /// A remote node whose fencing is recorded (N3.4).
     pub was_fenced: bool,
     /// The controller already treats this remote or guest node as in maintenance (N3.3).
     pub recorded_maintenance: bool,
-    /// N3.3.
+    /// Resources may be probed on this node (N3.3).
     pub allows_probes: bool,
     /// The first reason for which the node is to be fenced (N5.2).
     pub fence_reason: Option<FenceReason>,
-    /// N1.3.
+    /// The score of the node itself, for any resource (N1.3).
     pub base_score: Score,
-    /// N4.1.
+    /// The total priority of the resources here, for `priority-fencing-delay` (N4.1).
     pub priority: i64,
-    /// N1.4.
+    /// The permanent, transient and built-in node attributes (N1.4).
     pub attributes: Attributes,
-    /// N1.6.
+    /// The node's utilization attributes (N1.6).
     pub capacity: Table,
     /// The primitives that are active here, in the order in which they were found.
     pub active: Vec<ResourceIdx>,
@@ -60,39 +60,39 @@ impl NodeState {
     }
 }
 
-/// H and F.
+/// The condition of a resource according to the histories of all nodes (H and F).
 #[derive(Debug, Clone, Default)]
 pub struct ResourceState {
     /// The resource's own current role (H6.3).
     pub role: Role,
     /// The resource's own next role; `Unknown` while it is undecided.
     pub next_role: Role,
-    /// H6.2.
+    /// The nodes on which it runs or may be running (H6.2).
     pub active_on: Vec<NodeIdx>,
-    /// H6.6.
+    /// The nodes on which it needs no probe (H6.6).
     pub known_on: NodeSet,
-    /// H2.5.
+    /// The ID under which the nodes know it, if that differs from its own (H2.5).
     pub history_name: Option<Str>,
     pub managed: bool,
     pub maintenance: bool,
     pub blocked: Option<BlockReason>,
     pub failed: bool,
     pub must_stop: bool,
-    /// F4.2.
+    /// A failure was treated as a success, so the migration threshold does not apply (F4.2).
     pub failure_ignored: bool,
     /// The value in effect (C3.7, F1.4).
     pub failure_timeout_ms: u32,
-    /// MG1.1.
+    /// It is configured for live migration, and no failed migration rules that out (MG1.1).
     pub allow_migrate: bool,
-    /// H4.6.
+    /// A start has no result yet, so dependents must still wait for it (H4.6).
     pub has_pending_start: bool,
-    /// H4.6.
+    /// The operation in progress that the status shows (H4.6).
     pub pending: Option<PendingOperation>,
-    /// H5.2.
+    /// A live migration whose second half is still to be done (H5.2).
     pub partial_migration: Option<Migration>,
     /// The sources of dangling migrations (H5.2), in the order in which they were found.
     pub dangling_sources: Vec<NodeIdx>,
-    /// H7.1.
+    /// The node that it waits for after a clean shutdown (H7.1).
     pub lock: Option<ShutdownLock>,
     /// The nodes for which there is a [`Demand::Stop`].
     pub(crate) stops_demanded: Vec<NodeIdx>,
@@ -150,7 +150,7 @@ pub enum ScoreChange {
     Found,
     Ban(NodeIdx),
     BanEverywhere,
-    /// F4.3.
+    /// The whole table is replaced by bans (F4.3).
     ShutOut,
     /// It is given `INFINITY` on the node (H6.2).
     Pin(NodeIdx),
@@ -158,13 +158,13 @@ pub enum ScoreChange {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum HistoryReason {
-    /// H2.4.
+    /// The resource is no longer configured (H2.4).
     Orphan,
-    /// H6.2.
+    /// An unmanaged resource stays where it is (H6.2).
     Unmanaged,
-    /// H6.5.
+    /// It is active on several nodes, with `multiple-active=stop_only` (H6.5).
     MultiplyActive,
-    /// H4.4.
+    /// A probe has shown that it cannot run on the node (H4.4).
     MaskedProbe(Failure),
     /// A hard failure or a missing agent (F4.3).
     HardFailure(Failure),
@@ -211,14 +211,15 @@ pub enum Demand {
         resource: ResourceIdx,
         node: NodeIdx,
         managed: bool,
+        offline: bool,
         after_fencing: Option<NodeIdx>,
     },
-    /// H7.1.
+    /// The shutdown lock has reached its limit, and is to be deleted (H7.1).
     ExpiredLock {
         resource: ResourceIdx,
         node: NodeIdx,
     },
-    /// H6.8.
+    /// A recurring operation is in effect, and need not be started again (H6.8).
     RunningRecurring {
         resource: ResourceIdx,
         node: NodeIdx,
@@ -255,14 +256,14 @@ pub enum FenceReason {
     ResourceFailed(Str),
     ConnectionFailed,
     StopUnrunnable,
-    /// S6.2.
+    /// The node runs a resource whose ticket has `loss-policy=fence` (S6.2).
     TicketLost,
-    /// PR1.2.
+    /// A remote node cannot be probed (PR1.2).
     ConnectionLost,
-    /// RM2.1.
+    /// An action is needed on a remote node that cannot be reached (RM2.1).
     ConnectionLostWhileActive,
     ConnectionLostWhileUnknown,
-    /// FN2.1.
+    /// No more specific reason was recorded (FN2.1).
     Unclean,
     GuestUnclean,
     /// This and the following are reasons for unfencing (FN4).

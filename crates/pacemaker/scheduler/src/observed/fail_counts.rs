@@ -121,7 +121,7 @@ pub(super) fn blocks(state: &ClusterState, primitive: ResourceIdx, record: Recor
     })
 }
 
-/// F3.1.
+/// Finds where resources have failed too often to be tried again (F3.1).
 pub(super) fn reached_thresholds(state: &mut ClusterState, cib: &xml::Document) -> Vec<ReachedThreshold> {
     let mut cleared = BTreeSet::new();
     for demand in &state.observed.demands {

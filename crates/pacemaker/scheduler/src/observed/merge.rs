@@ -1,15 +1,18 @@
 //! Adds the results of one record or entry to the observed state.
 
-use super::entry::{Entry, Report};
+use super::PendingOperation;
+use super::entry::Entry;
 use super::expiry::{Clearing, Expiry, fenced_before_reconnect};
 use super::recovery::{Consequence, Diagnosis, Health, Repair, Stranded};
+use super::report::Report;
 use super::{
     BlockReason, Demand, FenceReason, HistoryReason, ScoreChange, fail_counts, fencing, owner, resources,
 };
 use crate::digest::{Subject, Verdict};
 use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
+use base::Task;
 
-/// F1.4, F2.4 and F2.5.
+/// Asks for obsolete failures to be cleared, and for a new run when the next one expires (F1.4, F2.4 and F2.5).
 pub(super) fn expiry(state: &mut ClusterState, report: &Report<'_>, expiry: Expiry) {
     let Report { resource, node, .. } = *report;
     if expiry.cancels_timeout {
@@ -25,9 +28,16 @@ pub(super) fn expiry(state: &mut ClusterState, report: &Report<'_>, expiry: Expi
         }
         Clearing::IfChanged if !parameters_changed(state, report) => {}
         Clearing::IfChanged | Clearing::Yes => {
-            let (managed, after_fencing) =
-                (state.resource_state(resource).managed, fenced_before_reconnect(state, resource));
-            state.observed.demands.push(Demand::ClearFailures { resource, node, managed, after_fencing });
+            let managed = state.resource_state(resource).managed;
+            let offline = resources::is_out_of_reach(state, node);
+            let after_fencing = fenced_before_reconnect(state, resource);
+            state.observed.demands.push(Demand::ClearFailures {
+                resource,
+                node,
+                managed,
+                offline,
+                after_fencing,
+            });
         }
     }
 }
@@ -47,12 +57,33 @@ pub(super) fn entry(
     entry: &Entry<'_>,
     diagnosis: Diagnosis,
 ) -> Option<ResourceIdx> {
+    into_pending(state, entry);
     into_nodes(state, entry.resource, entry.node, diagnosis);
     let container =
         diagnosis.repair.and_then(|repair| into_demands(state, entry.resource, entry.node, repair));
     into_resource(state, entry, diagnosis);
     into_locations(state, entry);
     container
+}
+
+/// Notes the operations in progress, which the transition must neither repeat nor overtake (H4.6).
+fn into_pending(state: &mut ClusterState, entry: &Entry<'_>) {
+    let Entry { resource, node, .. } = *entry;
+    let Some(oldest) = entry.in_progress.first() else { return };
+    let own = &mut state.observed.resources[resource];
+    own.pending.get_or_insert(PendingOperation { task: oldest.task.clone(), node });
+    own.has_pending_start |= entry.in_progress.iter().any(|report| report.task == Task::Start);
+
+    // A lost source cannot tell how far its migration got, so the target may have a copy.
+    if state.node_state(node).unclean {
+        for migration in entry.in_progress.iter().filter(|report| report.task == Task::MigrateTo) {
+            if let Some(target) =
+                migration.record.migration_target().and_then(|name| state.config.node_named(name))
+            {
+                resources::demand_stop(state, resource, target);
+            }
+        }
+    }
 }
 
 fn into_nodes(state: &mut ClusterState, resource: ResourceIdx, node: NodeIdx, diagnosis: Diagnosis) {
@@ -100,7 +131,7 @@ fn into_demands(
     None
 }
 
-/// F5.2 and H6.3.
+/// A resource has the worst health and the highest role among its entries (F5.2 and H6.3).
 fn into_resource(state: &mut ClusterState, entry: &Entry<'_>, diagnosis: Diagnosis) {
     let Entry { resource, node, role, .. } = *entry;
     let (configured, own) = (&state.config.resources[resource], &mut state.observed.resources[resource]);
@@ -109,7 +140,7 @@ fn into_resource(state: &mut ClusterState, entry: &Entry<'_>, diagnosis: Diagnos
     let is_migrating_away =
         role == Role::Stopped && own.partial_migration.is_some_and(|migration| migration.source == node);
     own.role = own.role.max(if is_migrating_away { Role::Started } else { role });
-    own.next_role = match (diagnosis.consequence, own.next_role, configured.role_limit) {
+    own.next_role = match (diagnosis.consequence, entry.next_role, configured.role_limit) {
         (Some(Consequence::KeepStopped), ..) => Role::Stopped,
         (Some(Consequence::ResetRemoteNode), ..) if configured.reconnect_interval_ms > 0 => Role::Stopped,
         (_, Role::Unknown, Some(limit)) => limit,

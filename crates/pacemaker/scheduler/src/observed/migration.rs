@@ -3,8 +3,9 @@
 use base::{OcfExit, OpStatus, Task};
 use cib_model::status::{self, Record, ResourceHistory};
 
-use super::entry::Report;
+use super::evidence::Finding;
 use super::records::compare_age;
+use super::report::Report;
 use super::{Migration, resources};
 use crate::{ClusterState, NodeIdx, Role};
 
@@ -84,8 +85,18 @@ fn own_node_has_moved_on(state: &ClusterState, report: &Report<'_>) -> bool {
         .is_some_and(|history| has_moved_on(history, report.record))
 }
 
+/// Compares one half of a migration with the other node's history. Returns the role on the record's node, if that shows one.
+pub(super) fn reconcile(state: &mut ClusterState, report: &Report<'_>, finding: Finding) -> Option<Role> {
+    match (&report.task, finding) {
+        (_, Finding::Excused(_)) if report.expected == Some(OcfExit::NOT_RUNNING) => None,
+        (Task::MigrateTo, Finding::Succeeded | Finding::Excused(_)) => after_success(state, report),
+        (Task::MigrateTo | Task::MigrateFrom, Finding::Failed(_)) => after_failure(state, report),
+        _ => None,
+    }
+}
+
 /// Applies a successful `migrate_to` (H5.2). Returns the role on the source, unless that is unchanged.
-pub(super) fn after_success(state: &mut ClusterState, report: &Report<'_>) -> Option<Role> {
+fn after_success(state: &mut ClusterState, report: &Report<'_>) -> Option<Role> {
     let Report { resource, node: source, .. } = *report;
     let peer = Peer::of(state, report, |_| true)?;
     let source_moved_on = own_node_has_moved_on(state, report);
@@ -117,7 +128,7 @@ pub(super) fn after_success(state: &mut ClusterState, report: &Report<'_>) -> Op
 }
 
 /// Applies a failed `migrate_to` or `migrate_from` (H5.3, H5.4). Returns the role on its node, unless that is unchanged.
-pub(super) fn after_failure(state: &mut ClusterState, report: &Report<'_>) -> Option<Role> {
+fn after_failure(state: &mut ClusterState, report: &Report<'_>) -> Option<Role> {
     let peer = Peer::of(state, report, |record| returned(record, OcfExit::OK))?;
     let is_source = report.task == Task::MigrateTo;
     if !peer.is_unknown && !peer.has_newer_state {

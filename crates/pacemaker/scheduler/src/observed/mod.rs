@@ -1,6 +1,8 @@
 //! The observed stage: what runs where, what has failed, and which nodes must be fenced (N, H, F).
 
+mod aftermath;
 mod entry;
+mod evidence;
 mod expiry;
 mod facts;
 mod fail_counts;
@@ -13,6 +15,7 @@ mod policy;
 mod reading;
 mod records;
 mod recovery;
+mod report;
 mod resources;
 #[cfg(test)]
 mod tests;

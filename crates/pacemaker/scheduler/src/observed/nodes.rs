@@ -14,7 +14,7 @@ use crate::{ClusterState, NodeIdx, Role};
 pub(super) fn initial(config: &Configuration, index: NodeIdx) -> NodeState {
     let node = &config.nodes[index];
     let (kind, may_run_resources) = match node.kind {
-        // N1.2
+        // A cluster node can have a connection with the same name (N1.2).
         NodeKind::Cluster
             if config.resource_with_id(&node.name).is_some_and(|connection| {
                 config.resources[connection].is_connection && config.resources[connection].launcher.is_some()
@@ -62,7 +62,7 @@ fn add_site_name(attributes: &mut Attributes) {
     }
 }
 
-/// N1.4 and N1.6.
+/// Collects a node's attributes and its capacity (N1.4 and N1.6).
 fn read_attributes(state: &mut ClusterState, index: NodeIdx, recorded: status::NodeState<'_>) {
     let (config, node) = (&state.config, &mut state.observed.nodes[index]);
     add_identity(config, index, &mut node.attributes);
@@ -191,7 +191,7 @@ fn condition_with_fencing(
     (member, condition)
 }
 
-/// N2.4.
+/// Whether a member has failed to join the controllers within `node-pending-timeout` (N2.4).
 fn has_waited_too_long(state: &mut ClusterState, membership: Presence) -> bool {
     let (now_s, timeout_s) =
         (state.config.settings.now_s, ms_to_s(state.config.options.node_pending_timeout_ms));
@@ -201,7 +201,7 @@ fn has_waited_too_long(state: &mut ClusterState, membership: Presence) -> bool {
     now_s >= deadline_s
 }
 
-/// N2.5.
+/// The condition of a cluster node when fencing is disabled (N2.5).
 fn condition_without_fencing(node: &NodeState, recorded: status::NodeState<'_>) -> (bool, Condition) {
     let has_lost_controller = recorded.membership().is_present() && !recorded.controller().is_present();
     if has_lost_controller && recorded.expected() == Some(Join::Member) && !node.shutting_down {

@@ -32,7 +32,7 @@ pub(super) fn find(
     Some(resource)
 }
 
-/// H2.1.
+/// The known resource that a history entry belongs to (H2.1).
 fn existing(state: &mut ClusterState, node: NodeIdx, name: &str) -> Option<ResourceIdx> {
     let first_instance =
         || state.find(&format!("{}:0", clone_strip(name))).filter(|found| !state.resource(*found).is_unique);
@@ -103,7 +103,7 @@ fn location(state: &ClusterState, primitive: ResourceIdx) -> Option<NodeIdx> {
     primitive.active_on.first().copied().or_else(|| Some(primitive.pending.as_ref()?.node))
 }
 
-/// H2.4.
+/// Adds a resource that only the history knows, so that it can be stopped (H2.4).
 fn add_orphan(state: &mut ClusterState, history: ResourceHistory<'_>) -> ResourceIdx {
     let orphan = config::add_orphan(&mut state.config, history);
     // The orphan's initial table does not include its own node.

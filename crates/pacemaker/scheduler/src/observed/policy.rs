@@ -2,20 +2,18 @@
 
 use base::Task;
 
-use super::entry::Report;
-use crate::ClusterState;
+use super::report::Report;
 use crate::config::Policy;
+use crate::{ClusterState, Recheck};
 
-pub(super) fn of(state: &mut ClusterState, report: &Report<'_>) -> Policy {
-    let mut recheck = state.observed.recheck;
+pub(super) fn of(state: &ClusterState, report: &Report<'_>, recheck: &mut Recheck) -> Policy {
     let settings = state.operation_settings(
         report.resource,
         &report.task,
         report.interval_ms,
         Some(report.node),
-        &mut recheck,
+        recheck,
     );
-    state.observed.recheck = recheck;
 
     let resource = state.resource(report.resource);
     let (has_launcher, can_fence) = (resource.launcher.is_some(), state.config.options.fencing_enabled);
@@ -23,9 +21,10 @@ pub(super) fn of(state: &mut ClusterState, report: &Report<'_>) -> Policy {
         && !has_launcher
         && report.task != Task::Start
         && !report.is_probe();
+    let is_recoverable = state.resource_state(report.resource).managed && !report.is_dead_end(state);
     let configured = settings.meta.get("on-fail").and_then(Policy::parse);
     match configured.filter(|policy| *policy != Policy::RestartContainer) {
-        _ if loses_remote_node && !state.resource_state(report.resource).managed => Policy::Stop,
+        _ if loses_remote_node && !is_recoverable => Policy::Stop,
         Some(Policy::Fence) if !can_fence => Policy::Stop,
         Some(policy) => policy,
         None if has_launcher => Policy::RestartContainer,

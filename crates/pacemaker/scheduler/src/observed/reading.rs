@@ -3,13 +3,19 @@
 use std::sync::Arc;
 
 use base::Score;
-use cib_model::status::{self, EmptyProbes, ResourceHistory};
+use cib_model::status::{self, EmptyProbes, Record, ResourceHistory};
 use cib_model::text::ms_to_s;
 use xml::Document;
 
 use super::entry::Entry;
+use super::evidence::{Evidence, Finding};
+use super::expiry::Expiry;
 use super::recovery::Diagnosis;
-use super::{Demand, Observed, ShutdownLock, Ticket, fail_counts, merge, nodes, owner, records, resources};
+use super::report::Report;
+use super::{
+    Demand, Observed, ShutdownLock, Ticket, aftermath, fail_counts, merge, migration, nodes, owner, records,
+    resources,
+};
 use crate::config::{self, Configuration};
 use crate::ids::NodeSet;
 use crate::{ClusterState, NodeIdx, ResourceIdx, Role};
@@ -70,7 +76,7 @@ fn tickets(cib: &Document) -> Vec<Ticket> {
     tickets
 }
 
-/// H1.1.
+/// Whether a node's history can be judged yet. That of a remote or guest node depends on its connection (H1.1).
 fn is_ready(state: &ClusterState, node: NodeIdx) -> bool {
     let options = &state.config.options;
     if state.node(node).is_cluster_node() {
@@ -137,17 +143,16 @@ impl<'a> Reader<'a> {
         if state.config.options.shutdown_lock {
             read_lock(state, resource, node, history);
         }
-        let mut entry = Entry::new(resource, node);
+        let mut entry = Entry::new(state, resource, node);
         // With a fail count, even such a probe takes part in expiry (F2.4, F2.5).
         if self.empty_probes.matches(history) && state.fail_count(resource, node).total == Score::ZERO {
-            entry.find_stopped(state);
+            entry = entry.absent();
         } else {
             let records = records::oldest_first(history);
-            for record in &records {
-                entry.apply(state, *record);
-            }
+            let evidence = records.iter().filter_map(|record| examine(state, resource, node, *record));
+            entry = evidence.fold(entry, Entry::after);
             if state.node_state(node).online {
-                for record in records::current(&records).records {
+                for record in &records[records::Period::last(&records).begin..] {
                     if let (interval_ms @ 1.., Some(task), false) =
                         (record.interval_ms(), record.task(), record.is_pending())
                     {
@@ -178,7 +183,7 @@ impl<'a> Reader<'a> {
             else {
                 continue;
             };
-            // N3.5
+            // A remote node shuts down by having its connection stopped (N3.5).
             if state.node_state(node).shutting_down {
                 state.observed.resources[connection].next_role = Role::Stopped;
             }
@@ -195,7 +200,26 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// H7.1.
+/// Classifies a record, and notes those of its consequences that no later record undoes.
+fn examine<'a>(
+    state: &mut ClusterState,
+    resource: ResourceIdx,
+    node: NodeIdx,
+    record: Record<'a>,
+) -> Option<Evidence<'a>> {
+    let report = Report::of(resource, node, record, &mut state.observed.messages)?;
+    let expiry = Expiry::of(state, &report);
+    merge::expiry(state, &report, expiry);
+
+    let mut recheck = state.observed.recheck;
+    let finding = Finding::of(state, &report, expiry.has_expired, &mut recheck);
+    state.observed.recheck = recheck;
+    let migrated_role = migration::reconcile(state, &report, finding);
+    aftermath::record(state, &report, finding, expiry.has_expired);
+    Some(Evidence::new(state, report, finding, expiry.has_expired, migrated_role))
+}
+
+/// Keeps a resource from moving while its node is cleanly shut down, up to the limit (H7.1).
 fn read_lock(state: &mut ClusterState, resource: ResourceIdx, node: NodeIdx, history: ResourceHistory<'_>) {
     let Some(since_s) = history.shutdown_lock_s() else { return };
     let limit_s = ms_to_s(state.config.options.shutdown_lock_limit_ms);

@@ -8,7 +8,7 @@ use cib_model::text::{merge_sort, parse_transition_magic};
 
 use crate::{ClusterState, NodeIdx, ResourceIdx};
 
-/// H3.1.
+/// The records in the order in which their operations happened (H3.1).
 pub fn oldest_first(history: ResourceHistory<'_>) -> Vec<Record<'_>> {
     let mut records: Vec<Record<'_>> = history.records().collect();
     records.reverse();
@@ -36,50 +36,61 @@ pub(super) fn compare_age(a: Record<'_>, b: Record<'_>) -> Ordering {
     }
 }
 
-pub(super) struct Current<'r, 'a> {
-    pub records: &'r [Record<'a>],
-    /// The last stop is newer than any start.
-    pub is_stopped: bool,
+/// How directly a record shows when the resource became active, from the weakest to the strongest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Proof {
+    Observation,
+    RoleChange,
+    Start,
 }
 
-/// H6.8.
-pub(super) fn current<'r, 'a>(oldest_first: &'r [Record<'a>]) -> Current<'r, 'a> {
-    let (mut stop, mut start, mut role_change, mut discovery) = (None, None, None, None);
-    for (position, record) in oldest_first.iter().enumerate() {
-        match record.task() {
-            Some(Task::Stop) if record.status() == Some(OpStatus::Done) => stop = Some(position),
-            Some(Task::Start | Task::MigrateFrom) => start = Some(position),
-            Some(Task::Promote | Task::Demote) => role_change = Some(position),
-            Some(Task::Monitor)
-                if discovery <= stop
-                    && matches!(record.exit(), Some(OcfExit::OK | OcfExit::RUNNING_PROMOTED)) =>
-            {
-                discovery = Some(position);
-            }
-            _ => {}
-        }
+/// A time of activity or inactivity. Recurring operations and parameters from an earlier one are no longer in effect (H6.8).
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Period {
+    /// The position of its first record.
+    pub begin: usize,
+    is_stopped: bool,
+    best_proof: Option<Proof>,
+}
+
+impl Period {
+    pub fn last(oldest_first: &[Record<'_>]) -> Period {
+        oldest_first.iter().copied().enumerate().fold(Period::default(), Period::after)
     }
-    let start = start.or(role_change).or(discovery);
-    match stop {
-        Some(position) if stop > start => {
-            Current { records: &oldest_first[position + 1..], is_stopped: true }
+
+    fn after(self, (position, record): (usize, Record<'_>)) -> Period {
+        let is_running = self.best_proof.is_some() && !self.is_stopped;
+        let proof = match (record.task(), record.exit()) {
+            (Some(Task::Stop), _) if record.status() == Some(OpStatus::Done) => {
+                return Period { begin: position + 1, is_stopped: true, ..self };
+            }
+            (Some(Task::Start | Task::MigrateFrom), _) => Proof::Start,
+            (Some(Task::Promote | Task::Demote), _) => Proof::RoleChange,
+            (Some(Task::Monitor), Some(OcfExit::OK | OcfExit::RUNNING_PROMOTED)) if !is_running => {
+                Proof::Observation
+            }
+            _ => return self,
+        };
+        // The history keeps few records, so a weaker proof has to stand in where the start has been overwritten.
+        if Some(proof) < self.best_proof {
+            return self;
         }
-        _ => Current { records: &oldest_first[start.unwrap_or(0)..], is_stopped: false },
+        Period { begin: position, is_stopped: false, best_proof: Some(proof) }
     }
 }
 
 /// The current records (H6.8), or none if the resource was stopped after its last start.
 pub fn since_start(history: ResourceHistory<'_>) -> Vec<Record<'_>> {
     let all = oldest_first(history);
-    let current = current(&all);
-    if current.is_stopped { Vec::new() } else { current.records.to_vec() }
+    let period = Period::last(&all);
+    if period.is_stopped { Vec::new() } else { all[period.begin..].to_vec() }
 }
 
 /// A primitive whose history on a node may not match its definition.
 #[derive(Debug, Clone)]
 pub struct EntryToCheck<'a> {
     pub resource: ResourceIdx,
-    /// CH2.2.
+    /// The history was recorded for another agent (CH2.2).
     pub agent_changed: bool,
     /// The records that CH2.3 examines, oldest first.
     pub records: Vec<Record<'a>>,

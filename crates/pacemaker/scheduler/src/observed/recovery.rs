@@ -80,7 +80,7 @@ impl Diagnosis {
         let recovery = entry.recovery.filter(|_| !is_left_to_fencing);
         let stop = is_active.then_some(Repair::Stop);
 
-        // F5.1
+        // What each policy means for an active and for an inactive resource (F5.1).
         let (if_active, if_inactive, repair, consequence) = match recovery {
             None | Some((Policy::Ignore, _)) => (Sound, Sound, None, None),
             Some((Policy::Demote, _)) => (Failed, Failed, Some(Repair::Demote), None),

@@ -43,7 +43,7 @@ pub(super) fn change_score(
     state.observed.score_effects.push(ScoreEffect { resource, change, reason, node_count });
 }
 
-/// F6.1.
+/// Adds a failed operation to those that the status shows, once for each operation and node (F6.1).
 pub(super) fn list_failure(state: &mut ClusterState, failure: Failure, record: Record<'_>) {
     // The failures of one node are adjacent, because its history is read at once.
     let mut on_node = state.observed.failures.iter().rev().take_while(|other| other.node == failure.node);
@@ -53,12 +53,17 @@ pub(super) fn list_failure(state: &mut ClusterState, failure: Failure, record: R
     }
 }
 
-/// AC3.1 and AC2.3.
+/// Whether the node cannot receive actions. A guest that is merely down can still be started (AC2.2).
+pub(super) fn is_out_of_reach(state: &ClusterState, node: NodeIdx) -> bool {
+    let target = state.node_state(node);
+    !target.online && (!state.node(node).is_guest() || target.needs_reset)
+}
+
+/// Asks for a stop, and for fencing if the node cannot perform it (AC3.1 and AC2.3).
 pub(super) fn demand_stop(state: &mut ClusterState, resource: ResourceIdx, node: NodeIdx) {
     let managed = state.resource_state(resource).managed;
     state.observed.resources[resource].stops_demanded.push(node);
-    let target = state.node_state(node);
-    let offline = !target.online && (!state.node(node).is_guest() || target.needs_reset);
+    let offline = is_out_of_reach(state, node);
     state.observed.demands.push(Demand::Stop { resource, node, managed, offline });
     if managed && offline && !state.node_state(node).unclean {
         fencing::request(state, node, FenceReason::StopUnrunnable);
@@ -103,7 +108,7 @@ pub(super) fn activate(
     }
 }
 
-/// N4.1.
+/// Credits a resource to its node and that node's host, so that the busier node wins a fence race (N4.1).
 fn add_priority(state: &mut ClusterState, primitive: ResourceIdx, node: NodeIdx, role: Role) {
     let priority = i64::from(state.resource(primitive).priority.value());
     if priority == 0 {
@@ -116,7 +121,7 @@ fn add_priority(state: &mut ClusterState, primitive: ResourceIdx, node: NodeIdx,
     }
 }
 
-/// H6.5.
+/// Applies the `multiple-active` policies that forbid a restart (H6.5).
 fn handle_multiple_active(state: &mut ClusterState, primitive: ResourceIdx) {
     let resource = state.resource(primitive);
     let counts =

@@ -15,6 +15,7 @@ struct Example {
     start_call: u32,
     on_fail: &'static str,
     result: &'static str,
+    further_record: &'static str,
     now_s: i64,
 }
 
@@ -23,12 +24,13 @@ const FAILED: Example = Example {
     start_call: 1,
     on_fail: "restart",
     result: "op-status='0' rc-code='7'",
+    further_record: "",
     now_s: 1000,
 };
 
 impl Example {
     fn observe(&self) -> Observed {
-        let Example { membership, start_call, on_fail, result, now_s } = *self;
+        let Example { membership, start_call, on_fail, result, further_record, now_s } = *self;
         let text = format!(
             "<cib validate-with='pacemaker-4.0' have-quorum='1'><configuration><nodes><node id='1' uname='a'/></nodes>
              <resources><primitive id='web' {AGENT}>
@@ -45,7 +47,7 @@ impl Example {
                  <lrm_rsc_op id='web_last_0' operation='start' interval='0' call-id='{start_call}' op-status='0'
                    rc-code='0' transition-key='1:1:0:dc'/>
                  <lrm_rsc_op id='web_last_failure_0' operation='monitor' interval='10000' call-id='2' {result}
-                   transition-key='2:1:0:dc' last-rc-change='1000'/>
+                   transition-key='2:1:0:dc' last-rc-change='1000'/>{further_record}
                </lrm_resource></lrm_resources></lrm></node_state></status></cib>"
         );
         ClusterState::read(Document::parse(&text).unwrap(), &Settings { now_s, ..Settings::default() })
@@ -67,6 +69,19 @@ fn a_newer_start_ends_a_restart_but_not_a_standby() {
     assert!(web(&FAILED.observe()).failed);
     assert!(!web(&Example { start_call: 4, ..FAILED }.observe()).failed);
     assert!(node(&Example { start_call: 4, on_fail: "standby", ..FAILED }.observe()).standby_on_fail);
+}
+
+/// H4.6.
+#[test]
+fn a_failure_is_the_result_of_a_pending_record_without_a_time() {
+    let further_record = "<lrm_rsc_op id='web_monitor_10000' operation='monitor' interval='10000' call-id='3' \
+                          op-status='-1' rc-code='193' transition-key='2:1:0:dc'/>";
+    assert_eq!(web(&Example { further_record, ..FAILED }.observe()).pending, None);
+    assert!(
+        web(&Example { further_record, result: "op-status='0' rc-code='0'", ..FAILED }.observe())
+            .pending
+            .is_some()
+    );
 }
 
 /// F5.1.

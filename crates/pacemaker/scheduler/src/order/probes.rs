@@ -1,6 +1,11 @@
 //! What waits for a probe besides the start of its resource (PR3.2 to PR3.4).
 
+use std::collections::BTreeSet;
+
+use cib_model::fast_hash::FastMap;
+
 use super::interleave::{Basis, Partners};
+use super::parts;
 use crate::ResourceIdx;
 use crate::actions::{ActionIdx, Actions, Declared, Edge, Inputs, Kind, Marks, Operation};
 use crate::ids::Idx;
@@ -22,7 +27,7 @@ pub(super) fn order(inputs: Inputs<'_>, plan: &mut Actions, declared: &[Declared
     }
 }
 
-/// PR3.2.
+/// An instance may be running where it cannot be probed, so no further one starts (PR3.2).
 fn gate_inactive_instances(inputs: Inputs<'_>, plan: &mut Actions, probe: ActionIdx, primitive: ResourceIdx) {
     if inputs.parent(primitive).is_none() || plan.table[probe].is_runnable() {
         return;
@@ -51,6 +56,8 @@ struct RestartSearch {
     /// For each action, the number of the latest probe whose search has reached it.
     reached_by: Vec<u32>,
     partners: Partners,
+    /// For the start of a group's member, the starts of those dependents of the group that are [`condemned`].
+    beyond_group: FastMap<ActionIdx, Vec<ActionIdx>>,
 }
 
 impl RestartSearch {
@@ -59,16 +66,23 @@ impl RestartSearch {
         let mut leads_to_restart = vec![false; count];
         let mut work: Vec<ActionIdx> =
             plan.table.ids().filter(|id| undoing(plan, *id).next().is_some()).collect();
+        let beyond_group = if work.is_empty() { FastMap::default() } else { beyond_group(inputs, plan) };
+        work.extend(beyond_group.keys());
         while let Some(action) = work.pop() {
             if !std::mem::replace(&mut leads_to_restart[action.index()], true) {
-                for (_, edge) in plan.edges.all_incoming(action) {
+                for (_, edge) in plan.edges.incoming(action) {
                     if edge.marks.contains(Marks::TRIGGER) || descent(inputs, plan, edge).is_some() {
                         work.push(edge.first);
                     }
                 }
             }
         }
-        RestartSearch { leads_to_restart, reached_by: vec![0; count], partners: Partners::default() }
+        RestartSearch {
+            leads_to_restart,
+            reached_by: vec![0; count],
+            partners: Partners::default(),
+            beyond_group,
+        }
     }
 
     fn stops_after(
@@ -92,6 +106,7 @@ impl RestartSearch {
             {
                 stops.extend(undoing(plan, action));
             }
+            work.extend(self.beyond_group.get(&action).into_iter().flatten());
             for edge in onward(action) {
                 let enters = |(collective, part)| {
                     let is_paired =
@@ -108,6 +123,59 @@ impl RestartSearch {
         }
         stops
     }
+}
+
+fn beyond_group(inputs: Inputs<'_>, plan: &Actions) -> FastMap<ActionIdx, Vec<ActionIdx>> {
+    let mut dependents: FastMap<ActionIdx, Vec<ActionIdx>> = FastMap::default();
+    for then in condemned(inputs, plan) {
+        for (_, edge) in plan.edges.incoming(then).filter(|(_, edge)| edge.marks.contains(Marks::TRIGGER)) {
+            let first = &plan.table[edge.first];
+            let Some(group) = first.resource.filter(|resource| inputs.kind(*resource) == Kind::Group) else {
+                continue;
+            };
+            if first.operation != Operation::Start || descent(inputs, plan, edge).is_some() {
+                continue;
+            }
+            for start in inputs
+                .children(group)
+                .iter()
+                .flat_map(|member| plan.table.matching(*member, Operation::Start))
+            {
+                dependents.entry(start).or_default().push(then);
+            }
+        }
+    }
+    dependents
+}
+
+/// The actions that a colocation with a stuck resource is going to block (PG5), and those that they gate.
+fn condemned(inputs: Inputs<'_>, plan: &Actions) -> BTreeSet<ActionIdx> {
+    let mut work = Vec::new();
+    for &primary in &inputs.state.config.top_level {
+        for operation in [Operation::Start, Operation::Promote] {
+            let arrivals = parts::arrivals(inputs, &plan.table, primary, operation);
+            if arrivals.is_some_and(|arrivals| arrivals.iter().all(|id| !plan.table[*id].is_runnable())) {
+                work.extend(parts::colocated(inputs, &plan.table, primary, operation));
+            }
+        }
+    }
+    work.retain(|id| plan.table[*id].is_runnable());
+
+    let mut condemned = BTreeSet::new();
+    while let Some(id) = work.pop() {
+        if !condemned.insert(id) {
+            continue;
+        }
+        work.extend(
+            plan.edges.outgoing(id).filter(|edge| edge.marks.contains(Marks::GATE)).map(|edge| edge.then),
+        );
+        if let (Some(primary), Operation::Start) = (plan.table[id].resource, plan.table[id].operation)
+            && inputs.parent(primary).is_none()
+        {
+            work.extend(parts::colocated(inputs, &plan.table, primary, Operation::Start));
+        }
+    }
+    condemned
 }
 
 /// The real stops of a start's resource, or the real demotes of a promote's.
@@ -130,7 +198,7 @@ fn descent(inputs: Inputs<'_>, plan: &Actions, edge: &Edge) -> Option<(ResourceI
         .then_some((collective, part))
 }
 
-/// PR3.4.
+/// What waits for a stop also waits for the probes, which may find another copy to stop (PR3.4).
 fn order_like_stop(inputs: Inputs<'_>, plan: &mut Actions, ordering: &Declared) {
     let Some((primitive, Operation::Stop)) = ordering.first.key(&plan.table) else { return };
     if !inputs.is_primitive(primitive) || plan.table.probes(primitive).is_empty() {

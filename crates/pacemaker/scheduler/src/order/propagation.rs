@@ -1,363 +1,336 @@
-//! Applies the orderings until nothing changes (PG1 to PG7).
+//! Decides which actions must run and which cannot (PG2 to PG6).
 //!
-//! The work list is a stack of small steps, because the consequences of a change are followed before interrupted work
-//! continues (PG7.2). Steps are therefore pushed in reverse. A step causes a further visit only if it has changed an action
-//! or an edge. Such changes go one way only and there are finitely many, so the list runs empty even if edges form loops.
+//! Edges, collectives and colocations are stated as implications between [facts](super::facts), and the result is their least
+//! fixed point. The plan is read-only until that is known, so no rule can see the effect of another and their order is
+//! irrelevant. Some implications are withdrawn beforehand, for the sake of [compatibility](super::exemptions).
 
-use super::colocation::StuckResources;
-use super::effects::{self, Pair};
-use super::interleave::{self, Basis, Partners};
-use super::views::{View, Views, effective_node};
-use crate::ResourceIdx;
-use crate::actions::{
-    self, ActionIdx, Actions, Blocker, Detail, Edge, EdgeIdx, Flags, Inputs, Kind, Marks, NotifyStep,
-    Operation, Remark,
+use cib_model::fast_hash::FastMap;
+
+use super::exemptions;
+use super::facts::Property::{
+    Blocked, FailedByParts, Gated, NeededByParts, NotMigrating, Real, Required, Triggered, Withheld,
 };
+use super::facts::{self, Fact, Knowledge, Property, Reason};
+use super::interleave::{self, Pairs};
+use super::parts::{self, effective_node};
+use crate::actions::{ActionIdx, Actions, Detail, Edge, Flags, Inputs, Kind, Marks, Operation, Phase};
+use crate::ids::Idx;
+use crate::{NodeIdx, ResourceIdx, Role};
 
-/// The marks that act on pairs of instances if an edge is interleaved (PG4.2).
-const INTERLEAVED: Marks =
-    Marks::TRIGGER.union(Marks::GATE).union(Marks::ONE_WAY).union(Marks::UNWIND).union(Marks::PLAIN);
+pub(super) fn settle(inputs: Inputs<'_>, plan: &mut Actions, pairs: &Pairs) {
+    let mut rules = Rules::new(inputs, plan);
+    let mut conclusions = rules.known.conclude();
+    if conclusions.iter().any(|(fact, reason)| exemptions::disturbs(inputs, plan, *fact, *reason)) {
+        rules = Rules::new(inputs, plan);
+        exemptions::apply(inputs, plan, pairs, &mut rules.known);
+        conclusions = rules.known.conclude();
+    }
 
-#[derive(Debug, Clone, Copy)]
-enum Step {
-    /// Examines all edges into an action.
-    Visit(ActionIdx),
-    /// Visits everything that an action precedes.
-    VisitSuccessors(ActionIdx),
-    /// Examines this edge, and then the older ones into the same action.
-    Examine(EdgeIdx),
-    /// Applies those marks of an edge that are still `left`.
-    Continue {
-        edge: EdgeIdx,
-        pair: Pair,
-        then_required: bool,
-        left: Marks,
-    },
-    /// Applies a mark to a member of a group (PG4.1).
-    ApplyToMember(Pair, Marks),
-    /// Applies a mark to an instance of a clone or bundle (PG4.1).
-    ApplyToInstance(Pair, Marks),
-    /// Visits the successors of an instance's action, if the visit has counted more than these changes by now.
-    FollowInstance {
-        action: ActionIdx,
-        changes: u32,
-    },
-    /// Applies a mark of an interleaved edge to one instance and its partner (PG4.3).
-    Interleave(Pair, Marks, ResourceIdx),
-    /// Counts the first of the current edge as changed unless it still has this state.
-    CompareFirst(ActionIdx, View, Flags),
-    EndVisit,
-    /// Blocks whatever must run with the resource of this action, if the action cannot run (PG5.1).
-    CheckColocations(ActionIdx),
-    /// PG5.2.
-    BlockColocated {
-        action: ActionIdx,
-        primary: ActionIdx,
-    },
+    let kept = rules.boundaries();
+    facts::record(&mut plan.table, conclusions);
+    for id in kept {
+        plan.table[id].flags |= Flags::KEPT;
+    }
+    drop_superseded(plan);
 }
 
-/// A visit in progress.
-#[derive(Debug)]
-struct Visit {
-    action: ActionIdx,
-    was_runnable: bool,
-    /// Changes to the action, its parts or its edges.
-    changes: u32,
-    /// The edge that is being examined has changed its first.
-    first_changed: bool,
-    votes: usize,
+/// Withdraws actions that a required one makes pointless, such as a reload before a restart (PG6.2).
+fn drop_superseded(plan: &mut Actions) {
+    for (_, edge) in plan.edges.iter() {
+        if edge.marks.contains(Marks::SUPERSEDE) && plan.table[edge.then].is_required() {
+            let action = &mut plan.table[edge.first];
+            action.cause = None;
+            if let (Operation::ReloadAgent, Some(resource)) = (action.operation, action.resource) {
+                plan.goals[resource].reloads = false;
+            }
+        }
+    }
 }
 
-pub(super) struct Propagation<'a> {
+struct Rules<'a> {
     inputs: Inputs<'a>,
-    work: Vec<Step>,
-    /// The last one is current, and the others are interrupted.
-    visits: Vec<Visit>,
-    views: Views<'a>,
-    partners: Partners,
-    stuck: StuckResources,
+    plan: &'a Actions,
+    known: Knowledge,
+    /// For each action, its resource if that is a collective.
+    collectives: Vec<Option<ResourceIdx>>,
+    /// The results of [`parts::by_node`], because a clone can have many dependents.
+    local_parts: FastMap<ActionIdx, FastMap<NodeIdx, Vec<ActionIdx>>>,
 }
 
-impl<'a> Propagation<'a> {
-    pub fn new(inputs: Inputs<'a>) -> Propagation<'a> {
-        Propagation {
+impl<'a> Rules<'a> {
+    fn new(inputs: Inputs<'a>, plan: &'a Actions) -> Rules<'a> {
+        let owners = plan.table.ids().map(|id| plan.table[id].resource);
+        let collectives = owners.map(|owner| owner.filter(|owner| !inputs.is_primitive(*owner))).collect();
+        let mut rules = Rules {
             inputs,
-            work: Vec::new(),
-            visits: Vec::new(),
-            views: Views::new(inputs),
-            partners: Partners::default(),
-            stuck: StuckResources::default(),
-        }
-    }
-
-    /// Applies PG5 to the actions that are unrunnable at the outset.
-    pub fn check_colocations(&mut self, plan: &mut Actions) {
-        for action in plan.table.ids().rev() {
-            if !plan.table[action].is_runnable() {
-                self.run(plan, Step::CheckColocations(action));
-            }
-        }
-    }
-
-    pub fn visit_all(mut self, plan: &mut Actions) {
-        for action in plan.table.ids().rev() {
-            self.run(plan, Step::Visit(action));
-        }
-    }
-
-    fn run(&mut self, plan: &mut Actions, first: Step) {
-        self.work.push(first);
-        while let Some(step) = self.work.pop() {
-            match step {
-                Step::Visit(action) => self.begin_visit(plan, action),
-                Step::VisitSuccessors(action) => {
-                    self.push_all(plan.edges.outgoing(action).map(|edge| Step::Visit(edge.then)));
-                }
-                Step::Examine(edge) => self.examine(plan, edge),
-                Step::Continue { edge, pair, then_required, left } => {
-                    self.apply_marks(plan, edge, pair, then_required, left);
-                }
-                Step::ApplyToMember(pair, mark) => self.apply(plan, pair, mark),
-                Step::ApplyToInstance(pair, mark) => {
-                    if self.views.full(plan, pair.then).runnable {
-                        let changes = self.current().changes;
-                        self.work.push(Step::FollowInstance { action: pair.then, changes });
-                        self.apply(plan, pair, mark);
-                    }
-                }
-                Step::FollowInstance { action, changes } => {
-                    if self.current().changes > changes {
-                        self.work.push(Step::VisitSuccessors(action));
-                    }
-                }
-                Step::Interleave(pair, mark, instance) => self.interleave(plan, pair, mark, instance),
-                Step::CompareFirst(first, view, flags) => {
-                    let first = &plan.table[first];
-                    self.current().first_changed |= (View::own(first), first.flags) != (view, flags);
-                }
-                Step::EndVisit => self.end_visit(plan),
-                Step::CheckColocations(primary) => {
-                    let blocked = self.stuck.dependent_actions(self.inputs, plan, primary);
-                    self.push_all(blocked.into_iter().map(|action| Step::BlockColocated { action, primary }));
-                }
-                Step::BlockColocated { action, primary } => self.block_colocated(plan, action, primary),
-            }
-        }
-        debug_assert!(self.visits.is_empty(), "every visit has ended");
-    }
-
-    /// Schedules steps so that they are taken next, in the order given.
-    fn push_all(&mut self, steps: impl IntoIterator<Item = Step>) {
-        let begin = self.work.len();
-        self.work.extend(steps);
-        self.work[begin..].reverse();
-    }
-
-    fn current(&mut self) -> &mut Visit {
-        self.visits.last_mut().expect("edges are examined only during a visit")
-    }
-
-    fn begin_visit(&mut self, plan: &Actions, action: ActionIdx) {
-        let newest = plan.edges.newest(action).incoming;
-        if newest.is_none() && plan.table[action].operation != Operation::Threshold {
-            return;
-        }
-        let was_runnable = plan.table[action].is_runnable();
-        self.visits.push(Visit { action, was_runnable, changes: 0, first_changed: false, votes: 0 });
-        self.work.push(Step::EndVisit);
-        self.work.extend(newest.map(Step::Examine));
-    }
-
-    fn end_visit(&mut self, plan: &mut Actions) {
-        let Some(Visit { action, was_runnable, mut changes, votes, .. }) = self.visits.pop() else { return };
-        // PG3.3
-        if plan.table[action].operation == Operation::Threshold
-            && matches!(plan.table.detail(action), Some(Detail::Threshold { votes: needed, .. }) if votes < *needed)
-        {
-            changes += u32::from(plan.table[action].block(Blocker::TooFewInputs));
-        }
-        if changes > 0 {
-            self.push_all([Step::Visit(action), Step::VisitSuccessors(action)]);
-            if was_runnable && !plan.table[action].is_runnable() {
-                self.work.push(Step::CheckColocations(action));
-            }
-        }
-    }
-
-    /// Prepares an edge (PG1), and takes the views of its ends.
-    fn examine(&mut self, plan: &mut Actions, id: EdgeIdx) {
-        let edge = plan.edges[id];
-        let Edge { first, then, marks, older } = edge;
-        self.work.extend(older.incoming.map(Step::Examine));
-        if edge.is_removed() {
-            return;
-        }
-        if marks.contains(Marks::SAME_NODE)
-            && let [Some(one), Some(other)] = [first, then].map(|end| effective_node(self.inputs, plan, end))
-            && one != other
-        {
-            return plan.edges.remove(id);
-        }
-        if marks.contains(Marks::SUPERSEDE) && plan.table[then].is_required() {
-            effects::supersede(plan, first);
-        }
-        let completion = completion(self.inputs, plan, &edge);
-        let view = self.views.seen_from(plan, completion.unwrap_or(first), then);
-        let then_required = self.views.seen_from(plan, then, first).required;
-        match completion {
-            None => self.apply_marks(plan, id, Pair { first, then, view }, then_required, marks),
-            Some(completion) => {
-                if plan.edges.add(completion, then, marks) {
-                    plan.edges.remove(id);
-                    self.current().changes += 1;
-                }
-            }
-        }
-    }
-
-    /// Applies marks until one has consequences. The rest of the edge then waits for those.
-    fn apply_marks(
-        &mut self,
-        plan: &mut Actions,
-        edge: EdgeIdx,
-        pair: Pair,
-        then_required: bool,
-        mut left: Marks,
-    ) {
-        let depth = self.work.len();
-        while !left.is_empty() {
-            let mark = left.first();
-            left -= mark;
-            let first = &mut plan.table[pair.first];
-            match mark {
-                Marks::OPENS if then_required => first.flags |= Flags::KEPT,
-                Marks::CLOSES if first.is_runnable() && pair.view.required => {
-                    let then = &mut plan.table[pair.then];
-                    // Becoming kept counts as a change only for a threshold (PG7.2).
-                    if then.operation == Operation::Threshold && !then.flags.contains(Flags::KEPT) {
-                        self.current().changes += 1;
-                    }
-                    then.flags |= Flags::KEPT;
-                }
-                Marks::VOTE => self.current().votes += usize::from(pair.view.runnable),
-                Marks::NESTED if !first.is_runnable() => {
-                    if first.resource.is_some_and(|resource| self.inputs.is_active(resource)) {
-                        plan.edges.remove(edge);
-                    } else {
-                        self.apply(plan, pair, Marks::GATE);
-                    }
-                }
-                _ => self.apply(plan, pair, mark),
-            }
-            if self.work.len() > depth {
-                return self.work.insert(depth, Step::Continue { edge, pair, then_required, left });
-            }
-        }
-        if std::mem::take(&mut self.current().first_changed) {
-            self.push_all([Step::VisitSuccessors(pair.first), Step::Visit(pair.first)]);
-        }
-        // PG3.4
-        if plan.edges[edge].marks.intersects(Marks::TRIGGER | Marks::UNWIND | Marks::RESTART)
-            && effects::is_blocked_stop(plan, pair.first)
-            && plan.table[pair.then].block(Blocker::Ordering(pair.first))
-        {
-            self.views.invalidate(plan.table[pair.then].resource);
-            self.current().changes += 1;
-        }
-    }
-
-    /// Applies one mark to two actions, and schedules its application to the parts of a collective (PG4).
-    fn apply(&mut self, plan: &mut Actions, pair: Pair, mark: Marks) {
-        let inputs = self.inputs;
-        let resource = plan.table[pair.then].resource;
-        if let Some(collective) = resource.filter(|resource| !inputs.is_primitive(*resource)) {
-            let parts = plan.goals.instances(inputs, collective).iter();
-            if INTERLEAVED.contains(mark) && interleave::applies(inputs, plan, pair.first, pair.then) {
-                return self.push_all(parts.map(|instance| Step::Interleave(pair, mark, *instance)));
-            }
-            let operation = plan.table[pair.then].operation;
-            let is_group = inputs.kind(collective) == Kind::Group;
-            // The members of a group are primitives, which have no closing actions.
-            if effects::is_armed(&plan.table, pair, mark) && !(is_group && operation.is_closing()) {
-                let step = if is_group { Step::ApplyToMember } else { Step::ApplyToInstance };
-                let actions = parts.filter_map(|part| plan.table.newest(*part, operation));
-                self.push_all(actions.map(|then| step(Pair { then, ..pair }, mark)));
-            }
-        }
-        if mark == Marks::PLAIN {
-            return;
-        }
-        let changed = effects::apply(inputs, plan, pair, mark);
-        if changed.first {
-            self.views.invalidate(plan.table[pair.first].resource);
-            self.current().first_changed = true;
-        }
-        if changed.then {
-            self.views.invalidate(resource);
-            self.current().changes += 1;
-            if resource.is_some_and(|resource| inputs.parent(resource).is_some()) {
-                let first = &plan.table[pair.first];
-                self.push_all([
-                    Step::Visit(pair.then),
-                    Step::CompareFirst(pair.first, View::own(first), first.flags),
-                ]);
-            }
-        }
-    }
-
-    fn interleave(&mut self, plan: &mut Actions, collectives: Pair, mark: Marks, instance: ResourceIdx) {
-        let inputs = self.inputs;
-        let (first, then) = (plan.table[collectives.first], plan.table[collectives.then]);
-        let (Some(earlier), Some(later)) = (first.resource, then.resource) else { return };
-        let basis = Basis::after(first.operation);
-        let Some(partner) = self.partners.find(inputs, plan, instance, earlier, basis) else {
-            // PG4.4
-            if basis == Basis::Assigned && mark.intersects(Marks::TRIGGER | Marks::GATE) {
-                for &primitive in inputs.members_or_self(&instance) {
-                    if plan.goals[primitive].node.is_some() {
-                        self.partners.invalidate(later);
-                        self.current().changes += 1;
-                    }
-                    actions::unassign(plan, primitive, Blocker::NoPartner(earlier));
-                    self.views.invalidate(Some(primitive));
-                }
-            }
-            return;
+            plan,
+            known: facts::given(&plan.table),
+            collectives,
+            local_parts: FastMap::default(),
         };
-        let Some(first) = interleave::first_in(inputs, plan, partner, first.operation) else { return };
-        let Some(then) = interleave::then_in(inputs, plan, instance, then.operation) else { return };
-        if plan.edges.add(first, then, mark) {
-            let visit = self.current();
-            visit.changes += 1;
-            visit.first_changed = true;
+
+        for id in plan.table.ids() {
+            if let Some(collective) = rules.collectives[id.index()] {
+                rules.whole_from_parts(id, collective);
+                rules.parts_from_whole(id, collective);
+            } else if plan.table[id].operation == Operation::Threshold {
+                rules.threshold(id);
+            }
         }
-        let view = self.views.full(plan, first);
-        self.apply(plan, Pair { first, then, view }, mark);
+        for (_, edge) in plan.edges.iter() {
+            if edge.marks != Marks::PLAIN {
+                rules.dependency(edge);
+                rules.recovery(edge);
+                rules.migration(edge);
+            }
+        }
+        for &primary in &inputs.state.config.top_level {
+            rules.colocations(primary);
+        }
+        rules
     }
 
-    fn block_colocated(&mut self, plan: &mut Actions, id: ActionIdx, primary: ActionIdx) {
-        let remark = plan.table[primary].resource.map(Remark::Colocation);
-        let action = &mut plan.table[id];
-        if action.block(Blocker::Colocation(primary)) {
-            action.remark = action.remark.or(remark);
-            self.views.invalidate(action.resource);
-            self.push_all([Step::CheckColocations(id), Step::Visit(id)]);
+    fn is_collective(&self, id: ActionIdx) -> bool {
+        self.collectives[id.index()].is_some()
+    }
+
+    /// The fact that others have to react to this action. Of a collective, only what its parts do counts.
+    fn happens(&self, id: ActionIdx) -> Fact {
+        (if self.is_collective(id) { NeededByParts } else { Required }, id)
+    }
+
+    /// The fact that others cannot rely on this action.
+    fn fails(&self, id: ActionIdx) -> Fact {
+        (if self.is_collective(id) { FailedByParts } else { Blocked }, id)
+    }
+
+    /// A collective acts if any part does. A group needs all of its members, whereas one instance is enough for a clone or
+    /// bundle, so that a single failure does not stop all dependents (PG2).
+    fn whole_from_parts(&mut self, id: ActionIdx, collective: ResourceIdx) {
+        let operation = self.plan.table[id].operation;
+        let parts = parts::of(self.inputs, &self.plan.table, collective, operation);
+        let happening: Vec<Fact> = parts.iter().map(|part| self.happens(*part)).collect();
+        self.known.at_least(1, &happening, (NeededByParts, id), Reason::Parts);
+        self.known.all(&[(NeededByParts, id)], (Required, id), Reason::Parts);
+
+        let failing: Vec<Fact> = parts.iter().map(|part| self.fails(*part)).collect();
+        if self.inputs.has_instances(collective) {
+            self.known.all(&failing, (FailedByParts, id), Reason::Parts);
+            self.known.all(&[(FailedByParts, id)], (Blocked, id), Reason::Parts);
+            return;
+        }
+        // A group can begin even if it cannot complete, so that its earlier members run.
+        if operation.is_closing() {
+            self.known.at_least(1, &failing, (FailedByParts, id), Reason::Parts);
+            for &part in &parts {
+                self.known.all(&[(Blocked, part)], (Blocked, id), Reason::Awaits(part));
+            }
+        }
+        // A member that has nothing to stop or demote is no obstacle.
+        let has_idle_member = parts.len() < self.inputs.children(collective).len();
+        if has_idle_member && !operation.phase().is_some_and(Phase::lowers_role) {
+            self.known.all(&[], (FailedByParts, id), Reason::Parts);
         }
     }
-}
 
-/// The action that replaces the first of an edge which leaves a collective (PG1.1).
-fn completion(inputs: Inputs<'_>, plan: &Actions, edge: &Edge) -> Option<ActionIdx> {
-    let first = &plan.table[edge.first];
-    let phase = first.operation.phase()?;
-    let collective = first.resource.filter(|resource| !inputs.is_primitive(*resource))?;
-    if inputs.contains(collective, plan.table[edge.then].resource?) {
-        return None;
+    /// An ordering that names a collective binds each part, because only the parts call agents (PG4.1).
+    fn parts_from_whole(&mut self, id: ActionIdx, collective: ResourceIdx) {
+        let table = &self.plan.table;
+        if !table[id].operation.is_opening() {
+            return;
+        }
+        for &part in self.plan.goals.instances(self.inputs, collective) {
+            let Some(action) = table.newest(part, table[id].operation) else { continue };
+            // A spare instance must not count as restarting, or the clone's dependents would restart with it.
+            if self.inputs.has_instances(collective) && !table[action].is_runnable() {
+                continue;
+            }
+            for demand in [Triggered, Gated, Withheld] {
+                self.impose(&[(demand, id)], demand, action, Reason::Inherited((demand, id)));
+            }
+        }
     }
-    let operation = if inputs.has_instances(collective) && inputs.resource(collective).notify {
-        Operation::Frame(NotifyStep::ConfirmedPost, phase)
-    } else {
-        phase.closing()
-    };
-    plan.table.matching(collective, operation).next_back().filter(|id| *id != edge.first)
+
+    /// States what it means for an action to be triggered, gated or withheld under these premises.
+    fn impose(&mut self, premises: &[Fact], demand: Property, id: ActionIdx, reason: Reason) {
+        if self.is_collective(id) {
+            self.known.all(premises, (demand, id), reason);
+        }
+        let consequences: &[Property] = match demand {
+            Triggered => &[Required],
+            Gated => &[Blocked, NotMigrating],
+            _ if self.is_accomplished(id) => {
+                return self.known.all(&[premises, &[(Required, id)]].concat(), (Blocked, id), reason);
+            }
+            _ => &[Required, Blocked],
+        };
+        for &consequence in consequences {
+            self.known.all(premises, (consequence, id), reason);
+        }
+    }
+
+    /// Whether the resource is already in the state that this action leads to.
+    fn is_accomplished(&self, id: ActionIdx) -> bool {
+        let action = &self.plan.table[id];
+        action.resource.is_some_and(|resource| match self.plan.goals.current_role(self.inputs, resource) {
+            Role::Unknown => false,
+            Role::Stopped => action.operation == Operation::Stop,
+            _ => {
+                action.operation == Operation::Start
+                    && action.node.is_some_and(|node| self.inputs.active_nodes(resource) == [node])
+            }
+        })
+    }
+
+    /// A dependent never runs without its prerequisite, and is renewed with it (PG3.1).
+    fn dependency(&mut self, edge: &Edge) {
+        let Edge { first, then, marks, .. } = *edge;
+        if self.is_interleaved(edge) {
+            return;
+        }
+        let reason =
+            if self.plan.table[first].is_probe() { Reason::Probe(first) } else { Reason::Ordering(first) };
+        let has_resource = self.plan.table[then].resource.is_some();
+        if marks.contains(Marks::GATE) {
+            self.impose(&[self.fails(first)], Gated, then, reason);
+        }
+        if marks.contains(Marks::ONE_WAY) && has_resource {
+            self.impose(&[(Blocked, first)], Withheld, then, reason);
+        }
+        if marks.contains(Marks::TRIGGER) {
+            for event in self.events_near(first, then) {
+                // A live migration does not interrupt the service that other resources use.
+                let premises: &[Fact] = if has_resource { &[event, (NotMigrating, first)] } else { &[event] };
+                self.impose(premises, Triggered, then, reason);
+            }
+        }
+    }
+
+    /// Whether the edge acts through pairs of instances, which have their own edges.
+    fn is_interleaved(&self, edge: &Edge) -> bool {
+        self.is_collective(edge.first) && interleave::applies(self.inputs, self.plan, edge)
+    }
+
+    /// The facts of which any one triggers `then`. A resource uses only a clone's instances on its own node, and must not
+    /// restart because an instance starts elsewhere (PG2.4).
+    fn events_near(&mut self, first: ActionIdx, then: ActionIdx) -> Vec<Fact> {
+        if let Some(clone) = self.collectives[first.index()]
+            && self.inputs.kind(clone) == Kind::Clone
+            && let Some(node) = effective_node(self.inputs, self.plan, then)
+        {
+            let table = &self.plan.table;
+            let index = || parts::by_node(self.inputs, table, clone, table[first].operation);
+            let local = self.local_parts.entry(first).or_insert_with(index).get(&node);
+            return local.into_iter().flatten().map(|part| (Required, *part)).collect();
+        }
+        vec![self.happens(first)]
+    }
+
+    /// A resource is taken down before it is brought up again, so that it never runs twice (PG3.2, PG3.4).
+    fn recovery(&mut self, edge: &Edge) {
+        let Edge { first, then, marks, .. } = *edge;
+        let Some(resource) = self.plan.table[first].resource else { return };
+        let goal = &self.plan.goals[resource];
+        if marks.contains(Marks::RESTART)
+            || (marks.contains(Marks::DEMOTE_FIRST) && goal.role == Role::Promoted)
+        {
+            self.known.all(&[(Required, then)], (Required, first), Reason::Ordering(then));
+        }
+        if marks.contains(Marks::RESTART) {
+            self.known.all(&[(Required, then), (Blocked, first)], (Blocked, then), Reason::Ordering(first));
+            // A resource that may not start may not keep running either.
+            if self.plan.table[then].resource == Some(resource)
+                && goal.managed
+                && self.plan.table[first].is_runnable()
+            {
+                self.known.all(&[(Blocked, then)], (Required, first), Reason::Ordering(then));
+            }
+        }
+
+        // A blocked resource may still be using what it depends on.
+        if goal.blocked
+            && !goal.managed
+            && self.plan.table[first].operation == Operation::Stop
+            && marks.intersects(Marks::TRIGGER | Marks::UNWIND | Marks::RESTART)
+        {
+            self.known.all(&[(Blocked, first)], (Blocked, then), Reason::Awaits(first));
+        }
+    }
+
+    /// A live migration happens as a whole or becomes a stop and a start, and it cannot outlast a real stop of something that
+    /// the resource needs (PG3.5).
+    fn migration(&mut self, edge: &Edge) {
+        let Edge { first, then, marks, .. } = *edge;
+        if !self.plan.table[first].is_migrating() || self.is_collective(first) {
+            return;
+        }
+        if marks.intersects(Marks::RESTART | Marks::UNWIND) {
+            self.known.all(
+                &[(Required, then), (NotMigrating, then)],
+                (NotMigrating, first),
+                Reason::Ordering(then),
+            );
+        }
+        if marks.contains(Marks::RESTART) && self.plan.table[first].resource == self.plan.table[then].resource
+        {
+            self.known.all(&[(Blocked, then)], (NotMigrating, first), Reason::Ordering(then));
+        }
+        if marks.contains(Marks::HANDOVER) {
+            self.known.all(&[(Required, then)], (Required, first), Reason::Ordering(then));
+            self.known.at_least(
+                1,
+                &[(Blocked, then), (NotMigrating, then)],
+                (Blocked, first),
+                Reason::Migration(then),
+            );
+        }
+        if marks.contains(Marks::FALLBACK) {
+            self.known.all(&[(Blocked, first)], (NotMigrating, then), Reason::Migration(first));
+            self.known.all(&[(Blocked, first)], (Real, then), Reason::Migration(first));
+        }
+    }
+
+    /// A threshold fails once more of its inputs fail than it can spare (PG3.3).
+    fn threshold(&mut self, id: ActionIdx) {
+        let Some(Detail::Threshold { votes, .. }) = self.plan.table.detail(id) else { return };
+        let voters = self.plan.edges.incoming(id).filter(|(_, edge)| edge.marks.contains(Marks::VOTE));
+        let failing: Vec<Fact> = voters.map(|(_, edge)| self.fails(edge.first)).collect();
+        self.known.at_least(
+            (failing.len() + 1).saturating_sub(*votes),
+            &failing,
+            (Blocked, id),
+            Reason::Votes,
+        );
+    }
+
+    /// Placement assumes that a primary reaches its role. If no part of it can, its mandatory dependents must not run alone
+    /// (PG5).
+    fn colocations(&mut self, primary: ResourceIdx) {
+        let table = &self.plan.table;
+        for operation in [Operation::Start, Operation::Promote] {
+            let arrivals = parts::arrivals(self.inputs, table, primary, operation);
+            let Some(arrivals @ [.., witness]) = arrivals.as_deref() else { continue };
+            let stuck: Vec<Fact> = arrivals.iter().map(|id| (Blocked, *id)).collect();
+            for id in parts::colocated(self.inputs, table, primary, operation) {
+                self.known.all(&stuck, (Blocked, id), Reason::Colocation(*witness));
+            }
+        }
+    }
+
+    /// The pseudo-actions that enclose work. Without them in the graph, what follows would not wait for that work (PG6.1).
+    fn boundaries(&self) -> Vec<ActionIdx> {
+        let mut kept = Vec::new();
+        for (_, edge) in self.plan.edges.iter() {
+            if edge.marks.contains(Marks::OPENS) && self.known.holds(self.happens(edge.then)) {
+                kept.push(edge.first);
+            }
+            if edge.marks.contains(Marks::CLOSES)
+                && self.known.holds(self.happens(edge.first))
+                && !self.known.holds((Blocked, edge.first))
+            {
+                kept.push(edge.then);
+            }
+        }
+        kept
+    }
 }

@@ -2,7 +2,8 @@
 
 use crate::actions::{Action, ActionIdx, Actions, Edge, EdgeIdx, Inputs, Kind, Marks, Operation};
 
-/// GR2.2.
+/// Whether `then` waits for `first`, given the marks of all edges between them. An action waits only for work that is wanted,
+/// that concerns its node, and that it cannot do without (GR2.2).
 pub(crate) fn is_input(
     inputs: Inputs<'_>,
     plan: &Actions,
@@ -10,35 +11,41 @@ pub(crate) fn is_input(
     then: &Action,
     marks: Marks,
 ) -> bool {
-    let is_mere_sequence = (Marks::PLAIN | Marks::OPENS | Marks::CLOSES).contains(marks);
-    if !first.is_runnable() && (is_mere_sequence || marks.intersects(Marks::VOTE | Marks::HANDOVER)) {
-        return false;
+    if marks == Marks::CAPACITY || marks == Marks::VACATE {
+        first.is_required() && makes_room(plan, first, then, marks)
+    } else {
+        first.is_wanted() && !is_dispensable(inputs, plan, first, then, marks)
     }
-    let is_stop = first.operation == Operation::Stop;
-    if first.is_migrating() && (marks.contains(Marks::UNLESS_MIGRATING) || (is_stop && marks == Marks::PLAIN))
-    {
-        return false;
-    }
-    if marks == Marks::CAPACITY {
-        return match (then.operation, then.resource) {
-            (Operation::MigrateTo, Some(resource)) => {
-                first.node.is_some() && first.node == plan.goals[resource].node
-            }
-            _ => first.is_required() && first.node.is_some() && first.node == then.node,
-        };
-    }
-    if marks == Marks::VACATE {
-        return first.is_required() && first.node.zip(then.node).is_none_or(|(one, other)| one == other);
-    }
-    let is_hopeless_stop = is_stop
-        && first
-            .resource
-            .is_some_and(|resource| plan.goals[resource].failed && !plan.goals[resource].managed)
-        && then.resource.is_some_and(|resource| inputs.kind(resource) == Kind::Clone);
-    !is_hopeless_stop && first.is_wanted()
 }
 
-/// RM3.2.
+/// Whether `first` may free the node that `then` enters. The action of a collective has no node and may concern any.
+fn makes_room(plan: &Actions, first: &Action, then: &Action, marks: Marks) -> bool {
+    let entered = match then.resource {
+        Some(resource) if then.operation == Operation::MigrateTo => plan.goals[resource].node,
+        _ => then.node,
+    };
+    first.node.zip(entered).map_or(marks == Marks::VACATE, |(freed, entered)| freed == entered)
+}
+
+/// Whether waiting would stall the transition without protecting anything.
+fn is_dispensable(inputs: Inputs<'_>, plan: &Actions, first: &Action, then: &Action, marks: Marks) -> bool {
+    const ADVISORY: Marks = Marks::PLAIN.union(Marks::OPENS).union(Marks::CLOSES);
+    const HAS_ALTERNATIVE: Marks = Marks::VOTE.union(Marks::HANDOVER);
+
+    let stopping = first.resource.filter(|_| first.operation == Operation::Stop);
+    let is_impossible =
+        !first.is_runnable() && (ADVISORY.contains(marks) || marks.intersects(HAS_ALTERNATIVE));
+    // The steps of a migration have their own orderings, and its stop only cleans up.
+    let is_replaced = first.is_migrating()
+        && (marks.contains(Marks::UNLESS_MIGRATING) || (stopping.is_some() && marks == Marks::PLAIN));
+    // One resource that the cluster has given up on must not hold up the instances on all other nodes.
+    let is_abandoned = stopping
+        .is_some_and(|resource| plan.goals[resource].failed && !plan.goals[resource].managed)
+        && then.resource.is_some_and(|resource| inputs.kind(resource) == Kind::Clone);
+    is_impossible || is_replaced || is_abandoned
+}
+
+/// A launcher never waits for an action inside its own guest, which could not run without it (RM3.2).
 pub(super) fn free_launchers(inputs: Inputs<'_>, plan: &mut Actions) {
     for connection in inputs.state.config.resources.iter() {
         let (Some(guest), Some(launcher)) = (connection.remote_node, connection.launcher) else { continue };
@@ -60,7 +67,7 @@ pub(super) fn free_launchers(inputs: Inputs<'_>, plan: &mut Actions) {
     }
 }
 
-/// GR3.1.
+/// Two resources that migrate in opposite directions would each wait for the other to make room (GR3.1).
 pub(super) fn break_capacity_loops(inputs: Inputs<'_>, plan: &mut Actions) {
     for action in plan.table.ids().rev() {
         if plan.table[action].operation != Operation::MigrateTo {

@@ -12,7 +12,7 @@ use super::blend::{Mode, blend, followers};
 use super::collective::{BundleJob, CloneJob, GroupJob};
 use super::colocations::Direction;
 use super::primitive::PrimitiveJob;
-use crate::config::{Details, PlacementStrategy};
+use crate::config::{Details, PlacementStrategy, Replica};
 use crate::node_map::Scores;
 use crate::{NodeIdx, ResourceIdx};
 
@@ -82,7 +82,9 @@ pub(super) fn decide_all(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
 
 /// `None` if the need is met without doing anything (P2.3).
 fn begin<'a>(draft: &mut Draft<'a>, need: Need) -> Option<Box<dyn Job + 'a>> {
-    if !draft.decisions[need.resource].is_waiting() {
+    if is_needed_by_own_container(draft, need.resource) {
+        draft.decisions[need.resource].is_in_loop = true;
+    } else if !draft.decisions[need.resource].is_waiting() {
         return None;
     }
     Some(match &draft.state.resource(need.resource).details {
@@ -91,6 +93,23 @@ fn begin<'a>(draft: &mut Draft<'a>, need: Need) -> Option<Box<dyn Job + 'a>> {
         Details::Group(_) => Box::new(GroupJob::new(need)),
         Details::Clone(settings) => Box::new(CloneJob::new(draft, need, *settings)),
     })
+}
+
+/// Whether a colocation loop has led from a container back to its bundle. The other replicas are then placed first, so that the
+/// resources in the loop have something to follow (I6.4).
+fn is_needed_by_own_container(draft: &Draft<'_>, resource: ResourceIdx) -> bool {
+    let Some(bundle) = draft.state.resource(resource).as_bundle() else { return false };
+    let is_in_progress = |replica: &Replica| draft.decisions[replica.container].in_progress;
+    if draft.decisions[resource].is_decided || !bundle.replicas.iter().any(is_in_progress) {
+        return false;
+    }
+
+    // Without room for the others, the loop would see too few replicas, and stop dependents or promote nothing.
+    let scores = draft.tables[resource].scores();
+    let is_host =
+        |node: NodeIdx| draft.nodes.is_eligible(scores, node) && draft.state.node(node).replica.is_none();
+    let hosts = scores.entries().filter(|(node, _)| is_host(*node)).count();
+    bundle.replicas.len() <= hosts.saturating_mul(bundle.replicas_per_host as usize)
 }
 
 /// The order in which resources choose. Where capacity counts, those with the strongest claim to their current

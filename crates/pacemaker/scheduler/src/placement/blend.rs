@@ -34,6 +34,8 @@ pub(super) struct Mode {
     /// The preferences of the first resource are never dropped (I2.3).
     pub keeps_first: bool,
     pub owner_on_chain: bool,
+    /// The colocation is one of the [`omitted_dependents`].
+    pub only_bans: bool,
 }
 
 impl Mode {
@@ -43,12 +45,20 @@ impl Mode {
         protective: false,
         keeps_first: false,
         owner_on_chain: false,
+        only_bans: false,
     };
+    pub const BANS: Mode = Mode { only_bans: true, ..Mode::PLAIN };
     pub const PROTECTIVE: Mode = Mode { protective: true, ..Mode::PLAIN };
 }
 
 enum Visit {
-    Enter { colocation: ColocationIdx, weight: f32, is_first: bool },
+    Enter {
+        colocation: ColocationIdx,
+        weight: f32,
+        is_first: bool,
+        /// The group to which this chain passes only bans.
+        bans_for: Option<ResourceIdx>,
+    },
     Leave(ResourceIdx),
 }
 
@@ -79,12 +89,16 @@ pub(super) fn blend(
     let may_use_sums = mode == Mode::PLAIN && !may_use_host(draft.state, owner);
     let mut suspended = NodeMask::default();
     let mut banned = NodeMap::default();
+    let mut passed_on = BTreeSet::new();
     let mut expanded = BTreeSet::new();
-    let mut visits = vec![Visit::Enter { colocation, weight: 1.0, is_first: true }];
+    let bans_for = mode.only_bans.then(|| draft.colocations[colocation].primary);
+    let mut visits = vec![Visit::Enter { colocation, weight: 1.0, is_first: true, bans_for }];
     draft.on_chain[owner] = mode.owner_on_chain;
     while let Some(visit) = visits.pop() {
-        let (index, weight, is_first) = match visit {
-            Visit::Enter { colocation, weight, is_first } => (colocation, weight, is_first),
+        let (index, weight, is_first, bans_for) = match visit {
+            Visit::Enter { colocation, weight, is_first, bans_for } => {
+                (colocation, weight, is_first, bans_for)
+            }
             Visit::Leave(resource) => {
                 draft.on_chain[resource] = false;
                 if mode.protective {
@@ -105,6 +119,7 @@ pub(super) fn blend(
 
         spend(draft, resource);
         if may_use_sums
+            && bans_for.is_none()
             && weight == 1.0
             && let Some(total) = sums::add(draft, owner, &scores, index)
         {
@@ -114,7 +129,10 @@ pub(super) fn blend(
         }
         let colocation = &draft.colocations[index];
         let weight = weight * colocation.score.value() as f32 / INFINITY as f32;
-        let preferences = preferences(draft, owner, colocation, resource);
+        let mut preferences = preferences(draft, owner, colocation, resource);
+        if let Some(group) = bans_for {
+            preferences = only_bans(draft, group, resource, &preferences);
+        }
         let mut result = add_weighted(draft, colocation, &scores, &preferences, weight);
         let newly_suspended =
             if mode.protective { protect(&scores, &mut result) } else { NodeMask::default() };
@@ -134,7 +152,7 @@ pub(super) fn blend(
         draft.on_chain[resource] = true;
         visits.push(Visit::Leave(resource));
 
-        let next = if !draft.budgets.is_exhausted(resource) {
+        let mut next = if !draft.budgets.is_exhausted(resource) {
             followers(draft, resource, mode.followers)
         } else if weight.abs() == 1.0
             && draft.nodes.has_choice(&scores)
@@ -148,14 +166,58 @@ pub(super) fn blend(
         } else {
             Vec::new()
         };
+        if bans_for.is_some() {
+            next.retain(|index| draft.colocations[*index].score == Score::INFINITY);
+        }
+        if weight == 1.0 && mode.followers == Direction::Incoming {
+            for colocation in omitted_dependents(draft, resource).into_iter().rev() {
+                let bans_for = bans_for.or(Some(draft.colocations[colocation].primary));
+                if passed_on.insert(colocation) {
+                    visits.push(Visit::Enter { colocation, weight, is_first: false, bans_for });
+                }
+            }
+        }
         visits.extend(next.into_iter().rev().map(|colocation| Visit::Enter {
             colocation,
             weight,
             is_first: false,
+            bans_for,
         }));
     }
     draft.on_chain[owner] = false;
     Blended { scores, banned }
+}
+
+/// For the last member of a group, the group's mandatory dependents that its effective list omits (L2.2).
+pub(super) fn omitted_dependents(draft: &Draft<'_>, member: ResourceIdx) -> Vec<ColocationIdx> {
+    let Some(parent) = draft.state.resource(member).parent else { return Vec::new() };
+    let group = draft.state.resource(parent);
+    if group.as_group().is_none()
+        || group.children.last() != Some(&member)
+        || draft.colocations.own(member, Direction::Incoming).is_empty()
+    {
+        return Vec::new();
+    }
+
+    let effective = draft.colocations_of(member, Direction::Incoming);
+    let mut omitted = draft.colocations.own(parent, Direction::Incoming).to_vec();
+    omitted.retain(|index| {
+        let colocation = &draft.colocations[*index];
+        colocation.score == Score::INFINITY && is_influential(draft, colocation) && !effective.contains(index)
+    });
+    omitted
+}
+
+/// Reduces a dependent's preferences to its bans. A dependent that is already stopped does not move an active group, or else an
+/// upgrade or a change of DC would interrupt healthy resources (L2.2).
+fn only_bans(draft: &Draft<'_>, group: ResourceIdx, dependent: ResourceIdx, preferences: &Scores) -> Scores {
+    let mut bans = bans_of(draft, dependent, preferences);
+    if draft.state.resource_state(dependent).active_on.is_empty() {
+        for &node in &draft.state.resource_state(group).active_on {
+            bans.set(node, None);
+        }
+    }
+    bans.map(|ban| Some(if ban.is_some() { Score::MINUS_INFINITY } else { Score::ZERO }))
 }
 
 /// Charges the blending of one resource to the budget of its set (L5.7).

@@ -4,13 +4,13 @@ use base::Score;
 
 use super::agenda::{Job, Need};
 use super::blend::{self, Mode};
-use super::colocations::Direction;
+use super::colocations::{Direction, replica_of};
 use super::instances::{self, Distribution};
 use super::sums::Sums;
 use super::{Draft, ScoreReason, promotion};
 use crate::config::{Bundle, CloneSettings, Replica};
 use crate::constraints::{Colocation, ColocationIdx, ColocationOrigin};
-use crate::node_map::NodeMask;
+use crate::node_map::{NodeMap, NodeMask};
 use crate::{NodeIdx, ResourceIdx};
 
 pub(super) struct GroupJob {
@@ -85,8 +85,6 @@ pub(super) struct BundleJob<'a> {
     containers: Distribution,
     /// The other parts of the replicas, in the order of I6.2.
     parts: std::vec::IntoIter<(ResourceIdx, &'a Replica)>,
-    /// The inner clone, unless a constraint that names it has had it decided before the bundle.
-    undecided_clone: Option<ResourceIdx>,
 }
 
 impl<'a> BundleJob<'a> {
@@ -106,11 +104,11 @@ impl<'a> BundleJob<'a> {
         }
 
         // Roles depend on the hosts of all replicas, so no need may have the inner clone decided before them.
-        let undecided_clone = bundle.inner_clone.filter(|clone| draft.decisions[*clone].is_waiting());
-        if let Some(clone) = undecided_clone {
+        if let Some(clone) = bundle.inner_clone.filter(|clone| draft.decisions[*clone].is_waiting()) {
             draft.decisions[clone].in_progress = true;
+            draft.decisions[clone].awaits_replicas = true;
         }
-        BundleJob { bundle, containers, parts: parts.into_iter(), undecided_clone }
+        BundleJob { bundle, containers, parts: parts.into_iter() }
     }
 }
 
@@ -130,7 +128,8 @@ impl Job for BundleJob<'_> {
         }
 
         // The inner clone comes last, and only chooses roles (I6.3).
-        let clone = self.undecided_clone.take()?;
+        let clone = self.bundle.inner_clone.filter(|clone| draft.decisions[*clone].awaits_replicas)?;
+        draft.decisions[clone].awaits_replicas = false;
         draft.decisions[clone].in_progress = false;
         let own = NodeMask::from_pairs(
             self.bundle.replicas.iter().filter_map(|replica| Some((replica.node?, true))),
@@ -140,6 +139,29 @@ impl Job for BundleJob<'_> {
         });
         Some(Need::of(clone))
     }
+}
+
+/// In a colocation loop, other replicas are placed while a container waits for its primaries. This closes the hosts that they have
+/// filled, because two replicas would compete for one control port. A waiting container keeps its current place (I6.4).
+pub(super) fn close_full_hosts(draft: &mut Draft<'_>, container: ResourceIdx) {
+    let state = draft.state;
+    let Some(parent) = state.resource(container).parent.filter(|parent| draft.decisions[*parent].is_in_loop)
+    else {
+        return;
+    };
+    let Some(bundle) = replica_of(state, container).and(state.resource(parent).as_bundle()) else { return };
+
+    let mut counts = NodeMap::<u32>::default();
+    for other in bundle.replicas.iter().map(|replica| replica.container).filter(|other| *other != container) {
+        let decision = &draft.decisions[other];
+        let host = if decision.in_progress { draft.current_node(other) } else { decision.node };
+        if let Some(host) = host {
+            counts.set(host, counts.get(host) + 1);
+        }
+    }
+    draft.tables[container].update(&counts, ScoreReason::NodeLimit, |score, count| {
+        if count < bundle.replicas_per_host { score } else { Score::MINUS_INFINITY }
+    });
 }
 
 /// Keeps the connection to a container on a remote node with the connection to that node (I6.2, step 2).

@@ -51,6 +51,10 @@ pub struct Decision {
     pub(super) children: Vec<ResourceIdx>,
     /// A clone has reached I5.3.
     pub(super) has_bids: bool,
+    /// An inner clone is in progress only because it waits for its bundle's replicas (I6.3).
+    pub(super) awaits_replicas: bool,
+    /// A colocation loop has had several of a bundle's containers in progress at once (I6.4).
+    pub(super) is_in_loop: bool,
     is_in_order: bool,
 }
 

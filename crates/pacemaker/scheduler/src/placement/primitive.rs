@@ -6,7 +6,7 @@ use super::agenda::{Job, Need};
 use super::blend::{self, Mode};
 use super::colocations::Direction;
 use super::sums::Sums;
-use super::{Draft, NodeStatus, ScoreReason, ScoreTable, Verdict, follow, permits, utilization};
+use super::{Draft, NodeStatus, ScoreReason, ScoreTable, Verdict, collective, follow, permits, utilization};
 use crate::config::QuorumPolicy;
 use crate::constraints::ColocationIdx;
 use crate::{NodeIdx, ResourceIdx, Role};
@@ -44,6 +44,7 @@ impl Job for PrimitiveJob {
                     draft.tables[primitive] = table;
                 }
             }
+            collective::close_full_hosts(draft, primitive);
             match self.colocations.next() {
                 Some((index, Direction::Incoming)) => {
                     blend::add_dependent(draft, primitive, index, Mode::PLAIN)
@@ -59,6 +60,9 @@ impl Job for PrimitiveJob {
                 }
                 None => break,
             }
+        }
+        for index in blend::omitted_dependents(draft, primitive) {
+            blend::add_dependent(draft, primitive, index, Mode::BANS);
         }
         finish_scores(draft, primitive);
         decide(draft, self.need);

@@ -7,7 +7,7 @@
 use base::Score;
 use cib_model::fast_hash::FastMap;
 
-use super::blend::{Blended, bans_of, followers, preferences, representative};
+use super::blend::{Blended, bans_of, followers, omitted_dependents, preferences, representative};
 use super::colocations::Direction;
 use super::matching::may_use_host;
 use super::{Draft, permits};
@@ -96,7 +96,10 @@ fn compute(draft: &mut Draft<'_>, owner: ResourceIdx, first: ColocationIdx) {
         } else if let std::collections::hash_map::Entry::Vacant(entry) = draft.sums.totals.entry(index) {
             // A loop finds this entry, and so gets no total.
             entry.insert(None);
-            if colocation.score == Score::INFINITY && !may_use_host(draft.state, resource) {
+            if colocation.score == Score::INFINITY
+                && !may_use_host(draft.state, resource)
+                && omitted_dependents(draft, resource).is_empty()
+            {
                 let followers = followers(draft, resource, Direction::Incoming);
                 stack.push((index, Some(followers.clone())));
                 stack.extend(followers.into_iter().map(|follower| (follower, None)));

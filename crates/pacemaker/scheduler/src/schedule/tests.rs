@@ -49,6 +49,17 @@ impl Example {
         self
     }
 
+    fn ban(mut self, id: &str, node: &str) -> Example {
+        self.constraints += &format!("<rsc_location id='l' rsc='{id}' node='{node}' score='-INFINITY'/>");
+        self
+    }
+
+    fn colocate(mut self, dependent: &str, primary: &str) -> Example {
+        self.constraints +=
+            &format!("<rsc_colocation id='c' rsc='{dependent}' with-rsc='{primary}' score='INFINITY'/>");
+        self
+    }
+
     /// Records a start on `n1` or `n2` with this exit status.
     fn started(mut self, id: &str, node: usize, exit: u8) -> Example {
         self.history[node - 1] += &format!(
@@ -235,4 +246,73 @@ fn a_long_loop_of_orderings_is_followed_on_a_small_stack() {
     let count_stops = move || example.schedule().agent_calls().filter(|call| call.task == Task::Stop).count();
     let thread = std::thread::Builder::new().stack_size(STACK_BYTES).spawn(count_stops).unwrap();
     assert_eq!(thread.join().unwrap(), LENGTH);
+}
+
+/// The example of PG7.
+#[test]
+fn the_dependent_of_a_group_restarts_with_a_member_only_if_it_is_configured_first() {
+    let group = |id| {
+        format!("<group id='{id}'><primitive id='{id}1' {AGENT}/><primitive id='{id}2' {AGENT}/></group>")
+    };
+    let mut resources = [group("db"), format!("<primitive id='web' {AGENT}/>"), group("disk")];
+    for restarts in [false, true, false] {
+        let mut example = Example { resources: resources.concat(), ..Example::default() };
+        for id in ["db1", "db2", "web", "disk1", "disk2"] {
+            example = example.started(id, 1, u8::from(id == "disk1"));
+        }
+        let schedule = example.order("db", "web").order("disk", "db2").schedule();
+        assert_sequence(&schedule, &["db2_stop_0 n1", "db2_start_0 n1"]);
+        assert_eq!(action(&schedule, "web_stop_0 n1").is_required(), restarts);
+        resources.rotate_left(1);
+    }
+}
+
+/// Pacemaker does not notice the change of the collective (PG7).
+#[test]
+fn a_dependent_migrates_although_an_ordering_restarts_its_group() {
+    let mut example = Example::default().primitive("disk", "").primitive("vm", "allow-migrate=true");
+    example.resources += &format!("<group id='base'><primitive id='fs' {AGENT}/></group>");
+    let example = example.order("disk", "base").order("base", "vm").prefer("vm", "n2");
+    let schedule = example.started("disk", 1, 1).started("fs", 1, 0).started("vm", 1, 0).schedule();
+    assert!(action(&schedule, "vm_migrate_to_0 n1").is_runnable());
+}
+
+/// Pacemaker does not notice the change of the collective (PG7).
+#[test]
+fn an_active_dependent_is_not_gated_by_a_promotion_that_lacks_its_start() {
+    let example = Example::default().primitive("disk", "target-role=Stopped");
+    let mut example = example.cloned("db", "promotable=true").primitive("web", "").order("disk", "db-clone");
+    example.constraints += "<rsc_order id='p' first='db-clone' first-action='promote' then='web' then-action='start'/>\
+                            <rsc_location id='r' rsc='db-clone' role='Promoted' node='n1' score='100'/>";
+    let schedule = example.started("db", 1, 0).started("web", 1, 0).schedule();
+    assert!(!action(&schedule, "db_promote_0 n1").is_runnable());
+    assert!(action(&schedule, "web_start_0 n1").is_runnable());
+}
+
+/// The group `g` runs on `n1`, with the dependents `x` and `y`. Its last member has the dependent `z`.
+fn group_with_dependents() -> Example {
+    let mut example = Example::default().primitive("x", "").primitive("y", "").primitive("z", "");
+    example.resources +=
+        &format!("<group id='g'><primitive id='g1' {AGENT}/><primitive id='g2' {AGENT}/></group>");
+    example = example.colocate("x", "g").colocate("y", "g").colocate("z", "g2");
+    ["g1", "g2", "x", "z"].into_iter().fold(example, |example, id| example.started(id, 1, 0))
+}
+
+/// Pacemaker moves the group for `x`. The result must not depend on which dependent is banned (L2.2).
+#[test]
+fn the_ban_of_any_dependent_moves_its_group() {
+    for banned in ["x", "y", "z", "indirect"] {
+        let example = group_with_dependents().primitive("indirect", "").colocate("indirect", "y");
+        let schedule = example.started("y", 1, 0).started("indirect", 1, 0).ban(banned, "n1").schedule();
+        for id in ["g1", "g2", banned] {
+            assert!(action(&schedule, &format!("{id}_start_0 n2")).is_runnable(), "{banned}");
+        }
+    }
+}
+
+/// Pacemaker leaves both clusters at rest, so an upgrade must too (L2.2).
+#[test]
+fn an_omitted_dependent_moves_no_group_that_is_at_rest() {
+    assert!(group_with_dependents().ban("y", "n1").schedule().graph.is_empty());
+    assert!(group_with_dependents().started("y", 1, 0).prefer("y", "n2").schedule().graph.is_empty());
 }

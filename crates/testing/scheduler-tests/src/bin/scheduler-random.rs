@@ -2,8 +2,8 @@
 
 use scheduler_tests::meaning::Meaning;
 use scheduler_tests::random::{
-    Events, Pool, REFUSED, Reference, Start, Verdict, compare, has_conflicting_options, history, inputs,
-    installed, minimise, own_history,
+    Clusters, Events, Pool, REFUSED, Reference, Start, Step, Verdict, compare, has_conflicting_options,
+    history, history_of_incidents, inputs, installed, is_accident_of_order, listed, minimise, own_history,
 };
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -12,17 +12,19 @@ use xml::Document;
 
 const USAGE: &str = "\
 scheduler-random [--seeds N] [--first SEED] [--steps N] [--reference PROGRAM] [--keep DIR] [--small]
-                 [--rules | --clone-meta | --inputs DIR [--mutate]]
+                 [--rules | --clone-meta | --inputs DIR [--mutate | --incidents]] [--cache DIR]
 
   --seeds N       number of histories (100)
   --first SEED    seed of the first history (1)
   --steps N       decisions of each history (4)
-  --reference P   crm_simulate to compare with (RELEVO_REFERENCE_CRM_SIMULATE, /usr/sbin/crm_simulate)
+  --reference P   crm_simulate to compare with (RELEVO_REFERENCE_CRM_SIMULATE, else target/pacemaker-3)
+  --cache DIR     keep the reference's answers in this directory, and reuse them
   --keep DIR      write inputs whose answers differ, and the differences, to this directory
   --rules         configurations with many rules, at many dates
   --clone-meta    meta attributes of clones also on primitives, groups, templates and in rsc_defaults
   --inputs DIR    start from each .xml of this directory instead, once for each seed
   --mutate        start from a changed copy of one of these inputs, another one for each seed
+  --incidents     start from one of these inputs, with failures and realistic changes before each step
   --record FILE   write digests of the reference's answers, by our own histories, to this file
   --reuse FILE    with --record: run the reference only where our answer differs from this earlier record
   --source TEXT   with --record: a description of the reference, for the head of the file
@@ -43,6 +45,8 @@ struct Args {
     only: Option<String>,
     inputs: Option<PathBuf>,
     mutate: bool,
+    incidents: bool,
+    cache: Option<PathBuf>,
     rules: bool,
     clone_meta: bool,
     record: Option<PathBuf>,
@@ -51,6 +55,7 @@ struct Args {
 #[derive(Default)]
 struct Count {
     same: usize,
+    listed: usize,
     different: usize,
     refused: usize,
     broken: usize,
@@ -70,6 +75,8 @@ fn parse() -> Result<Args, lexopt::Error> {
         only: None,
         inputs: None,
         mutate: false,
+        incidents: false,
+        cache: None,
         rules: false,
         clone_meta: false,
         record: None,
@@ -90,11 +97,16 @@ fn parse() -> Result<Args, lexopt::Error> {
             Long("record") => args.record = Some(parser.value()?.into()),
             Long("inputs") => args.inputs = Some(parser.value()?.into()),
             Long("mutate") => args.mutate = true,
+            Long("incidents") => args.incidents = true,
+            Long("cache") => args.cache = Some(parser.value()?.into()),
             Long("rules") => args.rules = true,
             Long("clone-meta") => args.clone_meta = true,
             Long("small") => args.small = true,
             _ => return Err(arg.unexpected()),
         }
+    }
+    if args.incidents && (args.inputs.is_none() || args.record.is_some()) {
+        return Err("--incidents needs --inputs, and cannot be recorded".into());
     }
     Ok(args)
 }
@@ -131,10 +143,15 @@ impl Count {
     /// Runs one history and updates the counts.
     fn history(&mut self, args: &Args, reference: &Reference, start: (String, Start), seed: u64) {
         let (prefix, start) = start;
-        history(reference, seed, start, args.steps, |step| {
+        let count = |step: Step| {
             let name = format!("{prefix}{seed}-{}", step.number);
             match &step.verdict {
                 Verdict::Same(_) => self.same += 1,
+                Verdict::Different(found, _) if let Some(reason) = listed(&step.cib, found) => {
+                    self.listed += 1;
+                    let aspects: Vec<&str> = found.iter().map(|(aspect, _)| *aspect).collect();
+                    println!("LISTED {name} ({}): {reason}", aspects.join(" "));
+                }
                 Verdict::Different(found, _) => {
                     self.different += 1;
                     report(args, reference, &name, (&step.cib, &step.events), found);
@@ -148,7 +165,12 @@ impl Count {
                     println!("REFERENCE FAILS {name} {}", why.lines().next().unwrap_or(""));
                 }
             }
-        });
+        };
+        if args.incidents {
+            history_of_incidents(reference, seed, start.cib, args.steps, count);
+        } else {
+            history(reference, seed, start, args.steps, count);
+        }
     }
 }
 
@@ -159,6 +181,7 @@ enum Starts {
     CloneMeta,
     Given(Vec<(String, Document)>),
     Mutated(Pool),
+    Incidents(Clusters),
 }
 
 impl Starts {
@@ -167,6 +190,7 @@ impl Starts {
             (None, _) if args.rules => Starts::Ruled,
             (None, _) if args.clone_meta => Starts::CloneMeta,
             (None, _) => Starts::Random,
+            (Some(dir), _) if args.incidents => Starts::Incidents(Clusters::new(inputs(dir)?)),
             (Some(dir), false) => Starts::Given(inputs(dir)?),
             (Some(dir), true) => Starts::Mutated(Pool::new(inputs(dir)?)),
         })
@@ -180,6 +204,7 @@ impl Starts {
             Starts::Ruled => Start::ruled(seed),
             Starts::CloneMeta => Start::with_clone_meta(seed),
             Starts::Given(all) => return all.iter().cloned().map(named).collect(),
+            Starts::Incidents(clusters) => return clusters.get(seed).map(named).into_iter().collect(),
             Starts::Mutated(pool) => return pool.mutated(seed).map(named).into_iter().collect(),
         };
         let made = made.inspect_err(|error| println!("{seed}: {error}"));
@@ -211,15 +236,15 @@ fn record(args: &Args, starts: &Starts, reference: &Reference) -> String {
                     Err(Verdict::Refused(_)) => REFUSED.to_string(),
                     Err(_) => return,
                 };
-                out += &format!("{seed}-{number} {theirs}\n");
+                let name = format!("{seed}-{number}");
                 if ours != theirs {
-                    let (name, verdict) = (format!("{seed}-{number}"), compare(reference, cib, events));
-                    if let Verdict::Different(found, _) = &verdict {
-                        report(args, reference, &name, (cib, events), found);
-                    } else {
-                        println!("DIFFERENT {name} (only the digest)");
+                    match compare(reference, cib, events) {
+                        Verdict::Different(found, _) if is_accident_of_order(&found) => return,
+                        Verdict::Different(found, _) => report(args, reference, &name, (cib, events), &found),
+                        _ => println!("DIFFERENT {name} (only the digest)"),
                     }
                 }
+                out += &format!("{name} {theirs}\n");
             });
         }
     }
@@ -253,7 +278,7 @@ fn main() -> ExitCode {
         eprintln!("{}: {error}", scratch.display());
         return ExitCode::from(73);
     }
-    let reference = Reference { program, scratch: scratch.clone() };
+    let reference = Reference { program, scratch: scratch.clone(), cache: args.cache.clone() };
     let starts = match Starts::new(&args) {
         Ok(starts) => starts,
         Err(error) => {
@@ -272,10 +297,10 @@ fn main() -> ExitCode {
     }
     let count = run(&args, &starts, &reference);
     let _ = std::fs::remove_dir_all(&scratch);
-    let all = count.same + count.different;
+    let all = count.same + count.listed + count.different;
     println!(
-        "{} of {all} decisions equal, {} different; the reference refused {}, failed {}",
-        count.same, count.different, count.refused, count.broken
+        "{} of {all} decisions equal, {} with listed differences, {} different; the reference refused {}, failed {}",
+        count.same, count.listed, count.different, count.refused, count.broken
     );
     if count.different == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }

@@ -5,7 +5,7 @@ use super::evolve::Events;
 use crate::meaning::{Differences, Meaning};
 use simulate::record;
 use simulate::sim::{self, Request};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
 use xml::Document;
@@ -24,6 +24,8 @@ const REAL_S: i64 = 100_000_000;
 pub struct Reference {
     pub program: PathBuf,
     pub scratch: PathBuf,
+    /// A directory that keeps this program's answers, so that a repeated comparison runs only Relevo.
+    pub cache: Option<PathBuf>,
 }
 
 /// The result of a comparison.
@@ -37,6 +39,16 @@ pub enum Verdict {
     Refused(String),
     /// Pacemaker crashes or hangs.
     Broken(String),
+}
+
+impl Verdict {
+    /// The CIB after Pacemaker's simulated execution.
+    pub fn next_input(&self) -> Option<Document> {
+        match self {
+            Verdict::Same(next) | Verdict::Different(_, next) => next.clone(),
+            Verdict::Refused(_) | Verdict::Broken(_) => None,
+        }
+    }
 }
 
 /// Reads the output of a run with scores.
@@ -59,9 +71,42 @@ impl Reference {
     /// # Errors
     /// If Pacemaker rejects the input or fails.
     pub fn run(&self, cib: &Document, events: &Events) -> Result<(Meaning, Option<Document>), Box<Verdict>> {
+        let broken = |why: String| Box::new(Verdict::Broken(why));
+        let answer = self.answer(&cib.to_pretty(), events).map_err(|error| broken(error.to_string()))?;
+        let [status, output, errors, graph, next] = answer.split('\0').collect::<Vec<_>>()[..] else {
+            return Err(broken("the cached answer is incomplete".to_string()));
+        };
+        match (status.parse::<u8>(), Document::parse(graph)) {
+            // Exit status 70: it aborted the simulated execution (because a node has two states, say).
+            (Ok(0..=69 | 71..124), Ok(graph)) => {
+                Ok((meaning(output, &graph, events), Document::parse(next).ok()))
+            }
+            (Ok(65 | 66 | 78), _) => Err(Box::new(Verdict::Refused(errors.to_string()))),
+            _ => Err(broken(format!("exit status {status}: {errors}"))),
+        }
+    }
+
+    /// The result of [`Reference::execute`], from the cache if possible.
+    fn answer(&self, input: &str, events: &Events) -> std::io::Result<String> {
+        let Some(cache) = &self.cache else { return self.execute(input, events) };
+        let question = format!("{} {:?} {input}", self.program.display(), events.options());
+        let file = cache.join(xml::md5_hex(question.as_bytes()));
+        if let Ok(answer) = std::fs::read_to_string(&file) {
+            return Ok(answer);
+        }
+
+        let answer = self.execute(input, events)?;
+        let partial = cache.join(format!("partial-{}", std::process::id()));
+        std::fs::create_dir_all(cache)?;
+        std::fs::write(&partial, &answer)?;
+        std::fs::rename(partial, file)?;
+        Ok(answer)
+    }
+
+    /// Runs the program. Returns its exit status, output, errors, graph and resulting CIB, separated by null characters.
+    fn execute(&self, input: &str, events: &Events) -> std::io::Result<String> {
         let file = |name: &str| self.scratch.join(name);
-        let broken = |error: std::io::Error| Box::new(Verdict::Broken(error.to_string()));
-        std::fs::write(file("in.xml"), cib.to_pretty()).map_err(broken)?;
+        std::fs::write(file("in.xml"), input)?;
         for name in ["exp", "out.xml"] {
             let _ = std::fs::remove_file(file(name));
         }
@@ -77,24 +122,12 @@ impl Reference {
             .args(events.options())
             .env("CIB_shadow_dir", &self.scratch)
             .env("LC_ALL", "C")
-            .output()
-            .map_err(broken)?;
+            .output()?;
         let text = |name: &str| std::fs::read_to_string(file(name)).unwrap_or_default();
-        // Exit status 70: it aborted the simulated execution (because a node has two states, say).
-        let finished = output.status.code().is_some_and(|code| code != 70 && code < 128);
-        let Some(graph) = Document::parse(&text("exp")).ok().filter(|_| finished) else {
-            let errors = String::from_utf8_lossy(&output.stderr).to_string();
-            let refused = matches!(output.status.code(), Some(65 | 66 | 78));
-            return Err(if refused {
-                Box::new(Verdict::Refused(errors))
-            } else {
-                Box::new(Verdict::Broken(format!("{}: {errors}", output.status)))
-            });
-        };
-        Ok((
-            meaning(&String::from_utf8_lossy(&output.stdout), &graph, events),
-            Document::parse(&text("out.xml")).ok(),
-        ))
+        let status = output.status.code().unwrap_or(-1).to_string();
+        let [output, errors] =
+            [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+        Ok([status, output, errors, text("exp"), text("out.xml")].join("\0"))
     }
 }
 
@@ -151,8 +184,16 @@ pub fn compare(reference: &Reference, cib: &Document, events: &Events) -> Verdic
     }
 }
 
-/// The default location of Pacemaker's tool, among the other system administration programs.
+/// The `crm_simulate` of Pacemaker 3.0 that `cargo xtask test --install` unpacks in the target directory.
+pub fn packaged() -> PathBuf {
+    let program = std::env::current_exe().unwrap_or_default();
+    // Test programs are in `deps`, one level below other programs.
+    let mut directories = program.ancestors().skip(1).skip_while(|directory| directory.ends_with("deps"));
+    directories.nth(1).unwrap_or(&program).join("pacemaker-3/bin/crm_simulate")
+}
+
+/// The program to compare with by default, if it exists.
 pub fn installed() -> Option<PathBuf> {
-    let named = std::env::var_os("RELEVO_REFERENCE_CRM_SIMULATE").map(PathBuf::from);
-    named.or_else(|| Some(PathBuf::from("/usr/sbin/crm_simulate"))).filter(|path| Path::new(path).exists())
+    let program = std::env::var_os("RELEVO_REFERENCE_CRM_SIMULATE").map_or_else(packaged, PathBuf::from);
+    program.exists().then_some(program)
 }

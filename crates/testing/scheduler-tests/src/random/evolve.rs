@@ -395,7 +395,7 @@ fn remove_one(doc: &mut Document, dice: &mut Dice, names: &[&str], percent: usiz
 }
 
 /// Removes references to deleted resources, because Pacemaker rejects such documents.
-fn remove_dangling(doc: &mut Document) {
+pub(super) fn remove_dangling(doc: &mut Document) {
     const REFERENCES: [&str; 5] = ["rsc", "with-rsc", "first", "then", "template"];
     let configuration = doc.root_element().child("configuration");
     let known: HashSet<String> = configuration

@@ -1,4 +1,4 @@
-//! Finds the inputs on which Pacemaker enters a bundle several times, and Relevo deliberately does not (I6.4).
+//! Finds the inputs on which Pacemaker can exceed `replicas-per-host`, and Relevo deliberately does not (I6.4).
 
 use std::collections::BTreeSet;
 

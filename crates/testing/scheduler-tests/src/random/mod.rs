@@ -9,6 +9,8 @@ mod config;
 mod constraints;
 mod dice;
 mod evolve;
+mod incidents;
+mod listed;
 mod loops;
 mod minimise;
 mod mixtures;
@@ -21,10 +23,12 @@ mod status;
 mod themes;
 mod words;
 
-pub use compare::{REFUSED, Reference, Verdict, compare, has_conflicting_options, installed};
+pub use compare::{REFUSED, Reference, Verdict, compare, has_conflicting_options, installed, packaged};
 pub use config::cib;
 pub use dice::Dice;
 pub use evolve::Events;
+pub use incidents::Clusters;
+pub use listed::{is_accident_of_order, listed};
 pub use loops::has_bundle_in_loop;
 pub use minimise::minimise;
 pub use mutate::{Pool, inputs};
@@ -91,14 +95,30 @@ pub fn history(reference: &Reference, seed: u64, start: Start, steps: usize, mut
         };
         events.date = date;
         let verdict = compare(reference, &cib, &events);
-        let next = match &verdict {
-            Verdict::Same(next) | Verdict::Different(_, next) => next.clone(),
-            Verdict::Refused(_) | Verdict::Broken(_) => None,
-        };
+        let next = verdict.next_input();
         each(Step { seed, number, cib, events, verdict });
         let Some(next) = next else { break };
         cib = next;
         evolve::evolve(&mut cib, &mut dice);
+    }
+}
+
+/// Like [`history`], with the mutations of `incidents` before each step.
+pub fn history_of_incidents(
+    reference: &Reference,
+    seed: u64,
+    mut cib: Document,
+    steps: usize,
+    mut each: impl FnMut(Step),
+) {
+    let mut dice = Dice::new(!seed);
+    for number in 0..steps {
+        let events = incidents::happen(&mut cib, &mut dice);
+        let verdict = compare(reference, &cib, &events);
+        let next = verdict.next_input();
+        each(Step { seed, number, cib, events, verdict });
+        let Some(next) = next else { break };
+        cib = next;
     }
 }
 

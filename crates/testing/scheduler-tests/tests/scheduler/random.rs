@@ -30,7 +30,7 @@ fn history(answers: &Answers, seed: u64, start: Start, steps: usize) -> (usize, 
     let mut has_diverged = false;
     own_history(seed, start, steps, |number, cib, _, ours| {
         let name = format!("{seed}-{number}");
-        // Some steps have no recorded result because the reference fails on them, or because C1.2 applies.
+        // Some steps have no recorded result because the reference fails on them, or because of a listed difference.
         if let Some(theirs) = answers.get(name.as_str()) {
             compared += 1;
             let digests = ours.map_or_else(|_| REFUSED.to_string(), Meaning::digests);

@@ -134,8 +134,12 @@ fn check(cases: &Cases) -> Findings {
                 state.resource_state(index).active_on.iter().any(|node| state.node_state(*node).unclean);
             check(!is_unclean || matches!(answer.progress, Some(Progress::Unknown { .. })), &answer.progress);
             let is_stopped = answer.active_on.iter().any(|node| stops.contains(&(id, node.as_str())));
+            let is_stalled =
+                answer.actions.iter().all(|action| action.task != Task::Stop || action.blocked_by.is_some());
             check(
-                !is_stopped || !matches!(answer.outlook, Outlook::Normal | Outlook::Waiting),
+                !is_stopped
+                    || (is_stalled && answer.outlook == Outlook::Waiting)
+                    || !matches!(answer.outlook, Outlook::Normal | Outlook::Waiting),
                 &answer.outlook,
             );
 

@@ -64,7 +64,9 @@ impl Fault {
                 matches!(&reason.remedy, Some(Remedy::EnableResource(resource) | Remedy::SetMeta { resource, name: "target-role", .. }) if resource == primitive)
             }
             Fault::FailedEverywhere => reason.remedy == Some(Remedy::CleanUpResource(primitive.into())),
-            Fault::NoTicket => matches!(reason.kind, ReasonKind::TicketNotGranted | ReasonKind::TicketLost),
+            Fault::NoTicket => {
+                matches!(reason.kind, ReasonKind::TicketNotGranted { .. } | ReasonKind::TicketLost { .. })
+            }
             Fault::NoConnectivity | Fault::PromotionBanned => reason.cause == "fault-rule",
         }
     }

@@ -86,7 +86,12 @@ fn repair(cib: &mut Document, reason: &Reason) -> bool {
             | ReasonKind::LeftOver { constraint: id }
             | ReasonKind::Colocation(Colocation { origin: ColocationOrigin::Constraint { id, .. }, .. }),
         ) => remove(cib, |element| element.name().starts_with("rsc_") && element.attr("id") == Some(id)),
-        (_, ReasonKind::TicketNotGranted | ReasonKind::TicketLost | ReasonKind::TicketInStandby) => {
+        (
+            _,
+            ReasonKind::TicketNotGranted { .. }
+            | ReasonKind::TicketLost { .. }
+            | ReasonKind::TicketInStandby { .. },
+        ) => {
             remove(cib, |element| element.name() == "rsc_ticket");
         }
         (_, ReasonKind::NoQuorum { .. }) => cib.set_attr(cib.root(), "have-quorum", "1"),

@@ -1,0 +1,135 @@
+//! One record of the history, and how its operation ended (H4.1 to H4.3).
+
+use base::{OcfExit, OpStatus, Task};
+use cib_model::status::Record;
+
+use super::Failure;
+use crate::{ClusterState, Messages, NodeIdx, ResourceIdx};
+
+/// A record that counts (H4.1).
+pub(super) struct Report<'a> {
+    pub resource: ResourceIdx,
+    pub node: NodeIdx,
+    pub record: Record<'a>,
+    pub task: Task,
+    pub interval_ms: u32,
+    pub status: OpStatus,
+    /// A degraded state counts as the healthy one (H4.2).
+    pub exit: OcfExit,
+    pub is_degraded: bool,
+    pub expected: Option<OcfExit>,
+}
+
+/// Where a failure rules out another attempt.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Severity {
+    /// Nowhere.
+    Soft,
+    /// On this node.
+    Hard,
+    /// On this node, and not even `on-fail=ignore` can disregard that.
+    MissingAgent,
+    /// Everywhere.
+    Fatal,
+}
+
+impl<'a> Report<'a> {
+    pub fn of(
+        resource: ResourceIdx,
+        node: NodeIdx,
+        record: Record<'a>,
+        messages: &mut Messages,
+    ) -> Option<Report<'a>> {
+        const TASKS: [&str; 8] =
+            ["monitor", "start", "stop", "promote", "demote", "migrate_to", "migrate_from", "asyncmon"];
+        let id = record.id()?;
+        let task = record.task().filter(|task| TASKS.contains(&task.as_str()))?;
+        let exit = record.exit().filter(|exit| (0..=255).contains(&exit.0));
+        let (Some(exit), Some(status)) = (exit, record.status_code().and_then(OpStatus::from_code)) else {
+            let attribute = if exit.is_none() { "rc-code" } else { "op-status" };
+            messages.error(format!("Ignoring resource history entry {id} with invalid {attribute}"));
+            return None;
+        };
+        (status != OpStatus::Cancelled).then(|| Report {
+            resource,
+            node,
+            record,
+            task,
+            interval_ms: record.interval_ms(),
+            status,
+            exit: exit.effective(),
+            is_degraded: exit != exit.effective(),
+            expected: record.expected_exit(),
+        })
+    }
+
+    pub fn is_probe(&self) -> bool {
+        self.task == Task::Monitor && self.interval_ms == 0
+    }
+
+    pub fn failure(&self) -> Failure {
+        Failure { resource: self.resource, node: self.node, record: self.record.element().id() }
+    }
+
+    pub fn is_expected(&self) -> bool {
+        self.expected == Some(self.exit)
+    }
+
+    /// The exit status, if the agent ran to its end and so has described the resource.
+    pub fn answer(&self) -> Option<OcfExit> {
+        matches!(self.status, OpStatus::Done | OpStatus::Error).then_some(self.exit)
+    }
+
+    /// Whether the agent has reported a state that calls for no recovery. An administrator may stop an unmanaged resource.
+    pub fn is_acceptable(&self, is_managed: bool) -> bool {
+        match self.answer() {
+            Some(OcfExit::OK) => {
+                self.is_expected() || (self.is_probe() && self.expected == Some(OcfExit::NOT_RUNNING))
+            }
+            Some(OcfExit::RUNNING_PROMOTED) => self.is_expected() || self.is_probe(),
+            Some(OcfExit::NOT_RUNNING) => self.is_expected() || self.is_probe() || !is_managed,
+            _ => false,
+        }
+    }
+
+    pub fn severity(&self) -> Severity {
+        match (self.answer(), self.status) {
+            (Some(OcfExit::NOT_CONFIGURED), _) | (_, OpStatus::ErrorFatal) => Severity::Fatal,
+            (Some(OcfExit::UNIMPLEMENTED), _) if self.interval_ms == 0 => Severity::Hard,
+            (Some(OcfExit::INVALID_PARAM | OcfExit::INSUFFICIENT_PRIV | OcfExit::NOT_INSTALLED), _)
+            | (_, OpStatus::ErrorHard | OpStatus::NoFenceDevice | OpStatus::NoSecrets) => Severity::Hard,
+            (_, OpStatus::NotInstalled) => Severity::MissingAgent,
+            _ => Severity::Soft,
+        }
+    }
+
+    /// Whether the agent can never stop the resource, and no fencing can take the place of the stop.
+    pub fn is_dead_end(&self, state: &ClusterState) -> bool {
+        self.task == Task::Stop
+            && self.answer().is_some()
+            && self.severity() == Severity::Hard
+            && !state.can_be_fenced(self.node)
+    }
+
+    /// `OPERATION of RESOURCE on NODE`.
+    pub fn subject(&self, state: &ClusterState) -> String {
+        let task = if self.is_probe() { "probe" } else { self.task.as_str() };
+        format!("{task} of {} on {}", state.resource(self.resource).id, state.node_name(self.node))
+    }
+
+    /// Log analysis tools search for this message.
+    pub fn unexpected_result(&self, state: &ClusterState) -> String {
+        let reason = self.record.exit_reason().filter(|reason| !reason.is_empty());
+        let reason = reason.map(|reason| format!(": {reason}")).unwrap_or_default();
+        let time = self
+            .record
+            .changed_s()
+            .map(|time_s| format!(" at {}", state.config.settings.zone.time(time_s).zoned_text()));
+        format!(
+            "Unexpected result ({}{reason}) was recorded for {}{}",
+            self.answer().map_or(self.status.text(), OcfExit::text),
+            self.subject(state),
+            time.unwrap_or_default()
+        )
+    }
+}

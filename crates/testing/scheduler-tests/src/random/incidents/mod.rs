@@ -1,0 +1,105 @@
+//! What happens to real clusters: failures, lost nodes and changes by an administrator, applied to realistic CIBs.
+//!
+//! Every change leaves a CIB that a cluster could have written, so the inputs need no schema validation, which would take most
+//! of the time of a comparison.
+
+mod configuration;
+mod editor;
+mod status;
+
+use xml::Document;
+
+use super::config::NOW_S;
+use super::dice::Dice;
+use super::evolve::{Events, elements, values};
+use editor::Editor;
+
+/// The size of the largest input, in XML nodes. The reference is slow on larger ones.
+const MOST_NODES: usize = 325;
+
+/// Inputs with less history than this describe a cluster in which little can fail.
+const FEWEST_RECORDS: usize = 4;
+
+/// How many mutations are tried in one step. Many do not apply to a given cluster.
+const ATTEMPTS: usize = 30;
+
+/// Changes the CIB, or returns `None` if it has nothing to apply the change to.
+type Mutation = fn(&mut Editor<'_>) -> Option<()>;
+
+/// Option names that Pacemaker 3.0.0 knows only in their older form.
+const OLDER_NAMES: [(&str, &str); 5] = [
+    ("fencing-enabled", "stonith-enabled"),
+    ("fencing-action", "stonith-action"),
+    ("fencing-timeout", "stonith-timeout"),
+    ("stop-removed-resources", "stop-orphan-resources"),
+    ("cancel-removed-actions", "stop-orphan-actions"),
+];
+
+/// Small clusters with operation history, in a form that every Pacemaker 3.0 reads.
+#[derive(Debug)]
+pub struct Clusters(Vec<(String, Document)>);
+
+impl Clusters {
+    pub fn new(mut inputs: Vec<(String, Document)>) -> Clusters {
+        inputs.retain(|(_, cib)| {
+            cib.len() <= MOST_NODES && elements(cib, "lrm_rsc_op").len() >= FEWEST_RECORDS
+        });
+        inputs.retain_mut(|(_, cib)| cib::upgrade::for_decision(cib).is_ok());
+        for (_, cib) in &mut inputs {
+            cib.set_attr(cib.root(), "validate-with", "none");
+            cib.remove_attr(cib.root(), "crm_feature_set");
+            for pair in elements(cib, "nvpair") {
+                if let Some((_, older)) =
+                    OLDER_NAMES.iter().find(|(name, _)| cib.attr(pair, "name") == Some(name))
+                {
+                    cib.set_attr(pair, "name", older);
+                }
+            }
+        }
+        Clusters(inputs)
+    }
+
+    /// The cluster of a seed, with its name.
+    pub fn get(&self, seed: u64) -> Option<(String, Document)> {
+        self.0.get(Dice::new(seed).roll(self.0.len())).cloned()
+    }
+}
+
+/// Applies one to five mutations, and chooses the actions that fail in the resulting transition.
+pub(super) fn happen(cib: &mut Document, dice: &mut Dice) -> Events {
+    replace_real_times(cib);
+    let weighted = status::MUTATIONS.iter().chain(configuration::MUTATIONS);
+    let mutations: Vec<Mutation> =
+        weighted.flat_map(|(weight, mutation)| std::iter::repeat_n(*mutation, *weight)).collect();
+
+    let mut left = dice.between(1, 5);
+    for _ in 0..ATTEMPTS {
+        let mutation = mutations[dice.roll(mutations.len())];
+        if left > 0 && mutation(&mut Editor { cib, dice }).is_some() {
+            left -= 1;
+        }
+    }
+
+    let mut events = Events::default();
+    if dice.chance(50) {
+        let task =
+            dice.pick(&["start", "start", "stop", "stop", "promote", "demote", "migrate_to", "migrate_from"]);
+        for resource in dice.some(&values(cib, "primitive", "id"), 2) {
+            for node in values(cib, "node_state", "uname") {
+                events.op_fail.push(format!("{resource}_{task}_0@{node}=1"));
+            }
+        }
+    }
+    events
+}
+
+/// A simulated execution records the time of the clock, which would make the next input differ from run to run.
+fn replace_real_times(cib: &mut Document) {
+    for (element, name) in [("lrm_rsc_op", "last-rc-change"), ("nvpair", "value")] {
+        for id in elements(cib, element) {
+            if cib.attr(id, name).and_then(|value| value.parse().ok()) > Some(NOW_S) {
+                cib.set_attr(id, name, &(NOW_S - 100).to_string());
+            }
+        }
+    }
+}
