@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use base::NodeId;
+use base::{CibError, NodeId};
 use xml::{Document, Element};
 
 use crate::acl::User;
@@ -204,6 +204,56 @@ pub(crate) fn is_correction(message: Element<'_>) -> bool {
     message.attr("original_cib_op") == Some(PING)
 }
 
+/// Whether a copy only repeats the result of a transaction, for nodes that are too old to apply it.
+pub(crate) fn repeats_transaction(message: Element<'_>) -> bool {
+    message.attr("original_cib_op") == Some(Operation::Transaction.name())
+}
+
+/// Whether a message leaves the copies as they are: a reply, a dry run, or a request about a manager's role or schemas.
+pub(crate) fn has_no_effect(message: Element<'_>) -> bool {
+    const READ_ONLY: [&str; 5] = ["cib_master", "cib_slave", "cib_slave_all", "cib_ismaster", "cib_schemas"];
+    message.name() == "cib-reply"
+        || options_of(message) & crate::options::DRY_RUN != 0
+        || message.attr("cib_op").is_none_or(|name| READ_ONLY.contains(&name))
+}
+
+/// The changes in a message: the steps of a transaction, or the message itself.
+pub fn changes_in(message: Element<'_>) -> impl Iterator<Item = Element<'_>> {
+    let is_transaction = message.attr("cib_op") == Some(Operation::Transaction.name());
+    let list = if is_transaction { calldata(message) } else { None };
+    list.into_iter()
+        .flat_map(|list| list.children_named("cib_command"))
+        .chain((!is_transaction).then_some(message))
+}
+
+/// The steps of a transaction. They have its user, because a client could name any other in a step.
+pub(crate) fn steps_of<'a>(transaction: &Request<'a>) -> Result<Vec<Request<'a>>, CibError> {
+    let list = transaction.input.filter(|list| list.name() == "cib_transaction").ok_or(CibError::Invalid)?;
+    let mut steps = Vec::new();
+    for step in list.children_named("cib_command") {
+        let operation = step.attr("cib_op").and_then(Operation::from_name).ok_or(CibError::Unsupported)?;
+        if matches!(operation, Operation::Query | Operation::Transaction) || step.attr("cib_host").is_some() {
+            return Err(CibError::Unsupported);
+        }
+        steps.push(Request {
+            operation,
+            section: section_of(step),
+            options: options_of(step),
+            input: calldata(step),
+            ..*transaction
+        });
+    }
+    Ok(steps)
+}
+
+fn section_of(message: Element<'_>) -> Option<&str> {
+    message.attr("cib_section").filter(|section| !section.is_empty())
+}
+
+fn options_of(message: Element<'_>) -> u32 {
+    message.attr("cib_callopt").and_then(|bits| bits.parse().ok()).unwrap_or(0)
+}
+
 pub(crate) fn calldata(message: Element<'_>) -> Option<Element<'_>> {
     message.child("cib_calldata").and_then(|data| data.children().next())
 }
@@ -214,8 +264,8 @@ pub fn request_of<'a>(message: &'a Document, written: &'a str) -> Option<Request
     let attr = |name| root.attr(name).unwrap_or("");
     Some(Request {
         operation: Operation::from_name(attr("cib_op"))?,
-        section: root.attr("cib_section").filter(|section| !section.is_empty()),
-        options: attr("cib_callopt").parse::<u32>().unwrap_or(0),
+        section: section_of(root),
+        options: options_of(root),
         input: calldata(root),
         origin: attr("src"),
         client: attr("cib_clientname"),

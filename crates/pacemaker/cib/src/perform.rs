@@ -22,6 +22,8 @@ pub enum Operation {
     Bump,
     Upgrade,
     ApplyPatch,
+    /// Several changes that succeed or fail together (Pacemaker 2.1.7 and later).
+    Transaction,
 }
 
 impl Operation {
@@ -36,6 +38,7 @@ impl Operation {
             "cib_bump" => Operation::Bump,
             "cib_upgrade" => Operation::Upgrade,
             "cib_apply_diff" => Operation::ApplyPatch,
+            "cib_commit_transact" => Operation::Transaction,
             _ => return None,
         })
     }
@@ -51,6 +54,7 @@ impl Operation {
             Operation::Bump => "cib_bump",
             Operation::Upgrade => "cib_upgrade",
             Operation::ApplyPatch => "cib_apply_diff",
+            Operation::Transaction => "cib_commit_transact",
         }
     }
 }
@@ -133,6 +137,10 @@ pub fn query(cib: &Document, section: Option<&str>, options: u32) -> Result<Docu
 /// # Errors
 /// [`Failure`] with the reason; see [`CibError`].
 pub fn perform(current: &Document, request: &Request<'_>) -> Result<Outcome, Failure> {
+    if request.operation == Operation::Transaction {
+        return commit(current, request);
+    }
+
     let mut cib = current.clone();
     cib.watch();
     change(&mut cib, request)?;
@@ -183,11 +191,29 @@ pub fn perform(current: &Document, request: &Request<'_>) -> Result<Outcome, Fai
     Ok(Outcome { cib, has_changed, configuration_changed, changes: noted })
 }
 
+/// Applies all steps of a transaction, or none. Each step is checked and counted like a single change, and the whole counts
+/// once more. Pacemaker's nodes arrive at that version, and would otherwise find that the copies differ.
+fn commit(current: &Document, transaction: &Request<'_>) -> Result<Outcome, Failure> {
+    let mut cib = current.clone();
+    for step in crate::message::steps_of(transaction)? {
+        cib.share();
+        cib = perform(&cib, &step)?.cib;
+    }
+
+    let configuration_changed = is_configuration_change(current, &cib);
+    let has_changed = differs(current, &cib, None);
+    if has_changed {
+        let version = Version::of(cib.root_element());
+        count(&mut cib, version, configuration_changed);
+    }
+    Ok(Outcome { cib, has_changed, configuration_changed, changes: None })
+}
+
 fn change(cib: &mut Document, request: &Request<'_>) -> Result<(), Failure> {
     let Request { section, options, .. } = *request;
     let input = meant_part(request)?;
     match request.operation {
-        Operation::Query => return Err(CibError::Invalid.into()),
+        Operation::Query | Operation::Transaction => return Err(CibError::Invalid.into()),
         Operation::Create => ops::create(cib, section, options, input)?,
         Operation::Modify => ops::modify(cib, section, options, input)?,
         Operation::Replace => ops::replace(cib, section, options, input)?,

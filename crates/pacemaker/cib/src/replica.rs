@@ -132,6 +132,8 @@ pub struct Replica {
     /// Identifies this incarnation of the CIB manager.
     life: String,
     copies_asked: u64,
+    /// Our request for a copy after an unknown change has not been delivered yet, so that copy will include further ones.
+    is_resync_pending: bool,
     /// The configuration has passed validation. Changes keep it valid, but a file or a copy from another node may not be.
     is_validated: bool,
 }
@@ -161,6 +163,7 @@ impl Replica {
             asked: Asked { number: 0, digest: None },
             life: life.to_string(),
             copies_asked: 0,
+            is_resync_pending: false,
             is_validated: false,
         }
     }
@@ -218,6 +221,7 @@ impl Replica {
 
     /// Handles a membership change of the group, at this point in the message order.
     pub fn handle_members(&mut self, nodes: &[NodeId]) {
+        self.is_resync_pending = false;
         self.terms.handle_members(nodes);
         self.transfers.handle_members(self.terms.members());
     }
@@ -257,13 +261,39 @@ impl Replica {
             "ping" if root.attr("cib_isreplyto").is_some() => self.compare(from, root),
             "ping" => self.answer_ping(from, root),
             "noop" => self.notice(from, root),
+            _ if message::repeats_transaction(root) && self.has_reached(root) => Vec::new(),
             _ if is_copy(root) => self.take_copy(from, message, moment),
-            _ => self.change(message, moment),
+            _ if message::has_no_effect(root) => Vec::new(),
+            _ => self.change(from, message, moment),
         }
+    }
+
+    /// Whether our copy has at least the version of the one in a message. Adopting that one would undo later results.
+    fn has_reached(&self, message: Element<'_>) -> bool {
+        calldata(message).is_some_and(|copy| Version::of(copy) <= Version::of(self.cib.root_element()))
+    }
+
+    /// Fetches the copy of a peer that has sent a change which this release cannot apply.
+    fn resync(&mut self, from: NodeId, operation: &str) -> Vec<Event> {
+        let name = self.names.get(&from).cloned().unwrap_or_default();
+        let mut events = vec![Event::Log(format!(
+            "Cannot apply the unknown CIB operation '{operation}' from {name}. Resynchronising the CIB"
+        ))];
+
+        // The copy of a node that has not joined may be outdated. Its join compares the copies.
+        if self.transfers.equal().contains(&from) && !self.is_resync_pending {
+            self.is_resync_pending = true;
+            events.push(Event::Send { to: None, message: self.ask_for_copy(&name, None) });
+        }
+        events
     }
 
     /// Handles a request for a node's copy, at this point in the message order.
     fn begin_copy(&mut self, from: NodeId, request: Element<'_>, moment: &Moment<'_>) -> Vec<Event> {
+        if from == self.id {
+            self.is_resync_pending = false;
+        }
+
         let source = request.attr("cib_host").filter(|host| !host.is_empty()).or(moment.dc);
         let id = source.and_then(|source| self.names.iter().find(|(_, name)| *name == source));
         let Some(id) = id.map(|(id, _)| *id) else { return Vec::new() };
@@ -385,7 +415,7 @@ impl Replica {
         events
     }
 
-    fn change(&mut self, message: &Document, moment: &Moment<'_>) -> Vec<Event> {
+    fn change(&mut self, from: NodeId, message: &Document, moment: &Moment<'_>) -> Vec<Event> {
         let root = message.root_element();
         let is_ours = root.attr("cib_delegated_from") == Some(self.name.as_str());
         // Applied to copies that differ, the change would be lost with the copy that loses.
@@ -409,7 +439,25 @@ impl Replica {
                 Err(failure) => (Vec::new(), Some(failure.error), failure.details.map(|details| *details)),
             },
         };
+
+        let operation = message::changes_in(root)
+            .filter_map(|change| change.attr("cib_op"))
+            .find(|name| Operation::from_name(name).is_none());
+        if let Some(unknown) = operation
+            && from != self.id
+        {
+            events.extend(self.resync(from, unknown));
+        }
+
         if is_ours {
+            // Pacemaker before 2.1.7 and earlier releases of Relevo ignore a transaction.
+            if error.is_none()
+                && root.attr("cib_op") == Some(Operation::Transaction.name())
+                && self.is_in_step()
+            {
+                let own = self.name.clone();
+                events.push(Event::Send { to: None, message: self.ask_for_copy(&own, None) });
+            }
             events.push(Event::Answer { error, data });
         }
         events
@@ -603,6 +651,9 @@ fn raise(from: &str, version: Version) -> Document {
 
 /// Whether a change replaces the status section.
 fn replaces_status(request: &Request<'_>) -> bool {
+    if request.operation == Operation::Transaction {
+        return message::steps_of(request).is_ok_and(|steps| steps.iter().any(replaces_status));
+    }
     matches!(request.operation, Operation::Replace | Operation::Erase)
         && matches!(request.section, None | Some("" | "all" | "cib" | "status" | "nodes"))
 }

@@ -96,7 +96,9 @@ impl Pacemaker {
         }
         let patch = patch.as_ref().map(Document::root_element);
         self.note_change(message, before, patch);
-        if message.root_element().attr("cib_op") == Some("cib_delete") && patch.is_some_and(loses_attributes)
+        let mut changes = cib::message::changes_in(message.root_element());
+        if changes.any(|change| change.attr("cib_op") == Some("cib_delete"))
+            && patch.is_some_and(loses_attributes)
         {
             self.attrd.write_again();
         }

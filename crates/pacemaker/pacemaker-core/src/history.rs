@@ -128,7 +128,8 @@ impl Pacemaker {
     /// The DC has written the history that this node reported when it joined, overwriting results that arrived in between.
     /// They are written again, or a finished operation would appear pending forever.
     pub(crate) fn restore_history(&mut self, change: &Document) {
-        let Some(told) = history_in_join(change.root_element(), &self.identity) else { return };
+        let mut steps = cib::message::changes_in(change.root_element());
+        let Some(told) = steps.find_map(|step| history_in_join(step, &self.identity)) else { return };
         let (newer, removed) = self.local.history.since(Some(told));
         newer.iter().for_each(|resource| self.add_result(None, resource));
         removed.iter().for_each(|resource| self.forget_history(None, resource));

@@ -8,7 +8,7 @@ use crate::core::Pacemaker;
 impl Pacemaker {
     /// The details of the refusal, if a member could not read the result of a change.
     pub(crate) fn unreadable_elsewhere(&self, change: &Document) -> Option<Document> {
-        let schema = wanted_schema(change.root_element())?;
+        let schema = cib::message::changes_in(change.root_element()).filter_map(wanted_schema).last()?;
         if self.cib.root_element().attr("validate-with") == Some(schema) {
             return None;
         }

@@ -325,3 +325,87 @@ fn the_majority_follows_the_node_list_of_the_dc() {
     set_size(&mut cluster, 1, 3);
     assert!(cluster.nodes[&NodeId(2)].is_in_term() && !one_disk_is_enough(&mut cluster, "grown"));
 }
+
+/// A step that adds the state of a node.
+fn step(operation: &str, id: &str) -> String {
+    format!(
+        "<cib_command cib_op='{operation}' cib_section='status' cib_callopt='1024' cib_user='root'>\
+         <cib_calldata><node_state id='s-{id}'/></cib_calldata></cib_command>"
+    )
+}
+
+fn transaction(steps: &[String]) -> Document {
+    let text = format!(
+        "<cib_command cib_op='cib_commit_transact' cib_delegated_from='n1' cib_user='root'>\
+         <cib_calldata><cib_transaction>{}</cib_transaction></cib_calldata></cib_command>",
+        steps.concat()
+    );
+    Document::parse(&text).unwrap()
+}
+
+#[test]
+fn a_transaction_is_applied_whole_or_not_at_all() {
+    let mut cluster = Cluster::new(2);
+    let good = transaction(&[step("cib_create", "a"), step("cib_create", "b")]);
+    assert_eq!(cluster.send(NodeId(1), &good), Some(None));
+    assert!(cluster.has(NodeId(2), "a") && cluster.has(NodeId(2), "b"));
+    assert_eq!(Version::of(cluster.nodes[&NodeId(2)].root_element()).num_updates, 3);
+
+    for (operation, error) in
+        [("cib_create", CibError::Exists), ("cib_commit_transact", CibError::Unsupported)]
+    {
+        let bad = transaction(&[step("cib_create", "c"), step(operation, "a")]);
+        assert_eq!(cluster.send(NodeId(1), &bad), Some(Some(error)));
+        assert!(!cluster.has(NodeId(2), "c"));
+    }
+    cluster.check_equal();
+}
+
+#[test]
+fn the_steps_of_a_transaction_have_the_rights_of_its_user() {
+    let mut cluster = Cluster::new(1);
+    cluster.set(NodeId(1), "enable-acl");
+    let mut change = transaction(&[step("cib_create", "a")]);
+    change.set_attr(change.root(), "cib_user", "guest");
+    assert_eq!(cluster.send(NodeId(1), &change), Some(Some(CibError::Denied)));
+}
+
+#[test]
+fn the_copy_that_follows_a_transaction_does_not_undo_later_changes() {
+    let mut cluster = Cluster::new(2);
+    cluster.send(NodeId(1), &transaction(&[step("cib_create", "a")]));
+    let copy = format!(
+        "<copy cib_op='cib_replace' original_cib_op='cib_commit_transact' cib_update='true'>\
+         <cib_calldata>{}</cib_calldata></copy>",
+        cluster.nodes[&NodeId(1)].to_text()
+    );
+
+    cluster.send(NodeId(2), &Document::parse(&step("cib_create", "later")).unwrap());
+    cluster.send(NodeId(1), &Document::parse(&copy).unwrap());
+    assert!(cluster.has(NodeId(2), "later"));
+}
+
+#[test]
+fn an_unknown_change_is_logged_and_fetched_from_its_sender() {
+    let unknown = step("cib_future", "a");
+    for change in [Document::parse(&unknown).unwrap(), transaction(&[unknown])] {
+        let mut cluster = Cluster::new(3);
+        let sender = &mut cluster.nodes.get_mut(&NodeId(1)).unwrap().cib;
+        let status = sender.child(sender.root(), "status").unwrap();
+        sender.append_with(status, "node_state", &[("id", "s-a")]);
+
+        cluster.send(NodeId(1), &change);
+        assert!(cluster.log.iter().any(|line| line.contains("'cib_future' from n1")));
+        assert!(cluster.has(NodeId(3), "a"));
+        cluster.check_equal();
+    }
+}
+
+#[test]
+fn the_dry_run_of_a_peer_changes_nothing() {
+    let mut cluster = Cluster::new(2);
+    let mut change = Document::parse(&step("cib_create", "a")).unwrap();
+    change.set_attr(change.root(), "cib_callopt", &options::DRY_RUN.to_string());
+    cluster.send(NodeId(1), &change);
+    assert!(!cluster.has(NodeId(2), "a"));
+}

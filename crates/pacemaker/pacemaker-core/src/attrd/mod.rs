@@ -212,6 +212,12 @@ impl Attrd {
                 }
             }
             message::SYNC => self.receive_table(context, from, root),
+            // Election messages have no task. The other three do not change a value.
+            "" | "sync" | "flush" | "confirm" => {}
+            task if message::read_task(task).is_none() => {
+                self.effects
+                    .push_back(Effect::Log(format!("Cannot apply the unknown request '{task}' from {from}")));
+            }
             _ => {
                 for update in self.peer_updates(context, root) {
                     self.apply(context, from, &update, Source::Update);
