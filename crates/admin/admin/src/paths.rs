@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+pub use agents::catalog::AgentDirs;
+
 /// Files of this node that commands read and write.
 #[derive(Debug, Clone)]
 pub struct Paths {
@@ -21,35 +23,6 @@ pub struct Paths {
     pub agents: AgentDirs,
     /// If set, other hosts are reached over SSH, and [`Paths::known_hosts`] is not used.
     pub ssh: Option<crate::remote::ssh::Ssh>,
-}
-
-/// Where agents are.
-#[derive(Debug, Clone)]
-pub struct AgentDirs {
-    /// Roots of OCF agents (`<root>/<provider>/<type>`).
-    pub ocf: Vec<PathBuf>,
-    pub fence: Vec<PathBuf>,
-    /// Units of systemd.
-    pub units: Vec<PathBuf>,
-    /// Init scripts.
-    pub init: PathBuf,
-}
-
-impl Default for AgentDirs {
-    fn default() -> Self {
-        let all = |paths: &[&str]| paths.iter().map(PathBuf::from).collect();
-        AgentDirs {
-            ocf: all(&["/usr/lib/ocf/resource.d"]),
-            fence: all(&["/usr/sbin", "/usr/local/sbin"]),
-            units: all(&[
-                "/etc/systemd/system",
-                "/run/systemd/system",
-                "/usr/lib/systemd/system",
-                "/lib/systemd/system",
-            ]),
-            init: "/etc/init.d".into(),
-        }
-    }
 }
 
 impl Paths {

@@ -1,11 +1,13 @@
 //! Running external programs. A dry run starts only those that are read-only.
 
-use std::io::{ErrorKind, Read};
+use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use sys::{RunError, Spawn};
 
 use crate::agent::packages;
 use crate::dry_run;
@@ -47,8 +49,8 @@ const READ_ONLY: &[&str] = &[
 
 /// The time limit for a program, because some wait forever.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// How often a running program is polled.
-const POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// The bytes that are kept of each output stream.
+const OUTPUT_LIMIT_BYTES: usize = 64 << 20;
 
 reports! {
     pub enum ProgramReport {
@@ -107,14 +109,22 @@ fn is_read_only(words: &[String]) -> bool {
 pub fn start(command: &mut Command) -> std::io::Result<Option<Child>> {
     let words = std::iter::once(command.get_program()).chain(command.get_args());
     let words: Vec<String> = words.map(|word| word.to_string_lossy().into_owned()).collect();
-    if !dry_run::is_on() || is_read_only(&words) {
-        return command.stdin(Stdio::null()).spawn().map(Some);
+    if !may_run(&words)? {
+        return Ok(None);
+    }
+    command.stdin(Stdio::null()).spawn().map(Some)
+}
+
+/// Whether a command line is really run. Otherwise it is noted for the dry run.
+fn may_run(words: &[String]) -> std::io::Result<bool> {
+    if !dry_run::is_on() || is_read_only(words) {
+        return Ok(true);
     }
     if !words.first().is_some_and(|name| is_installed(name)) {
         return Err(rustix::io::Errno::NOENT.into());
     }
     dry_run::note(format!("This command is run: {}", words.join(" ")));
-    Ok(None)
+    Ok(false)
 }
 
 /// Runs a program without a time limit. One that a dry run skips succeeds without output.
@@ -175,42 +185,27 @@ pub(crate) fn failed(name: &str, error: &std::io::Error) -> Error {
 }
 
 fn run_within(name: &str, words: &[&str], limit: Duration) -> Result<Finished, Error> {
-    let fault = |error: std::io::Error| failed(name, &error);
-    let mut command = Command::new(name);
-    command.args(words).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let child = start(&mut command)
-        .map_err(|error| if error.kind() == ErrorKind::NotFound { missing(name) } else { fault(error) })?;
-    let Some(mut child) = child else { return Ok(Finished::default()) };
-    let (stdout, stderr) = (collect(child.stdout.take()), collect(child.stderr.take()));
-    let begin = Instant::now();
-    let status = loop {
-        if let Some(status) = child.try_wait().map_err(fault)? {
-            break status;
-        }
-        if begin.elapsed() > limit {
-            // It may have just exited.
-            let _ = child.kill().and_then(|()| child.wait().map(drop));
-            let command = [&[name], words].concat().join(" ");
-            return Err(Error::failed(ProgramReport::TimedOut { command, timeout_s: limit.as_secs() }));
-        }
-        std::thread::sleep(POLL_INTERVAL);
+    let fault = |error: std::io::Error| {
+        if error.kind() == ErrorKind::NotFound { missing(name) } else { failed(name, &error) }
     };
-    // Unreadable output counts as empty.
-    let text = |reader: std::thread::JoinHandle<Vec<u8>>| {
-        String::from_utf8_lossy(&reader.join().unwrap_or_default()).into_owned()
-    };
-    Ok(Finished { code: status.code().unwrap_or(-1), stdout: text(stdout), stderr: text(stderr) })
-}
+    let line: Vec<String> = [name].iter().chain(words).map(ToString::to_string).collect();
+    if !may_run(&line).map_err(fault)? {
+        return Ok(Finished::default());
+    }
 
-/// Drains a stream in a thread, so that the program never blocks on a full pipe.
-fn collect(stream: Option<impl Read + Send + 'static>) -> std::thread::JoinHandle<Vec<u8>> {
-    std::thread::spawn(move || {
-        let mut bytes = Vec::new();
-        if let Some(mut stream) = stream {
-            let _ = stream.read_to_end(&mut bytes);
-        }
-        bytes
-    })
+    let spawn = Spawn { output_limit_bytes: OUTPUT_LIMIT_BYTES, ..Spawn::new(name) };
+    match spawn.args(words).in_foreground().run(limit) {
+        Ok(ended) => Ok(Finished {
+            code: ended.code().unwrap_or(-1),
+            stdout: ended.stdout_text(),
+            stderr: ended.stderr_text(),
+        }),
+        Err(RunError::Io(error)) => Err(fault(error)),
+        Err(RunError::TimedOut(_)) => Err(Error::failed(ProgramReport::TimedOut {
+            command: line.join(" "),
+            timeout_s: limit.as_secs(),
+        })),
+    }
 }
 
 /// Runs a program that must succeed, and returns its standard output.

@@ -314,9 +314,11 @@ pub fn unfence(env: &mut Env<'_>, agent: Agent, plug: &str, old: &Disks, new: &D
     }
     let failed = |reason| Error::failed(ScsiReport::UnfencingFailed { reason });
     let name = agent.name();
-    let path =
-        env.paths.agents.fence.iter().map(|directory| directory.join(name)).find(|path| path.is_file());
-    let path = path.ok_or_else(|| failed(format!("{name} is not installed on this node")))?;
+    let path = env
+        .paths
+        .agents
+        .fence_agent(name)
+        .map_err(|_| failed(format!("{name} is not installed on this node")))?;
     let run = |action: &str, devices: &str| {
         let arguments =
             [format!("--action={action}"), format!("--devices={devices}"), format!("--plug={plug}")];

@@ -1,35 +1,19 @@
 //! Lists fence agents, reads their metadata and validates their options. Nothing here fences, and no cluster is needed.
 //! (Pacemaker `lib/fencing/st_rhcs.c`.)
 
-use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use agents::catalog::AgentDirs;
 use pacemaker_client::FenceFailure;
-use sys::child::{ChildExit, Spawn};
+use sys::{RunError, Spawn};
 use xml::Document;
 
-use crate::agent_process;
-
-const DIRECTORY: &str = "/usr/sbin";
 /// The target used for validation. Whether options are valid does not depend on the node.
 const ANY_TARGET: &str = "node1";
 
 /// Installed agents and plugins of cluster-glue, by name.
 pub(crate) fn installed() -> Vec<String> {
-    let entries = std::fs::read_dir(DIRECTORY).into_iter().flatten().flatten();
-    let mut names: Vec<String> = entries
-        .filter(|entry| entry.path().is_file())
-        .filter_map(|entry| entry.file_name().into_string().ok())
-        .filter(|name| name.starts_with("fence_"))
-        .chain(agents::glue::all())
-        .collect();
-    names.sort();
-    names
-}
-
-fn find(agent: &str) -> Option<PathBuf> {
-    let is_name = agent.starts_with("fence_") && !agent.contains('/');
-    Some(PathBuf::from(DIRECTORY).join(agent)).filter(|path| is_name && path.is_file())
+    AgentDirs::default().list("stonith")
 }
 
 /// An agent's exit status and output.
@@ -40,19 +24,20 @@ pub(crate) struct AgentOutput {
 }
 
 fn run(agent: &str, options: &[(String, String)], timeout: Duration) -> Result<AgentOutput, FenceFailure> {
-    let program = find(agent).ok_or(FenceFailure::NoDevice)?;
+    let program = AgentDirs::default().fence_agent(agent).map_err(|_| FenceFailure::NoDevice)?;
     let input: String = options.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
     let mut spawn = Spawn::new(program);
     spawn.stdin = Some(input.into_bytes());
     // Metadata may be long.
     spawn.output_limit_bytes = 4 << 20;
-    let ended = agent_process::run(&spawn, timeout).map_err(|_| FenceFailure::Failed)?;
-    let Some((exit, child)) = ended else { return Err(FenceFailure::TimedOut) };
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    let ended = spawn.run(timeout).map_err(|error| match error {
+        RunError::Io(_) => FenceFailure::Failed,
+        RunError::TimedOut(_) => FenceFailure::TimedOut,
+    })?;
     Ok(AgentOutput {
-        succeeded: exit == ChildExit::Code(0),
-        output: text(child.stdout()),
-        errors: text(child.stderr()),
+        succeeded: ended.is_success(),
+        output: ended.stdout_text(),
+        errors: ended.stderr_text(),
     })
 }
 
@@ -128,13 +113,11 @@ fn target_option(metadata: &Document) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::agent_process::TICK;
 
     #[test]
     fn an_agent_name_may_not_be_a_path() {
         for name in ["../bin/sh", "fence_/../../bin/sh", "sh", ""] {
-            assert_eq!(find(name), None, "{name}");
-            assert!(matches!(metadata(name, TICK), Err(FenceFailure::NoDevice)));
+            assert!(matches!(metadata(name, Duration::ZERO), Err(FenceFailure::NoDevice)));
         }
     }
 

@@ -5,7 +5,6 @@
 
 pub mod options;
 
-mod agent_process;
 mod attribute;
 mod bug_report;
 mod cibadmin;

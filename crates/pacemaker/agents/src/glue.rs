@@ -1,7 +1,8 @@
 //! The fence plugins of cluster-glue, such as `external/ipmi`. The cluster runs them through `fence_legacy`.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
+
+use sys::Spawn;
 
 use crate::installed::names_in;
 
@@ -39,11 +40,7 @@ pub fn is_plugin(kind: &str) -> bool {
     !kind.starts_with("fence_") && all().iter().any(|known| known == kind)
 }
 
-/// The command that prints a plugin's metadata; `None` if there is no such plugin.
-pub fn metadata_command(kind: &str) -> Option<Command> {
-    is_plugin(kind).then(|| {
-        let mut command = Command::new(PROGRAM);
-        command.args(["-t", kind, "-m"]);
-        command
-    })
+/// The command that prints a plugin's metadata.
+pub fn metadata_command(plugin: &str) -> Spawn {
+    Spawn::new(PROGRAM).args(["-t", plugin, "-m"])
 }

@@ -2,11 +2,14 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+
+use sys::Spawn;
 
 use crate::environment::PROVIDER;
 use crate::{AGENTS, Agent, find};
 
+/// The value of the variable `OCF_ROOT`.
+pub const OCF_ROOT: &str = "/usr/lib/ocf";
 /// Where packages put OCF agents.
 pub const DIRECTORY: &str = "/usr/lib/ocf/resource.d";
 /// The provider under which the built-in agents are always available. Listings omit it, because they show the names to
@@ -34,18 +37,21 @@ impl Installed {
     }
 
     /// The command that runs the agent, without the action argument.
-    pub fn command(&self) -> Command {
+    pub fn command(&self) -> Spawn {
         match self {
-            Installed::Packaged(path) => Command::new(path),
+            Installed::Packaged(path) => Spawn::new(path).env("OCF_ROOT", ocf_root(path)),
             Installed::Own(agent) => {
-                let mut command = Command::new(sys::child::own_program());
-                command.arg(agent.name);
                 // Two packages have an agent "Dummy"; the provider tells which one is meant.
-                command.envs(agent.providers.first().map(|provider| (PROVIDER, provider)));
-                command
+                let provider = agent.providers.first().unwrap_or(&OWN_PROVIDER);
+                Spawn::new(sys::child::own_program()).arg(agent.name).env(PROVIDER, provider)
             }
         }
     }
+}
+
+/// `/usr/lib/ocf` for `/usr/lib/ocf/resource.d/heartbeat/X`.
+pub fn ocf_root(agent: &Path) -> &Path {
+    agent.ancestors().nth(3).unwrap_or(Path::new(OCF_ROOT))
 }
 
 /// Provider and name of all agents below these directories, sorted.
@@ -97,7 +103,7 @@ mod tests {
             assert!(Installed::find(&usual, provider, name).is_some(), "{provider}:{name}");
         }
         let command = Installed::Own(find("pacemaker", "Dummy").unwrap()).command();
-        assert!(command.get_envs().any(|(_, value)| value.is_some_and(|value| value == "pacemaker")));
+        assert!(command.environment.iter().any(|(_, value)| value == "pacemaker"));
         let listed = all(&usual);
         assert!(listed.contains(&("heartbeat".into(), "IPaddr2".into())));
         assert!(!listed.iter().any(|(provider, name)| provider == OWN_PROVIDER && name != "healthcheck"));

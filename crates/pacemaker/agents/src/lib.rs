@@ -4,6 +4,7 @@
 //! Read [`Agent`] first: a name, metadata, and a function from action and parameters to a [`Result`].
 //! [`find`] looks one up by provider and type.
 
+pub mod catalog;
 mod dummy;
 mod environment;
 pub mod glue;

@@ -2,16 +2,15 @@
 
 use std::ffi::OsString;
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
+use agents::catalog::{AgentDirs, ResolveError, Resolved};
+use agents::installed::{DIRECTORY, OCF_ROOT};
 use base::Task;
 use executor::{Agent, Finish, FinishStatus, Operation, Stamp};
 use sys::background::Lookup;
 use sys::child::Spawn;
 
-/// Where OCF agents live.
-const OCF_ROOT: &str = "/usr/lib/ocf";
-const LSB_ROOT: &str = "/etc/init.d";
 pub const OCF_REASON: &str = "ocf-exit-reason:";
 /// Maximum bytes of an agent's output that are kept.
 const OUTPUT_LIMIT_BYTES: usize = 64 << 10;
@@ -21,7 +20,7 @@ const METADATA_LIMIT_BYTES: usize = 1 << 20;
 /// The file of an OCF agent.
 fn ocf_file(agent: &Agent) -> PathBuf {
     let provider = agent.provider.as_deref().unwrap_or("heartbeat");
-    [OCF_ROOT, "resource.d", provider, &agent.kind].iter().collect()
+    [DIRECTORY, provider, &agent.kind].iter().collect()
 }
 
 /// Identifies an OCF agent's file, to detect upgrades.
@@ -39,43 +38,34 @@ pub fn own_agent(agent: &Agent) -> Option<&'static agents::Agent> {
     (agent.class == "ocf").then(|| agents::find(provider, &agent.kind)).flatten()
 }
 
-/// Resolves the `service` class: an init script if one exists, otherwise systemd.
-pub fn class(agent: &Agent) -> &str {
-    match agent.class.as_str() {
-        "service" if Path::new(LSB_ROOT).join(&agent.kind).exists() => "lsb",
-        "service" => "systemd",
-        class => class,
-    }
+/// Finds an agent on this node.
+///
+/// # Errors
+/// The result of its operations, if there is no such agent.
+pub(crate) fn resolve(agent: &Agent) -> Result<Resolved, Finish> {
+    AgentDirs::default().resolve(&agent.class, agent.provider.as_deref(), &agent.kind).map_err(not_installed)
+}
+
+fn not_installed(error: ResolveError) -> Finish {
+    Finish::new(FinishStatus::NotInstalled, 5, error.to_string())
 }
 
 /// The command for an operation. `surroundings` are the environment variables common to all agents.
 ///
 /// # Errors
 /// The operation's result, if there is no such program.
-pub fn command(operation: &Operation, surroundings: &[(&'static str, String)]) -> Result<Spawn, Finish> {
-    let agent = &operation.agent;
-    let refuse = |reason: String| Finish::new(FinishStatus::NotInstalled, 5, reason);
-    if [Some(&agent.kind), agent.provider.as_ref()].into_iter().flatten().any(|part| part.contains('/')) {
-        return Err(refuse("the agent name contains a slash".into()));
-    }
-    let mut spawn = match class(agent) {
-        "ocf" => {
-            let path = ocf_file(agent);
-            let spawn = match (path.exists(), own_agent(agent)) {
-                (true, _) => Spawn::new(path),
-                // The built-in agent is available even if the package is not installed.
-                (false, Some(own)) => Spawn::new(sys::child::own_program()).arg(own.name),
-                _ => return Err(refuse(format!("{} is not installed", path.display()))),
-            };
-            with_parameters(spawn.arg(operation.task.as_str()), operation)
-        }
-        "lsb" => Spawn::new(Path::new(LSB_ROOT).join(&agent.kind)).arg(lsb_action(operation.task.as_str())),
-        "systemd" => Spawn::new(sys::child::own_program())
-            .arg("systemd-unit")
-            .arg(operation.task.as_str())
-            .arg(&agent.kind),
-        other => return Err(refuse(format!("agent class '{other}' is not supported"))),
+pub(crate) fn command(
+    agent: &Resolved,
+    operation: &Operation,
+    surroundings: &[(&'static str, String)],
+) -> Result<Spawn, Finish> {
+    let Some(mut spawn) = agent.command(operation.task.as_str()) else {
+        return Err(not_installed(ResolveError::UnsupportedClass(operation.agent.class.clone())));
     };
+    if matches!(agent, Resolved::Ocf(_)) {
+        spawn = with_parameters(spawn, operation);
+    }
+
     for (name, value) in surroundings {
         spawn = spawn.env(*name, value);
     }
@@ -84,10 +74,6 @@ pub fn command(operation: &Operation, surroundings: &[(&'static str, String)]) -
     let is_metadata = operation.task == Task::MetaData;
     spawn.output_limit_bytes = if is_metadata { METADATA_LIMIT_BYTES } else { OUTPUT_LIMIT_BYTES };
     Ok(spawn)
-}
-
-fn lsb_action(name: &str) -> &str {
-    if name == "monitor" { "status" } else { name }
 }
 
 fn with_parameters(mut spawn: Spawn, operation: &Operation) -> Spawn {
@@ -129,7 +115,9 @@ mod tests {
              </rsc_op>",
         );
         let operation = Operation::read(order.unwrap().root_element()).unwrap();
-        let spawn = command(&operation, &[("HA_LOGFILE", "/log".into())]).unwrap();
+        let spawn =
+            command(&resolve(&operation.agent).unwrap(), &operation, &[("HA_LOGFILE", "/log".into())])
+                .unwrap();
         let has = |name: &str, value: &str| spawn.environment.contains(&(name.into(), value.into()));
         assert!(
             has("OCF_CHECK_LEVEL", "20") && has("OCF_RESKEY_my option", "x") && has("HA_LOGFILE", "/log")

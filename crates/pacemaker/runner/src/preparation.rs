@@ -5,11 +5,12 @@
 
 use std::path::Path;
 
+use agents::catalog::Resolved;
 use base::Task;
 use executor::{Finish, FinishStatus, Operation};
 use sys::child::Spawn;
 
-use crate::command::{class, command};
+use crate::command::{command, resolve};
 use crate::secrets;
 
 pub(crate) struct Prepared {
@@ -30,9 +31,9 @@ pub(crate) fn prepare(
     {
         return Err(Finish::new(FinishStatus::Error, 2, reason.to_string()));
     }
-    Ok(Prepared {
-        spawn: command(&operation, surroundings),
-        is_init_script: class(&operation.agent) == "lsb",
-        operation,
-    })
+
+    let agent = resolve(&operation.agent);
+    let is_init_script = matches!(agent, Ok(Resolved::InitScript(_)));
+    let spawn = agent.and_then(|agent| command(&agent, &operation, surroundings));
+    Ok(Prepared { operation, spawn, is_init_script })
 }

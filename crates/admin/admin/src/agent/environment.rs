@@ -2,8 +2,9 @@
 
 use scheduler::{ClusterState, NodeIdx, ResourceIdx};
 
+use agents::installed::OCF_ROOT;
+
 use super::AgentName;
-use super::raw::OCF_ROOT;
 
 /// The prefix of the line in which an agent gives its exit reason.
 pub const EXIT_REASON: &str = "ocf-exit-reason:";

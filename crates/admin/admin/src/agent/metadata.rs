@@ -137,10 +137,11 @@ impl Metadata {
     }
 
     /// The metadata that Pacemaker assumes for a systemd unit or an init script.
-    pub fn of_service(name: &AgentName) -> Metadata {
-        let timeouts: &[(&str, &str)] = match name.class.as_str() {
-            "lsb" => &[("start", "15s"), ("stop", "15s"), ("restart", "15s")],
-            _ => &[("start", "100s"), ("stop", "100s")],
+    pub fn of_service(name: &AgentName, is_init_script: bool) -> Metadata {
+        let timeouts: &[(&str, &str)] = if is_init_script {
+            &[("start", "15s"), ("stop", "15s"), ("restart", "15s")]
+        } else {
+            &[("start", "100s"), ("stop", "100s")]
         };
         let mut actions: Vec<Action> = timeouts
             .iter()
@@ -152,14 +153,14 @@ impl Metadata {
             .collect();
         // These actions exist, but the cluster never schedules them.
         actions.extend(["status", "meta-data"].map(|name| Action { name: name.into(), ..Action::default() }));
-        let (timeout, interval) = if name.class == "lsb" { ("15s", "15s") } else { ("100s", "60s") };
+        let (timeout, interval) = if is_init_script { ("15s", "15s") } else { ("100s", "60s") };
         actions.push(Action {
             name: "monitor".into(),
             timeout: Some(timeout.into()),
             interval: Some(interval.into()),
             ..Action::default()
         });
-        if name.class == "lsb" {
+        if is_init_script {
             actions.push(Action {
                 name: "force-reload".into(),
                 timeout: Some("15s".into()),

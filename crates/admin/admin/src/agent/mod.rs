@@ -8,14 +8,13 @@ mod process;
 pub mod raw;
 mod validate;
 
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::PathBuf;
 
+use agents::catalog::{FENCE_PREFIX, ResolveError, Resolved};
 use agents::installed::{self, Installed};
 use base::nearest;
 pub use cib_model::resource::AgentName;
 pub use metadata::{Action, Metadata, OLD_FENCE_PARAMETERS, Parameter};
-use process::Capture;
 pub use process::Verdict;
 pub use validate::{
     ValidationReport, add_default_operations, check_operation, check_operations, default_interval,
@@ -56,8 +55,6 @@ pub enum AgentError {
     Io(#[from] std::io::Error),
     #[error("it did not respond within {} s", .0.as_secs())]
     Timeout(std::time::Duration),
-    #[error("Invalid argument")]
-    NotUtf8,
     #[error("{0}")]
     NotXml(String),
     #[error("No data available")]
@@ -136,14 +133,10 @@ impl Library {
     /// # Errors
     /// If the agent is missing, fails, hangs, or prints something other than metadata. The report is forceable.
     pub fn metadata(&self, name: &AgentName) -> Result<Metadata, Report> {
-        let found = match name.class.as_str() {
-            "ocf" => self.ocf_metadata(name),
-            "stonith" => self.fence_metadata(name),
-            "systemd" | "service" | "lsb" if self.service_exists(&name.class, &name.kind) => {
-                Ok(Metadata::of_service(name))
-            }
-            "systemd" | "service" | "lsb" => Err(AgentError::NotInstalled),
-            _ => return Err(invalid_name(&name.to_string())),
+        let found = match self.dirs.resolve(&name.class, name.provider.as_deref(), &name.kind) {
+            Ok(agent) => self.read_metadata(name, &agent),
+            Err(ResolveError::UnsupportedClass(_)) => return Err(invalid_name(&name.to_string())),
+            Err(_) => Err(AgentError::NotInstalled),
         };
         found.map_err(|cause| {
             let reason =
@@ -153,29 +146,22 @@ impl Library {
         })
     }
 
-    fn ocf_metadata(&self, name: &AgentName) -> Result<Metadata, AgentError> {
-        let text = match self.ocf_agent(name).ok_or(AgentError::NotInstalled)? {
-            Installed::Packaged(path) => {
-                let mut command = Command::new(&path);
-                command.arg("meta-data").env("OCF_ROOT", process::ocf_root(&path));
-                process::run(&mut command, String::new(), Capture::Stdout)?.text
+    fn read_metadata(&self, name: &AgentName, agent: &Resolved) -> Result<Metadata, AgentError> {
+        match agent {
+            Resolved::InitScript(_) => Ok(Metadata::of_service(name, true)),
+            Resolved::Unit(unit) if self.dirs.has_unit_file(unit) => Ok(Metadata::of_service(name, false)),
+            Resolved::Unit(_) => Err(AgentError::NotInstalled),
+            Resolved::Ocf(_) | Resolved::Plugin(_) => Metadata::parse(name, &raw::describe(agent)?.text),
+            Resolved::Fence(_) if NOT_AGENTS.contains(&name.kind.as_str()) => Err(AgentError::NotInstalled),
+            Resolved::Fence(_) => {
+                let output = raw::describe(agent)?;
+                Metadata::parse(name, &output.text).map_err(|cause| {
+                    let lines = output.text.lines().chain(output.messages.lines());
+                    let last = lines.map(str::trim).rfind(|line| !line.is_empty());
+                    last.map_or(cause, |last| AgentError::Complaint(last.into()))
+                })
             }
-            Installed::Own(agent) => (agent.metadata)(),
-        };
-        Metadata::parse(name, &text)
-    }
-
-    fn fence_metadata(&self, name: &AgentName) -> Result<Metadata, AgentError> {
-        if let Some(mut command) = agents::glue::metadata_command(&name.kind) {
-            return Metadata::parse(name, &process::run(&mut command, String::new(), Capture::Stdout)?.text);
         }
-        let path = self.fence_agent(&name.kind).ok_or(AgentError::NotInstalled)?;
-        let run = |capture| process::fence_metadata(&path, capture);
-        Metadata::parse(name, &run(Capture::Stdout)?.text).map_err(|cause| {
-            let messages = run(Capture::Both).map(|output| output.text).unwrap_or_default();
-            let last = messages.lines().map(str::trim).rfind(|line| !line.is_empty());
-            last.map_or(cause, |last| AgentError::Complaint(last.into()))
-        })
     }
 
     /// A command that shows why the agent's metadata is invalid, or that installs a missing agent.
@@ -183,7 +169,7 @@ impl Library {
         match name.class.as_str() {
             "ocf" => match self.ocf_agent(name) {
                 Some(Installed::Packaged(path)) => {
-                    let root = process::ocf_root(&path);
+                    let root = installed::ocf_root(&path);
                     format!("OCF_ROOT={} {} meta-data", root.display(), path.display())
                 }
                 _ => format!(
@@ -206,10 +192,10 @@ impl Library {
         if name.class == "stonith" {
             // The common prefix would make any two names look similar.
             let all = self.fence_agents();
-            let bare = |name: &str| name.trim_start_matches(FENCE_AGENT).to_string();
+            let bare = |name: &str| name.trim_start_matches(FENCE_PREFIX).to_string();
             let names: Vec<String> = all.iter().map(|name| bare(name)).collect();
             let found = nearest(&bare(&name.kind), names.iter().map(String::as_str))?;
-            return Some(format!("{FENCE_AGENT}{found}"));
+            return Some(format!("{FENCE_PREFIX}{found}"));
         }
         if name.class != "ocf" {
             let all = self.services(&name.class);
@@ -264,84 +250,33 @@ impl Library {
 
     /// Fence agents (`fence_*` programs), sorted.
     pub fn fence_agents(&self) -> Vec<String> {
-        let dirs = self.dirs.fence.iter();
-        let mut all: Vec<String> = dirs
-            .flat_map(|dir| names_in(dir))
-            .filter(|name| name.starts_with(FENCE_AGENT) && !NOT_AGENTS.contains(&name.as_str()))
-            .collect();
-        all.sort();
-        all.dedup();
+        let mut all = self.fence_agents_and_plugins();
+        all.retain(|name| name.starts_with(FENCE_PREFIX));
         all
     }
 
     /// The fence agents, and the fence plugins of cluster-glue, sorted.
     pub fn fence_agents_and_plugins(&self) -> Vec<String> {
-        let mut all = [self.fence_agents(), agents::glue::all()].concat();
-        all.sort();
+        let mut all = self.dirs.list("stonith");
+        all.retain(|name| !NOT_AGENTS.contains(&name.as_str()));
         all
     }
 
     /// Services that systemd or init scripts provide, sorted.
     pub fn services(&self, class: &str) -> Vec<String> {
-        let mut all = Vec::new();
-        if class != "systemd" {
-            all.extend(names_in(&self.dirs.init));
+        self.dirs.list(class)
+    }
+
+    fn fence_agent(&self, kind: &str) -> Option<PathBuf> {
+        if NOT_AGENTS.contains(&kind) {
+            return None;
         }
-        if class != "lsb" {
-            for dir in &self.dirs.units {
-                all.extend(
-                    names_in(dir)
-                        .into_iter()
-                        .filter_map(|unit| unit.strip_suffix(".service").map(str::to_string)),
-                );
-            }
-        }
-        all.sort();
-        all.dedup();
-        all
+        self.dirs.fence_agent(kind).ok()
     }
 }
-
-/// The prefix of the names of fence agents.
-const FENCE_AGENT: &str = "fence_";
 
 /// Programs that are named like fence agents but are not.
 const NOT_AGENTS: &[&str] = &["fence_ack_manual", "fence_sanlockd", "fence_tool", "fence_virtd"];
-
-fn names_in(dir: &Path) -> Vec<String> {
-    let Ok(entries) = std::fs::read_dir(dir) else { return Vec::new() };
-    entries
-        .flatten()
-        .filter_map(|entry| entry.file_name().into_string().ok())
-        .filter(|name| !name.starts_with('.'))
-        .collect()
-}
-
-impl Library {
-    fn fence_agent(&self, kind: &str) -> Option<PathBuf> {
-        if kind.contains('/') || !kind.starts_with(FENCE_AGENT) || NOT_AGENTS.contains(&kind) {
-            return None;
-        }
-        self.dirs.fence.iter().map(|dir| dir.join(kind)).find(|path| path.is_file())
-    }
-
-    fn service_exists(&self, class: &str, name: &str) -> bool {
-        if name.contains('/') {
-            return false;
-        }
-        // An instance such as `getty@tty1` uses the unit file of its template.
-        let template = name.split_once('@').map(|(template, _)| format!("{template}@.service"));
-        let files = [Some(name.to_string()), Some(format!("{name}.service")), template];
-        let unit =
-            self.dirs.units.iter().any(|dir| files.iter().flatten().any(|file| dir.join(file).is_file()));
-        let script = self.dirs.init.join(name).is_file();
-        match class {
-            "systemd" => unit,
-            "lsb" => script,
-            _ => unit || script,
-        }
-    }
-}
 
 /// `class:type` or `ocf:provider:type`.
 fn split(name: &str) -> Result<AgentName, Report> {
@@ -389,6 +324,8 @@ pub fn private_parameters_of(
 
 #[cfg(test)]
 mod tests {
+    use std::process::Command;
+
     use super::*;
 
     #[test]

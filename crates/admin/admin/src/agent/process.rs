@@ -1,14 +1,13 @@
 //! Running agents to read their metadata and to validate the options of a resource.
 
 use std::collections::BTreeMap;
-use std::io::{Read, Write};
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::path::Path;
 use std::time::Duration;
 
 use agents::installed::{self, Installed};
 use agents::{Agent, Outcome, Parameters};
 use base::Task;
+use sys::{RunError, Spawn};
 
 use super::environment::{self, EXIT_REASON};
 use super::{AgentError, AgentName, Library};
@@ -21,64 +20,28 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// What a program wrote, and whether it succeeded.
 pub(super) struct Output {
     pub text: String,
+    /// Its standard error.
+    pub messages: String,
     pub success: bool,
 }
 
-/// The streams that are captured.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Capture {
-    Stdout,
-    Stderr,
-    Both,
+/// A fence agent gets its options on standard input, which is all that the fence agent API requires it to read.
+pub(super) fn fence_command(path: &Path, options: &str) -> Spawn {
+    Spawn { stdin: Some(options.into()), ..Spawn::new(path) }
 }
 
-/// Asks a fence agent for its metadata on standard input, which is all that the fence agent API requires of it.
-pub(super) fn fence_metadata(path: &Path, capture: Capture) -> Result<Output, AgentError> {
-    run(&mut Command::new(path), "action=metadata\n".into(), capture)
-}
-
-/// Runs a program, with limits on its time and the size of its output.
-pub(super) fn run(command: &mut Command, input: String, capture: Capture) -> Result<Output, AgentError> {
-    let (reader, writer) = std::io::pipe()?;
-    let (output, messages): (Stdio, Stdio) = match capture {
-        Capture::Stdout => (writer.into(), Stdio::null()),
-        Capture::Stderr => (Stdio::null(), writer.into()),
-        Capture::Both => (writer.try_clone()?.into(), writer.into()),
-    };
-    let mut child = command.stdin(Stdio::piped()).stdout(output).stderr(messages).spawn()?;
-    // Close this process's copies of the pipe, so that the reader sees end-of-file when the program exits.
-    command.stdout(Stdio::null()).stderr(Stdio::null());
-    if let Some(mut stdin) = child.stdin.take() {
-        // A program that does not read its input must not block this process.
-        std::thread::spawn(move || stdin.write_all(input.as_bytes()));
-    }
-    let (sender, receiver) = std::sync::mpsc::channel();
-    std::thread::spawn(move || {
-        let mut bytes = Vec::new();
-        let result = reader.take(OUTPUT_LIMIT as u64).read_to_end(&mut bytes).map(|_| bytes);
-        // The receiver may have timed out already.
-        let _ = sender.send(result);
-    });
-    let bytes = match receiver.recv_timeout(TIMEOUT) {
-        Ok(result) => result?,
-        Err(_) => {
-            let _ = child.kill();
-            let _ = child.wait();
-            return Err(AgentError::Timeout(TIMEOUT));
-        }
-    };
-    // An agent that exceeds the output limit would block on the full pipe.
-    if bytes.len() >= OUTPUT_LIMIT {
-        let _ = child.kill();
-    }
-    let success = child.wait().is_ok_and(|status| status.success());
-    let text = String::from_utf8(bytes).map_err(|_| AgentError::NotUtf8)?;
-    Ok(Output { text, success })
-}
-
-/// `/usr/lib/ocf` for `/usr/lib/ocf/resource.d/heartbeat/X`.
-pub(super) fn ocf_root(path: &Path) -> PathBuf {
-    path.ancestors().nth(3).unwrap_or(Path::new("/usr/lib/ocf")).to_path_buf()
+/// Runs an agent, with limits on its time and the size of its output.
+pub(super) fn run(mut command: Spawn) -> Result<Output, AgentError> {
+    command.output_limit_bytes = OUTPUT_LIMIT;
+    let finished = command.in_foreground().run(TIMEOUT).map_err(|error| match error {
+        RunError::Io(error) => AgentError::Io(error),
+        RunError::TimedOut(limit) => AgentError::Timeout(limit),
+    })?;
+    Ok(Output {
+        text: finished.stdout_text(),
+        messages: finished.stderr_text(),
+        success: finished.is_success(),
+    })
 }
 
 /// The result of an agent's `validate-all` action.
@@ -100,11 +63,11 @@ impl Verdict {
 impl Library {
     /// Asks the agent whether it accepts these options. An agent that is not installed accepts any.
     pub fn validate(&self, name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> Verdict {
-        let (mut command, input) = match name.class.as_str() {
+        let command = match name.class.as_str() {
             "ocf" => match self.ocf_agent(name) {
                 Some(Installed::Own(agent)) => return own(agent, &parameters(name, resource, options)),
                 Some(_) if self.built_in_agent_accepts(name, resource, options) => return Verdict::PASSED,
-                Some(agent @ Installed::Packaged(_)) => (ocf(&agent, name, resource, options), String::new()),
+                Some(agent @ Installed::Packaged(_)) => ocf(&agent, name, resource, options),
                 None => return Verdict::PASSED,
             },
             "stonith" => {
@@ -112,15 +75,15 @@ impl Library {
                 // The fencer's own options are not passed to the agent in normal use either.
                 let own = options.iter().filter(|(option, _)| !option.starts_with("pcmk_"));
                 let given: String = own.map(|(option, value)| format!("{option}={value}\n")).collect();
-                (
-                    Command::new(path),
-                    format!("{}{given}action=validate-all\n", self.any_target(name, options)),
+                fence_command(
+                    &path,
+                    &format!("{}{given}action=validate-all\n", self.any_target(name, options)),
                 )
             }
             // Services have no options.
             _ => return Verdict::PASSED,
         };
-        run_validation(&mut command, input).unwrap_or_else(|error| Verdict::failed(error.to_string()))
+        run_validation(command).unwrap_or_else(|error| Verdict::failed(error.to_string()))
     }
 
     /// The line that names a target, if the fencer supplies one. Agents that need a port refuse their options without it.
@@ -153,12 +116,12 @@ impl Library {
     }
 }
 
-fn run_validation(command: &mut Command, input: String) -> Result<Verdict, AgentError> {
-    let Output { text, success } = run(command, input.clone(), Capture::Stderr)?;
-    let mut output = lines(&text);
+fn run_validation(command: Spawn) -> Result<Verdict, AgentError> {
+    let Output { text, messages, success } = run(command)?;
+    let mut output = lines(&messages);
     if !success && output.is_empty() {
         // Some fence agents print their errors to standard output.
-        output = lines(&run(command, input, Capture::Stdout)?.text);
+        output = lines(&text);
     }
     Ok(Verdict { passed: success, output })
 }
@@ -168,14 +131,15 @@ fn lines(text: &str) -> String {
     text.lines().map(str::trim).filter(|line| !line.is_empty()).collect::<Vec<_>>().join("\n")
 }
 
-fn ocf(agent: &Installed, name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> Command {
-    let mut command = agent.command();
-    command.arg("validate-all").envs(environment::variables(name, resource, options));
-    if let Installed::Packaged(path) = agent {
-        command.env("OCF_ROOT", ocf_root(path));
+fn ocf(agent: &Installed, name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> Spawn {
+    let mut command = agent.command().arg("validate-all");
+    for (name, value) in environment::variables(name, resource, options) {
+        command = command.env(name, value);
     }
-    command.env_remove("OCF_CHECK_LEVEL").env("HA_LOGFACILITY", "none").env("LC_ALL", "C");
-    command
+    if let Installed::Packaged(path) = agent {
+        command = command.env("OCF_ROOT", installed::ocf_root(path));
+    }
+    command.without_env("OCF_CHECK_LEVEL").env("HA_LOGFACILITY", "none").env("LC_ALL", "C")
 }
 
 fn parameters(name: &AgentName, resource: &str, options: &BTreeMap<String, String>) -> Parameters {

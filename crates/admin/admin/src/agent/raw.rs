@@ -1,20 +1,10 @@
 //! Agent metadata as unparsed XML, obtained the way Pacemaker's own tools do.
 
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use agents::catalog::{AgentDirs, ResolveError, Resolved};
+use agents::installed::Installed;
 
-use agents::installed::{DIRECTORY, Installed};
-
-use super::lsb;
-use super::process::{self, Capture};
-
-pub const OCF_ROOT: &str = "/usr/lib/ocf";
-pub const LSB_ROOT: &str = "/etc/init.d";
-
-/// The command that runs an OCF agent, if the agent is installed.
-pub fn ocf_command(provider: &str, kind: &str) -> Option<Command> {
-    Some(Installed::find(&[PathBuf::from(DIRECTORY)], provider, kind)?.command())
-}
+use super::process::{self, Output};
+use super::{AgentError, lsb};
 
 /// Why there is no metadata for an agent.
 #[derive(Debug, thiserror::Error)]
@@ -30,39 +20,35 @@ pub enum MetadataError {
 /// # Errors
 /// If the name is invalid, or the agent is not installed or fails.
 pub fn metadata(spec: &str) -> Result<String, MetadataError> {
-    let mut parts: Vec<&str> = spec.split(':').collect();
-    let script = match parts.as_slice() {
-        ["lsb" | "service", name] if !name.contains('/') => Path::new(LSB_ROOT).join(name),
-        _ => PathBuf::new(),
-    };
-    if let Ok(text) = std::fs::read(&script) {
-        return Ok(lsb::metadata(parts.last().unwrap_or(&""), &String::from_utf8_lossy(&text)));
-    }
-    if let Some(class @ &mut "service") = parts.first_mut() {
-        *class = "systemd";
-    }
-    let output = match parts.as_slice() {
-        ["ocf", provider, kind] => ocf_command(provider, kind)
-            .map(|mut agent| agent.arg("meta-data").env("OCF_ROOT", OCF_ROOT).output()),
-        ["systemd", name] if !name.contains('/') => {
-            let words = ["systemd-unit", "meta-data", name];
-            Some(Command::new(sys::child::own_program()).args(words).output())
-        }
-        ["stonith", kind] if kind.starts_with("fence_") && !kind.contains('/') => {
-            let output = process::fence_metadata(&Path::new("/usr/sbin").join(kind), Capture::Stdout).ok();
-            let text = output.filter(|output| output.success).map(|output| output.text);
-            return text.ok_or_else(|| MetadataError::Unavailable(spec.into()));
-        }
-        ["stonith", kind] if agents::glue::is_plugin(kind) => {
-            agents::glue::metadata_command(kind).map(|mut command| command.output())
-        }
-        ["lsb", _] => None,
+    let dirs = AgentDirs::default();
+    let agent = match spec.split(':').collect::<Vec<_>>()[..] {
+        ["ocf", provider, kind] => dirs.resolve("ocf", Some(provider), kind),
+        [class, kind] if class != "ocf" => dirs.resolve(class, None, kind),
         _ => return Err(MetadataError::InvalidName(spec.into())),
     };
-    match output {
-        Some(Ok(output)) if output.status.success() => {
-            Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+
+    match agent.map(|agent| describe(&agent)) {
+        Ok(Ok(output)) if output.success => Ok(output.text),
+        Ok(_) | Err(ResolveError::NotInstalled(_) | ResolveError::Slash) => {
+            Err(MetadataError::Unavailable(spec.into()))
         }
-        _ => Err(MetadataError::Unavailable(spec.into())),
+        Err(_) => Err(MetadataError::InvalidName(spec.into())),
+    }
+}
+
+/// Asks an agent for its metadata.
+pub(super) fn describe(agent: &Resolved) -> Result<Output, AgentError> {
+    let known = |text| Ok(Output { text, messages: String::new(), success: true });
+    match agent {
+        Resolved::Ocf(Installed::Own(agent)) => known((agent.metadata)()),
+        Resolved::InitScript(path) => {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            known(lsb::metadata(&name, &String::from_utf8_lossy(&std::fs::read(path)?)))
+        }
+        Resolved::Fence(path) => process::run(process::fence_command(path, "action=metadata\n")),
+        Resolved::Plugin(name) => process::run(agents::glue::metadata_command(name)),
+        Resolved::Ocf(_) | Resolved::Unit(_) => {
+            process::run(agent.command("meta-data").ok_or(AgentError::NotMetadata)?)
+        }
     }
 }

@@ -2,9 +2,10 @@
 
 use std::fmt::Write as _;
 
-use admin::agent::raw::{LSB_ROOT, ocf_command};
 use admin::agent::{AgentName, environment};
 use admin::remote::ssh::Prompts;
+use agents::catalog::{AgentDirs, ResolveError, Resolved};
+use agents::installed::Installed;
 use base::shell::quote;
 use cib_model::resource::Resource;
 use crm_lang::{Kind, objects, select};
@@ -69,21 +70,18 @@ fn subject<'d>(primitive: Resource<'d>, all: &[crm_lang::Object<'d>]) -> Result<
     } else if primitive.wrapper().is_some_and(|wrapper| wrapper.is(cib_model::resource::Kind::Bundle)) {
         return Err(untestable("it runs in a container").into());
     }
-    let script = std::path::Path::new(LSB_ROOT).join(&agent.kind);
-    let standard = match (agent.class.as_str(), &agent.provider) {
-        ("ocf", Some(provider)) => {
-            let command =
-                ocf_command(provider, &agent.kind).ok_or(untestable("its agent is not installed here"))?;
-            // A built-in agent is a subcommand of this program, whose path is valid only for this process.
-            let is_built_in = command.get_program() == sys::child::own_program();
-            let program = if is_built_in { "relevo".as_ref() } else { command.get_program() };
-            let words =
-                std::iter::once(program).chain(command.get_args()).map(|word| quote(&word.to_string_lossy()));
-            Standard::Ocf(words.collect::<Vec<_>>().join(" "))
+
+    let standard = match AgentDirs::default().resolve(&agent.class, agent.provider.as_deref(), &agent.kind) {
+        Ok(Resolved::Ocf(Installed::Packaged(path))) => Standard::Ocf(quote(&path.to_string_lossy())),
+        // The path of this program may differ on the other nodes.
+        Ok(Resolved::Ocf(Installed::Own(own))) => Standard::Ocf(format!("relevo {}", own.name)),
+        Ok(Resolved::InitScript(path)) => Standard::Lsb(quote(&path.to_string_lossy())),
+        // The nodes under test may have the script.
+        Err(ResolveError::NotInstalled(path)) if agent.class == "lsb" => {
+            Standard::Lsb(quote(&path.to_string_lossy()))
         }
-        ("lsb", _) => Standard::Lsb(quote(&script.to_string_lossy())),
-        ("service", _) if script.exists() => Standard::Lsb(quote(&script.to_string_lossy())),
-        ("systemd" | "service", _) => Standard::Systemd(quote(&agent.kind)),
+        Ok(Resolved::Unit(name)) => Standard::Systemd(quote(&name)),
+        Err(_) if agent.class == "ocf" => return Err(untestable("its agent is not installed here").into()),
         _ => return Err(untestable("only OCF, LSB and systemd resources can be").into()),
     };
     Ok(Subject {

@@ -1,9 +1,8 @@
 //! Listing agents and printing their metadata.
 
-use std::path::{Path, PathBuf};
-
 use admin::agent::raw::{self, MetadataError};
-use agents::installed::{self, DIRECTORY};
+use agents::catalog::AgentDirs;
+use agents::installed;
 use base::ExitCode;
 
 use crate::options::Parsed;
@@ -11,17 +10,6 @@ use crate::session;
 use crate::{err, out, out_raw};
 
 const STANDARDS: &[&str] = &["ocf", "lsb", "service", "systemd", "stonith"];
-
-fn names_in(dir: &Path) -> Vec<String> {
-    let Ok(entries) = std::fs::read_dir(dir) else { return Vec::new() };
-    let mut all: Vec<String> = entries
-        .flatten()
-        .filter_map(|e| e.file_name().into_string().ok())
-        .filter(|n| !n.starts_with('.'))
-        .collect();
-    all.sort();
-    all
-}
 
 pub(super) fn run(parsed: &Parsed) -> Result<(), ExitCode> {
     if parsed.has("list-standards") {
@@ -58,14 +46,7 @@ fn list(spec: &str) -> Result<(), ExitCode> {
             .filter(|(found, _)| provider.is_none_or(|wanted| wanted == found))
             .map(|(_, name)| name)
             .collect(),
-        "stonith" => crate::fence_agent::installed(),
-        "lsb" => names_in(Path::new("/etc/init.d")),
-        "systemd" | "service" => ["/usr/lib/systemd/system", "/etc/systemd/system"]
-            .iter()
-            .flat_map(|d| names_in(Path::new(d)))
-            .filter_map(|name| unit(&name))
-            .collect(),
-        _ => Vec::new(),
+        class => AgentDirs::default().list(class),
     };
     found.sort();
     found.dedup();
@@ -78,18 +59,8 @@ fn list(spec: &str) -> Result<(), ExitCode> {
     Ok(())
 }
 
-/// The agent name for a unit file; `None` for a unit that cannot be a resource, such as a target.
-fn unit(file: &str) -> Option<String> {
-    let (name, kind) = file.rsplit_once('.')?;
-    match kind {
-        "service" => Some(name.to_string()),
-        "socket" | "mount" | "timer" | "path" => Some(file.to_string()),
-        _ => None,
-    }
-}
-
 fn ocf_agents() -> impl Iterator<Item = (String, String)> {
-    installed::all(&[PathBuf::from(DIRECTORY)]).into_iter()
+    installed::all(&AgentDirs::default().ocf).into_iter()
 }
 
 fn metadata(spec: &str) -> Result<(), ExitCode> {
@@ -102,19 +73,4 @@ fn metadata(spec: &str) -> Result<(), ExitCode> {
     })?;
     out_raw(&text);
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn units_that_can_be_resources() {
-        let found =
-            ["web@.service", "dbus.socket", "a.b.timer", "multi-user.target", "web.service.d", "README"]
-                .map(unit);
-        let names = ["web@", "dbus.socket", "a.b.timer"].map(|name| Some(name.to_string()));
-        assert_eq!(found[..3], names);
-        assert_eq!(found[3..], [None, None, None]);
-    }
 }

@@ -1,14 +1,13 @@
 //! `--force-*` and `--validate`: running an agent on this node, outside the cluster's control.
 
-use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 
+use agents::catalog::{AgentDirs, ResolveError, Resolved};
 use base::{ExitCode, OcfExit};
 use pacemaker_client::{Controller, Place};
 use scheduler::config::Kind;
 use scheduler::{ClusterState, ResourceIdx};
-use sys::child::{ChildExit, Spawn};
+use sys::{RunError, Spawn};
 use xml::{Document, NodeId};
 
 use super::connection;
@@ -16,8 +15,7 @@ use super::query::load;
 use super::{AGENT_COMMANDS, find_configured, pairs, time_limit, unpacked};
 use crate::options::Parsed;
 use crate::output::answer;
-use crate::{agent_process, err, secret, session};
-use admin::agent::raw::{LSB_ROOT, OCF_ROOT, ocf_command};
+use crate::{err, secret, session};
 use admin::agent::{AgentName, environment};
 
 /// The timeout of an operation for which none is configured.
@@ -199,55 +197,33 @@ impl Call {
 
     fn execute(&self, command: &str, level: Option<u32>, verbose: usize) -> End {
         let action = action(command);
-        let is_script = Path::new(LSB_ROOT).join(&self.kind).exists();
-        let class = match self.class.as_str() {
-            "service" if is_script => "lsb",
-            "service" => "systemd",
-            class => class,
+        let unsupported = || {
+            let text = format!("Error: Manual execution of the {} standard is unsupported", self.class);
+            End::Not(ExitCode::UNIMPLEMENTED, text)
         };
-        let is_status = class == "lsb" && action == "monitor";
-        let mut agent = match (class, &self.provider) {
-            _ if self.kind.contains('/') => {
-                return End::Not(ExitCode::USAGE, "the name contains a slash".into());
-            }
-            ("ocf", Some(provider)) => match ocf_command(provider, &self.kind) {
-                Some(agent) => agent,
-                None => {
-                    let path = format!("{OCF_ROOT}/resource.d/{provider}/{}", self.kind);
-                    return End::Not(
-                        ExitCode(5),
-                        format!("Not installed: {path}: No such file or directory"),
-                    );
-                }
-            },
-            ("lsb", _) if !is_script => {
-                let text = format!("Not installed: {LSB_ROOT}/{}: No such file or directory", self.kind);
+        let agent = match AgentDirs::default().resolve(&self.class, self.provider.as_deref(), &self.kind) {
+            Ok(agent) => agent,
+            Err(ResolveError::Slash) => return End::Not(ExitCode::USAGE, "the name contains a slash".into()),
+            Err(ResolveError::NotInstalled(path)) if self.class != "stonith" => {
+                let text = format!("Not installed: {}: No such file or directory", path.display());
                 return End::Not(ExitCode(5), text);
             }
-            ("lsb", _) => Command::new(Path::new(LSB_ROOT).join(&self.kind)),
-            ("systemd", _) => {
-                let mut agent = Command::new(sys::child::own_program());
-                agent.arg("systemd-unit");
-                agent
-            }
-            (other, _) => {
-                let text = format!("Error: Manual execution of the {other} standard is unsupported");
-                return End::Not(ExitCode::UNIMPLEMENTED, text);
-            }
+            Err(_) => return unsupported(),
         };
-        agent.arg(if is_status { "status" } else { action });
-        match class {
-            "systemd" => drop(agent.arg(&self.kind)),
-            "ocf" => self.set_environment(&mut agent, level, verbose),
-            _ => {}
+
+        let Some(mut spawn) = agent.command(action) else { return unsupported() };
+        if matches!(agent, Resolved::Ocf(_)) {
+            spawn = self.with_environment(spawn, level, verbose);
         }
-        match agent_process::run(&as_spawn(&agent), self.limit) {
-            Ok(Some((exit, child))) => {
-                let rc = if let ChildExit::Code(rc) = exit { rc } else { 1 };
-                let said = Said { stdout: child.stdout().to_vec(), stderr: child.stderr().to_vec() };
+
+        let is_status = matches!(agent, Resolved::InitScript(_)) && action == "monitor";
+        match spawn.run(self.limit) {
+            Ok(ended) => {
+                let rc = ended.code().unwrap_or(1);
+                let said = Said { stdout: ended.stdout, stderr: ended.stderr };
                 End::Ran(OcfExit(if is_status { ocf_code_of_status(rc) } else { rc }), said)
             }
-            Ok(None) => End::TimedOut,
+            Err(RunError::TimedOut(_)) => End::TimedOut,
             Err(error) => End::Not(ExitCode::ERROR, format!("Error: {error}")),
         }
     }
@@ -257,23 +233,26 @@ impl Call {
         format!("Process did not exit within {} ms (see --timeout)", self.limit.as_millis())
     }
 
-    fn set_environment(&self, agent: &mut Command, level: Option<u32>, verbose: usize) {
+    fn with_environment(&self, agent: Spawn, level: Option<u32>, verbose: usize) -> Spawn {
         let name =
             AgentName { class: self.class.clone(), provider: self.provider.clone(), kind: self.kind.clone() };
-        agent.envs([
-            ("OCF_OUTPUT_FORMAT", "text"),
-            ("OCF_RESKEY_CRM_meta_timeout", &self.limit.as_millis().to_string()),
-            ("HA_logfacility", "none"),
-            ("HA_debug", if verbose > 0 { "1" } else { "0" }),
-        ]);
+        let mut agent = agent
+            .env("OCF_OUTPUT_FORMAT", "text")
+            .env("OCF_RESKEY_CRM_meta_timeout", self.limit.as_millis().to_string())
+            .env("HA_logfacility", "none")
+            .env("HA_debug", if verbose > 0 { "1" } else { "0" });
         let parameters = self.parameters.iter().map(|(name, value)| (name, value));
-        agent.envs(environment::variables(&name, &self.instance, parameters));
+        for (name, value) in environment::variables(&name, &self.instance, parameters) {
+            agent = agent.env(name, value);
+        }
+
         if verbose > 1 {
-            agent.env("OCF_TRACE_RA", "1").env("OCF_TRACE_FILE", "/dev/stderr");
+            agent = agent.env("OCF_TRACE_RA", "1").env("OCF_TRACE_FILE", "/dev/stderr");
         }
         if let Some(level) = level {
-            agent.env("OCF_CHECK_LEVEL", level.to_string());
+            agent = agent.env("OCF_CHECK_LEVEL", level.to_string());
         }
+        agent
     }
 
     fn text(&self, command: &str, end: &End, is_quiet: bool) -> String {
@@ -345,14 +324,6 @@ impl Call {
             }
         }
     }
-}
-
-fn as_spawn(command: &Command) -> Spawn {
-    let mut spawn = Spawn::new(command.get_program());
-    spawn.args = command.get_args().map(Into::into).collect();
-    let set = command.get_envs().filter_map(|(name, value)| Some((name.into(), value?.into())));
-    spawn.environment = set.collect();
-    spawn
 }
 
 /// Converts the exit status of an init script's `status` action to an OCF code.

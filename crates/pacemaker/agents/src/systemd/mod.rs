@@ -44,6 +44,17 @@ pub(crate) fn main(arguments: &[OsString]) -> i32 {
     exit.0
 }
 
+/// The unit that an agent's name stands for.
+pub(crate) fn unit_name(agent: &str) -> String {
+    if agent_name(agent).is_some() { agent.to_string() } else { format!("{agent}.service") }
+}
+
+/// The agent's name for a unit; `None` for one that cannot be a resource, such as a target.
+pub(crate) fn agent_name(unit: &str) -> Option<&str> {
+    let is_supported = SUFFIXES.iter().any(|suffix| unit.ends_with(suffix));
+    is_supported.then(|| unit.strip_suffix(".service").unwrap_or(unit))
+}
+
 /// Whether the text can be the name of a unit, and of a resource's agent.
 pub fn is_unit_name(name: &str) -> bool {
     name.starts_with(|c: char| c.is_ascii_alphanumeric())
@@ -121,9 +132,7 @@ pub(super) fn after_start(unit: &Unit, seen: Outcome) -> Outcome {
 
 impl Unit {
     pub fn new(name: &str, directory: impl Into<PathBuf>) -> Unit {
-        let is_whole = SUFFIXES.iter().any(|suffix| name.ends_with(suffix));
-        let name = if is_whole { name.to_string() } else { format!("{name}.service") };
-        Unit { name, directory: directory.into() }
+        Unit { name: unit_name(name), directory: directory.into() }
     }
 
     /// Prints agent metadata for the unit. For a missing unit, systemd's description is just its name.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use agents::catalog::{AgentDirs, ResolveError};
 use agents::glue;
 use fencer::{End, Ended, Run};
 use runner::secrets;
@@ -11,8 +12,6 @@ use sys::background::{JobEnd, Jobs};
 use sys::child::{Child, ChildExit, Spawn};
 use sys::poll::{Interest, Poller};
 
-/// Where fence agents live.
-const DIRECTORY: &str = "/usr/sbin";
 /// Maximum bytes kept of each output stream. Some agents have long metadata.
 const OUTPUT_LIMIT_BYTES: usize = 1 << 20;
 const SIGKILL: i32 = 9;
@@ -139,16 +138,18 @@ fn command(order: &Run, surroundings: &[(&'static str, String)]) -> Result<Spawn
     if glue::is_plugin(program) {
         input.push((glue::OPTION.into(), program.into()));
         program = glue::AGENT;
-    } else if program.contains('/') || !program.starts_with("fence_") {
-        let reason = format!("'{program}' is neither a fence agent nor an installed plugin of cluster-glue");
-        return Err(End::NotInstalled(reason));
     }
+    let program = AgentDirs::default().fence_agent(program).map_err(|error| match error {
+        ResolveError::NotInstalled(path) => not_started(&path, &ErrorKind::NotFound.into()),
+        other => End::NotInstalled(other.to_string()),
+    })?;
+
     if let Some(device) = &order.device {
         secrets::resolve_for(device, &mut input, Path::new(secrets::DIRECTORY))
             .map_err(|error| End::NoSecrets(error.to_string()))?;
     }
     let lines: String = input.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
-    let mut spawn = Spawn::new(Path::new(DIRECTORY).join(program)).without_env("NOTIFY_SOCKET");
+    let mut spawn = Spawn::new(program).without_env("NOTIFY_SOCKET");
     for (name, value) in surroundings {
         spawn = spawn.env(*name, value);
     }
