@@ -494,7 +494,7 @@ impl Executor {
                 None => resource.recurring.push(Recurring {
                     operation: report.operation.clone(),
                     call_id: report.call_id,
-                    due_ms,
+                    due_ms: now_ms.saturating_add(first_interval_ms(&report.operation)),
                     last: result,
                     last_change_s: wall_s,
                 }),
@@ -616,6 +616,16 @@ fn repeats(request: &Operation, running: &Operation) -> bool {
         && same(request, running)
         && request.agent == running.agent
         && request.parameters.iter().filter(matters).eq(running.parameters.iter().filter(matters))
+}
+
+/// The time between the first two runs of a recurring operation. The start of a systemd unit and its first monitor can
+/// succeed before the program has read its configuration, so the second follows soon.
+fn first_interval_ms(operation: &Operation) -> u64 {
+    const UNIT_RECHECK_MS: u64 = 2_000;
+    match operation.agent.class.as_str() {
+        "systemd" | "service" => operation.interval_ms.min(UNIT_RECHECK_MS),
+        _ => operation.interval_ms,
+    }
 }
 
 fn same(left: &Operation, right: &Operation) -> bool {

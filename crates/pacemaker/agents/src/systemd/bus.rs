@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use base::{OcfExit, Task};
 use futures_core::Stream;
-use zbus::{Connection, Message, MessageStream, OwnedObjectPath, OwnedVariant};
+use zbus::{Connection, Message, MessageStream, OwnedObjectPath, OwnedVariant, fdo};
 
-use super::{POLL, State, Unit, after_start, masked};
+use super::{NoAnswer, POLL, State, Unit, after_start, masked};
 use crate::Outcome;
 
 const NAME: &str = "org.freedesktop.systemd1";
@@ -35,7 +35,7 @@ const MISSING: [&str; 3] = [
 ];
 
 /// `None` if there is no bus.
-pub(super) fn run(action: &Task, unit: &Unit) -> Option<Outcome> {
+pub(super) fn run(action: &Task, unit: &Unit) -> Option<Result<Outcome, NoAnswer>> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
     runtime.block_on(async {
         let connection = Connection::system().await.ok()?;
@@ -71,29 +71,53 @@ async fn follow_on(connection: &Connection, unit: &Unit, mut report: impl FnMut(
     Ok(())
 }
 
-async fn on_bus(connection: &Connection, action: &Task, unit: &Unit) -> Outcome {
+async fn on_bus(connection: &Connection, action: &Task, unit: &Unit) -> Result<Outcome, NoAnswer> {
     let ended = match action {
         Task::Monitor | Task::Status => monitor(connection, unit).await,
         Task::Start => start(connection, unit).await,
         Task::Stop => stop(connection, unit).await,
         Task::MetaData => property(connection, unit, "Description").await.map(|text| unit.describe(&text)),
-        other => {
-            return Outcome::because(
-                OcfExit::UNIMPLEMENTED,
-                format!("action '{other}' is not supported for systemd units"),
-            );
-        }
+        other => Ok(Outcome::because(
+            OcfExit::UNIMPLEMENTED,
+            format!("action '{other}' is not supported for systemd units"),
+        )),
     };
-    ended.unwrap_or_else(|error| {
+    ended.or_else(|error| {
         let kind = if let zbus::Error::MethodError(name, ..) = &error { name.as_str() } else { "" };
         match (MISSING.contains(&kind), action) {
             // Stopping a missing unit succeeds.
-            (true, &Task::Stop) => Outcome::of(OcfExit::OK),
-            (true, _) => Outcome::because(OcfExit::NOT_INSTALLED, format!("unit {} not found", unit.name)),
-            _ if kind == MASKED => masked(unit),
-            _ => Outcome::because(OcfExit::UNKNOWN_ERROR, format!("systemd: {error}")),
+            (true, &Task::Stop) => Ok(Outcome::of(OcfExit::OK)),
+            (true, _) => {
+                Ok(Outcome::because(OcfExit::NOT_INSTALLED, format!("unit {} not found", unit.name)))
+            }
+            _ if kind == MASKED => Ok(masked(unit)),
+            _ if is_unanswered(&error) => Err(NoAnswer(format!("systemd: {error}"))),
+            _ => Ok(Outcome::because(OcfExit::UNKNOWN_ERROR, format!("systemd: {error}"))),
         }
     })
+}
+
+/// Whether the connection has failed, or the bus has answered for a systemd that has left it.
+fn is_unanswered(error: &zbus::Error) -> bool {
+    use fdo::Error::{Disconnected, NameHasNoOwner, NoReply, ServiceUnknown, SpawnChildExited, TimedOut};
+    match error {
+        zbus::Error::MethodError(..) => false,
+        zbus::Error::FDO(error) => matches!(
+            **error,
+            NoReply(_)
+                | Disconnected(_)
+                | ServiceUnknown(_)
+                | NameHasNoOwner(_)
+                | TimedOut(_)
+                | SpawnChildExited(_)
+        ),
+        _ => true,
+    }
+}
+
+async fn is_gone(connection: &Connection, job: &OwnedObjectPath) -> bool {
+    let state = text_of(connection, job, (JOB, "State")).await;
+    matches!(state, Err(zbus::Error::FDO(error)) if matches!(*error, fdo::Error::UnknownObject(_)))
 }
 
 async fn call<B>(connection: &Connection, method: &str, body: &B) -> zbus::Result<Message>
@@ -168,9 +192,16 @@ async fn job(connection: &Connection, method: &str, unit: &Unit) -> zbus::Result
     call(connection, "Subscribe", &()).await?;
     let answer = call(connection, method, &(unit.name.as_str(), "replace")).await?;
     let ours: OwnedObjectPath = answer.body().deserialize()?;
+    let mut has_ended = false;
     loop {
         let next = poll_fn(|context| Pin::new(&mut ends).poll_next(context));
         let Ok(next) = tokio::time::timeout(WAIT_TIMEOUT, next).await else {
+            // The signal is lost if the job ends while systemd is not on the bus. The caller then goes by the unit's state.
+            if has_ended {
+                return Ok(Outcome::of(OcfExit::OK));
+            }
+            has_ended = is_gone(connection, &ours).await;
+
             if method == "StartUnit" && waits_for_our_end(connection, &ours).await.unwrap_or(false) {
                 connection.call_method(Some(NAME), &ours, Some(JOB), "Cancel", &()).await?;
                 let text =
@@ -190,7 +221,7 @@ async fn job(connection: &Connection, method: &str, unit: &Unit) -> zbus::Result
             });
         }
     }
-    Ok(Outcome::because(OcfExit::UNKNOWN_ERROR, "the system bus has closed the connection"))
+    Err(zbus::Error::Failure("the system bus has closed the connection".into()))
 }
 
 /// Whether a job is deferred until Pacemaker has stopped, while Pacemaker is waiting for this job. This deadlock arises
@@ -228,6 +259,12 @@ mod tests {
                 "Get" if message.body().deserialize::<(String, String)>().unwrap().1 == "Description" => {
                     connection.reply(&header, &Variant::from("Ours & theirs")).await.unwrap();
                 }
+                "Get" if header.path().unwrap().as_str() == "/job/8" => {
+                    connection
+                        .reply_error(&header, "org.freedesktop.DBus.Error.UnknownObject", &"no")
+                        .await
+                        .unwrap();
+                }
                 "Get" => {
                     looks += 1;
                     let state = match header.path().unwrap().as_str() {
@@ -241,12 +278,20 @@ mod tests {
                 }
                 "StartUnit" | "StopUnit" => {
                     let (name, _): (String, String) = message.body().deserialize().unwrap();
-                    let refusal = [("none", MISSING[0]), ("veiled", MASKED)];
+                    let refusal = [
+                        ("none", MISSING[0]),
+                        ("veiled", MASKED),
+                        ("reexec", "org.freedesktop.DBus.Error.NoReply"),
+                    ];
                     if let Some((_, error)) = refusal.iter().find(|(begin, _)| name.starts_with(begin)) {
                         connection.reply_error(&header, *error, &"no").await.unwrap();
                         continue;
                     }
                     let job = |number: u32| OwnedObjectPath::try_from(format!("/job/{number}")).unwrap();
+                    if name.starts_with("unsignalled") {
+                        connection.reply(&header, &job(8)).await.unwrap();
+                        continue;
+                    }
                     connection.reply(&header, &job(7)).await.unwrap();
                     if name.starts_with("put-off") {
                         continue;
@@ -287,7 +332,7 @@ mod tests {
             let changes = async {
                 assert_eq!(states.recv().await, Some(false));
                 for (action, is_active) in [(Task::Start, true), (Task::Stop, false)] {
-                    on_bus(&connection, &action, &unit).await;
+                    on_bus(&connection, &action, &unit).await.unwrap();
                     assert_eq!(states.recv().await, Some(is_active));
                 }
             };
@@ -306,7 +351,7 @@ mod tests {
             tokio::spawn(systemd(theirs));
             let connection = Builder::unix_stream(ours).p2p().build().await.unwrap();
             let exit = async |action: &Task, name: &str| {
-                let outcome = on_bus(&connection, action, &Unit::new(name, "/nowhere")).await;
+                let outcome = on_bus(&connection, action, &Unit::new(name, "/nowhere")).await.unwrap();
                 (outcome.exit, outcome.reason)
             };
             assert_eq!(exit(&Task::Monitor, "good").await.0, OcfExit::NOT_RUNNING);
@@ -329,6 +374,24 @@ mod tests {
             assert!(status == OcfExit::UNKNOWN_ERROR && reason.contains("is stopping"), "{reason}");
             assert_eq!(exit(&Task::Stop, "good").await.0, OcfExit::OK);
             assert_eq!(exit(&Task::Monitor, "good").await.0, OcfExit::NOT_RUNNING);
+        });
+    }
+
+    #[test]
+    fn an_absent_systemd_or_bus_does_not_fail_a_stop() {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        runtime.block_on(async {
+            let (ours, theirs) = UnixStream::pair().unwrap();
+            let socket = theirs.try_clone().unwrap();
+            tokio::spawn(systemd(theirs));
+            let connection = Builder::unix_stream(ours).p2p().build().await.unwrap();
+            let stop =
+                async |name: &str| on_bus(&connection, &Task::Stop, &Unit::new(name, "/nowhere")).await;
+
+            assert!(stop("reexec").await.is_err());
+            assert_eq!(stop("unsignalled").await.unwrap().exit, OcfExit::OK);
+            socket.shutdown(std::net::Shutdown::Both).unwrap();
+            assert!(stop("good").await.is_err());
         });
     }
 }

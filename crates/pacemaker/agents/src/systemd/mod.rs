@@ -7,6 +7,7 @@
 
 mod bus;
 mod control;
+mod early_exit;
 mod watch;
 
 use std::ffi::OsString;
@@ -34,14 +35,49 @@ pub(crate) fn main(arguments: &[OsString]) -> i32 {
         return OcfExit::INVALID_PARAM.0;
     }
     let unit = Unit::new(name, RUNTIME_UNITS);
-    let Outcome { exit, reason } = match bus::run(action, &unit) {
-        Some(outcome) => outcome,
-        None => control::run(action, &unit),
-    };
+
+    if *action == Task::Stop {
+        early_exit::note_before_stop(&unit);
+    }
+    let mut outcome = run(action, &unit);
+    if *action == Task::Start && outcome.exit == OcfExit::OK {
+        outcome = early_exit::confirm_start(&unit, || run(&Task::Monitor, &unit));
+    }
+
+    let Outcome { exit, reason } = outcome;
     if !reason.is_empty() {
         sys::errln!("ocf-exit-reason:{reason}");
     }
     exit.0
+}
+
+/// systemd did not answer, for this reason. That says nothing about the unit.
+#[derive(Debug)]
+struct NoAnswer(String);
+
+fn run(action: &Task, unit: &Unit) -> Outcome {
+    until_answered(unit, || bus::run(action, unit).unwrap_or_else(|| control::run(action, unit)))
+}
+
+/// Repeats an action while systemd re-executes or the bus restarts, because a failure would restart a healthy service or
+/// fence the node. systemd merges a repeated job with the running one. The caller enforces the operation's timeout.
+fn until_answered(unit: &Unit, mut attempt: impl FnMut() -> Result<Outcome, NoAnswer>) -> Outcome {
+    let mut is_reported = false;
+    loop {
+        let reason = match attempt() {
+            Ok(outcome) => return outcome,
+            Err(NoAnswer(reason)) => reason,
+        };
+        if !unit.has_systemd() {
+            return Outcome::because(OcfExit::UNKNOWN_ERROR, reason);
+        }
+
+        if !is_reported {
+            sys::errln!("{reason}; trying again");
+            is_reported = true;
+        }
+        std::thread::sleep(POLL);
+    }
 }
 
 /// The unit that an agent's name stands for.
@@ -164,6 +200,11 @@ impl Unit {
         )
     }
 
+    /// Whether systemd runs this host.
+    fn has_systemd(&self) -> bool {
+        self.directory.is_dir()
+    }
+
     fn drop_in(&self) -> PathBuf {
         self.directory.join(format!("{}.d", self.name)).join(DROP_IN)
     }
@@ -171,7 +212,7 @@ impl Unit {
     /// Writes the drop-in and returns whether systemd must reload. A unit can start without it, so a failure is only
     /// reported.
     pub fn take(&self) -> bool {
-        if !self.directory.is_dir() {
+        if !self.has_systemd() {
             return false;
         }
         let written = self.write_drop_in();
@@ -237,5 +278,16 @@ mod tests {
         assert!(!std::fs::read_to_string(socket.drop_in()).unwrap().contains("Restart"));
         assert!(service.give_back() && !service.give_back());
         std::fs::remove_dir_all(directory).unwrap();
+    }
+
+    #[test]
+    fn an_unanswered_action_is_repeated_only_where_systemd_runs() {
+        for (directory, expected) in [("/", OcfExit::OK), ("/nowhere", OcfExit::UNKNOWN_ERROR)] {
+            let mut answers = [Err(NoAnswer("no reply".into())), Ok(Outcome::of(OcfExit::OK))].into_iter();
+            assert_eq!(
+                until_answered(&Unit::new("web", directory), || answers.next().unwrap()).exit,
+                expected
+            );
+        }
     }
 }

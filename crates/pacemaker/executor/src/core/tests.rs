@@ -375,3 +375,16 @@ fn a_change_that_is_requested_again_while_in_flight_runs_once() {
     let expected = ["report start 1 false", "report start 1 false", "pending start", "run start"];
     assert_eq!(drain(&mut executor), expected, "only a start with other parameters runs");
 }
+
+#[test]
+fn a_systemd_unit_is_checked_again_soon_after_its_first_monitor() {
+    let mut executor = Executor::new();
+    let agent = Agent { class: "systemd".into(), provider: None, kind: "web".into() };
+    let call = executor.execute(0, 0, Operation { agent, ..op("monitor", 60_000) });
+    executor.finished(0, 0, call, done(0));
+    assert_eq!(executor.poll_timeout(), Some(2_000));
+
+    executor.handle_timeout(2_000, 2);
+    executor.finished(2_000, 2, call, done(0));
+    assert_eq!(executor.poll_timeout(), Some(62_000));
+}
