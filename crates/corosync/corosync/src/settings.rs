@@ -96,6 +96,8 @@ pub struct Settings {
     pub timing: Timing,
     pub net_mtu: u32,
     pub block_unlisted: bool,
+    /// The DSCP of outgoing packets, or 0 for the default of the transport.
+    pub dscp: u8,
     pub sched_rr: bool,
     /// The nice value if round-robin scheduling is off.
     pub nice: Option<i32>,
@@ -150,6 +152,7 @@ impl Settings {
             timing,
             net_mtu,
             block_unlisted: map.text("totem.block_unlisted_ips") != Some("no"),
+            dscp: map.number("totem.ip_dscp").and_then(|dscp| u8::try_from(dscp).ok()).unwrap_or(0),
             sched_rr: map.text("system.sched_rr") != Some("no"),
             nice: read_nice(map)?,
             state_dir: state_dir(map, std::env::var_os("STATE_DIRECTORY")),

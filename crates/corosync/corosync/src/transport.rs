@@ -213,3 +213,23 @@ fn tune(socket: &Socket) {
     let _ = sys::socket::set_buffers(socket, SOCKET_BUFFER_BYTES);
     let _ = sys::socket::set_priority(socket, PRIORITY);
 }
+
+/// Marks the packets of a bound socket with a DSCP (RFC 2474). With 0, the socket is left as it is.
+fn set_dscp(socket: &std::net::UdpSocket, dscp: u8) -> std::io::Result<()> {
+    if dscp == 0 {
+        return Ok(());
+    }
+
+    // The two low bits of the field belong to congestion notification.
+    let field = u32::from(dscp) << 2;
+    let options = socket2::SockRef::from(socket);
+    if socket.local_addr()?.is_ipv6() {
+        options.set_tclass_v6(field)?;
+    } else {
+        options.set_tos_v4(field)?;
+    }
+
+    // The kernel has derived another queueing priority from the field.
+    let _ = sys::socket::set_priority(socket, PRIORITY);
+    Ok(())
+}

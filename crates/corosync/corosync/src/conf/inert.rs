@@ -32,6 +32,7 @@ const INERT: &[Inert] = &[
     Inert { end: ".tags", ..inert("logging.", &[], "see debug") },
     inert("quorum.disallowed", &[], "votequorum no longer has this mode"),
     inert("quorum.quorumdev_poll", &[], "see section quorum.device"),
+    inert("quorum.leaving_timeout", &[], "votequorum no longer has this timer"),
     inert("event.", &[], PLUGINS),
     inert("amf.", &[], PLUGINS),
     inert("aisexec.", &[], PLUGINS),
@@ -47,6 +48,7 @@ const INERT: &[Inert] = &[
         &["no", "auto"],
         "the daemon stays in the cgroup in which it was started",
     ),
+    inert("system.allow_knet_handle_fallback", &["yes"], "knet always works without privileges"),
     inert("resources.", &["", "off"], "Relevo's Corosync does not use a watchdog"),
     inert("nozzle.", &[], "the virtual network interface is not supported"),
     inert("pload.", &[], "the load generator is not supported"),
@@ -126,13 +128,56 @@ mod tests {
         for schema in SCHEMAS.iter().filter(|schema| !schema.open) {
             for (key, _) in schema.keys {
                 let path = format!("{}.{key}", schema.path);
-                let is_inert = INERT.iter().any(|inert| {
-                    path.trim_start_matches('.').starts_with(inert.start) && path.ends_with(inert.end)
-                });
                 let is_link = key.starts_with("ring") && key.ends_with("_addr");
-                assert!(is_inert || is_link || ELSEWHERE.contains(key) || page.contains(key), "{path}");
+                assert!(
+                    is_inert(&path) || is_link || ELSEWHERE.contains(key) || page.contains(key),
+                    "{path}"
+                );
             }
         }
+    }
+
+    /// The code below a directory, without tests and without the files that only list keys.
+    fn code_in(directory: &std::path::Path) -> String {
+        const LISTS: [&str; 4] = ["conf", "map.rs", "reload.rs", "tests.rs"];
+        let mut code = String::new();
+        for path in std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()) {
+            if LISTS.iter().any(|name| path.ends_with(name)) {
+                continue;
+            }
+            if path.is_dir() {
+                code += &code_in(&path);
+            } else if path.extension().is_some_and(|end| end == "rs") {
+                code += std::fs::read_to_string(&path).unwrap().split("mod tests {").next().unwrap();
+            }
+        }
+        code
+    }
+
+    #[test]
+    fn every_key_is_read_or_causes_a_warning() {
+        // The first three become part of the names of other keys, and the last is a label for pcs.
+        const NOT_READ: [&str; 4] = ["linknumber", "ringnumber", "subsys", "cluster_uuid"];
+        let own = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
+        let code = code_in(&own.join("src")) + &code_in(&own.join("../corosync-core/src"));
+
+        let mut ignored = Vec::new();
+        for schema in crate::conf::keys::SCHEMAS.iter().filter(|schema| !schema.open) {
+            for (key, _) in schema.keys {
+                let path = format!("{}.{key}", schema.path);
+                let is_read = ['"', '.', '}'].iter().any(|before| code.contains(&format!("{before}{key}\"")));
+                if !is_read && !is_inert(&path) && !key.ends_with("_addr") && !NOT_READ.contains(key) {
+                    ignored.push(path);
+                }
+            }
+        }
+        assert_eq!(ignored, Vec::<String>::new());
+    }
+
+    fn is_inert(path: &str) -> bool {
+        INERT
+            .iter()
+            .any(|inert| path.trim_start_matches('.').starts_with(inert.start) && path.ends_with(inert.end))
     }
 
     #[test]

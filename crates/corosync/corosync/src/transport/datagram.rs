@@ -12,7 +12,7 @@ use sys::socket::Multicast;
 use sys::udp::{Datagrams, SEGMENTS_MAX, SEND_BYTES_MAX};
 use totem::{Destination, Transmit};
 
-use super::{BATCH, BATCH_AFTER_PAUSE, Received, TransportError, tune};
+use super::{BATCH, BATCH_AFTER_PAUSE, Received, TransportError, set_dscp, tune};
 use crate::settings::{Node, Settings, Transport as Kind, scoped};
 
 /// Largest datagram that is not cut into IP fragments on an ordinary network.
@@ -72,6 +72,12 @@ impl Sockets {
                 Some(opened.map_err(|source| TransportError::Group { group: address, source })?)
             }
         };
+
+        set_dscp(&unicast, settings.dscp)?;
+        if let Some(group) = &group {
+            set_dscp(&group.sender, settings.dscp)?;
+        }
+
         let mut transport = Self {
             unicast,
             group,

@@ -15,7 +15,7 @@ use sys::udp::{Datagrams, SEGMENTS_MAX, SEND_BYTES_MAX};
 use sys::{Errno, Interest, Poller};
 use totem::{Instant, Level, Note, Transmit};
 
-use super::{BATCH, BATCH_AFTER_PAUSE, Received, TransportError, tune};
+use super::{BATCH, BATCH_AFTER_PAUSE, Received, TransportError, set_dscp, tune};
 use crate::settings::{KnetSettings, Settings, scoped};
 
 /// How long to wait for a full send buffer, once per batch.
@@ -95,6 +95,7 @@ impl Links {
             }
             let zone = settings.zones.get(number).map(String::as_str);
             let end = Endpoint { local: link.local, socket: bind(scoped(link.local, zone)?)? };
+            set_dscp(&end.socket, settings.dscp)?;
             self.poller.add(&end.socket, u64::from(*number), Interest::READ).map_err(io::Error::from)?;
             let text = format!(
                 "Configured link number {number}: local addr: {}, port={}",
@@ -457,5 +458,15 @@ mod tests {
         assert!(is_for(&packet, NodeId(3)));
         assert!(is_for(&[0xc0, 0x70, 3, 0, 0, 1, 0, 0, 0, 0, 0, 0, 2], NodeId(2)));
         assert!(is_for(&[1, 2, 3], NodeId(2)));
+    }
+
+    /// RFC 3246 gives expedited forwarding the code point 46, which is 0xb8 in the header.
+    #[test]
+    fn a_configured_dscp_replaces_the_default_marking() {
+        for (dscp, field) in [(0, TOS), (46, 0xb8)] {
+            let socket = bind("127.0.0.1:0".parse().unwrap()).unwrap();
+            set_dscp(&socket, dscp).unwrap();
+            assert_eq!(Socket::from(socket).tos_v4().unwrap(), field);
+        }
     }
 }
