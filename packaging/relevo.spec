@@ -16,7 +16,8 @@ Release: 1
 Epoch: 1
 Summary: Linux high-availability cluster in one program
 License: GPL-3.0-or-later AND BSD-3-Clause
-Requires(pre): shadow-utils
+Requires(pre): (shadow-utils or shadow)
+Requires(post): (policycoreutils-python-utils if selinux-policy-targeted)
 
 %description
 Keeps services available on two or more servers: when a node fails, its resources fail over to another node. This package
@@ -29,6 +30,7 @@ Relevo reproduces the behaviour and messages of Pacemaker, Corosync and pcs. The
 %package -n corosync
 Version: %{corosync_version}
 Summary: Cluster engine: membership, messaging and quorum (Relevo)
+Requires(pre): relevo = 1:%{own_version}
 Requires: relevo = 1:%{own_version}
 
 %description -n corosync
@@ -38,9 +40,13 @@ Provides cluster membership, quorum and totally ordered messaging between the no
 Recommends: curl
 Version: %{pacemaker_version}
 Summary: Cluster resource manager (Relevo)
+Requires(pre): relevo = 1:%{own_version}
 Requires: relevo = 1:%{own_version}
-Requires: corosync, dbus, gnutls, pacemaker-cli, psmisc, resource-agents
+Requires: corosync, (dbus or dbus-1), gnutls, pacemaker-cli, psmisc, resource-agents
 Conflicts: pacemaker-remote
+# Red Hat's pcs and SUSE's booth require these.
+Provides: pcmk-cluster-manager = %{pacemaker_version}
+Provides: pacemaker-ticket-support = 2.0
 
 %description -n pacemaker
 Places, starts, monitors and recovers the resources of a cluster, and fences failed nodes.
@@ -48,9 +54,11 @@ Places, starts, monitors and recovers the resources of a cluster, and fences fai
 %package -n pacemaker-remote
 Version: %{pacemaker_version}
 Summary: Cluster resource manager for hosts without Corosync (Relevo)
+Requires(pre): relevo = 1:%{own_version}
 Requires: relevo = 1:%{own_version}
 Requires: gnutls, pacemaker-cli, resource-agents
 Conflicts: pacemaker
+Provides: pcmk-cluster-manager = %{pacemaker_version}
 
 %description -n pacemaker-remote
 Lets a cluster run resources on this host, virtual machine or container, which is not a member of the cluster itself.
@@ -58,6 +66,8 @@ Lets a cluster run resources on this host, virtual machine or container, which i
 %package -n pacemaker-cli
 Version: %{pacemaker_version}
 Summary: Command line tools of the cluster resource manager (Relevo)
+Requires(pre): relevo = 1:%{own_version}
+Requires: iputils
 Requires: relevo = 1:%{own_version}
 
 %description -n pacemaker-cli
@@ -100,8 +110,8 @@ for package in relevo corosync pacemaker pacemaker-remote pacemaker-cli-utils pc
         esac
     done >%{_builddir}/$package.files
 done
-# On Debian these belong to pacemaker-common, which stays. Here they would go with the package that is replaced.
-cp -r %{staged}/../files/rpm/etc %{buildroot}
+# On Debian the settings and agents belong to packages that stay. Here they would go with those that are replaced.
+cp -r %{staged}/../files/rpm/* %{buildroot}
 install -D -m 644 %{staged}/relevo.copyright %{buildroot}/usr/share/licenses/relevo/copyright
 sed -i 's|/etc/default/|/etc/sysconfig/|' %{buildroot}/usr/lib/systemd/system/*.service
 printf 'auth include password-auth\naccount include password-auth\n' >%{buildroot}/etc/pam.d/pcsd
@@ -113,6 +123,32 @@ getent group haclient >/dev/null || groupadd -r haclient -g 189 || groupadd -r h
 getent passwd hacluster >/dev/null ||
     useradd -r -g haclient -u 189 -s /sbin/nologin -c "cluster user" hacluster ||
     useradd -r -g haclient -s /sbin/nologin -c "cluster user" hacluster
+
+# The policy labels the daemons by paths that are links here. Without the label, sbd, the DLM and booth may not connect to them.
+# Where /usr/sbin is an alias of /usr/bin, semanage accepts only the latter.
+%post
+if command -v semanage >/dev/null; then
+    for path in /usr/sbin/relevo /usr/bin/relevo; do
+        semanage fcontext -a -t cluster_exec_t $path 2>/dev/null || :
+    done
+    restorecon /usr/sbin/relevo || :
+fi
+
+%postun
+if [ "$1" = 0 ] && command -v semanage >/dev/null; then
+    for path in /usr/sbin/relevo /usr/bin/relevo; do
+        semanage fcontext -d $path 2>/dev/null || :
+    done
+fi
+
+%pre -n corosync
+/usr/libexec/relevo/check-replacement corosync
+
+%pre -n pacemaker
+/usr/libexec/relevo/check-replacement pacemaker
+
+%pre -n pacemaker-cli
+/usr/libexec/relevo/check-replacement pacemaker-cli
 
 %post -n corosync
 systemctl daemon-reload >/dev/null 2>&1 || :
@@ -133,6 +169,7 @@ found=$(/usr/sbin/relevo doctor --resources) || { echo 'WARNING: with these pack
 
 # sbd resets the host when the executable of a running pacemaker-remoted is replaced.
 %pre -n pacemaker-remote
+/usr/libexec/relevo/check-replacement pacemaker-remote || exit
 if systemctl --quiet is-active sbd_remote.service 2>/dev/null; then
     systemctl stop pacemaker_remote.service && touch /run/pacemaker_remote.upgrade
 fi
@@ -145,6 +182,8 @@ systemctl daemon-reload >/dev/null 2>&1 || :
 [ "$1" != 0 ] || systemctl --no-reload disable --now pacemaker_remote.service >/dev/null 2>&1 || :
 
 %post -n pcs
+# SUSE has common-auth and common-account instead of Red Hat's password-auth.
+[ -e /etc/pam.d/password-auth ] || sed -i -E 's/^(auth|account) include password-auth$/\1 include common-\1/' /etc/pam.d/pcsd
 systemctl daemon-reload >/dev/null 2>&1 || :
 [ "$1" != 1 ] || systemctl --no-reload preset pcsd.service >/dev/null 2>&1 || :
 
@@ -155,6 +194,7 @@ systemctl daemon-reload >/dev/null 2>&1 || :
 [ "$1" = 0 ] || systemctl try-restart pcsd.service >/dev/null 2>&1 || :
 
 %files -f relevo.files
+/usr/libexec/relevo
 %license /usr/share/licenses/relevo
 
 %files -n corosync -f corosync.files
@@ -174,6 +214,8 @@ systemctl daemon-reload >/dev/null 2>&1 || :
 %attr(750, root, haclient) %dir /etc/pacemaker
 
 %files -n pacemaker-cli -f pacemaker-cli-utils.files
+/usr/lib/ocf/resource.d/pacemaker/attribute
+/usr/lib/ocf/resource.d/pacemaker/ping
 
 %files -n pcs -f pcs.files
 

@@ -71,6 +71,7 @@ pub const FOR_FULL: &[&str] = &[
     "binutils",
     "crun",
     "debhelper",
+    "dnf",
     "e2fsprogs",
     "g++",
     "iptables",
@@ -80,6 +81,7 @@ pub const FOR_FULL: &[&str] = &[
     "rpm",
     "systemd-container",
     "tgt",
+    "zypper",
 ];
 
 /// Installs everything that the tests need.

@@ -85,9 +85,18 @@ impl Watch {
     }
 }
 
-/// `None` if the setting is missing or invalid; sbd then uses a default that depends on how it was built.
 fn is_synchronised() -> Option<bool> {
-    setting(SYNC).filter(|text| is_true(text) || is_false(text)).map(|text| is_true(&text))
+    read_sync(setting(SYNC).as_deref(), Path::new("/etc/redhat-release").exists())
+}
+
+/// If the setting is missing or invalid, sbd uses a default that depends on how it was built; `None` if that is unknown.
+/// Red Hat builds it with the handshake, and its pcs does not write the setting.
+fn read_sync(setting: Option<&str>, is_red_hat: bool) -> Option<bool> {
+    match setting {
+        Some(text) if is_true(text) => Some(true),
+        Some(text) if is_false(text) => Some(false),
+        _ => is_red_hat.then_some(true),
+    }
 }
 
 /// Waits for sbd's first ping, if the settings ask for it.
@@ -158,4 +167,17 @@ fn serve(
         poller.wait(&mut ready, Some(CHECK_INTERVAL))?;
     }
     Ok(HandshakeEnd::Done)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_handshake_is_the_default_only_on_red_hat_systems() {
+        assert_eq!(read_sync(None, true), Some(true));
+        assert_eq!(read_sync(Some("no"), true), Some(false));
+        assert_eq!(read_sync(None, false), None);
+        assert_eq!(read_sync(Some("yes"), false), Some(true));
+    }
 }

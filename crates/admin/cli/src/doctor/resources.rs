@@ -3,6 +3,7 @@
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use cib_model::{properties, renamed};
 use xml::{Document, Element};
@@ -117,8 +118,30 @@ fn is_gone(kind: &str) -> bool {
         "controld" => false,
         _ => {
             let file = Path::new(agents::installed::DIRECTORY).join("pacemaker").join(kind);
-            agents::find("pacemaker", kind).is_none() && !file.exists()
+            agents::find("pacemaker", kind).is_none() && (!file.exists() || is_removed_by_rpm(&file))
         }
+    }
+}
+
+/// Whether an agent belongs to an rpm package that Relevo's replaces without providing that agent.
+fn is_removed_by_rpm(agent: &Path) -> bool {
+    const PROVIDED: [&str; 2] = ["attribute", "ping"];
+    const TIMEOUT: Duration = Duration::from_secs(30);
+    let is_debian = Path::new("/var/lib/dpkg/info/pacemaker-resource-agents.list").exists();
+    if is_debian || PROVIDED.iter().any(|name| agent.ends_with(name)) {
+        return false;
+    }
+
+    match sys::Spawn::new("rpm")
+        .args(["--query", "--queryformat", "%{NAME}\n", "--file"])
+        .arg(agent)
+        .run(TIMEOUT)
+    {
+        Ok(answer) => {
+            answer.stdout_text().lines().any(|owner| matches!(owner, "pacemaker" | "pacemaker-cli"))
+        }
+        // A locked database must not let an unsafe installation pass.
+        Err(error) => matches!(error, sys::RunError::TimedOut(_)),
     }
 }
 
