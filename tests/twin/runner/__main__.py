@@ -25,10 +25,11 @@ def parse_arguments() -> argparse.Namespace:
     check = commands.add_parser("check", parents=[common], help="play scenarios and show differences from upstream")
     check.add_argument("names", nargs="*", metavar="NAME", help="default: all scenarios")
     check.add_argument("--on", type=Stack, choices=list(Stack), default=Stack.RELEVO, help="what the nodes run")
+    check.add_argument("--debian-13", type=Path, metavar="TREE", help="take upstream from these unpacked packages")
     record = commands.add_parser("record", parents=[common], help="play scenarios on upstream and write NAME.expected")
     record.add_argument("names", nargs="+", metavar="NAME")
     record.add_argument("--runs", type=int, default=2, help="runs to merge (default: 2)")
-    record.set_defaults(on=Stack.REFERENCE)
+    record.set_defaults(on=Stack.REFERENCE, debian_13=None)
     arguments = parser.parse_args()
     for name in arguments.names:
         if not (SCENARIOS / f"{name}.twin").exists():
@@ -83,7 +84,8 @@ def main() -> int:
     scenarios = [Scenario(SCENARIOS / f"{name}.twin") for name in names if name not in excluded]
     # Take the lab down on SIGTERM too.
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
-    lab = Lab(arguments.relevo.absolute(), arguments.dir, arguments.on)
+    debian_13 = arguments.debian_13.resolve() if arguments.debian_13 else None
+    lab = Lab(arguments.relevo.absolute(), arguments.dir, arguments.on, debian_13)
     try:
         lab.up()
         if arguments.command == "record":

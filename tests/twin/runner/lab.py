@@ -13,6 +13,7 @@ from typing import NamedTuple
 from xml.etree import ElementTree
 from xml.etree.ElementTree import Element
 
+from . import debian13
 from .configuration import HOSTS, Configuration
 
 SUITE = Path(__file__).parent.parent
@@ -56,7 +57,7 @@ def read_text(path: Path) -> str:
 
 
 class Lab:
-    def __init__(self, relevo: Path, directory: str, stack: Stack) -> None:
+    def __init__(self, relevo: Path, directory: str, stack: Stack, debian_13: Path | None = None) -> None:
         self.relevo = relevo
         self.directory = directory
         self.stack = stack
@@ -70,6 +71,9 @@ class Lab:
         self.shared.chmod(0o755)
         self.install_agents()
         shutil.copy(SUITE / "corosync.conf", self.shared)
+        self.debian_13 = debian_13
+        if debian_13:
+            debian13.write_wrappers(debian_13, self.shared / "debian-13")
 
     def install_agents(self) -> None:
         agents = self.shared / "resource.d"
@@ -88,7 +92,7 @@ class Lab:
 
     def up(self) -> None:
         self.command("down")
-        stack = "reference" if self.stack == Stack.REFERENCE else "relevo"
+        stack = "reference" if self.stack == Stack.REFERENCE and not self.debian_13 else "relevo"
         result = self.command("up", "--nodes", "3", "--stack", stack, timeout_s=300)
         if result.status:
             print(result.output)
@@ -173,8 +177,11 @@ class Lab:
     def prepare(self, host: str) -> None:
         """Powers a host on and mounts the agents, which a power cut removes."""
         use_upstream = "cd /run/relevo/bin && rm -f corosync* pacemaker* crm* cibadmin attrd_updater stonith_admin; "
+        if self.debian_13:
+            use_upstream += debian13.activation(self.debian_13, self.shared / "debian-13")
+        is_upstream = host == self.upstream_host or (self.debian_13 and self.stack == Stack.REFERENCE)
         line = (
-            f"[ -e /run/twin-node ] || {{ {use_upstream if host == self.upstream_host else ''}mkdir /run/twin; "
+            f"[ -e /run/twin-node ] || {{ {use_upstream if is_upstream else ''}mkdir /run/twin; "
             f"mount --bind {self.shared}/resource.d /usr/lib/ocf/resource.d && echo {host} > /run/twin-node; }}"
         )
         for _ in range(20):

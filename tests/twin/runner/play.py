@@ -174,7 +174,9 @@ class Play:
         return None
 
     def is_idle(self, host: str, partition: set[str], cib: Element) -> bool:
-        states = cib.findall("status/node_state[@crmd='online'][@join='member']")
+        # Under a DC of Pacemaker 2.1.7 or later, `crmd` is the time at which the controller joined, or 0.
+        joined = cib.findall("status/node_state[@join='member']")
+        states = [state for state in joined if state.get("crmd", "0") not in ("offline", "0")]
         dc = next((state.get("uname") for state in states if state.get("id") == cib.get("dc-uuid")), None)
         if dc is None or {f"nodo{state.get('id')}" for state in states} != partition:
             return False
