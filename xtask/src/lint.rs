@@ -9,6 +9,7 @@ use crate::run::{command, root, stdout};
 /// The Python programs that mypy checks, each as a unit. The other Python files are tests.
 const TYPED_PYTHON: &[&[&str]] = &[
     &["tests/booth"],
+    &["tests/released"],
     &["tests/soak/runner"],
     &["tests/twin/runner", "tests/twin/generator.py"],
     &["tests/vm/runner", "tests/vm/guest/agent.py", "tests/vm/guest/record_server.py"],

@@ -25,6 +25,10 @@ fn mistakes_during_setup_are_named() {
     let repair = "cat /run/hosts > /etc/hosts";
     c.ok("nodo1", misresolve);
     refused("pcs cluster setup c nodo1 nodo2", "resolves to the loopback address 127.0.1.1");
+    c.ok(
+        "nodo1",
+        "pcs cluster setup c nodo1 nodo2 --corosync_conf /run/other.conf && test -s /run/other.conf",
+    );
     c.ok("nodo1", &format!("{repair} && test ! -e /etc/corosync/corosync.conf"));
 
     // How another node resolves its own name shows only when it starts.

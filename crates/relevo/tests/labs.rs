@@ -7,6 +7,7 @@ mod agents;
 mod browser;
 mod cluster;
 mod common;
+mod compatibility;
 mod configuration;
 mod crashes;
 mod crm_cluster;

@@ -23,7 +23,7 @@ pub(crate) fn translate(arguments: &[String], sink: &mut dyn Sink) -> Vec<String
             Some("pcs host auth".to_string())
         }
         ["cluster", "setup"] => cluster_setup(&mut arguments),
-        ["resource", "create"] => resource_create(&mut arguments, &words),
+        ["resource", "create"] => resource_create(&mut arguments, &words, sink),
         ["stonith", "create"] if words.len() > 3 && arguments.iter().any(|one| is_option(one, "--group")) => {
             arguments[words[0]] = "resource".into();
             arguments[words[3]] = format!("stonith:{}", arguments[words[3]].trim_start_matches("stonith:"));
@@ -91,7 +91,7 @@ fn cluster_setup(arguments: &mut Vec<String>) -> Option<String> {
 }
 
 /// `--clone`, `--master` and `master` have become the keywords `clone` and `promotable`. The clone's options follow them.
-fn resource_create(arguments: &mut Vec<String>, words: &[usize]) -> Option<String> {
+fn resource_create(arguments: &mut Vec<String>, words: &[usize], sink: &mut dyn Sink) -> Option<String> {
     const BEFORE_NAME: &[&str] = &["after", "before", "bundle", "clone", "group", "op", "promotable"];
     let agent = *words.get(3)?;
     let is_old = |at: &usize| match arguments[*at].as_str() {
@@ -100,6 +100,13 @@ fn resource_create(arguments: &mut Vec<String>, words: &[usize]) -> Option<Strin
         _ => false,
     };
     let at = (0..arguments.len()).find(is_old)?;
+    if arguments[at] != "--clone" {
+        let id = &arguments[words[2]];
+        sink.take(Message::Deprecation(format!(
+            "The default id of the clone is '{id}-clone', not '{id}-master' as in pcs 0.9."
+        )));
+    }
+
     let keyword = if arguments.remove(at) == "--clone" { "clone" } else { "promotable" };
     arguments.insert(if at < agent { arguments.len() } else { at }, keyword.into());
     Some(format!("pcs resource create ... {keyword}"))

@@ -1,6 +1,6 @@
 //! Creating a cluster.
 
-use super::{HostCheckReport, Plan, Progress, Startup, conf, config, destroy, hosts};
+use super::{HostCheckReport, Plan, PlanReport, Progress, Startup, conf, config, destroy, hosts};
 use crate::files::random_bytes;
 use crate::remote::{self, Body, File, Host, Remedy, Step};
 use crate::{Env, Error, Reports, host, reports};
@@ -68,7 +68,14 @@ fn text(plan: &Plan, request: &Setup) -> Result<String, Error> {
 /// When the plan is invalid, or the file exists and `overwrite` is not set.
 pub fn setup_file(env: &mut Env<'_>, request: &Setup, overwrite: bool) -> Result<(), Error> {
     host::warn_if_file_missing(env);
-    let (plan, _, issues) = prepare(env, request, false)?;
+    let (plan, _, mut issues) = prepare(env, request, false)?;
+    for issue in &mut issues.0 {
+        // The file may be meant for other hosts, which resolve the names differently.
+        if matches!(issue.kind(), Some(PlanReport::ResolvesToLoopback { .. })) {
+            issue.severity = crate::Severity::Warning;
+            issue.forceable = false;
+        }
+    }
     env.settle(issues)?;
     let path = &env.paths.corosync_conf;
     if path.exists() && !overwrite {

@@ -37,6 +37,8 @@ reports! {
 pub struct FullStatus {
     pub verbose: bool,
     pub hide_inactive: bool,
+    /// Omit the incidents, warnings and advice that upstream's pcs does not print.
+    pub is_plain: bool,
     /// The caller has named a corosync.conf, so its cluster name counts even with a CIB file.
     pub has_own_corosync_conf: bool,
     /// A person reads it, so it begins with the incidents.
@@ -115,7 +117,7 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     let has_sbd = daemons.as_ref().and_then(|all| all.last()).is_some_and(|(is_active, _)| *is_active);
     let log = if is_live && request.is_on_terminal { snapshot::log_files::latest() } else { Vec::new() };
     let now_ms = incidents::now_ms();
-    let incidents = incidents::status_lines(&incidents::current(&log, now_ms), now_ms);
+    let mut incidents = incidents::status_lines(&incidents::current(&log, now_ms), now_ms);
     let cluster = unpack(&overview);
     let fencing = status::fencing::known(overview.fence_history("pcs"));
     let mut warnings = warnings::of_configuration(&overview.cib, has_sbd);
@@ -138,6 +140,11 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
     let keys: Vec<String> = silenced.keys().map(ToString::to_string).collect();
     if detail && !keys.is_empty() {
         warnings.push(format!("Silenced warnings: {} (see 'relevo warnings')", keys.join(", ")));
+    }
+    if request.is_plain {
+        incidents.clear();
+        warnings = warnings::of_configuration(&overview.cib, has_sbd);
+        warnings.extend(warnings::errors(&overview.cib, &cluster));
     }
     for (title, section) in [("INCIDENTS:", &incidents), ("WARNINGS:", &warnings)] {
         if !section.is_empty() {

@@ -1,6 +1,6 @@
 //! `crm report`: the options and defaults of crmsh for [`admin::bug_report`].
 
-use std::io::IsTerminal;
+use std::io::{IsTerminal, Read};
 use std::process::Command;
 
 use admin::bug_report::sanitize::{InvalidRule, Rules};
@@ -45,11 +45,28 @@ pub(super) const FLAGS: &[Flag] = &[
     Flag::new('d', "as-directory", "", "Create a directory instead of an archive"),
     Flag::new('Z', "replace", "", "Replace a report directory of the same name"),
     Flag::new('v', "verbose", "", "Print more messages"),
-    Flag::new('V', "version", "", "Show the version"),
+    Flag::new('V', "version", "", "Alone, show the version; otherwise the same as -v"),
     Flag::new('s', "sanitize", "", "Accepted for compatibility; secrets are always hidden"),
     Flag::new('Q', "quick", "", "Accepted for compatibility; no slow step is ever taken"),
     Flag::new('D', "no-editor", "", "Accepted for compatibility; no editor is ever opened"),
     Flag::new('C', "corosync", "", "Accepted for compatibility; has no effect"),
+];
+
+/// Options that only `crm_report` has. `crm report` used to be that program, and still runs it for a call with one of them.
+const FORMER_OPTIONS: &[&str] = &[
+    "--output-to",
+    "--output-as",
+    "--features",
+    "--cts",
+    "-T",
+    "--cts-log",
+    "--node",
+    "--cluster",
+    "-c",
+    "--max-depth",
+    "--trace",
+    "-x",
+    "-yes",
 ];
 
 #[derive(Debug, thiserror::Error)]
@@ -81,8 +98,14 @@ impl Reporter for Progress {
 pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let mut arguments = crate::input::split(shell.settings.text(Key::ReportOptions))?;
     arguments.extend_from_slice(words);
-    let options = Parsed::new(FLAGS, &arguments, Position::Anywhere)?;
-    if options.has("version") {
+    let is_former = |word: &String| word.split('=').next().is_some_and(|name| FORMER_OPTIONS.contains(&name));
+    let options = match Parsed::new(FLAGS, &arguments, Position::Anywhere) {
+        Err(_) if words.iter().any(is_former) => {
+            return shell.run("crm_report", &Vec::from_iter(words.iter().map(String::as_str)));
+        }
+        parsed => parsed?,
+    };
+    if words == ["-V"] || words.iter().any(|word| word == "--version") {
         crate::output::say(&format!("crmsh: {}", pacemaker_client::versions::CRMSH));
         return Ok(());
     }
@@ -109,8 +132,9 @@ pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     };
     peers.ssh.options = ssh_options(&options)?;
     let prompts = if std::io::stdin().is_terminal() { Prompts::Allowed } else { Prompts::Never };
+    let login = options.values("rsh").last().or_else(|| former_login(&options));
     let remote_shell = |node: &str| {
-        let mut words = options.values("rsh").last().unwrap_or_default().split_whitespace();
+        let mut words = login.unwrap_or_default().split_whitespace();
         let Some(program) = words.next() else { return peers.ssh.command(node, "exec sh -s", prompts) };
         let mut command = Command::new(program);
         command.args(words).args(["-l", peers.ssh.user(node), node, "--", "sh", "-s"]);
@@ -123,6 +147,33 @@ pub(super) fn run(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
         })?;
     info(&format!("The report is saved in {}", result.display()));
     Ok(())
+}
+
+/// The value of `-e` if it is a remote shell, as for `crm_report`, and not a log to exclude.
+fn former_login(options: &Parsed) -> Option<&str> {
+    let value = options.values("exclude").last()?;
+    let program = value.split_whitespace().next()?;
+
+    if is_remote_shell(program) {
+        warn(&format!(
+            "logging in with '{value}'; write --rsh for that, because -e also names a log to exclude"
+        ));
+        return Some(value);
+    }
+    if !program.contains('/') && admin::program::is_installed(program) {
+        warn(&format!("'{value}' is taken for a log to exclude; to log in with that program, use --rsh"));
+    }
+    None
+}
+
+/// A log may be executable, or have the name of a daemon such as `cron`. Neither must be run.
+fn is_remote_shell(program: &str) -> bool {
+    if !program.contains('/') {
+        return matches!(program, "ssh" | "rsh");
+    }
+    let mut start = [0; 4];
+    let read = std::fs::File::open(program).and_then(|mut file| file.read_exact(&mut start));
+    read.is_ok() && (start.starts_with(b"#!") || start == *b"\x7fELF")
 }
 
 fn contents(shell: &Shell, options: &Parsed, now: &jiff::Zoned) -> Result<Contents, Error> {
@@ -158,7 +209,7 @@ fn contents(shell: &Shell, options: &Parsed, now: &jiff::Zoned) -> Result<Conten
         no_search: options.has("no-search"),
         patterns: options.values("pattern").map(str::to_string).collect(),
         for_sos: options.has("sos-mode"),
-        verbose: options.has("verbose"),
+        verbose: options.has("verbose") || options.has("version"),
         ..Contents::default()
     })
 }
@@ -204,4 +255,19 @@ fn ssh_options(options: &Parsed) -> Result<Vec<String>, Error> {
         }
     }
     Ok(arguments)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_remote_shell_is_told_from_a_log() {
+        for program in ["ssh", "/bin/sh"] {
+            assert!(is_remote_shell(program), "{program}");
+        }
+        for log in ["cron", "/etc/passwd", "/var/log/no-such.log"] {
+            assert!(!is_remote_shell(log), "{log}");
+        }
+    }
 }

@@ -130,6 +130,7 @@ fn full(context: &mut Context<'_>, words: &[String]) -> Outcome {
     let request = FullStatus {
         verbose: context.options.has("--full"),
         hide_inactive: context.options.has("--hide-inactive"),
+        is_plain: std::env::var("RELEVO_PCS_PLAIN_STATUS").is_ok_and(|value| base::is_true(&value)),
         has_own_corosync_conf: context.options.has("--corosync_conf"),
         is_on_terminal: std::io::IsTerminal::is_terminal(&std::io::stdout()),
     };
