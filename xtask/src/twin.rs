@@ -19,6 +19,9 @@ const SMOKE: &[&str] = &[
     "notify-abort-group",
 ];
 
+/// The scenarios that it runs beside a node with Debian 13's stack, under either DC.
+const MIXED_SMOKE: &[&str] = &["attribute-read-back"];
+
 /// `cargo xtask twin check|record|generate|lint`.
 ///
 /// # Errors
@@ -66,12 +69,29 @@ pub fn check(is_full: bool, scope: Scope) -> Result<(), String> {
     if !can_run_labs("twin") {
         return Ok(());
     }
-    let names = if is_full { &[] } else { SMOKE };
+
+    play("twin", if is_full { &[] } else { SMOKE })?;
+
+    let tree = target().join("pacemaker-3/root");
+    if !tree.exists() {
+        crate::report::skipped("needs Pacemaker 3.0 (cargo xtask test --install)");
+        return Ok(());
+    }
+    for mode in ["pacemaker-dc", "pacemaker-member"] {
+        play(
+            &format!("twin-{mode}"),
+            &[&["--on", mode, "--debian-13", &tree.to_string_lossy()], MIXED_SMOKE].concat(),
+        )?;
+    }
+    Ok(())
+}
+
+fn play(title: &str, arguments: &[&str]) -> Result<(), String> {
     let mut check = runner("check");
     check.args(["--dir", &format!("/run/lab-twin-{}", std::process::id())]);
-    check.arg("--keep").arg(target().join("tests/twin")).args(names);
-    let (status, text) = programs::output("twin", &mut check)?;
-    eprintln!("\n▸ twin check {}\n{text}", names.join(" "));
+    check.arg("--keep").arg(target().join("tests/twin")).args(arguments);
+    let (status, text) = programs::output(title, &mut check)?;
+    eprintln!("\n▸ twin check {}\n{text}", arguments.join(" "));
     if status.success() {
         Ok(())
     } else {

@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import partial
 from typing import NamedTuple, TypeVar
-from xml.etree.ElementTree import Element
+from xml.etree.ElementTree import Element, fromstring, tostring
 
 from .calls import NO_FAULT, Call, log_entries, read_calls
 from .configuration import HOSTS, WORDS, Configuration
@@ -93,6 +93,18 @@ class Play:
         pairs = cib.iterfind("configuration/crm_config//nvpair")
         kept = {name: pair.get("value", "") for pair in pairs if (name := pair.get("name", "")) in DC_PROPERTIES}
         path = self.lab.shared / "new.xml"
+        if self.lab.debian_13:
+            # Pacemaker 3 holds an election after a replacement, which a Relevo node would win.
+            old = self.lab.shared / "old.xml"
+            old.write_text(f"<cib>{''.join(tostring(part, 'unicode') for part in cib.iter('configuration'))}</cib>")
+            new = fromstring(configuration.to_xml(kept))
+            order = {node.get("id"): at for at, node in enumerate(cib.iterfind("configuration/nodes/node"))}
+            for nodes in new.iter("nodes"):
+                nodes[:] = sorted(nodes, key=lambda node: order.get(node.get("id"), len(order)))
+            path.write_text(f"<cib>{tostring(new, 'unicode')}</cib>")
+            patch = f"crm_diff --no-version -o {old} -n {path} > /run/patch || cibadmin --patch --xml-file /run/patch"
+            return self.lab.shell(self.names.hosts[0], patch)
+
         path.write_text(configuration.to_xml(kept))
         return self.lab.shell(self.names.hosts[0], f"cibadmin --replace --scope configuration --xml-file {path}")
 

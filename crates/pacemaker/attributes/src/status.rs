@@ -4,6 +4,9 @@ use xml::{Document, NodeId};
 
 use crate::table::Definition;
 
+/// Marks an entry that a mixed update deletes.
+const DELETED: &str = "__delete__";
+
 /// A `<status>` to merge into the status section with a mixed update, which deletes the marked entries.
 #[derive(Debug)]
 pub struct Status(Document);
@@ -25,7 +28,7 @@ impl Status {
         let pair = self.0.append_with(set, cib_model::nvset::NvPair::ELEMENT, &[("id", &id), ("name", name)]);
         match value {
             Some(value) => self.0.set_attr(pair, "value", value),
-            None => self.0.set_attr(pair, "__delete__", "true"),
+            None => self.0.set_attr(pair, DELETED, "true"),
         }
     }
 
@@ -35,6 +38,17 @@ impl Status {
 
     pub fn document(&self) -> &Document {
         &self.0
+    }
+
+    /// The same change without a mixed update: the XPaths of the entries to delete, and the rest to merge.
+    pub fn split(&self) -> (Vec<String>, Document) {
+        let mut rest = self.0.clone();
+        let mut paths = Vec::new();
+        for pair in self.0.root_element().descendants().filter(|pair| pair.attr(DELETED).is_some()) {
+            paths.push(format!("/cib{}", self.0.xpath_of(pair.id())));
+            rest.remove(pair.id());
+        }
+        (paths, rest)
     }
 
     fn child(&mut self, parent: NodeId, name: &str, id: &str) -> NodeId {
@@ -47,4 +61,22 @@ impl Status {
 /// Replaces characters that an XML id cannot have.
 fn sanitize(id: &str) -> String {
     id.replace([':', '#', ' ', '/', '&'], ".")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn deletions_can_be_written_separately() {
+        let mut status = Status::default();
+        status.add("old", &Definition::default(), "1", None);
+        status.add("new", &Definition::default(), "1", Some("5"));
+
+        let (paths, rest) = status.split();
+        let set = "/cib/status/node_state[@id='1']/transient_attributes[@id='1']/instance_attributes[@id='status-1']";
+        assert_eq!(paths, [format!("{set}/nvpair[@id='status-1-old']")]);
+        assert!(rest.find_id(rest.root(), "status-1-new").is_some());
+        assert!(rest.find_id(rest.root(), "status-1-old").is_none());
+    }
 }

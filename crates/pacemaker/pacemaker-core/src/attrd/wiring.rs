@@ -98,8 +98,22 @@ impl Pacemaker {
 
     /// Merges the writer's pending values into the CIB.
     pub(crate) fn write_attributes(&mut self, status: &Status) {
-        let bits = options::CAN_CREATE | options::MIXED_UPDATE | options::QUORUM_OVERRIDE;
-        self.write_cib(CibOperation::Modify, "status", bits, Some(status.document()));
+        let bits = options::CAN_CREATE | options::QUORUM_OVERRIDE;
+        if self.controller.foreign_members(&self.cib).is_empty() {
+            return self.write_cib(
+                CibOperation::Modify,
+                "status",
+                bits | options::MIXED_UPDATE,
+                Some(status.document()),
+            );
+        }
+
+        // Pacemaker 3 has no mixed updates. Its copy would keep a deleted promotion score or fail count.
+        let (deleted, rest) = status.split();
+        for path in deleted {
+            self.write_cib(CibOperation::Delete, &path, options::XPATH | options::QUORUM_OVERRIDE, None);
+        }
+        self.write_cib(CibOperation::Modify, "status", bits, Some(&rest));
     }
 
     fn forget_failure(&mut self, node: &str, resource: &str) {
