@@ -6,11 +6,11 @@ import subprocess
 from collections.abc import Iterator
 
 SETUP = (
-    "pcs stonith create power fence_lab pcmk_host_list=nodo1,nodo2",
+    "pcs stonith create power fence_lab pcmk_host_list=$(crm_node -p | xargs | tr ' ' ,)",
     "pcs resource create web ocf:pacemaker:Dummy fake=1",
     "pcs resource create idle ocf:pacemaker:Dummy --disabled",
     "pcs resource create db ocf:pacemaker:Stateful promotable",
-    "pcs constraint location web prefers nodo1",
+    "pcs constraint location web prefers $(crm_node -n)",
     "pcs constraint order web then idle",
     "until crm_mon -1 | grep -q Promoted:; do sleep 0.5; done; crm_resource --wait",
 )
