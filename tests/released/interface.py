@@ -1,4 +1,4 @@
-"""Prints the options, JSON fields and metrics of the installed Relevo, one per line. Runs on nodo1 of a new lab cluster."""
+"""Prints the options, JSON fields and metrics of Relevo, one per line. Runs on nodo1 of a new lab cluster."""
 
 import json
 import re

@@ -121,7 +121,9 @@ class Play:
                 cib = self.new_cluster()
         if cib is None:
             raise SystemExit("the cluster does not start")
-        lab.needs_reset = "spoils" in self.scenario.options
+        # Pacemaker 3 would not remain the DC while a scenario is removed.
+        loses_dc = lab.debian_13 is not None and lab.stack == Stack.PACEMAKER_DC
+        lab.needs_reset = loses_dc or "spoils" in self.scenario.options
         lab.clear_records()
         dc = f"nodo{cib.get('dc-uuid')}"
         others = sorted((host for host in HOSTS if host != dc), key=lambda host: host != lab.upstream_host)
