@@ -17,6 +17,7 @@ const fn inert(start: &'static str, idle_values: &'static [&'static str], why: &
 
 const PLUGINS: &str = "plugins were removed in Corosync 2; Pacemaker runs as a separate service";
 const NO_HEARTBEAT: &str = "only the token is used for failure detection";
+const NO_SOURCE: &str = "log lines do not name a place in the source code";
 const SHARED_MEMORY: &str = "only shared-memory IPC is supported";
 
 const INERT: &[Inert] = &[
@@ -30,6 +31,7 @@ const INERT: &[Inert] = &[
     inert("totem.retransmits_before_loss", &[], "it was renamed to token_retransmits_before_loss_const"),
     inert("totem.fail_to_recv_const", &[], "it was renamed to fail_recv_const"),
     Inert { end: ".tags", ..inert("logging.", &[], "see debug") },
+    Inert { end: ".memberaddr", ..inert("totem.interface.", &[], "list the nodes in the section nodelist") },
     inert("quorum.disallowed", &[], "votequorum no longer has this mode"),
     inert("quorum.quorumdev_poll", &[], "see section quorum.device"),
     inert("quorum.leaving_timeout", &[], "votequorum no longer has this timer"),
@@ -42,6 +44,9 @@ const INERT: &[Inert] = &[
     inert("totem.heartbeat_failures_allowed", &["0"], NO_HEARTBEAT),
     inert("totem.max_network_delay", &[], NO_HEARTBEAT),
     inert("totem.downcheck", &[], "a restored address is used immediately"),
+    inert("logging.fileline", &["off"], NO_SOURCE),
+    inert("logging.function_name", &["off"], NO_SOURCE),
+    inert("logging.blackbox", &["on"], "the latest log lines are always kept in memory"),
     inert("system.qb_ipc_type", &["native", "shm"], SHARED_MEMORY),
     inert(
         "system.move_to_root_cgroup",
@@ -112,17 +117,8 @@ mod tests {
     #[test]
     fn the_manual_has_every_key_with_effect() {
         use crate::conf::keys::SCHEMAS;
-        // Alternative spellings of documented keys, and parts of a setting that is not implemented.
-        const ELSEWHERE: [&str; 8] = [
-            "to_file",
-            "syslog_level",
-            "name",
-            "ringnumber",
-            "fileline",
-            "function_name",
-            "blackbox",
-            "memberaddr",
-        ];
+        // Alternative spellings of documented keys.
+        const ELSEWHERE: [&str; 4] = ["to_file", "syslog_level", "name", "ringnumber"];
         let page =
             include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../packaging/pages/corosync.conf.5"));
         for schema in SCHEMAS.iter().filter(|schema| !schema.open) {
@@ -217,5 +213,11 @@ mod tests {
         let idle = "totem {\n heartbeat_failures_allowed: 0\n token: 1000\n}\nsystem {\n qb_ipc_type: native\n \
             move_to_root_cgroup: auto\n}\nresources {\n watchdog_device: off\n}\n";
         assert_eq!(notes(idle), Vec::<String>::new());
+    }
+
+    #[test]
+    fn members_of_an_interface_get_a_notice() {
+        let notes = notes("totem {\n interface {\n member {\n memberaddr: 192.0.2.1\n }\n }\n}\n");
+        assert!(notes.concat().contains("nodelist"), "{notes:?}");
     }
 }
