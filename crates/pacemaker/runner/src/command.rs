@@ -43,7 +43,14 @@ pub fn own_agent(agent: &Agent) -> Option<&'static agents::Agent> {
 /// # Errors
 /// The result of its operations, if there is no such agent.
 pub(crate) fn resolve(agent: &Agent) -> Result<Resolved, Finish> {
-    AgentDirs::default().resolve(&agent.class, agent.provider.as_deref(), &agent.kind).map_err(not_installed)
+    let found = AgentDirs::default().resolve(&agent.class, agent.provider.as_deref(), &agent.kind);
+    found.map_err(|error| match error {
+        // As upstream, a missing init script is reported with the system's error, by which the status recognises it.
+        ResolveError::NotInstalled(path) if agent.class == "lsb" => {
+            crate::not_started(&path, &sys::Errno::NOENT.into())
+        }
+        other => not_installed(other),
+    })
 }
 
 fn not_installed(error: ResolveError) -> Finish {
