@@ -40,6 +40,7 @@ const TARGETS: &[(&str, Target)] = &[
     ("events", texts::events),
     ("rule", texts::rule),
     ("vip", texts::vip),
+    ("keepalived", texts::keepalived),
     ("files", texts::files),
 ];
 

@@ -95,9 +95,33 @@ pub fn files(data: &[u8]) {
 pub fn vip(data: &[u8]) {
     let Some(text) = text(data) else { return };
     let mut lines = text.split('\n').map(str::to_string);
-    let (address, check, service) = (lines.next().unwrap_or_default(), lines.next(), lines.next());
-    let request = admin::vip::Request { address, check, service, ..Default::default() };
-    if request.question().is_ok() {
-        assert!(!request.command().contains(char::is_control));
+    let request = admin::vip::Request {
+        addresses: lines.next().into_iter().collect(),
+        checks: lines.next().into_iter().collect(),
+        service: lines.next(),
+        ..Default::default()
+    };
+    if request.validate().is_ok() {
+        assert!(!request.command().contains(['\n', '\r', '\0']));
+    }
+}
+
+/// keepalived.conf. The text after a form feed is the content of every included file.
+pub fn keepalived(data: &[u8]) {
+    use admin::vip::keepalived::{Host, Translation};
+
+    let Some(text) = text(data) else { return };
+    let (main, included) = text.split_once('\x0c').unwrap_or((text, ""));
+    let files = |pattern: &str| Ok(vec![(pattern.into(), included.to_string())]);
+    let host = Host { name: "a".into(), config_id: "a".into(), script_user: None };
+    let Ok(translation) = Translation::of("k.conf".as_ref(), main, &host, &files) else { return };
+
+    // The output is a shell script with the findings as comments.
+    for finding in &translation.findings {
+        assert!(!finding.to_string().contains('\n'));
+    }
+    for service in &translation.services {
+        assert!(service.request.validate().is_ok());
+        assert!(!service.request.command().contains('\n'));
     }
 }

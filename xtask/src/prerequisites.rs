@@ -49,6 +49,7 @@ const FOR_TESTS: &[&str] = &[
     "fonts-dejavu-core",
     "prometheus-hacluster-exporter",
     // The manual's web server and alert rules.
+    "keepalived",
     "nginx",
     "prometheus",
     // Linters for scripts.

@@ -71,16 +71,57 @@ const ROUNDS: u32 = 5;
 /// Each round waits this much longer before its faults, which spreads them evenly over timers of 1 s, 100 ms and 50 ms.
 const PHASE_STEP: Duration = Duration::from_millis(220);
 
-/// Returns the table as Markdown.
+/// Prints the rows of [`IDLE_COSTS`] for one host over 20 s. The processor time includes children that have exited.
+const IDLE_METER: &str = r#"
+import pathlib, re, time
+
+def totals():
+    ticks = wakeups = memory_kb = 0
+    for process in pathlib.Path("/proc").glob("[0-9]*"):
+        try:
+            if not re.match(r"\S*(corosync|pacemaker|keepalived|relevo\0healthcheck)", (process / "cmdline").read_text()):
+                continue
+            ticks += sum(map(int, (process / "stat").read_text().rpartition(")")[2].split()[11:15]))
+            for status in process.glob("task/*/status"):
+                wakeups += int(re.search(r"\nvoluntary_ctxt_switches:\s*(\d+)", status.read_text())[1])
+            memory_kb += sum(map(int, re.findall(r"\nPss:\s*(\d+)", (process / "smaps_rollup").read_text())))
+        except OSError:
+            continue
+    packets = re.search(r"eth0:(.*)", pathlib.Path("/proc/net/dev").read_text())[1].split()[9]
+    return ticks, wakeups, int(packets), memory_kb
+
+before = totals()
+time.sleep(20)
+after = totals()
+for index in range(3):
+    print(f"{(after[index] - before[index]) / 20:.1f}")
+print(f"{after[3] / 1024:.1f}")
+"#;
+const IDLE_COSTS: [&str; 4] = ["processor, % of a core", "wakeups/s", "packets sent/s", "memory (PSS), MB"];
+
+fn add_idle_costs(cluster: &Cluster, rows: &mut [String]) -> Result<(), String> {
+    let values = cluster.must("nodo1", &format!("python3 - <<'END'{IDLE_METER}END"))?;
+    for (row, value) in rows.iter_mut().zip(values.lines()) {
+        row.push_str(&format!(" {value} |"));
+    }
+    Ok(())
+}
+
+/// Returns the tables as Markdown.
 pub fn run(program: &Path) -> Result<String, String> {
     if let Some(missing) = [KEEPALIVED, "/usr/sbin/nginx"].iter().find(|path| !Path::new(path).exists()) {
         return Err(format!("{missing} is not installed"));
     }
     let mut rows = FAULTS.map(|(name, ..)| format!("| {name} |"));
+    let mut idle_rows = IDLE_COSTS.map(|name| format!("| {name} |"));
     for (_, product) in PRODUCTS {
         let mut outages = FAULTS.map(|_| Vec::new());
         for round in 0..ROUNDS {
             let cluster = set_up(program, product)?;
+            if round == 0 {
+                restore(&cluster, product)?;
+                add_idle_costs(&cluster, &mut idle_rows)?;
+            }
             for (values, (_, fault)) in outages.iter_mut().zip(FAULTS) {
                 restore(&cluster, product)?;
                 std::thread::sleep(PHASE_STEP * round);
@@ -93,8 +134,10 @@ pub fn run(program: &Path) -> Result<String, String> {
     }
     let names = PRODUCTS.map(|(name, _)| name).join(" | ");
     Ok(format!(
-        "### Longest time without a page ({ROUNDS} rounds)\n\n| ms | {names} |\n|---|---|---|---|---|\n{}\n",
-        rows.join("\n")
+        "### Longest time without a page ({ROUNDS} rounds)\n\n| ms | {names} |\n|---|---|---|---|---|\n{}\n\n\
+         ### Idle cost of the holder, without pcsd\n\n| | {names} |\n|---|---|---|---|---|\n{}\n",
+        rows.join("\n"),
+        idle_rows.join("\n")
     ))
 }
 

@@ -6,7 +6,7 @@ use crate::remote::{self, Body, Host, ReplyError};
 use crate::{Env, Error, Report, Reports, Severity, reports};
 
 reports! {
-    enum ProcedureReport {
+    pub(crate) enum ProcedureReport {
         Running { command: String } = Other("+ {command}"),
         Undoing = Other("Undoing the changes, because a step has failed"),
         Unsupported { node: String } = Other("{node} cannot be inspected, because it runs another pcsd or an older Relevo"),

@@ -48,11 +48,16 @@ impl Call {
     }
 
     pub fn parsed<T: FromStr<Err: Display>>(&self, option: Opt) -> Result<Option<T>, UsageError> {
-        let Some(text) = self.value(option) else { return Ok(None) };
-        match text.parse() {
-            Ok(value) => Ok(Some(value)),
-            Err(error) => Err(format!("'{text}' is not a valid value of --{}: {error}", option.long).into()),
-        }
+        Ok(self.all_parsed(option)?.pop())
+    }
+
+    pub fn all_parsed<T: FromStr<Err: Display>>(&self, option: Opt) -> Result<Vec<T>, UsageError> {
+        let parse = |text: &String| {
+            text.parse().map_err(|error| {
+                format!("'{text}' is not a valid value of --{}: {error}", option.long).into()
+            })
+        };
+        self.values(option).iter().map(parse).collect()
     }
 
     /// The first operand of a form that requires one.

@@ -1,8 +1,11 @@
 //! `relevo vip`: the command line of [`admin::vip`].
 
+use std::path::Path;
+
 use admin::cluster::conf;
 use admin::remote::ssh::Ssh;
-use admin::vip::{self, Request};
+use admin::vip::keepalived::{self, Takeover};
+use admin::vip::{self, Plan, Request};
 use admin::{ForceFlag, host, reports};
 use base::ExitCode;
 use pcs::context::Context;
@@ -10,6 +13,7 @@ use pcs::report::{Failure, Outcome};
 use pcs::standalone;
 use serde_json::json;
 
+use crate::call::UsageError;
 use crate::definition::{Command, Form, JSON, Opt, YES};
 use crate::{Call, Exit, out_json};
 
@@ -17,14 +21,29 @@ const NODES: Opt =
     Opt::single("nodes", "A,B", "Create a cluster of these hosts, without fencing, if there is none");
 const SERVICE: Opt =
     Opt::single("service", "UNIT", "Run this systemd unit on every node, for example systemd:haproxy");
-const CHECK: Opt = Opt::single(
-    "check",
-    "CHECK",
-    "An http:// or https:// URL, tcp://HOST:PORT, or '/path/to/program ARGUMENTS'",
-);
-const FALL: Opt = Opt::single("fall", "N", "Failed checks in a row that make a node unhealthy (default: 3)");
+const CHECK: Opt =
+    Opt::value("check", "CHECK", "An http:// or https:// URL, tcp://HOST:PORT, or 'PROGRAM ARGUMENTS'");
+const REQUIRE: Opt =
+    Opt::value("require", "CHECK", "Like --check, but release the address if no node passes");
+const INTERVAL: Opt =
+    Opt::value("interval", "TIME", "Time between checks (default: 250ms; 1s for HTTPS and programs)");
+const TIMEOUT: Opt = Opt::value("timeout", "TIME", "Time after which a check has failed (default: 2s)");
+const FALL: Opt = Opt::value("fall", "N", "Failed checks in a row that make a node unhealthy (default: 3)");
 const RISE: Opt =
-    Opt::single("rise", "N", "Passed checks in a row that make it healthy again (default: those of 2 s)");
+    Opt::value("rise", "N", "Passed checks in a row that make it healthy again (default: those of 2 s)");
+const USER: Opt =
+    Opt::value("user", "USER[:GROUP]", "Run the program of a check as this user (default: root)");
+const TRACK: Opt = Opt::value("track-interface", "NAME", "A further interface that must be up");
+const ROUTE: Opt = Opt::value("route", "ROUTE", "A route that moves with the address: 'NETWORK via ADDRESS'");
+const ON_GAIN: Opt = Opt::single("on-gain", "COMMAND", "Run this on a node that has gained the address");
+const ON_LOSS: Opt = Opt::single("on-loss", "COMMAND", "Run this on a node that has lost the address");
+const HOOK_TIMEOUT: Opt =
+    Opt::single("hook-timeout", "TIME", "The timeout of those two commands (default: 20s)");
+const HOOK_USER: Opt =
+    Opt::single("hook-user", "USER[:GROUP]", "Run those two commands as this user (default: root)");
+const PREFER_DELAY: Opt =
+    Opt::single("prefer-delay", "TIME", "Return only after it has been healthy for this long");
+const APPLY: Opt = Opt::flag("apply", "Run the imported commands, and take over from keepalived");
 const GATEWAY: Opt = Opt::single("gateway", "ADDRESS", "Leave a node that cannot ping this address");
 const INTERFACE: Opt =
     Opt::single("interface", "NAME", "The interface (default: the one in the network of the address)");
@@ -32,7 +51,8 @@ const PREFER: Opt = Opt::single("prefer", "NODE", "Return to this node whenever 
 const ID: Opt = Opt::single("id", "ID", "The id of the resource (default: vip)");
 const FAST: Opt =
     Opt::flag("fast", "Use the shortest timeouts; a node that stalls for 150 ms counts as failed");
-const FORCE: Opt = Opt::flag("force", "Continue although another host answers for the address");
+const FORCE: Opt =
+    Opt::flag("force", "Continue despite a failing check, an address in use, or a refused directive");
 const DRY_RUN: Opt = Opt::flag("dry-run", "Only run the checks and print the commands");
 
 pub(crate) const COMMAND: Command = Command {
@@ -40,10 +60,33 @@ pub(crate) const COMMAND: Command = Command {
     about: "Put a virtual IP in front of a service",
     forms: &[
         Form {
-            usage: "add ADDRESS[/PREFIX]",
-            about: Some("Add an address"),
+            usage: "add ADDRESS…",
+            about: Some("Add addresses that move together, or change them"),
             options: &[
-                NODES, SERVICE, CHECK, FALL, RISE, GATEWAY, INTERFACE, PREFER, ID, FAST, FORCE, DRY_RUN, YES,
+                NODES,
+                SERVICE,
+                CHECK,
+                REQUIRE,
+                INTERVAL,
+                TIMEOUT,
+                FALL,
+                RISE,
+                USER,
+                GATEWAY,
+                INTERFACE,
+                TRACK,
+                ROUTE,
+                ON_GAIN,
+                ON_LOSS,
+                HOOK_TIMEOUT,
+                HOOK_USER,
+                PREFER,
+                PREFER_DELAY,
+                ID,
+                FAST,
+                FORCE,
+                DRY_RUN,
+                YES,
             ],
             run: run_add,
         },
@@ -51,7 +94,7 @@ pub(crate) const COMMAND: Command = Command {
             usage: "[list]",
             about: Some("Show each address and the health of the nodes"),
             options: &[JSON, YES],
-            run: |call| run(|context| if call.is_json() { list_json(context) } else { list(context, None) }),
+            run: |call| run(|context| if call.is_json() { list_json(context) } else { list(context, &[]) }),
         },
         Form {
             usage: "move ADDRESS|ID [NODE]",
@@ -61,17 +104,40 @@ pub(crate) const COMMAND: Command = Command {
         },
         Form {
             usage: "remove ADDRESS|ID",
-            about: Some("Remove an address"),
+            about: Some("Remove a virtual IP with all its addresses"),
             options: &[YES],
-            run: |call| run(|context| Ok(vip::remove(&mut context.env(), call.operand())?)),
+            run: |call| run(|context| remove(context, call.operand())),
+        },
+        Form {
+            usage: "config",
+            about: Some("Print the command that defines each virtual IP"),
+            options: &[JSON],
+            run: |call| run(|context| if call.is_json() { list_json(context) } else { config(context) }),
+        },
+        Form {
+            usage: "import FILE",
+            about: Some("Translate a keepalived.conf into commands"),
+            options: &[NODES, APPLY, FORCE, DRY_RUN, YES],
+            run: run_import,
+        },
+        Form {
+            usage: "convert",
+            about: Some("Update the addresses that an earlier release has created"),
+            options: &[FORCE, DRY_RUN, YES],
+            run: run_convert,
         },
     ],
     notes: || NOTES.into(),
 };
 
 const NOTES: &str = "\
+An ADDRESS is IP[/PREFIX][@INTERFACE[:LABEL]]. It leaves a node whose interface, service or check fails.
+
 'add' inspects all nodes, prints the pcs commands and runs them after confirmation. If a step fails,
-the earlier ones are undone. The address leaves a node whose interface, service or check fails.";
+the earlier ones are undone. To change a virtual IP, repeat the whole command with other options.
+
+--check, --require, --track-interface and --route may be repeated. Give --interval, --timeout, --fall,
+--rise and --user once for all checks, or once for each: first for --check, then for --require.";
 
 reports! {
     enum VipReport {
@@ -79,18 +145,11 @@ reports! {
     }
 }
 
-#[derive(Debug, Default, PartialEq, Eq)]
-struct AddOptions {
-    request: Request,
-    force: bool,
-    dry_run: bool,
-}
-
 fn run(command: impl FnOnce(&mut Context<'_>) -> Outcome) -> Exit {
     Ok(ExitCode(standalone::run("relevo vip", false, command)))
 }
 
-fn run_add(call: &Call) -> Exit {
+fn nodes(call: &Call) -> Result<Vec<String>, UsageError> {
     let nodes: Vec<String> = call
         .value(NODES)
         .iter()
@@ -100,74 +159,165 @@ fn run_add(call: &Call) -> Exit {
     if nodes.iter().any(String::is_empty) {
         return Err("--nodes takes host names separated by commas".into());
     }
+    Ok(nodes)
+}
 
+fn run_add(call: &Call) -> Exit {
     let request = Request {
-        address: call.operand().into(),
-        nodes,
-        service: call.value(SERVICE),
-        check: call.value(CHECK),
-        fall: call.parsed(FALL)?,
-        rise: call.parsed(RISE)?,
-        gateway: call.value(GATEWAY),
-        interface: call.value(INTERFACE),
-        prefer: call.value(PREFER),
+        addresses: call.operands.clone(),
         id: call.value(ID),
+        nodes: nodes(call)?,
+        interface: call.value(INTERFACE),
+        tracked: call.values(TRACK),
+        service: call.value(SERVICE),
+        checks: call.values(CHECK),
+        required: call.values(REQUIRE),
+        interval: call.all_parsed(INTERVAL)?,
+        timeout: call.all_parsed(TIMEOUT)?,
+        fall: call.all_parsed(FALL)?,
+        rise: call.all_parsed(RISE)?,
+        user: call.values(USER),
+        gateway: call.value(GATEWAY),
+        routes: call.values(ROUTE),
+        on_gain: call.value(ON_GAIN),
+        on_loss: call.value(ON_LOSS),
+        hook_timeout: call.parsed(HOOK_TIMEOUT)?,
+        hook_user: call.value(HOOK_USER),
+        prefer: call.value(PREFER),
+        prefer_delay: call.parsed(PREFER_DELAY)?,
         is_fast: call.has(FAST),
     };
-    let options = AddOptions { request, force: call.has(FORCE), dry_run: call.has(DRY_RUN) };
-    run(|context| add(context, &options, call.has(YES)))
+    run(|context| {
+        request.validate()?;
+        connect(context, &request.nodes, !call.has(DRY_RUN))?;
+        let plan = vip::plan(&mut forced_env(context, call), &request)?;
+        execute(context, call, &plan)
+    })
+}
+
+fn run_convert(call: &Call) -> Exit {
+    run(|context| {
+        connect(context, &[], !call.has(DRY_RUN))?;
+        let plan = vip::plan_conversion(&mut forced_env(context, call))?;
+        execute(context, call, &plan)
+    })
+}
+
+fn run_import(call: &Call) -> Exit {
+    let nodes = nodes(call)?;
+    run(|context| import(context, call, &nodes))
+}
+
+fn import(context: &mut Context<'_>, call: &Call, nodes: &[String]) -> Outcome {
+    let file = Path::new(call.operand());
+    let translation = keepalived::read(file)?;
+    for finding in &translation.findings {
+        context.output(format!("# {finding}"));
+    }
+
+    let refusals: String = translation.refusals().map(|finding| format!("\n  {finding}")).collect();
+    if translation.services.is_empty() {
+        return Err(Failure::error(format!("No instance can be imported:{refusals}")));
+    }
+    if !refusals.is_empty() && !call.has(FORCE) {
+        return Err(Failure::error(format!(
+            "Change these directives, or use --force to import without them:{refusals}"
+        )));
+    }
+
+    if nodes.is_empty() && !call.has(APPLY) {
+        for service in &translation.services {
+            if service.preempts && service.request.prefer.is_none() {
+                context.output("# --prefer depends on the priorities in the other nodes' files; give --nodes to read them.");
+            }
+            context.output(service.request.command());
+        }
+        return Ok(());
+    }
+
+    connect(context, nodes, !call.has(DRY_RUN))?;
+    let takeover = Takeover::inspect(&mut forced_env(context, call), file, &translation, nodes)?;
+    for request in &takeover.requests {
+        context.output(request.command());
+    }
+    if !call.has(APPLY) {
+        return Ok(());
+    }
+    let plan = takeover.plan(&mut forced_env(context, call))?;
+    execute(context, call, &plan)
+}
+
+fn remove(context: &mut Context<'_>, name: &str) -> Outcome {
+    if cib_model::vip::all(&context.load()?).iter().any(|vip| Request::of(vip).is_fast) {
+        // The other nodes are needed only to restore the token timeout, and the operation warns if it cannot.
+        let _ = connect(context, &[], false);
+    }
+    Ok(vip::remove(&mut context.env(), name)?)
+}
+
+fn config(context: &mut Context<'_>) -> Outcome {
+    for command in vip::list(&context.load()?).into_iter().filter_map(|vip| vip.command) {
+        context.output(command);
+    }
+    Ok(())
 }
 
 fn run_move(call: &Call) -> Exit {
     let node = call.operands.get(1).map(String::as_str);
     run(|context| {
         let id = vip::move_to(&mut context.env(), call.operand(), node)?;
-        list(context, Some(&id))
+        list(context, &[id])
     })
 }
 
-fn add(context: &mut Context<'_>, options: &AddOptions, yes: bool) -> Outcome {
-    options.request.question()?;
-    standalone::require_root()?;
-    context.need_live()?;
-    choose_transport(context, options)?;
+fn forced_env<'a>(context: &'a mut Context<'_>, call: &Call) -> admin::Env<'a> {
     let mut env = context.env();
-    env.force = admin::Force::flags(options.force.then_some(ForceFlag::Force));
-    let plan = vip::plan(&mut env, &options.request)?;
+    env.force = admin::Force::flags(call.has(FORCE).then_some(ForceFlag::Force));
+    env
+}
+
+fn execute(context: &mut Context<'_>, call: &Call, plan: &Plan) -> Outcome {
+    let yes = call.has(YES);
     if plan.steps.is_empty() {
         context.output("There is nothing to change.");
-        return list(context, Some(&plan.id));
+        return list(context, &plan.ids);
     }
     // Each step is printed again when it runs.
-    if options.dry_run || !yes {
+    if call.has(DRY_RUN) || !yes {
         context.output("Plan:");
         for step in &plan.steps {
             context.output(format!("  {step}"));
         }
     }
     context.lines(&plan.notes);
-    if options.dry_run || !(yes || context.env().confirm(VipReport::Confirm)?) {
+    if call.has(DRY_RUN) || !(yes || context.env().confirm(VipReport::Confirm)?) {
         return Ok(());
     }
-    vip::apply(&mut context.env(), &plan)?;
-    list(context, Some(&plan.id))
+    vip::apply(&mut context.env(), plan)?;
+    list(context, &plan.ids)
 }
 
 /// Uses pcsd if all nodes are authenticated, or else SSH if it needs no password, or else asks for the password of pcsd.
-fn choose_transport(context: &mut Context<'_>, options: &AddOptions) -> Outcome {
+fn connect(context: &mut Context<'_>, new_nodes: &[String], may_ask: bool) -> Outcome {
+    standalone::require_root()?;
+    context.need_live()?;
+
     let conf = conf::read_lossy(&context.paths);
-    let nodes = conf.as_ref().map_or_else(|| options.request.nodes.clone(), |conf| conf.node_labels());
+    let nodes = conf.as_ref().map_or_else(|| new_nodes.to_vec(), |conf| conf.node_labels());
     let known = host::known(&context.paths)?;
     if nodes.iter().all(|node| known.hosts.contains_key(node)) {
         return Ok(());
     }
     let ssh = if conf.is_some() { Ssh::of_cluster(conf.as_ref()) } else { Ssh::of_hosts(&nodes) };
-    let Some((node, cause)) = nodes.iter().find_map(|node| Some((node, ssh.login_failure(node)?))) else {
+    let cib = conf.as_ref().and_then(|_| context.load().ok());
+    let mut online =
+        nodes.iter().filter(|node| cib.as_ref().is_none_or(|cib| cib_model::status::is_member(cib, node)));
+    let Some((node, cause)) = online.find_map(|node| Some((node, ssh.login_failure(node)?))) else {
         context.paths.ssh = Some(ssh);
         return Ok(());
     };
     let problem = format!("{node} cannot be reached over SSH ({cause}), and pcsd is not authenticated");
-    if context.sink.is_for_people() && !options.dry_run {
+    if context.sink.is_for_people() && may_ask {
         context.info(problem);
         return standalone::authenticate(context, &nodes);
     }
@@ -177,20 +327,25 @@ fn choose_transport(context: &mut Context<'_>, options: &AddOptions) -> Outcome 
     )))
 }
 
-fn list(context: &mut Context<'_>, only: Option<&str>) -> Outcome {
+/// Lists the virtual IPs with these ids, or all.
+fn list(context: &mut Context<'_>, only: &[String]) -> Outcome {
     let all = vip::list(&context.load()?);
     if all.is_empty() {
         context.output("There is no virtual IP. To add one: relevo vip add ADDRESS");
     }
-    for vip in all.iter().filter(|vip| only.is_none_or(|id| id == vip.id)) {
+    for vip in all.iter().filter(|vip| only.is_empty() || only.contains(&vip.id)) {
         let place = match vip.nodes.as_slice() {
             [] => format!("stopped (relevo why {})", vip.id),
             nodes => format!("on {}", nodes.join(", ")),
         };
-        context.output(format!("{} ({}) is {place}", vip.ip, vip.id));
+        let addresses: Vec<String> = vip.addresses.iter().map(ToString::to_string).collect();
+        context.output(format!("{} ({}) is {place}", addresses.join(", "), vip.id));
         for (node, problems) in &vip.health {
             let health = if problems.is_empty() { "healthy".into() } else { problems.join("; ") };
             context.output(format!("  {node}: {health}"));
+        }
+        for warning in &vip.warnings {
+            context.output(format!("  Warning: {warning}"));
         }
     }
     Ok(())
@@ -201,7 +356,14 @@ fn list_json(context: &mut Context<'_>) -> Outcome {
     for vip in vip::list(&context.load()?) {
         let nodes: Vec<_> =
             vip.health.iter().map(|(node, problems)| json!({"name": node, "problems": problems})).collect();
-        all.push(json!({"id": vip.id, "addresses": [vip.ip], "active_on": vip.nodes, "nodes": nodes}));
+        all.push(json!({
+            "id": vip.id,
+            "addresses": vip.addresses,
+            "active_on": vip.nodes,
+            "nodes": nodes,
+            "warnings": vip.warnings,
+            "command": vip.command,
+        }));
     }
 
     out_json(json!({"virtual_ips": all}));

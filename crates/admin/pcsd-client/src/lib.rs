@@ -131,12 +131,23 @@ pub async fn send_on(
         let stream =
             connecting.await.map_err(|_| Error::ConnectTimeout { address: address.into(), port, after })?;
         let stream = stream.map_err(|source| Error::Connect { address: address.into(), port, source })?;
-        let name = ServerName::try_from(address.to_string()).or_else(|_| ServerName::try_from("pcsd"))?;
-        let stream = CONNECTOR.clone()?.connect(name, stream).await.map_err(Error::Tls)?;
+        let stream = unverified_tls(address, stream).await?;
         let mut open = Connection::over(stream).await?;
         open.send(&host, cookies, request).await.inspect(|_| *connection = Some(open))
     };
     tokio::time::timeout(timeout, exchange).await.unwrap_or(Err(Error::Timeout(timeout)))
+}
+
+/// Starts TLS, and accepts any certificate.
+///
+/// # Errors
+/// When the handshake fails.
+pub async fn unverified_tls(
+    host: &str,
+    stream: TcpStream,
+) -> Result<tokio_rustls::client::TlsStream<TcpStream>, Error> {
+    let name = ServerName::try_from(host.to_string()).or_else(|_| ServerName::try_from("pcsd"))?;
+    CONNECTOR.clone()?.connect(name, stream).await.map_err(Error::Tls)
 }
 
 /// Connects to the first of the host's addresses that accepts.

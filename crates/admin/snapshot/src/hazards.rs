@@ -2,7 +2,8 @@
 
 use cib_model::ClusterOptions;
 use cib_model::renamed::Conflict;
-use cib_model::resource::Resource;
+use cib_model::resource::{Kind, Resource};
+use cib_model::vip::Part;
 use fencer::lint::Fix;
 use fencer::sbd::{SBD_ATTRIBUTE, SbdState};
 use scheduler::ClusterState;
@@ -64,6 +65,11 @@ pub enum Hazard {
     #[error("With fencing and a token timeout of {token_ms} ms, a brief stall gets a healthy node fenced")]
     ShortToken { token_ms: u64 },
     #[error(
+        "With wait_for_all: 0 in corosync.conf, a node that boots without contact to its peer takes over, so it can fence a \
+         healthy node or use outdated data"
+    )]
+    StartsAlone,
+    #[error(
         "{}={} contradicts {}={}, which is the same property; the safer value, {}, applies",
         .0.former, .0.former_value, .0.current, .0.current_value, .0.in_effect
     )]
@@ -108,7 +114,18 @@ pub fn find(cluster: &ClusterState, ring: Option<&RingSettings>, nodes: &[NodeSb
     if cluster.config.options.fencing_enabled {
         found.extend(ring.and_then(short_token));
     }
+    if ring.is_some_and(|ring| ring.is_two_node && ring.skips_wait_for_all)
+        && (cluster.config.options.fencing_enabled || Resource::all(&cluster.config.cib).any(may_hold_data))
+    {
+        found.push((Hazard::StartsAlone, Remedy::Protect));
+    }
     found
+}
+
+/// Addresses, their parts and services that run on every node lose nothing when both nodes run them.
+fn may_hold_data(resource: Resource<'_>) -> bool {
+    let is_cloned_unit = resource.wrapper().is_some() && resource.agent().class == "systemd";
+    resource.is(Kind::Primitive) && Part::by_agent(resource).is_none() && !is_cloned_unit
 }
 
 /// The hazard that fencing has with this token timeout, if any.

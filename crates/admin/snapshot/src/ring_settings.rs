@@ -17,6 +17,8 @@ pub struct RingSettings {
     /// As upstream Corosync applies it, which is never shorter than Relevo's.
     pub consensus_ms: u64,
     pub is_two_node: bool,
+    /// `wait_for_all` is explicitly off.
+    pub skips_wait_for_all: bool,
     pub device: Option<DeviceTimeouts>,
 }
 
@@ -40,6 +42,7 @@ impl RingSettings {
             token_ms,
             consensus_ms: totem("consensus").unwrap_or(token_ms * 6 / 5),
             is_two_node: number(conf.value_in("quorum", "two_node")).is_some_and(|value| value != 0),
+            skips_wait_for_all: number(conf.value_in("quorum", "wait_for_all")) == Some(0),
             device: conf.quorum_device().map(|device| DeviceTimeouts {
                 timeout_ms: number(device.value("timeout")).unwrap_or(DEVICE.timeout_ms),
                 sync_timeout_ms: number(device.value("sync_timeout")).unwrap_or(DEVICE.sync_timeout_ms),

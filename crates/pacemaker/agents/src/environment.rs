@@ -104,6 +104,15 @@ pub(crate) struct Described {
     pub long: &'static str,
 }
 
+impl Described {
+    /// From a name, a type, a default and a description.
+    pub fn optional(
+        (name, kind, default, short): (&'static str, &'static str, &'static str, &'static str),
+    ) -> Described {
+        Described { name, kind, required: false, marks: "", default, short, long: short }
+    }
+}
+
 /// An agent's metadata, with the OCF version that it implements. Each action is (name, timeout, interval, role).
 pub(crate) fn metadata(
     (name, version): (&str, &str),

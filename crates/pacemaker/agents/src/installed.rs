@@ -106,7 +106,7 @@ mod tests {
         assert!(command.environment.iter().any(|(_, value)| value == "pacemaker"));
         let listed = all(&usual);
         assert!(listed.contains(&("heartbeat".into(), "IPaddr2".into())));
-        assert!(!listed.iter().any(|(provider, name)| provider == OWN_PROVIDER && name != "healthcheck"));
+        assert!(!listed.iter().any(|(provider, name)| provider == OWN_PROVIDER && name == "IPaddr2"));
         for (provider, name) in
             [("heartbeat", "../heartbeat/IPaddr2"), ("", "IPaddr2"), ("heartbeat", "Nothing")]
         {

@@ -5,6 +5,7 @@
 //! [`find`] looks one up by provider and type.
 
 pub mod catalog;
+pub mod command_line;
 mod dummy;
 mod environment;
 pub mod glue;
@@ -14,6 +15,8 @@ pub mod ipaddr2;
 mod remote;
 mod stateful;
 pub mod systemd;
+pub mod vip_hook;
+pub mod vip_route;
 
 use std::ffi::OsString;
 
@@ -32,6 +35,13 @@ pub struct Outcome {
 impl Outcome {
     pub fn of(exit: base::OcfExit) -> Outcome {
         Outcome { exit, reason: String::new() }
+    }
+
+    fn of_result(result: std::io::Result<()>) -> Outcome {
+        match result {
+            Ok(()) => Outcome::of(base::OcfExit::OK),
+            Err(error) => Outcome::because(base::OcfExit::UNKNOWN_ERROR, error.to_string()),
+        }
     }
 
     pub fn because(exit: base::OcfExit, reason: impl Into<String>) -> Outcome {
@@ -71,6 +81,8 @@ pub const AGENTS: &[Agent] = &[
     stateful::AGENT,
     remote::AGENT,
     healthcheck::AGENT,
+    vip_hook::AGENT,
+    vip_route::AGENT,
 ];
 
 /// The built-in agent for `ocf:provider:name`.
@@ -88,6 +100,8 @@ pub const ENTRIES: &[(&str, Entry)] = &[
     ("Stateful", |arguments| run_as_program(&stateful::AGENT, &arguments)),
     ("remote", |arguments| run_as_program(&remote::AGENT, &arguments)),
     ("healthcheck", |arguments| run_as_program(&healthcheck::AGENT, &arguments)),
+    ("vip-hook", |arguments| run_as_program(&vip_hook::AGENT, &arguments)),
+    ("vip-route", |arguments| run_as_program(&vip_route::AGENT, &arguments)),
     ("systemd-unit", |arguments| systemd::main(&arguments)),
 ];
 

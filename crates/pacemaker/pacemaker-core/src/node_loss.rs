@@ -9,6 +9,7 @@ use cib_model::ClusterOptions;
 use cib_model::constraint::{self, Constraint};
 use cib_model::nvset::{self, SetKind};
 use cib_model::resource::{Kind, Resource};
+use cib_model::vip::Part;
 use xml::{Document, Element};
 
 /// Agents that only assign an address, as provider and type.
@@ -26,7 +27,9 @@ pub(crate) fn affects_only_virtual_ips(
     let (mut addresses, mut clones) = (BTreeSet::new(), Vec::new());
     for resource in resources.children().filter_map(Resource::of) {
         if !resource.is(Kind::Bundle)
-            && resource.primitives().all(|one| is_virtual_ip(one.element(), resources))
+            && resource
+                .primitives()
+                .all(|one| is_virtual_ip(one.element(), resources) || is_passive_part(one))
         {
             addresses.extend(resource.subtree().map(Resource::id));
         } else if resource.is(Kind::Clone) && !resource.is_legacy_master() {
@@ -56,6 +59,11 @@ fn is_virtual_ip(resource: Element<'_>, resources: Element<'_>) -> bool {
     let definition = resource.attr("template").and_then(template).unwrap_or(resource);
     let agent = definition.attr("provider").zip(definition.attr("type"));
     definition.attr("class") == Some("ocf") && agent.is_some_and(|agent| VIRTUAL_IP_AGENTS.contains(&agent))
+}
+
+/// A hook is not among these, because a false verdict would run the user's commands.
+fn is_passive_part(primitive: Resource<'_>) -> bool {
+    matches!(Part::of(primitive), Some(Part::Marker | Part::Route))
 }
 
 fn requires_nothing(primitive: Resource<'_>) -> bool {
@@ -89,6 +97,8 @@ fn spares_clones(constraint: Constraint<'_>, addresses: &BTreeSet<&str>) -> bool
     let is_start = |name| constraint.attr(name).is_none_or(|action| action == "start");
     match constraint.kind() {
         constraint::Kind::Location => is_address("rsc") || !constraint.has_rules(),
+        // An optional ordering causes no action.
+        constraint::Kind::Order if constraint.attr("kind") == Some("Optional") => true,
         constraint::Kind::Order => {
             is_address("then") && (is_address("first") || is_start("first-action") && is_start("then-action"))
         }
@@ -141,6 +151,18 @@ mod tests {
     }
 
     #[test]
+    fn a_marker_is_harmless_and_a_hook_is_not() {
+        let with = |agent: &str, meta: &str| {
+            let part =
+                format!("<primitive id='p' class='ocf' {agent}>{}</primitive>", set("meta_attributes", meta));
+            is_harmless(&format!("{VIP}{part}"), "", false)
+        };
+        assert!(with("provider='pacemaker' type='Dummy'", "relevo-vip=vip"));
+        assert!(!with("provider='pacemaker' type='Dummy'", "priority=0"));
+        assert!(!with("provider='relevo' type='vip-hook'", "relevo-vip=vip"));
+    }
+
+    #[test]
     fn a_clone_must_survive_the_loss_of_quorum() {
         let property = |pair| format!("<crm_config>{}</crm_config>", set("cluster_property_set", pair));
         let plain = with_clone("interleave=true");
@@ -174,6 +196,7 @@ mod tests {
             ("<rsc_colocation rsc='c' with-rsc='vip'/>", false),
             ("<rsc_order first='c' then='vip'/>", true),
             ("<rsc_order first='vip' then='c'/>", false),
+            ("<rsc_order first='vip' then='c' kind='Optional'/>", true),
             ("<rsc_order first='c' first-action='stop' then='vip'/>", false),
             (
                 "<rsc_order><resource_set><resource_ref id='vip'/><resource_ref id='c'/></resource_set></rsc_order>",

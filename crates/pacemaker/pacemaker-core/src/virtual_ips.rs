@@ -1,10 +1,14 @@
 //! Watches virtual IPs: when the kernel removes one, its resource's monitor runs immediately instead of at the next
-//! interval.
+//! interval. So does the monitor of a service whose health check begins to fail.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+use cib_model::resource::Resource;
 use executor::Operation;
+use xml::Element;
+
+use crate::core::Pacemaker;
 
 /// Which resource holds which address here.
 #[derive(Debug, Default)]
@@ -37,5 +41,21 @@ impl VirtualIps {
     pub fn lost(&self, gone: Option<&BTreeSet<IpAddr>>) -> BTreeSet<String> {
         let held = self.0.iter().filter(|(ip, _)| gone.is_none_or(|gone| gone.contains(ip)));
         held.map(|(_, resource)| resource.clone()).collect()
+    }
+}
+
+impl Pacemaker {
+    /// If a client's attribute update gives the reason why the check of a unit fails, runs the monitor of that unit now.
+    pub(crate) fn monitor_failing_service(&mut self, update: Element<'_>) {
+        let name = update.attr("attr_value").and(update.attr("attr_name"));
+        let check = name.and_then(|name| Resource::find(&self.cib, name.strip_suffix("-reason")?));
+        let Some(unit) = check.and_then(|check| check.parameter("unit")) else { return };
+
+        for resource in Resource::all(&self.cib) {
+            let agent = resource.agent();
+            if agent.class == "systemd" && agent.kind.trim_end_matches(".service") == unit {
+                self.executor.recheck(resource.id(), self.now.ms, self.now.wall_s);
+            }
+        }
     }
 }

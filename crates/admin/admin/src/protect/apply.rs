@@ -64,6 +64,7 @@ pub fn apply(env: &mut Env<'_>, plan: &Plan) -> Result<bool, Error> {
 
 fn run(env: &mut Env<'_>, plan: &Plan, step: &Step) -> Result<(), Error> {
     match step {
+        Step::WaitForAll => set_wait_for_all(env, ""),
         Step::StartWitness(name) => {
             let hosts = host::find_all(env.paths, std::slice::from_ref(name))?;
             let replies =
@@ -99,6 +100,13 @@ fn run(env: &mut Env<'_>, plan: &Plan, step: &Step) -> Result<(), Error> {
             without(env, |report| report.severity == Severity::Deprecation, |env| property::set(env, pairs))
         }
     }
+}
+
+fn set_wait_for_all(env: &mut Env<'_>, value: &str) -> Result<(), Error> {
+    let mut conf = conf::read(env.paths)?;
+    conf.ensure("quorum").set("wait_for_all", value);
+    let hosts = conf::hosts(env, &conf, Nameless::Refused)?;
+    conf::distribute(env, &conf, &hosts)
 }
 
 fn start(env: &mut Env<'_>, target: &Target) -> Result<(), Error> {
@@ -184,6 +192,9 @@ fn undo(env: &mut Env<'_>, begun: &[Step], before: &xml::Document) -> bool {
             let exists = env.load().is_ok_and(|cib| cib_model::id::exists(&cib, id));
             is_undone &= !exists || attempt(env, |env| resource::delete(env, &request));
         }
+    }
+    if is_undone && has(|step| *step == Step::WaitForAll) {
+        is_undone = attempt(env, |env| set_wait_for_all(env, "0"));
     }
     let has_enabled = has(|step| matches!(step, Step::EnableSbd(_)));
     if has_enabled {

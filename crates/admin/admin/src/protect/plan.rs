@@ -224,6 +224,11 @@ impl Planner<'_> {
         {
             return Err(Refusal::Hazard(hazard, remedy));
         }
+        // Otherwise a fenced node that boots without contact to its peer would fence that peer.
+        if ring.is_two_node && ring.skips_wait_for_all {
+            plan.steps.push(Step::WaitForAll);
+            ring.skips_wait_for_all = false;
+        }
         if method != Method::Devices {
             let timeouts = self.set_up_sbd(method == Method::Disk, &mut ring, &mut plan.steps)?;
             properties = self.properties(timeouts, &ring);

@@ -14,6 +14,8 @@ use crate::sbd::timeouts::Timeouts;
 /// `Display` gives the command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
+    /// Removes the `wait_for_all: 0` of `relevo vip add`. It matters only when a node starts, so no restart is needed.
+    WaitForAll,
     StartWitness(String),
     FormatDisk {
         path: String,
@@ -84,6 +86,9 @@ impl fmt::Display for Step {
                     "pcs cluster stop {0} && pcs cluster start {0} --wait && pcs status wait",
                     base::shell::word(node)
                 )
+            }
+            Step::WaitForAll => {
+                f.write_str("sed -i /wait_for_all:/d /etc/corosync/corosync.conf && pcs cluster sync")
             }
             Step::StopAll => f.write_str("pcs cluster stop --all"),
             Step::StartAll => f.write_str("pcs cluster start --all --wait"),

@@ -1,17 +1,19 @@
-//! Runs a plan. The address starts only after its checks have passed on all nodes.
+//! Runs a plan. An address starts only after its checks have results on all nodes.
 
 use std::time::{Duration, Instant};
 
-use cib_model::{Pairs, id};
+use cib_model::resource::Resource;
+use cib_model::vip::{self, CheckResult, Level, Part};
+use cib_model::{Pairs, find, id, nodes, status};
+use xml::Document;
 
-use super::layout::pairs;
-use super::step::{NewResource, Purpose};
-use super::{Plan, SETTLE, Step, manage};
-use crate::cluster::{self, ConfigUpdate, Setup, Startup};
-use crate::constraint::location::{self, NewRuleLocation, Target};
-use crate::procedure::{self, attempt, without};
-use crate::resource::{self, Create, Delete, NewPrimitive, Place, State};
-use crate::{Env, Error, Force, Report, Severity, constraint, property, reports};
+use super::edit::{Edit, EditReport};
+use super::keepalived::{self, Control};
+use super::{Plan, SETTLE, Step, new_cluster, pairs};
+use crate::cluster::{self, ConfigUpdate, Setup, Startup, Target};
+use crate::procedure::{ProcedureReport, attempt, without};
+use crate::resource::{self, Delete, State};
+use crate::{Env, Error, Force, ForceFlag, Report, Severity, property, reports};
 
 /// How long a service that has just started may take to pass its check.
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(15);
@@ -19,49 +21,92 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 reports! {
     enum ApplyReport {
-        Outdated = Other("The configuration has changed since the plan was made. Nothing was changed; try again"),
         Unhealthy { node: String, problem: String } = Other("{node}: {problem}"),
+        NotStarted { id: String, reason: String } = Other("{id} has not started: {reason}"),
+        WasStopped = Other("The cluster was stopped, and already has a configuration. It is running now; repeat the command"),
         ServiceStopped { agent: String } = Other("{agent} is now stopped on all nodes; start it with systemctl where it ran before"),
         Undone = Other("The virtual IP was not set up, and the changes were undone"),
         NotUndone = Other("The virtual IP was not set up, and not all changes could be undone. 'pcs config' shows what is left"),
+        Unfinished = Other("The virtual IP is configured, but a later step has failed. Repeat the command to finish"),
     }
 }
 
+/// Consecutive edits, or one other step.
+fn batches(steps: &[Step]) -> impl Iterator<Item = &[Step]> {
+    steps.chunk_by(|one, next| one.edit().and(next.edit()).is_some())
+}
+
 /// # Errors
-/// If a step fails. The earlier ones are then undone.
+/// If a step fails. The earlier ones are then undone, unless the addresses work already.
 pub fn apply(env: &mut Env<'_>, plan: &Plan) -> Result<(), Error> {
-    // Undoing must never remove what someone else has created.
-    if plan.steps.iter().any(|step| exists(env, step)) {
-        return Err(Error::failed(ApplyReport::Outdated));
+    // Undoing must never destroy a cluster that someone else has created.
+    if matches!(plan.steps.first(), Some(Step::SetUpCluster(_))) && env.paths.corosync_conf.exists() {
+        return Err(Error::failed(EditReport::Outdated));
     }
     env.force = Force::default();
-    let outcome = procedure::run(
-        env,
-        &plan.steps,
-        |env, step| without(env, is_detail, |env| run(env, step)),
-        |env| without(env, is_detail, |env| env.wait(SETTLE)),
-    );
-    let Err(begun) = outcome else { return Ok(()) };
-    let mut is_undone = true;
-    for step in begun.iter().rev() {
-        is_undone &= attempt(env, |env| without(env, is_detail, |env| undo(env, step)));
+
+    let verified = plan.steps.iter().position(|step| matches!(step, Step::AwaitStart(_)));
+    let (reversible, rest) = plan.steps.split_at(verified.map_or(0, |index| index + 1));
+    let mut begun = Vec::new();
+    if let Err(error) = run_all(env, reversible, &mut begun) {
+        env.fail(error.into_reports());
+        env.info(ProcedureReport::Undoing);
+        let mut is_undone = true;
+        for one in begun.iter().rev() {
+            is_undone &= attempt(env, |env| without(env, is_detail, |env| undo(env, one)));
+        }
+        return Err(Error::failed(if is_undone { ApplyReport::Undone } else { ApplyReport::NotUndone }));
     }
-    Err(Error::failed(if is_undone { ApplyReport::Undone } else { ApplyReport::NotUndone }))
+
+    if let Err(error) = run_all(env, rest, &mut begun) {
+        env.fail(error.into_reports());
+        return Err(Error::failed(ApplyReport::Unfinished));
+    }
+    without(env, is_detail, |env| env.wait(SETTLE))
 }
 
 pub(super) fn is_detail(report: &Report) -> bool {
     !matches!(report.severity, Severity::Error | Severity::Warning)
 }
 
-/// Whether the cluster, resource or constraint that a step creates exists.
-fn exists(env: &mut Env<'_>, step: &Step) -> bool {
-    let id = match step {
-        Step::SetUpCluster(_) => return env.paths.corosync_conf.exists(),
-        Step::DisableFencing | Step::SetTotem { .. } => return false,
-        Step::Create(new) => &new.id,
-        Step::Locate(rule) => &rule.id,
-    };
-    env.paths.corosync_conf.exists() && env.load().is_ok_and(|cib| id::exists(&cib, id))
+/// What may have to be undone.
+pub(super) enum Begun<'a> {
+    Step(&'a Step),
+    /// Edits that were saved, and the CIB before them.
+    Edits(Vec<&'a Edit>, Box<Document>),
+}
+
+pub(super) fn run_all<'a>(
+    env: &mut Env<'_>,
+    steps: &'a [Step],
+    begun: &mut Vec<Begun<'a>>,
+) -> Result<(), Error> {
+    for batch in batches(steps) {
+        for step in batch {
+            env.info(ProcedureReport::Running { command: step.to_string() });
+        }
+
+        if let [step] = batch
+            && step.edit().is_none()
+        {
+            begun.push(Begun::Step(step));
+            without(env, is_detail, |env| run(env, step))?;
+        } else {
+            let edits: Vec<_> = batch.iter().filter_map(Step::edit).collect();
+            let before = save(env, &edits)?;
+            begun.push(Begun::Edits(edits, Box::new(before)));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the CIB as it was before.
+fn save(env: &mut Env<'_>, edits: &[&Edit]) -> Result<Document, Error> {
+    env.change(|_, cib| {
+        let before = cib.clone();
+        edits.iter().try_for_each(|edit| edit.apply(cib))?;
+        Ok(before)
+    })
 }
 
 fn run(env: &mut Env<'_>, step: &Step) -> Result<(), Error> {
@@ -70,82 +115,148 @@ fn run(env: &mut Env<'_>, step: &Step) -> Result<(), Error> {
             let startup = Startup { enable: true, start: true, wait: SETTLE };
             cluster::setup(env, &Setup { plan: (**plan).clone(), startup, ..Setup::default() })
         }
-        // The plan has explained what this means.
-        Step::DisableFencing => without(
-            env,
-            |report| !report.is_error(),
-            |env| property::set(env, &pairs(&[("stonith-enabled", "false")])),
-        ),
-        Step::SetTotem { options, .. } => set_totem(env, options),
-        Step::Create(new) => create(env, new),
-        Step::Locate(rule) => {
-            let new = NewRuleLocation {
-                target: Target::Resource(rule.resource.clone()),
-                rule: rule.expression.clone(),
-                rule_options: rule.score.clone(),
-                options: pairs(&[("id", &rule.id)]),
-            };
-            location::add_with_rule(env, &new)
+        Step::StartCluster => {
+            cluster::enable(env, &Target::All)?;
+            cluster::start(env, &Target::All, SETTLE)
         }
+        Step::DisableFencing => {
+            if !new_cluster::is_untouched(&env.load()?) {
+                return Err(Error::failed(ApplyReport::WasStopped));
+            }
+            // The plan has explained what this means.
+            without(
+                env,
+                |report| !report.is_error(),
+                |env| property::set(env, &pairs(&[("stonith-enabled", "false")])),
+            )
+        }
+        Step::SetTotem { options, .. } => set_totem(env, options),
+        Step::Edit(edit) => save(env, &[edit]).map(drop),
+        Step::AwaitChecks(checks) => {
+            env.wait(SETTLE)?;
+            checks.iter().try_for_each(|(id, must_pass)| await_check(env, id, *must_pass))
+        }
+        Step::AwaitStart(ids) => await_start(env, ids),
+        Step::Delete(ids) => resource::delete(env, &Delete { ids: ids.clone(), ..Delete::default() }),
+        Step::StopKeepalived { nodes, addresses } => {
+            keepalived::control(env, nodes, Control::Stop(addresses.clone()))
+        }
+        Step::DisableKeepalived(nodes) => keepalived::control(env, nodes, Control::Disable),
     }
 }
 
 fn set_totem(env: &mut Env<'_>, options: &Pairs) -> Result<(), Error> {
-    cluster::update_config(env, &ConfigUpdate { totem: options.clone(), ..ConfigUpdate::default() })
+    let force = std::mem::replace(&mut env.force, Force::flags([ForceFlag::SkipOffline]));
+    let result =
+        cluster::update_config(env, &ConfigUpdate { totem: options.clone(), ..ConfigUpdate::default() });
+    env.force = force;
+    result
 }
 
-fn create(env: &mut Env<'_>, new: &NewResource) -> Result<(), Error> {
-    let mut monitor = new.monitor.clone();
-    monitor.set("name", "monitor");
-    let primitive = NewPrimitive {
-        id: new.id.clone(),
-        agent: new.agent.clone(),
-        parameters: new.parameters.clone(),
-        meta: new.meta.clone(),
-        operations: vec![monitor],
-        ..NewPrimitive::default()
-    };
-    let place = match new.purpose {
-        Purpose::Address => Place::Top,
-        Purpose::Health | Purpose::Service => Place::Clone { id: None, meta: Pairs::default() },
-    };
-    resource::create(env, &Create { primitive, place, wait: SETTLE })?;
-    if new.purpose == Purpose::Health { await_health(env, new) } else { Ok(()) }
+fn not_started(cib: &Document, id: &str) -> ApplyReport {
+    let reason = status::failure_reason(cib, id).unwrap_or("no node may run it");
+    ApplyReport::NotStarted { id: id.into(), reason: reason.into() }
 }
 
-fn await_health(env: &mut Env<'_>, new: &NewResource) -> Result<(), Error> {
-    let number = |name| new.parameters.value(name).and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
-    let deadline =
-        Instant::now() + HEALTH_TIMEOUT + Duration::from_millis(number("rise") * number("interval_ms"));
+fn await_check(env: &mut Env<'_>, id: &str, must_pass: bool) -> Result<(), Error> {
+    let began = Instant::now();
     loop {
         let cib = env.load()?;
-        let mut nodes = State::of(&cib).active(&new.id).started.into_iter();
-        let Some((problem, node)) =
-            nodes.find_map(|node| Some((manage::problem(&cib, &node, &new.id)?, node)))
-        else {
+        let nodes = State::of(&cib).active(id).started;
+        if nodes.is_empty() {
+            return Err(Error::failed(not_started(&cib, id)));
+        }
+
+        let mut results = nodes.iter().map(|node| (node, CheckResult::read(&cib, node, id)));
+        let is_final = |level| level == Level::Healthy || level == Level::Failed && !must_pass;
+        let Some((node, result)) = results.find(|(_, result)| !result.level.is_some_and(is_final)) else {
             return Ok(());
         };
-        if Instant::now() > deadline {
-            return Err(Error::failed(ApplyReport::Unhealthy { node, problem }));
+
+        let number = |name| {
+            Resource::find(&cib, id).and_then(|check| check.parameter(name)?.parse::<u64>().ok()).unwrap_or(0)
+        };
+        let counting = Duration::from_millis(number("rise") * number("interval_ms") + number("timeout_ms"));
+        if began.elapsed() > HEALTH_TIMEOUT + counting {
+            return Err(Error::failed(ApplyReport::Unhealthy {
+                node: node.clone(),
+                problem: result.problem().unwrap_or_default(),
+            }));
         }
         std::thread::sleep(POLL_INTERVAL);
     }
 }
 
-fn undo(env: &mut Env<'_>, step: &Step) -> Result<(), Error> {
-    match step {
-        Step::SetUpCluster(_) if env.paths.corosync_conf.exists() => cluster::destroy_all(env),
-        Step::SetTotem { previous, .. } => set_totem(env, previous),
-        Step::Create(new) if id::exists(&env.load()?, &new.id) => {
-            resource::delete(env, &Delete { ids: vec![new.id.clone()], ..Delete::default() })?;
-            if new.purpose == Purpose::Service {
-                env.warn(ApplyReport::ServiceStopped { agent: new.agent.clone() });
+fn await_start(env: &mut Env<'_>, ids: &[String]) -> Result<(), Error> {
+    env.wait(SETTLE)?;
+    let cib = env.load()?;
+    let state = State::of(&cib);
+
+    for vip in vip::all(&cib) {
+        let may_hold = |node: &String| {
+            let mut required = vip.checks.iter().filter(|check| check.is_required);
+            required
+                .all(|check| CheckResult::read(&cib, node, check.resource.id()).level == Some(Level::Healthy))
+        };
+        if vip.leader.is_disabled() || !nodes::names(&cib).iter().any(may_hold) {
+            continue;
+        }
+
+        for (part, member) in &vip.members {
+            let id = member.id();
+            if !ids.iter().any(|new| new == id) || !state.working(id).is_empty() {
+                continue;
             }
-            Ok(())
+            match part {
+                Part::Hook => env.warn(not_started(&cib, id)),
+                _ => return Err(Error::failed(not_started(&cib, id))),
+            }
         }
-        Step::Locate(rule) if id::exists(&env.load()?, &rule.id) => {
-            constraint::delete(env, std::slice::from_ref(&rule.id))
-        }
-        _ => Ok(()),
     }
+    Ok(())
+}
+
+fn undo(env: &mut Env<'_>, begun: &Begun<'_>) -> Result<(), Error> {
+    match begun {
+        Begun::Step(Step::SetUpCluster(_)) if env.paths.corosync_conf.exists() => cluster::destroy_all(env),
+        Begun::Step(Step::SetTotem { previous, .. }) => set_totem(env, previous),
+        Begun::Step(Step::StopKeepalived { nodes, .. }) => keepalived::control(env, nodes, Control::Start),
+        Begun::Step(_) => Ok(()),
+        Begun::Edits(edits, before) => undo_edits(env, edits, before),
+    }
+}
+
+fn undo_edits(env: &mut Env<'_>, edits: &[&Edit], before: &Document) -> Result<(), Error> {
+    let mut created = Delete::default();
+    for edit in edits {
+        let Edit::Create(new) = edit else { continue };
+        created.ids.push(new.id.clone());
+        if new.agent.starts_with("systemd:") {
+            env.warn(ApplyReport::ServiceStopped { agent: new.agent.clone() });
+        }
+    }
+
+    if !created.ids.is_empty() {
+        resource::delete(env, &created)?;
+    }
+    env.change(|_, cib| edits.iter().rev().try_for_each(|edit| revert(cib, edit, before)))
+}
+
+fn revert(cib: &mut Document, edit: &Edit, before: &Document) -> Result<(), Error> {
+    match edit {
+        Edit::Create(_) => {}
+        Edit::Constrain { id, .. } => Edit::Unconstrain(id.clone()).apply(cib)?,
+        Edit::Update(changes) => {
+            if let Some(resource) = Resource::find(before, &changes.id) {
+                Edit::Update(changes.current(resource)).apply(cib)?;
+            }
+        }
+        Edit::Unconstrain(id) => {
+            if let Some(constraint) = id::find(before, id) {
+                let section = find::constraints(cib);
+                cib.import(section, before, constraint.id());
+            }
+        }
+    }
+    Ok(())
 }

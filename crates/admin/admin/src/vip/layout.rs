@@ -1,167 +1,548 @@
-//! The resources and constraints of a virtual IP.
+//! The resources and constraints of a virtual IP, and the edits that turn the configured ones into them.
 //!
-//! Each health clone adds its node attribute to the score of the address. No score is negative and no constraint is mandatory,
-//! so the address keeps running if all nodes are unhealthy.
+//! A failed check is a ban, which no stickiness outweighs. A required check bans the address itself. Any other check bans a
+//! [`Part::Marker`], whose bans the scheduler applies to the address only while that leaves it a node. Without a healthy
+//! result a node scores -1: the holder keeps the address by its stickiness, and no other such node can take it.
 
-use agents::healthcheck::{Check, Level, STICKINESS};
-use cib_model::Pairs;
-use cib_model::resource::Resource;
+use std::collections::BTreeSet;
+
+use agents::healthcheck::{DEFAULT_TIMEOUT_MS, stable_attribute};
+use agents::vip_hook;
+use cib_model::resource::{Kind, Resource};
+use cib_model::vip::{self, CONSTRAINT_PREFIX, Level, OWNER, Part, VirtualIp};
+use cib_model::{Pairs, constraint, id};
 use xml::Document;
 
-use super::Request;
-use super::step::{NewResource, Purpose, Rule};
-use super::survey::Question;
+use super::edit::{Edit, Primitive, Tie};
+use super::request::{Address, Millis, TimedCheck, Wanted, default_rise};
+use super::{fast, manage, pairs};
+use crate::constraint::order::Action;
+use crate::{Error, reports};
 
-const ADDRESS_AGENT: &str = "ocf:heartbeat:IPaddr2";
-const HEALTH_AGENT: &str = "ocf:relevo:healthcheck";
-const PING_AGENT: &str = "ocf:pacemaker:ping";
-/// The suffix of a health clone's id, and its agent.
-type Part = (&'static str, &'static str);
-const LINK: Part = ("link", HEALTH_AGENT);
-const CHECK: Part = ("check", HEALTH_AGENT);
-const GATEWAY: Part = ("gateway", PING_AGENT);
-/// With three, another node has a whole interval to report a common failure before this one counts as failed.
-const DEFAULT_FALL: u32 = 3;
-/// By default a check must pass for this long before the node is healthy again.
-const RECOVERY_MS: u32 = 2_000;
 /// A failed start is tried again after this time.
 const RETRY: (&str, &str) = ("failure-timeout", "60s");
 /// A clone that survives the loss of quorum does not prevent the short token timeout.
 const WITHOUT_QUORUM: (&str, &str) = ("requires", "nothing");
+const STICKINESS: (&str, &str) = ("resource-stickiness", "800");
+/// Outweighs the stickiness of many addresses, and of what is colocated with them.
+const PREFERENCE: &str = "100000";
+const HOLD_MS: u32 = 500;
+/// The agent kills a command at its timeout; the operation gets this much longer, so that the agent can name the cause.
+const HOOK_MARGIN_S: u32 = 10;
+const CHECK_PARAMETERS: &str = "interface configured network announce unit check command user interval_ms timeout_ms fall rise stable_ms";
 
-pub(super) fn pairs(all: &[(&str, &str)]) -> Pairs {
-    Pairs(all.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect())
-}
-
-/// The configured health primitives of the virtual IP with this id.
-pub(super) fn health_of<'a>(cib: &'a Document, id: &str) -> Vec<Resource<'a>> {
-    let find = |(suffix, agent): Part| {
-        let found = Resource::find(cib, &format!("{id}-{suffix}"))?;
-        (found.agent().to_string() == agent).then_some(found)
-    };
-    [LINK, CHECK, GATEWAY].into_iter().filter_map(find).collect()
-}
-
-pub(super) fn service(id: String, unit: &str, has_fencing: bool) -> NewResource {
-    NewResource {
-        purpose: Purpose::Service,
-        id,
-        agent: format!("systemd:{unit}"),
-        parameters: Pairs::default(),
-        meta: if has_fencing { pairs(&[RETRY]) } else { pairs(&[RETRY, WITHOUT_QUORUM]) },
-        monitor: pairs(&[("interval", "10s"), ("timeout", "100s")]),
+reports! {
+    enum LayoutReport {
+        NotCloned { id: String } = Other(
+            "The resource '{id}' already runs this service on one node at a time. Clone it, or put an address in a group with it"
+        ),
     }
+}
+
+/// An address, with what the nodes have reported about it.
+#[derive(Debug, Clone)]
+pub(super) struct Placed {
+    /// It has no interface if the nodes' names for that differ.
+    pub address: Address,
+    /// The nodes have addresses of their own on the interface.
+    pub is_configured: bool,
+    /// They have them in the network of the virtual IP.
+    pub is_in_network: bool,
 }
 
 pub(super) struct Layout<'a> {
     pub id: &'a str,
-    pub request: &'a Request,
-    pub question: &'a Question,
-    pub interface: &'a str,
-    pub prefix: u8,
+    pub wanted: &'a Wanted<'a>,
+    pub places: Vec<Placed>,
+    pub preferred: Option<String>,
+    /// The value of [`fast::SAVED`]; empty unless the address is fast.
+    pub saved_token: String,
+    pub has_fencing: bool,
+    pub is_unit_running: bool,
+}
+
+/// The edits, by the stage of the plan in which they are made.
+#[derive(Debug, Default)]
+pub(super) struct Changes {
+    /// What must work before an address depends on it.
+    pub preparation: Vec<Edit>,
+    /// New checks, each with whether it is expected to pass on all nodes.
+    pub new_checks: Vec<(String, bool)>,
+    pub main: Vec<Edit>,
+    pub obsolete: Vec<String>,
+    /// Taking over a running service. It is last, because undoing it would stop the service.
+    pub adoption: Vec<Edit>,
+}
+
+struct WantedCheck {
+    part: Part,
+    suffix: &'static str,
+    parameters: Pairs,
+    is_required: bool,
+}
+
+/// The parts of a virtual IP that nothing else needs, including those left over after its address was deleted.
+pub(super) fn exclusive_parts<'a>(cib: &'a Document, id: &str) -> Vec<Resource<'a>> {
+    let all = vip::all(cib);
+    let is_member =
+        |name: &str| name == id || Resource::find(cib, name).is_some_and(|one| one.meta(OWNER) == Some(id));
+    let has_other_reader = |check: &str| {
+        constraint::all(cib).any(|one| vip::reads_attribute(one, check) && !one.resources().any(is_member))
+    };
+    let is_followed = |check: &str| {
+        all.iter()
+            .filter(|vip| vip.id == id)
+            .flat_map(|vip| &vip.checks)
+            .any(|own| own.resource.id() == check)
+    };
+
+    let is_exclusive = |resource: &Resource<'_>| {
+        let name = resource.id();
+        let is_owned = resource.meta(OWNER) == Some(id);
+        match Part::by_agent(*resource) {
+            Some(part) if part.is_check() => {
+                (is_owned || is_followed(name) || vip::is_legacy_check(name, id)) && !has_other_reader(name)
+            }
+            Some(Part::Address) => is_owned || name == id && resource.meta(OWNER).is_none(),
+            Some(_) => is_owned,
+            None => false,
+        }
+    };
+    Resource::all(cib).filter(is_exclusive).collect()
+}
+
+fn list(words: impl IntoIterator<Item = String>) -> String {
+    Vec::from_iter(BTreeSet::from_iter(words)).join(" ")
 }
 
 impl Layout<'_> {
-    /// How long the interface must be down before the address moves.
-    pub fn hold_ms(&self) -> u32 {
-        if self.request.is_fast { 150 } else { 500 }
+    /// How long an interface must be down before the address moves.
+    pub fn hold(&self) -> Millis {
+        Millis(if self.wanted.request.is_fast { fast::HOLD_MS } else { HOLD_MS })
     }
 
-    /// The interval and the `fall` of the service's check, if there is one.
-    pub fn check_timing(&self) -> Option<(u32, u32)> {
-        let text = self.question.check.as_ref();
-        let starts_process = text.is_some_and(|text| matches!(text.parse(), Ok(Check::Program { .. })));
-        let interval_ms = match (starts_process, self.request.is_fast) {
-            (true, false) => 1_000,
-            (false, true) => 50,
-            _ => 250,
+    /// Adds the edits to `changes`, and makes them in `cib`.
+    pub fn build(&self, cib: &mut Document, changes: &mut Changes) -> Result<(), Error> {
+        let before = cib.clone();
+        let existing = vip::all(&before).into_iter().find(|vip| vip.id == self.id);
+        let mut builder = Builder {
+            layout: self,
+            before: &before,
+            spare: exclusive_parts(&before, self.id),
+            cib,
+            changes,
+            addresses: Vec::new(),
+            leader: String::new(),
+            ties: Vec::new(),
         };
-        (text.is_some() || self.question.unit.is_some())
-            .then_some((interval_ms, self.request.fall.unwrap_or(DEFAULT_FALL)))
+
+        builder.addresses()?;
+        builder.service()?;
+        builder.checks()?;
+        builder.routes()?;
+        builder.hook()?;
+        builder.finish(existing.as_ref())
     }
 
-    pub fn address(&self) -> NewResource {
-        let (ip, prefix) = (self.question.ip.to_string(), self.prefix.to_string());
-        let mut parameters = pairs(&[("ip", &ip), ("cidr_netmask", &prefix), ("nic", self.interface)]);
-        if self.question.ip.is_ipv6() {
-            // Duplicate address detection would add a second or two to each failover. The survey has done it once.
-            parameters.set("nodad", "true");
+    fn timed(&self, interval: Millis, fall: u32, rise: u32) -> Pairs {
+        let mut parameters =
+            Pairs(CHECK_PARAMETERS.split(' ').map(|name| (name.into(), String::new())).collect());
+        for (name, value) in [("interval_ms", interval.0), ("fall", fall), ("rise", rise)] {
+            parameters.set(name, &value.to_string());
         }
-        NewResource {
-            purpose: Purpose::Address,
-            id: self.id.into(),
-            agent: ADDRESS_AGENT.into(),
-            parameters,
-            meta: pairs(&[RETRY, ("resource-stickiness", &STICKINESS.to_string())]),
-            monitor: pairs(&[("interval", "10s")]),
+        parameters.set("trust_first", "true");
+        if let Some(delay) = self.wanted.request.prefer_delay {
+            parameters.set("stable_ms", &delay.0.to_string());
         }
+        parameters
     }
 
-    pub fn health(&self) -> Vec<NewResource> {
-        let clone = |(suffix, agent): Part, parameters, interval| NewResource {
-            purpose: Purpose::Health,
-            id: format!("{}-{suffix}", self.id),
-            agent: agent.into(),
-            parameters,
-            meta: pairs(&[RETRY, WITHOUT_QUORUM]),
-            monitor: pairs(&[("interval", interval)]),
-        };
+    fn link_check(&self) -> WantedCheck {
+        let places = || self.places.iter();
+        let interface = |place: &Placed| place.address.interface.clone();
+        let ip = |place: &Placed| place.address.ip.to_string();
+
         // The kernel's event is the first failure, and the check one interval later is the second.
-        let link = timed(pairs(&[("interface", self.interface)]), self.hold_ms(), 2, None);
-        let mut all = vec![clone(LINK, link, "10s")];
-        if let Some((interval_ms, fall)) = self.check_timing() {
-            let subjects = [("unit", &self.question.unit), ("check", &self.question.check)];
-            let given =
-                subjects.into_iter().filter_map(|(name, value)| Some((name.to_string(), value.clone()?)));
-            all.push(clone(
-                CHECK,
-                timed(Pairs(given.collect()), interval_ms, fall, self.request.rise),
-                "10s",
-            ));
-        }
-        if let Some(gateway) = self.question.gateway {
-            // The dampening exceeds one round of pings, so that all nodes report the loss of the gateway together.
-            let parameters = pairs(&[
-                ("host_list", &gateway.to_string()),
-                ("name", &format!("{}-{}", self.id, GATEWAY.0)),
-                ("multiplier", &Level::Healthy.score().to_string()),
-                ("attempts", "2"),
-                ("timeout", "1"),
-                ("dampen", "5s"),
-            ]);
-            all.push(clone(GATEWAY, parameters, "1s"));
-        }
-        all
+        let mut parameters = self.timed(self.hold(), 2, default_rise(self.hold()));
+        parameters.set(
+            "interface",
+            &list(places().filter_map(interface).chain(self.wanted.request.tracked.clone())),
+        );
+        parameters
+            .set("configured", &list(places().filter(|place| place.is_configured).filter_map(interface)));
+        parameters.set("network", &list(places().filter(|place| place.is_in_network).map(ip)));
+        parameters.set("announce", &list(places().map(ip)));
+        WantedCheck { part: Part::Check, suffix: "link", parameters, is_required: true }
     }
 
-    pub fn preference_id(&self) -> String {
-        format!("{}-prefer", self.id)
+    fn service_check(&self, wanted: &TimedCheck) -> WantedCheck {
+        let mut parameters = self.timed(wanted.interval, wanted.fall, wanted.rise);
+        parameters.set("unit", wanted.unit.as_deref().unwrap_or_default());
+        parameters.set("user", wanted.user.as_deref().unwrap_or_default());
+        if let Some(check) = &wanted.check {
+            parameters.set(check.parameter(), &check.to_string());
+        }
+        if wanted.timeout.0 != DEFAULT_TIMEOUT_MS {
+            parameters.set("timeout_ms", &wanted.timeout.0.to_string());
+        }
+        WantedCheck { part: Part::Check, suffix: "check", parameters, is_required: wanted.is_required }
     }
 
-    pub fn rules(&self, preferred: Option<&str>) -> Vec<Rule> {
-        let rule = |id, score, expression| Rule { id, resource: self.id.into(), score, expression };
-        let (mut all, mut is_healthy) = (Vec::new(), String::new());
-        for NewResource { id, .. } in self.health() {
-            all.push(rule(
-                format!("{id}-score"),
-                pairs(&[("score-attribute", &id)]),
-                format!("defined {id}"),
-            ));
-            is_healthy += &format!(" and {id} eq {}", Level::Healthy.score());
-        }
-        if let Some(node) = preferred {
-            // An unconditional preference that outweighs the stickiness would also outweigh a failed check.
-            let score = pairs(&[("score", &Level::Healthy.score().to_string())]);
-            all.push(rule(self.preference_id(), score, format!("#uname eq {node}{is_healthy}")));
-        }
-        all
+    fn gateway_check(&self) -> Option<WantedCheck> {
+        // The dampening exceeds one round of pings, so that all nodes report the loss of the gateway together.
+        let parameters = pairs(&[
+            ("host_list", &self.wanted.gateway?.to_string()),
+            ("multiplier", &Level::Healthy.score().to_string()),
+            ("attempts", "2"),
+            ("timeout", "1"),
+            ("dampen", "5s"),
+        ]);
+        Some(WantedCheck { part: Part::Gateway, suffix: "gateway", parameters, is_required: false })
     }
 }
 
-fn timed(mut parameters: Pairs, interval_ms: u32, fall: u32, rise: Option<u32>) -> Pairs {
-    let rise = rise.unwrap_or(1 + RECOVERY_MS.div_ceil(interval_ms));
-    for (name, value) in [("interval_ms", interval_ms), ("fall", fall), ("rise", rise)] {
-        parameters.set(name, &value.to_string());
+struct Builder<'a> {
+    layout: &'a Layout<'a>,
+    before: &'a Document,
+    /// Configured parts that are not reused yet.
+    spare: Vec<Resource<'a>>,
+    cib: &'a mut Document,
+    changes: &'a mut Changes,
+    addresses: Vec<String>,
+    leader: String,
+    ties: Vec<(String, Tie)>,
+}
+
+impl Builder<'_> {
+    fn edit(&mut self, edit: Edit) -> Result<(), Error> {
+        edit.apply(self.cib)?;
+        match &edit {
+            Edit::Create(new) if new.is_cloned => self.changes.preparation.push(edit),
+            _ => self.changes.main.push(edit),
+        }
+        Ok(())
     }
-    parameters
+
+    fn tie(&mut self, name: String, tie: Tie) {
+        self.ties.push((format!("{CONSTRAINT_PREFIX}{name}"), tie));
+    }
+
+    fn reuse(&mut self, part: Part, fits: impl Fn(Resource<'_>) -> bool) -> Option<String> {
+        let index = self.spare.iter().position(|one| Part::by_agent(*one) == Some(part) && fits(*one))?;
+        Some(self.spare.remove(index).id().into())
+    }
+
+    fn new_id(&self, suffix: &str) -> String {
+        id::unique(self.cib, &format!("{}-{suffix}", self.layout.id))
+    }
+
+    fn outermost(&self, id: &str) -> String {
+        Resource::find(self.cib, id).map_or(id, |resource| resource.outermost().id()).into()
+    }
+
+    fn primitive(&self, part: Part, id: &str, parameters: Pairs) -> Primitive {
+        let interval = if part == Part::Gateway { "1s" } else { "10s" };
+        Primitive {
+            id: id.into(),
+            agent: part.agent().into(),
+            parameters,
+            meta: pairs(&[
+                (OWNER, self.layout.id),
+                RETRY,
+                if part.is_check() { WITHOUT_QUORUM } else { STICKINESS },
+            ]),
+            operations: vec![("monitor", pairs(&[("interval", interval)]))],
+            is_cloned: part.is_check(),
+        }
+    }
+
+    /// Creates or updates a resource. An update leaves alone what no option of the command sets.
+    fn ensure(&mut self, mut wanted: Primitive) -> Result<(), Error> {
+        let Some(found) = Resource::find(self.before, &wanted.id) else {
+            wanted.parameters.0.retain(|(_, value)| !value.is_empty());
+            wanted.meta.0.retain(|(_, value)| !value.is_empty());
+            return self.edit(Edit::Create(wanted));
+        };
+
+        let current = wanted.current(found);
+        // A shared check keeps its first owner.
+        let is_managed = |name: &str| name == fast::SAVED || name == OWNER && found.meta(OWNER).is_none();
+        wanted.parameters.0.retain(|pair| !current.parameters.0.contains(pair));
+        wanted.meta.0.retain(|pair| is_managed(&pair.0) && !current.meta.0.contains(pair));
+        wanted
+            .operations
+            .retain(|operation| operation.0 != "monitor" && !current.operations.contains(operation));
+
+        if wanted.parameters.is_empty() && wanted.meta.is_empty() && wanted.operations.is_empty() {
+            return Ok(());
+        }
+        self.edit(Edit::Update(wanted))
+    }
+
+    fn colocate(&mut self, id: &str) {
+        self.tie(
+            format!("{id}-together"),
+            Tie::Colocation { resource: id.into(), with: self.leader.clone() },
+        );
+    }
+
+    fn sequence(&mut self, action: Action, first: &str, then: &str) {
+        self.tie(
+            format!("{}-{first}-{then}", action.name()),
+            Tie::Sequence { action, first: first.into(), then: then.into() },
+        );
+    }
+
+    fn addresses(&mut self) -> Result<(), Error> {
+        let layout = self.layout;
+        let mut ids = Vec::new();
+        for place in &layout.places {
+            let ip = Some(place.address.ip);
+            ids.push(
+                self.reuse(Part::Address, |one| one.parameter("ip").and_then(|text| text.parse().ok()) == ip),
+            );
+        }
+
+        for (Placed { address, .. }, id) in layout.places.iter().zip(ids) {
+            let is_kept = id.is_some();
+            let id = match id.or_else(|| self.reuse(Part::Address, |_| true)) {
+                Some(id) => id,
+                None if id::exists(self.cib, layout.id) => self.new_id("address"),
+                None => layout.id.into(),
+            };
+
+            let mut parameters = Pairs::default();
+            if !is_kept {
+                parameters.set("ip", &address.ip.to_string());
+                // Duplicate address detection would add a second or two to each failover. The survey has done it once.
+                parameters.set("nodad", if address.ip.is_ipv6() { "true" } else { "" });
+                parameters.set("preferred_lft", if address.ip.is_ipv6() { "0" } else { "" });
+            }
+            if let Some(prefix) = address.prefix {
+                parameters.set("cidr_netmask", &prefix.to_string());
+            }
+            parameters.set("nic", address.interface.as_deref().unwrap_or_default());
+            parameters.set("iflabel", address.label.as_deref().unwrap_or_default());
+
+            let mut primitive = self.primitive(Part::Address, &id, parameters);
+            primitive.meta.set(fast::SAVED, &layout.saved_token);
+            self.ensure(primitive)?;
+            self.addresses.push(id);
+        }
+
+        let leader =
+            Resource::all(self.cib).map(Resource::id).find(|id| self.addresses.iter().any(|own| own == id));
+        self.leader = leader.unwrap_or(layout.id).into();
+        for id in self.addresses.clone() {
+            if id != self.leader {
+                self.colocate(&id);
+            }
+        }
+        Ok(())
+    }
+
+    fn service(&mut self) -> Result<(), Error> {
+        let Some(unit) = self.layout.wanted.unit else { return Ok(()) };
+        let first_tie = self.ties.len();
+        let found = manage::with_unit(self.before, unit);
+        let id = found.map_or_else(|| id::unique(self.cib, &id::sanitize(unit)), |found| found.id().into());
+        if found.is_some_and(|found| !found.outermost().is(Kind::Clone)) {
+            return Err(Error::failed(LayoutReport::NotCloned { id }));
+        }
+
+        let clone = found.map_or_else(|| format!("{id}-clone"), |found| found.outermost().id().into());
+        for address in self.addresses.clone() {
+            self.sequence(Action::Stop, &address, &clone);
+        }
+        if found.is_some() {
+            return Ok(());
+        }
+
+        let operation = |action, interval| (action, pairs(&[("interval", interval), ("timeout", "100s")]));
+        let create = Edit::Create(Primitive {
+            id,
+            agent: format!("systemd:{unit}"),
+            parameters: Pairs::default(),
+            meta: if self.layout.has_fencing { pairs(&[RETRY]) } else { pairs(&[RETRY, WITHOUT_QUORUM]) },
+            operations: vec![operation("monitor", "10s"), operation("start", "0s"), operation("stop", "0s")],
+            is_cloned: true,
+        });
+        if !self.layout.is_unit_running {
+            return self.edit(create);
+        }
+
+        let orders = self.ties.drain(first_tie..).map(|(id, tie)| Edit::Constrain { id, tie });
+        for edit in [create].into_iter().chain(orders) {
+            edit.apply(self.cib)?;
+            self.changes.adoption.push(edit);
+        }
+        Ok(())
+    }
+
+    /// A configured check that does the same, of this or of another virtual IP.
+    fn equal_check(&mut self, wanted: &WantedCheck) -> Option<String> {
+        let is_equal = |one: Resource<'_>| {
+            wanted.parameters.iter().all(|(name, value)| one.parameter(name).unwrap_or_default() == value)
+        };
+        self.reuse(wanted.part, is_equal).or_else(|| {
+            let is_available = |one: &Resource<'_>| {
+                Part::of(*one) == Some(wanted.part) && !self.changes.obsolete.iter().any(|id| id == one.id())
+            };
+            Resource::all(self.before)
+                .filter(is_available)
+                .find(|one| is_equal(*one))
+                .map(|one| one.id().into())
+        })
+    }
+
+    fn checks(&mut self) -> Result<(), Error> {
+        let layout = self.layout;
+        let mut all = vec![layout.link_check()];
+        all.extend(layout.wanted.checks.iter().map(|check| layout.service_check(check)));
+        all.extend(layout.gateway_check());
+        let equal: Vec<_> = all.iter().map(|check| self.equal_check(check)).collect();
+
+        let mut is_healthy = String::new();
+        for (mut check, id) in all.into_iter().zip(equal) {
+            // The result of another program or URL must not count for this one, even for a moment.
+            let has_same_subject = |one: Resource<'_>| {
+                let is_same = |name| {
+                    one.parameter(name).unwrap_or_default()
+                        == check.parameters.value(name).unwrap_or_default()
+                };
+                ["unit", "check", "command", "host_list"].into_iter().all(is_same)
+            };
+            let id = id
+                .or_else(|| self.reuse(check.part, has_same_subject))
+                .unwrap_or_else(|| self.new_id(check.suffix));
+            if !id::exists(self.cib, &id) {
+                self.changes.new_checks.push((id.clone(), !check.is_required));
+            }
+
+            is_healthy += &format!(" and {id} eq {}", Level::Healthy.score());
+            if check.part == Part::Gateway {
+                check.parameters.set("name", &id);
+            } else if layout.wanted.request.prefer_delay.is_some() {
+                is_healthy += &format!(" and defined {}", stable_attribute(&id));
+            }
+
+            self.ensure(self.primitive(check.part, &id, check.parameters))?;
+            self.follow(&id, check.is_required)?;
+        }
+
+        if let Some(node) = &layout.preferred {
+            let expression = format!("#uname eq {node}{is_healthy}");
+            self.tie(
+                format!("{}-prefer", layout.id),
+                Tie::Rule { resource: self.leader.clone(), score: PREFERENCE, expression },
+            );
+        }
+        Ok(())
+    }
+
+    fn follow(&mut self, check: &str, is_required: bool) -> Result<(), Error> {
+        let owner = self.layout.id;
+        let name = check.strip_prefix(&format!("{owner}-")).unwrap_or(check);
+
+        let mut resource = self.leader.clone();
+        if is_required {
+            // Any preference of the administrator's outweighs the score of a missing result, so the first result is awaited.
+            self.sequence(Action::Start, &self.outermost(check), &resource);
+        } else {
+            let suffix = format!("follows-{name}");
+            resource = self
+                .reuse(Part::Marker, |one| one.id().ends_with(&suffix))
+                .unwrap_or_else(|| self.new_id(&suffix));
+            self.ensure(self.primitive(Part::Marker, &resource, Pairs::default()))?;
+            self.colocate(&resource);
+        }
+
+        for (state, score, expression) in [
+            ("failed", "-INFINITY", format!("{check} eq {}", Level::Failed.score())),
+            ("unproven", "-1", format!("not_defined {check} or {check} eq {}", Level::Uncertain.score())),
+        ] {
+            self.tie(
+                format!("{owner}.{name}-{state}"),
+                Tie::Rule { resource: resource.clone(), score, expression },
+            );
+        }
+        Ok(())
+    }
+
+    fn routes(&mut self) -> Result<(), Error> {
+        let mut previous: Option<String> = None;
+        for route in &self.layout.wanted.request.routes {
+            let id = self
+                .reuse(Part::Route, |one| one.parameter("route") == Some(route))
+                .unwrap_or_else(|| self.new_id("route"));
+            self.ensure(self.primitive(Part::Route, &id, pairs(&[("route", route)])))?;
+            self.colocate(&id);
+
+            // The next hop may be reachable only through a virtual IP or an earlier route.
+            for first in self.addresses.clone() {
+                self.tie(format!("{id}-after-{first}"), Tie::Dependency { first, then: id.clone() });
+            }
+            if let Some(previous) = previous.replace(id.clone()) {
+                self.sequence(Action::Start, &previous, &id);
+            }
+        }
+        Ok(())
+    }
+
+    fn hook(&mut self) -> Result<(), Error> {
+        let request = self.layout.wanted.request;
+        if self.layout.wanted.hooks.is_empty() {
+            return Ok(());
+        }
+
+        let id = self.reuse(Part::Hook, |_| true).unwrap_or_else(|| self.new_id("hook"));
+        let timeout_ms = request.hook_timeout.map(|time| time.0);
+        let parameters = pairs(&[
+            ("on_gain", request.on_gain.as_deref().unwrap_or_default()),
+            ("on_loss", request.on_loss.as_deref().unwrap_or_default()),
+            ("user", request.hook_user.as_deref().unwrap_or_default()),
+            ("timeout_ms", &timeout_ms.map(|ms| ms.to_string()).unwrap_or_default()),
+        ]);
+        let limit = format!(
+            "{}s",
+            timeout_ms.unwrap_or(vip_hook::DEFAULT_TIMEOUT_MS).div_ceil(1_000) + HOOK_MARGIN_S
+        );
+
+        let mut hook = self.primitive(Part::Hook, &id, parameters);
+        // Otherwise a command that fails on all nodes would move the address at every retry.
+        hook.meta.set("critical", "false");
+        hook.operations.push(("start", pairs(&[("interval", "0s"), ("timeout", &limit)])));
+        hook.operations
+            .push(("stop", pairs(&[("interval", "0s"), ("timeout", &limit), ("on-fail", "ignore")])));
+        self.ensure(hook)?;
+        self.colocate(&id);
+
+        // Both commands follow the addresses, so that a slow one does not delay a failover.
+        for address in self.addresses.clone() {
+            self.sequence(Action::Start, &address, &id);
+            self.sequence(Action::Stop, &address, &id);
+        }
+        Ok(())
+    }
+
+    fn finish(mut self, existing: Option<&VirtualIp<'_>>) -> Result<(), Error> {
+        let own = existing.map(VirtualIp::constraints).unwrap_or_default();
+        let mut missing = std::mem::take(&mut self.ties);
+
+        for configured in constraint::all(self.before) {
+            let id = configured.id();
+            let wanted = missing.iter().position(|(name, _)| name == id);
+            match wanted {
+                Some(index) if missing[index].1.is(configured.element()) => drop(missing.remove(index)),
+                None if own.iter().all(|one| one.id() != id) => {}
+                _ => self.edit(Edit::Unconstrain(id.into()))?,
+            }
+        }
+        for (id, tie) in missing {
+            self.edit(Edit::Constrain { id, tie })?;
+        }
+
+        self.changes.obsolete.extend(self.spare.iter().map(|one| one.id().to_string()));
+        Ok(())
+    }
 }

@@ -2,22 +2,26 @@
 
 use std::net::IpAddr;
 
-use agents::healthcheck::{Level, reason_attribute};
 use cib_model::resource::Resource;
-use cib_model::{nodes, status};
+use cib_model::vip::{self, CheckResult, Level, Part};
+use cib_model::{constraint, nodes, status};
 use xml::Document;
 
-use super::apply::is_detail;
-use super::{SETTLE, layout};
-use crate::procedure::without;
+use super::apply::{is_detail, run_all};
+use super::{Request, SETTLE, fast, layout};
+use crate::cluster::conf;
+use crate::procedure::{attempt, without};
 use crate::resource::{self, Delete, MoveAutoclean, State};
-use crate::{Env, Error, reports};
+use crate::{Env, Error, property, reports};
 
 reports! {
     enum ManageReport {
         Unknown { name: String } = Other("There is no virtual IP '{name}'; 'relevo vip list' shows them"),
         UnknownNode { name: String, nodes: String } = Other("'{name}' is not one of the nodes {nodes}"),
         Unhealthy { node: String, problem: String } = Other("The address would not stay on {node}: {problem}"),
+        Preferred { node: String } = Other("The address would return to {node}, which it prefers. Repeat 'relevo vip add' with another --prefer, or none"),
+        Maintenance = Other("The cluster is in maintenance mode, so it starts and stops nothing. To end that: pcs property set maintenance-mode=false"),
+        StillFast = Other("The fast token timeout still applies. To end it: {}", ::status::Remedy::ResetTokenTimeout),
         Removed { ids: String } = Other("Removed {ids}"),
         ServiceKept { id: String } = Other("The cluster still runs {id}. To stop and remove it: pcs resource delete {id}"),
     }
@@ -26,11 +30,15 @@ reports! {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VirtualIp {
     pub id: String,
-    pub ip: IpAddr,
+    pub addresses: Vec<IpAddr>,
     /// Where it is active.
     pub nodes: Vec<String>,
     /// Each node with its problems; empty if the address has no checks.
     pub health: Vec<(String, Vec<String>)>,
+    /// What keeps it from following its checks, and the parts that have failed.
+    pub warnings: Vec<String>,
+    /// The command that defines it; `None` for a plain IPaddr2 resource.
+    pub command: Option<String>,
 }
 
 fn addresses(cib: &Document) -> impl Iterator<Item = (Resource<'_>, IpAddr)> {
@@ -47,13 +55,26 @@ pub(super) fn with_unit<'a>(cib: &'a Document, unit: &str) -> Option<Resource<'a
     Resource::all(cib).find(|resource| resource.agent().kind.trim_end_matches(".service") == unit)
 }
 
-/// The id of the virtual IP with this id or address.
-fn find<'a>(cib: &'a Document, name: &str) -> Result<&'a str, Error> {
-    let ip = name.split('/').next().and_then(|text| text.parse().ok());
-    let found = addresses(cib).find(|(resource, own)| resource.id() == name || Some(*own) == ip);
-    found
-        .map(|(resource, _)| resource.id())
-        .ok_or_else(|| Error::failed(ManageReport::Unknown { name: name.into() }))
+/// The id of the virtual IP with this id or address, and its parts unless it is a plain IPaddr2 resource.
+fn find<'a>(cib: &'a Document, name: &str) -> Result<(&'a str, Option<vip::VirtualIp<'a>>), Error> {
+    let ip = name.split(['/', '@']).next().and_then(|text| text.parse().ok());
+    let is_meant = |(resource, own): &(Resource<'_>, IpAddr)| resource.id() == name || Some(*own) == ip;
+
+    if let Some(vip) =
+        vip::all(cib).into_iter().find(|vip| vip.id == name || vip.addresses().any(|one| is_meant(&one)))
+    {
+        return Ok((vip.id, Some(vip)));
+    }
+    let plain = addresses(cib).find(is_meant).map(|(resource, _)| (resource.id(), None));
+    plain.ok_or_else(|| Error::failed(ManageReport::Unknown { name: name.into() }))
+}
+
+pub(super) fn require_no_maintenance(cib: &Document) -> Result<(), Error> {
+    if property::in_effect(cib).is_on("maintenance-mode") {
+        Err(Error::failed(ManageReport::Maintenance))
+    } else {
+        Ok(())
+    }
 }
 
 /// The node with this name, or the only one with this short name.
@@ -66,42 +87,98 @@ pub(super) fn node_named(nodes: &[String], name: &str) -> Result<String, Error> 
     }
 }
 
-/// Why a health clone does not report a node as healthy.
-pub(super) fn problem(cib: &Document, node: &str, id: &str) -> Option<String> {
-    let attribute = |name: &str| status::node_named(cib, node)?.attribute(name);
-    match attribute(id).and_then(Level::of_attribute) {
-        Some(Level::Healthy) => None,
-        Some(Level::Uncertain) => Some(format!("the result of {id} is changing")),
-        Some(Level::Failed) => {
-            Some(attribute(&reason_attribute(id)).map_or_else(|| format!("{id} fails"), str::to_string))
-        }
-        None if !status::is_member(cib, node) => Some("offline".into()),
-        None if nodes::all(cib).any(|one| one.name() == Some(node) && one.flag("standby")) => {
-            Some("in standby".into())
-        }
-        None => Some(format!("{id} has no result")),
+fn problems(cib: &Document, node: &str, vip: &vip::VirtualIp<'_>) -> Vec<String> {
+    if !status::is_member(cib, node) {
+        return vec!["offline".into()];
     }
-}
-
-fn problems(cib: &Document, node: &str, id: &str) -> Vec<String> {
-    let mut all: Vec<String> =
-        layout::health_of(cib, id).iter().filter_map(|part| problem(cib, node, part.id())).collect();
+    if nodes::all(cib).any(|one| one.name() == Some(node) && one.flag("standby")) {
+        return vec!["in standby".into()];
+    }
+    let mut all: Vec<String> = vip.results(node).iter().filter_map(CheckResult::problem).collect();
     all.dedup();
     all
 }
 
+fn warnings(cib: &Document, state: &State, vip: &vip::VirtualIp<'_>) -> Vec<String> {
+    let leader = vip.leader.id();
+    let mut all = Vec::new();
+
+    let has_failed =
+        |node: &String| vip.results(node).iter().any(|result| result.level == Some(Level::Failed));
+    let healthy = nodes::members(cib).into_iter().find(|node| problems(cib, node, vip).is_empty());
+    let own = vip.constraints();
+    let others = constraint::all(cib)
+        .filter(|one| one.kind() != constraint::Kind::Order && own.iter().all(|own| own.id() != one.id()));
+    let others: Vec<&str> = others
+        .filter(|one| vip.members.iter().any(|(_, member)| one.mentions(member.id())))
+        .map(|one| one.id())
+        .collect();
+
+    if !state.is_managed(leader) {
+        all.push("it is unmanaged or in maintenance mode, so it does not move".into());
+    } else if let Some(node) = healthy
+        && !others.is_empty()
+        && !vip.leader.is_disabled()
+        && state.active(leader).started.iter().all(has_failed)
+    {
+        all.push(format!(
+            "{node} is healthy, but a constraint overrides health: {} (relevo why {leader})",
+            others.join(", ")
+        ));
+    }
+
+    for (part, member) in &vip.members {
+        let id = member.id();
+        let is_missing = *part != Part::Marker && state.working(id).is_empty();
+        match status::failure_reason(cib, id) {
+            Some(reason) if is_missing || *part == Part::Hook => {
+                all.push(format!("{id} has failed: {reason}"))
+            }
+            None if is_missing && !state.working(leader).is_empty() => {
+                all.push(format!("{id} is not running"))
+            }
+            _ => {}
+        }
+    }
+    if vip.is_legacy {
+        all.push(
+            "stickiness can outweigh its checks; once all nodes are upgraded, run 'relevo vip convert'"
+                .into(),
+        );
+    }
+    all
+}
+
 pub fn list(cib: &Document) -> Vec<VirtualIp> {
-    let (state, mut all) = (State::of(cib), Vec::new());
+    let state = State::of(cib);
+    let managed = vip::all(cib);
+
+    let mut all = Vec::new();
     for (resource, ip) in addresses(cib) {
         let id = resource.id();
-        let checked = if layout::health_of(cib, id).is_empty() { Vec::new() } else { nodes::members(cib) };
-        let health = checked.iter().map(|node| (node.clone(), problems(cib, node, id))).collect();
-        all.push(VirtualIp {
-            id: id.into(),
-            ip,
-            nodes: state.active(id).started.into_iter().collect(),
-            health,
-        });
+        let nodes = state.active(id).started.into_iter().collect();
+        match managed.iter().find(|vip| vip.parts(Part::Address).any(|address| address.id() == id)) {
+            Some(vip) if vip.leader.id() != id => {}
+            Some(vip) => all.push(VirtualIp {
+                id: vip.id.into(),
+                addresses: vip.addresses().map(|(_, ip)| ip).collect(),
+                nodes,
+                health: nodes::members(cib)
+                    .iter()
+                    .map(|node| (node.clone(), problems(cib, node, vip)))
+                    .collect(),
+                warnings: warnings(cib, &state, vip),
+                command: Some(Request::of(vip).command()),
+            }),
+            None => all.push(VirtualIp {
+                id: id.into(),
+                addresses: vec![ip],
+                nodes,
+                health: Vec::new(),
+                warnings: Vec::new(),
+                command: None,
+            }),
+        }
     }
     all
 }
@@ -112,38 +189,69 @@ pub fn list(cib: &Document) -> Vec<VirtualIp> {
 /// If the address would not stay there.
 pub fn move_to(env: &mut Env<'_>, name: &str, node: Option<&str>) -> Result<String, Error> {
     let cib = env.load()?;
-    let id = find(&cib, name)?;
+    let (id, vip) = find(&cib, name)?;
+    let leader = vip.as_ref().map_or(id, |vip| vip.leader.id());
     let node = node.map(|name| node_named(&nodes::names(&cib), name)).transpose()?;
-    if let Some(node) = &node {
-        let holders = State::of(&cib).active(id).started;
-        if holders.contains(node) {
-            return Ok(id.into());
+    let holders = State::of(&cib).active(leader).started;
+    if node.as_ref().is_some_and(|node| holders.contains(node)) {
+        return Ok(id.into());
+    }
+
+    require_no_maintenance(&cib)?;
+    if let Some(vip) = &vip {
+        if let Some(node) = &node {
+            let found = problems(&cib, node, vip);
+            if holders.iter().any(|holder| problems(&cib, holder, vip).len() < found.len()) {
+                return Err(Error::failed(ManageReport::Unhealthy {
+                    node: node.clone(),
+                    problem: found.join("; "),
+                }));
+            }
         }
-        let found = problems(&cib, node, id);
-        if holders.iter().any(|holder| problems(&cib, holder, id).len() < found.len()) {
-            return Err(Error::failed(ManageReport::Unhealthy {
-                node: node.clone(),
-                problem: found.join("; "),
-            }));
+        if let Some(node) = vip
+            .preferred_node()
+            .filter(|node| holders.contains(*node) && problems(&cib, node, vip).is_empty())
+        {
+            return Err(Error::failed(ManageReport::Preferred { node: node.into() }));
         }
     }
-    let request = MoveAutoclean { id: id.into(), node, wait: SETTLE, ..MoveAutoclean::default() };
-    without(env, is_detail, |env| resource::move_autoclean(env, &request)).map(|()| request.id)
+
+    let request = MoveAutoclean { id: leader.into(), node, wait: SETTLE, ..MoveAutoclean::default() };
+    without(env, is_detail, |env| resource::move_autoclean(env, &request))?;
+    Ok(id.into())
 }
 
-/// Removes a virtual IP with its checks and constraints. Its service may have other clients, and keeps running.
+/// Removes a virtual IP with all its addresses and other parts, or what is left of one. Its service may have other clients,
+/// and keeps running.
 ///
 /// # Errors
 /// If there is no such virtual IP, or it does not stop.
 pub fn remove(env: &mut Env<'_>, name: &str) -> Result<(), Error> {
     let cib = env.load()?;
-    let id = find(&cib, name)?;
-    let health = layout::health_of(&cib, id);
-    let ids = [id].into_iter().chain(health.iter().map(|part| part.id())).map(str::to_string).collect();
+    let (id, vip) = match find(&cib, name) {
+        Err(_) if !layout::exclusive_parts(&cib, name).is_empty() => (name, None),
+        found => found?,
+    };
+
+    if env.store.is_live() {
+        require_no_maintenance(&cib)?;
+        // This is first because only the address remembers the earlier timeout.
+        let restore = vip.as_ref().and_then(|vip| fast::end(&cib, conf::read_lossy(env.paths).as_ref(), vip));
+        if !attempt(env, |env| run_all(env, restore.as_slice(), &mut Vec::new())) {
+            env.warn(ManageReport::StillFast);
+        }
+    }
+
+    let mut ids: Vec<String> =
+        layout::exclusive_parts(&cib, id).iter().map(|part| part.id().into()).collect();
+    if ids.is_empty() {
+        ids.push(id.into());
+    }
     let request = Delete { ids, ..Delete::default() };
     without(env, is_detail, |env| resource::delete(env, &request))?;
     env.info(ManageReport::Removed { ids: request.ids.join(", ") });
-    if let Some(service) = health.iter().find_map(|part| with_unit(&cib, part.parameter("unit")?)) {
+
+    if let Some(service) = vip.and_then(|vip| with_unit(&cib, vip.unit()?)) {
         env.info(ManageReport::ServiceKept { id: service.id().into() });
     }
     Ok(())

@@ -1,21 +1,32 @@
-//! `relevo vip`: a virtual IP that follows the health of its interface and of a service.
+//! `relevo vip`: addresses that follow the health of their interfaces and of a service.
 //!
-//! [`plan`] has every node [`survey`] itself, and compares the wanted resources and constraints with the CIB. [`apply`] runs
-//! the missing steps, and undoes them if one fails. Nothing else is stored: the parts of a virtual IP are found by their ids.
+//! [`plan`] has every node [`survey`] itself, and compares the wanted resources and constraints ([`layout`]) with the CIB.
+//! [`apply`] runs the steps that are left, and undoes them if one fails. Nothing is stored outside the CIB, from which
+//! [`cib_model::vip`] reads a virtual IP back.
 
 mod apply;
+mod edit;
+mod fast;
+pub mod keepalived;
 mod layout;
 mod manage;
+mod new_cluster;
 mod plan;
 mod request;
 mod step;
 pub mod survey;
+#[cfg(test)]
+mod tests;
 
 pub use apply::apply;
 pub use manage::{VirtualIp, list, move_to, remove};
-pub use plan::{Plan, plan};
-pub use request::Request;
+pub use plan::{Plan, plan, plan_conversion};
+pub use request::{Millis, Request};
 pub use step::Step;
 
 /// How long the cluster may take to settle after a step. A systemd unit has 100 s to start.
 const SETTLE: crate::Wait = crate::Wait::Seconds(120);
+
+fn pairs(all: &[(&str, &str)]) -> cib_model::Pairs {
+    cib_model::Pairs(all.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect())
+}

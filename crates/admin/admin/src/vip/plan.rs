@@ -1,267 +1,429 @@
-//! Works out the steps that add a virtual IP, and refuses what cannot work.
+//! Works out the steps that add or update virtual IPs, and refuses what cannot work.
+
+use std::net::IpAddr;
 
 use cib_model::id;
-use cib_model::resource::{Kind, Resource};
+use cib_model::resource::Resource;
+use cib_model::vip::{self, VirtualIp};
 use corosync_conf::Section;
 use scheduler::{ClusterState, Settings};
 use snapshot::hazards::FAST_TOKEN_MS;
 use status::protection::Verdict;
 use xml::Document;
 
-use super::layout::{self, Layout, pairs};
+use super::edit::Edit;
+use super::layout::{Changes, Layout, Placed};
 use super::manage::{self, node_named};
+use super::request::{Address, TimedCheck, Wanted};
 use super::survey::{self, Problem, Question, Survey};
-use super::{Request, Step};
+use super::{Request, Step, fast, new_cluster};
 use crate::cluster::conf::{self, Nameless};
-use crate::cluster::{self, NewNode};
-use crate::remote::{self, Body, Host};
+use crate::remote::{self, Host};
 use crate::report::common;
-use crate::{Env, Error, Report, Reports, host, procedure, property, reports};
+use crate::{Env, Error, ForceFlag, Report, Reports, host, property, reports};
 
-const CLUSTER_NAME: &str = "relevo";
 const NO_FENCING: &str = "This cluster has no fencing. If the nodes lose contact with each other, or one hangs, two of them can \
     hold the address until contact returns. Do not add shared storage or a database before you have run 'relevo protect'.";
+const STARTS_ALONE: &str = "With wait_for_all=0, a node that boots while its peer is down takes the address after at most \
+    dc-deadtime (20 s). 'relevo protect' reverts this.";
 
 reports! {
-    enum PlanReport {
+    pub(super) enum PlanReport {
         NoCluster = Other("This host is in no cluster. To create one, name its nodes, including this host, with --nodes"),
         OtherNodes { members: String } = Other("This host is already in a cluster of {members}; omit --nodes to add the address to it"),
+        Offline { node: String } = Other("{node} is offline and was not inspected. It needs this release of Relevo, and the same services"),
         OnNode { node: String, problem: String } = Other("{node}: {problem}"),
-        PlacesDiffer { places: String } = Other("The interface and the prefix length must be the same on all nodes, but are {places}"),
+        PrefixesDiffer { ip: String } = Other("The network of {ip} has different prefix lengths on the nodes; give one as {ip}/PREFIX"),
         NoDevices = Other(
             "Fencing is enabled but there is no fence device, so no resource can start. Set it up with 'relevo protect', or \
              accept the risk with 'pcs property set stonith-enabled=false'"
         ),
         FastWithFencing = Other("The fast timeouts would get a node fenced for a stall of {} ms, so they are only for clusters without fencing", FAST_TOKEN_MS),
-        Differs { part: String, id: String } = Other(
-            "'{part}' already exists and does not match this request. Change it with pcs, or first run 'relevo vip remove {id}'"
-        ),
-        NotCloned { id: String } = Other(
-            "The resource '{id}' already runs this service on one node at a time. Clone it, or put an address in a group with it"
-        ),
+        Taken { ip: String, id: String } = Other("'{id}' already exists and has the address {ip}. Change it, or first run 'relevo vip remove {id}'"),
     }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Plan {
-    /// The id of the address's resource.
-    pub id: String,
+    /// The ids of the virtual IPs.
+    pub ids: Vec<String>,
     /// Empty if everything exists already.
     pub steps: Vec<Step>,
     /// What the user should know before agreeing.
     pub notes: Vec<String>,
 }
 
-type Surveys = [(String, Survey)];
+type Surveys = Vec<(String, Survey)>;
 
-/// Inspects all nodes and works out what to do. Nothing is changed.
+/// Inspects the nodes and works out what to do. Nothing is changed.
 ///
 /// # Errors
 /// If the request is invalid, a node does not answer or cannot serve the address, or the configuration contradicts it.
 pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
-    let question = request.question()?;
-    env.need_live()?;
-    remote::require_cluster_scope(env)?;
-    let conf = env.paths.corosync_conf.exists().then(|| conf::read(env.paths)).transpose()?;
-    let hosts = hosts(env, request, conf.as_ref())?;
-    let preferred =
-        request.prefer.as_ref().map(|name| node_named(&remote::names(&hosts), name)).transpose()?;
-    let cib = if conf.is_some() { env.load()? } else { cib::empty_cib() };
-    let has_fencing = conf.is_some() && property::in_effect(&cib).is_on("fencing-enabled");
-    if has_fencing {
-        check_fencing(&cib, request)?;
-    }
-    let existing = manage::with_address(&cib, question.ip).map(Resource::id);
-    let id = match (existing, request.id.as_deref()) {
-        (Some(id), Some(wanted)) if id != wanted => return Err(differs(id, id)),
-        (None, Some(id)) if id::exists(&cib, id) => return Err(common::id_exists(id).into()),
-        (Some(id), _) | (None, Some(id)) => id.to_string(),
-        (None, None) => id::unique(&cib, "vip"),
-    };
-    let surveys = inspect(env, &hosts, &question, existing.is_some())?;
-    let (interface, prefix) = common_place(&surveys)?;
-    let layout = Layout { id: &id, request, question: &question, interface, prefix };
-
-    let mut steps = Vec::new();
-    if conf.is_none() {
-        steps.extend([new_cluster(env, &hosts, &surveys)?, Step::DisableFencing]);
-    }
-    let mut service = service(&cib, &question, has_fencing)?;
-    // Undoing this step stops the service, so one that already runs everywhere is taken over after the other resources.
-    steps.extend(service.take_if(|_| surveys.iter().any(|(_, survey)| !survey.is_unit_active)));
-    steps.extend(missing_parts(&cib, &layout, preferred.as_deref())?);
-    steps.extend(service);
-    if request.is_fast {
-        steps.extend(fast_timeouts(conf.as_ref()));
-    }
-    let notes = notes(&layout, has_fencing);
-    Ok(Plan { id, steps, notes })
+    request.validate()?;
+    let mut planner = Planner::new(env, &request.nodes)?;
+    planner.add(env, request)?;
+    Ok(planner.finish())
 }
 
-fn differs(part: &str, id: &str) -> Error {
-    Error::failed(PlanReport::Differs { part: part.into(), id: id.into() })
+/// Plans to give all virtual IPs of the legacy layout the present one.
+///
+/// # Errors
+/// As [`plan`].
+pub fn plan_conversion(env: &mut Env<'_>) -> Result<Plan, Error> {
+    let mut planner = Planner::new(env, &[])?;
+    let requests: Vec<_> =
+        vip::all(&planner.cib).iter().filter(|vip| vip.is_legacy).map(Request::of).collect();
+    for mut request in requests {
+        // The administrator may have ended the fast token timeout by hand.
+        request.is_fast &= fast::is_in_effect(planner.conf.as_ref());
+        planner.add(env, &request)?;
+    }
+    Ok(planner.finish())
 }
 
-fn hosts(env: &mut Env<'_>, request: &Request, conf: Option<&Section>) -> Result<Vec<Host>, Error> {
+pub(super) struct Planner {
+    conf: Option<Section>,
+    /// With the edits that are planned so far.
+    cib: Document,
+    nodes: Vec<String>,
+    /// The nodes that are not offline.
+    hosts: Vec<Host>,
+    has_fencing: bool,
+    is_import: bool,
+    /// The addresses that keepalived holds on these nodes.
+    taken_over: Vec<IpAddr>,
+    first: Vec<Step>,
+    handover: Vec<Step>,
+    last: Vec<Step>,
+    changes: Changes,
+    ids: Vec<String>,
+    notes: Vec<String>,
+}
+
+impl Planner {
+    pub fn new(env: &mut Env<'_>, nodes: &[String]) -> Result<Planner, Error> {
+        env.need_live()?;
+        remote::require_cluster_scope(env)?;
+        let conf = env.paths.corosync_conf.exists().then(|| conf::read(env.paths)).transpose()?;
+        let hosts = hosts(env, nodes, conf.as_ref())?;
+
+        let mut planner = Planner {
+            conf,
+            cib: cib::empty_cib(),
+            nodes: remote::names(&hosts),
+            hosts,
+            has_fencing: false,
+            is_import: false,
+            taken_over: Vec::new(),
+            first: Vec::new(),
+            handover: Vec::new(),
+            last: Vec::new(),
+            changes: Changes::default(),
+            ids: Vec::new(),
+            notes: Vec::new(),
+        };
+        let Some(conf) = &planner.conf else { return Ok(planner) };
+
+        let loaded = env.load();
+        let is_own = !nodes.is_empty() && conf.cluster_name() == Some(new_cluster::NAME);
+        if is_own && loaded.as_ref().ok().is_none_or(new_cluster::is_untouched) {
+            planner.first = vec![Step::StartCluster, Step::DisableFencing];
+        } else {
+            planner.cib = loaded?;
+            planner.check_cluster(env)?;
+        }
+        Ok(planner)
+    }
+
+    fn check_cluster(&mut self, env: &mut Env<'_>) -> Result<(), Error> {
+        manage::require_no_maintenance(&self.cib)?;
+        self.has_fencing = property::in_effect(&self.cib).is_on("fencing-enabled");
+        let protection = status::protection(&ClusterState::read(self.cib.clone(), &Settings::default()));
+        if self.has_fencing && protection.is_some_and(|found| found.verdict == Verdict::NoDevices) {
+            return Err(Error::failed(PlanReport::NoDevices));
+        }
+
+        // While the cluster is forming, no node is a member yet.
+        let is_member = |name: &str| cib_model::status::is_member(&self.cib, name);
+        if self.nodes.iter().any(|name| is_member(name)) {
+            for host in self.hosts.extract_if(.., |host| !is_member(&host.name)) {
+                env.warn(PlanReport::Offline { node: host.name });
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes this an import: `handover` runs just before the addresses start, and `cleanup` after they have.
+    pub fn take_over(&mut self, held: Vec<IpAddr>, handover: Vec<Step>, cleanup: Option<Step>) {
+        self.is_import = true;
+        self.taken_over = held;
+        self.handover = handover;
+        self.last.extend(cleanup);
+    }
+
+    pub fn add(&mut self, env: &mut Env<'_>, request: &Request) -> Result<(), Error> {
+        let wanted = request.wanted()?;
+        if request.is_fast && self.has_fencing {
+            return Err(Error::failed(PlanReport::FastWithFencing));
+        }
+        let preferred = request.prefer.as_ref().map(|name| node_named(&self.nodes, name)).transpose()?;
+        let before = self.cib.clone();
+        let (id, existing) = identify(&before, &wanted)?;
+
+        let surveys: Surveys = survey::ask(env, &self.hosts, &Question::Survey(Box::new(request.clone())))?;
+        env.settle(self.judge(&surveys, &wanted, existing.as_ref()))?;
+        if self.conf.is_none() && self.first.is_empty() {
+            self.first = vec![new_cluster::step(env, &self.hosts, &surveys)?, Step::DisableFencing];
+        }
+
+        let conf = self.conf.as_ref();
+        let mut saved_token = String::new();
+        if request.is_fast {
+            saved_token = fast::to_save(&before, conf);
+            self.last.extend(fast::begin(conf));
+        } else if let Some(existing) = &existing {
+            self.first.extend(fast::end(&before, conf, existing));
+        }
+
+        let places = wanted.addresses.iter().enumerate();
+        let layout = Layout {
+            id: &id,
+            wanted: &wanted,
+            places: places
+                .map(|(index, address)| self.place(address, index, &surveys, existing.as_ref()))
+                .collect::<Result<_, _>>()?,
+            preferred,
+            saved_token,
+            has_fencing: self.has_fencing,
+            is_unit_running: surveys.iter().all(|(_, survey)| survey.is_unit_active),
+        };
+        layout.build(&mut self.cib, &mut self.changes)?;
+
+        // The survey has judged all checks except those of a service that the cluster has yet to start.
+        let starts_service = wanted
+            .unit
+            .is_some_and(|unit| !layout.is_unit_running && manage::with_unit(&before, unit).is_none());
+        for (_, must_pass) in &mut self.changes.new_checks {
+            *must_pass &= starts_service && !env.force.has(ForceFlag::Force);
+        }
+
+        if let Some(existing) = existing.filter(|vip| !vip.is_legacy) {
+            self.notes.push(format!("This replaces the definition: {}", Request::of(&existing).command()));
+        }
+        self.notes.extend(notes(&layout));
+        self.ids.push(id);
+        Ok(())
+    }
+
+    /// A fault of something that is in use already is the cluster's business, and must not prevent a change.
+    fn judge(&self, surveys: &Surveys, wanted: &Wanted<'_>, existing: Option<&VirtualIp<'_>>) -> Reports {
+        let is_held = |ip| {
+            self.taken_over.contains(&ip)
+                || existing.is_some_and(|vip| vip.addresses().any(|(_, own)| own == ip))
+        };
+        let known_checks: Vec<_> =
+            existing.iter().flat_map(|vip| &vip.checks).filter_map(TimedCheck::of).collect();
+        let is_known = |check: &TimedCheck| {
+            known_checks.iter().any(|known| {
+                known.check == check.check
+                    && known.user == check.user
+                    && known.is_required == check.is_required
+                    && known.timeout.0 <= check.timeout.0
+            })
+        };
+        let is_on_all = |test: &dyn Fn(&Problem) -> bool| {
+            surveys.iter().all(|(_, survey)| survey.problems.iter().any(test))
+        };
+
+        let mut issues = Reports::default();
+        for (node, survey) in surveys {
+            for problem in &survey.problems {
+                let report = PlanReport::OnNode { node: node.clone(), problem: problem.to_string() };
+                issues.push(match problem {
+                    Problem::Assigned(ip) | Problem::Answered { ip, .. } if is_held(*ip) => continue,
+                    Problem::Check { index, .. } => {
+                        let Some(check) = wanted.checks.get(*index) else { continue };
+                        let is_tolerable = if check.is_required {
+                            // Failing on all nodes, it would release an address that works now.
+                            let fails = |other: &Problem| matches!(other, Problem::Check { index: own, .. } if own == index);
+                            !is_on_all(&fails) || existing.is_none() && self.taken_over.is_empty()
+                        } else {
+                            self.is_import
+                        };
+                        if is_tolerable || is_known(check) { Report::warning(report) } else { Report::forceable(report) }
+                    }
+                    Problem::NoNetwork(_) | Problem::NoInterface(_) | Problem::InterfaceDown(_) | Problem::Gateway(_)
+                        if existing.is_some() && !is_on_all(&|other| std::mem::discriminant(other) == std::mem::discriminant(problem)) =>
+                    {
+                        Report::warning(report)
+                    }
+                    // An ARP proxy answers for free addresses too.
+                    Problem::Answered { .. } | Problem::Gateway(_) | Problem::Program(_) | Problem::InterfaceDown(_) => Report::forceable(report),
+                    _ => Report::new(report),
+                });
+            }
+        }
+        issues
+    }
+
+    /// Fills in what the user has not given: from the configured address, which then need not restart, or from the nodes.
+    fn place(
+        &self,
+        given: &Address,
+        index: usize,
+        surveys: &Surveys,
+        existing: Option<&VirtualIp<'_>>,
+    ) -> Result<Placed, Error> {
+        let found: Vec<_> =
+            surveys.iter().filter_map(|(_, survey)| survey.places.get(index)?.as_ref()).collect();
+        let is_complete = found.len() == self.nodes.len();
+        let configured = existing.and_then(|vip| vip.addresses().find(|(_, ip)| *ip == given.ip));
+        let configured = configured.map(|(resource, ip)| Address::of(resource, ip));
+        let mut address = given.clone();
+
+        if let Some(configured) = &configured {
+            address.prefix = address.prefix.or(configured.prefix);
+            // An interface that has been renamed, or a new node with another name for it, ends the common name.
+            let is_valid = |name: &String| found.iter().all(|place| place.interface == *name);
+            address.interface = address.interface.or(configured.interface.clone().filter(is_valid));
+        } else if let Some(first) = found.first() {
+            if found.iter().any(|place| place.prefix != first.prefix) {
+                return Err(Error::failed(PlanReport::PrefixesDiffer { ip: given.ip.to_string() }));
+            }
+            address.prefix = Some(first.prefix);
+            if is_complete && found.iter().all(|place| place.interface == first.interface) {
+                address.interface = Some(first.interface.clone());
+            }
+        }
+
+        // A node that has lost its own address just now must not end the check for that.
+        let is_unmoved = configured.is_some_and(|configured| configured.interface == address.interface);
+        let is_listed = |parameter, word: &str| {
+            let lists = existing
+                .iter()
+                .flat_map(|vip| &vip.checks)
+                .filter_map(|check| check.resource.parameter(parameter));
+            is_unmoved && lists.flat_map(str::split_whitespace).any(|own| own == word)
+        };
+        Ok(Placed {
+            is_configured: found.iter().all(|place| !place.interface_addresses.is_empty())
+                || address.interface.as_deref().is_some_and(|name| is_listed("configured", name)),
+            is_in_network: found.iter().all(|place| place.own_address.is_some())
+                || is_listed("network", &given.ip.to_string()),
+            address,
+        })
+    }
+
+    pub fn finish(mut self) -> Plan {
+        let Changes { preparation, new_checks, main, obsolete, adoption } = self.changes;
+        let mut steps = self.first;
+        if !preparation.is_empty() {
+            steps.extend(preparation.into_iter().map(Step::Edit));
+            steps.push(Step::AwaitChecks(new_checks));
+        }
+
+        steps.extend(self.handover);
+        if !main.is_empty() {
+            let changed = main.iter().filter_map(|edit| match edit {
+                Edit::Create(primitive) | Edit::Update(primitive) if !primitive.parameters.is_empty() => {
+                    Some(primitive.id.clone())
+                }
+                _ => None,
+            });
+            let verification = Step::AwaitStart(changed.collect());
+            steps.extend(main.into_iter().map(Step::Edit));
+            steps.push(verification);
+        }
+
+        if !obsolete.is_empty() {
+            steps.push(Step::Delete(obsolete));
+        }
+        steps.extend(adoption.into_iter().map(Step::Edit));
+        steps.extend(self.last);
+
+        if self.conf.is_none() && self.nodes.len() == 2 {
+            self.notes.push(STARTS_ALONE.into());
+        }
+        if !self.has_fencing {
+            self.notes.push(NO_FENCING.into());
+        }
+        Plan { ids: self.ids, steps, notes: self.notes }
+    }
+}
+
+/// The id for a request, and the virtual IP that has this id or one of the addresses.
+fn identify<'a>(cib: &'a Document, wanted: &Wanted<'_>) -> Result<(String, Option<VirtualIp<'a>>), Error> {
+    let all = vip::all(cib);
+    let mut id = wanted.request.id.as_deref();
+
+    for Address { ip, .. } in &wanted.addresses {
+        let owner = all.iter().find(|vip| vip.addresses().any(|(_, own)| own == *ip)).map(|vip| vip.id);
+        let Some(holder) = owner.or(manage::with_address(cib, *ip).map(Resource::id)) else { continue };
+        if owner.is_none() || id.is_some_and(|id| id != holder) {
+            return Err(Error::failed(PlanReport::Taken { ip: ip.to_string(), id: holder.into() }));
+        }
+        id = owner;
+    }
+
+    let named = |id: &str| all.iter().find(|vip| vip.id == id).cloned();
+    match id {
+        Some(id) if named(id).is_none() && id::exists(cib, id) => Err(common::id_exists(id).into()),
+        Some(id) => Ok((id.into(), named(id))),
+        None => Ok((id::first_free("vip", |id| id::exists(cib, id) || named(id).is_some()), None)),
+    }
+}
+
+/// All nodes of the cluster, or of the one to create.
+pub(super) fn hosts(env: &mut Env<'_>, nodes: &[String], conf: Option<&Section>) -> Result<Vec<Host>, Error> {
     let Some(conf) = conf else {
-        if request.nodes.is_empty() {
+        if nodes.is_empty() {
             return Err(Error::failed(PlanReport::NoCluster));
         }
-        return host::find_all(env.paths, &request.nodes);
+        return host::find_all(env.paths, nodes);
     };
+
     let members = conf.node_labels();
-    let named: Vec<String> =
-        request.nodes.iter().filter_map(|name| node_named(&members, name).ok()).collect();
-    let is_same = request.nodes.len() == members.len() && members.iter().all(|name| named.contains(name));
-    if !request.nodes.is_empty() && !is_same {
+    let named: Vec<String> = nodes.iter().filter_map(|name| node_named(&members, name).ok()).collect();
+    let is_same = nodes.len() == members.len() && members.iter().all(|name| named.contains(name));
+    if !nodes.is_empty() && !is_same {
         return Err(Error::failed(PlanReport::OtherNodes { members: members.join(", ") }));
     }
     conf::hosts(env, conf, Nameless::Refused)
 }
 
-fn check_fencing(cib: &Document, request: &Request) -> Result<(), Error> {
-    let protection = status::protection(&ClusterState::read(cib.clone(), &Settings::default()));
-    if protection.is_some_and(|found| found.verdict == Verdict::NoDevices) {
-        return Err(Error::failed(PlanReport::NoDevices));
-    }
-    if request.is_fast { Err(Error::failed(PlanReport::FastWithFencing)) } else { Ok(()) }
-}
+fn notes(layout: &Layout<'_>) -> Vec<String> {
+    let wanted = layout.wanted;
+    let id = layout.id;
+    let mut notes =
+        vec![format!("{id} moves if its node fails, or an interface is down for {}.", layout.hold())];
 
-fn inspect(
-    env: &mut Env<'_>,
-    hosts: &[Host],
-    question: &Question,
-    is_configured: bool,
-) -> Result<Vec<(String, Survey)>, Error> {
-    let body = Body::data_json(&serde_json::json!(question));
-    let surveys: Vec<(String, Survey)> = procedure::inspect(env, hosts, survey::CALL, &body)?;
-    let mut issues = Reports::default();
-    for (node, survey) in &surveys {
-        for problem in &survey.problems {
-            let report = PlanReport::OnNode { node: node.clone(), problem: problem.to_string() };
-            match problem {
-                Problem::Assigned(_) | Problem::Answered { .. } if is_configured => {}
-                // An ARP proxy answers for free addresses too.
-                Problem::Answered { .. } => issues.push(Report::forceable(report)),
-                _ => issues.push(Report::new(report)),
-            }
-        }
-    }
-    env.settle(issues).map(|()| surveys)
-}
-
-fn common_place(surveys: &Surveys) -> Result<(&str, u8), Error> {
-    let places: Vec<_> =
-        surveys.iter().filter_map(|(node, survey)| Some((node, survey.place.as_ref()?))).collect();
-    if let Some((_, first)) =
-        places.first().filter(|(_, first)| places.iter().all(|(_, place)| place == first))
-    {
-        return Ok((&first.0, first.1));
-    }
-    let places: Vec<_> =
-        places.iter().map(|(node, (name, prefix))| format!("{name} and /{prefix} on {node}")).collect();
-    Err(Error::failed(PlanReport::PlacesDiffer { places: places.join(", ") }))
-}
-
-fn new_cluster(env: &mut Env<'_>, hosts: &[Host], surveys: &Surveys) -> Result<Step, Error> {
-    if surveys.iter().all(|(_, survey)| survey.host_name != remote::ssh::host_name()) {
-        return Err(Error::failed(PlanReport::NoCluster));
-    }
-    // Debian resolves a host's own name to a loopback address. The cluster then uses the network of the virtual IP.
-    let resolve = |host: &Host| {
-        sys::names::address(&host.address).ok()?.into_iter().filter(|ip| !ip.is_loopback()).min()
-    };
-    let resolved: Option<Vec<_>> = hosts.iter().map(resolve).collect();
-    let addresses = resolved
-        .or_else(|| surveys.iter().map(|(_, survey)| survey.own_address).collect())
-        .unwrap_or_default();
-    let node = |(at, host): (usize, &Host)| NewNode {
-        name: host.name.clone(),
-        addresses: vec![addresses.get(at).map_or_else(|| host.address.clone(), ToString::to_string)],
-    };
-    let plan = cluster::Plan {
-        name: CLUSTER_NAME.into(),
-        nodes: hosts.iter().enumerate().map(node).collect(),
-        ..Default::default()
-    };
-    let mut issues = plan.check();
-    for (name, state) in cluster::hosts::query(env, hosts, &mut issues)? {
-        issues.0.extend(cluster::hosts::in_use(&name, &state).map(Report::new));
-    }
-    env.settle(issues).map(|()| Step::SetUpCluster(Box::new(plan)))
-}
-
-/// The step that creates the service's clone, unless there is one.
-fn service(cib: &Document, question: &Question, has_fencing: bool) -> Result<Option<Step>, Error> {
-    let Some(unit) = &question.unit else { return Ok(None) };
-    match manage::with_unit(cib, unit) {
-        Some(found) if found.outermost().is(Kind::Clone) => Ok(None),
-        Some(found) => Err(Error::failed(PlanReport::NotCloned { id: found.id().into() })),
-        None => {
-            Ok(Some(Step::Create(layout::service(id::unique(cib, &id::sanitize(unit)), unit, has_fencing))))
-        }
-    }
-}
-
-/// The rules come last, when all nodes have their attributes, so that adding a check does not move the address.
-fn missing_parts(cib: &Document, layout: &Layout<'_>, preferred: Option<&str>) -> Result<Vec<Step>, Error> {
-    let mut steps = Vec::new();
-    for new in layout.health().into_iter().chain([layout.address()]) {
-        let is_same = |found: Resource<'_>| {
-            found.agent().to_string() == new.agent
-                && new.parameters.iter().all(|(name, value)| found.parameter(name) == Some(value))
-                && new.meta.iter().all(|(name, value)| found.meta(name) == Some(value))
+    for check in &wanted.checks {
+        let subject = check.check.as_ref().map_or("the service".into(), ToString::to_string);
+        let otherwise = if check.is_required {
+            "If no node passes, none holds it"
+        } else {
+            "It stays if no other node passes"
         };
-        if !id::exists(cib, &new.id) {
-            steps.push(Step::Create(new));
-        } else if !Resource::find(cib, &new.id).is_some_and(is_same) {
-            return Err(differs(&new.id, layout.id));
-        }
-    }
-    if let Some(preference) = id::find(cib, &layout.preference_id()) {
-        // Its rule names the node and every check.
-        let has_node =
-            preferred.is_none() || preference.descendants().any(|part| part.attr("value") == preferred);
-        if !has_node || !steps.is_empty() {
-            return Err(differs(&layout.preference_id(), layout.id));
-        }
-    }
-    steps.extend(
-        layout.rules(preferred).into_iter().filter(|rule| !id::exists(cib, &rule.id)).map(Step::Locate),
-    );
-    Ok(steps)
-}
-
-fn fast_timeouts(conf: Option<&Section>) -> Option<Step> {
-    let options = pairs(&[("token", &FAST_TOKEN_MS.to_string()), ("token_coefficient", "0")]);
-    let mut previous = options.clone();
-    for (name, value) in &mut previous.0 {
-        *value = conf.and_then(|conf| conf.value_in("totem", name)).unwrap_or_default().into();
-    }
-    (previous != options).then_some(Step::SetTotem { options, previous })
-}
-
-fn notes(layout: &Layout<'_>, has_fencing: bool) -> Vec<String> {
-    let mut causes = format!("its node fails, or {} is down for {} ms", layout.interface, layout.hold_ms());
-    if let Some((interval_ms, fall)) = layout.check_timing() {
-        causes += &format!(", or the service fails {fall} checks in a row, {interval_ms} ms apart");
-    }
-    if let Some(gateway) = layout.question.gateway {
-        causes += &format!(", or {gateway} does not answer for about 8 s");
-    }
-    let mut notes = vec![format!("The address moves if {causes}. It stays if no other node is healthier.")];
-    if let Some(unit) = &layout.question.unit {
-        notes.push(format!("The cluster runs {unit} on every node, restarts it if it fails, and stops it on a node in standby."));
-    }
-    if layout.request.is_fast {
         notes.push(format!(
-            "A node that stalls for {FAST_TOKEN_MS} ms, as during a snapshot or a live migration, counts as failed. This applies \
-             to all resources of the cluster. To end it: {}",
-            status::Remedy::ResetTokenTimeout
+            "It moves after {} failures of {subject} in a row, {} apart. {otherwise}.",
+            check.fall, check.interval
         ));
     }
-    if !has_fencing {
-        notes.push(NO_FENCING.into());
+    if let Some(gateway) = wanted.gateway {
+        notes.push(format!("It moves if {gateway} does not answer for about 8 s, but answers another node."));
+    }
+    if let Some(unit) = wanted.unit {
+        notes.push(format!("The cluster runs {unit} on every node, restarts it if it fails, and stops it on a node in standby."));
+    }
+
+    if wanted.request.is_fast {
+        notes.push(format!(
+            "A node that stalls for {FAST_TOKEN_MS} ms, as during a snapshot or a live migration, counts as failed. This applies \
+             to all resources of the cluster, until no address has --fast."
+        ));
+    } else if !wanted.hooks.is_empty() {
+        notes.push("A silent node gets the full token timeout (3 s by default), because a false verdict would run the commands.".into());
     }
     notes
 }

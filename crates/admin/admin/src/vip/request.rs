@@ -1,111 +1,486 @@
-//! What the user asks for, and the checks that need no node.
+//! What the user asks for, and the validation that needs no node.
 
+use std::fmt;
 use std::net::IpAddr;
+use std::str::FromStr;
 
-use agents::healthcheck::{COUNTS, Check, InvalidCheck};
+use agents::command_line::CommandLine;
+use agents::healthcheck::{COUNTS, Check, DEFAULT_TIMEOUT_MS, TIMES_MS};
+use agents::vip_route;
+use base::shell::word;
+use cib_model::resource::Resource;
+use cib_model::vip::{Part, VirtualIp};
 use serde::{Deserialize, Serialize};
 
-use super::survey::Question;
+use super::fast;
 use crate::report::common;
 use crate::{Error, reports};
+
+/// With three, another node has a whole interval to report a common failure before this one counts as failed.
+const DEFAULT_FALL: u32 = 3;
+/// By default a check must pass for this long before the node is healthy again.
+const RECOVERY_MS: u32 = 2_000;
+/// The kernel's limit for the name of an interface, including a label.
+const MAX_INTERFACE_BYTES: usize = 15;
 
 reports! {
     enum RequestReport {
         Address { text: String } = Other("'{text}' is not a unicast IP address, such as 192.0.2.10 or 2001:db8::10"),
+        Repeated { text: String } = Other("'{text}' is given twice"),
         Prefix { text: String } = Other("'{text}' is not a valid prefix length for this address"),
+        Name { text: String, kind: &'static str } = Other("{text:?} is not the name of {kind}"),
+        Ipv6Label = Other("An IPv6 address cannot have a label"),
+        LinkLocal { ip: String } = Other("{ip} is link-local, so its interface must be given, as in {ip}/64@eth0"),
         Service { text: String } = Other("'{text}' is not a systemd unit, such as systemd:haproxy"),
-        Check { text: String } = Other("{text:?} is not valid: {}", InvalidCheck),
-        Count = Other("fall and rise are numbers from {} to {}, and need a service or a check", COUNTS.start(), COUNTS.end()),
+        Invalid { text: String, reason: String } = Other("{text:?} is not valid: {reason}"),
+        Route { text: String } = Other(
+            "{text:?} is not a route such as '203.0.113.0/24 via 192.0.2.1'; its options are {}", vip_route::OPTIONS.join(", ")
+        ),
+        Count = Other("fall and rise are numbers from {} to {}", COUNTS.start(), COUNTS.end()),
+        PerCheck { option: &'static str } = Other("--{option} needs a service or a check; give it once, or once for each check"),
+        Needs { option: &'static str, other: &'static str } = Other("{option} needs {other}"),
     }
 }
 
+/// A time, written as `500ms`, or in seconds as `2`, `0.5` or `2s`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Millis(pub(super) u32);
+
+impl FromStr for Millis {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Millis, Self::Err> {
+        let mut units = [("ms", 1.0), ("s", 1e3), ("min", 6e4), ("m", 6e4), ("", 1e3)].into_iter();
+        let ms =
+            units.find_map(|(unit, factor)| Some(text.strip_suffix(unit)?.parse::<f64>().ok()? * factor));
+        let ms = ms.map(|ms| ms.round() as u32).filter(|ms| TIMES_MS.contains(ms));
+        ms.map(Millis).ok_or("expected a time from 10ms to 60min, such as 500ms or 2s")
+    }
+}
+
+impl fmt::Display for Millis {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.0.is_multiple_of(1_000) {
+            write!(f, "{}s", self.0 / 1_000)
+        } else {
+            write!(f, "{}ms", self.0)
+        }
+    }
+}
+
+/// The whole definition of a virtual IP: an update removes whatever it omits.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
-    /// `IP` or `IP/PREFIX`.
-    pub address: String,
+    /// Each is `IP[/PREFIX][@INTERFACE[:LABEL]]`.
+    pub addresses: Vec<String>,
     pub id: Option<String>,
     /// The nodes of the cluster that is created if there is none.
     pub nodes: Vec<String>,
+    /// For the addresses that name none.
     pub interface: Option<String>,
+    /// Further interfaces that must be up.
+    pub tracked: Vec<String>,
     /// A systemd unit, with or without `systemd:`.
     pub service: Option<String>,
-    /// A URL, or a program with its arguments.
-    pub check: Option<String>,
+    /// URLs, or programs with their arguments.
+    pub checks: Vec<String>,
+    /// Checks without which a node never holds the address.
+    pub required: Vec<String>,
+    /// This and the next four have no value, one for all checks, or one for each of `checks` and then of `required`. The
+    /// service is part of the first of `checks`, or takes its place.
+    pub interval: Vec<Millis>,
+    pub timeout: Vec<Millis>,
+    pub fall: Vec<u32>,
+    pub rise: Vec<u32>,
+    pub user: Vec<String>,
     pub gateway: Option<String>,
+    pub routes: Vec<String>,
+    pub on_gain: Option<String>,
+    pub on_loss: Option<String>,
+    pub hook_timeout: Option<Millis>,
+    pub hook_user: Option<String>,
     /// The node to which the address returns whenever that node is healthy.
     pub prefer: Option<String>,
-    pub fall: Option<u32>,
-    pub rise: Option<u32>,
+    pub prefer_delay: Option<Millis>,
     /// Set explicit timeouts for the fastest failover.
     pub is_fast: bool,
 }
 
-fn unicast(text: &str) -> Result<IpAddr, Error> {
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Address {
+    pub ip: IpAddr,
+    pub prefix: Option<u8>,
+    pub interface: Option<String>,
+    pub label: Option<String>,
+}
+
+/// A check with its defaults filled in. It has a unit, a check, or both.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct TimedCheck {
+    pub unit: Option<String>,
+    pub check: Option<Check>,
+    pub is_required: bool,
+    pub interval: Millis,
+    pub timeout: Millis,
+    pub fall: u32,
+    pub rise: u32,
+    pub user: Option<String>,
+}
+
+/// A valid request, with its values parsed.
+#[derive(Debug, Clone)]
+pub(super) struct Wanted<'a> {
+    pub request: &'a Request,
+    pub addresses: Vec<Address>,
+    pub unit: Option<&'a str>,
+    pub checks: Vec<TimedCheck>,
+    pub gateway: Option<IpAddr>,
+    pub hooks: Vec<CommandLine>,
+}
+
+fn unicast(text: &str) -> Result<IpAddr, RequestReport> {
     let is_unicast = |ip: &IpAddr| !ip.is_unspecified() && !ip.is_loopback() && !ip.is_multicast();
+    text.parse().ok().filter(is_unicast).ok_or_else(|| RequestReport::Address { text: text.into() })
+}
+
+fn parsed<T: FromStr<Err: fmt::Display>>(text: &str) -> Result<T, RequestReport> {
     text.parse()
-        .ok()
-        .filter(is_unicast)
-        .ok_or_else(|| Error::failed(RequestReport::Address { text: text.into() }))
+        .map_err(|error: T::Err| RequestReport::Invalid { text: text.into(), reason: error.to_string() })
+}
+
+fn require_name(text: &str, kind: &'static str, max_bytes: usize) -> Result<(), RequestReport> {
+    if base::shell::is_plain(text) && text.len() <= max_bytes {
+        return Ok(());
+    }
+    Err(RequestReport::Name { text: text.into(), kind })
+}
+
+fn split_suffix(text: &str, separator: char) -> (&str, Option<&str>) {
+    text.split_once(separator).map_or((text, None), |(head, suffix)| (head, Some(suffix)))
+}
+
+/// The value of an option for the check with this index.
+fn value_for<T: Clone>(values: &[T], index: usize) -> Option<T> {
+    values.get(index).or(values.first()).cloned()
+}
+
+/// Keeps one value of an option that is the same for all checks.
+fn collapse<T: PartialEq>(values: &mut Vec<T>) {
+    if values.iter().all(|value| Some(value) == values.first()) {
+        values.truncate(1);
+    }
+}
+
+fn texts<T: ToString>(values: impl IntoIterator<Item = T>) -> Vec<String> {
+    values.into_iter().map(|value| value.to_string()).collect()
+}
+
+fn number(resource: Resource<'_>, name: &str) -> Option<u32> {
+    resource.parameter(name)?.parse().ok()
+}
+
+pub(super) fn default_rise(interval: Millis) -> u32 {
+    (1 + RECOVERY_MS.div_ceil(interval.0.max(1))).min(*COUNTS.end())
+}
+
+impl Address {
+    pub fn parse(text: &str, default_interface: Option<&str>) -> Result<Address, Error> {
+        Address::read(text, default_interface).map_err(Error::failed)
+    }
+
+    fn read(text: &str, default_interface: Option<&str>) -> Result<Address, RequestReport> {
+        let (network, device) = split_suffix(text, '@');
+        let (ip, prefix) = split_suffix(network, '/');
+        let mut address = Address { ip: unicast(ip)?, prefix: None, interface: None, label: None };
+
+        if let Some(text) = prefix {
+            let lengths = 1..=if address.ip.is_ipv4() { 32 } else { 128 };
+            let length = text.parse().ok().filter(|length| lengths.contains(length));
+            address.prefix = Some(length.ok_or_else(|| RequestReport::Prefix { text: text.into() })?);
+        }
+        if let Some(device) = device.or(default_interface) {
+            require_name(device, "an interface", MAX_INTERFACE_BYTES)?;
+            let (interface, label) = split_suffix(device, ':');
+            address.interface = Some(interface.to_string()).filter(|name| !name.is_empty());
+            address.label = label.map(str::to_string);
+        }
+
+        match address.ip {
+            IpAddr::V6(_) if address.label.is_some() => Err(RequestReport::Ipv6Label),
+            IpAddr::V6(ip) if ip.is_unicast_link_local() && address.interface.is_none() => {
+                Err(RequestReport::LinkLocal { ip: ip.to_string() })
+            }
+            _ => Ok(address),
+        }
+    }
+
+    pub fn of(resource: Resource<'_>, ip: IpAddr) -> Address {
+        Address {
+            ip,
+            prefix: resource.parameter("cidr_netmask").and_then(|text| text.parse().ok()),
+            interface: resource.parameter("nic").map(str::to_string),
+            label: resource.parameter("iflabel").map(str::to_string),
+        }
+    }
+}
+
+impl fmt::Display for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.ip)?;
+        if let Some(prefix) = self.prefix {
+            write!(f, "/{prefix}")?;
+        }
+        if self.interface.is_some() || self.label.is_some() {
+            write!(f, "@{}", self.interface.as_deref().unwrap_or_default())?;
+        }
+        self.label.iter().try_for_each(|label| write!(f, ":{label}"))
+    }
+}
+
+impl TimedCheck {
+    /// `None` for the checks of the interfaces and of the gateway.
+    pub fn of(configured: &cib_model::vip::Check<'_>) -> Option<TimedCheck> {
+        let resource = configured.resource;
+        let found = TimedCheck {
+            unit: resource.parameter("unit").map(str::to_string),
+            check: Check::of_parameters(resource.parameter("check"), resource.parameter("command")).ok()?,
+            is_required: configured.is_required,
+            interval: Millis(number(resource, "interval_ms").unwrap_or(1_000)),
+            timeout: Millis(number(resource, "timeout_ms").unwrap_or(DEFAULT_TIMEOUT_MS)),
+            fall: number(resource, "fall").unwrap_or(3),
+            rise: number(resource, "rise").unwrap_or(3),
+            user: resource.parameter("user").map(str::to_string),
+        };
+        (found.unit.is_some() || found.check.is_some()).then_some(found)
+    }
 }
 
 impl Request {
-    /// The equivalent command line.
-    pub fn command(&self) -> String {
-        let options = [
-            ("id", self.id.clone()),
-            ("nodes", (!self.nodes.is_empty()).then(|| self.nodes.join(","))),
-            ("interface", self.interface.clone()),
-            ("service", self.service.clone()),
-            ("check", self.check.clone()),
-            ("gateway", self.gateway.clone()),
-            ("prefer", self.prefer.clone()),
-            ("fall", self.fall.map(|count| count.to_string())),
-            ("rise", self.rise.map(|count| count.to_string())),
-        ];
-        let options: String = options
-            .into_iter()
-            .filter_map(|(name, value)| Some(format!(" --{name} {}", base::shell::word(&value?))))
-            .collect();
-        let fast = if self.is_fast { " --fast" } else { "" };
-        format!("relevo vip add {}{options}{fast}", base::shell::word(&self.address))
+    /// The request that defines a virtual IP as it is configured.
+    pub fn of(vip: &VirtualIp<'_>) -> Request {
+        let of_checks = |name| vip.checks.iter().find_map(|check| check.resource.parameter(name));
+        let hook = vip.parts(Part::Hook).next();
+        let of_hook = |name| hook?.parameter(name).map(str::to_string);
+        let has_address =
+            |name: &str| vip.parts(Part::Address).any(|address| address.parameter("nic") == Some(name));
+
+        let mut request = Request {
+            addresses: texts(vip.addresses().map(|(resource, ip)| Address::of(resource, ip))),
+            id: Some(vip.id.into()),
+            tracked: texts(
+                of_checks("interface")
+                    .unwrap_or_default()
+                    .split_whitespace()
+                    .filter(|name| !has_address(name)),
+            ),
+            service: vip.unit().map(str::to_string),
+            gateway: of_checks("host_list").map(str::to_string),
+            routes: texts(vip.parts(Part::Route).filter_map(|route| route.parameter("route"))),
+            on_gain: of_hook("on_gain"),
+            on_loss: of_hook("on_loss"),
+            hook_timeout: hook.and_then(|hook| number(hook, "timeout_ms")).map(Millis),
+            hook_user: of_hook("user"),
+            prefer: vip.preferred_node().map(str::to_string),
+            prefer_delay: of_checks("stable_ms").and_then(|text| text.parse().ok()).map(Millis),
+            is_fast: fast::saved_by(vip).is_some(),
+            ..Request::default()
+        };
+        request.add_checks(vip.checks.iter().filter_map(TimedCheck::of).collect());
+        request
     }
 
-    /// Validates the request, and returns what the nodes must be asked.
-    ///
+    /// Gives a request without checks these, with no option that only repeats a default.
+    pub(super) fn add_checks(&mut self, mut all: Vec<TimedCheck>) {
+        all.sort_by_key(|one| (one.is_required, one.unit.is_none()));
+        for one in &all {
+            let list = if one.is_required { &mut self.required } else { &mut self.checks };
+            list.extend(one.check.as_ref().map(ToString::to_string));
+        }
+
+        if all.iter().any(|one| one.interval != self.default_interval(one.check.as_ref())) {
+            self.interval = all.iter().map(|one| one.interval).collect();
+        }
+        if all.iter().any(|one| one.timeout.0 != DEFAULT_TIMEOUT_MS) {
+            self.timeout = all.iter().map(|one| one.timeout).collect();
+        }
+        if all.iter().any(|one| one.fall != DEFAULT_FALL) {
+            self.fall = all.iter().map(|one| one.fall).collect();
+        }
+        if all.iter().any(|one| one.rise != default_rise(one.interval)) {
+            self.rise = all.iter().map(|one| one.rise).collect();
+        }
+        if all.iter().any(|one| one.user.is_some()) {
+            self.user = texts(all.iter().map(|one| one.user.as_deref().unwrap_or("root")));
+        }
+
+        collapse(&mut self.interval);
+        collapse(&mut self.timeout);
+        collapse(&mut self.fall);
+        collapse(&mut self.rise);
+        collapse(&mut self.user);
+    }
+
+    fn per_check_options(&self) -> [(&'static str, Vec<String>); 5] {
+        [
+            ("interval", texts(&self.interval)),
+            ("timeout", texts(&self.timeout)),
+            ("fall", texts(&self.fall)),
+            ("rise", texts(&self.rise)),
+            ("user", texts(&self.user)),
+        ]
+    }
+
+    /// The equivalent command line.
+    pub fn command(&self) -> String {
+        let mut options = vec![
+            ("id", texts(&self.id)),
+            ("nodes", texts((!self.nodes.is_empty()).then(|| self.nodes.join(",")))),
+            ("interface", texts(&self.interface)),
+            ("track-interface", texts(&self.tracked)),
+            ("service", texts(&self.service)),
+            ("check", texts(&self.checks)),
+            ("require", texts(&self.required)),
+        ];
+        options.extend(self.per_check_options());
+        options.extend([
+            ("gateway", texts(&self.gateway)),
+            ("route", texts(&self.routes)),
+            ("on-gain", texts(&self.on_gain)),
+            ("on-loss", texts(&self.on_loss)),
+            ("hook-timeout", texts(self.hook_timeout)),
+            ("hook-user", texts(&self.hook_user)),
+            ("prefer", texts(&self.prefer)),
+            ("prefer-delay", texts(self.prefer_delay)),
+        ]);
+
+        let mut words = vec!["relevo vip add".to_string()];
+        words.extend(self.addresses.iter().map(|address| word(address)));
+        for (name, values) in options {
+            words.extend(values.iter().map(|value| format!("--{name} {}", word(value))));
+        }
+        words.extend(self.is_fast.then(|| "--fast".into()));
+        words.join(" ")
+    }
+
     /// # Errors
     /// The first value that is malformed.
-    pub fn question(&self) -> Result<Question, Error> {
-        let mut parts = self.address.splitn(2, '/');
-        let ip = unicast(parts.next().unwrap_or_default())?;
-        let lengths = 1..=if ip.is_ipv4() { 32 } else { 128 };
-        let prefix = parts.next().map(|text| {
-            let length = text.parse().ok().filter(|length| lengths.contains(length));
-            length.ok_or_else(|| Error::failed(RequestReport::Prefix { text: text.into() }))
-        });
+    pub fn validate(&self) -> Result<(), Error> {
+        self.wanted().map(drop)
+    }
+
+    pub(super) fn wanted(&self) -> Result<Wanted<'_>, Error> {
         if let Some(report) = self.id.iter().flat_map(|id| common::invalid_id("id", id)).next() {
             return Err(report.into());
         }
+        self.check_options().and_then(|()| self.parse()).map_err(Error::failed)
+    }
+
+    fn check_options(&self) -> Result<(), RequestReport> {
+        for name in &self.tracked {
+            require_name(name, "an interface", MAX_INTERFACE_BYTES)?;
+        }
+        for name in self.user.iter().chain(&self.hook_user) {
+            require_name(name, "a user", usize::MAX)?;
+        }
+        for (index, text) in self.routes.iter().enumerate() {
+            if !vip_route::is_valid(text) {
+                return Err(RequestReport::Route { text: text.clone() });
+            }
+            if self.routes[..index].contains(text) {
+                return Err(RequestReport::Repeated { text: text.clone() });
+            }
+        }
+        if self.fall.iter().chain(&self.rise).any(|count| !COUNTS.contains(count)) {
+            return Err(RequestReport::Count);
+        }
+
+        let needs = |option, other| Err(RequestReport::Needs { option, other });
+        if self.addresses.is_empty() {
+            return needs("A virtual IP", "an address");
+        }
+        if self.prefer_delay.is_some() && self.prefer.is_none() {
+            return needs("--prefer-delay", "--prefer");
+        }
+        let has_hook = self.on_gain.is_some() || self.on_loss.is_some();
+        if !has_hook && (self.hook_timeout.is_some() || self.hook_user.is_some()) {
+            return needs("--hook-timeout or --hook-user", "--on-gain or --on-loss");
+        }
+        Ok(())
+    }
+
+    fn parse(&self) -> Result<Wanted<'_>, RequestReport> {
+        let mut addresses: Vec<Address> = Vec::new();
+        for text in &self.addresses {
+            let address = Address::read(text, self.interface.as_deref())?;
+            if addresses.iter().any(|earlier| earlier.ip == address.ip) {
+                return Err(RequestReport::Repeated { text: address.ip.to_string() });
+            }
+            addresses.push(address);
+        }
+
         let unit = self
             .service
             .as_ref()
             .map(|text| text.trim_start_matches("systemd:").trim_end_matches(".service"));
         if let Some(text) = unit.filter(|name| !agents::systemd::is_unit_name(name)) {
-            return Err(Error::failed(RequestReport::Service { text: text.into() }));
+            return Err(RequestReport::Service { text: text.into() });
         }
-        if let Some(text) = self.check.clone().filter(|text| text.parse::<Check>().is_err()) {
-            return Err(Error::failed(RequestReport::Check { text }));
-        }
-        let has_check = unit.is_some() || self.check.is_some();
-        if self.fall.iter().chain(&self.rise).any(|count| !has_check || !COUNTS.contains(count)) {
-            return Err(Error::failed(RequestReport::Count));
-        }
-        Ok(Question {
-            ip,
-            prefix: prefix.transpose()?,
-            interface: self.interface.clone(),
-            unit: unit.map(str::to_string),
-            check: self.check.clone(),
+
+        Ok(Wanted {
+            request: self,
+            addresses,
+            unit,
+            checks: self.timed_checks(unit)?,
             gateway: self.gateway.as_deref().map(unicast).transpose()?,
+            hooks: self
+                .on_gain
+                .iter()
+                .chain(&self.on_loss)
+                .map(|text| parsed(text))
+                .collect::<Result<_, _>>()?,
         })
+    }
+
+    fn default_interval(&self, check: Option<&Check>) -> Millis {
+        match (check.is_some_and(Check::is_costly), self.is_fast) {
+            (true, false) => Millis(1_000),
+            (false, true) => Millis(50),
+            _ => Millis(250),
+        }
+    }
+
+    fn timed_checks(&self, unit: Option<&str>) -> Result<Vec<TimedCheck>, RequestReport> {
+        let mut given: Vec<(Option<&String>, bool)> =
+            self.checks.iter().map(|text| (Some(text), false)).collect();
+        if given.is_empty() && unit.is_some() {
+            given.push((None, false));
+        }
+        given.extend(self.required.iter().map(|text| (Some(text), true)));
+
+        for (option, values) in self.per_check_options() {
+            if values.len() > given.len().min(1) && values.len() != given.len() {
+                return Err(RequestReport::PerCheck { option });
+            }
+        }
+
+        let mut all: Vec<TimedCheck> = Vec::new();
+        for (index, (text, is_required)) in given.into_iter().enumerate() {
+            let check: Option<Check> = text.map(|text| parsed(text)).transpose()?;
+            if all.iter().any(|earlier| earlier.check == check) {
+                return Err(RequestReport::Repeated { text: text.cloned().unwrap_or_default() });
+            }
+            let interval = value_for(&self.interval, index).unwrap_or(self.default_interval(check.as_ref()));
+            all.push(TimedCheck {
+                unit: unit.filter(|_| index == 0).map(str::to_string),
+                check,
+                is_required,
+                interval,
+                timeout: value_for(&self.timeout, index).unwrap_or(Millis(DEFAULT_TIMEOUT_MS)),
+                fall: value_for(&self.fall, index).unwrap_or(DEFAULT_FALL),
+                rise: value_for(&self.rise, index).unwrap_or(default_rise(interval)),
+                user: value_for(&self.user, index).filter(|name| name != "root"),
+            });
+        }
+        Ok(all)
     }
 }

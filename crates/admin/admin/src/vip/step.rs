@@ -1,10 +1,12 @@
-//! The steps of a plan, and the pcs commands that do the same.
+//! The steps of a plan, and the commands that do the same.
 
 use std::fmt;
+use std::net::IpAddr;
 
 use base::shell::word;
 use cib_model::Pairs;
 
+use super::edit::Edit;
 use crate::cluster;
 use crate::procedure::words;
 
@@ -12,42 +14,35 @@ use crate::procedure::words;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
     SetUpCluster(Box<cluster::Plan>),
-    /// Only for a cluster that the same plan has created.
+    /// Continues an interrupted setup.
+    StartCluster,
+    /// Only for a cluster that `relevo vip` has created, and that is still empty.
     DisableFencing,
     SetTotem {
         options: Pairs,
         previous: Pairs,
     },
-    Create(NewResource),
-    Locate(Rule),
+    /// Consecutive edits are saved together, so the scheduler never sees an address without its constraints.
+    Edit(Edit),
+    /// Waits for the results of new checks, each with whether it must pass on all nodes.
+    AwaitChecks(Vec<(String, bool)>),
+    /// Waits until these new resources run. A later failure undoes nothing, because the address works.
+    AwaitStart(Vec<String>),
+    Delete(Vec<String>),
+    StopKeepalived {
+        nodes: Vec<String>,
+        addresses: Vec<IpAddr>,
+    },
+    DisableKeepalived(Vec<String>),
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Purpose {
-    Address,
-    /// A clone that publishes a node attribute with its own id.
-    Health,
-    /// A clone of a systemd unit.
-    Service,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NewResource {
-    pub(super) purpose: Purpose,
-    pub(super) id: String,
-    pub(super) agent: String,
-    pub(super) parameters: Pairs,
-    pub(super) meta: Pairs,
-    pub(super) monitor: Pairs,
-}
-
-/// A location constraint with a rule.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Rule {
-    pub(super) id: String,
-    pub(super) resource: String,
-    pub(super) score: Pairs,
-    pub(super) expression: String,
+impl Step {
+    pub(super) fn edit(&self) -> Option<&Edit> {
+        match self {
+            Step::Edit(edit) => Some(edit),
+            _ => None,
+        }
+    }
 }
 
 impl fmt::Display for Step {
@@ -61,27 +56,22 @@ impl fmt::Display for Step {
                         write!(f, " addr={address}")?;
                     }
                 }
+                if !plan.quorum.is_empty() {
+                    write!(f, " quorum{}", words(&plan.quorum))?;
+                }
                 f.write_str(" --enable --start --wait")
             }
+            Step::StartCluster => f.write_str("pcs cluster enable --all && pcs cluster start --all --wait"),
             Step::DisableFencing => f.write_str("pcs property set stonith-enabled=false"),
             Step::SetTotem { options, .. } => write!(f, "pcs cluster config update totem{}", words(options)),
-            Step::Create(new) => {
-                let [parameters, monitor, meta] = [&new.parameters, &new.monitor, &new.meta].map(words);
-                let clone = if new.purpose == Purpose::Address { "" } else { " clone" };
-                write!(
-                    f,
-                    "pcs resource create {} {}{parameters} op monitor{monitor} meta{meta}{clone} --wait",
-                    new.id,
-                    word(&new.agent)
-                )
+            Step::Edit(edit) => edit.fmt(f),
+            Step::AwaitChecks(_) | Step::AwaitStart(_) => f.write_str("pcs status wait"),
+            Step::Delete(ids) => write!(f, "pcs resource delete {}", ids.join(" ")),
+            Step::StopKeepalived { nodes, .. } => {
+                write!(f, "systemctl stop keepalived   # on {}", nodes.join(", "))
             }
-            Step::Locate(Rule { id, resource, score, expression }) => {
-                write!(
-                    f,
-                    "pcs constraint location {resource} rule constraint-id={id}{} {}",
-                    words(score),
-                    word(expression)
-                )
+            Step::DisableKeepalived(nodes) => {
+                write!(f, "systemctl disable keepalived   # on {}", nodes.join(", "))
             }
         }
     }

@@ -1,39 +1,92 @@
-//! Whether a host can serve a virtual IP. The host runs the user's check, and changes nothing itself.
+//! What `relevo vip` asks of each node: above all, whether it can serve a virtual IP.
 
 use std::net::IpAddr;
+use std::path::PathBuf;
 use std::time::Duration;
 
-use agents::healthcheck::{Check, DEFAULT_TIMEOUT_MS};
+use agents::command_line::CommandLine;
+use agents::healthcheck::{Check, DEFAULT_TIMEOUT_MS, own_addresses};
 use agents::installed::Installed;
 use agents::ipaddr2::{contains, other_owner};
 use agents::systemd::{self, UnitStatus};
 use serde::{Deserialize, Serialize};
-use sys::rtnl::Rtnl;
+use serde_json::json;
+use sys::rtnl::{self, Link, Rtnl};
 
-use crate::Paths;
+use super::Request;
+use super::keepalived::{Control, daemon};
+use super::plan::PlanReport;
+use super::request::{Address, Wanted};
+use crate::remote::{Body, Host};
+use crate::{Env, Error, Paths, procedure};
 
-/// The pcsd call that answers a [`Question`], given as `data_json`, with a [`Survey`].
-pub const CALL: &str = "relevo_vip_survey";
+/// The pcsd call that answers a [`Question`], given as `data_json`.
+pub const CALL: &str = "relevo_vip_node";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Question {
-    pub ip: IpAddr,
-    pub prefix: Option<u8>,
-    pub interface: Option<String>,
-    pub unit: Option<String>,
-    pub check: Option<String>,
-    pub gateway: Option<IpAddr>,
+pub enum Question {
+    /// The host runs the user's checks, and changes nothing itself.
+    Survey(Box<Request>),
+    InspectKeepalived(PathBuf),
+    ControlKeepalived(Control),
+}
+
+impl Question {
+    /// This host's answer, as the JSON of a `Result`.
+    pub fn answer(&self, paths: &Paths) -> String {
+        let answer = match self {
+            Question::Survey(request) => {
+                json!(
+                    request
+                        .wanted()
+                        .map(|wanted| Survey::of_this_host(paths, &wanted))
+                        .map_err(|_| "the request is invalid")
+                )
+            }
+            Question::InspectKeepalived(file) => {
+                json!(daemon::inspect(file).map_err(|error| error.to_string()))
+            }
+            Question::ControlKeepalived(control) => json!(control.run().map_err(|error| error.to_string())),
+        };
+        answer.to_string()
+    }
+}
+
+pub(super) fn ask<T: serde::de::DeserializeOwned>(
+    env: &mut Env<'_>,
+    hosts: &[Host],
+    question: &Question,
+) -> Result<Vec<(String, T)>, Error> {
+    let mut answers = Vec::new();
+    for (node, answer) in
+        procedure::inspect::<Result<T, String>>(env, hosts, CALL, &Body::data_json(&json!(question)))?
+    {
+        match answer {
+            Ok(answer) => answers.push((node, answer)),
+            Err(problem) => return Err(Error::failed(PlanReport::OnNode { node, problem })),
+        }
+    }
+    Ok(answers)
+}
+
+/// Where a host would put an address.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Place {
+    pub interface: String,
+    pub prefix: u8,
+    /// The host's own addresses on the interface.
+    pub interface_addresses: Vec<IpAddr>,
+    /// The one among them that is in the network of the virtual IP.
+    pub own_address: Option<IpAddr>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Survey {
-    pub(super) host_name: String,
-    /// The interface and the prefix length for the virtual IP.
-    pub(super) place: Option<(String, u8)>,
-    /// The host's own address in the network of the virtual IP.
-    pub(super) own_address: Option<IpAddr>,
-    pub(super) is_unit_active: bool,
-    pub(super) problems: Vec<Problem>,
+pub(super) struct Survey {
+    pub host_name: String,
+    /// In the order of the request's addresses.
+    pub places: Vec<Option<Place>>,
+    pub is_unit_active: bool,
+    pub problems: Vec<Problem>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
@@ -56,74 +109,149 @@ pub(super) enum Problem {
     Kernel(String),
     #[error("the systemd unit {0} is not installed, or is masked")]
     NoUnit(String),
-    #[error("the check fails: {0}")]
-    Check(String),
+    #[error("the check fails: {cause}")]
+    Check { index: usize, cause: String },
+    #[error("{0}")]
+    Program(String),
     #[error("the gateway does not answer: {0}")]
     Gateway(String),
     #[error("a gateway needs the agent ocf:pacemaker:ping, which is not installed")]
     NoPingAgent,
 }
 
-impl Survey {
-    pub fn of_this_host(paths: &Paths, question: &Question) -> Survey {
-        let mut survey = Survey { host_name: crate::remote::ssh::host_name(), ..Survey::default() };
-        let network = survey.inspect_network(question);
-        survey.problems.extend(network.err());
-        if let Some(unit) = &question.unit {
-            match systemd::status(unit) {
-                UnitStatus::Unavailable => survey.problems.push(Problem::NoUnit(unit.clone())),
-                status => survey.is_unit_active = status == UnitStatus::Active,
-            }
-        }
-        let timeout = Duration::from_millis(DEFAULT_TIMEOUT_MS.into());
-        let failure = |check: Check| check.run(timeout).err().map(|error| error.to_string());
-        // The check of a stopped service can be judged only after the cluster has started it.
-        if let Some(text) =
-            question.check.as_ref().filter(|_| question.unit.is_none() || survey.is_unit_active)
-        {
-            let failure = text.parse::<Check>().map_or_else(|error| Some(error.to_string()), failure);
-            survey.problems.extend(failure.map(Problem::Check));
-        }
-        if let Some(gateway) = question.gateway {
-            let arguments = vec!["-nc1".into(), gateway.to_string()];
-            survey
-                .problems
-                .extend(failure(Check::Program { path: "ping".into(), arguments }).map(Problem::Gateway));
-            if Installed::find(&paths.agents.ocf, "pacemaker", "ping").is_none() {
-                survey.problems.push(Problem::NoPingAgent);
-            }
-        }
-        survey
+impl From<sys::Errno> for Problem {
+    fn from(error: sys::Errno) -> Problem {
+        Problem::Kernel(error.to_string())
     }
+}
 
-    fn inspect_network(&mut self, question: &Question) -> Result<(), Problem> {
-        let (ip, failed) = (question.ip, |error: sys::Errno| Problem::Kernel(error.to_string()));
-        let mut kernel = Rtnl::open().map_err(failed)?;
-        let (links, addresses) = (kernel.links().map_err(failed)?, kernel.addresses().map_err(failed)?);
-        let find = |name: &String| {
-            links.iter().find(|link| link.name == *name).ok_or_else(|| Problem::NoInterface(name.clone()))
-        };
-        let named = question.interface.as_ref().map(find).transpose()?;
-        let candidates = addresses.iter().filter(|own| named.is_none_or(|link| link.index == own.index));
-        let own =
+fn link_named<'a>(links: &'a [Link], name: &str) -> Result<&'a Link, Problem> {
+    links.iter().find(|link| link.name == name).ok_or_else(|| Problem::NoInterface(name.into()))
+}
+
+fn require_running(link: &Link) -> Result<(), Problem> {
+    if link.is_running() { Ok(()) } else { Err(Problem::InterfaceDown(link.name.clone())) }
+}
+
+impl Place {
+    fn find(address: &Address, links: &[Link], own: &[&rtnl::Address]) -> Result<Place, Problem> {
+        let ip = address.ip;
+        let named = address.interface.as_ref().map(|name| link_named(links, name)).transpose()?;
+        let candidates = own.iter().filter(|own| named.is_none_or(|link| link.index == own.index));
+        let nearest =
             candidates.rev().filter(|own| contains(own.ip, own.prefix, ip)).max_by_key(|own| own.prefix);
-        let link = named.or_else(|| links.iter().find(|link| own.is_some_and(|own| own.index == link.index)));
-        let (link, prefix) =
-            link.zip(question.prefix.or(own.map(|own| own.prefix))).ok_or(Problem::NoNetwork(ip))?;
-        self.place = Some((link.name.clone(), prefix));
-        self.own_address = own.map(|own| own.ip);
-        if let (IpAddr::V4(address), length @ ..=30) = (ip, own.map_or(prefix, |own| own.prefix)) {
+
+        let link =
+            named.or_else(|| links.iter().find(|link| nearest.is_some_and(|own| own.index == link.index)));
+        let link_local = matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local()).then_some(64);
+        let prefix = address.prefix.or(nearest.map(|own| own.prefix)).or(link_local);
+        let (link, prefix) = link.zip(prefix).ok_or(Problem::NoNetwork(ip))?;
+
+        if let (IpAddr::V4(address), length @ ..=30) = (ip, nearest.map_or(prefix, |own| own.prefix)) {
             let host_bits = u32::MAX >> length;
             if [0, host_bits].contains(&(address.to_bits() & host_bits)) {
                 return Err(Problem::Reserved(ip));
             }
         }
-        if !link.is_running() {
-            return Err(Problem::InterfaceDown(link.name.clone()));
+        Ok(Place {
+            interface: link.name.clone(),
+            prefix,
+            interface_addresses: own.iter().filter(|own| own.index == link.index).map(|own| own.ip).collect(),
+            own_address: nearest.map(|own| own.ip),
+        })
+    }
+}
+
+fn require_free(link: &Link, ip: IpAddr, assigned: &[rtnl::Address]) -> Result<(), Problem> {
+    require_running(link)?;
+    if assigned.iter().any(|own| own.ip == ip) {
+        return Ok(());
+    }
+    other_owner(link, ip)?.map_or(Ok(()), |mac| Err(Problem::Answered { ip, mac }))
+}
+
+impl Survey {
+    fn of_this_host(paths: &Paths, wanted: &Wanted<'_>) -> Survey {
+        let mut survey = Survey { host_name: crate::remote::ssh::host_name(), ..Survey::default() };
+        if let Err(problem) = survey.inspect_network(wanted) {
+            survey.problems.push(problem);
         }
-        if addresses.iter().any(|own| own.ip == ip) {
-            return Err(Problem::Assigned(ip));
+        if let Some(unit) = wanted.unit {
+            match systemd::status(unit) {
+                UnitStatus::Unavailable => survey.problems.push(Problem::NoUnit(unit.into())),
+                status => survey.is_unit_active = status == UnitStatus::Active,
+            }
         }
-        other_owner(link, ip).map_err(failed)?.map_or(Ok(()), |mac| Err(Problem::Answered { ip, mac }))
+        survey.run_checks(wanted);
+
+        for command in &wanted.hooks {
+            if let Err(error) = command.verify(wanted.request.hook_user.as_deref()) {
+                survey.problems.push(Problem::Program(error.to_string()));
+            }
+        }
+        if let Some(gateway) = wanted.gateway {
+            survey.inspect_gateway(paths, gateway);
+        }
+        survey.problems.dedup();
+        survey
+    }
+
+    fn inspect_network(&mut self, wanted: &Wanted<'_>) -> Result<(), Problem> {
+        let mut kernel = Rtnl::open()?;
+        let links = kernel.links()?;
+        let assigned = kernel.addresses()?;
+        let mut own = own_addresses(&assigned);
+        let managed = daemon::managed_addresses();
+        own.retain(|own| {
+            !managed.contains(&own.ip) && wanted.addresses.iter().all(|address| address.ip != own.ip)
+        });
+
+        for address in &wanted.addresses {
+            if assigned.iter().any(|own| own.ip == address.ip) {
+                self.problems.push(Problem::Assigned(address.ip));
+            }
+            let place = Place::find(address, &links, &own);
+            let usable = place
+                .clone()
+                .and_then(|place| require_free(link_named(&links, &place.interface)?, address.ip, &assigned));
+            self.problems.extend(usable.err());
+            self.places.push(place.ok());
+        }
+        for name in &wanted.request.tracked {
+            self.problems.extend(link_named(&links, name).and_then(require_running).err());
+        }
+        Ok(())
+    }
+
+    fn run_checks(&mut self, wanted: &Wanted<'_>) {
+        // The check of a stopped service can be judged only after the cluster has started it.
+        let can_pass = wanted.unit.is_none() || self.is_unit_active;
+        for (index, timed) in wanted.checks.iter().enumerate() {
+            let Some(check) = &timed.check else { continue };
+            let user = timed.user.as_deref();
+
+            if let Check::Program(command) = check
+                && let Err(error) = command.verify(user)
+            {
+                self.problems.push(Problem::Program(error.to_string()));
+            } else if can_pass
+                && let Err(error) = check.run(user, Duration::from_millis(timed.timeout.0.into()))
+            {
+                self.problems.push(Problem::Check { index, cause: error.to_string() });
+            }
+        }
+    }
+
+    fn inspect_gateway(&mut self, paths: &Paths, gateway: IpAddr) {
+        let ping =
+            CommandLine::of_words(["ping", "-nc1", &gateway.to_string()]).map_err(std::io::Error::other);
+        if let Err(error) =
+            ping.and_then(|ping| ping.run(None, Duration::from_millis(DEFAULT_TIMEOUT_MS.into())))
+        {
+            self.problems.push(Problem::Gateway(error.to_string()));
+        }
+        if Installed::find(&paths.agents.ocf, "pacemaker", "ping").is_none() {
+            self.problems.push(Problem::NoPingAgent);
+        }
     }
 }

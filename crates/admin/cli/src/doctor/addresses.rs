@@ -16,28 +16,23 @@ pub(super) fn conflicts(cib: &Document) -> Vec<Finding> {
     for vip in admin::vip::list(cib) {
         // A cloned address is on several nodes by design.
         let is_cloned = Resource::find(cib, &vip.id).and_then(Resource::wrapper).is_some();
-        let address = addresses.iter().find(|address| address.ip == vip.ip && !is_cloned);
-        held.extend(
-            address
-                .and_then(|address| links.iter().find(|link| link.index == address.index))
-                .map(|link| (vip, link)),
-        );
+        for address in addresses.iter().filter(|address| vip.addresses.contains(&address.ip) && !is_cloned) {
+            let link = links.iter().find(|link| link.index == address.index);
+            held.extend(link.map(|link| (vip.id.clone(), address.ip, link)));
+        }
     }
     let mut findings = Vec::new();
     for batch in held.chunks(PARALLEL_PROBES) {
         std::thread::scope(|scope| {
             let probes: Vec<_> = batch
                 .iter()
-                .map(|(vip, link)| (vip, scope.spawn(|| agents::ipaddr2::other_owner(link, vip.ip))))
+                .map(|(id, ip, link)| (id, ip, scope.spawn(|| agents::ipaddr2::other_owner(link, *ip))))
                 .collect();
-            for (vip, probe) in probes {
+            for (id, ip, probe) in probes {
                 if let Ok(Ok(Some(mac))) = probe.join() {
                     findings.push(Err((
-                        format!(
-                            "another host ({mac}) also answers for {}, the address of {}",
-                            vip.ip, vip.id
-                        ),
-                        format!("remove it from that host, or: pcs resource update {} ip=ADDRESS", vip.id),
+                        format!("another host ({mac}) also answers for {ip}, an address of {id}"),
+                        format!("remove it from that host, or give {id} another address"),
                     )));
                 }
             }

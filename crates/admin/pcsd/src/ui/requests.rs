@@ -140,9 +140,9 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
             watchdog: false,
         })),
         "vip" => Operation::Cluster(C::AddVirtualIp(Box::new(admin::vip::Request {
-            address: text("ip"),
+            addresses: text("ip").split_whitespace().map(str::to_string).collect(),
             service: form.optional("service"),
-            check: form.optional("check"),
+            checks: form.optional("check").into_iter().collect(),
             gateway: form.optional("gateway"),
             prefer: form.optional("prefer"),
             ..Default::default()

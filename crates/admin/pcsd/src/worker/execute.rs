@@ -404,7 +404,7 @@ fn on_local_files(env: &mut Env<'_>, operation: LocalOperation) -> Result<Value,
         L::GetSbdConfig => return Ok(sbd::local::config_text(paths)?.into()),
         L::Survey(disk) => return Ok(json!(Survey::of_this_host(paths, disk.as_deref())).to_string().into()),
         L::VipSurvey(question) => {
-            return Ok(json!(admin::vip::survey::Survey::of_this_host(paths, &question)).to_string().into());
+            return Ok(question.answer(paths).into());
         }
         L::EnsureQnetd => admin::qdevice::ensure(env),
         L::ListQnetdClients => {

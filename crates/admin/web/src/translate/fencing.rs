@@ -281,6 +281,11 @@ impl Translate for snapshot::hazards::Hazard {
             Self::ShortToken { token_ms } => format!(
                 "Con fencing y un timeout de token de {token_ms} ms, una pausa breve provoca el fencing de un nodo sano"
             ),
+            Self::StartsAlone => {
+                "Con wait_for_all: 0 en corosync.conf, un nodo que arranca sin contacto con el otro toma el \
+                 control: puede aplicar fencing a un nodo sano o usar datos obsoletos"
+                    .into()
+            }
             Self::TwoNodeWithDevice => {
                 "corosync.conf tiene two_node y un dispositivo de quórum: Corosync no volverá a iniciarse"
                     .into()

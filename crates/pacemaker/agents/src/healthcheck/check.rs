@@ -1,155 +1,193 @@
-//! HTTP, TCP and script checks. No shell is involved in any of them.
+//! HTTP, TCP and program checks.
 
-use std::io::{self, Read, Write};
-use std::net::{TcpStream, ToSocketAddrs};
+use std::error::Error;
 use std::str::FromStr;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use std::{fmt, io};
 
-use sys::child::{ChildExit, Output, Spawn};
-use sys::poll::{Interest, wait_one};
+use http_body_util::BodyExt;
+use hyper::Uri;
+use hyper::header::{CONNECTION, HOST, USER_AGENT};
+use hyper_util::rt::TokioIo;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
 
-/// How much of a response is read. Servers log an error if the client leaves earlier.
-const RESPONSE_LIMIT_BYTES: usize = 64 << 10;
-const HTTP_PORT: u16 = 80;
+use crate::command_line::{CommandLine, InvalidCommand};
+
+/// A response counts as complete after this much of its body.
+const BODY_LIMIT_BYTES: usize = 1 << 20;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Check {
-    Tcp { host: String, port: u16 },
-    Http { host: String, port: u16, request: String },
-    Program { path: String, arguments: Vec<String> },
+    Server(Server),
+    Program(CommandLine),
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "a check is http://HOST[:PORT]/PATH, https://HOST[:PORT]/PATH, tcp://HOST:PORT, or the absolute path of a program"
-)]
-pub struct InvalidCheck;
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Server {
+    url: Uri,
+    protocol: Protocol,
+    host: String,
+    port: u16,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Protocol {
+    Tcp,
+    Http,
+    Https,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum InvalidCheck {
+    #[error("a URL is http://HOST[:PORT]/PATH, https://HOST[:PORT]/PATH or tcp://HOST:PORT")]
+    Url,
+    #[error(transparent)]
+    Command(#[from] InvalidCommand),
+}
 
 impl FromStr for Check {
     type Err = InvalidCheck;
 
     fn from_str(text: &str) -> Result<Check, InvalidCheck> {
-        if text.starts_with('/') && !text.contains(char::is_control) {
-            let mut words = text.split_whitespace().map(str::to_string);
-            return Ok(Check::Program {
-                path: words.next().ok_or(InvalidCheck)?,
-                arguments: words.collect(),
-            });
+        let text = text.trim_matches(' ');
+        if text.split_once("://").is_some_and(|(scheme, _)| scheme.chars().all(char::is_alphanumeric)) {
+            return Server::parse(text).map(Check::Server).ok_or(InvalidCheck::Url);
         }
-        if !text.bytes().all(|byte| byte.is_ascii_graphic()) {
-            return Err(InvalidCheck);
-        }
-        let (scheme, rest) = text.split_once("://").ok_or(InvalidCheck)?;
-        let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
-        let (host, port) = host_and_port(authority).ok_or(InvalidCheck)?;
-        match (scheme, port) {
-            ("tcp", Some(port)) if path.is_empty() => Ok(Check::Tcp { host, port }),
-            ("http", _) => {
-                let request = format!(
-                    "GET /{path} HTTP/1.1\r\nHost: {authority}\r\nUser-Agent: relevo-healthcheck\r\nConnection: close\r\n\r\n"
-                );
-                Ok(Check::Http { host, port: port.unwrap_or(HTTP_PORT), request })
-            }
-            ("https", _) => {
-                // The certificate names the service, not the local address at which it is checked.
-                let words =
-                    ["--disable", "--fail", "--insecure", "--globoff", "--noproxy", "*", "--url", text];
-                Ok(Check::Program { path: "curl".into(), arguments: words.map(str::to_string).into() })
-            }
-            _ => Err(InvalidCheck),
-        }
+        Ok(Check::Program(text.parse()?))
     }
 }
 
-fn host_and_port(authority: &str) -> Option<(String, Option<u16>)> {
-    let (host, rest) = match authority.strip_prefix('[') {
-        Some(rest) => rest.split_once(']')?,
-        None => authority.split_at(authority.find(':').unwrap_or(authority.len())),
-    };
-    let port = if rest.is_empty() { None } else { Some(rest.strip_prefix(':')?.parse().ok()?) };
-    let is_plain = host.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:".contains(c));
-    (is_plain && !host.is_empty()).then(|| (host.to_string(), port))
+impl fmt::Display for Check {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Check::Server(server) => server.url.fmt(f),
+            Check::Program(command) => command.fmt(f),
+        }
+    }
 }
 
 impl Check {
-    /// Runs the check once.
+    /// Reads the agent's parameters. In `check`, the arguments of a program are split at spaces and have no quoting.
+    ///
+    /// # Errors
+    /// If the value is malformed.
+    pub fn of_parameters(check: Option<&str>, command: Option<&str>) -> Result<Option<Check>, InvalidCheck> {
+        match (check, command) {
+            (Some(text), _) if text.starts_with('/') => {
+                Ok(Some(Check::Program(CommandLine::of_words(text.split_whitespace())?)))
+            }
+            (Some(text), _) | (None, Some(text)) => text.parse().map(Some),
+            (None, None) => Ok(None),
+        }
+    }
+
+    /// The name of the parameter from which [`Check::of_parameters`] reads this check's text back.
+    pub fn parameter(&self) -> &'static str {
+        if self.to_string().contains('\'') { "command" } else { "check" }
+    }
+
+    /// Whether each attempt starts a process or a TLS session.
+    pub fn is_costly(&self) -> bool {
+        !matches!(self, Check::Server(Server { protocol: Protocol::Tcp | Protocol::Http, .. }))
+    }
+
+    /// Runs the check once. `user` applies to a program.
     ///
     /// # Errors
     /// Why it has failed.
-    pub fn run(&self, timeout: Duration) -> io::Result<()> {
-        let deadline = Instant::now() + timeout;
-        match self {
-            Check::Tcp { host, port } => connect(host, *port, deadline).map(drop),
-            Check::Http { host, port, request } => get(connect(host, *port, deadline)?, request, deadline),
-            Check::Program { path, arguments } => {
-                let spawn = arguments.iter().fold(Spawn::new(path), Spawn::arg);
-                execute(spawn, timeout).map_err(|error| io::Error::other(format!("{path}: {error}")))
+    pub fn run(&self, user: Option<&str>, timeout: Duration) -> io::Result<()> {
+        let server = match self {
+            Check::Program(command) => return command.run(user, timeout),
+            Check::Server(server) => server,
+        };
+
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let result = runtime.block_on(async { tokio::time::timeout(timeout, server.ask()).await });
+        // A name lookup cannot be cancelled, and must not extend the timeout.
+        runtime.shutdown_background();
+        result?
+    }
+}
+
+impl Server {
+    fn parse(text: &str) -> Option<Server> {
+        let url: Uri = text.parse().ok().filter(|_| text.is_ascii())?;
+        let (protocol, default_port) = match url.scheme_str()? {
+            "tcp" if url.path().len() <= 1 => (Protocol::Tcp, None),
+            "http" => (Protocol::Http, Some(80)),
+            "https" => (Protocol::Https, Some(443)),
+            _ => return None,
+        };
+
+        let host = url.host().filter(|host| !host.is_empty())?;
+        let port = match url.authority()?.as_str().strip_prefix(host)? {
+            "" => default_port?,
+            rest => rest.strip_prefix(':')?.parse().ok()?,
+        };
+        Some(Server { host: host.trim_matches(['[', ']']).into(), url, protocol, port })
+    }
+
+    async fn ask(&self) -> io::Result<()> {
+        let stream = TcpStream::connect((self.host.as_str(), self.port)).await?;
+        match self.protocol {
+            Protocol::Tcp => Ok(()),
+            Protocol::Http => self.get(stream).await,
+            // The certificate names the service, not the local address at which it is checked.
+            Protocol::Https => {
+                self.get(pcsd_client::unverified_tls(&self.host, stream).await.map_err(io::Error::other)?)
+                    .await
             }
         }
     }
-}
 
-fn remaining(deadline: Instant) -> io::Result<Duration> {
-    deadline.checked_duration_since(Instant::now()).ok_or_else(|| io::ErrorKind::TimedOut.into())
-}
+    async fn get(&self, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> io::Result<()> {
+        let (mut sender, connection) = hyper::client::conn::http1::Builder::new()
+            .title_case_headers(true)
+            .ignore_invalid_headers_in_responses(true)
+            .handshake(TokioIo::new(stream))
+            .await
+            .map_err(bad_response)?;
+        tokio::spawn(connection);
 
-fn connect(host: &str, port: u16, deadline: Instant) -> io::Result<TcpStream> {
-    let mut result = Err(io::ErrorKind::AddrNotAvailable.into());
-    for address in (host, port).to_socket_addrs()? {
-        result = TcpStream::connect_timeout(&address, remaining(deadline)?);
-        if result.is_ok() {
-            break;
+        let query = self.url.query().map(|query| format!("?{query}")).unwrap_or_default();
+        let request = hyper::Request::get(format!("{}{query}", self.url.path()))
+            .header(HOST, self.url.authority().map_or("", |authority| authority.as_str()))
+            .header(USER_AGENT, "relevo-healthcheck")
+            .header(CONNECTION, "close")
+            .body(String::new())
+            .map_err(io::Error::other)?;
+        let mut response = sender.send_request(request).await.map_err(bad_response)?;
+        let status = response.status().as_u16();
+        if !(200..400).contains(&status) {
+            return Err(io::Error::other(format!("HTTP status {status}")));
         }
-    }
-    result
-}
 
-fn get(mut stream: TcpStream, request: &str, deadline: Instant) -> io::Result<()> {
-    stream.set_write_timeout(Some(remaining(deadline)?))?;
-    stream.write_all(request.as_bytes())?;
-    let (mut response, mut buffer) = (Vec::new(), [0; 4_096]);
-    while response.len() < RESPONSE_LIMIT_BYTES {
-        let ready = remaining(deadline).and_then(|left| stream.set_read_timeout(Some(left)));
-        match ready.and_then(|()| stream.read(&mut buffer)) {
-            Ok(0) => break,
-            Ok(count) => response.extend(&buffer[..count]),
-            Err(_) if status(&response).is_some() => break,
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                return Err(io::ErrorKind::TimedOut.into());
+        let has_length =
+            ["content-length", "transfer-encoding"].iter().any(|name| response.headers().contains_key(*name));
+        let mut received = 0;
+        while received < BODY_LIMIT_BYTES {
+            match response.frame().await {
+                Some(Ok(frame)) => received += frame.data_ref().map_or(0, |data| data.len()),
+                Some(Err(error)) if has_length => return Err(bad_response(error)),
+                // Simple servers end the body with a reset, or without closing TLS first.
+                Some(Err(_)) | None => break,
             }
-            Err(error) => return Err(error),
         }
-    }
-    match status(&response) {
-        Some(200..400) => Ok(()),
-        Some(status) => Err(io::Error::other(format!("HTTP status {status}"))),
-        None => Err(io::Error::other("the response is not HTTP")),
+        Ok(())
     }
 }
 
-fn status(response: &[u8]) -> Option<u16> {
-    str::from_utf8(response.strip_prefix(b"HTTP/1.")?.get(2..5)?).ok()?.parse().ok()
-}
-
-/// Runs a program, and kills its process group after the timeout.
-pub(super) fn execute(spawn: Spawn, timeout: Duration) -> io::Result<()> {
-    let mut child = Spawn { output: Output::Discard, ..spawn }.start()?;
-    wait_one(child.exit_fd(), Interest::READ, Some(timeout))?;
-    match child.try_wait()? {
-        Some(ChildExit::Code(0)) => Ok(()),
-        Some(ChildExit::Code(code)) => Err(io::Error::other(format!("exit status {code}"))),
-        Some(ChildExit::Signal(signal)) => Err(io::Error::other(format!("killed by signal {signal}"))),
-        None => {
-            child.signal_group(sys::signal::SIGKILL)?;
-            wait_one(child.exit_fd(), Interest::READ, Some(timeout))?;
-            child.try_wait()?;
-            Err(io::ErrorKind::TimedOut.into())
-        }
+fn bad_response(error: hyper::Error) -> io::Error {
+    if error.is_parse() {
+        return io::Error::other("the response is not HTTP");
     }
+    io::Error::other(format!("incomplete response: {}", error.source().unwrap_or(&error)))
 }
 
 #[cfg(test)]
 mod tests {
+    use std::io::{BufRead, BufReader, Write};
     use std::net::TcpListener;
 
     use super::*;
@@ -157,39 +195,69 @@ mod tests {
     fn run(text: &str, timeout_ms: u64) -> Result<(), String> {
         text.parse::<Check>()
             .unwrap()
-            .run(Duration::from_millis(timeout_ms))
+            .run(None, Duration::from_millis(timeout_ms))
             .map_err(|error| error.to_string())
     }
 
+    fn verdict_on(response: &'static str, stays_open: bool) -> Result<(), String> {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let server = std::thread::spawn(move || {
+            let (mut stream, _) = listener.accept().unwrap();
+            BufReader::new(&stream).lines().map(Result::unwrap).find(String::is_empty);
+            stream.write_all(response.as_bytes()).unwrap();
+            stays_open.then_some(stream)
+        });
+        let verdict = run(&url, 60_000);
+        server.join().unwrap();
+        verdict
+    }
+
     #[test]
-    fn malformed_checks_are_refused() {
+    fn malformed_urls_are_refused() {
         for text in [
-            "",
-            "true",
             "tcp://a",
-            "tcp://a:70000",
+            "http://a:70000",
             "ftp://a/",
             "http:///",
             "http://u:p@a/",
             "http://a/\r\nX: y",
             "http://[::1",
         ] {
-            assert_eq!(text.parse::<Check>(), Err(InvalidCheck), "{text}");
+            assert_eq!(text.parse::<Check>(), Err(InvalidCheck::Url), "{text}");
         }
-        assert_eq!("tcp://[::1]:25".parse(), Ok(Check::Tcp { host: "::1".into(), port: 25 }));
     }
 
     #[test]
-    fn arguments_are_not_interpreted() {
-        assert_eq!(run("/usr/bin/test $(true) != ;", 30_000), Ok(()));
-        assert_eq!(run("/bin/false || /bin/true", 30_000), Err("/bin/false: exit status 1".into()));
+    fn a_stored_check_keeps_its_literal_arguments() {
+        let stored = Check::of_parameters(Some("/bin/test $(a) != 'b;"), None).unwrap().unwrap();
+        assert_eq!(
+            stored,
+            Check::Program(CommandLine::of_words(["/bin/test", "$(a)", "!=", "'b;"]).unwrap())
+        );
+        assert_eq!(stored.parameter(), "command");
+        assert_eq!(Check::of_parameters(None, Some(&stored.to_string())), Ok(Some(stored)));
+    }
+
+    #[test]
+    fn the_final_and_complete_response_decides() {
+        assert_eq!(
+            verdict_on("HTTP/1.1 103 Hints\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", true),
+            Ok(())
+        );
+        assert_eq!(verdict_on("HTTP/1.0 200 OK\r\n\r\nok", false), Ok(()));
+        assert_eq!(verdict_on("HTTP/1.0 503 No\r\n\r\n", false), Err("HTTP status 503".into()));
+        assert_eq!(verdict_on("SSH-2.0\r\n", false), Err("the response is not HTTP".into()));
+        let cut = verdict_on("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nok", false);
+        assert!(cut.unwrap_err().starts_with("incomplete response"));
     }
 
     #[test]
     fn a_check_that_hangs_fails() {
-        assert_eq!(run("/bin/sleep 60", 50), Err("/bin/sleep: timed out".into()));
         let silent = TcpListener::bind("127.0.0.1:0").unwrap();
-        let failure = run(&format!("http://{}/", silent.local_addr().unwrap()), 50).unwrap_err();
-        assert!(failure.ends_with("timed out"), "{failure}");
+        let address = silent.local_addr().unwrap();
+        for check in ["sleep 60".into(), format!("http://{address}/"), format!("https://{address}/")] {
+            assert!(run(&check, 50).unwrap_err().contains("timed out"), "{check}");
+        }
     }
 }

@@ -1,26 +1,29 @@
 //! `healthcheck`: publishes the health of an interface, a systemd unit or a service as a node attribute, for location rules.
 //!
-//! The resource is a [`watcher`] process, which holds a lock on its PID file. A failed check lowers the attribute; it is not a
-//! failure of the resource.
+//! The resource is a [`watcher`] process. A failed check lowers the attribute; it is not a failure of the resource.
 
 mod check;
 mod level;
+mod network;
+mod process;
+mod verdict;
 mod watcher;
 
-use std::fs::{File, TryLockError};
-use std::io::{self, Read, Write};
+use std::io;
 use std::ops::RangeInclusive;
-use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::{Duration, SystemTime};
 
 use base::{OcfExit, Task};
 pub use check::{Check, InvalidCheck};
-pub use level::{Level, STICKINESS};
-use sys::signal::{SIGKILL, SIGTERM};
+use cib_model::vip::Level;
+use network::Network;
+pub use network::own_addresses;
+use process::Process;
+use verdict::Verdict;
+pub use verdict::stable_attribute;
 
 use crate::environment::{Described, metadata};
+use crate::systemd::ShutdownOrder;
 use crate::{Agent, Outcome, Parameters};
 
 pub const AGENT: Agent = Agent {
@@ -36,24 +39,20 @@ pub const AGENT: Agent = Agent {
 pub const DEFAULT_TIMEOUT_MS: u32 = 2_000;
 /// The valid values of `fall` and `rise`.
 pub const COUNTS: RangeInclusive<u32> = 1..=100;
-const DIRECTORY: &str = "/run/relevo-healthcheck";
-/// The action with which `start` runs the watcher.
-const WATCH: &str = "watch";
-const MAX_TIMEOUT_MS: u32 = 10_000;
-/// The watcher may finish its current check before it is killed.
-const STOP_GRACE: Duration = Duration::from_millis(MAX_TIMEOUT_MS as u64 + 1_000);
-const STOP_POLL: Duration = Duration::from_millis(5);
-
-/// The node attribute that says why the check with this attribute fails.
-pub fn reason_attribute(attribute: &str) -> String {
-    format!("{attribute}-reason")
-}
+/// The valid values of `interval_ms` and `timeout_ms`.
+pub const TIMES_MS: RangeInclusive<u32> = 10..=3_600_000;
+const WITHDRAW_TIMEOUT: Duration = Duration::from_secs(5);
+const HUNG: &str = "the process that runs the checks does not respond";
 
 struct Config {
-    attribute: String,
-    interface: Option<String>,
+    id: String,
+    node: String,
+    trusts_first: bool,
+    network: Option<Network>,
     unit: Option<String>,
     check: Option<Check>,
+    user: Option<String>,
+    stable_after: Option<Duration>,
     interval: Duration,
     timeout: Duration,
     fall: u32,
@@ -68,23 +67,27 @@ impl Config {
                 .filter(|value| range.contains(value))
                 .ok_or_else(|| format!("{name} must be a number from {} to {}", range.start(), range.end()))
         };
+        let time = |name, default| number(name, default, TIMES_MS).map(|ms| Duration::from_millis(ms.into()));
+        if parameters.text("check").and(parameters.text("command")).is_some() {
+            return Err("check and command exclude each other".into());
+        }
+
         let config = Config {
-            attribute: resource_id(parameters).into(),
-            interface: parameters.text("interface").map(str::to_string),
+            id: resource_id(parameters).into(),
+            node: parameters.text("CRM_meta_on_node").unwrap_or("localhost").into(),
+            trusts_first: parameters.is_true("trust_first", false),
+            network: Network::read(parameters)?,
             unit: parameters.text("unit").map(str::to_string),
-            check: parameters
-                .text("check")
-                .map(str::parse::<Check>)
-                .transpose()
+            check: Check::of_parameters(parameters.text("check"), parameters.text("command"))
                 .map_err(|error| error.to_string())?,
-            interval: Duration::from_millis(number("interval_ms", 1_000, 10..=600_000)?.into()),
-            timeout: Duration::from_millis(
-                number("timeout_ms", DEFAULT_TIMEOUT_MS, 10..=MAX_TIMEOUT_MS)?.into(),
-            ),
+            user: parameters.text("user").map(str::to_string),
+            stable_after: parameters.text("stable_ms").map(|_| time("stable_ms", 0)).transpose()?,
+            interval: time("interval_ms", 1_000)?,
+            timeout: time("timeout_ms", DEFAULT_TIMEOUT_MS)?,
             fall: number("fall", 3, COUNTS)?,
             rise: number("rise", 3, COUNTS)?,
         };
-        if config.interface.is_none() && config.unit.is_none() && config.check.is_none() {
+        if config.network.is_none() && config.unit.is_none() && config.check.is_none() {
             return Err("at least one of interface, unit and check is required".into());
         }
         if config.unit.as_ref().is_some_and(|name| !crate::systemd::is_unit_name(name)) {
@@ -94,112 +97,120 @@ impl Config {
     }
 }
 
+/// Whether a watcher on this node looks after the address, as for those of `relevo vip`.
+pub(crate) fn is_watched(ip: std::net::IpAddr) -> bool {
+    process::announced_addresses().contains(&ip)
+}
+
 /// The id without the number of a clone instance.
 fn resource_id(parameters: &Parameters) -> &str {
     parameters.instance.split(':').next().unwrap_or_default()
 }
 
-fn pid_file(id: &str) -> PathBuf {
-    Path::new(DIRECTORY).join(format!("{id}.pid"))
-}
-
 fn run(action: &Task, parameters: &Parameters) -> Outcome {
     let id = resource_id(parameters);
+    let process = Process::of(id);
     let result = match (action, Config::read(parameters)) {
-        (Task::Stop, _) => stop(id),
-        (Task::Monitor | Task::Status, _) => match is_running(id) {
-            Ok(false) => return Outcome::of(OcfExit::NOT_RUNNING),
-            other => other.map(drop),
+        (Task::Stop, _) => stop(&process, parameters),
+        (Task::Monitor | Task::Status, config) => match (process.is_running(), config) {
+            (Ok(false), _) => return Outcome::of(OcfExit::NOT_RUNNING),
+            (Ok(true), Ok(config)) => {
+                monitor(&process, &config, parameters.number("CRM_meta_interval", 0) == Some(0))
+            }
+            (other, _) => other.map(drop),
         },
         (_, Err(reason)) => return Outcome::because(OcfExit::NOT_CONFIGURED, reason),
         (Task::ValidateAll, _) => Ok(()),
-        (Task::Start, _) => start(id),
-        (_, Ok(config)) if action.as_str() == WATCH => watch(id, &config),
+        (Task::Start, Ok(config)) => start(&process, &config),
+        (_, Ok(config)) if action.as_str() == process::WATCH => watcher::run(&config),
         _ => return Outcome::because(OcfExit::UNIMPLEMENTED, format!("unsupported action '{action}'")),
     };
-    match result {
-        Ok(()) => Outcome::of(OcfExit::OK),
-        Err(error) => Outcome::because(OcfExit::UNKNOWN_ERROR, error.to_string()),
-    }
+    Outcome::of_result(result)
 }
 
-fn is_running(id: &str) -> io::Result<bool> {
-    let file = match File::open(pid_file(id)) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
-        other => other?,
-    };
-    match file.try_lock_shared() {
-        Ok(()) => Ok(false),
-        Err(TryLockError::WouldBlock) => Ok(true),
-        Err(TryLockError::Error(error)) => Err(error),
+fn start(process: &Process, config: &Config) -> io::Result<()> {
+    if let Some(unit) = &config.unit {
+        ShutdownOrder::new(unit, &config.id).install();
     }
+    process.start()
 }
 
-fn start(id: &str) -> io::Result<()> {
-    if is_running(id)? {
+fn monitor(process: &Process, config: &Config, is_probe: bool) -> io::Result<()> {
+    // A probe may follow a restart of the cluster, which loses the attributes. A new watcher publishes them at once.
+    if is_probe && !verdict::is_published(&config.id, &config.node) || process.is_outdated() {
+        process.stop()?;
+        return start(process, config);
+    }
+    if !process.is_hung() {
         return Ok(());
     }
-    std::fs::create_dir_all(DIRECTORY)?;
-    File::create(pid_file(id))?;
-    let (mut ready, output) = io::pipe()?;
-    Command::new(sys::child::own_program())
-        .args([AGENT.name, WATCH])
-        .process_group(0)
-        .current_dir("/")
-        .stdin(Stdio::null())
-        .stdout(output)
-        .stderr(Stdio::null())
-        .spawn()?;
-    ready.read_exact(&mut [0]).map_err(|_| io::Error::other("the process that runs the checks has exited"))
+
+    let mut verdict = Verdict::default();
+    verdict.record(Level::Failed, Some(HUNG.into()), SystemTime::now());
+    // The failure of the monitor replaces the watcher in any case.
+    let _ = verdict.publish(&config.id, None);
+    Err(io::Error::other(HUNG))
 }
 
-fn watch(id: &str, config: &Config) -> io::Result<()> {
-    let mut file = File::options().write(true).open(pid_file(id))?;
-    file.lock()?;
-    file.write_all(std::process::id().to_string().as_bytes())?;
-    watcher::run(config)
-}
+fn stop(process: &Process, parameters: &Parameters) -> io::Result<()> {
+    let id = resource_id(parameters);
+    process.stop()?;
+    if let Some(unit) = parameters.text("unit") {
+        ShutdownOrder::new(unit, id).remove();
+    }
 
-fn stop(id: &str) -> io::Result<()> {
-    let began = Instant::now();
-    while is_running(id)? {
-        if let Ok(pid @ 2..) = std::fs::read_to_string(pid_file(id))?.parse() {
-            // The process may have exited meanwhile.
-            let _ = sys::signal::kill(pid, if began.elapsed() < STOP_GRACE { SIGTERM } else { SIGKILL });
-        }
-        std::thread::sleep(STOP_POLL);
-    }
-    for name in [id, &reason_attribute(id)] {
-        // A failed stop would get the node fenced, which is worse than a stale attribute.
-        let _ = watcher::publish(name, None);
-    }
+    // A failed stop would get the node fenced, which is worse than a stale attribute. So neither an error nor a slow
+    // attribute manager may fail it.
+    let (done, finished) = std::sync::mpsc::channel();
+    let id = id.to_string();
+    std::thread::spawn(move || done.send(Verdict::default().publish(&id, None).is_ok()));
+    let _ = finished.recv_timeout(WITHDRAW_TIMEOUT);
     Ok(())
 }
 
 fn describe() -> String {
     let parameters = [
-        ("interface", "string", "", "Network interface that must be up and have carrier"),
+        (
+            "interface",
+            "string",
+            "",
+            "Network interfaces that must be up and have carrier, separated by spaces",
+        ),
+        ("configured", "string", "", "Network interfaces that must also have an address of their own"),
+        ("network", "string", "", "Addresses in whose networks the node must have a working interface"),
+        ("announce", "string", "", "Virtual IPs to announce repeatedly while this node has them"),
         ("unit", "string", "", "systemd unit that must be active"),
         (
             "check",
             "string",
             "",
-            "http:// or https:// URL, tcp://HOST:PORT, or absolute path of a program with its arguments",
+            "http:// or https:// URL, tcp://HOST:PORT, or a program with unquoted arguments",
+        ),
+        (
+            "command",
+            "string",
+            "",
+            "Instead of check: a program with arguments that are quoted as for a shell",
+        ),
+        ("user", "string", "", "USER or USER:GROUP to run the program as, instead of root"),
+        (
+            "trust_first",
+            "boolean",
+            "false",
+            "The node is healthy at once if the first check after the start passes",
+        ),
+        (
+            "stable_ms",
+            "integer",
+            "",
+            "Set the attribute ID-stable after the node has been healthy for this long",
         ),
         ("interval_ms", "integer", "1000", "Time between checks, in milliseconds"),
         ("timeout_ms", "integer", "2000", "Time after which a check has failed, in milliseconds"),
         ("fall", "integer", "3", "Consecutive failures after which the node is unhealthy"),
         ("rise", "integer", "3", "Consecutive successes after which the node is healthy"),
     ]
-    .map(|(name, kind, default, short)| Described {
-        name,
-        kind,
-        required: false,
-        marks: "",
-        default,
-        short,
-        long: short,
-    });
+    .map(Described::optional);
     let actions = [
         ("start", "20s", "", ""),
         ("stop", "20s", "", ""),
@@ -208,8 +219,8 @@ fn describe() -> String {
         ("meta-data", "5s", "", ""),
     ];
     let long = "Run this agent as a clone. It sets a node attribute that is named after the resource: 1000 while the node is \
-                healthy, 0 while it is not, and 700 while it counts results in between. Use it as the score-attribute of a \
-                location rule, for a resource with a stickiness of 800.";
+                healthy, 0 while it is not, and 700 while it counts results in between. While checks fail, \
+                ID-reason and ID-since give the cause and the time of the first failure.";
     metadata(
         (AGENT.name, "1.1"),
         "Records the result of health checks in a node attribute",

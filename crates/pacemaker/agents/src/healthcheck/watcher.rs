@@ -1,102 +1,156 @@
-//! The process that runs the checks of one resource and publishes their score.
+//! The process that runs the checks of one resource and publishes their verdict.
 
-use std::io;
+use std::io::{self, Write};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
-use sys::child::Spawn;
+use cib_model::vip::Level;
 use sys::poll::{EventFd, Interest, Poller};
-use sys::rtnl::{self, Rtnl};
+use sys::rtnl;
 use sys::signal::{SIGTERM, SignalFd};
 
-use super::level::{Counter, Level};
-use super::{Config, check, reason_attribute};
+use super::Config;
+use super::level::Counter;
+use super::network::Announcer;
+use super::process::Process;
+use super::verdict::Verdict;
 use crate::systemd::UnitWatch;
 
-/// An unchanged score is published again this often, in case the cluster has lost the node's attributes.
+/// An unchanged verdict is published again this often, in case the cluster has lost the node's attributes.
 const REFRESH: Duration = Duration::from_secs(10);
-const PUBLISH_TIMEOUT: Duration = Duration::from_secs(3);
+/// The longest pause while only the kernel's events can change the verdict, and after a failure to publish it.
+const IDLE_PAUSE: Duration = Duration::from_secs(2);
+/// How late a heartbeat may be, beyond the interval and the timeout of the check.
+const HEARTBEAT_MARGIN: Duration = Duration::from_secs(8);
 
-/// Sets or deletes a transient attribute of this node.
-pub(super) fn publish(name: &str, value: Option<&str>) -> io::Result<()> {
-    let change = value.map_or("--delete".into(), |value| format!("--update={value}"));
-    let spawn = Spawn::new(sys::child::own_program()).arg("attrd_updater").arg(format!("--name={name}"));
-    check::execute(spawn.arg(change), PUBLISH_TIMEOUT)
-}
-
-/// A node attribute, and the value that it was last given.
-struct Attribute {
-    name: String,
-    value: Option<String>,
+struct Watcher<'a> {
+    config: &'a Config,
+    unit: Option<Arc<UnitWatch>>,
+    counter: Counter,
+    verdict: Verdict,
+    has_passed: Option<bool>,
+    healthy_since: Option<Instant>,
+    check_at: Instant,
+    published: Option<Verdict>,
     refresh_at: Instant,
 }
 
-impl Attribute {
-    fn new(name: String) -> Attribute {
-        Attribute { name, value: None, refresh_at: Instant::now() }
+impl Watcher<'_> {
+    fn attempt(&self) -> Result<(), String> {
+        let config = self.config;
+        if let Some(network) = &config.network {
+            network.verify()?;
+        }
+        if let Some(unit) = self.unit.as_ref().filter(|unit| !unit.is_active()) {
+            return Err(format!("{} is not active", unit.name()));
+        }
+        let Some(check) = &config.check else { return Ok(()) };
+        check.run(config.user.as_deref(), config.timeout).map_err(|error| format!("the check fails: {error}"))
     }
 
-    /// After a failure, the next call tries again.
-    fn set(&mut self, value: Option<String>) {
+    fn check(&mut self) {
+        let began = Instant::now();
+        let wall_time = SystemTime::now();
+        let failure = self.attempt().err();
+        let has_passed = failure.is_none();
+
+        // An event counts only if it changes the result, or else a burst of events would shorten the hold time.
+        let previous = self.has_passed.replace(has_passed);
+        if began < self.check_at && previous == Some(has_passed) {
+            return;
+        }
+        // An address does not start without a healthy result, so counting to `rise` would delay every cold start.
+        if previous.is_none() && has_passed && self.config.trusts_first {
+            self.counter.assume_healthy();
+        }
+        let level = self.counter.count(has_passed);
+        self.verdict.record(level, failure, wall_time);
+
+        match level {
+            Level::Healthy => self.healthy_since = self.healthy_since.or(Some(began)),
+            Level::Failed => self.healthy_since = None,
+            Level::Uncertain => {}
+        }
+        let stability = self.healthy_since.zip(self.config.stable_after);
+        self.verdict.is_stable = stability.is_some_and(|(since, needed)| since.elapsed() >= needed);
+
+        let needs_polling = level == Level::Uncertain || self.unit.is_some() || self.config.check.is_some();
+        self.check_at = began + if needs_polling { self.config.interval } else { IDLE_PAUSE };
+    }
+
+    fn publish(&mut self) {
         let now = Instant::now();
-        if value != self.value || now >= self.refresh_at {
-            self.refresh_at = if publish(&self.name, value.as_deref()).is_ok() { now + REFRESH } else { now };
-            self.value = value;
+        if now >= self.refresh_at {
+            self.published = None;
+            self.refresh_at = now + REFRESH;
+        }
+
+        let result = self.verdict.publish(&self.config.id, self.published.as_ref());
+        self.published = result.is_ok().then(|| self.verdict.clone());
+        if result.is_err() {
+            self.refresh_at = now + IDLE_PAUSE;
         }
     }
 }
 
-/// The first reason why this node is not healthy.
-fn failure(config: &Config, unit: Option<&UnitWatch>) -> Option<String> {
-    if let Some(name) = &config.interface {
-        match Rtnl::open().and_then(|mut kernel| kernel.link(name)) {
-            Ok(link) if link.is_running() => {}
-            Ok(_) => return Some(format!("{name} is down")),
-            Err(error) => return Some(format!("{name}: {error}")),
-        }
-    }
-    if let Some(unit) = unit.filter(|unit| !unit.is_active()) {
-        return Some(format!("{} is not active", unit.name()));
-    }
-    config.check.as_ref()?.run(config.timeout).err().map(|error| format!("the check fails: {error}"))
-}
-
-/// Runs until SIGTERM. It prints one line once it has the first result.
+/// Runs until SIGTERM. It prints one line once it has published the first result.
 pub(super) fn run(config: &Config) -> io::Result<()> {
-    let (poller, signals, unit_changed) =
-        (Poller::new()?, SignalFd::new(&[SIGTERM])?, Arc::new(EventFd::new()?));
-    let mut kernel = config.interface.as_ref().map(|_| rtnl::Watcher::open()).transpose()?;
+    let announced = config.network.as_ref().map_or(&[][..], |network| &network.announced);
+    let heartbeat = Process::of(&config.id).register(announced)?;
+    let patience = config.interval.min(REFRESH) + config.timeout + HEARTBEAT_MARGIN;
+    heartbeat.promise_next_within(patience)?;
+
+    let poller = Poller::new()?;
+    let signals = SignalFd::new(&[SIGTERM])?;
+    let unit_changed = Arc::new(EventFd::new()?);
+    let mut kernel = config.network.as_ref().map(|_| rtnl::Watcher::open()).transpose()?;
     poller.add(&signals, 0, Interest::READ)?;
     poller.add(&unit_changed, 0, Interest::READ)?;
     if let Some(kernel) = &kernel {
         poller.add(kernel, 0, Interest::READ)?;
     }
-    let unit = config.unit.as_ref().map(|name| UnitWatch::start(name, unit_changed.clone()));
-    let [mut score, mut reason] =
-        [config.attribute.clone(), reason_attribute(&config.attribute)].map(Attribute::new);
-    let mut counter = Counter::new(config.fall, config.rise);
-    let (mut due, mut previous) = (Instant::now(), None);
-    while signals.next_signal().is_none() {
-        let began = Instant::now();
-        let failure = failure(config, unit.as_deref());
-        let has_passed = failure.is_none();
-        // An event counts only if it changes the result, or else a burst of events would shorten the hold time.
-        if began >= due || previous != Some(has_passed) {
-            due = began + config.interval;
-            let level = counter.count(has_passed);
-            score.set(Some(level.score().to_string()));
-            if level != Level::Uncertain {
-                reason.set(failure);
-            }
+
+    let mut watcher = Watcher {
+        config,
+        unit: config.unit.as_ref().map(|name| UnitWatch::start(name, unit_changed.clone())),
+        counter: Counter::new(config.fall, config.rise),
+        verdict: Verdict::default(),
+        has_passed: None,
+        healthy_since: None,
+        check_at: Instant::now(),
+        published: None,
+        refresh_at: Instant::now(),
+    };
+    watcher.check();
+    watcher.publish();
+    // After a slow first check, the start no longer waits for this.
+    sys::signal::ignore_sigpipe();
+    let _ = io::stdout().write_all(b"\n");
+
+    let mut announcer = Announcer::default();
+    loop {
+        let mut wake_at = watcher.check_at.min(watcher.refresh_at);
+        if !announced.is_empty() {
+            wake_at = announcer.announce(announced).map_or(wake_at, |due| due.min(wake_at));
         }
-        if previous.replace(has_passed).is_none() {
-            io::Write::write_all(&mut io::stdout(), b"\n")?;
+
+        let mut events = Vec::new();
+        heartbeat.promise_next_within(patience)?;
+        poller.wait(&mut events, Some(wake_at.saturating_duration_since(Instant::now())))?;
+        heartbeat.promise_next_within(patience)?;
+        if signals.next_signal().is_some() {
+            return Ok(());
         }
-        poller.wait(&mut Vec::new(), Some(due.saturating_duration_since(Instant::now())))?;
+
         unit_changed.clear();
         if let Some(kernel) = &mut kernel {
-            kernel.changes()?;
+            for change in kernel.changes()? {
+                announcer.note(&change);
+            }
         }
+        if !events.is_empty() || Instant::now() >= watcher.check_at {
+            watcher.check();
+        }
+        watcher.publish();
     }
-    Ok(())
 }

@@ -30,6 +30,10 @@ pub fn announce_in_background(link: &Link, ip: IpAddr, count: u32, interval: Dur
     }
 }
 
+pub(crate) fn announce_once(link: &Link, ip: IpAddr) {
+    send(link, ip, 1, Duration::ZERO);
+}
+
 /// Sends announcements now. It is not an error if the interface cannot send them (loopback, missing privilege), because the
 /// address itself is up.
 pub(super) fn send(link: &Link, ip: IpAddr, count: u32, interval: Duration) {
@@ -49,7 +53,7 @@ pub(super) fn send(link: &Link, ip: IpAddr, count: u32, interval: Duration) {
                 return;
             }
         }
-        for frame in frames(mac, ip) {
+        for frame in frames(link, mac, ip) {
             // The queue may be full or the link down; the next round may succeed.
             let _ = socket.send(&frame);
         }
@@ -61,11 +65,17 @@ fn is_here(link: &Link, ip: IpAddr) -> bool {
     addresses.is_ok_and(|all| all.iter().any(|address| address.index == link.index && address.ip == ip))
 }
 
-fn frames(mac: [u8; 6], ip: IpAddr) -> Vec<Vec<u8>> {
+/// A neighbour deletes its default route if its router's advertisement lacks the Router flag (RFC 4861 section 7.2.5).
+fn is_router(link: &Link) -> bool {
+    let setting = std::fs::read_to_string(format!("/proc/sys/net/ipv6/conf/{}/forwarding", link.name));
+    setting.is_ok_and(|value| value.trim() != "0")
+}
+
+fn frames(link: &Link, mac: [u8; 6], ip: IpAddr) -> Vec<Vec<u8>> {
     match ip {
         // Some systems learn from requests only, others from replies only.
         IpAddr::V4(ip) => vec![arp(mac, ip, 1), arp(mac, ip, 2)],
-        IpAddr::V6(ip) => vec![advertisement(mac, ip)],
+        IpAddr::V6(ip) => vec![advertisement(mac, ip, is_router(link))],
     }
 }
 
@@ -89,10 +99,13 @@ fn arp(mac: [u8; 6], ip: Ipv4Addr, operation: u16) -> Vec<u8> {
     frame
 }
 
-fn advertisement(mac: [u8; 6], ip: Ipv6Addr) -> Vec<u8> {
+fn advertisement(mac: [u8; 6], ip: Ipv6Addr, is_router: bool) -> Vec<u8> {
+    const ROUTER: u8 = 0x80;
+    const OVERRIDE: u8 = 0x20;
     const ALL_NODES: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 1);
-    // Type 136, override flag, target, option "target link-layer address".
-    let mut body = vec![136, 0, 0, 0, 0x20, 0, 0, 0];
+    let flags = if is_router { ROUTER | OVERRIDE } else { OVERRIDE };
+    // Type 136, flags, target, option "target link-layer address".
+    let mut body = vec![136, 0, 0, 0, flags, 0, 0, 0];
     body.extend(ip.octets());
     body.extend([2, 1]);
     body.extend(mac);
@@ -200,7 +213,8 @@ mod tests {
     #[test]
     fn advertisement_has_a_valid_checksum() {
         let ip: Ipv6Addr = "fd00::100".parse().unwrap();
-        let frame = advertisement(MAC, ip);
+        let frame = advertisement(MAC, ip, true);
+        assert_eq!([frame[58], advertisement(MAC, ip, false)[58]], [0b1010_0000, 0b0010_0000]);
         assert_eq!(frame.len(), 14 + 40 + 32);
         // Summed with its checksum in place, the message gives zero.
         let all: Ipv6Addr = "ff02::1".parse().unwrap();

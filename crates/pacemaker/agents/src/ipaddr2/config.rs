@@ -92,6 +92,8 @@ impl Config {
             return Err(ConfigError::LinkLocal(ip));
         }
         let preferred_s = match parameters.text("preferred_lft") {
+            // The kernel does not choose a deprecated address as the source of outgoing connections.
+            None if ip.is_ipv6() && crate::healthcheck::is_watched(ip) => Some(0),
             None | Some("forever") => None,
             Some(text) => Some(text.parse().map_err(|_| ConfigError::Lifetime(text.into()))?),
         };

@@ -13,6 +13,7 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 pub use announce::announce_in_background;
+pub(crate) use announce::announce_once;
 use base::{OcfExit, Task};
 use config::Config;
 pub use conflict::other_owner;
@@ -20,6 +21,7 @@ use place::Place;
 pub use place::contains;
 use sys::rtnl::{Address, AddressOptions, Link, Rtnl};
 
+use crate::healthcheck::is_watched;
 use crate::{Agent, Outcome, Parameters};
 
 pub const AGENT: Agent = Agent {
@@ -179,12 +181,12 @@ fn monitor(kernel: &mut Rtnl, config: &Config, interval_ms: Option<u64>) -> Resu
 
 fn stop(kernel: &mut Rtnl, config: &Config) -> Result<Outcome, Outcome> {
     let ours = match place::find(kernel, config) {
-        Ok(place) => served(kernel, config, &place)?,
-        // The interface has lost its routes, but perhaps not the address.
-        Err(_) => place::forlorn(kernel, config)?,
+        Ok(place) if !is_watched(config.ip) || place.link.is_loopback() => served(kernel, config, &place)?,
+        // The interface may have lost its routes or its name, but not the address.
+        _ => place::forlorn(kernel, config)?,
     };
     if let Some(address) = ours {
-        match kernel.delete_address(address.index, address.ip, address.prefix) {
+        match delete_alone(kernel, &address) {
             // The address may already have been removed by another process.
             Ok(()) | Err(sys::Errno::ADDRNOTAVAIL) => {}
             Err(error) => return Err(failed(&format!("cannot remove {}", config.ip))(error)),
@@ -193,9 +195,32 @@ fn stop(kernel: &mut Rtnl, config: &Config) -> Result<Outcome, Outcome> {
     Ok(Outcome::of(OcfExit::OK))
 }
 
+/// Without `promote_secondaries`, the kernel deletes all later IPv4 addresses of a network together with the first. The
+/// setting stays on, because restoring it would race with the stop of another address.
+fn delete_alone(kernel: &mut Rtnl, address: &Address) -> Result<(), sys::Errno> {
+    /// IFA_F_SECONDARY.
+    const SECONDARY: u32 = 0x01;
+    let depends = |other: &Address| {
+        other.index == address.index
+            && other.flags & SECONDARY != 0
+            && contains(address.ip, address.prefix, other.ip)
+    };
+
+    if address.ip.is_ipv4()
+        && address.flags & SECONDARY == 0
+        && kernel.addresses()?.iter().any(depends)
+        && let Some(link) = kernel.links()?.iter().find(|link| link.index == address.index)
+    {
+        // The file is read-only in some containers, and the address must be removed there too.
+        let _ = std::fs::write(format!("/proc/sys/net/ipv4/conf/{}/promote_secondaries", link.name), "1");
+    }
+    kernel.delete_address(address.index, address.ip, address.prefix)
+}
+
 /// The interface and label for the address. Configuration errors are detected here.
 fn placed(kernel: &mut Rtnl, config: &Config) -> Result<(Place, Option<String>), Outcome> {
-    let place = place::find(kernel, config).map_err(|unplaced| unplaced.outcome(true))?;
+    // A configuration error rules out all nodes. `relevo vip` has verified the interface, so only this node is at fault.
+    let place = place::find(kernel, config).map_err(|unplaced| unplaced.outcome(!is_watched(config.ip)))?;
     let label = config.label_on(&place.link.name);
     let label = label.map_err(|why| Outcome::because(OcfExit::NOT_CONFIGURED, why.to_string()))?;
     Ok((place, label))

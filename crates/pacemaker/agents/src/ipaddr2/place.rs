@@ -97,8 +97,9 @@ pub(super) fn forlorn(kernel: &mut Rtnl, config: &Config) -> Result<Option<Addre
     let may_be = |index: u32| {
         let link = links.iter().find(|link| link.index == index);
         link.is_some_and(|link| match &config.nic {
-            Some(name) => link.name == *name,
-            None => !link.is_loopback(),
+            Some(name) if !crate::healthcheck::is_watched(config.ip) => link.name == *name,
+            // The interface may have been renamed.
+            _ => !link.is_loopback(),
         })
     };
     let addresses = kernel.addresses().map_err(failed("cannot list addresses"))?;

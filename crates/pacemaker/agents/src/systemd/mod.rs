@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use base::{OcfExit, Task};
-pub(crate) use watch::UnitWatch;
+pub(crate) use watch::{ShutdownOrder, UnitWatch};
 
 use crate::Outcome;
 

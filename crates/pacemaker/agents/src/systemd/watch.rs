@@ -1,5 +1,6 @@
 //! Follows the state of a unit through systemd's signals. While there is no bus, each query runs `systemctl`.
 
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -7,6 +8,7 @@ use sys::poll::EventFd;
 
 use super::{RUNTIME_UNITS, Unit, bus, control};
 
+const RELOAD_TIMEOUT: Duration = Duration::from_secs(5);
 const RECONNECT_DELAY: Duration = Duration::from_secs(5);
 
 pub(crate) struct UnitWatch {
@@ -41,5 +43,42 @@ impl UnitWatch {
     pub fn is_active(&self) -> bool {
         let known = *self.is_active.lock().unwrap_or_else(PoisonError::into_inner);
         known.unwrap_or_else(|| control::is_active(&self.unit))
+    }
+}
+
+/// A drop-in that makes systemd stop the cluster before a unit, so that a virtual IP leaves while its service still answers.
+/// A unit that the cluster has only found running has no other drop-in.
+pub(crate) struct ShutdownOrder {
+    directory: PathBuf,
+    file: PathBuf,
+}
+
+impl ShutdownOrder {
+    pub fn new(unit: &str, check: &str) -> ShutdownOrder {
+        let directory = Path::new(RUNTIME_UNITS).join(format!("{}.d", Unit::new(unit, RUNTIME_UNITS).name));
+        ShutdownOrder { file: directory.join(format!("50-relevo-{check}.conf")), directory }
+    }
+
+    /// The check works without the drop-in, so a failure is only reported.
+    pub fn install(&self) {
+        if !Path::new(RUNTIME_UNITS).is_dir() || self.file.exists() {
+            return;
+        }
+        if let Err(error) = self.write() {
+            sys::errln!("{}: {error}", self.file.display());
+        }
+    }
+
+    fn write(&self) -> std::io::Result<()> {
+        std::fs::create_dir_all(&self.directory)?;
+        std::fs::write(&self.file, "[Unit]\nBefore=pacemaker.service\n")?;
+        sys::service::systemctl(&["daemon-reload"]).run(RELOAD_TIMEOUT)?;
+        Ok(())
+    }
+
+    /// systemd is not reloaded, because during a shutdown the order must last until the cluster has stopped.
+    pub fn remove(&self) {
+        // It may never have been installed.
+        let _ = std::fs::remove_file(&self.file);
     }
 }

@@ -85,6 +85,7 @@ impl Pacemaker {
             Ok(message) => {
                 self.clients.acknowledge(&request, 0);
                 if let Some(message) = message {
+                    self.monitor_failing_service(message.root_element());
                     self.send(Group::Attributes, None, message.to_text());
                 }
             }

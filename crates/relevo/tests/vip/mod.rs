@@ -1,5 +1,8 @@
 //! `relevo vip`: setting up, each kind of check, each fault, and bad input.
 
+mod migration;
+mod random;
+
 use crate::common::ssh::{WITH_PASSWORD, machines_with_ssh};
 use crate::common::{Cluster, PASSWORD, cluster_over, machines};
 
@@ -38,7 +41,7 @@ fn await_listed(c: &Cluster, text: &str, count: usize) {
 /// Changes whenever the resource is started or stopped.
 fn calls(c: &Cluster, id: &str) -> String {
     c.ok(
-        "nodo1",
+        "nodo2",
         &format!("cibadmin -Q -A \"//lrm_rsc_op[@id='{id}_last_0']\" | grep -o 'call-id=[^ ]*' | sort"),
     )
 }
@@ -105,16 +108,16 @@ fn one_command_makes_a_pair_that_follows_its_service() {
     c.until("the cluster restarts nginx", |c| c.run("nodo2", "curl -sf http://localhost/").0 == 0);
     await_listed(&c, ": healthy", 2);
 
-    c.refused(&format!("{add} --fast --yes"), "first run 'relevo vip remove vip'");
-    c.ok("nodo1", &format!("relevo vip remove vip && {add} --fast --prefer nodo1 --yes"));
+    c.ok("nodo1", &format!("{add} --fast --prefer nodo1 --yes"));
     await_on(&c, IP, "nodo1");
     c.until("the fast timeout applies", |c| {
         c.run("nodo1", "relevo failover-time").1.contains("timeout: 150 ms")
     });
     c.lab.kill("nodo1").unwrap();
     c.until("nodo2 takes over", |c| has(c, "nodo2", IP));
-    c.ok("nodo2", "relevo vip remove vip && systemctl is-active nginx");
-    assert!(!has(&c, "nodo2", IP) && !c.ok("nodo2", "cibadmin -Q -o configuration").contains("vip"));
+    let before = calls(&c, "vip");
+    c.ok("nodo2", &format!("{add} --fast --fall 9 --yes"));
+    assert_eq!(calls(&c, "vip"), before, "an update restarts no address");
 
     let warns = |line| c.ok("nodo2", line).contains("a brief stall gets a healthy node fenced");
     assert!(!warns("pcs status"));
@@ -126,6 +129,11 @@ fn one_command_makes_a_pair_that_follows_its_service() {
         assert!(warns(enable) && warns("pcs status"), "{enable}");
         assert!(!warns("pcs property set stonith-enabled=false"));
     }
+
+    c.ok("nodo2", "relevo vip remove vip && systemctl is-active nginx && grep 'token: 10000' /etc/corosync/corosync.conf");
+    assert!(!has(&c, "nodo2", IP) && !c.ok("nodo2", "cibadmin -Q -o configuration").contains("vip"));
+    assert!(!c.ok("nodo2", "pcs status").contains("wait_for_all"));
+    assert!(c.ok("nodo2", "pcs property set stonith-enabled=true && pcs status").contains("wait_for_all: 0"));
 }
 
 #[test]
@@ -159,7 +167,7 @@ fn the_printed_commands_make_an_address_that_follows_its_link_and_a_script() {
     const IP: &str = "10.1.0.100";
     let Some(c) = cluster_over("vip-link", 2, PATIENT) else { return };
     on_both(&c, UPLINK);
-    let add = format!("relevo vip add {IP} --check '/usr/bin/test ! -e /run/$sick;<&' --fall 4 --rise 4");
+    let add = format!(r#"relevo vip add {IP} --check "test ! -e '/run/\$sick;<&'" --fall 4 --rise 4"#);
     c.ok("nodo1", &format!("{add} --dry-run | grep '^  pcs' | sh -e"));
     assert!(c.ok("nodo1", &add).contains("nothing to change"));
     await_listed(&c, ": healthy", 2);
@@ -186,7 +194,10 @@ fn the_printed_commands_make_an_address_that_follows_its_link_and_a_script() {
     await_listed(&c, "nodo2.example.com: in standby\n", 1);
 
     // Without the checks, the status only warns.
-    c.ok("nodo1", "pcs constraint delete vip-link-score vip-check-score && ip link set far down");
+    c.ok(
+        "nodo1",
+        "pcs constraint delete relevo-vip.link-failed relevo-vip.link-unproven && ip link set far down",
+    );
     let warns =
         |c: &Cluster| c.run("nodo2", "pcs status").1.contains("on eth1 of nodo1.example.com, which is down");
     c.until("the status warns", warns);
@@ -230,7 +241,8 @@ fn bad_input_is_named_before_anything_changes() {
     refused("172.31.0.101 --interface eth9", "no interface eth9");
     refused("172.31.0.101 --service systemd:nothing", "nothing is not installed");
     refused("172.31.0.101 --check tcp://127.0.0.1:81", "the check fails: Connection refused");
-    refused("172.31.0.101 --check 'pidof nginx'", "absolute path");
+    refused("172.31.0.101 --check 'pidof nginx && true'", "sh -c 'pidof nginx && true'");
+    refused("172.31.0.101 --on-gain no-such-program", "is not installed");
     refused("172.31.0.101 --nodes nodo1,nodo3", "already in a cluster");
     refused("172.31.0.101 --prefer nodo3", "not one of the nodes");
 

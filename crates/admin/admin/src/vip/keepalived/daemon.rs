@@ -1,0 +1,224 @@
+//! The keepalived that runs on this host, under systemd or without it.
+
+use std::net::IpAddr;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+use std::{fs, io};
+
+use serde::{Deserialize, Serialize};
+use sys::rtnl::Rtnl;
+
+use super::{Service, read};
+use crate::service::{self, State};
+use crate::{files, program};
+
+const NAME: &str = "keepalived";
+const DEFAULT_FILE: &str = "/etc/keepalived/keepalived.conf";
+/// How a stopped keepalived had been started, if not by systemd.
+const SAVED_PROCESS: &str = "/run/relevo-keepalived.json";
+const TIMEOUT: Duration = Duration::from_secs(15);
+const POLL: Duration = Duration::from_millis(10);
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Control {
+    /// Returns as soon as the host has released these addresses, since keepalived takes another second to exit.
+    Stop(Vec<IpAddr>),
+    Start,
+    Disable,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(in crate::vip) struct Inspection {
+    pub host_name: String,
+    pub is_running: bool,
+    pub is_enabled: bool,
+    pub addresses: Vec<IpAddr>,
+    pub services: Vec<Service>,
+    pub refusals: Vec<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Process {
+    pid: i32,
+    arguments: Vec<String>,
+    directory: PathBuf,
+}
+
+/// Whether a process is a keepalived of root's outside any container. Its command line is run again as root.
+fn is_keepalived(process: &Path) -> bool {
+    let is_shared = |link| {
+        fs::read_link(process.join(link)).ok() == fs::read_link(Path::new("/proc/self").join(link)).ok()
+    };
+    fs::read_to_string(process.join("comm")).is_ok_and(|name| name.trim_end() == NAME)
+        && status_field(process, "Uid:").as_deref() == Some("0")
+        && ["ns/net", "ns/pid"].into_iter().all(is_shared)
+}
+
+fn status_field(process: &Path, name: &str) -> Option<String> {
+    let status = fs::read_to_string(process.join("status")).ok()?;
+    status.lines().find_map(|line| line.strip_prefix(name)?.split_whitespace().next()).map(str::to_string)
+}
+
+impl Process {
+    fn read(path: &Path) -> Option<Process> {
+        let pid = path.file_name()?.to_str()?.parse().ok()?;
+        if !is_keepalived(path) || is_keepalived(&Path::new("/proc").join(status_field(path, "PPid:")?)) {
+            return None;
+        }
+        let arguments = fs::read_to_string(path.join("cmdline"))
+            .ok()?
+            .split_terminator('\0')
+            .map(str::to_string)
+            .collect();
+        Some(Process { pid, arguments, directory: fs::read_link(path.join("cwd")).ok()? })
+    }
+
+    /// The parent of keepalived's processes.
+    fn find() -> io::Result<Option<Process>> {
+        let mut all: Vec<_> =
+            fs::read_dir("/proc")?.flatten().filter_map(|entry| Process::read(&entry.path())).collect();
+        if all.len() > 1 {
+            return Err(io::Error::other(
+                "several keepalived daemons are running; stop the right one yourself",
+            ));
+        }
+        Ok(all.pop())
+    }
+
+    fn file(&self) -> PathBuf {
+        self.directory.join(self.option('f', "use-file").unwrap_or(DEFAULT_FILE))
+    }
+
+    fn option(&self, short: char, long: &str) -> Option<&str> {
+        let mut words = self.arguments.iter().map(String::as_str);
+        while let Some(word) = words.next() {
+            let attached = match word.strip_prefix("--") {
+                Some(name) => name.strip_prefix(long).map(|rest| rest.trim_start_matches('=')),
+                None => word.strip_prefix('-').and_then(|letters| {
+                    letters.trim_start_matches(['n', 'l', 'D', 'P', 'd', 'R', 'G']).strip_prefix(short)
+                }),
+            };
+            match attached {
+                Some("") => return words.next(),
+                Some(value) => return Some(value),
+                None => {}
+            }
+        }
+        None
+    }
+}
+
+/// The name that keepalived compares with `@NAME` lines, if it was started with one.
+pub(super) fn config_id() -> Option<String> {
+    Process::find().ok()??.option('i', "config-id").map(str::to_string)
+}
+
+/// The virtual IPs of a running keepalived, which must not be mistaken for the host's own addresses.
+pub(in crate::vip) fn managed_addresses() -> Vec<IpAddr> {
+    let translation = Process::find().ok().flatten().and_then(|process| read(&process.file()).ok());
+    translation
+        .iter()
+        .flat_map(|found| &found.services)
+        .flat_map(|service| super::takeover::ips(&service.request))
+        .collect()
+}
+
+fn addresses() -> io::Result<Vec<IpAddr>> {
+    Ok(Rtnl::open()?.addresses()?.iter().map(|address| address.ip).collect())
+}
+
+/// Reads the file of the running keepalived, or else `fallback` if that exists.
+pub(in crate::vip) fn inspect(fallback: &Path) -> io::Result<Inspection> {
+    let process = Process::find()?;
+    let mut found = Inspection {
+        host_name: crate::remote::ssh::host_name(),
+        is_running: process.is_some(),
+        is_enabled: service::any(State::Enabled, &[NAME]),
+        addresses: addresses()?,
+        ..Inspection::default()
+    };
+
+    let file = match process {
+        Some(process) => process.file(),
+        None if fallback.exists() => fallback.into(),
+        None => return Ok(found),
+    };
+    match read(&file) {
+        Ok(translation) => {
+            found.refusals = translation.refusals().map(ToString::to_string).collect();
+            found.services = translation.services;
+        }
+        Err(error) => found.refusals = error.into_reports().iter().map(ToString::to_string).collect(),
+    }
+    Ok(found)
+}
+
+fn systemctl(arguments: &[&str]) -> io::Result<()> {
+    let output = program::output(Command::new("systemctl").args(arguments).arg(NAME))?;
+    if output.status.success() {
+        Ok(())
+    } else {
+        Err(io::Error::other(String::from_utf8_lossy(&output.stderr).trim()))
+    }
+}
+
+fn wait_until(failure: &str, is_done: impl Fn() -> io::Result<bool>) -> io::Result<()> {
+    let began = Instant::now();
+    while !is_done()? {
+        if began.elapsed() > TIMEOUT {
+            return Err(io::Error::other(failure));
+        }
+        std::thread::sleep(POLL);
+    }
+    Ok(())
+}
+
+fn await_exit() -> io::Result<()> {
+    wait_until("keepalived does not stop", || Ok(Process::find()?.is_none()))
+}
+
+fn stop(virtual_ips: &[IpAddr]) -> io::Result<()> {
+    let Some(process) = Process::find()? else { return Ok(()) };
+    let is_released = || Ok(addresses()?.iter().all(|ip| !virtual_ips.contains(ip)));
+    let is_backup = is_released()?;
+
+    if service::any(State::Active, &[NAME]) {
+        // The file exists only after an earlier import.
+        let _ = files::remove(Path::new(SAVED_PROCESS));
+        systemctl(&["stop", "--no-block"])?;
+    } else {
+        files::replace(Path::new(SAVED_PROCESS), &serde_json::to_vec(&process)?, 0o600)?;
+        sys::signal::kill(process.pid, sys::signal::SIGTERM)?;
+    }
+
+    // A backup that still runs would take the addresses when the master stops.
+    if is_backup {
+        await_exit()?;
+    }
+    wait_until("keepalived does not release its addresses", is_released)
+}
+
+fn start() -> io::Result<()> {
+    let Ok(saved) = fs::read(SAVED_PROCESS) else { return systemctl(&["start"]) };
+    let process: Process = serde_json::from_slice(&saved)?;
+    await_exit()?;
+
+    let mut command = Command::new(process.arguments.first().map_or(NAME, String::as_str));
+    command.args(process.arguments.iter().skip(1)).current_dir(process.directory);
+    command.process_group(0).stdout(Stdio::null()).stderr(Stdio::null());
+    sys::child::reset_signals(&mut command);
+    program::start(&mut command)?;
+    files::remove(Path::new(SAVED_PROCESS))
+}
+
+impl Control {
+    pub(in crate::vip) fn run(&self) -> io::Result<()> {
+        match self {
+            Control::Stop(addresses) => stop(addresses),
+            Control::Start => start(),
+            Control::Disable => systemctl(&["disable"]),
+        }
+    }
+}

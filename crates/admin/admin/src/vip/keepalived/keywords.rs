@@ -1,0 +1,76 @@
+//! The directives that have no equivalent option, and why. A trailing `*` matches any rest of a keyword.
+
+use super::Outcome;
+
+const UNNECESSARY: &[(&str, &str)] = &[
+    (
+        "the nodes communicate through Corosync instead of VRRP",
+        "router_id lvs_id virtual_router_id version vrrp_version native_ipv6 vrrp_mcast_group* mcast_src_ip mcast_dst_ip unicast_* \
+         track_src_ip check_unicast_src vrrp_check_unicast_src old_unicast_checksum v3_checksum_as_v2 vrrp_strict strict_mode \
+         skip_check_adv_addr vrrp_skip_check_adv_addr lower_prio_no_advert vrrp_lower_prio_no_advert higher_prio_send_advert \
+         vrrp_higher_prio_send_advert log_unknown_vrids disable_local_igmp vrrp_startup_delay",
+    ),
+    ("Corosync encrypts its traffic with a generated key", "authentication"),
+    (
+        "Corosync's token timeout detects a failed node",
+        "advert_int down_timer_adverts vrrp_down_timer_adverts",
+    ),
+    (
+        "announcements are always repeated, and refreshed every 10 s",
+        "garp_* gna_* vrrp_garp_* vrrp_gna_* vrrp_min_garp",
+    ),
+    (
+        "this is always so",
+        "accept promote_secondaries dynamic_interfaces global_tracking sync_group_tracking_weight",
+    ),
+    ("a node is not healthy before its check has passed", "init_fail"),
+    ("no firewall rules are needed", "vrrp_iptables vrrp_ipsets nftables*"),
+    ("the kernel reports the state of interfaces", "linkbeat_*"),
+    (
+        "only cluster administrators can set commands; the owners of their files are not checked",
+        "enable_script_security",
+    ),
+    (
+        "it has no effect without smtp_alert; 'relevo notify' sends mail",
+        "notification_email* smtp_server smtp_connect_timeout smtp_helo_name no_email_faults no_checker_emails",
+    ),
+    (
+        "it concerns only keepalived's own processes",
+        "debug process_name* vrrp_process_name max_auto_priority min_auto_priority_delay vrrp_priority vrrp_no_swap vrrp_rt_priority \
+         vrrp_cpu_affinity vrrp_rlimit_* checker_* vrrp_netlink_* process_monitor_* vrrp_rx_bufs_* kernel_rx_buf_size reload_* \
+         tmp_config_directory config_save_dir include_check use_pid_dir child_wait_time instance data_use_instance random_seed",
+    ),
+    ("it matches no file", "include"),
+];
+
+const REFUSED: &[(&str, &str)] = &[
+    ("Relevo does not balance load with IPVS", "virtual_server* lvs_* SSL"),
+    ("Relevo moves no virtual MAC address or interface", "use_vmac* vmac_* use_ipvlan"),
+    ("Relevo does not speak BFD", "bfd_* track_bfd"),
+    (
+        "Relevo has neither SNMP nor D-Bus; it has metrics and 'relevo notify'",
+        "enable_snmp* enable_traps snmp_socket enable_dbus dbus_*",
+    ),
+    ("set up mail with 'relevo notify'", "smtp_alert*"),
+    ("move it to the host's network configuration", "static_*"),
+    ("replace it with a vrrp_script that reads the file", "track_file vrrp_track_file"),
+    ("replace it with notify_master and notify_backup", "virtual_rules notify_* vrrp_notify_*"),
+    ("the interface of an address is always tracked", "dont_track_primary"),
+    ("write out the lines that it generates", "~SEQ* ~LST*"),
+];
+
+pub(super) fn outcome(keyword: &str) -> Outcome {
+    let matches = |pattern: &str| {
+        pattern.strip_suffix('*').map_or(pattern == keyword, |start| keyword.starts_with(start))
+    };
+    let reason = |table: &[(&'static str, &str)]| {
+        table.iter().find(|(_, patterns)| patterns.split(' ').any(matches)).map(|(reason, _)| *reason)
+    };
+
+    match reason(UNNECESSARY) {
+        Some(reason) => Outcome::Unnecessary(reason),
+        None => Outcome::Refused(
+            reason(REFUSED).unwrap_or("it is unknown in this place, or has no equivalent").into(),
+        ),
+    }
+}

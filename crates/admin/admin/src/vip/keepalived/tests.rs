@@ -1,0 +1,83 @@
+//! The expected values follow from keepalived.conf(5).
+
+use super::{Host, Translation};
+
+fn translate(text: &str, included: &str) -> Result<Translation, String> {
+    let host = Host { name: "a".into(), config_id: "a".into(), script_user: None };
+    let files = |pattern: &str| {
+        Ok(Vec::from_iter((pattern == "/k/*.inc").then(|| ("/k/1.inc".into(), included.into()))))
+    };
+    Translation::of("/k/main".as_ref(), text, &host, &files).map_err(|error| error.to_string())
+}
+
+fn commands(text: &str, included: &str) -> Vec<String> {
+    let translation = translate(text, included).unwrap();
+    assert_eq!(translation.refusals().next(), None);
+    translation.services.iter().map(|service| service.request.command()).collect()
+}
+
+fn instance(body: &str) -> String {
+    format!("vrrp_instance v {{\n interface eth0\n virtual_ipaddress {{ 192.0.2.10 }}\n{body}\n}}\n")
+}
+
+#[test]
+fn comments_conditions_definitions_and_includes_are_resolved() {
+    let main =
+        "\u{feff}! one\r\n$NET=192.0.2\r\n@a $IF=eth1\r\n@^a $IF=eth2\r\ninclude {none,*.inc} # two\r\n";
+    let included =
+        "vrrp_instance v\n{\n\tinterface $IF#three\n@b state MASTER\nvirtual_ipaddress{\n${NET}.7/24 ! }\n}}";
+    assert_eq!(commands(main, included), ["relevo vip add 192.0.2.7/24@eth1 --id v"]);
+}
+
+#[test]
+fn only_a_script_without_a_weight_is_required() {
+    let script = "vrrp_script s {\n script \"/bin/sh -c '! a # b'\"\n interval 5\n weight 2\n user u g\n}\n";
+    for (entry, option) in [("s", "check"), ("s weight 0", "require")] {
+        let text = instance(&format!("track_script {{ {entry} }}")) + script;
+        let expected = format!(
+            "relevo vip add 192.0.2.10/32@eth0 --id v --{option} '/bin/sh -c '\\''! a # b'\\''' --interval 5s --timeout 5s --fall 1 --rise 1 --user u:g"
+        );
+        assert_eq!(commands(&text, ""), [expected]);
+    }
+}
+
+#[test]
+fn a_sync_group_is_one_virtual_ip() {
+    let rest = "vrrp_instance w {\n interface eth1\n virtual_ipaddress { 2001:db8::1 dev eth2 }\n}\nvrrp_sync_group g {\n group { v w }\n notify /n\n}";
+    assert_eq!(
+        commands(&(instance("state MASTER") + rest), ""),
+        [
+            "relevo vip add 192.0.2.10/32@eth0 2001:db8::1/128@eth2 --id g --track-interface eth1 --on-gain '/n GROUP g MASTER 0' --on-loss '/n GROUP g BACKUP 0' --prefer a"
+        ]
+    );
+}
+
+#[test]
+fn what_cannot_be_kept_is_refused_with_its_line() {
+    for body in [
+        "use_vmac",
+        "nopremept",
+        "priority high",
+        "priority 1 nopreempt",
+        "track_script { missing }",
+        "track_interface { eth1 weight 5 reverse }",
+        "notify_master \"/a && /b\"",
+        "virtual_routes { blackhole 198.51.100.0/24 }",
+        "virtual_ipaddress { 192.0.2.11 peer 192.0.2.12 }",
+    ] {
+        let translation = translate(&instance(body), "").unwrap();
+        assert_eq!(translation.refusals().map(|finding| finding.at.line).collect::<Vec<_>>(), [4], "{body}");
+    }
+}
+
+#[test]
+fn a_broken_structure_is_an_error() {
+    for (text, expected) in [
+        ("a {\nb {\n}", "/k/main:1: this block has no closing '}'"),
+        ("\n}", "/k/main:2: '}' closes no block"),
+        ("$A=${A}\n$A", "/k/main:2: a definition refers to itself"),
+        ("include *.inc", "/k/1.inc:1: the files include each other"),
+    ] {
+        assert_eq!(translate(text, "include *.inc").unwrap_err(), expected);
+    }
+}

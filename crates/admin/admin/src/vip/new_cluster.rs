@@ -1,0 +1,77 @@
+//! The cluster that `relevo vip add --nodes` creates.
+
+use std::net::IpAddr;
+
+use cib_model::properties;
+use cib_model::resource::Resource;
+use xml::Document;
+
+use super::plan::PlanReport;
+use super::survey::Survey;
+use super::{Step, pairs};
+use crate::cluster::{self, NewNode};
+use crate::remote::{self, Host};
+use crate::{Env, Error, Report};
+
+pub(super) const NAME: &str = "relevo";
+
+/// Whether nobody has configured a resource, or decided about fencing.
+pub(super) fn is_untouched(cib: &Document) -> bool {
+    Resource::all(cib).next().is_none()
+        && ["stonith-enabled", "fencing-enabled"]
+            .iter()
+            .all(|name| properties::configured(cib, name).is_none())
+}
+
+/// The addresses of the nodes on each link: those of their names, and those in the network of a virtual IP. With only the
+/// first, its failure would give the address to two nodes that can still reach each other.
+fn links(hosts: &[Host], surveys: &[(String, Survey)]) -> Vec<Vec<IpAddr>> {
+    // Debian resolves a host's own name to a loopback address.
+    let resolve = |host: &Host| {
+        sys::names::address(&host.address).ok()?.into_iter().filter(|ip| !ip.is_loopback()).min()
+    };
+    let mut links = Vec::from_iter(hosts.iter().map(resolve).collect::<Option<Vec<_>>>());
+
+    let count = surveys.first().map_or(0, |(_, survey)| survey.places.len());
+    for index in 0..count {
+        let places = surveys.iter().map(|(_, survey)| survey.places.get(index)?.as_ref());
+        let Some(places) = places.collect::<Option<Vec<_>>>() else { continue };
+        let Some(own) = places.iter().map(|place| place.own_address).collect::<Option<Vec<_>>>() else {
+            continue;
+        };
+
+        let is_in_use =
+            places.iter().flat_map(|place| &place.interface_addresses).any(|ip| links.concat().contains(ip));
+        let is_distinct = own.iter().enumerate().all(|(at, ip)| !own[..at].contains(ip));
+        if !is_in_use && is_distinct && links.len() < 2 {
+            links.push(own);
+        }
+    }
+    links
+}
+
+pub(super) fn step(env: &mut Env<'_>, hosts: &[Host], surveys: &[(String, Survey)]) -> Result<Step, Error> {
+    if surveys.iter().all(|(_, survey)| survey.host_name != remote::ssh::host_name()) {
+        return Err(Error::failed(PlanReport::NoCluster));
+    }
+
+    let links = links(hosts, surveys);
+    let mut plan = cluster::Plan { name: NAME.into(), ..Default::default() };
+    for (at, host) in hosts.iter().enumerate() {
+        let mut addresses: Vec<String> =
+            links.iter().filter_map(|link| link.get(at)).map(ToString::to_string).collect();
+        if addresses.is_empty() {
+            addresses.push(host.address.clone());
+        }
+        plan.nodes.push(NewNode { name: host.name.clone(), addresses });
+    }
+    if hosts.len() == 2 {
+        plan.quorum = pairs(&[("wait_for_all", "0")]);
+    }
+
+    let mut issues = plan.check();
+    for (name, state) in cluster::hosts::query(env, hosts, &mut issues)? {
+        issues.0.extend(cluster::hosts::in_use(&name, &state).map(Report::new));
+    }
+    env.settle(issues).map(|()| Step::SetUpCluster(Box::new(plan)))
+}

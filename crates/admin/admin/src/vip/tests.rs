@@ -1,0 +1,85 @@
+//! The layout: what an update changes, and what a request is read back as.
+
+use cib_model::vip;
+use xml::Document;
+
+use super::layout::{Changes, Layout, Placed, exclusive_parts};
+use super::{Millis, Request};
+
+fn request(id: &str, addresses: &[&str], checks: &[&str]) -> Request {
+    let owned = |all: &[&str]| all.iter().map(ToString::to_string).collect();
+    Request { id: Some(id.into()), addresses: owned(addresses), checks: owned(checks), ..Request::default() }
+}
+
+fn add(cib: &mut Document, request: &Request) -> Changes {
+    let wanted = request.wanted().unwrap();
+    let place = |address| Placed { address, is_configured: true, is_in_network: true };
+    let layout = Layout {
+        id: request.id.as_deref().unwrap(),
+        wanted: &wanted,
+        places: wanted.addresses.iter().cloned().map(place).collect(),
+        preferred: request.prefer.clone(),
+        saved_token: String::new(),
+        has_fencing: false,
+        is_unit_running: true,
+    };
+    let mut changes = Changes::default();
+    layout.build(cib, &mut changes).unwrap();
+    changes
+}
+
+#[test]
+fn every_option_is_read_back_and_repeating_it_changes_nothing() {
+    let full = Request {
+        tracked: vec!["eth2".into()],
+        service: Some("web".into()),
+        required: vec!["sh -c 'a | b'".into()],
+        interval: vec![Millis(300), Millis(5_000)],
+        timeout: vec![Millis(4_000)],
+        fall: vec![2],
+        rise: vec![1, 7],
+        user: vec!["root".into(), "db:db".into()],
+        gateway: Some("192.0.2.1".into()),
+        routes: vec!["default via 192.0.2.1".into()],
+        on_gain: Some("claim it".into()),
+        on_loss: Some("release it".into()),
+        hook_timeout: Some(Millis(90_000)),
+        hook_user: Some("api".into()),
+        prefer: Some("a".into()),
+        prefer_delay: Some(Millis(30_000)),
+        ..request("vip", &["192.0.2.10/24@eth0:w", "2001:db8::10/64"], &["http://localhost/up"])
+    };
+    let mut cib = cib::empty_cib();
+    add(&mut cib, &full);
+    assert_eq!(Request::of(&vip::all(&cib)[0]), full);
+
+    let before = cib.to_text();
+    assert!(add(&mut cib, &full).obsolete.is_empty());
+    assert_eq!(cib.to_text(), before);
+}
+
+#[test]
+fn a_shared_check_is_neither_changed_nor_removed_for_one_of_its_users() {
+    let mut cib = cib::empty_cib();
+    let left = request("left", &["192.0.2.10/24"], &["pidof web"]);
+    let right = request("right", &["192.0.2.11/24"], &["pidof  'web'"]);
+    add(&mut cib, &left);
+    add(&mut cib, &right);
+    assert_eq!(cib.to_text().matches("pidof web").count(), 1);
+    let removes_it =
+        |cib: &Document, id| exclusive_parts(cib, id).iter().any(|part| part.id() == "left-check");
+    assert!(!removes_it(&cib, "left") && !removes_it(&cib, "right"));
+
+    add(&mut cib, &Request { fall: vec![9], ..left });
+    assert!(Request::of(&vip::all(&cib)[1]).fall.is_empty());
+    assert!(!removes_it(&cib, "left") && removes_it(&cib, "right"));
+}
+
+#[test]
+fn dropping_the_first_address_does_not_restart_the_second() {
+    let mut cib = cib::empty_cib();
+    add(&mut cib, &request("vip", &["192.0.2.10/24", "192.0.2.11/24"], &[]));
+    let changes = add(&mut cib, &request("vip", &["192.0.2.11/24"], &[]));
+    assert_eq!(changes.obsolete, ["vip"]);
+    assert!(changes.main.iter().all(|edit| !edit.to_string().contains(" ip=")));
+}

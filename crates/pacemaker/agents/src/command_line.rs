@@ -1,0 +1,205 @@
+//! A program with its arguments, quoted as for a shell but run without one.
+
+use std::str::FromStr;
+use std::time::Duration;
+use std::{fmt, io};
+
+use nix::unistd::User;
+use sys::child::{ChildExit, Output, Spawn};
+
+/// Searched after the inherited `PATH`, which may be short in a daemon or over SSH.
+const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CommandLine {
+    program: String,
+    arguments: Vec<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum InvalidCommand {
+    #[error("the command is empty")]
+    Empty,
+    #[error("the command contains a line break or another control character")]
+    Control,
+    #[error("a quote is not closed")]
+    Unclosed,
+    #[error("'{0}' is a relative path; give the absolute one")]
+    Relative(String),
+    #[error("'{syntax}' is shell syntax, but no shell runs the command; write: sh -c {}", base::shell::quote(.text))]
+    Shell { syntax: String, text: String },
+}
+
+impl FromStr for CommandLine {
+    type Err = InvalidCommand;
+
+    fn from_str(text: &str) -> Result<CommandLine, InvalidCommand> {
+        let command = CommandLine::of_words(split(text)?)?;
+        let program = command.program.as_str();
+        if program.contains('=') && !program.starts_with('/')
+            || ["!", "exit", "exec", "cd", "[["].contains(&program)
+        {
+            return Err(InvalidCommand::Shell { syntax: program.into(), text: text.into() });
+        }
+        if program.contains('/') && !program.starts_with('/') {
+            return Err(InvalidCommand::Relative(program.into()));
+        }
+        Ok(command)
+    }
+}
+
+/// The words that a shell would pass on. Whatever a shell would expand or interpret is an error.
+fn split(text: &str) -> Result<Vec<String>, InvalidCommand> {
+    let shell = |syntax: char| InvalidCommand::Shell { syntax: syntax.into(), text: text.into() };
+    let mut words = Vec::new();
+    let mut word: Option<String> = None;
+    let mut quote = None;
+    let mut rest = text.chars().peekable();
+
+    while let Some(character) = rest.next() {
+        let literal = match (quote, character) {
+            (Some(open), _) if open == character => {
+                quote = None;
+                continue;
+            }
+            (Some('\''), _) => character,
+            (Some(_), '$') if rest.peek() == Some(&'"') => character,
+            (_, '$' | '`') => return Err(shell(character)),
+            (Some(_), '\\') => rest.next_if(|next| "$`\"\\".contains(*next)).unwrap_or(character),
+            (Some(_), _) => character,
+            (None, '\\') => rest.next().ok_or(InvalidCommand::Unclosed)?,
+            (None, '\'' | '"') => {
+                quote = Some(character);
+                word.get_or_insert_default();
+                continue;
+            }
+            (None, ' ' | '\t') => {
+                words.extend(word.take());
+                continue;
+            }
+            (None, '|' | '&' | ';' | '<' | '>' | '(' | ')' | '*') => return Err(shell(character)),
+            (None, '#' | '~') if word.is_none() => return Err(shell(character)),
+            // In a URL these match no file, so a shell leaves them alone.
+            (None, '?' | '[') if word.as_ref().is_some_and(|word| word.starts_with('/')) => {
+                return Err(shell(character));
+            }
+            (None, _) => character,
+        };
+        word.get_or_insert_default().push(literal);
+    }
+
+    if quote.is_some() {
+        return Err(InvalidCommand::Unclosed);
+    }
+    words.extend(word);
+    Ok(words)
+}
+
+impl fmt::Display for CommandLine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&base::shell::word(&self.program))?;
+        self.arguments.iter().try_for_each(|word| write!(f, " {}", base::shell::word(word)))
+    }
+}
+
+impl CommandLine {
+    /// # Errors
+    /// If there is no program, or a word has a control character.
+    pub fn of_words(
+        words: impl IntoIterator<Item = impl Into<String>>,
+    ) -> Result<CommandLine, InvalidCommand> {
+        let words: Vec<String> = words.into_iter().map(Into::into).collect();
+        if words.iter().any(|word| word.contains(char::is_control)) {
+            return Err(InvalidCommand::Control);
+        }
+        match words.split_first() {
+            Some((program, rest)) if !program.is_empty() => {
+                Ok(CommandLine { program: program.clone(), arguments: rest.to_vec() })
+            }
+            _ => Err(InvalidCommand::Empty),
+        }
+    }
+
+    /// Checks, without running it, that the program and the user exist.
+    ///
+    /// # Errors
+    /// What is missing.
+    pub fn verify(&self, user: Option<&str>) -> io::Result<()> {
+        use std::os::unix::fs::PermissionsExt;
+
+        self.spawn(user)?;
+        let mut files = std::env::split_paths(&search_path())
+            .map(|directory| directory.join(&self.program))
+            .collect::<Vec<_>>();
+        files.retain(|path| {
+            path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
+        });
+        if files.is_empty() {
+            return Err(io::Error::other(format!("{} is not installed, or is not executable", self.program)));
+        }
+        Ok(())
+    }
+
+    /// Runs the program as `USER` or `USER:GROUP`, and kills its process group after the timeout.
+    ///
+    /// # Errors
+    /// Unless it exits with 0.
+    pub fn run(&self, user: Option<&str>, timeout: Duration) -> io::Result<()> {
+        let cause = match self.spawn(user)?.run(timeout).map(|finished| finished.exit) {
+            Ok(ChildExit::Code(0)) => return Ok(()),
+            Ok(ChildExit::Code(code)) => format!("exit status {code}"),
+            Ok(ChildExit::Signal(signal)) => format!("killed by signal {signal}"),
+            Err(error) => error.to_string(),
+        };
+        Err(io::Error::other(format!("{}: {cause}", self.program)))
+    }
+
+    fn spawn(&self, user: Option<&str>) -> io::Result<Spawn> {
+        let mut spawn = Spawn::new(&self.program).args(&self.arguments).env("PATH", search_path());
+        spawn.output = Output::Discard;
+        spawn.directory = Some("/".into());
+        let Some(user) = user else { return Ok(spawn) };
+
+        let missing = |kind, name| io::Error::other(format!("there is no {kind} {name}"));
+        let (name, group) = user.split_once(':').unwrap_or((user, ""));
+        let account = User::from_name(name)?.ok_or_else(|| missing("user", name))?;
+        let group_id = match group {
+            "" => account.gid.as_raw(),
+            _ => sys::accounts::group_id(group).ok_or_else(|| missing("group", group))?,
+        };
+        spawn.user = Some((account.uid.as_raw(), group_id));
+        Ok(spawn.env("HOME", account.dir).env("USER", name).env("LOGNAME", name))
+    }
+}
+
+fn search_path() -> String {
+    std::env::var("PATH").map_or(PATH.into(), |own| format!("{own}:{PATH}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn words_are_those_of_a_shell() {
+        for text in [r#"a 'b  c' "d'e" f\ g '' "\"\n" '$x|*'"#, r#"a"b c"d "^x$" http://[::1]/?x=1"#] {
+            let script = format!("printf '%s\\n' {text}");
+            let printed = Spawn::new("sh").args(["-c", &script]).run(Duration::from_secs(60)).unwrap();
+            let command: CommandLine = text.parse().unwrap();
+            assert_eq!(CommandLine::of_words(printed.stdout_text().lines()), Ok(command.clone()));
+            assert_eq!(command.to_string().parse(), Ok(command));
+        }
+    }
+
+    #[test]
+    fn shell_syntax_is_refused_with_a_form_that_works() {
+        for text in
+            ["a && b", "a|b", "a >/dev/null", "a \"$B\"", "A=1 b", "! a", "a /run/*.pid", "a ~/b", "a; b"]
+        {
+            let message = text.parse::<CommandLine>().unwrap_err().to_string();
+            let advice = message.split_once("write: ").unwrap().1;
+            assert_eq!(advice.parse(), CommandLine::of_words(["sh", "-c", text]));
+        }
+        assert_eq!("a 'b".parse::<CommandLine>(), Err(InvalidCommand::Unclosed));
+    }
+}

@@ -1,0 +1,99 @@
+//! Taking over addresses from keepalived and from the legacy layout.
+
+use super::{NEW_CLUSTER, PATIENT, await_listed, await_on, calls, has, on_both, web_hosts};
+use crate::common::cluster_over;
+
+const IP: &str = "172.31.0.101";
+const KEEPALIVED: &str = r#"global_defs {
+    script_user root
+}
+vrrp_script web {
+    script "/bin/sh -c '! test -e /run/sick'"
+    timeout 20
+}
+vrrp_instance front {
+    interface eth0
+    virtual_router_id 5
+    @nodo1 priority 90
+    @nodo2 priority 110
+    virtual_ipaddress {
+        172.31.0.101
+    }
+    track_script {
+        web
+    }
+    notify_master "/usr/bin/touch /run/master"
+    notify_backup "/bin/rm -f /run/master"
+}"#;
+
+#[test]
+fn keepalived_is_replaced_and_returns_if_that_fails() {
+    if !test_support::has_upstream(&["/usr/sbin/keepalived"]) {
+        return;
+    }
+    let Some(c) = web_hosts("vip-import") else { return };
+    on_both(
+        &c,
+        &format!("cat >/run/k.conf <<'END'\n{KEEPALIVED}\nEND\n/usr/sbin/keepalived --vrrp -f /run/k.conf"),
+    );
+    await_on(&c, IP, "nodo2");
+    let import = format!("relevo vip import {NEW_CLUSTER} --apply --yes");
+
+    c.ok(
+        "nodo1",
+        "sed '/interface/a virtual_routes { 198.51.100.0/24 via 192.0.2.1 }' /run/k.conf >/run/bad.conf",
+    );
+    let (status, text) = c.run("nodo1", &format!("{import} /run/bad.conf"));
+    assert!(status != 0 && text.contains("the file on nodo2.example.com amounts to"), "{text}");
+    let (status, text) = c.run("nodo1", &format!("{import} /run/bad.conf --force"));
+    assert!(
+        status != 0 && text.contains("front-route has not started") && text.contains("were undone"),
+        "{text}"
+    );
+    on_both(&c, "test ! -e /etc/corosync/corosync.conf && pidof keepalived");
+    await_on(&c, IP, "nodo2");
+
+    assert!(c.ok("nodo1", &format!("{import} /run/k.conf")).contains("--prefer nodo2"));
+    c.until("keepalived has exited", |c| c.run("nodo2", "pidof keepalived").0 != 0);
+    await_on(&c, IP, "nodo2");
+
+    c.ok("nodo2", "touch /run/sick");
+    await_on(&c, IP, "nodo1");
+    c.until("the commands have run", |c| {
+        c.run("nodo1", "test -e /run/master").0 == 0 && c.run("nodo2", "test -e /run/master").0 != 0
+    });
+    c.ok("nodo1", "touch /run/sick");
+    c.until("the address is released", |c| !has(c, "nodo1", IP) && !has(c, "nodo2", IP));
+}
+
+#[test]
+fn the_legacy_layout_is_converted_without_a_restart() {
+    let Some(c) = cluster_over("vip-legacy", 2, PATIENT) else { return };
+    c.ok(
+        "nodo1",
+        &format!(
+            "set -e
+             pcs resource create old-link ocf:relevo:healthcheck interface=eth0 interval_ms=500 fall=2 rise=5 clone
+             pcs resource create old-check ocf:relevo:healthcheck check='/usr/bin/test ! -e /run/a;b' interval_ms=250 fall=3 rise=3 clone
+             pcs resource create old ocf:heartbeat:IPaddr2 ip={IP} cidr_netmask=16 nic=eth0 meta resource-stickiness=800
+             for check in old-link old-check; do
+                 pcs constraint location old rule constraint-id=$check-score score-attribute=$check \"defined $check\"
+             done"
+        ),
+    );
+    await_listed(&c, ": healthy", 2);
+    c.ok("nodo1", "relevo vip move old nodo1 && pcs resource meta old resource-stickiness=999999");
+
+    let before = calls(&c, "old");
+    c.ok("nodo1", "relevo vip convert --yes");
+    await_listed(&c, ": healthy", 2);
+    assert_eq!(calls(&c, "old"), before);
+
+    c.ok("nodo1", "pcs resource ban old nodo2.example.com && touch '/run/a;b'");
+    await_listed(&c, "a constraint overrides health: cli-ban-old", 1);
+    c.ok("nodo1", "pcs resource clear old");
+    await_on(&c, IP, "nodo2");
+
+    c.ok("nodo1", "pcs resource delete old && relevo vip remove old");
+    assert!(!c.ok("nodo1", "cibadmin -Q -o configuration").contains("\"old"));
+}
