@@ -160,6 +160,10 @@ fn a_failed_step_is_undone_and_a_dead_service_fails_each_kind_of_check() {
             await_on(&c, ip, holder);
         }
     }
+
+    on_both(&c, "grep 'wait_for_all: 0' /etc/corosync/corosync.conf");
+    c.ok("nodo1", "pcs stonith create power fence_lab --wait && relevo protect --yes");
+    on_both(&c, "! grep wait_for_all /etc/corosync/corosync.conf");
 }
 
 #[test]

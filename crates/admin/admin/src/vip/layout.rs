@@ -21,6 +21,11 @@ use crate::{Error, reports};
 
 /// A failed start is tried again after this time.
 const RETRY: (&str, &str) = ("failure-timeout", "60s");
+/// The start of an address or a route fails if it coincides with a fault of the interface. The node must be usable again soon
+/// after the repair.
+const QUICK_RETRY: (&str, &str) = ("failure-timeout", "10s");
+/// Otherwise a part that fails on all nodes would move the address at every retry.
+const NOT_CRITICAL: (&str, &str) = ("critical", "false");
 /// A clone that survives the loss of quorum does not prevent the short token timeout.
 const WITHOUT_QUORUM: (&str, &str) = ("requires", "nothing");
 const STICKINESS: (&str, &str) = ("resource-stickiness", "800");
@@ -242,15 +247,19 @@ impl Builder<'_> {
 
     fn primitive(&self, part: Part, id: &str, parameters: Pairs) -> Primitive {
         let interval = if part == Part::Gateway { "1s" } else { "10s" };
+        let mut meta = vec![(OWNER, self.layout.id)];
+        match part {
+            Part::Check | Part::Gateway => meta.extend([RETRY, WITHOUT_QUORUM]),
+            Part::Address | Part::Marker => meta.extend([QUICK_RETRY, STICKINESS]),
+            Part::Route => meta.extend([QUICK_RETRY, NOT_CRITICAL]),
+            Part::Hook => meta.extend([RETRY, NOT_CRITICAL]),
+        }
+
         Primitive {
             id: id.into(),
             agent: part.agent().into(),
             parameters,
-            meta: pairs(&[
-                (OWNER, self.layout.id),
-                RETRY,
-                if part.is_check() { WITHOUT_QUORUM } else { STICKINESS },
-            ]),
+            meta: pairs(&meta),
             operations: vec![("monitor", pairs(&[("interval", interval)]))],
             is_cloned: part.is_check(),
         }
@@ -509,8 +518,6 @@ impl Builder<'_> {
         );
 
         let mut hook = self.primitive(Part::Hook, &id, parameters);
-        // Otherwise a command that fails on all nodes would move the address at every retry.
-        hook.meta.set("critical", "false");
         hook.operations.push(("start", pairs(&[("interval", "0s"), ("timeout", &limit)])));
         hook.operations
             .push(("stop", pairs(&[("interval", "0s"), ("timeout", &limit), ("on-fail", "ignore")])));

@@ -9,6 +9,7 @@ mod edit;
 mod fast;
 pub mod keepalived;
 mod layout;
+pub mod legacy_survey;
 mod manage;
 mod new_cluster;
 mod plan;

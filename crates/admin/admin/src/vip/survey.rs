@@ -27,12 +27,13 @@ pub const CALL: &str = "relevo_vip_node";
 pub enum Question {
     /// The host runs the user's checks, and changes nothing itself.
     Survey(Box<Request>),
+    LegacySurvey(super::legacy_survey::Question),
     InspectKeepalived(PathBuf),
     ControlKeepalived(Control),
 }
 
 impl Question {
-    /// This host's answer, as the JSON of a `Result`.
+    /// This host's answer, as JSON: a `Result`, except for a legacy survey.
     pub fn answer(&self, paths: &Paths) -> String {
         let answer = match self {
             Question::Survey(request) => {
@@ -43,6 +44,7 @@ impl Question {
                         .map_err(|_| "the request is invalid")
                 )
             }
+            Question::LegacySurvey(question) => question.answer(paths),
             Question::InspectKeepalived(file) => {
                 json!(daemon::inspect(file).map_err(|error| error.to_string()))
             }
@@ -171,7 +173,7 @@ fn require_free(link: &Link, ip: IpAddr, assigned: &[rtnl::Address]) -> Result<(
 }
 
 impl Survey {
-    fn of_this_host(paths: &Paths, wanted: &Wanted<'_>) -> Survey {
+    pub fn of_this_host(paths: &Paths, wanted: &Wanted<'_>) -> Survey {
         let mut survey = Survey { host_name: crate::remote::ssh::host_name(), ..Survey::default() };
         if let Err(problem) = survey.inspect_network(wanted) {
             survey.problems.push(problem);

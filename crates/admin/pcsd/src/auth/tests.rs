@@ -19,6 +19,7 @@ fn remote_calls() -> Vec<&'static str> {
         crate::node::logs::CALL,
         admin::protect::survey::CALL,
         admin::vip::survey::CALL,
+        admin::vip::legacy_survey::CALL,
         admin::qdevice::ENSURE_CALL,
         admin::qdevice::LIST_CALL,
     ];
