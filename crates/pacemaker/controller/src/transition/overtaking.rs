@@ -178,5 +178,15 @@ fn in_flight(cx: &Context, cib: &Document, graphs: &[Graph]) -> Option<BTreeSet<
             }
         }
     }
+
+    // The legacy layout scores a missing result like a failure. The probe or start in flight is about to publish one, so
+    // moving now would take the address from a healthy node, as after each restart of a rolling upgrade.
+    for vip in cib_model::vip::all(cib).iter().filter(|vip| vip.is_legacy) {
+        let mut results =
+            status::nodes(cib).filter_map(|state| state.name()).flat_map(|node| vip.results(node));
+        if results.any(|result| result.level.is_none() && busy.contains(result.check)) {
+            busy.insert(vip.id.into());
+        }
+    }
     Some(busy)
 }
