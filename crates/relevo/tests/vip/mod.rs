@@ -40,6 +40,7 @@ fn await_listed(c: &Cluster, text: &str, count: usize) {
 
 /// Changes whenever the resource is started or stopped.
 fn calls(c: &Cluster, id: &str) -> String {
+    c.ok("nodo2", "crm_resource --wait");
     c.ok(
         "nodo2",
         &format!("cibadmin -Q -A \"//lrm_rsc_op[@id='{id}_last_0']\" | grep -o 'call-id=[^ ]*' | sort"),
