@@ -22,7 +22,7 @@ const LAYERS: &[&[&str]] = &[
         "remote-transport",
     ],
     &["corosync-core", "scheduler", "corosync-client", "knet", "remote", "crm-lang"],
-    &["controller", "status", "pacemaker-client"],
+    &["controller", "status", "health", "pacemaker-client"],
     &["agents"],
     &["pacemaker-core", "runner"],
     &["simulate", "cluster-sim", "corosync", "pacemakerd"],
@@ -55,6 +55,7 @@ const CORES: &[&str] = &[
     "pacemaker-core",
     "attributes",
     "event-log",
+    "health",
 ];
 
 /// Third-party crates that give a core no access to I/O.

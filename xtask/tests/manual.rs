@@ -75,8 +75,8 @@ fn every_page_is_in_the_table_of_contents() {
 
 #[test]
 fn promtool_accepts_the_alert_rules() {
-    let rules = root().join("contrib/prometheus/relevo.rules.yml");
-    let Ok(output) = Command::new("promtool").args(["check", "rules"]).arg(rules).output() else {
+    let rules = root().join("contrib/prometheus/relevo.rules.test.yml");
+    let Ok(output) = Command::new("promtool").args(["test", "rules"]).arg(rules).output() else {
         return test_support::skip!("promtool is not installed (apt install prometheus)");
     };
     assert!(output.status.success(), "{output:?}");

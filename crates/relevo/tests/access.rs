@@ -116,7 +116,8 @@ fn the_web_ui_cannot_do_what_the_acls_of_its_user_forbid() {
     for node in ["nodo1", "nodo2"] {
         c.ok(node, USERS);
     }
-    c.ok("nodo1", "pcs acl role create ro read xpath /cib && pcs acl user create alice ro && pcs acl enable");
+    // A user without any write access would be refused before the action begins.
+    c.ok("nodo1", "pcs acl role create ro read xpath /cib write xpath //tags && pcs acl user create alice ro && pcs acl enable");
     c.ask("login", "-c /run/jar -d username=alice -d password=a1");
     let node = "node=nodo2.example.com";
     for (fields, command) in [

@@ -59,11 +59,10 @@ fn common_tasks_are_completed_by_clicking() {
     let Some(c) = cluster("page-tasks", 2) else { return };
     let prepare = |c: &Cluster| {
         c.lab.strip("strip-a", "password=right").unwrap();
-        c.ok(
-            "nodo1",
-            "mkdir -m 777 /run/notify && printf '#!/bin/sh\\ncat >> /run/notify/got\\n' > /run/notify/script",
-        );
-        c.ok("nodo1", "chmod 755 /run/notify/script");
+        for node in ["nodo1", "nodo2"] {
+            c.ok(node, "mkdir -m 777 /run/notify && printf '#!/bin/sh\\ncat >> /run/notify/got\\n' > /run/notify/script");
+            c.ok(node, "chmod 755 /run/notify/script");
+        }
     };
     prepare(&c);
     let output = c.browse(&scripts, "tasks.mjs");

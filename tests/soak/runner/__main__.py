@@ -32,6 +32,7 @@ SELF_TESTS = (
     ),
     ("0 3 sabotage dc outage", 5, {Verdict.OUTAGE}),
     ("0 3 sabotage dc degraded", 5, {Verdict.DEGRADED}),
+    ("0 0 sabotage dc degraded; 5 0 crash app app", 25, {Verdict.MISREPORTED}),
     ("0 lasting strip dc jammed; 1 lasting host app freeze thaw", 5, {Verdict.STALLED}),
 )
 

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from . import health
+from . import health, reports
 from .cluster import Cluster
 from .faults import KINDS
 from .lab import LabError, read_text
@@ -48,6 +48,7 @@ class Verdict(StrEnum):
     LOST = "lost"
     PANIC = "panic"
     GROWTH = "growth"
+    MISREPORTED = "misreported"
 
 
 @dataclass
@@ -84,12 +85,16 @@ class Judge:
         cluster = self._cluster
         self._rounds += 1
         outcome = Outcome()
-        self._apply(plan, outcome)
-        cluster.ledger.note("faults ended")
+        with reports.Client(cluster, plan) as client:
+            self._apply(plan, outcome)
+            cluster.ledger.note("faults ended")
+            if not outcome.verdicts:
+                self._await_health(outcome, self._patience_s)
 
+        outcome.add(Verdict.MISREPORTED, client.complaint())
         if not outcome.verdicts:
-            self._await_health(outcome, self._patience_s)
-        if not outcome.verdicts:
+            alarm, _ = self._await(lambda: reports.false_alarm(cluster), [], 0, self._patience_s)
+            outcome.add(Verdict.MISREPORTED, alarm)
             outcome.add(Verdict.LOST, health.lost_change(cluster))
             outcome.add(Verdict.GROWTH, self._growth())
             outcome.add(Verdict.DEGRADED, health.refused_change(cluster, self._rounds))

@@ -4,26 +4,70 @@ use std::sync::Arc;
 
 use base::ExitCode;
 use serde_json::json;
-use snapshot::{Snapshot, live};
+use snapshot::health::{Health, Level};
+use snapshot::{Snapshot, incidents, live, log_files};
 
-use crate::definition::{Command, Form, JSON};
+use crate::definition::{Command, Form, JSON, Opt};
 use crate::{Call, Exit, err, out};
+
+const CHECK: Opt = Opt::flag("check", "Print the health in one line, and exit as a monitoring plugin does");
 
 pub(crate) const COMMAND: Command = Command {
     name: "status",
     about: "Show the cluster status",
-    forms: &[Form { usage: "", about: Some(""), options: &[JSON], run: run }],
+    forms: &[Form { usage: "", about: Some(""), options: &[CHECK, JSON], run: run }],
     notes: || NOTES.into(),
 };
 
 const NOTES: &str = "\
-Exit status: 0, or 102 if the cluster is not running on this node.";
+Exit status: 0, or 102 if the cluster is not running on this node.
+With --check: 0 (ok), 1 (degraded), 2 (down, or not running on this node) or 3 (unknown).";
 
 fn run(call: &Call) -> Exit {
+    if call.has(CHECK) {
+        return if call.is_json() { Err("--check has no JSON form".into()) } else { Ok(check()) };
+    }
     if call.is_json() {
         return Ok(json());
     }
+
+    // crm_mon explains why there is no cluster.
+    let is_live =
+        pacemaker_client::Place::chosen(None).is_ok_and(|place| place == pacemaker_client::Place::Live);
+    let log = log_files::latest();
+    if is_live && let Ok(health) = health(&log) {
+        let now_ms = incidents::now_ms();
+        out(&format!("Health: {}", health.summary()));
+        for line in incidents::status_lines(&incidents::current(&log, now_ms), now_ms) {
+            out(&line);
+        }
+        out("");
+    }
     Ok(ExitCode(tools::crm_mon(vec!["--one-shot".into(), "--inactive".into()])))
+}
+
+fn health(log: &[event_log::Entry]) -> Result<Health, (Level, String)> {
+    let overview = live::connect("relevo status", "").map_err(|error| match error {
+        pacemaker_client::Error::NotConnected => {
+            (Level::Down, "the cluster is not running on this node".into())
+        }
+        other => (Level::Unknown, other.to_string()),
+    })?;
+    live::health(overview.cib, log).map_err(|error| (Level::Unknown, error.to_string()))
+}
+
+fn check() -> ExitCode {
+    let (level, text) =
+        health(&log_files::latest()).map_or_else(|error| error, |it| (it.level, it.summary()));
+    let (status, word) = match level {
+        Level::Ok | Level::Stopped => (0, "OK"),
+        Level::Degraded => (1, "WARNING"),
+        Level::Down => (2, "CRITICAL"),
+        Level::Unknown => (3, "UNKNOWN"),
+    };
+    // A vertical bar would begin the performance data.
+    out(&format!("CLUSTER {word} - {}", event_log::one_line(&text).replace('|', "/")));
+    ExitCode(status)
 }
 
 fn json() -> ExitCode {

@@ -1,10 +1,8 @@
 //! `relevo incidents`: lists incidents, and shows one as a report.
 
-use std::path::Path;
-
 use base::ExitCode;
+use event_log::Entry;
 use event_log::incident::{self, Incident};
-use event_log::{Entry, Mask};
 use jiff::{Timestamp, tz::TimeZone};
 use serde_json::json;
 use snapshot::incidents::{now_ms, zoned_time};
@@ -22,7 +20,7 @@ pub(crate) const COMMAND: Command = Command {
     about: "Show what went wrong, why, and what was affected",
     forms: &[
         Form {
-            usage: "",
+            usage: "[list]",
             about: Some("List the incidents, oldest first"),
             options: &[OPEN, SINCE, JSON],
             run: run,
@@ -61,12 +59,9 @@ fn run(call: &Call) -> Exit {
     Ok(status)
 }
 
-/// The event log in order, without the secrets that agents have put into their exit reasons.
+/// The event log in order. Earlier releases logged exit reasons without masking them.
 pub(crate) fn masked_log(cib: Option<&Document>) -> std::io::Result<Vec<Entry>> {
-    let mut mask = cib.map(Mask::of).unwrap_or_default();
-    for secret in runner::secrets::all(Path::new(runner::secrets::DIRECTORY)) {
-        mask.add(&secret);
-    }
+    let mask = snapshot::secrets::mask(cib);
     let mut entries = event_log::in_order(snapshot::log_files::entries()?);
     for entry in &mut entries {
         mask.apply_to(entry);
@@ -91,7 +86,13 @@ fn show(request: &Request) -> Result<(), (ExitCode, String)> {
         return Ok(());
     };
     let missing = || (ExitCode::NOSUCH, format!("there is no incident '{id}' (relevo incidents lists them)"));
-    let incident = all.iter().rfind(|it| id == "last" || it.id == *id).ok_or_else(missing)?;
+    // The status reads only the end of the log, and knows a long incident by the id of a later entry.
+    let has_entry = |it: &&Incident| it.entries.iter().any(|index| entries[*index].id.as_ref() == Some(id));
+    let incident = all
+        .iter()
+        .rfind(|it| id == "last" || it.id == *id)
+        .or_else(|| all.iter().rfind(has_entry))
+        .ok_or_else(missing)?;
     if request.is_json {
         let mut data = json!(incident);
         let timeline = incident.timeline(&entries).into_iter();

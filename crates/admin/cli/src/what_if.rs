@@ -74,7 +74,10 @@ fn why(call: &Call) -> Exit {
     let fence_history = || {
         let overview =
             pacemaker_client::overview(CLIENT, &pacemaker_client::Place::chosen(None).ok()?).ok()?;
-        status::fencing::known(overview.fence_history(CLIENT))
+        snapshot::secrets::masked_history(
+            status::fencing::known(overview.fence_history(CLIENT)),
+            &overview.cib,
+        )
     };
     let dc_wait = || {
         let place = pacemaker_client::Place::chosen(None).ok().filter(|place| place.path().is_none())?;
@@ -85,6 +88,8 @@ fn why(call: &Call) -> Exit {
 
     let args = simulate::why::Args {
         resource: call.operands.first().cloned(),
+        facts: snapshot::health::Facts::of(&snapshot::log_files::latest()),
+        mask: snapshot::secrets::masked,
         file: call.parsed(XML_FILE)?,
         json: call.is_json(),
     };

@@ -165,6 +165,8 @@ pub(crate) fn of_entry(entry: &Entry, effect: &Effect) -> Option<Event> {
         Logged::Cleared { .. }
         | Logged::TargetRoles { .. }
         | Logged::Decided(_)
+        | Logged::Health(_)
+        | Logged::Host { .. }
         | Logged::Notified(_)
         | Logged::Unknown => None,
     }?;

@@ -43,7 +43,7 @@ impl EventLog {
 
 fn current(snapshot: &Snapshot) -> BTreeMap<String, Current> {
     let mut all = BTreeMap::new();
-    for top in &snapshot.resources {
+    for top in snapshot.resources.iter().filter(|top| !snapshot.is_helper(top)) {
         let (mut primitives, mut parents) = (Vec::new(), Vec::new());
         crate::resources::primitives(std::slice::from_ref(top), &mut parents, &mut primitives);
         all.extend(primitives.into_iter().map(|(resource, parents)| {

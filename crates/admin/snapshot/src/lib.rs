@@ -16,6 +16,7 @@ mod nodes;
 mod resources;
 mod ring_settings;
 mod risks;
+pub mod secrets;
 mod warnings;
 
 use std::sync::Arc;
@@ -28,6 +29,8 @@ pub use constraints::{Constraint, Kind, Member};
 use event_log::incident::Incident;
 use event_log::notification::Target;
 pub use events::{Change, Event, EventKind};
+pub use health;
+use health::{Facts, Health};
 pub use missing_agents::MissingAgent;
 pub use nodes::{Link, Node, NodeKind, NodeState};
 pub use resources::{Collection, Failure, Operation, Place, Resource, State};
@@ -66,6 +69,7 @@ pub struct Snapshot {
     /// The parameters whose values must not be shown.
     #[serde(skip)]
     pub secrets: Secrets,
+    pub health: Health,
     pub nodes: Vec<Node>,
     /// The top-level resources, in configuration order.
     pub resources: Vec<Resource>,
@@ -187,6 +191,8 @@ pub struct Outside {
     pub stays_off: Option<String>,
     /// This node's event log. Only for users who may read the whole CIB.
     pub log_entries: Vec<event_log::Entry>,
+    /// The caller does not read the health, so the scheduler need not be run for it.
+    pub omits_health: bool,
 }
 
 impl Snapshot {
@@ -215,6 +221,8 @@ impl Snapshot {
     pub fn new(cib: &Arc<Document>, outside: &Outside) -> Result<Snapshot, scheduler::Error> {
         let options = Settings { now_s: outside.now_s, zone: outside.zone, ..Settings::default() };
         scheduler::check_input(cib)?;
+        let cib = &secrets::masked(cib.clone());
+        let fencing = secrets::masked_history(outside.fencing.clone(), cib);
         let cluster = ClusterState::read(cib.clone(), &options);
         let root = cib.root_element();
         let text = |name: &str| root.attr(name).unwrap_or_default().to_string();
@@ -238,14 +246,15 @@ impl Snapshot {
             is_maintenance: cluster.config.options.maintenance_mode,
             is_fencing_off: !cluster.config.options.fencing_enabled,
             is_opt_in: !cluster.config.options.symmetric,
+            health: Health::default(),
             nodes: nodes::all(&cluster, &outside.hosts),
             resources: resources::all(&cluster),
             constraints: constraints::all(configuration),
             levels: levels(configuration),
-            events: events::all(&cluster, &outside.fencing, &outside.log_entries),
+            events: events::all(&cluster, &fencing, &outside.log_entries),
             incidents: incidents::current(&outside.log_entries, outside.now_s.saturating_mul(1_000)),
             notification_targets: Target::all(cib),
-            protection: status::protection::observed(&cluster, &outside.fencing),
+            protection: status::protection::observed(&cluster, &fencing),
             warnings: Vec::new(),
             silenced_warnings: Vec::new(),
             silenced: silenced.keys().cloned().collect(),
@@ -258,16 +267,19 @@ impl Snapshot {
         snapshot.properties.retain(|(name, _)| name != silenced::PROPERTY);
         incidents::add_agent_errors(&mut snapshot.resources, &outside.log_entries);
         let mut of_placement = Vec::new();
-        if resources::wants_reasons(&snapshot.resources)
+        if !outside.omits_health
+            || resources::wants_reasons(&snapshot.resources)
             || warnings::may_be_displaced(&snapshot)
             || warnings::may_reach_colocation_limit(&snapshot)
         {
             let decision = schedule(cib.clone(), &options)?;
+            snapshot.health = Health::of(&decision, &Facts::of(&outside.log_entries));
             resources::give_reasons(&mut snapshot.resources, &decision);
+            resources::give_health(&mut snapshot.resources, &snapshot.health);
             of_placement = warnings::displaced(&decision);
             of_placement.extend(warnings::colocation_limits(&decision));
         }
-        snapshot.warnings = warnings::all(&snapshot, &cluster, &outside.fencing);
+        snapshot.warnings = warnings::all(&snapshot, &cluster, &fencing);
         snapshot.warnings.extend(warnings::hazards(&cluster, outside.ring.as_ref()));
         snapshot.warnings.extend(of_placement);
         // Guides for replicated databases disable the start at boot: a failed primary must be rebuilt before it rejoins.
@@ -287,6 +299,14 @@ impl Snapshot {
     /// Finds a resource at any depth.
     pub fn resource(&self, id: &str) -> Option<&Resource> {
         resources::find(&self.resources, id)
+    }
+
+    /// Whether a resource only supports a virtual IP and needs no attention, so that lists of services omit it.
+    pub fn is_helper(&self, resource: &Resource) -> bool {
+        match &resource.members[..] {
+            [] => self.health.helpers.contains(&resource.id) && resource.failures.is_empty(),
+            members => members.iter().all(|member| self.is_helper(member)),
+        }
     }
 
     /// Whether a fence device has failed to fence a node, or cannot run anywhere.

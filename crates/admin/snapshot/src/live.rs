@@ -8,6 +8,7 @@ use corosync_client::info_flags::{
     ALLOW_DOWNSCALE, AUTO_TIE_BREAKER, LAST_MAN_STANDING, QUORATE, WAIT_FOR_ALL,
 };
 use corosync_conf::{Section, Syntax};
+use health::Health;
 use pacemaker_client::{Error, Overview, Place};
 
 use crate::{Host, Link, Outside, RingSettings, Votes};
@@ -45,8 +46,20 @@ impl Facts {
             stays_off: (self.starts_at_boot == Some(false)).then(|| self.here.clone()),
             fencing: self.fencing.clone(),
             log_entries: self.log_entries.clone(),
+            omits_health: false,
         }
     }
+}
+
+/// The health of the cluster with this CIB and this end of the event log.
+///
+/// # Errors
+/// If the document is not a supported CIB.
+pub fn health(cib: xml::Document, log: &[event_log::Entry]) -> Result<Health, scheduler::Error> {
+    let zone = Zone::Local(sys::clock::utc_offset_s);
+    let settings = scheduler::Settings { now_s: sys::clock::now_s(), zone, ..Default::default() };
+    let schedule = scheduler::schedule(crate::secrets::masked(cib.into()), &settings)?;
+    Ok(Health::of(&schedule, &health::Facts::of(log)))
 }
 
 /// The kernel's name of this host.

@@ -2,20 +2,25 @@
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Seek, SeekFrom};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use event_log::Entry;
 
-/// The older file first.
-const FILES: [&str; 2] = ["/var/lib/pacemaker/story/story.old.jsonl", "/var/lib/pacemaker/story/story.jsonl"];
+const DIRECTORIES: [&str; 2] = ["/var/lib/pacemaker/story", event_log::OVERFLOW_DIRECTORY];
+const NAMES: [&str; 2] = ["story.old.jsonl", "story.jsonl"];
 
 /// How many bytes a snapshot reads: about 1,500 entries.
 const LATEST_BYTES: u64 = 256 << 10;
 
+/// The oldest first.
+fn files() -> impl DoubleEndedIterator<Item = PathBuf> {
+    DIRECTORIES.into_iter().flat_map(|directory| NAMES.map(|name| Path::new(directory).join(name)))
+}
+
 /// The latest entries, oldest first. Empty if the files are not readable.
 pub fn latest() -> Vec<Entry> {
     let mut left = LATEST_BYTES;
-    let mut read_end = |path: &str| {
+    let mut read_end = |path: PathBuf| {
         let mut file = File::open(path)?;
         let length = file.metadata()?.len();
         // The first line may be partial, and is then skipped.
@@ -23,9 +28,8 @@ pub fn latest() -> Vec<Entry> {
         left = left.saturating_sub(length);
         Ok::<_, io::Error>(read_all(file))
     };
-    let [newer, mut entries] = [FILES[1], FILES[0]].map(|path| read_end(path).unwrap_or_default());
-    entries.extend(newer);
-    event_log::in_order(entries)
+    let newest_first: Vec<_> = files().rev().map(|path| read_end(path).unwrap_or_default()).collect();
+    event_log::in_order(newest_first.into_iter().rev().flatten().collect())
 }
 
 /// All entries in file order. Empty if no cluster has run on this node.
@@ -34,8 +38,8 @@ pub fn latest() -> Vec<Entry> {
 /// If the files are not readable.
 pub fn entries() -> io::Result<Vec<Entry>> {
     let mut found = Vec::new();
-    for file in FILES {
-        found.extend(read(Path::new(file))?);
+    for file in files() {
+        found.extend(read(&file)?);
     }
     Ok(found)
 }

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use base::Task;
 use cib_model::nvset::SetKind;
 use cib_model::secrets::Secrets;
+use health::{Health, Level};
 use scheduler::{ClusterState, ResourceIdx, Role, Schedule};
 use serde::{Serialize, Serializer};
 use simulate::why::Reason;
@@ -88,6 +89,8 @@ pub struct Resource {
     pub agent: String,
     pub description: String,
     pub state: State,
+    /// `None` for what is no service of its own, such as the check of a virtual IP.
+    pub health: Option<Level>,
     /// Where it is known to be active.
     #[serde(skip)]
     pub places: Vec<Place>,
@@ -240,6 +243,7 @@ fn bare(element: Element<'_>) -> Resource {
         agent: agent.join(":"),
         description: text("description"),
         state: State::Stopped,
+        health: None,
         places: Vec::new(),
         unclean_places: Vec::new(),
         is_disabled: false,
@@ -364,6 +368,17 @@ fn needs_reason(resource: &Resource) -> bool {
 
 pub(crate) fn wants_reasons(all: &[Resource]) -> bool {
     all.iter().any(|one| needs_reason(one) || wants_reasons(&one.members))
+}
+
+pub(crate) fn give_health(all: &mut [Resource], health: &Health) {
+    for one in all {
+        one.health = health.services.get(&one.id).copied();
+        // The address that it supports has the reason, if it is affected at all.
+        if health.helpers.contains(&one.id) && one.failures.is_empty() {
+            one.reason = None;
+        }
+        give_health(&mut one.members, health);
+    }
 }
 
 pub(crate) fn give_reasons(all: &mut [Resource], decision: &Schedule) {

@@ -56,6 +56,9 @@ fn failover_risks(
     let usable: Vec<&str> =
         snapshot.nodes.iter().filter(|node| node.state.is_usable()).map(|node| node.name.as_str()).collect();
     let primitives = snapshot.primitives();
+    let vips = cib_model::vip::all(cib);
+    let markers: Vec<&str> =
+        vips.iter().flat_map(|vip| vip.parts(cib_model::vip::Part::Marker)).map(|it| it.id()).collect();
     let is_one = |(resource, around): &&(&Resource, Vec<&str>)| {
         let is_alone =
             |id: &&str| snapshot.resource(id).is_none_or(|one| one.collection == Collection::Group);
@@ -64,6 +67,7 @@ fn failover_risks(
     let services: Vec<(&str, &str)> = primitives
         .iter()
         .filter(is_one)
+        .filter(|(resource, _)| !markers.contains(&resource.id.as_str()))
         .filter_map(|(resource, _)| match resource.places.as_slice() {
             [place] => Some((resource.id.as_str(), place.node.as_str())),
             _ => None,

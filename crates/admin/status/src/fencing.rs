@@ -203,6 +203,10 @@ impl FenceEvent {
 pub struct FenceHistory(Vec<FenceEvent>);
 
 impl FenceHistory {
+    pub fn exit_reasons_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        self.0.iter_mut().filter_map(|event| event.exit_reason.as_mut())
+    }
+
     /// Parses the fencer's reply.
     pub fn read(answer: &Document) -> FenceHistory {
         let mut events: Vec<FenceEvent> = answer.root_element().children().map(FenceEvent::read).collect();

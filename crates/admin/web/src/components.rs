@@ -22,6 +22,11 @@ pub fn state_of(l: Language, resource: &Resource) -> Markup {
     pill(tone, text)
 }
 
+pub fn problem(l: Language, problem: &snapshot::health::Problem) -> Markup {
+    let (tone, level) = phrases::health(l, problem.level);
+    html! { div { (pill(tone, level)) " " (crate::translate::Translate::text(problem, l)) } }
+}
+
 /// Like [`state_of`]. A fence device can be started and still fail to fence.
 pub fn state_in(l: Language, snapshot: &snapshot::Snapshot, resource: &Resource) -> Markup {
     if snapshot.is_failing_device(&resource.id) {

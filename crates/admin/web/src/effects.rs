@@ -1,5 +1,6 @@
 //! The preview of an action: the scheduler's prediction, as sentences in the viewer's language.
 
+use cib_model::vip::{self, VirtualIp};
 use serde::{Deserialize, Serialize};
 use simulate::what_if::{Change, Kind, Outlook};
 
@@ -20,6 +21,29 @@ pub struct Plan {
     pub steps: Vec<String>,
     /// What the user should know, in English.
     pub notes: Vec<String>,
+}
+
+/// A warning for each virtual IP that would end up on a node where one of its checks fails.
+pub fn failed_checks(l: Language, outlook: &Outlook, cib: &xml::Document) -> Vec<Effect> {
+    let mut effects = Vec::new();
+    for vip in vip::all(cib) {
+        let changes = outlook.found.changes.iter().filter(|change| change.resource == vip.leader.id());
+        let texts = changes.flat_map(|change| &change.to).filter_map(|node| failed_check(l, &vip, node));
+        effects.extend(texts.map(|text| Effect { text, is_loss: true }));
+    }
+    effects
+}
+
+/// Says why a node is unhealthy for a virtual IP, if it is.
+pub fn failed_check(l: Language, vip: &VirtualIp<'_>, node: &str) -> Option<String> {
+    let id = vip.id;
+    let reason =
+        vip.results(node).iter().find(|result| result.level == Some(vip::Level::Failed))?.problem()?;
+    Some(say!(
+        l,
+        "A health check of {id} fails on {node}: {reason}.",
+        "Una comprobación de salud de {id} falla en {node}: {reason}."
+    ))
 }
 
 pub fn effects(l: Language, outlook: &Outlook) -> Vec<Effect> {

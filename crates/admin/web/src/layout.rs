@@ -1,6 +1,7 @@
 //! The page around a view: head, navigation, summary, and the form of an action.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+use snapshot::health::Level;
 use snapshot::{Snapshot, State, WarningKind};
 
 use crate::components::{act_on, pill};
@@ -170,8 +171,15 @@ fn header(state: &ClusterState, view: &View, viewer: &Viewer) -> Markup {
 /// The cluster's problems, or else that it has none. Every page shows them.
 fn summary(l: Language, snapshot: &Snapshot) -> Markup {
     let services = views::services(snapshot);
-    let enabled = || services.iter().filter(|one| one.state != State::Disabled);
-    let (all, down) = (enabled().count(), enabled().filter(|one| one.is_in_trouble()).count());
+    let enabled = || services.iter().filter(|one| one.health != Some(Level::Stopped));
+    let (all, down) = (
+        enabled().count(),
+        enabled()
+            .filter(|one| {
+                one.is_in_trouble() || (one.state == State::Running && one.health == Some(Level::Down))
+            })
+            .count(),
+    );
     let nodes = || snapshot.nodes.iter().filter(|node| node.bundle.is_none());
     let (nodes, offline) = (nodes().count(), nodes().filter(|node| !node.state.is_there()).count());
     html! {
@@ -183,6 +191,9 @@ fn summary(l: Language, snapshot: &Snapshot) -> Markup {
             (pill(Tone::Bad, l.say("Open incident", "Incidente abierto")))
         } @else if enabled().any(|one| one.state != State::Running || !one.unclean_places.is_empty()) {
             span.wide-only { (pill(Tone::Busy, l.say("Resources in transition", "Recursos en transición"))) }
+        } @else if snapshot.health.level > Level::Ok {
+            @let (tone, text) = crate::phrases::health(l, snapshot.health.level);
+            span.wide-only { (pill(tone, text)) }
         } @else if all > 0 {
             span.wide-only { (pill(Tone::Good, l.say("Resources OK", "Recursos OK"))) }
         }

@@ -3,6 +3,7 @@
 use base::{FenceAction, Role};
 use event_log::history::duration;
 use event_log::{ChangeAction, ChangedElement};
+use snapshot::health::Level;
 use snapshot::{
     Change, Collection, Constraint, Event, EventKind, Failure, Kind, Member, NodeState, Resource, State,
 };
@@ -68,7 +69,20 @@ pub fn overall_state(l: Language, resource: &Resource) -> (Tone, &'static str) {
         (State::Running, _) if !resource.unclean_places.is_empty() => {
             (Tone::Warn, l.say("Partly unknown", "Desconocido en parte"))
         }
+        (State::Running, _) if resource.health > Some(Level::Ok) => {
+            health(l, resource.health.unwrap_or_default())
+        }
         (state, _) => resource_state(l, state),
+    }
+}
+
+pub fn health(l: Language, level: Level) -> (Tone, &'static str) {
+    match level {
+        Level::Stopped => (Tone::Quiet, l.say("Stopped", "Detenido")),
+        Level::Ok => (Tone::Good, l.say("Healthy", "Sano")),
+        Level::Degraded => (Tone::Warn, l.say("Degraded", "Degradado")),
+        Level::Unknown => (Tone::Warn, l.say("Unknown", "Desconocido")),
+        Level::Down => (Tone::Bad, l.say("Down", "Caído")),
     }
 }
 

@@ -20,6 +20,7 @@ mod resources;
 mod settings;
 mod start;
 mod timeline;
+mod virtual_ip;
 mod watchdogs;
 
 use maud::{Markup, html};
@@ -75,6 +76,7 @@ pub(crate) fn render(state: &ClusterState, view: &View, viewer: &Viewer) -> Mark
 pub(crate) fn services(snapshot: &Snapshot) -> Vec<&Resource> {
     let all = snapshot.resources.iter().flat_map(crate::graph::subtree);
     all.filter(|one| one.members.is_empty() && one.collection != Collection::Group && !one.is_fence_device)
+        .filter(|one| !snapshot.is_helper(one))
         .collect()
 }
 

@@ -6,6 +6,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::Active;
+use crate::health::Problem;
 
 /// How a transition differs from the previous one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,6 +20,12 @@ pub struct Decision {
     /// Where the clones among those resources are active.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub clones: BTreeMap<String, Active>,
+    /// The resources that run twice, and all failed checks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub problems: Vec<Problem>,
+    /// The first and the last epoch of the configuration changes since the previous transition.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub epochs: Option<[u64; 2]>,
 }
 
 /// The difference between two inputs of the scheduler that led to new actions.

@@ -116,6 +116,8 @@ impl Formatter {
             | Event::Cleared { .. }
             | Event::TargetRoles { .. }
             | Event::Decided(_)
+            | Event::Health(_)
+            | Event::Host { .. }
             | Event::Unknown => String::new(),
         }
     }

@@ -11,6 +11,7 @@ mod change;
 mod changes;
 pub mod decision;
 mod format;
+pub mod health;
 pub mod history;
 pub mod incident;
 mod mask;
@@ -30,6 +31,9 @@ pub use changes::{changes, changes_hiding, target_roles};
 pub use format::{Effect, Formatter, one_line, seconds};
 pub use mask::Mask;
 pub use observer::Observer;
+
+/// Holds the entries that follow those on the disk, while the disk cannot be written.
+pub const OVERFLOW_DIRECTORY: &str = "/run/relevo-events";
 
 /// The client name under which the DC requests fencing.
 pub const DC_CLIENT: &str = "pacemaker-controld";
@@ -142,6 +146,12 @@ pub enum Event {
         enabled: Vec<String>,
     },
     Decided(decision::Decision),
+    Health(health::Report),
+    /// All that is wrong with a node's disks and links.
+    Host {
+        node: String,
+        faults: Vec<health::Problem>,
+    },
     Notified(notification::Attempt),
     /// The configuration was changed.
     Changed {
@@ -161,9 +171,47 @@ impl Event {
     #[must_use]
     pub fn is_internal(&self) -> bool {
         match self {
-            Event::Cleared { .. } | Event::TargetRoles { .. } | Event::Decided(_) | Event::Unknown => true,
+            Event::Cleared { .. }
+            | Event::TargetRoles { .. }
+            | Event::Decided(_)
+            | Event::Health(_)
+            | Event::Host { .. }
+            | Event::Unknown => true,
             Event::Notified(attempt) => attempt.failure.is_none(),
             _ => false,
+        }
+    }
+
+    /// Whether it may begin or worsen an incident, so that the DC reports the health after it.
+    #[must_use]
+    pub fn needs_report(&self) -> bool {
+        use decision::Occasion;
+        match self {
+            Event::Notified(_) | Event::AgentOutput { .. } => false,
+            Event::Operation { operation, .. } if operation == "probe" => false,
+            Event::Decided(decision) => !matches!(decision.occasion, Occasion::Routine | Occasion::Failure),
+            _ => self.is_failure(),
+        }
+    }
+
+    /// The problems that the DC has found, if it is an event that lists them.
+    pub(crate) fn problems(&self) -> Option<&[health::Problem]> {
+        match self {
+            Event::Health(report) => Some(&report.faults),
+            Event::Decided(decision) => Some(&decision.problems),
+            _ => None,
+        }
+    }
+
+    /// The texts that come from agents and checks, and may therefore contain secrets.
+    pub fn agent_texts(&mut self) -> Vec<&mut String> {
+        match self {
+            Event::Operation { failure, .. } | Event::Fenced { failure, .. } => failure.iter_mut().collect(),
+            Event::Health(health::Report { faults: problems, .. })
+            | Event::Decided(decision::Decision { problems, .. }) => {
+                problems.iter_mut().filter_map(|problem| problem.detail.as_mut()).collect()
+            }
+            _ => Vec::new(),
         }
     }
 

@@ -7,7 +7,7 @@ use cib_model::nvset::{self, NvPair};
 use cib_model::secrets::Secrets;
 use xml::Document;
 
-use crate::{Entry, Event};
+use crate::Entry;
 
 /// A shorter secret would match ordinary words, and is hidden only after its parameter's name.
 const SECRET_BYTES_MIN: usize = 3;
@@ -59,11 +59,8 @@ impl Mask {
         base::hide_embedded_secrets(&text, HIDDEN_VALUE).into_owned()
     }
 
-    /// Masks the exit reason of an entry, which the log has as the CIB does.
     pub fn apply_to(&self, entry: &mut Entry) {
-        if let Event::Operation { failure: Some(text), .. } | Event::Fenced { failure: Some(text), .. } =
-            &mut entry.event
-        {
+        for text in entry.event.agent_texts() {
             *text = self.apply(text);
         }
     }

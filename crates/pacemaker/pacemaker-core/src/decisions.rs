@@ -106,6 +106,8 @@ impl Decisions {
             }
             _ => Occasion::Failure,
         };
+        let changed = before.inputs.as_ref().filter(|old| old.epoch != inputs.epoch);
+        let epochs = changed.map(|old| [old.epoch.saturating_add(1), inputs.epoch]);
         self.inputs = Some(inputs);
         if actions.is_empty() && self.unclean == before.unclean {
             return None;
@@ -122,7 +124,10 @@ impl Decisions {
                     .or_insert_with(|| Active::of(&state.config.cib, &action.subject));
             }
         }
-        Some(Decision { occasion, actions, unclean: self.unclean.clone(), clones })
+
+        let mut problems = health::fleeting_problems(state);
+        problems.truncate(ACTIONS_MAX);
+        Some(Decision { occasion, actions, unclean: self.unclean.clone(), clones, problems, epochs })
     }
 }
 

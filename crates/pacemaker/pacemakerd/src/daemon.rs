@@ -32,6 +32,8 @@ use crate::events::agent_errors::AgentErrors;
 use crate::events::announcements::{self, Announcements};
 use crate::events::event_store::{self, EventStore};
 use crate::events::event_sync::{self, Gap, SyncAction};
+use crate::events::health_watch::HealthWatch;
+use crate::events::host::HostWatch;
 use crate::events::notifier::Notifier;
 use crate::fence::agents::Agents;
 use crate::load::LoadSampler;
@@ -106,6 +108,8 @@ pub struct Daemon {
     pub(crate) announcements: Announcements,
     pub(crate) agent_errors: AgentErrors,
     pub(crate) notifier: Notifier,
+    pub(crate) health: HealthWatch,
+    pub(crate) host: HostWatch,
     /// The membership change that the core is handling.
     pub(crate) departure: Option<Departure>,
     /// The gap in this node's event log, until a peer is asked to fill it.
@@ -199,6 +203,7 @@ impl Daemon {
         }
         let (announcer, announcements) = announcements::channel()?;
         poller.add(&*announcements.wake, TOKEN_ANNOUNCEMENTS, Interest::READ)?;
+        let host = HostWatch::start(identity.name.clone(), announcer.clone());
         let missed = Gap::before(announcements::now_ms(), &event_store::file());
         let missed_answers = Jobs::new(&poller, TOKEN_MISSED_EVENTS)?;
         let saved = SavedState::new(saved_state::DIRECTORY);
@@ -215,6 +220,8 @@ impl Daemon {
             fence_agents: Agents::new(&poller, settings.for_agents("pacemaker-fenced"))?,
             alerts: Alerts::new(log.clone()),
             agent_errors: AgentErrors::start(settings.log_file().map(Into::into), announcer.clone()),
+            health: HealthWatch::start(announcer.clone()),
+            host,
             notifier: Notifier::start(log.clone(), announcer),
             announcements,
             departure: None,
@@ -334,7 +341,7 @@ impl Daemon {
             }
             self.saved.retry(sys::clock::monotonic_ms());
             self.review_saved_state();
-            self.notifier.follow(&self.pacemaker);
+            self.follow_health();
             let controller = self.pacemaker.controller();
             if !controller.is_dc() {
                 self.policy.forget_decisions();
@@ -370,6 +377,7 @@ impl Daemon {
             self.leave_at_ms,
             self.learn_at_ms,
             Some(self.load.next_ms),
+            self.health.poll_timeout(),
             self.alerts.poll_timeout(),
             self.interface_check_ms,
             self.short_timeouts.poll_timeout(),
@@ -606,6 +614,7 @@ impl Daemon {
             }
             Some(SyncAction::Entries(entries)) => entries.into_iter().for_each(|entry| self.note(entry)),
             Some(SyncAction::Announced(entry)) if from != self.identity.name => {
+                self.health.note_announcement(from, &entry);
                 self.note(Entry { at_ms: announcements::now_ms(), ..*entry });
             }
             Some(SyncAction::Announced(_)) | None => {}

@@ -2,6 +2,7 @@
 //! true cause.
 
 mod on_call;
+mod virtual_ip;
 
 use on_call::{OnCall, SECRET, WHY, assert_says};
 
@@ -240,11 +241,14 @@ fn both_sides_of_a_partition_report_what_they_see_under_one_id() {
     let trigger = "this partition lost contact with nodo1, nodo2, nodo3 and lost quorum";
     let details = ["may still be running", "app was stopped on nodo5", "!unavailable", "!stonith confirm"];
     let id = o.expect("nodo5", "open", trigger, &details, &["quorum"]);
-    o.until_resolved("nodo1", &id, &["nodes nodo4, nodo5 were lost", "app on nodo5: unavailable for"]);
+    let majority =
+        ["(open)", "Severity: warning", "nodes nodo4, nodo5 were lost", "app on nodo5: unavailable for"];
+    o.until_says("nodo1", &format!("relevo incidents {id}"), &majority);
     let report = o.c.ok("nodo5", "relevo incidents last");
     assert_eq!(report.matches("app was stopped").count(), 1, "{report}");
     o.c.everywhere("nft delete table ip t");
     o.until_resolved("nodo5", &id, &["quorum has returned"]);
+    o.until_resolved("nodo1", &id, &[]);
 }
 
 #[test]
@@ -260,7 +264,11 @@ fn notifications_survive_the_dc_and_failing_recipients() {
         "relevo notify add mail ops@example.com --server smtp://{server}:2525; relevo notify add script /run/page; \
          echo http://{server}:8025/chat/{SECRET} | relevo notify add chat -"
     ));
-    o.until_says("host", "cat /run/inbox/mail", &["To: ops@example.com", "Subject: [cluster1] Test"]);
+    o.until_says(
+        "host",
+        "cat /run/inbox/mail",
+        &["To: ops@example.com", "Subject: [cluster1] Test", "from nodo1", "from nodo2", "from nodo3"],
+    );
 
     // The DC reports an incident, except to the chat, and then dies.
     let (dc, other) = o.dc_and_other();
@@ -277,8 +285,13 @@ fn notifications_survive_the_dc_and_failing_recipients() {
         "cat /run/inbox/chat",
         &[&format!("{id} open"), "&lt;!channel&gt; ********", "was lost"],
     );
+    o.until_says("host", "grep ^Subject /run/inbox/mail", &["was lost"]);
+    for command in ["events", "why app", "status --json", "status --check"] {
+        o.until_says(other, &format!("relevo {command}"), &["<!channel> ********"]);
+    }
+    assert_eq!(c.run(other, "relevo status --check").0, 2);
     c.everywhere("rm /run/app.start");
-    c.ok(other, "pcs resource cleanup app");
+    c.ok(other, &format!("pcs resource cleanup app; pcs node standby {dc}.example.com"));
     let mail =
         o.until_says("host", "grep ^Subject /run/inbox/mail", &[&format!("{id} resolved"), "was lost"]);
     assert_eq!(mail.matches(&id).count(), 2, "{mail}");

@@ -44,6 +44,11 @@ fn says(text: &str, parts: &[&str]) -> bool {
     parts.iter().all(|part| part.strip_prefix('!').map_or_else(|| has(part), |part| !has(part)))
 }
 
+/// What a message says about one of its incidents.
+fn part<'a>(message: &'a Value, id: &str) -> Option<&'a Value> {
+    message["merged"].as_array().into_iter().flatten().chain([&message["incident"]]).find(|it| it["id"] == id)
+}
+
 impl OnCall {
     /// A cluster that sends its incidents to a webhook.
     pub fn new(name: &str, nodes: u8) -> Option<OnCall> {
@@ -61,7 +66,10 @@ impl OnCall {
         c.until("the mock servers listen", |c| c.run("host", "test -d /run/inbox").0 == 0);
         let server = c.lab.plan().host("host").unwrap().address().to_string();
         c.ok("nodo1", "pcs resource defaults update resource-stickiness=100");
-        c.ok("nodo1", &format!("relevo notify add webhook http://{server}:8025/hook/{SECRET}"));
+        c.ok(
+            "nodo1",
+            &format!("relevo notify add webhook http://{server}:8025/hook/{SECRET} --rate-limit 3600"),
+        );
         Some(OnCall { c, server, seen: RefCell::default() })
     }
 
@@ -108,7 +116,7 @@ impl OnCall {
 
     /// What the webhook has received about an incident.
     pub fn messages(&self, id: &str) -> Vec<Value> {
-        self.inbox("hook").into_iter().filter(|message| message["incident"]["id"] == id).collect()
+        self.inbox("hook").into_iter().filter(|message| part(message, id).is_some()).collect()
     }
 
     pub fn first_screen(&self, node: &str) -> String {
@@ -150,8 +158,9 @@ impl OnCall {
     /// Waits for a message with this state, and with the trigger that the node knows.
     fn until_notified(&self, node: &str, id: &str, state: &str) {
         let trigger = &self.json(node, &format!("relevo incidents {id} --json"))["trigger"];
-        let is_meant =
-            |message: &Value| message["status"] == state && message["incident"]["trigger"] == *trigger;
+        let is_meant = |message: &Value| {
+            message["status"] == state && part(message, id).is_some_and(|it| it["trigger"] == *trigger)
+        };
         self.c.until(&format!("{id} is sent as {state}"), |_| self.messages(id).iter().any(is_meant));
     }
 
@@ -159,14 +168,15 @@ impl OnCall {
         self.until_says(node, &format!("relevo incidents {id}"), &[&["(resolved)"], details].concat());
     }
 
-    /// Checks that there were no other incidents, and that each was sent at most once as open and once as resolved.
+    /// Checks that there were no other incidents, and that each was sent at most once with each severity.
     pub fn assert_each_was_sent_once(&self, node: &str) {
         assert_eq!(self.ids(node), *self.seen.borrow(), "{}", self.c.ok(node, "relevo incidents"));
         for id in self.seen.borrow().iter() {
             self.until_notified(node, id, "resolved");
             let states: Vec<Value> =
-                self.messages(id).iter().map(|message| message["status"].clone()).collect();
-            assert!(states == ["open", "resolved"] || states == ["resolved"], "{id}: {states:?}");
+                self.messages(id).iter().map(|message| message["severity"].clone()).collect();
+            let mut order = ["warning", "critical", "info"].into_iter();
+            assert!(states.iter().all(|state| order.any(|next| state == next)), "{id}: {states:?}");
         }
         for message in self.inbox("hook") {
             let is_known = self.seen.borrow().iter().any(|id| message["incident"]["id"] == **id);

@@ -119,7 +119,9 @@ fn remove_files(paths: &Paths) -> Result<(), Error> {
         remove(path);
     }
     let beside_cib = ["pengine", "story"].map(|name| paths.cib_dir.with_file_name(name));
-    for directory in [paths.cib_dir.clone()].into_iter().chain(beside_cib) {
+    let overflow =
+        (paths.cib_dir == crate::Paths::default().cib_dir).then(|| event_log::OVERFLOW_DIRECTORY.into());
+    for directory in [paths.cib_dir.clone()].into_iter().chain(beside_cib).chain(overflow) {
         let found: Vec<_> =
             std::fs::read_dir(&directory).into_iter().flatten().flatten().filter(is_state_file).collect();
         // There may be thousands, so a dry run only counts them.

@@ -1,17 +1,24 @@
 //! A notification, and its form for each channel.
 
 use event_log::Entry;
-use event_log::incident::Incident;
+use event_log::incident::{Incident, Severity};
+use event_log::notification::{Due, Options};
 use serde_json::{Value, json};
 use xml::Document;
 
+use super::template;
+
 /// These limits keep a message within what a pipe holds and what chats and mail servers accept.
 const TEXT_BYTES_MAX: usize = 12_000;
-const CHAT_BYTES_MAX: usize = 3_000;
+const CHAT_BYTES_MAX: usize = 2_000;
+const TEMPLATE_BYTES_MAX: usize = 20_000;
+const BODY_BYTES_MAX: usize = 60_000;
 const SUBJECT_BYTES_MAX: usize = 250;
 const MAIL_LINE_BYTES_MAX: usize = 990;
 const ITEMS_MAX: usize = 50;
 const FAILURES_MAX: usize = 5;
+/// The most services in a subject.
+const NAMED_MAX: usize = 3;
 
 #[derive(Debug, Clone)]
 pub struct Sender {
@@ -27,16 +34,19 @@ impl Sender {
     }
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Message {
     pub(super) sender: Sender,
-    /// `test`, or the state of the incident.
+    /// `test`, or the id of the first incident.
+    id: String,
+    /// `test`, or the state of the most severe incident.
     pub(super) status: String,
-    /// The beginning of the subject. It has no text from agents.
-    title: String,
-    summary: String,
+    pub(super) severity: Severity,
+    pub(super) subject: String,
     pub(super) text: String,
     incident: Value,
+    /// The other incidents, in brief.
+    merged: Vec<Value>,
 }
 
 fn shortened(text: &str, bytes_max: usize) -> String {
@@ -47,76 +57,144 @@ fn shortened(text: &str, bytes_max: usize) -> String {
     }
 }
 
+/// The services of these incidents, as part of a subject.
+fn services(incidents: &[&Incident]) -> String {
+    let all: std::collections::BTreeSet<&str> = incidents.iter().flat_map(|it| it.services()).collect();
+    let named = all.iter().copied().take(NAMED_MAX).collect::<Vec<_>>().join(", ");
+    match all.len() {
+        0 => "cluster".into(),
+        1..=NAMED_MAX => named,
+        count => format!("{named} and {} more", count - NAMED_MAX),
+    }
+}
+
 impl Message {
     pub fn test(sender: &Sender) -> Message {
         let Sender { cluster, host } = sender;
         Message {
             sender: sender.clone(),
+            id: "test".into(),
             status: "test".into(),
-            title: format!("[{cluster}] Test"),
-            summary: format!("notifications from {host} work"),
+            severity: Severity::Info,
+            subject: format!("[{cluster}] Test: notifications from {host} work"),
             text: format!("This is a test from {host}. Incidents of cluster {cluster} will be sent here.\n"),
             incident: Value::Null,
+            merged: Vec::new(),
         }
     }
 
-    /// `entries` are those from which the incident was derived.
-    pub fn of(sender: &Sender, incident: &Incident, entries: &[Entry], now_ms: i64) -> Message {
-        let report =
-            shortened(&incident.report(entries, now_ms, &snapshot::incidents::zoned_time), TEXT_BYTES_MAX);
-        let mut data = json!(incident);
-        for (name, most) in [
-            ("outages", ITEMS_MAX),
-            ("decisions", ITEMS_MAX),
-            ("waits", ITEMS_MAX),
-            ("failures", FAILURES_MAX),
-        ] {
-            if let Some(list) = data[name].as_array_mut() {
-                list.truncate(most);
+    /// `entries` are those from which the incidents were derived.
+    pub fn of(sender: &Sender, due: &Due<'_>, entries: &[Entry], now_ms: i64) -> Message {
+        let first = due.incidents[0];
+        let worst = due.worst();
+        let label =
+            if worst.is_open() { worst.severity().name().to_uppercase() + " " } else { String::new() };
+        let title = format!("[{}] Incident {} {}", sender.cluster, first.id, worst.state);
+        let subject = format!("{title}: {label}{}: {}", services(&due.incidents), worst.headline(now_ms));
+
+        let mut text = String::new();
+        if due.incidents.len() > 1 {
+            text += &format!("This message covers {} incidents\n", due.incidents.len());
+            for incident in due.incidents.iter().take(ITEMS_MAX) {
+                text += &format!("- {} ({}): {}\n", incident.id, incident.state, incident.headline(now_ms));
+            }
+            text += "\n";
+        }
+        text += &worst.report(entries, now_ms, &snapshot::incidents::zoned_time);
+        let footer =
+            format!("\nSent by {}. For the current state: relevo incidents {}\n", sender.host, worst.id);
+
+        let brief = |it: &&Incident| json!({"id": it.id, "state": it.state, "trigger": it.trigger, "summary": it.headline(now_ms)});
+        let mut message = Message {
+            sender: sender.clone(),
+            id: first.id.clone(),
+            status: worst.state.to_string(),
+            severity: worst.severity(),
+            subject: shortened(&subject, SUBJECT_BYTES_MAX),
+            text: shortened(&text, TEXT_BYTES_MAX) + &footer,
+            incident: json!(first),
+            merged: due.incidents[1..].iter().map(brief).collect(),
+        };
+        message.limit_lists(ITEMS_MAX);
+        message
+    }
+
+    fn limit_lists(&mut self, most: usize) {
+        self.merged.truncate(most);
+        for (name, value) in self.incident.as_object_mut().into_iter().flatten() {
+            if let Some(list) = value.as_array_mut() {
+                list.truncate(if name == "failures" { most.min(FAILURES_MAX) } else { most });
             }
         }
-        Message {
-            sender: sender.clone(),
-            status: incident.state.to_string(),
-            title: format!("[{}] Incident {} {}", sender.cluster, incident.id, incident.state),
-            summary: incident.headline(now_ms),
-            text: format!(
-                "{report}\nSent by {}. For the current state: relevo incidents {}\n",
-                sender.host, incident.id
-            ),
-            incident: data,
+    }
+
+    /// Shortens the text and the lists until the rendered message fits. At last, the incident is reduced to its id and state.
+    fn fitted(&self, bytes_max: usize, render: impl Fn(&Message) -> String) -> String {
+        const STEPS: usize = 50;
+        let mut message = self.clone();
+        for step in (0..=STEPS).rev() {
+            message.text = shortened(&self.text, self.text.len() * step / STEPS);
+            message.limit_lists(ITEMS_MAX * step / STEPS);
+            let body = render(&message);
+            if body.len() <= bytes_max {
+                return body;
+            }
         }
+
+        if let Some(fields) = message.incident.as_object_mut() {
+            fields.retain(|name, _| name == "id" || name == "state");
+        }
+        render(&message)
     }
 
-    pub(super) fn subject(&self) -> String {
-        shortened(&format!("{}: {}", self.title, self.summary), SUBJECT_BYTES_MAX)
+    /// The template must have been checked.
+    pub(super) fn webhook(&self, options: &Options) -> String {
+        let Some(template) = &options.template else {
+            return self.fitted(options.max_bytes.unwrap_or(BODY_BYTES_MAX), Message::json);
+        };
+
+        let action =
+            if self.severity == Severity::Info && !self.incident.is_null() { "resolve" } else { "trigger" };
+        self.fitted(options.max_bytes.unwrap_or(TEMPLATE_BYTES_MAX), |it| {
+            let Sender { cluster, host } = &it.sender;
+            let values =
+                [&it.subject, &it.text, &it.status, it.severity.name(), action, &it.id, cluster, host];
+            template::fill(template, &values).unwrap_or_default().to_string()
+        })
     }
 
-    pub(super) fn json(&self) -> String {
+    fn json(&self) -> String {
         let all = json!({
-            "schema": snapshot::SCHEMA, "cluster": self.sender.cluster, "sender": self.sender.host, "status": self.status,
-            "subject": self.subject(), "text": self.text, "incident": self.incident,
+            "schema": snapshot::SCHEMA, "cluster": self.sender.cluster, "sender": self.sender.host,
+            "status": self.status, "severity": self.severity, "subject": self.subject, "text": self.text,
+            "incident": self.incident, "merged": self.merged,
         });
         format!("{all}\n")
     }
 
-    /// The report is a code block, so that nothing in it is taken for a link or a mention.
-    pub(super) fn chat(&self) -> String {
-        let text =
-            format!("{}\n```\n{}\n```", self.title, shortened(&self.text, CHAT_BYTES_MAX).replace('`', "'"));
-        json!({"text": text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")}).to_string()
+    /// The subject and the report are formatted as code, so that nothing in them is taken for a link or a mention.
+    pub(super) fn chat(&self, options: &Options) -> String {
+        self.fitted(options.max_bytes.unwrap_or(CHAT_BYTES_MAX), |it| {
+            let text = format!("`{}`\n```\n{}\n```", it.subject.replace('`', "'"), it.text.replace('`', "'"));
+            json!({"text": text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")}).to_string()
+        })
     }
 
-    pub(super) fn mail(&self, from: &str, to: &str) -> String {
-        let subject = self.subject().replace(|c: char| !c.is_ascii_graphic() && c != ' ', "?");
+    /// With the line ends of SMTP.
+    pub(super) fn mail(&self, from: &str, to: &str, options: &Options) -> String {
+        let subject = self.subject.replace(|c: char| !c.is_ascii_graphic() && c != ' ', "?");
         let date = sys::clock::local_now().strftime("%a, %d %b %Y %H:%M:%S %z").to_string();
-        let mut mail = format!(
+        let head = format!(
             "From: {from}\nTo: {to}\nSubject: {subject}\nDate: {date}\nMessage-ID: <{}@{}>\nAuto-Submitted: auto-generated\n\
              MIME-Version: 1.0\nContent-Type: text/plain; charset=utf-8\nContent-Transfer-Encoding: 8bit\n\n",
             sys::clock::realtime_ns(),
             self.sender.host
         );
-        mail.extend(self.text.lines().map(|line| shortened(line, MAIL_LINE_BYTES_MAX) + "\n"));
-        mail
+        self.fitted(options.max_bytes.unwrap_or(BODY_BYTES_MAX), |it| {
+            head.lines()
+                .chain(it.text.lines())
+                .map(|line| shortened(line, MAIL_LINE_BYTES_MAX) + "\r\n")
+                .collect()
+        })
     }
 }

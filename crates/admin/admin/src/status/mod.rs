@@ -8,6 +8,7 @@ use base::iso8601::Zone;
 use corosync_client::{Cmap, Value};
 use pacemaker_client::Overview;
 use scheduler::{ClusterState, Settings};
+use snapshot::health::Health;
 use snapshot::incidents;
 use status::silenced::{Silenced, Topic};
 use status::{Notice, Outside, Sections, Show, tree};
@@ -41,7 +42,7 @@ pub struct FullStatus {
     pub is_plain: bool,
     /// The caller has named a corosync.conf, so its cluster name counts even with a CIB file.
     pub has_own_corosync_conf: bool,
-    /// A person reads it, so it begins with the incidents.
+    /// A person reads it, so it begins with the health and the incidents.
     pub is_on_terminal: bool,
 }
 
@@ -60,6 +61,16 @@ pub fn overview(env: &Env<'_>) -> Result<Overview, Error> {
         }
         other => Error::failed(StatusReport::Unavailable { reason: other.to_string() }),
     })
+}
+
+/// The present health of the cluster and of each service.
+///
+/// # Errors
+/// As [`overview`], and if the CIB is not supported.
+pub fn health(env: &Env<'_>) -> Result<Health, Error> {
+    let log = if env.store.is_live() { snapshot::log_files::latest() } else { Vec::new() };
+    let health = snapshot::live::health(overview(env)?.cib, &log);
+    health.map_err(|error| Error::failed(StatusReport::Unavailable { reason: error.to_string() }))
 }
 
 /// The cluster as of now.
@@ -116,6 +127,13 @@ pub fn full(env: &mut Env<'_>, request: FullStatus) -> Result<String, Error> {
         .map(|[active, enabled]| active.finish().into_iter().zip(enabled.finish()).collect::<Vec<_>>());
     let has_sbd = daemons.as_ref().and_then(|all| all.last()).is_some_and(|(is_active, _)| *is_active);
     let log = if is_live && request.is_on_terminal { snapshot::log_files::latest() } else { Vec::new() };
+    if is_live
+        && request.is_on_terminal
+        && !request.is_plain
+        && let Ok(health) = snapshot::live::health(overview.cib.clone(), &log)
+    {
+        lines.push(format!("Health: {}", health.summary()));
+    }
     let now_ms = incidents::now_ms();
     let mut incidents = incidents::status_lines(&incidents::current(&log, now_ms), now_ms);
     let cluster = unpack(&overview);

@@ -131,7 +131,7 @@ pub(super) fn of_running_cluster(
 fn advice(cib: &Document, outside: snapshot::Outside, notices: &[Notice]) -> Vec<String> {
     let zone = Zone::Local(sys::clock::utc_offset_s);
     let now_s = sys::clock::now_s();
-    let outside = snapshot::Outside { now_s, zone, ..outside };
+    let outside = snapshot::Outside { now_s, zone, omits_health: true, ..outside };
     let Ok(snapshot) = snapshot::Snapshot::new(&std::sync::Arc::new(cib.clone()), &outside) else {
         return Vec::new();
     };

@@ -8,6 +8,7 @@ use cib_model::resource::Resource;
 use pacemaker_client::{Cib, Place};
 use scheduler::{ClusterState, Settings};
 use snapshot::hazards::{self, NodeSbd};
+use snapshot::health::{Health, Origin};
 use snapshot::{Cause, Outside, Snapshot};
 use status::protection::{Protection, Verdict};
 use xml::{Document, Element};
@@ -42,17 +43,28 @@ pub(super) fn hazards(cib: Option<&Document>, mut known: Vec<NodeSbd>) -> Vec<Fi
     found.into_iter().map(|(hazard, remedy)| Err((hazard.to_string(), remedy.to_string()))).collect()
 }
 
-/// One finding for each reason why enabled resources cannot run, and one for a node that cannot be fenced.
+/// One finding for each reason why enabled resources cannot run, one for a node that cannot be fenced, and the health.
 pub(super) fn running(cib: Document) -> Vec<Finding> {
     let zone = Zone::Local(sys::clock::utc_offset_s);
-    let outside = Outside { now_s: sys::clock::now_s(), zone, ..Outside::default() };
+    let log_entries = snapshot::log_files::latest();
+    let outside = Outside { now_s: sys::clock::now_s(), zone, log_entries, ..Outside::default() };
     let snapshot = match Snapshot::new(&Arc::new(cib), &outside) {
         Ok(snapshot) => snapshot,
         Err(error) => return vec![Err((error.to_string(), "crm_verify -LV".into()))],
     };
     let mut findings = stopped_resources(&snapshot);
     findings.extend(snapshot.protection.as_ref().and_then(fencing));
+    findings.push(health(&snapshot.health));
     findings
+}
+
+/// What an administrator has asked for, such as a node in standby, is shown but does not fail the check.
+fn health(health: &Health) -> Finding {
+    let text = format!("the cluster's health is {}", health.summary());
+    match health.problems.iter().find(|problem| problem.origin == Origin::Fault) {
+        Some(fault) => Err((text, fault.next_step())),
+        None => Ok(text),
+    }
 }
 
 /// Disabled fencing is the administrator's decision, and the lack of any device is a cause of stopped resources.

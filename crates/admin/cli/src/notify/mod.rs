@@ -2,7 +2,7 @@
 
 mod deliver;
 
-use admin::notification::{self, Channel, Target};
+use admin::notification::{self, Channel, Options, Target};
 use admin::{Env, Error};
 use base::ExitCode;
 use serde_json::json;
@@ -13,12 +13,19 @@ use crate::{Call, Exit, err, events, operation, out, out_json};
 const NAME: &str = "relevo notify";
 
 const ID: Opt = Opt::value("id", "ID", "The name of a new target (default: notify-mail, notify-chat, …)");
-const SERVER: Opt = Opt::value(
-    "server",
-    "URL",
-    "The mail server, smtp[s]://[USER:PASSWORD@]HOST[:PORT] (default: the node's sendmail)",
-);
+const SERVER: Opt =
+    Opt::value("server", "URL", "The mail server, smtp[s]://HOST[:PORT] (default: the node's sendmail)");
 const FROM: Opt = Opt::value("from", "ADDRESS", "The sender of mail (default: hacluster@HOST)");
+const USER: Opt = Opt::single("user", "NAME", "The login at the mail server; it implies --starttls");
+const PASSWORD: Opt = Opt::single("password", "PASSWORD", "Its password");
+const STARTTLS: Opt = Opt::flag("starttls", "Require STARTTLS of an smtp:// server");
+const PROXY: Opt = Opt::single("proxy", "URL", "Connect through this proxy");
+const HEADER: Opt = Opt::value("header", "HEADER", "Add the HTTP header 'NAME: VALUE'; may be repeated");
+const TEMPLATE: Opt = Opt::single("template", "FILE", "Post this JSON, with its placeholders filled in");
+const MAX_BYTES: Opt =
+    Opt::single("max-bytes", "N", "Shorten messages to this size (default for a chat: 2000)");
+const RATE_LIMIT: Opt =
+    Opt::single("rate-limit", "N", "Send at most N messages per hour, after a burst of ten (default: 60)");
 const NO_TEST: Opt =
     Opt::flag("no-test", "Do not send a test message. Otherwise the target is kept only if that works");
 
@@ -35,30 +42,30 @@ pub(crate) const COMMAND: Command = Command {
         Form {
             usage: "add mail ADDRESS",
             about: Some("Send mail"),
-            options: &[ID, NO_TEST, SERVER, FROM],
+            options: &[ID, NO_TEST, SERVER, FROM, USER, PASSWORD, STARTTLS, PROXY, MAX_BYTES, RATE_LIMIT],
             run: add_mail,
         },
         Form {
             usage: "add webhook URL",
             about: Some("Post the incident as JSON"),
-            options: &[ID, NO_TEST],
-            run: |call| run_add(call, &Channel::Webhook { url: url(call.operand()) }),
+            options: &[ID, NO_TEST, PROXY, HEADER, TEMPLATE, MAX_BYTES, RATE_LIMIT],
+            run: |call| run_add(call, &Channel::Webhook { url: secret(call.operand()) }),
         },
         Form {
             usage: "add chat URL",
             about: Some("Post text to a Slack-compatible webhook"),
-            options: &[ID, NO_TEST],
-            run: |call| run_add(call, &Channel::Chat { url: url(call.operand()) }),
+            options: &[ID, NO_TEST, PROXY, HEADER, MAX_BYTES, RATE_LIMIT],
+            run: |call| run_add(call, &Channel::Chat { url: secret(call.operand()) }),
         },
         Form {
             usage: "add script PATH",
             about: Some("Run a script, with that JSON on its standard input"),
-            options: &[ID, NO_TEST],
+            options: &[ID, NO_TEST, RATE_LIMIT],
             run: |call| run_add(call, &Channel::Script { path: call.operand().into() }),
         },
         Form {
             usage: "test ID",
-            about: Some("Send a test message from this node"),
+            about: Some("Send a test message from the daemon of every node"),
             options: &[],
             run: |call| Ok(operation::run(NAME, |env| notification::test(env, call.operand()))),
         },
@@ -68,40 +75,65 @@ pub(crate) const COMMAND: Command = Command {
             options: &[],
             run: |call| Ok(operation::run(NAME, |env| notification::remove(env, call.operand()))),
         },
-        Form { usage: "deliver", about: None, options: &[], run: run_deliver },
+        Form { usage: "deliver", about: None, options: &[], run: |_| finish(deliver::run()) },
+        Form { usage: "deliver-test REQUEST", about: None, options: &[], run: deliver_test },
     ],
     notes: || NOTES.into(),
 };
 
 const NOTES: &str = "\
-A URL of '-' is read from standard input, which keeps it out of the shell's history.";
+A URL, password or header of '-' is read from standard input, which keeps it out of the shell's history.
+A template's strings may contain {{subject}}, {{text}}, {{status}}, {{severity}}, {{action}} (trigger or resolve),
+{{id}}, {{cluster}} and {{sender}}.";
 
 fn add_mail(call: &Call) -> Exit {
-    let server = call.value(SERVER).as_deref().map(url);
+    let server = call.value(SERVER).as_deref().map(secret);
     run_add(call, &Channel::Mail { to: call.operand().into(), from: call.value(FROM), server })
 }
 
 fn run_add(call: &Call, channel: &Channel) -> Exit {
-    Ok(operation::run(NAME, |env| add(env, call.value(ID).as_deref(), channel, !call.has(NO_TEST))))
+    let read =
+        |path: String| std::fs::read_to_string(&path).map_err(|error| format!("cannot read {path}: {error}"));
+    let options = Options {
+        proxy: call.value(PROXY).as_deref().map(secret),
+        headers: call.values(HEADER).iter().map(|header| secret(header)).collect(),
+        template: call
+            .value(TEMPLATE)
+            .map(read)
+            .transpose()?
+            .map(|text| text.lines().map(str::trim).collect()),
+        user: call.value(USER),
+        password: call.value(PASSWORD).as_deref().map(secret),
+        requires_starttls: call.has(STARTTLS),
+        max_bytes: call.parsed(MAX_BYTES)?,
+        rate_limit: call.parsed(RATE_LIMIT)?,
+    };
+    Ok(operation::run(NAME, |env| add(env, call, channel, &options)))
 }
 
-fn run_deliver(_: &Call) -> Exit {
-    let Err(error) = deliver::run() else { return Ok(ExitCode::OK) };
+fn deliver_test(call: &Call) -> Exit {
+    finish(notification::answer_test(serde_json::from_str(call.operand())?))
+}
+
+fn finish(result: Result<(), impl ToString>) -> Exit {
+    let Err(error) = result else { return Ok(ExitCode::OK) };
     err(&error.to_string());
     Ok(ExitCode::ERROR)
 }
 
-/// Unreadable input gives an empty URL, which the operation refuses.
-fn url(word: &str) -> String {
+/// Unreadable input gives an empty value, which the operation refuses.
+fn secret(word: &str) -> String {
     match word {
         "-" => std::io::stdin().lines().next().and_then(Result::ok).unwrap_or_default().trim().to_string(),
         _ => word.to_string(),
     }
 }
 
-fn add(env: &mut Env<'_>, id: Option<&str>, channel: &Channel, tests: bool) -> Result<(), Error> {
-    let id = notification::add(env, id, channel)?;
-    if tests && let Err(error) = notification::test(env, &id) {
+fn add(env: &mut Env<'_>, call: &Call, channel: &Channel, options: &Options) -> Result<(), Error> {
+    let id = notification::add(env, call.value(ID).as_deref(), channel, options)?;
+    if !call.has(NO_TEST)
+        && let Err(error) = notification::test(env, &id)
+    {
         notification::remove(env, &id)?;
         err("relevo notify: the target was not added, because its test failed (--no-test adds it anyway)");
         return Err(error);

@@ -5,6 +5,9 @@ use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Instant;
 
+use event_log::Entry;
+use event_log::incident::Severity;
+use snapshot::health::Level;
 use snapshot::live;
 use snapshot::{Kind, Snapshot};
 use xml::Element;
@@ -28,6 +31,10 @@ const HELP: &[(&str, &str)] = &[
     ("ha_cluster_pacemaker_stonith_enabled", "Whether fencing is enabled"),
     ("ha_cluster_scrape_duration_seconds", "Duration of the scrape"),
     ("ha_cluster_scrape_success", "Whether the scrape succeeded"),
+    ("relevo_cluster_health", "1 for the present health of the cluster, 0 for the other levels"),
+    ("relevo_incidents_open", "Number of open incidents by severity"),
+    ("relevo_notification_failing", "Whether the last attempt to notify a target failed"),
+    ("relevo_service_health", "1 for the present health of a resource, 0 for the other levels"),
 ];
 
 /// Samples by metric and labels.
@@ -44,7 +51,9 @@ pub fn collect() -> String {
     let corosync_s = begun.elapsed().as_secs_f64() - pacemaker_s;
     let read = overview.zip(state).zip(facts).and_then(|((overview, state), facts)| {
         let snapshot = Snapshot::new(&Arc::new(overview.cib), &facts.outside()).ok()?;
-        Some(Metrics::of(&snapshot, &facts.here, state.root_element()))
+        let mut all = Metrics::of(&snapshot, &facts.here, state.root_element());
+        all.health(&snapshot, &facts.log_entries);
+        Some(all)
     });
     let mut all = read.unwrap_or_else(Metrics::unreachable);
     for (collector, seconds) in [("corosync", corosync_s), ("pacemaker", pacemaker_s)] {
@@ -144,6 +153,35 @@ impl Metrics {
         all.add("ha_cluster_scrape_success", &[("collector", "corosync")], flag(snapshot.votes.is_some()));
         all.add("ha_cluster_scrape_success", &[("collector", "pacemaker")], 1.0);
         all
+    }
+
+    fn health(&mut self, snapshot: &Snapshot, log: &[Entry]) {
+        let cluster = ("cluster_name", snapshot.cluster_name.as_str());
+
+        for level in Level::ALL {
+            let label = ("level", level.name());
+            self.add("relevo_cluster_health", &[cluster, label], f64::from(snapshot.health.level == level));
+            for (id, own) in &snapshot.health.services {
+                self.add(
+                    "relevo_service_health",
+                    &[cluster, label, ("resource", id)],
+                    f64::from(*own == level),
+                );
+            }
+        }
+
+        for severity in [Severity::Warning, Severity::Critical] {
+            let count = snapshot.incidents.iter().filter(|it| it.severity() == severity).count();
+            self.add("relevo_incidents_open", &[cluster, ("severity", severity.name())], count as f64);
+        }
+        for target in snapshot.notification_targets.iter().filter(|target| target.is_enabled) {
+            let has_failed = target.last_attempt(log).is_some_and(|(_, attempt)| attempt.failure.is_some());
+            self.add(
+                "relevo_notification_failing",
+                &[cluster, ("target", &target.id)],
+                f64::from(has_failed),
+            );
+        }
     }
 
     fn nodes(&mut self, state: Element<'_>) {

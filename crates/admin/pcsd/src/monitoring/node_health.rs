@@ -80,7 +80,7 @@ fn working(running: &Running, here: &str) -> Working {
             Some(bundle) => bundle.replicas.iter().any(|replica| works(replica.container)),
             None => works(index),
         };
-        if is_working {
+        if is_working && running.snapshot.health.failed_check(resource.configured_id(), here).is_none() {
             *working.entry(resource.configured_id().to_string()).or_default() |=
                 cluster.resource_state(index).role == Role::Promoted;
         }

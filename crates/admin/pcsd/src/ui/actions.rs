@@ -22,7 +22,7 @@ use crate::state::{App, AppState};
 use crate::ui::context::{read, set_flash, viewer_of};
 use crate::ui::jobs::{Ended, QUICK};
 use crate::ui::live_state::Observed;
-use crate::ui::{form_data, requests};
+use crate::ui::{form_data, requests, virtual_ip};
 use crate::worker::client;
 use crate::worker::client::{Call, Outcome};
 use crate::worker::operation::{ClusterOperation, NodeOperation, Operation};
@@ -88,6 +88,10 @@ pub async fn prepare(
     }
     let Some(command) = command_of(shown, &panel) else { return panel };
     let command = if command.words.is_empty() { String::new() } else { command.text() };
+    if let Some(text) = virtual_ip::refusal(shown, &panel, language) {
+        panel.stage = Stage::Refused { command, text, overrides: Vec::new() };
+        return panel;
+    }
     let request = match (requests::operation(&panel), requests::preview(&panel)) {
         (Some(Operation::Cluster(ClusterOperation::Protect(request))), _) => {
             WorkerRequest::PlanProtection(request)
@@ -166,9 +170,10 @@ pub async fn act(State(shared): App, Extension(peer): Extension<Peer>, request: 
     let viewer = viewer_of(&shared, &user, &headers, &shown, &view).await;
     if !viewer.rights.permit(action) {
         shared.log.info(&format!("'{}' from {}: {}: not permitted", user.name, peer.address, action.name));
-        let text = viewer
-            .language
-            .say("Permission denied (pcs_settings.conf).", "Permiso denegado (pcs_settings.conf).");
+        let text = viewer.language.say(
+            "Permission denied (pcs_settings.conf or ACLs).",
+            "Permiso denegado (pcs_settings.conf o ACL).",
+        );
         return (StatusCode::FORBIDDEN, text).into_response();
     }
     let is_confirmed = form.text("step") == "go" && !action.words.is_empty();

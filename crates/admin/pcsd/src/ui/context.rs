@@ -29,11 +29,13 @@ pub fn language(headers: &HeaderMap) -> Language {
 
 pub fn viewer(shared: &AppState, user: &User, headers: &HeaderMap, shown: &Observed) -> Viewer {
     let may = |access| access::is_allowed(&shared.directory, user, access);
+    let is_read_only = shown.is_read_only_for(user);
     Viewer {
         user: user.name.clone(),
         rights: Rights {
-            write: may(Permission::Write),
-            grant: may(Permission::Grant),
+            // Every member of haclient has these permissions by default, so an ACL is the usual way to withhold them.
+            write: may(Permission::Write) && !is_read_only,
+            grant: may(Permission::Grant) && !is_read_only,
             full: may(Permission::Full),
             reads_whole_cib: shown.is_whole_for(user),
         },
@@ -82,7 +84,7 @@ pub async fn read(here: &str, user: &User) -> Arc<Observed> {
     let user = user.clone();
     let read = tokio::task::spawn_blocking(move || {
         let all = live_state::read("");
-        if all.is_restricted(&user) { live_state::read(&user.name) } else { all }
+        if all.is_restricted(&user) { all.restricted_to(&user) } else { all }
     });
     Arc::new(read.await.unwrap_or_else(|_| Observed::hidden(here.into())))
 }

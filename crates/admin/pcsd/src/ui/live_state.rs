@@ -39,6 +39,8 @@ pub struct Observed {
     pub here: String,
     /// Whether it was read under a user's ACLs.
     is_filtered: bool,
+    /// Those ACLs let the user change nothing.
+    has_no_write_access: bool,
     /// The whole event log, read when a view first needs it. A new entry causes a new state.
     pub event_log: OnceCell<Arc<EventLog>>,
     views: Mutex<HashMap<Key, Arc<str>>>,
@@ -63,7 +65,14 @@ impl Latest {
 
 impl Observed {
     fn new(scene: ClusterState, here: String) -> Observed {
-        Observed { scene, here, is_filtered: false, event_log: OnceCell::new(), views: Mutex::default() }
+        Observed {
+            scene,
+            here,
+            is_filtered: false,
+            has_no_write_access: false,
+            event_log: OnceCell::new(),
+            views: Mutex::default(),
+        }
     }
 
     /// A state that discloses nothing.
@@ -86,6 +95,24 @@ impl Observed {
     /// Whether this state has more than the user's ACLs allow, so that it must be read again as that user.
     pub fn is_restricted(&self, user: &User) -> bool {
         matches!(&self.scene, ClusterState::Running(running) if !reads_everything(running, user))
+    }
+
+    /// Whether ACLs let the user change nothing.
+    pub fn is_read_only_for(&self, user: &User) -> bool {
+        match &self.scene {
+            ClusterState::Running(running) if !self.is_filtered => {
+                let groups = user.groups.join(" ");
+                let rights =
+                    cib::acl::Rights::of(&running.cib, cib::acl::User { name: &user.name, groups: &groups });
+                rights.is_some_and(|rights| !rights.may_write())
+            }
+            _ => self.has_no_write_access,
+        }
+    }
+
+    /// Reads the state again under the user's ACLs, which may hide those ACLs themselves.
+    pub fn restricted_to(&self, user: &User) -> Observed {
+        Observed { has_no_write_access: self.is_read_only_for(user), ..read(&user.name) }
     }
 
     /// Whether ACLs are known to hide nothing from the user. Without a CIB, that is known only of the superuser.
@@ -116,7 +143,7 @@ fn reads_everything(running: &Running, user: &User) -> bool {
 }
 
 fn shown(cib: Document, facts: Facts) -> Observed {
-    let cib = Arc::new(cib);
+    let cib = snapshot::secrets::masked(Arc::new(cib));
     match Snapshot::new(&cib, &facts.outside()) {
         Ok(snapshot) => Observed::new(ClusterState::Running(Arc::new(Running { snapshot, cib })), facts.here),
         Err(error) => stopped(Some(facts), error.to_string(), false),

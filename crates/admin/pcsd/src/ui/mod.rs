@@ -10,3 +10,4 @@ pub mod live_state;
 pub mod pages;
 pub mod permits;
 pub mod requests;
+mod virtual_ip;

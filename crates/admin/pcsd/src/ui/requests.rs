@@ -1,6 +1,6 @@
 //! Turns the form of an action into a typed request for a worker.
 
-use admin::notification::Channel;
+use admin::notification::{Channel, Options};
 use admin::{Force, ForceFlag};
 use web::actions::Override;
 use web::{Form, Panel};
@@ -28,6 +28,7 @@ pub fn preview(panel: &Panel) -> Option<Preview> {
         Some(Operation::Node(name, N::Stop | N::Remove)) => {
             Some(Preview::Operation(Operation::Node(name, N::Standby(true))))
         }
+        Some(Operation::RemoveVirtualIp(id)) => Some(Preview::Operation(Operation::Resource(id, R::Delete))),
         Some(operation @ Operation::Resource(..)) => Some(Preview::Operation(operation)),
         Some(operation) => operation.changes_only_cib().then_some(Preview::Operation(operation)),
     }
@@ -51,7 +52,8 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
     let sets = |kind, options| {
         Operation::Constraint(K::Sets { kind, sets: resource_sets(&form.list("resources")), options })
     };
-    let notify = |channel| Operation::AddNotification(text("id"), channel);
+    let notify =
+        |channel| Operation::AddNotification(text("id"), channel, Box::new(notification_options(panel)));
     let unassign =
         |name, is_group| A::Unassign { role: text("role"), name: text(name), is_group, autodelete: false };
     Some(match panel.action.name {
@@ -74,6 +76,8 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
         "delete" => resource(R::Delete),
         "device-delete" => resource(R::DeleteFenceDevice),
         "move" => resource(R::Move { node: form.optional("node") }),
+        "vip-move" => Operation::MoveVirtualIp { id: text("resource"), node: form.optional("node") },
+        "vip-remove" => Operation::RemoveVirtualIp(text("resource")),
         "ban" => resource(R::Ban { node: form.optional("node") }),
         "clear" => resource(R::Clear),
         "disable" => resource(R::Disable),
@@ -216,6 +220,17 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
     })
 }
 
+fn notification_options(panel: &Panel) -> Options {
+    let form = &panel.form;
+    match panel.action.name {
+        "notify-mail" => {
+            Options { user: form.optional("login"), password: form.optional("secret"), ..Options::default() }
+        }
+        "notify-chat" | "notify-webhook" => Options { proxy: form.optional("proxy"), ..Options::default() },
+        _ => Options::default(),
+    }
+}
+
 /// As in the pcs command that is shown, `set` begins another set, and `name=value` is an option of the current one.
 fn resource_sets(items: &[String]) -> Vec<(Vec<String>, Pairs)> {
     let set = |items: &[String]| {
@@ -240,7 +255,7 @@ mod tests {
         let fields = "resource resources other node name value group id agent address nodes score ticket rule constraint level \
             devices watchdog witness disk seconds description permission xpath role permission-id user checkpoint warning o_option \
             before after interval timeout task operation selected recipient sender server url script target \
-            ip service check gateway prefer";
+            login secret proxy ip service check gateway prefer";
         let mut form = Form::default();
         fields.split(' ').for_each(|field| form.set(field, &format!("@{field}@")));
         for action in ACTIONS {

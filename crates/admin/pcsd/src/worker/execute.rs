@@ -68,11 +68,13 @@ pub(super) fn run(env: &mut Env<'_>, operation: Operation) -> Result<Value, Erro
         Operation::SetOperationDefaults(pairs) => {
             defaults::update(env, defaults::Section::Operations, &Pairs(pairs))
         }
-        Operation::AddNotification(id, channel) => {
-            admin::notification::add(env, Some(&id), &channel).map(drop)
+        Operation::AddNotification(id, channel, options) => {
+            admin::notification::add(env, Some(&id), &channel, &options).map(drop)
         }
         Operation::RemoveNotification(id) => admin::notification::remove(env, &id),
         Operation::TestNotification(id) => admin::notification::test(env, &id),
+        Operation::MoveVirtualIp { id, node } => admin::vip::move_to(env, &id, node.as_deref()).map(drop),
+        Operation::RemoveVirtualIp(id) => admin::vip::remove(env, &id),
         Operation::RestoreCheckpoint(number) => admin::checkpoint::restore(env, &number),
         Operation::SilenceWarning(key) => admin::warnings::silence(env, &[key]),
         Operation::UnsilenceWarning(key) => admin::warnings::unsilence(env, &[key]),

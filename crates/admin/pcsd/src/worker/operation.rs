@@ -22,9 +22,14 @@ pub enum Operation {
     SetProperties(Pairs),
     SetResourceDefaults(Pairs),
     SetOperationDefaults(Pairs),
-    AddNotification(String, admin::notification::Channel),
+    AddNotification(String, admin::notification::Channel, Box<admin::notification::Options>),
     RemoveNotification(String),
     TestNotification(String),
+    MoveVirtualIp {
+        id: String,
+        node: Option<String>,
+    },
+    RemoveVirtualIp(String),
     RestoreCheckpoint(String),
     SilenceWarning(String),
     UnsilenceWarning(String),
@@ -66,6 +71,8 @@ impl Operation {
             Self::Cluster(_)
             | Self::Local(_)
             | Self::TestFenceDevice(_)
+            | Self::MoveVirtualIp { .. }
+            | Self::RemoveVirtualIp(_)
             | Self::TestNotification(_)
             | Self::PropertyDefinitions => false,
         }

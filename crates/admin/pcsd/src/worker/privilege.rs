@@ -39,6 +39,8 @@ impl Operation {
             | Self::Constraint(_)
             | Self::AddNotification(..)
             | Self::RemoveNotification(_)
+            | Self::MoveVirtualIp { .. }
+            | Self::RemoveVirtualIp(_)
             | Self::TestNotification(_)
             | Self::SetResourceDefaults(_)
             | Self::SetOperationDefaults(_)

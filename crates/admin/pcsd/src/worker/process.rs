@@ -91,8 +91,12 @@ fn serve(request: Request) -> Result<Value, Error> {
         Request::Call(call) => api::call(&mut env, call),
         Request::Run(operation, force) => execute::run(&mut Env { force, is_strict: true, ..env }, operation),
         Request::Preview(subject, force, language) => {
-            let outlook = preview::simulate(&mut Env { force, is_strict: true, ..env }, subject)?;
-            Ok(json!(web::effects(language, &outlook)))
+            let mut env = Env { force, is_strict: true, ..env };
+            let outlook = preview::simulate(&mut env, subject)?;
+            let mut effects =
+                web::failed_checks(language, &outlook, &snapshot::secrets::masked(env.load()?.into()));
+            effects.extend(web::effects(language, &outlook));
+            Ok(json!(effects))
         }
         Request::PlanProtection(request) => {
             let (plan, lines) = execute::plan_protection(&mut { env }, &request)?;

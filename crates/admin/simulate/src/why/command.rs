@@ -1,12 +1,16 @@
 //! The output of `relevo why`.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use base::ExitCode;
 use base::iso8601::Zone;
+use health::{Facts, Health};
 use scheduler::{Schedule, Settings};
 use serde_json::{Value, json};
 use status::fencing::Known;
+use xml::Document;
 
 use super::{
     Answer, Outlook, Progress, Reason, ReasonKind, Roots, Step, explain, explain_all, obstacles, text,
@@ -19,6 +23,10 @@ pub struct Args {
     pub resource: Option<String>,
     pub file: Option<PathBuf>,
     pub json: bool,
+    /// What the event log adds to the health of the running cluster.
+    pub facts: Facts,
+    /// Removes secrets from what agents have written into the CIB.
+    pub mask: fn(Arc<Document>) -> Arc<Document>,
 }
 
 /// Runs `relevo why` with these arguments and returns the exit status. `dc_wait` says what holds up the live scheduler.
@@ -40,7 +48,7 @@ fn run(
     fence_history: fn() -> Known,
     dc_wait: fn() -> Option<String>,
 ) -> Result<String, Failure> {
-    let cib = query::load(args.file.as_deref(), live)?;
+    let cib = (args.mask)(query::load(args.file.as_deref(), live)?.into());
     let options = Settings {
         now_s: sys::clock::now_s(),
         zone: Zone::Local(sys::clock::utc_offset_s),
@@ -60,13 +68,17 @@ fn run(
             .unwrap_or_default()
     };
 
+    let health = args.file.is_none().then(|| Health::of(&schedule, &args.facts));
+    let health_text =
+        health.as_ref().map(|it| health_lines(&schedule, it, args.resource.as_deref())).unwrap_or_default();
+
     match &args.resource {
         Some(id) => {
             let answers = explain(&schedule, id).ok_or_else(|| unknown(&schedule, id))?;
             Ok(if args.json {
-                json_of(answers)
+                json_of(answers, health.as_ref())
             } else {
-                note + &displaced(&schedule, Some(id)) + &long(&schedule, &answers)
+                note + &displaced(&schedule, Some(id)) + &long(&schedule, &answers) + &health_text
             })
         }
         None => {
@@ -75,12 +87,26 @@ fn run(
             let protection =
                 status::protection::observed(&schedule.state, &fencing).map(|found| format!("{found}\n"));
             Ok(if args.json {
-                json_of(answers)
+                json_of(answers, health.as_ref())
             } else {
-                note + &short(&schedule, answers) + &protection.unwrap_or_default()
+                note + &short(&schedule, answers) + &health_text + &protection.unwrap_or_default()
             })
         }
     }
+}
+
+/// The health of one resource and its members, or of the cluster.
+fn health_lines(schedule: &Schedule, health: &Health, id: Option<&str>) -> String {
+    let state = &schedule.state;
+    let Some(id) = id else { return format!("Health: {}\n", health.summary()) };
+    let Some(level) = health.services.get(id) else { return String::new() };
+
+    let members = state.find(id).into_iter().flat_map(|it| state.config.subtree(it));
+    let ids: BTreeSet<&str> =
+        members.map(|it| state.resource(it).configured_id().as_str()).chain([id]).collect();
+    let problems: String =
+        ids.iter().flat_map(|id| health.problems_of(id)).map(|it| format!("  {it}\n")).collect();
+    format!("Health: {}\n{problems}", level.name())
 }
 
 fn unknown(schedule: &Schedule, id: &str) -> Failure {
@@ -155,8 +181,17 @@ fn displaced(schedule: &Schedule, id: Option<&str>) -> String {
     meant.map(|one| format!("{one}. Next: {}\n", one.remedy)).collect()
 }
 
-fn json_of(answers: impl IntoIterator<Item = Answer>) -> String {
-    let all: Vec<Value> = answers.into_iter().map(|answer| answer_json(&answer)).collect();
+fn json_of(answers: impl IntoIterator<Item = Answer>, health: Option<&Health>) -> String {
+    let one = |answer: Answer| {
+        let mut value = answer_json(&answer);
+        if let Some(health) = health {
+            let id = answer.resource.split(':').next().unwrap_or_default();
+            value["health"] = json!(health.services.get(id));
+            value["problems"] = json!(health.problems_of(id).collect::<Vec<_>>());
+        }
+        value
+    };
+    let all: Vec<Value> = answers.into_iter().map(one).collect();
     format!("{:#}\n", Value::Array(all))
 }
 

@@ -77,6 +77,12 @@ pub const ACTIONS: &[Action] = &[
         "El clúster deja de iniciar, detener y recuperar el recurso.",
     ),
     action("manage", ("Manage", "Gestionar"), "resource", "resource manage {resource}"),
+    action("vip-move", ("Move", "Mover"), "resource", "relevo vip move {resource} {node?}"),
+    noted(
+        action("vip-remove", ("Delete", "Eliminar"), "resource", "relevo vip remove {resource}"),
+        "Removes the virtual IP with its checks and constraints. Its service keeps running.",
+        "Elimina la IP virtual con sus comprobaciones y restricciones. Su servicio sigue en ejecución.",
+    ),
     action("delete", ("Delete", "Eliminar"), "resource", "resource delete {resource}"),
     action(
         "update",
@@ -318,7 +324,7 @@ pub const ACTIONS: &[Action] = &[
             "notify-mail",
             ("Notify by mail", "Notificar por correo"),
             "",
-            "relevo notify add mail {recipient} --from={sender?} --server={server?} --id={id} --no-test",
+            "relevo notify add mail {recipient} --from={sender?} --server={server?} --user={login?} --password={secret?} --id={id} --no-test",
         )
     },
     Action {
@@ -327,7 +333,7 @@ pub const ACTIONS: &[Action] = &[
             "notify-chat",
             ("Notify a chat", "Notificar a un chat"),
             "",
-            "relevo notify add chat {url} --id={id} --no-test",
+            "relevo notify add chat {url} --proxy={proxy?} --id={id} --no-test",
         )
     },
     Action {
@@ -336,7 +342,7 @@ pub const ACTIONS: &[Action] = &[
             "notify-webhook",
             ("Call a webhook", "Llamar a un webhook"),
             "",
-            "relevo notify add webhook {url} --id={id} --no-test",
+            "relevo notify add webhook {url} --proxy={proxy?} --id={id} --no-test",
         )
     },
     Action {

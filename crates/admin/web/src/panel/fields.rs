@@ -12,6 +12,7 @@ use crate::graph::subtree;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Input {
     Text,
+    Password,
     Node,
     Resource,
     Group,
@@ -54,6 +55,13 @@ const FIELDS: &[Field] = &[
         Input::Text,
     ),
     field_of("other", ("Resource that it depends on", "Recurso del que depende"), Input::Resource),
+    field_of(
+        "login",
+        ("User at the mail server (optional)", "Usuario en el servidor de correo (opcional)"),
+        Input::Text,
+    ),
+    field_of("secret", ("Password of that user", "Contraseña de ese usuario"), Input::Password),
+    field_of("proxy", ("Proxy (optional)", "Proxy (opcional)"), Input::Text),
     field_of("node", ("Node", "Nodo"), Input::Node),
     field_of("name", ("Name", "Nombre"), Input::Text),
     field_of("value", ("Value (leave empty to remove)", "Valor (vacío para eliminarlo)"), Input::Text),
@@ -108,8 +116,8 @@ const FIELDS: &[Field] = &[
     field_of("sender", ("Sender (optional)", "Remitente (opcional)"), Input::Text),
     hinted(
         field_of("server", ("Mail server (optional)", "Servidor de correo (opcional)"), Input::Text),
-        "smtp://HOST or smtps://USER:PASSWORD@HOST:PORT. Without it, every node needs sendmail.",
-        "smtp://HOST o smtps://USUARIO:CONTRASEÑA@HOST:PUERTO. Sin él, cada nodo necesita sendmail.",
+        "smtp://HOST or smtps://HOST:PORT. Without it, every node needs sendmail.",
+        "smtp://HOST o smtps://HOST:PUERTO. Sin él, cada nodo necesita sendmail.",
     ),
     hinted(
         field_of("url", ("URL of the webhook", "URL del webhook"), Input::Text),
@@ -230,7 +238,11 @@ pub(super) fn input(
                 }
                 Input::Node => select name=(known.name) required[is_needed] {
                     option value="" { (none) }
-                    @for name in nodes() { (option(name)) }
+                    @for name in nodes() {
+                        @if snapshot.is_some_and(|it| it.health.failed_check(panel.about(), name).is_some()) {
+                            option value=(name) selected[name == given] { (name) (l.say(" (check fails)", " (la comprobación falla)")) }
+                        } @else { (option(name)) }
+                    }
                 },
                 Input::Resource => select name=(known.name) required {
                     @let all = resources().filter(|one| known.name != "other" || one.id != panel.about());
@@ -250,6 +262,7 @@ pub(super) fn input(
                         } }
                     }
                 },
+                Input::Password => input type="password" name=(known.name) value=(given) autocomplete="new-password";,
                 Input::Proposed => input name=(known.name) value=(given) required autocomplete="off";,
                 Input::Group => {
                     input name=(known.name) value=(given) list="groups" required[is_needed] autocomplete="off";

@@ -140,6 +140,7 @@ pub(crate) fn outcome(language: Language, incident: &Incident, now_ms: i64) -> S
         }
     }
     parts.extend(incident.waits.iter().take(NAMED_MAX).map(Wait::spanish));
+    parts.extend(incident.further_problems().take(NAMED_MAX).map(Translate::spanish));
     let had_no_quorum =
         matches!(incident.trigger, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. });
     match incident.state {
@@ -148,19 +149,30 @@ pub(crate) fn outcome(language: Language, incident: &Incident, now_ms: i64) -> S
             parts.extend(named("sin instancia promovida", |one| one.is_ongoing() && one.is_promotion));
         }
         State::Unobserved => parts.push("este nodo estaba caído o aislado y no observó el resultado".into()),
-        State::Resolved if had_no_quorum => {
-            parts.push("ha vuelto el quórum; no se pudo medir la inactividad".into())
-        }
+        State::Resolved if had_no_quorum => parts.push("ha vuelto el quórum".into()),
+        State::Resolved if incident.outages.is_empty() && !incident.unobserved.is_empty() => {}
         State::Resolved if incident.outages.is_empty() => parts.push("no se observó inactividad".into()),
         State::Resolved => {
             let title = format!("recuperación en {} como máximo", duration(incident.downtime_ms(now_ms)));
             parts.extend(named(&title, |one| one.to_node.is_some() && !one.is_unobserved));
-            parts.extend(named("aún en ejecución", |one| one.is_unobserved));
-            parts.extend(named("deshabilitados o eliminados", |one| one.to_node.is_none()));
+            parts.extend(named("aún en ejecución", |one| one.is_unobserved && one.to_node.is_some()));
+            parts.extend(named("inactividad desconocida", |one| one.is_unobserved && one.to_node.is_none()));
+            parts.extend(named("deshabilitados o eliminados", |one| {
+                one.to_node.is_none() && !one.is_unobserved
+            }));
         }
     }
     if incident.state == State::Resolved && !incident.absent_nodes.is_empty() {
         parts.push(format!("aún fuera del clúster: {}", incident.absent_nodes.join(", ")));
+    }
+    if incident.state == State::Resolved && !incident.unobserved.is_empty() {
+        parts.push(format!(
+            "estado de los servicios desconocido durante {}",
+            duration(incident.unobserved_ms(now_ms))
+        ));
+    }
+    if parts.is_empty() {
+        parts.push("aún no se ha recuperado".into());
     }
     parts.join("; ")
 }

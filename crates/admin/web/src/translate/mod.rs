@@ -4,6 +4,7 @@
 //! translation. Exit reasons of agents and the messages of pcs stay in English.
 
 mod fencing;
+mod health;
 mod incidents;
 mod properties;
 mod reasons;

@@ -23,6 +23,10 @@ const PAGE_SIZE: usize = 25;
 const UNFOLDED_EVENTS_MAX: usize = 20;
 
 fn title(l: Language, incident: &Incident) -> String {
+    // A cause may begin with the id of a resource, which keeps its case.
+    if let Some(cause) = &incident.cause {
+        return cause.text(l);
+    }
     let text = incident.trigger.text(l);
     // The name of a user keeps its case.
     if matches!(incident.trigger, Trigger::ConfigurationChanged { .. }) { text } else { capitalized(&text) }
@@ -131,6 +135,7 @@ pub(super) fn one(id: &str, view: &View, viewer: &Viewer) -> Markup {
             dl {
                 dt { (l.say("Began", "Comienzo")) } dd { (time(viewer, incident.began_ms / 1_000)) }
                 @if incident.state == State::Resolved { dt { (l.say("Ended", "Final")) } dd { (time(viewer, incident.updated_ms / 1_000)) } }
+                @if let Some(change) = &incident.change { dt { (l.say("Preceded by", "Precedido por")) } dd { (change.text(l)) } }
                 dt { (l.say("Outcome", "Resultado")) } dd { (outcome(l, incident, now_ms)) }
                 @for fencing in &incident.fencing { dt { "Fencing" } dd { (fencing.text(l)) } }
             }
@@ -186,7 +191,7 @@ fn impact(l: Language, outage: &Outage, now_ms: i64) -> Markup {
     html! {
         span { (resource_link(&outage.resource)) " " small { (outage.from_node) @if let Some(node) = outage.to_node.as_ref().filter(|node| **node != outage.from_node) { " → " (node) } } }
         span {
-            @if outage.is_unobserved { (l.say("Downtime not observed", "Inactividad no observada")) }
+            @if outage.is_unobserved { (l.say("Downtime unknown", "Inactividad desconocida")) }
             @else if outage.is_ongoing() { (loss) (l.say(" so far", " hasta ahora")) }
             @else if outage.to_node.is_none() { (loss) (l.say(", then disabled or deleted", "; después se deshabilitó o eliminó")) }
             @else { (loss) }

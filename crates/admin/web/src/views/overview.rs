@@ -2,11 +2,14 @@
 
 use maud::{Markup, html};
 use simulate::why::Reason;
+use snapshot::health::{Level, Problem, Reason as HealthReason};
 use snapshot::{Collection, Node, NodeKind, NodeState, Resource, Snapshot, State, Warning, Weight};
 use status::Remedy;
 
 use crate::advice::{fix, warning};
-use crate::components::{act, act_named, link, pill, recent_events, resource_link, state_of};
+use crate::components::{
+    act, act_named, folded_rows, link, pill, problem, recent_events, resource_link, state_of,
+};
 use crate::language::say;
 use crate::phrases::{self, Tone, resource_state};
 use crate::translate::Translate;
@@ -38,6 +41,7 @@ pub(super) fn render(snapshot: &Snapshot, view: &View, viewer: &Viewer) -> Marku
         (tiles(l, snapshot, &services))
         @if !serious.is_empty() { ul.notices { @for one in serious { (warning(viewer, view, one)) } } }
         (problems(snapshot, &services, view, viewer))
+        (health(l, snapshot))
         @if !first.is_empty() { ul.notices { @for one in first { (warning(viewer, view, one)) } } }
         @if !more.is_empty() {
             details {
@@ -93,8 +97,13 @@ fn tiles(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
         [State::Running, State::Stopped, State::Disabled].map(|wanted| resources(&|state| state == wanted));
     let (all, failed) = (services.len(), resources(&|state| matches!(state, State::Failed | State::Blocked)));
     let unknown = resources(&|state| state == State::Unknown);
-    let resource_tone = if stopped + failed + unknown > 0 {
+    let running_as = |level| {
+        services.iter().filter(|one| one.state == State::Running && one.health == Some(level)).count()
+    };
+    let resource_tone = if stopped + failed + unknown + running_as(Level::Down) > 0 {
         Tone::Bad
+    } else if running_as(Level::Degraded) + running_as(Level::Unknown) > 0 {
+        Tone::Warn
     } else if started + disabled < all {
         Tone::Busy
     } else if started == 0 {
@@ -104,6 +113,8 @@ fn tiles(l: Language, snapshot: &Snapshot, services: &[&Resource]) -> Markup {
     };
     let resource_value = say!(l, "{started} of {all} started", "{started} de {all} iniciados");
     let resource_detail = counts(&[
+        (running_as(Level::Down), l.say("Down", "Caídos")),
+        (running_as(Level::Degraded), l.say("Degraded", "Degradados")),
         (failed, l.say("Failed", "Con fallos")),
         (unknown, resource_state(l, State::Unknown).1),
         (stopped, l.say("Stopped", "Detenidos")),
@@ -212,6 +223,15 @@ fn problems(snapshot: &Snapshot, services: &[&Resource], view: &View, viewer: &V
     }
 }
 
+/// The problems that the tiles and the list of stopped resources do not show.
+fn health(l: Language, snapshot: &Snapshot) -> Markup {
+    use HealthReason::{NoQuorum, NodeOffline, NodeUnclean, NotRunning, Unconfirmed};
+    let is_new =
+        |it: &&Problem| !matches!(it.reason, NoQuorum | NodeOffline | NodeUnclean | NotRunning | Unconfirmed);
+    let rows: Vec<Markup> = snapshot.health.problems.iter().filter(is_new).map(|it| problem(l, it)).collect();
+    html! { @if !rows.is_empty() { section.panel { h2 { (l.say("Health", "Salud")) } (folded_rows(l, &rows)) } } }
+}
+
 /// The virtual IPs, and the nodes that have them.
 fn addresses(l: Language, services: &[&Resource]) -> Markup {
     let all: Vec<(&str, &str)> = services
@@ -233,8 +253,11 @@ fn addresses(l: Language, services: &[&Resource]) -> Markup {
 
 fn card(l: Language, snapshot: &Snapshot, node: &Node, is_detailed: bool) -> Markup {
     let (tone, state) = phrases::node_state(l, node.state);
-    let mut here: Vec<&Resource> =
-        snapshot.resources.iter().filter(|one| !one.is_fence_device && runs_on(one, node)).collect();
+    let mut here: Vec<&Resource> = snapshot
+        .resources
+        .iter()
+        .filter(|one| !one.is_fence_device && !snapshot.is_helper(one) && runs_on(one, node))
+        .collect();
     let limit = if is_detailed { here.len() } else { CARD_RESOURCES_MAX };
     if here.len() > limit {
         here.sort_by_key(|one| !one.is_in_trouble());
@@ -274,11 +297,14 @@ fn chip(l: Language, resource: &Resource, node: &Node, is_detailed: bool) -> Mar
     } else {
         resource.state
     };
-    let (tone, state_text) = resource_state(l, state);
+    let impairment = resource.health.filter(|level| state == State::Running && *level > Level::Ok);
+    let (tone, state_text) = impairment.map_or(resource_state(l, state), |level| phrases::health(l, level));
     let is_frame = resource.collection == Collection::Group && is_detailed;
     let count = resource.members.len();
     let detail = match (place.and_then(|place| phrases::role(l, place.role)), resource.collection) {
-        _ if state != State::Running && !is_frame => state_text.to_string(),
+        _ if (state != State::Running || impairment == Some(Level::Down)) && !is_frame => {
+            state_text.to_string()
+        }
         (Some(role), _) => role.to_string(),
         (_, Collection::None) if is_instance => say!(l, "Clone", "Clon"),
         (_, Collection::None) => {

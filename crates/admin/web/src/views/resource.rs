@@ -12,8 +12,8 @@ use snapshot::{Collection, Event, EventKind, Resource, Snapshot};
 use super::{constraints, missing};
 use crate::advice::fix;
 use crate::components::{
-    act, act_named, act_on, agent_errors, link, menu, pairs, pill, places, recent_events, resource_link,
-    state_in, state_of, time,
+    act, act_named, act_on, agent_errors, link, menu, pairs, pill, places, problem, recent_events,
+    resource_link, state_in, state_of, time,
 };
 use crate::graph::{self, Graph, subtree};
 use crate::language::say;
@@ -60,11 +60,15 @@ pub(super) fn render(running: &Running, id: &str, view: &View, viewer: &Viewer) 
             @if !resource.description.is_empty() { " · " (resource.description) }
         }
         div.acts { (actions(resource, parent, view, viewer)) }
+        (super::virtual_ip::render(running, id, view, viewer))
         div.beside {
             section.panel {
                 dl {
                     dt { (l.say("Node", "Nodo")) } dd { (places(l, resource)) }
                     @if let Some(reason) = &resource.reason { dt { (l.say("Reason", "Motivo")) } dd { (reason.kind.text(l)) } }
+                    @if resource.reason.is_none() {
+                        @for one in own.iter().flat_map(|one| snapshot.health.problems_of(&one.id)) { dt { (l.say("Health", "Salud")) } dd { (problem(l, one)) } }
+                    }
                     (since(viewer, resource, &events))
                     @for failure in &resource.failures {
                         dt { (l.say("Failure", "Fallo")) }

@@ -25,7 +25,8 @@ const BULK_ACTIONS: [&str; 4] = ["enable-many", "disable-many", "manage-many", "
 
 pub(super) fn render(snapshot: &Snapshot, filter: &Filter, view: &View, viewer: &Viewer) -> Markup {
     let l = viewer.language;
-    let services = || snapshot.resources.iter().filter(|one| !one.is_fence_device);
+    let services =
+        || snapshot.resources.iter().filter(|one| !one.is_fence_device && !snapshot.is_helper(one));
     let mut trees: Vec<_> = services()
         .map(|top| rows(top, "", 0, filter, &snapshot.secrets))
         .filter(|rows| !rows.is_empty())

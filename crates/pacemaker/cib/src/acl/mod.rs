@@ -70,6 +70,11 @@ impl Rights {
         marks
     }
 
+    /// Whether any rule grants write access.
+    pub fn may_write(&self) -> bool {
+        self.rules.iter().any(|rule| rule.kind == Kind::Write)
+    }
+
     /// Whether nothing in this CIB is hidden from the user.
     pub fn reads_all(&self, cib: &Document) -> bool {
         let marks = self.marks(cib);

@@ -142,6 +142,7 @@ pub(crate) struct Replayed<'a> {
     pub entries: Vec<Timed<'a>>,
     pub gaps: Vec<Gap>,
     pub changes: Vec<StatusChange<'a>>,
+    pub is_running: bool,
     resources: BTreeMap<String, ResourceHistory>,
 }
 
@@ -160,7 +161,7 @@ impl<'a> Replayed<'a> {
             entries.iter().zip(times).map(|(entry, at_ms)| Timed { at_ms, entry }).collect();
         let gaps = gaps::find(&entries, is_running);
         let (resources, changes) = placement::replay(&entries, &gaps, current);
-        Replayed { entries, gaps, changes, resources }
+        Replayed { entries, gaps, changes, is_running, resources }
     }
 }
 

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use base::FenceAction;
 
 use super::{Action, Current, Gap, Interval, OPEN, ResourceHistory, Run, Status, Timed, primitive_id};
+use crate::health::{Level, Problem, Reason};
 use crate::{Active, Change, ChangeAction, Event};
 
 /// How long a resource may take to start after it has been enabled.
@@ -45,6 +46,13 @@ enum Fact {
 enum Input<'a> {
     Instance(Key<'a>, Fact),
     Disabled(bool),
+    /// The resource's check has begun or ceased to fail on a node.
+    Check {
+        node: &'a str,
+        fails: bool,
+    },
+    /// The DC has reported that it should run and does not.
+    Missing,
 }
 
 /// An input for one resource, with the index and the time of its entry.
@@ -89,6 +97,7 @@ pub(super) fn replay<'a>(
                 history: &mut history,
                 changes: &mut changes,
                 active: BTreeMap::new(),
+                failing: BTreeSet::new(),
                 status: None,
                 is_disabled: false,
                 lost_node: None,
@@ -111,6 +120,7 @@ fn inputs<'a>(
     // The primitives below each id, and the instances that may be active on each node.
     let mut members: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     let mut on_node: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    let mut failing = BTreeSet::new();
     for (id, resource) in current.into_iter().flatten() {
         all.entry(id).or_default();
         resource.parents.iter().for_each(|parent| members.entry(parent).or_default().push(id));
@@ -169,6 +179,11 @@ fn inputs<'a>(
             }
             _ => {}
         }
+        if let Some(problems) = timed.entry.event.problems() {
+            for (id, at_ms, input) in reported(problems, timed.at_ms, &mut failing) {
+                all.entry(id).or_default().push((index, at_ms, input));
+            }
+        }
         for ((instance, node), ..) in &facts {
             on_node.entry(node).or_default().insert(instance);
         }
@@ -183,6 +198,41 @@ fn inputs<'a>(
         }
     }
     all
+}
+
+/// The inputs that follow from the DC's list of problems. `failing` has the checks that failed in its previous list.
+fn reported<'a>(
+    problems: &'a [Problem],
+    at_ms: i64,
+    failing: &mut BTreeSet<Key<'a>>,
+) -> Vec<(&'a str, i64, Input<'a>)> {
+    let before = std::mem::take(failing);
+    let mut inputs = Vec::new();
+
+    for problem in problems {
+        match (&problem.reason, problem.resource.as_deref(), problem.node.as_deref()) {
+            (Reason::CheckFailed { since_ms }, Some(id), Some(node)) => {
+                let since_ms = since_ms.map_or(at_ms, |ms| ms.min(at_ms));
+                failing.insert((id, node));
+                if problem.level == Level::Down {
+                    inputs.push((
+                        id,
+                        since_ms,
+                        Input::Instance((id, node), Fact::Listed { is_promoted: false }),
+                    ));
+                }
+                inputs.push((id, since_ms, Input::Check { node, fails: true }));
+            }
+            (Reason::NotRunning | Reason::NoPrimary, Some(id), _) => inputs.push((id, at_ms, Input::Missing)),
+            _ => {}
+        }
+    }
+
+    inputs.extend(
+        before.difference(failing).map(|&(id, node)| (id, at_ms, Input::Check { node, fails: false })),
+    );
+    inputs.sort_by_key(|(_, at_ms, _)| *at_ms);
+    inputs
 }
 
 fn listed<'a>(
@@ -251,6 +301,8 @@ struct Replay<'a, 'b> {
     changes: &'b mut Vec<StatusChange<'a>>,
     /// Whether each active instance is promoted, and since when it has that role.
     active: BTreeMap<Key<'a>, (bool, i64)>,
+    /// The nodes on which its check fails.
+    failing: BTreeSet<&'a str>,
     /// The status and its beginning; `None` while it is unknown.
     status: Option<(Status, i64)>,
     is_disabled: bool,
@@ -291,7 +343,8 @@ impl<'a> Replay<'a, '_> {
         }
         // If the log contradicts the present state, it has missed something after the resource's last entry.
         let is_contradicted = present.filter(|now| !now.is_changing).is_some_and(|now| {
-            now.nodes.iter().any(|(_, is_promoted)| *is_promoted || !now.is_promotable) != self.is_available()
+            now.nodes.iter().any(|(_, is_promoted)| *is_promoted || !now.is_promotable)
+                != self.serving().next().is_some()
         });
         if !is_contradicted {
             self.now_ms = time.to_ms;
@@ -306,6 +359,15 @@ impl<'a> Replay<'a, '_> {
     fn apply(&mut self, input: Input<'a>) -> (&'a str, bool) {
         let (key, fact) = match input {
             Input::Instance(key, fact) => (key, fact),
+            Input::Check { node, fails } => {
+                if fails {
+                    self.failing.insert(node);
+                } else {
+                    self.failing.remove(node);
+                }
+                return (node, false);
+            }
+            Input::Missing => return ("", self.status.is_none()),
             Input::Disabled(is_disabled) => {
                 self.is_disabled = is_disabled;
                 return ("", false);
@@ -344,8 +406,15 @@ impl<'a> Replay<'a, '_> {
         (key.1, matches!(fact, Fact::Failed(Action::Start | Action::Promote | Action::Monitor)))
     }
 
+    /// The nodes on which it has the role that clients need.
+    fn serving(&self) -> impl Iterator<Item = &'a str> {
+        let serving =
+            self.active.iter().filter(|(_, (is_promoted, _))| *is_promoted || !self.history.is_promotable);
+        serving.map(|((_, node), _)| *node)
+    }
+
     fn is_available(&self) -> bool {
-        self.active.values().any(|(is_promoted, _)| *is_promoted || !self.history.is_promotable)
+        self.serving().any(|node| !self.failing.contains(node))
     }
 
     /// A resource that has not been seen running is not known to be down: it may not have existed yet.

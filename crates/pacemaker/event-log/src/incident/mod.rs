@@ -7,11 +7,14 @@ mod report;
 #[cfg(test)]
 mod tests;
 
-use serde::Serialize;
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
 
 use crate::Entry;
 use crate::decision::Action;
-use crate::history::{Outage, Replayed};
+use crate::health::{Level, Problem, Reason};
+use crate::history::{Interval, Outage, Replayed};
 
 /// For how long after its end an incident is mentioned in the status.
 const RECENT_MS: i64 = 3_600_000;
@@ -26,6 +29,18 @@ pub struct Incident {
     pub updated_ms: i64,
     pub state: State,
     pub trigger: Trigger,
+    /// The fault with which it began, if that says more than the trigger.
+    pub cause: Option<Problem>,
+    /// The configuration change that the cluster was carrying out, unless that is the trigger.
+    pub change: Option<Trigger>,
+    /// The faults that keep it open, the worst first.
+    pub problems: Vec<Problem>,
+    /// The resources that were found running twice.
+    pub duplicates: Vec<Problem>,
+    /// The periods in it for which this node cannot tell what was running.
+    pub unobserved: Vec<Interval>,
+    /// The DC has not reported the health since its last failure.
+    pub awaits_report: bool,
     /// Its failed operations, oldest first.
     pub failures: Vec<Failure>,
     /// One item for each node that was to be fenced.
@@ -45,10 +60,32 @@ pub struct Incident {
 #[serde(rename_all = "lowercase")]
 pub enum State {
     Open,
-    /// Each affected resource is available again or has been disabled, and no fencing is pending.
+    /// Each affected resource is healthy again or has been disabled, and each lost node is back.
     Resolved,
     /// This node was down or separated from the others, and did not see how it ended.
     Unobserved,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Severity {
+    /// It has ended.
+    Info,
+    /// The services work, with less redundancy.
+    Warning,
+    /// A service is down, or may be.
+    Critical,
+}
+
+impl Severity {
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Severity::Info => "info",
+            Severity::Warning => "warning",
+            Severity::Critical => "critical",
+        }
+    }
 }
 
 /// What began an incident. `Display` gives the English text.
@@ -160,6 +197,64 @@ impl Incident {
     #[must_use]
     pub fn is_open(&self) -> bool {
         self.state == State::Open
+    }
+
+    #[must_use]
+    pub fn severity(&self) -> Severity {
+        if !self.is_open() {
+            return Severity::Info;
+        }
+
+        let is_device = |id| {
+            self.problems
+                .iter()
+                .any(|it| it.reason == Reason::FenceDeviceFailed && it.resource.as_deref() == Some(id))
+        };
+        let is_critical = self.unavailable().any(|id| !is_device(id))
+            || self.problems.iter().any(|problem| problem.level >= Level::Unknown)
+            || self.waits.iter().any(|wait| matches!(wait, Wait::Quorum | Wait::Fencing { .. }));
+        if is_critical { Severity::Critical } else { Severity::Warning }
+    }
+
+    /// The ids of the resources that it concerns.
+    #[must_use]
+    pub fn services(&self) -> BTreeSet<&str> {
+        let troubled = self.problems.iter().chain(&self.cause).filter_map(|it| it.resource.as_deref());
+        let failed = self.failures.iter().map(|it| it.resource.as_str());
+        troubled.chain(failed).chain(self.outages.iter().map(|it| it.resource.as_str())).collect()
+    }
+
+    /// The problems that its title, its waits and its outages do not already describe.
+    pub fn further_problems(&self) -> impl Iterator<Item = &Problem> {
+        let is_in_trigger = match (&self.trigger, self.failures.last()) {
+            (Trigger::OperationFailed { operation, reason, .. }, Some(last)) => {
+                *operation == last.operation && *reason == last.reason
+            }
+            _ => false,
+        };
+        // A check remains the same problem when the address leaves its node.
+        let is_cause = |it: &Problem| {
+            self.cause.as_ref().is_some_and(|cause| *cause == Problem { level: cause.level, ..it.clone() })
+        };
+
+        let is_news = move |problem: &&Problem| match problem.reason {
+            Reason::NotRunning | Reason::NoPrimary | Reason::Unconfirmed if problem.detail.is_some() => {
+                !is_in_trigger
+            }
+            Reason::NotRunning | Reason::NoPrimary => false,
+            Reason::Unconfirmed | Reason::NoQuorum | Reason::NodeUnclean | Reason::NodeOffline => {
+                self.waits.is_empty()
+            }
+            _ => !self.duplicates.contains(problem),
+        };
+        self.duplicates.iter().chain(self.problems.iter().filter(is_news)).filter(move |it| !is_cause(it))
+    }
+
+    /// For how long this node cannot tell what was running, up to `now_ms`.
+    #[must_use]
+    pub fn unobserved_ms(&self, now_ms: i64) -> u64 {
+        let past = Interval { from_ms: i64::MIN, to_ms: now_ms };
+        self.unobserved.iter().filter_map(|time| time.within(past)).map(Interval::length_ms).sum()
     }
 
     /// The longest observed downtime of a resource, up to `now_ms`.

@@ -7,7 +7,8 @@ use serde_json::json;
 
 use super::{Failure, FenceCause, Fencing, Incident, State, Trigger, Wait};
 use crate::format::{attribute_change, one_line};
-use crate::history::{Outage, duration};
+use crate::health::{Problem, Reason};
+use crate::history::{Interval, OPEN, Outage, duration};
 use crate::{Change, Entry, Formatter};
 
 /// The most resources that one sentence names.
@@ -112,10 +113,16 @@ impl fmt::Display for Fencing {
 }
 
 impl Incident {
+    /// What began it.
+    #[must_use]
+    pub fn title(&self) -> String {
+        self.cause.as_ref().map_or_else(|| self.trigger.to_string(), ToString::to_string)
+    }
+
     /// The trigger and the outcome in one line.
     #[must_use]
     pub fn headline(&self, now_ms: i64) -> String {
-        one_line(&format!("{}; {}", self.trigger.to_string().trim_end_matches('.'), self.outcome(now_ms)))
+        one_line(&format!("{}; {}", self.title().trim_end_matches('.'), self.outcome(now_ms)))
     }
 
     /// What has come of it so far.
@@ -130,18 +137,27 @@ impl Incident {
             }
         }
         parts.extend(self.waits.iter().take(NAMED_MAX).map(Wait::to_string));
+        let problems: Vec<&Problem> = self.further_problems().take(NAMED_MAX).collect();
+        parts.extend(problems.iter().map(ToString::to_string));
+        let is_unnamed = |outage: &Outage| {
+            let names = |it: &Problem| {
+                it.resource.as_ref() == Some(&outage.resource)
+                    && matches!(it.reason, Reason::NotRunning | Reason::NoPrimary)
+            };
+            outage.is_ongoing() && !problems.iter().copied().chain(&self.cause).any(names)
+        };
         let had_no_quorum =
             matches!(self.trigger, Trigger::QuorumLost | Trigger::NodeLost { quorum_lost: true, .. });
         match self.state {
             State::Open => {
                 parts.extend(self.sentence(
-                    |it| it.is_ongoing() && !it.is_promotion,
+                    |it| is_unnamed(it) && !it.is_promotion,
                     "is",
                     "are",
                     "unavailable",
                 ));
                 parts.extend(self.sentence(
-                    |it| it.is_ongoing() && it.is_promotion,
+                    |it| is_unnamed(it) && it.is_promotion,
                     "has",
                     "have",
                     "no promoted instance",
@@ -150,9 +166,8 @@ impl Incident {
             State::Unobserved => {
                 parts.push("this node was down or cut off, and did not observe the outcome".into())
             }
-            State::Resolved if had_no_quorum => {
-                parts.push("quorum has returned; downtime was not observed".into())
-            }
+            State::Resolved if had_no_quorum => parts.push("quorum has returned".into()),
+            State::Resolved if self.outages.is_empty() && !self.unobserved.is_empty() => {}
             State::Resolved if self.outages.is_empty() => parts.push("no downtime was observed".into()),
             State::Resolved => {
                 let within = format!("recovered within {}", duration(self.downtime_ms(now_ms)));
@@ -162,13 +177,38 @@ impl Incident {
                     "were",
                     &within,
                 ));
-                parts.extend(self.sentence(|it| it.is_unobserved, "was", "were", "found still running"));
-                parts.extend(self.sentence(|it| it.to_node.is_none(), "was", "were", "disabled or deleted"));
+                parts.extend(self.sentence(
+                    |it| it.is_unobserved && it.to_node.is_some(),
+                    "was",
+                    "were",
+                    "found still running",
+                ));
+                parts.extend(self.sentence(
+                    |it| it.is_unobserved && it.to_node.is_none(),
+                    "has",
+                    "have",
+                    "an unknown downtime",
+                ));
+                parts.extend(self.sentence(
+                    |it| it.to_node.is_none() && !it.is_unobserved,
+                    "was",
+                    "were",
+                    "disabled or deleted",
+                ));
             }
         }
         if self.state == State::Resolved && !self.absent_nodes.is_empty() {
             let nodes: Vec<&str> = self.absent_nodes.iter().map(String::as_str).collect();
             parts.push(subject(&nodes, "has", "have") + " not rejoined");
+        }
+        if self.state == State::Resolved && !self.unobserved.is_empty() {
+            parts.push(format!(
+                "the state of the services is unknown for {}",
+                duration(self.unobserved_ms(now_ms))
+            ));
+        }
+        if parts.is_empty() {
+            parts.push("not yet healthy again".into());
         }
         parts.join("; ")
     }
@@ -176,7 +216,7 @@ impl Incident {
     /// A sentence about the resources whose outages are selected.
     fn sentence(
         &self,
-        select: fn(&Outage) -> bool,
+        select: impl Fn(&Outage) -> bool,
         singular: &str,
         plural: &str,
         rest: &str,
@@ -194,7 +234,10 @@ impl Incident {
         self.failures.iter().rfind(|failure| {
             let is_stuck =
                 |wait: &Wait| matches!(wait, Wait::Stop { resource, .. } if *resource == failure.resource);
-            self.waits.iter().any(is_stuck) || self.unavailable().any(|id| id == failure.resource)
+            let is_impaired = |it: &Problem| it.resource.as_ref() == Some(&failure.resource);
+            self.waits.iter().any(is_stuck)
+                || self.problems.iter().any(is_impaired)
+                || self.unavailable().any(|id| id == failure.resource)
         })
     }
 
@@ -222,6 +265,9 @@ impl Incident {
             ));
         }
         steps.extend(self.unavailable().next().map(|resource| format!("relevo why {resource}")));
+        if let Some(step) = self.problems.first().map(Problem::next_step).filter(|it| !steps.contains(it)) {
+            steps.push(step);
+        }
         steps
     }
 
@@ -230,9 +276,20 @@ impl Incident {
     #[must_use]
     pub fn report(&self, entries: &[Entry], now_ms: i64, time: &dyn Fn(i64) -> String) -> String {
         let mut facts =
-            vec![format!("Trigger: {}", self.trigger), format!("Detected: {}", time(self.began_ms))];
+            vec![format!("Trigger: {}", self.title()), format!("Detected: {}", time(self.began_ms))];
         if self.state == State::Resolved {
             facts.push(format!("Ended: {}", time(self.updated_ms)));
+        }
+        facts.extend(self.change.as_ref().map(|change| format!("Preceded by: {change}")));
+        if self.is_open() {
+            facts.push(format!("Severity: {}", self.severity().name()));
+        }
+        for period in &self.unobserved {
+            facts.push(format!(
+                "Unknown: from {} to {}",
+                time(period.from_ms),
+                time(period.to_ms.min(now_ms))
+            ));
         }
         facts.push(format!("Outcome: {}", self.outcome(now_ms)));
         let mut text = section(&format!("Incident {} ({})", self.id, self.state), facts);
@@ -288,12 +345,16 @@ fn impact(outage: &Outage, now_ms: i64) -> String {
     let (missing, back) =
         if outage.is_promotion { ("no promoted instance", "promoted") } else { ("unavailable", "running") };
     let course = match &outage.to_node {
-        _ if outage.is_unobserved => "downtime not observed".to_string(),
+        _ if outage.is_unobserved => "downtime unknown".to_string(),
         _ if outage.is_ongoing() => format!("{missing} for {time} so far"),
         Some(node) => format!("{missing} for {time}, then {back} on {node}"),
         None => format!("{missing} for {time}, then disabled or deleted"),
     };
-    format!("{resource} on {from_node}: {course}")
+    if from_node.is_empty() {
+        format!("{resource}: {course}")
+    } else {
+        format!("{resource} on {from_node}: {course}")
+    }
 }
 
 impl Serialize for Incident {
@@ -306,12 +367,15 @@ impl Serialize for Incident {
                 "is_promotion": outage.is_promotion,
             })
         };
+        let period = |time: &Interval| json!({"began_ms": time.from_ms, "ended_ms": (time.to_ms != OPEN).then_some(time.to_ms)});
         json!({
             "id": self.id, "state": self.state, "summary": self.headline(self.updated_ms), "trigger": self.trigger,
             "began_ms": self.began_ms, "ended_ms": (self.state == State::Resolved).then_some(self.updated_ms),
             "outages": self.outages.iter().map(outage).collect::<Vec<_>>(), "failures": self.failures,
             "fencing": self.fencing, "decisions": self.decisions, "waits": self.waits,
             "absent_nodes": self.absent_nodes, "next_steps": self.next_steps(),
+            "severity": self.severity(), "cause": self.cause, "change": self.change, "problems": self.problems,
+            "duplicates": self.duplicates, "unobserved": self.unobserved.iter().map(period).collect::<Vec<_>>(),
         })
         .serialize(serializer)
     }

@@ -1,7 +1,7 @@
 use super::*;
 use crate::history::tests::log;
 use crate::history::{History, Interval, Phase};
-use crate::notification::{Channel, Target};
+use crate::notification::{Channel, Options, Outbox, Target};
 
 fn headlines(text: &str) -> Vec<String> {
     find(&log(text), true).iter().map(|it| format!("{} {}", it.state, it.headline(100_000))).collect()
@@ -111,11 +111,14 @@ fn the_log_of_a_former_release_has_incidents() {
 
 const OPENED: &str = "0 quorum yes; 10000#i monitor! a n1 0";
 
+fn target(since_s: i64) -> Target {
+    let channel = Channel::Script { path: "/s".into() };
+    Target { id: "t".into(), channel, options: Options::default(), since_s, is_enabled: true }
+}
+
 fn due(text: &str, since_s: i64, now_ms: i64) -> Option<i64> {
-    let target =
-        Target { id: "t".into(), channel: Channel::Script { path: "/s".into() }, since_s, is_enabled: true };
     let entries = log(text);
-    target.due_ms(&find(&entries, true)[0], &entries, now_ms)
+    Outbox::new(&target(since_s), &entries, now_ms).next(&find(&entries, true)).map(|due| due.at_ms)
 }
 
 fn attempt(at_ms: i64, is_open: bool, failure: &str) -> String {
@@ -135,15 +138,131 @@ fn each_state_of_an_incident_is_sent_once() {
 }
 
 #[test]
-fn retries_are_bounded_and_old_incidents_are_not_sent() {
+fn an_open_incident_is_retried_without_end_and_old_ones_are_not_sent() {
     let (mut text, mut times) = (OPENED.to_string(), Vec::new());
-    while let Some(at_ms) = due(&text, 0, 0).filter(|_| times.len() < 100) {
+    while let Some(at_ms) = due(&text, 0, 100_000_000).filter(|_| times.len() < 100) {
         times.push(at_ms / 1_000);
         text += &attempt(at_ms, true, "'refused'");
     }
-    assert_eq!(times, [13, 18, 48, 168, 468, 1_368]);
+    assert_eq!((&times[..6], times.len()), (&[13, 18, 48, 168, 468, 768][..], 100));
+    let throttled = OPENED.to_string() + &attempt(13_000, true, "'429','retry_after_s':60");
+    assert_eq!(due(&throttled, 0, 14_000), Some(73_000));
+
     let ended = format!("{OPENED}; 11000 start a n1 0");
-    assert_eq!(due(OPENED, 11, 20_000), None, "it is older than the target");
+    assert_eq!(due(&ended, 11, 20_000), None, "it is older than the target");
     assert_eq!(due(&ended, 0, 4_000_000), None);
     assert_eq!(due(&format!("{ended}; 20000 started n1"), 0, 30_000), None);
+}
+
+/// Delivers what is due each second for ten minutes. Returns the time in s and the record of each message.
+fn messages(text: &str) -> Vec<(i64, crate::notification::Attempt)> {
+    let target = target(0);
+    let mut coming = log(text).into_iter().peekable();
+    let mut entries = Vec::new();
+    let mut sent = Vec::new();
+
+    for now_ms in (0..600_000).step_by(1_000) {
+        entries.extend(std::iter::from_fn(|| coming.next_if(|entry| entry.at_ms <= now_ms)));
+        let incidents = find(&entries, true);
+        if let Some(due) =
+            Outbox::new(&target, &entries, now_ms).next(&incidents).filter(|it| it.at_ms <= now_ms)
+        {
+            sent.push((now_ms / 1_000, due.attempt(&target)));
+            entries.push(Entry::new(now_ms, crate::Event::Notified(due.attempt(&target))));
+        }
+    }
+    sent
+}
+
+#[test]
+fn simultaneous_incidents_are_one_thread_that_ends_with_the_last() {
+    let sent =
+        messages(&format!("{OPENED}; 11000#j monitor! b n1 0; 20000 start a n1 0; 50000 start b n1 0"));
+    let brief: Vec<_> =
+        sent.iter().map(|(at_s, it)| (*at_s, &*it.incident, &*it.merged[0], it.is_open)).collect();
+    assert_eq!(brief, [(13, "i", "j", true), (53, "i", "j", false)]);
+}
+
+#[test]
+fn the_rate_limit_merges_messages_and_drops_no_incident() {
+    let flap = |n: i64| format!("; {0} monitor! a n1 0; {0} start a n1 0", n * 5_000);
+    let sent = messages(&format!("0 quorum yes{}", (1..=40).map(flap).collect::<String>()));
+    assert!(sent.len() <= 10 + 4, "a burst, and then one per minute: {sent:?}");
+    assert_eq!(sent.iter().map(|(_, it)| 1 + it.merged.len()).sum::<usize>(), 40);
+}
+
+const HEALTHY: &str = "json {'event':'health'}";
+const OFFLINE: &str = "{'level':'degraded','kind':'node-offline','node':'n2'}";
+const DOWN: &str = "{'level':'down','kind':'not-running','resource':'a'}";
+
+fn report(faults: &str) -> String {
+    format!("json {{'event':'health','faults':[{faults}]}}")
+}
+
+fn only(text: &str) -> Incident {
+    let mut all = find(&log(text), true);
+    assert_eq!(all.len(), 1, "{all:?}");
+    all.remove(0)
+}
+
+#[test]
+fn the_loss_of_a_node_is_open_until_it_returns_and_records_a_split_brain() {
+    let lost = format!("0 {HEALTHY}; 1000 lost n2 0 a; 1100 start a n1 0");
+    assert!(only(&lost).is_open());
+    let reported = format!("{lost}; 2000 {}", report(OFFLINE));
+    assert_eq!(only(&reported).severity(), Severity::Warning);
+
+    let met = only(&format!(
+        "{reported}; 900000 joined n2; 900100 json {{'event':'decided','occasion':{{'kind':'routine'}},'actions':[],\
+         'problems':[{{'level':'down','kind':'runs-twice','resource':'a','nodes':['n1','n2']}}]}}; 901000 {HEALTHY}"
+    ));
+    assert_eq!((met.state, met.updated_ms, met.duplicates.len()), (State::Resolved, 901_000, 1));
+}
+
+#[test]
+fn an_outage_without_a_failure_stays_open_across_a_restart() {
+    let down = report(DOWN);
+    let restarted = format!(
+        "0 {HEALTHY}; 0 start a n1 0; 1000 stop a n1 0; 6000 {down}; 9000 stopped n1; 50000 started n1"
+    );
+    assert!(only(&restarted).is_open());
+
+    let ended = only(&format!("{restarted}; 51000 {down}; 60000 start a n1 0; 61000 {HEALTHY}"));
+    assert_eq!((ended.state, ended.unobserved_ms(99_000)), (State::Resolved, 41_000));
+    let times: Vec<_> = ended.outages.iter().map(|it| (it.time.from_ms, it.time.to_ms)).collect();
+    assert_eq!(times, [(1_000, 9_000), (51_000, 60_000)]);
+}
+
+#[test]
+fn downtime_counts_from_the_first_failed_check() {
+    let failing = report("{'level':'down','kind':'check-failed','since_ms':2000,'resource':'a','node':'n1'}");
+    let text = format!("0 {HEALTHY}; 0 start a n1 0; 9000 {failing}; 36000 {HEALTHY}");
+    assert_eq!(only(&text).downtime_ms(99_000), 34_000);
+
+    let history = History::new(&log(&text), None);
+    assert_eq!(history.summary(Interval { from_ms: 0, to_ms: 36_000 }).resources[0].down_ms, 34_000);
+}
+
+#[test]
+fn a_warning_that_becomes_critical_is_sent_again() {
+    let degraded = report("{'level':'degraded','kind':'no-failover','resource':'a'}");
+    let sent = messages(&format!("0 {HEALTHY}; 1000 {degraded}; 20000 {}; 40000 {HEALTHY}", report(DOWN)));
+    let severities: Vec<_> = sent.iter().filter_map(|(_, it)| it.severity).collect();
+    assert_eq!(severities, [Severity::Warning, Severity::Critical, Severity::Info]);
+}
+
+/// The texts are those that earlier releases hashed.
+#[test]
+fn incidents_without_a_logged_id_keep_theirs() {
+    for (event, hashed) in [
+        ("lost n2 0", r#"NodeLost { nodes: ["n2"], quorum_lost: false }"#),
+        ("quorum no", "QuorumLost"),
+        ("fenced n2", r#"Fencing { node: "n2", cause: Unknown }"#),
+        (
+            "start! a n'1 0",
+            r#"OperationFailed { resource: "a", operation: "start", node: "n'1", reason: "error" }"#,
+        ),
+    ] {
+        assert_eq!(only(&format!("7 {event}")).id, crate::short_id(&format!("7 {hashed}")));
+    }
 }

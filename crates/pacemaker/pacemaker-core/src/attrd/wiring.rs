@@ -26,6 +26,11 @@ macro_rules! context {
 }
 
 impl Pacemaker {
+    /// The value of one of this node's transient attributes, which may be private.
+    pub fn own_attribute(&self, name: &str) -> Option<&str> {
+        self.attrd.table.value(name, &self.identity.name)
+    }
+
     pub(crate) fn with_attrd<T>(&mut self, call: impl FnOnce(&mut Attrd, &Context<'_>) -> T) -> T {
         let result = call(&mut self.attrd, &context!(self));
         while let Some(effect) = self.attrd.effects.pop_front() {

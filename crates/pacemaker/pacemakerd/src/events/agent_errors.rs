@@ -8,10 +8,10 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{SyncSender, sync_channel};
 
+use cib::{Epochs, Replica};
 use event_log::{Entry, Event, Mask};
 use runner::Ended;
 use runner::command::OCF_REASON;
-use xml::Document;
 
 use crate::events::announcements::{Announcer, now_ms};
 
@@ -35,7 +35,7 @@ struct Call {
 pub struct AgentErrors {
     /// The latest such call of each resource.
     calls: BTreeMap<String, Call>,
-    mask: Option<(u64, Mask)>,
+    mask: Option<(u64, Epochs, Mask)>,
     failures: SyncSender<(Entry, Call, Mask)>,
 }
 
@@ -80,7 +80,7 @@ impl AgentErrors {
     }
 
     /// Has the errors announced if the entry reports a failure on this node.
-    pub fn follow(&mut self, entry: &Entry, local_node: &str, cib: &Document) {
+    pub fn follow(&mut self, entry: &Entry, local_node: &str, cib: &Replica) {
         let Event::Operation { resource, operation, node, failure: Some(_), .. } = &entry.event else {
             return;
         };
@@ -90,10 +90,17 @@ impl AgentErrors {
         let Some(call) = self.calls.remove(resource).filter(|call| call.operation == *operation) else {
             return;
         };
+        let mask = self.mask(cib).clone();
+        let _ = self.failures.try_send((entry.clone(), call, mask));
+    }
+
+    /// The secrets in the CIB.
+    pub fn mask(&mut self, cib: &Replica) -> &Mask {
         let now_ms = sys::clock::monotonic_ms();
-        self.mask.take_if(|(read_ms, _)| now_ms.saturating_sub(*read_ms) > MASK_MS);
-        let (_, mask) = self.mask.get_or_insert_with(|| (now_ms, Mask::of(cib)));
-        let _ = self.failures.try_send((entry.clone(), call, mask.clone()));
+        self.mask.take_if(|(read_ms, epochs, _)| {
+            now_ms.saturating_sub(*read_ms) > MASK_MS || *epochs != cib.epochs()
+        });
+        &self.mask.get_or_insert_with(|| (now_ms, cib.epochs(), Mask::of(cib))).2
     }
 }
 

@@ -25,6 +25,11 @@ pub struct Announcer {
 }
 
 impl Announcer {
+    /// Causes an iteration of the event loop.
+    pub fn wake(&self) {
+        self.wake.notify();
+    }
+
     pub fn announce(&self, entry: Entry) {
         // Otherwise the daemon has ended.
         if self.entries.send(entry).is_ok() {
@@ -45,6 +50,16 @@ pub fn channel() -> Result<(Announcer, Announcements), sys::Errno> {
 }
 
 impl Daemon {
+    /// Call once per iteration of the event loop.
+    pub(crate) fn follow_health(&mut self) {
+        self.notifier.follow(&self.pacemaker);
+        match self.health.follow(&self.pacemaker, sys::clock::monotonic_ms()) {
+            Some(report) if self.pacemaker.controller().is_dc() => self.announce(report),
+            Some(report) => self.note(report),
+            None => {}
+        }
+    }
+
     pub(crate) fn take_announcements(&mut self) {
         self.announcements.wake.clear();
         while let Ok(entry) = self.announcements.entries.try_recv() {
@@ -69,6 +84,14 @@ impl Daemon {
                 _ => None,
             };
         }
+        if !entry.event.agent_texts().is_empty() {
+            self.agent_errors.mask(self.pacemaker.copy()).apply_to(&mut entry);
+        }
+
+        if matches!(entry.event, Event::Joined { .. } | Event::Stalled { .. }) {
+            self.host.note_join();
+        }
+        self.health.note(&entry);
         self.agent_errors.follow(&entry, &self.identity.name, self.pacemaker.copy());
         self.notifier.note_event();
         self.event_writer.note(entry);

@@ -1,5 +1,5 @@
 //! Stores weeks of the event log in bounded space. A separate thread writes it, so a full or slow disk does not affect the
-//! daemon; entries that cannot be written are dropped.
+//! daemon; entries that cannot be written wait below `/run`, where the readers of the log find them too.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use corosync_client::{Cmap, Map};
-use event_log::{Entry, Event};
+use event_log::{Entry, Event, Mask, OVERFLOW_DIRECTORY};
 
 use crate::store::cluster_files;
 
@@ -54,15 +54,35 @@ fn write(directory: &Path, waiting: &Receiver<Entry>) {
                 Event::Operation { resource, failure: Some(_), .. } => Some(resource.clone()),
                 _ => None,
             };
-            with_interruption(entry, std::mem::replace(&mut last_failed, failed))
+            with_interruption(without_stored_secrets(entry), std::mem::replace(&mut last_failed, failed))
         });
         let text: String = lines.map(|entry| entry.to_line() + "\n").collect();
-        let written = add(directory, &mut file, &text);
-        if written.is_err() {
-            // Reopen the file next time, which also terminates any partial line.
-            file = None;
-        }
+        store(directory, Path::new(OVERFLOW_DIRECTORY), &mut file, &text);
     }
+}
+
+fn store(directory: &Path, overflow: &Path, file: &mut Option<File>, text: &str) {
+    let waiting = fs::read_to_string(overflow.join(FILE)).unwrap_or_default();
+    if add(directory, file, &format!("{waiting}{text}")).is_err() {
+        // Reopen the file next time, which also terminates any partial line.
+        *file = None;
+        // If that fails too, the entries are lost.
+        let _ = add(overflow, &mut None, text);
+    } else if !waiting.is_empty() {
+        let _ = fs::remove_dir_all(overflow);
+    }
+}
+
+/// Masks the secrets of `cibsecret`. They are on the disk, which the event loop must not wait for.
+fn without_stored_secrets(mut entry: Entry) -> Entry {
+    if !entry.event.agent_texts().is_empty() {
+        let mut mask = Mask::default();
+        for secret in runner::secrets::all(Path::new(runner::secrets::DIRECTORY)) {
+            mask.add(&secret);
+        }
+        mask.apply_to(&mut entry);
+    }
+    entry
 }
 
 /// Adds the time that it took to detect a node's loss. It is queried here to keep the main thread free during recovery.
@@ -93,7 +113,10 @@ fn add(directory: &Path, file: &mut Option<File>, text: &str) -> io::Result<()> 
         Some(open) if path.exists() => open,
         _ => file.insert(open(directory, &path)?),
     };
-    open.write_all(text.as_bytes())
+
+    // The entries will be written again, so none of them may remain.
+    let length = open.metadata()?.len();
+    open.write_all(text.as_bytes()).or_else(|error| open.set_len(length).and(Err(error)))
 }
 
 /// Opens the file for appending. A partial last line must not corrupt the next entry.
@@ -127,6 +150,22 @@ mod tests {
             Event::Lost { node: "n1".into(), noticed_after_ms: Some(752), resources: Default::default() };
         let entry = Entry { at_ms: 1, event, is_late: true, id: None };
         assert_eq!(with_interruption(entry.clone(), None), entry);
+    }
+
+    #[test]
+    fn entries_wait_until_the_disk_can_be_written() {
+        let root = std::env::temp_dir().join(format!("relevo-overflow-{}", std::process::id()));
+        let [disk, overflow] = ["disk", "overflow"].map(|name| root.join(name));
+        fs::create_dir_all(disk.join(FILE)).unwrap();
+        store(&disk, &overflow, &mut None, &line(1));
+        store(&disk, &overflow, &mut None, &line(2));
+        assert_eq!(fs::read_to_string(overflow.join(FILE)).unwrap(), line(1) + &line(2));
+
+        fs::remove_dir(disk.join(FILE)).unwrap();
+        store(&disk, &overflow, &mut None, &line(3));
+        assert_eq!(fs::read_to_string(disk.join(FILE)).unwrap(), [1, 2, 3].map(line).concat());
+        assert!(!overflow.exists());
+        fs::remove_dir_all(&root).unwrap();
     }
 
     #[test]

@@ -4,4 +4,6 @@ pub mod agent_errors;
 pub mod announcements;
 pub mod event_store;
 pub mod event_sync;
+pub mod health_watch;
+pub mod host;
 pub mod notifier;

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::time::Duration;
 
-use event_log::notification::{Attempt, Progress, Target};
+use event_log::notification::{Attempt, Progress, TEST_ATTRIBUTE, Target, Test, TestStage};
 use event_log::{Entry, Event};
 use pacemaker_core::Pacemaker;
 
@@ -31,18 +31,33 @@ pub struct Notifier {
     /// Whether this node was the DC, and the version of the configuration, when that was determined.
     checked: Option<(bool, cib::Epochs)>,
     news: SyncSender<()>,
+    /// The last value of [`TEST_ATTRIBUTE`].
+    test: String,
+    tests: SyncSender<String>,
 }
 
 impl Notifier {
     pub fn start(log: Log, announcer: Announcer) -> Notifier {
         let ((news, waiting), is_active) = (sync_channel(1), Arc::new(AtomicBool::new(false)));
+        let (tests, requested) = sync_channel(1);
+        let test_log = log.clone();
+        std::thread::spawn(move || send_tests(&requested, &test_log));
+
         let worker = Worker { log, announcer, is_active: is_active.clone(), attempts: VecDeque::new() };
         std::thread::spawn(move || worker.serve(&waiting));
-        Notifier { is_active, checked: None, news }
+        Notifier { is_active, checked: None, news, test: String::new(), tests }
     }
 
     /// Call once per iteration of the event loop.
     pub fn follow(&mut self, pacemaker: &Pacemaker) {
+        if let Some(value) = pacemaker.own_attribute(TEST_ATTRIBUTE).filter(|value| *value != self.test) {
+            self.test = value.into();
+            if serde_json::from_str(value).is_ok_and(|test: Test| test.stage == TestStage::Requested) {
+                // The command reports a node that is too busy to answer.
+                let _ = self.tests.try_send(value.into());
+            }
+        }
+
         let state = (pacemaker.controller().is_dc(), pacemaker.copy().epochs());
         if self.checked.replace(state) != Some(state) {
             self.is_active.store(state.0 && !Target::all(pacemaker.copy()).is_empty(), Ordering::Relaxed);
@@ -61,6 +76,25 @@ impl Notifier {
 impl Drop for Notifier {
     fn drop(&mut self) {
         self.is_active.store(false, Ordering::Relaxed);
+    }
+}
+
+/// Tests and real messages come from processes with the same environment.
+fn notify(action: &str) -> Command {
+    let mut command = Command::new(runner::process::OWN_PROGRAM);
+    command.arg0("relevo").args(["notify", action]);
+    sys::child::reset_signals(&mut command);
+    command
+}
+
+fn send_tests(requests: &Receiver<String>, log: &Log) {
+    for request in requests {
+        let error = match notify("deliver-test").arg(request).output() {
+            Ok(output) if output.status.success() => continue,
+            Ok(output) => String::from_utf8_lossy(&output.stderr).into_owned(),
+            Err(error) => error.to_string(),
+        };
+        log.warning(LOG_NAME, &format!("Cannot send a test message: {}", error.trim()));
     }
 }
 
@@ -88,9 +122,7 @@ impl Worker {
 
     /// Returns the time until the next run.
     fn deliver(&mut self) -> io::Result<Duration> {
-        let mut command = Command::new(runner::process::OWN_PROGRAM);
-        command.arg0("relevo").args(["notify", "deliver"]);
-        sys::child::reset_signals(&mut command);
+        let mut command = notify("deliver");
         let mut child =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
         if let Some(mut input) = child.stdin.take() {

@@ -39,6 +39,20 @@ pub(crate) struct Orderings {
     pub thresholds: Vec<Threshold>,
 }
 
+impl Constraints {
+    /// The pairs of actions of which the second cannot run without the first.
+    pub fn prerequisites(&self) -> impl Iterator<Item = [(ResourceIdx, &Task); 2]> {
+        let mandatory =
+            self.orderings.list.iter().filter(|it| it.marks.intersects(Marks::GATE | Marks::ONE_WAY));
+        mandatory.filter_map(|ordering| match (&ordering.first, &ordering.then) {
+            (Side::Resource(first, before), Side::Resource(then, after)) => {
+                Some([(*first, before), (*then, after)])
+            }
+            _ => None,
+        })
+    }
+}
+
 impl Orderings {
     fn add(&mut self, first: (ResourceIdx, &Task), then: (ResourceIdx, &Task), marks: Marks) {
         let [first, then] = [first, then].map(|(resource, task)| Side::Resource(resource, task.clone()));

@@ -2,11 +2,16 @@
 //!
 //! Each attempt is recorded in the event log of all nodes, so a new DC continues where the previous one stopped.
 
+mod options;
+mod outbox;
+
 use cib_model::nvset::{self, SetKind};
+pub use options::Options;
+pub use outbox::{Due, Outbox};
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
 
-use crate::incident::Incident;
+use crate::incident::Severity;
 use crate::{Entry, Event};
 
 /// An alert that selects this node attribute is a notification target. The attribute is never set, so upstream and earlier
@@ -14,22 +19,16 @@ use crate::{Entry, Event};
 pub const MARKER: &str = "relevo-incident";
 /// The parameter with [`Target::since_s`].
 pub const SINCE: &str = "since";
-
-/// How long an incident may develop before its first message, and how long it must be over before its last one.
-const DELAY_MS: i64 = 3_000;
-/// The pauses after failed attempts. A message is dropped when they are used up.
-const RETRY_MS: [i64; 5] = [5_000, 30_000, 120_000, 300_000, 900_000];
-/// An incident that has ended longer ago is not reported any more.
-const AGE_MAX_MS: i64 = 3_600_000;
-/// The most messages about one incident that keeps reopening.
-const MESSAGES_MAX: usize = 6;
+/// The private node attribute whose value is a [`Test`].
+pub const TEST_ATTRIBUTE: &str = "relevo-notify-test";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Target {
     /// The id of its alert.
     pub id: String,
     pub channel: Channel,
-    /// When it was added, as Unix time. Earlier incidents are not sent to it.
+    pub options: Options,
+    /// When it was added, as Unix time. Of earlier incidents, only open ones are sent to it.
     pub since_s: i64,
     pub is_enabled: bool,
 }
@@ -95,12 +94,17 @@ impl Channel {
     }
 }
 
-/// The host and port of a URL.
+/// The host and port of a URL. Empty if they may be part of a password that is not percent-encoded.
 #[must_use]
 pub fn host(url: &str) -> &str {
-    let rest = url.split_once("://").map_or("", |(_, rest)| rest);
-    let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-    authority.rsplit('@').next().unwrap_or_default()
+    let (scheme, rest) = url.split_once("://").unwrap_or_default();
+    let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
+    let host = authority.rsplit('@').next().unwrap_or_default();
+
+    let has_bad_port =
+        !host.ends_with(']') && host.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_err());
+    let is_ambiguous = path.contains('@') && (scheme.starts_with("smtp") || authority.contains('@'));
+    if has_bad_port || is_ambiguous { "" } else { host }
 }
 
 impl Target {
@@ -116,7 +120,7 @@ impl Target {
             .path(&["select", "select_attributes"])?
             .children()
             .find(|it| it.attr("name") == Some(MARKER))?;
-        let optional = |name| nvset::value(alert, SetKind::Instance, name).map(str::to_string);
+        let optional = |name: &str| nvset::value(alert, SetKind::Instance, name).map(str::to_string);
         let text = |name| optional(name).unwrap_or_default();
         let channel = match text("kind").as_str() {
             "mail" => {
@@ -130,46 +134,9 @@ impl Target {
         Some(Target {
             id: alert.attr("id")?.to_string(),
             channel,
+            options: Options::read(optional),
             since_s: text(SINCE).parse().unwrap_or(0),
             is_enabled: nvset::value(alert, SetKind::Meta, "enabled").is_none_or(base::is_true),
-        })
-    }
-
-    /// When the present state of an incident is to be sent to this target; `None` if it is not.
-    #[must_use]
-    pub fn due_ms(&self, incident: &Incident, entries: &[Entry], now_ms: i64) -> Option<i64> {
-        let is_open = incident.is_open();
-        let is_stale = !is_open && now_ms.saturating_sub(incident.updated_ms) > AGE_MAX_MS;
-        if !self.is_enabled || is_stale || incident.began_ms / 1_000 < self.since_s {
-            return None;
-        }
-        let (mut delivered, mut failed_ms, mut was_attempted, mut has_restarted) =
-            (Vec::new(), Vec::new(), false, false);
-        for entry in entries {
-            match &entry.event {
-                Event::Notified(attempt) if attempt.incident == incident.id && attempt.target == self.id => {
-                    was_attempted = true;
-                    if attempt.failure.is_none() {
-                        delivered.push(attempt.is_open);
-                        failed_ms.clear();
-                    } else if attempt.is_open == is_open {
-                        failed_ms.push(entry.at_ms);
-                    }
-                }
-                Event::Started { .. } => has_restarted |= entry.at_ms > incident.updated_ms,
-                _ => {}
-            }
-        }
-        // It ended before this node started, and another node may have reported it unseen.
-        let is_inherited = has_restarted && !is_open && !was_attempted;
-        if is_inherited || delivered.last() == Some(&is_open) || (is_open && delivered.len() >= MESSAGES_MAX)
-        {
-            return None;
-        }
-        Some(match failed_ms.last() {
-            Some(last_ms) => last_ms.saturating_add(*RETRY_MS.get(failed_ms.len() - 1)?),
-            None if is_open => incident.began_ms.saturating_add(DELAY_MS),
-            None => incident.updated_ms.saturating_add(DELAY_MS),
         })
     }
 
@@ -193,6 +160,14 @@ pub struct Attempt {
     #[serde(rename = "open")]
     pub is_open: bool,
     pub failure: Option<String>,
+    /// The further incidents in the message.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub merged: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub severity: Option<Severity>,
+    /// The pause that the server has asked for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retry_after_s: Option<u32>,
 }
 
 /// A line that the delivering process writes to the daemon.
@@ -202,4 +177,22 @@ pub enum Progress {
     Attempted(Attempt),
     /// The next message is due in this many ms.
     Pending(u64),
+}
+
+/// The exchange in which a command has a node's daemon send a test message.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Test {
+    /// Tells this test from others.
+    pub id: String,
+    pub target: String,
+    pub stage: TestStage,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum TestStage {
+    Requested,
+    Sending,
+    Sent,
+    Failed(String),
 }

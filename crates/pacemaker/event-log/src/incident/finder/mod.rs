@@ -6,6 +6,11 @@
 //!
 //! A node reads decisions, fencing, membership and results from different connections. A decision or a fencing request may
 //! therefore be logged just before the failure that caused it.
+//!
+//! Events give an incident its trigger and its timeline. The reports of the health decide how long it lasts; see [`faults`].
+
+mod faults;
+mod local_id;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,13 +21,13 @@ use crate::decision::{Decision, Occasion, Verb};
 use crate::history::{
     Action, Interval, OPEN, Outage, Replayed, SETTLE_MS, Status, StatusChange, Timed, primitive_id,
 };
-use crate::{DC_CLIENT, Event, short_id};
+use crate::{DC_CLIENT, Event};
 
 /// How much earlier than its cause a decision may be logged.
 const EARLY_MS: i64 = 2_000;
 /// For how long news about a node belongs to an incident that is no longer open: the longest plausible fencing.
 const FENCING_MS: i64 = 300_000;
-/// A loss of quorum within this time after a clean shutdown is the intended result of that shutdown.
+/// In a log without reports of the health, a loss of quorum within this time after a clean shutdown is its intended result.
 const SHUTDOWN_MS: i64 = 60_000;
 /// The most failures and decisions that an incident lists.
 const LISTED_MAX: usize = 200;
@@ -74,11 +79,17 @@ struct Finder<'a> {
     /// Members whose fencing the DC has requested outside any incident.
     targets: BTreeSet<&'a str>,
     last_shutdown_ms: Option<i64>,
+    local_node: Option<&'a str>,
+    faults: faults::Faults<'a>,
 }
 
 pub(crate) fn find(log: &Replayed<'_>) -> Vec<Incident> {
     let mut finder = Finder { entries: &log.entries, ..Finder::default() };
+    let mut helpers = BTreeSet::new();
     for Timed { entry, .. } in &log.entries {
+        if let Event::Health(report) = &entry.event {
+            helpers.extend(report.helpers.iter().map(String::as_str));
+        }
         if let (Some(id), Event::AgentOutput { lines, .. }) = (&entry.id, &entry.event) {
             finder.outputs.insert(id, lines);
         }
@@ -92,10 +103,18 @@ pub(crate) fn find(log: &Replayed<'_>) -> Vec<Incident> {
         }
         let incident = finder.assign(index, *timed);
         while let Some(change) = changes.next_if(|change| change.entry == index) {
-            finder.track(change, incident);
+            if !helpers.contains(change.resource) {
+                finder.track(change, incident);
+            }
+        }
+        if let Event::Health(report) = &timed.entry.event {
+            finder.correct_outages(index, report);
         }
         let Some(incident) = incident else { continue };
         finder.add(incident, index);
+        if timed.entry.event.needs_report() {
+            finder.faults.touch(incident);
+        }
         if timed.at_ms < gap_end_ms {
             finder.all[incident].state = State::Unobserved;
         }
@@ -104,7 +123,17 @@ pub(crate) fn find(log: &Replayed<'_>) -> Vec<Incident> {
     for gap in gaps {
         finder.begin_gap(gap.time.from_ms, gap.reason.is_downtime_of_node());
     }
-    finder.finish()
+
+    finder.finish_faults(log.is_running);
+    let mut all = finder.finish();
+    for incident in &mut all {
+        let time = Interval {
+            from_ms: incident.began_ms,
+            to_ms: if incident.is_open() { OPEN } else { incident.updated_ms },
+        };
+        incident.unobserved = log.gaps.iter().filter_map(|gap| gap.time.within(time)).collect();
+    }
+    all
 }
 
 impl<'a> Finder<'a> {
@@ -123,7 +152,14 @@ impl<'a> Finder<'a> {
             Event::Found { resource, node, .. } | Event::Cleared { resource, node } => {
                 self.failed.remove(&(primitive_id(resource), node))
             }
-            Event::Decided(decision) => self.decided(index, decision),
+            Event::Decided(decision) => {
+                let found = self.assign_findings(index, decision);
+                self.decided(index, decision, found)
+            }
+            Event::Health(report) => {
+                self.assign_faults(index, report);
+                None
+            }
             Event::Lost { node, .. } => Some(self.lost(timed, node)),
             Event::Crashed { node } => {
                 let known = self.responsible_for_node(node, timed);
@@ -163,10 +199,14 @@ impl<'a> Finder<'a> {
                 Some(incident)
             }
             Event::Started { node } => {
+                self.local_node = Some(node);
                 self.forget_own_view();
                 self.account_for(node)
             }
-            Event::Joined { node } => self.account_for(node),
+            Event::Joined { node } => {
+                self.last_shutdown_ms.take_if(|_| self.faults.is_reported());
+                self.account_for(node)
+            }
             Event::Left { node } | Event::Stopped { node } => {
                 self.last_shutdown_ms = Some(timed.at_ms);
                 self.account_for(node)
@@ -180,9 +220,8 @@ impl<'a> Finder<'a> {
     }
 
     fn open(&mut self, timed: Timed<'a>, trigger: Trigger) -> usize {
-        let local_id = || short_id(&format!("{} {trigger:?}", timed.entry.at_ms));
         self.all.push(Incident {
-            id: timed.entry.id.clone().unwrap_or_else(local_id),
+            id: timed.entry.id.clone().unwrap_or_else(|| local_id::of(timed.entry.at_ms, &trigger)),
             began_ms: timed.at_ms,
             updated_ms: timed.at_ms,
             state: State::Resolved,
@@ -193,6 +232,12 @@ impl<'a> Finder<'a> {
             outages: Vec::new(),
             waits: Vec::new(),
             absent_nodes: Vec::new(),
+            cause: None,
+            change: None,
+            problems: Vec::new(),
+            duplicates: Vec::new(),
+            unobserved: Vec::new(),
+            awaits_report: false,
             entries: Vec::new(),
         });
         self.undecided = Some(self.all.len() - 1);
@@ -285,7 +330,10 @@ impl<'a> Finder<'a> {
         let is_monitor = Action::of(operation) == Action::Monitor;
         let is_probe = operation == "probe";
         let expecting = || self.expecting(resource, timed).filter(|_| !is_monitor && !is_probe);
-        let known = self.responsible_for(resource).or_else(expecting);
+        let known = self
+            .responsible_for(resource)
+            .or_else(expecting)
+            .or_else(|| self.faults.repeated_in(resource, node));
         // Probes routinely fail on nodes that are not meant to run the resource.
         if is_probe && known.is_none() {
             return None;
@@ -308,6 +356,9 @@ impl<'a> Finder<'a> {
             let Failure { resource, operation, node, reason, .. } = failure.clone();
             self.open(timed, Trigger::OperationFailed { resource, operation, node, reason })
         });
+        if known.is_none() && !is_monitor {
+            self.name_change(incident, resource);
+        }
         if !is_probe {
             self.failed.insert((resource, node), incident);
         }
@@ -372,8 +423,10 @@ impl<'a> Finder<'a> {
     }
 
     fn quorum_lost(&mut self, timed: Timed<'a>) -> Option<usize> {
-        let is_planned =
-            self.last_shutdown_ms.is_some_and(|ms| timed.at_ms.saturating_sub(ms) <= SHUTDOWN_MS);
+        // If services stay down after a shutdown, the report of the health opens the incident.
+        let is_planned = self
+            .last_shutdown_ms
+            .is_some_and(|ms| self.faults.is_reported() || timed.at_ms.saturating_sub(ms) <= SHUTDOWN_MS);
         let incident = match self.no_quorum.or_else(|| self.membership_change(timed)) {
             Some(incident) => incident,
             None if is_planned => return None,
@@ -509,7 +562,8 @@ impl<'a> Finder<'a> {
         Some(incident)
     }
 
-    fn decided(&mut self, index: usize, decision: &'a Decision) -> Option<usize> {
+    /// `found` is the incident of the problems that the decision lists.
+    fn decided(&mut self, index: usize, decision: &'a Decision, found: Option<usize>) -> Option<usize> {
         let timed = self.entries[index];
         for (node, involved) in &mut self.nodes {
             involved.is_unclean &= decision.unclean.iter().any(|unclean| unclean == node);
@@ -528,6 +582,7 @@ impl<'a> Finder<'a> {
         let latest = owners.iter().flatten().copied().max().or(self.no_quorum);
         // The incident that gets the actions for resources which have not failed themselves.
         let common = match &decision.occasion {
+            _ if found.is_some() => found,
             Occasion::Routine => None,
             occasion => latest.or_else(|| Some(self.open(timed, self.trigger_of(index, occasion)?))),
         };
@@ -557,7 +612,7 @@ impl<'a> Finder<'a> {
         if let Some((index, decision)) = self.early.take()
             && now_ms.saturating_sub(self.entries[index].at_ms) <= EARLY_MS
         {
-            self.decided(index, decision);
+            self.decided(index, decision, None);
         }
     }
 
@@ -581,6 +636,12 @@ impl<'a> Finder<'a> {
         if change.status == Some(Status::Down) && self.down.contains_key(change.resource) {
             return;
         }
+        if change.status != Some(Status::Down) {
+            self.faults.note_recovery(change.resource);
+        } else if incident.is_none() {
+            self.faults.note_stop(change.resource, change.node, change.at_ms);
+        }
+
         if let Some((incident, outage)) = self.down.remove(change.resource) {
             self.add(incident, change.entry);
             let record = &mut self.all[incident];
@@ -608,6 +669,7 @@ impl<'a> Finder<'a> {
 
     /// Downtime is not counted in a gap. If this node was down, it cannot tell what is still awaited either.
     fn begin_gap(&mut self, at_ms: i64, was_down: bool) {
+        self.faults.begin_gap();
         for (incident, outage) in std::mem::take(&mut self.down).into_values() {
             self.all[incident].state = State::Unobserved;
             let outage = &mut self.all[incident].outages[outage];
@@ -641,7 +703,10 @@ impl<'a> Finder<'a> {
         // A plan is an incident only once it has had an effect.
         self.all.retain(|incident| match incident.trigger {
             Trigger::AttributeChanged { .. } | Trigger::ConfigurationChanged { .. } | Trigger::Unknown => {
-                !incident.outages.is_empty() || !incident.failures.is_empty()
+                incident.is_open()
+                    || incident.cause.is_some()
+                    || !incident.outages.is_empty()
+                    || !incident.failures.is_empty()
             }
             _ => true,
         });

@@ -1,0 +1,66 @@
+//! The checks of virtual IPs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cib_model::vip::{self, Part};
+use scheduler::ClusterState;
+
+use crate::{Level, Problem, Reason};
+
+#[derive(Default)]
+pub(crate) struct Checks {
+    /// At most one for each address and node.
+    pub failed: Vec<Problem>,
+    /// The addresses that have checks.
+    pub checked: BTreeSet<String>,
+    /// For each address, a usable node that passes all checks.
+    pub refuges: BTreeMap<String, String>,
+    /// All other parts of virtual IPs.
+    pub helpers: BTreeSet<String>,
+}
+
+impl Checks {
+    pub fn of(state: &ClusterState) -> Checks {
+        let mut checks = Checks::default();
+        for vip in vip::all(&state.config.cib) {
+            let others =
+                vip.members.iter().filter(|(part, _)| *part != Part::Address).map(|(_, member)| *member);
+            checks
+                .helpers
+                .extend(others.chain(vip.checks.iter().map(|it| it.resource)).map(|it| it.id().to_string()));
+            checks.checked.extend(vip.parts(Part::Address).map(|address| address.id().to_string()));
+
+            for (node, own) in state.nodes().filter(|(_, own)| own.is_online_and_clean()) {
+                let results = vip.results(&node.name);
+                let is_in_use = !own.standby && !own.maintenance && !own.shutting_down;
+                if is_in_use && results.iter().all(|it| it.level == Some(vip::Level::Healthy)) {
+                    checks.refuges.insert(vip.leader.id().into(), node.name.to_string());
+                }
+
+                let failed = results.iter().filter(|it| it.level == Some(vip::Level::Failed));
+                let Some(first) = failed.min_by_key(|it| it.failing_since_ms.unwrap_or(u64::MAX)) else {
+                    continue;
+                };
+                let since_ms = first.failing_since_ms.and_then(|ms| i64::try_from(ms).ok());
+
+                for address in vip.parts(Part::Address) {
+                    let is_holder =
+                        own.active.iter().any(|active| state.resource(*active).id == address.id());
+                    // A service may well be stopped on a node that has been taken out of use.
+                    if !is_holder && !is_in_use {
+                        continue;
+                    }
+
+                    let level = if is_holder { Level::Down } else { Level::Degraded };
+                    let problem = Problem::new(level, Reason::CheckFailed { since_ms }).on(&node.name);
+                    checks.failed.push(Problem {
+                        resource: Some(address.id().into()),
+                        detail: first.problem(),
+                        ..problem
+                    });
+                }
+            }
+        }
+        checks
+    }
+}

@@ -1,0 +1,339 @@
+//! The health of each primitive, with the instances of a clone taken together.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use base::Task;
+use cib_model::status::{Record, ResourceHistory};
+use event_log::history::primitive_id;
+use scheduler::observed::Failure;
+use scheduler::{ClusterState, NodeIdx, ResourceIdx, Role, Schedule};
+
+use crate::candidates::{Candidates, Fitness};
+use crate::checks::Checks;
+use crate::intent::Intent;
+use crate::{Facts, Health, Level, Origin, Problem, Reason, lacks_quorum};
+
+struct Service<'a> {
+    state: &'a ClusterState,
+    id: &'a str,
+    /// Never empty.
+    instances: Vec<ResourceIdx>,
+}
+
+/// The containers of a bundle are one service with the bundle's id.
+fn all(state: &ClusterState) -> impl Iterator<Item = Service<'_>> {
+    let mut instances: BTreeMap<&str, Vec<ResourceIdx>> = BTreeMap::new();
+    for (index, resource) in state.config.resources.enumerate() {
+        let own = match resource.as_bundle() {
+            Some(bundle) => &bundle.containers[..],
+            None if resource.is_primitive() && resource.definition.element.is_some() => &[index],
+            None => continue,
+        };
+        for instance in own {
+            instances.entry(resource.configured_id()).or_default().push(*instance);
+        }
+    }
+    instances.into_iter().map(move |(id, instances)| Service { state, id, instances })
+}
+
+pub(crate) fn duplicates(state: &ClusterState) -> Vec<Problem> {
+    all(state).filter_map(|service| service.duplicate()).collect()
+}
+
+impl Service<'_> {
+    fn first(&self) -> ResourceIdx {
+        self.instances[0]
+    }
+
+    fn problem(&self, level: Level, origin: Origin, reason: Reason) -> Problem {
+        Problem { origin, resource: Some(self.id.into()), ..Problem::new(level, reason) }
+    }
+
+    /// The nodes on which an instance is confirmed to run.
+    fn nodes_of(&self, instance: ResourceIdx) -> impl Iterator<Item = NodeIdx> {
+        let own = self.state.resource_state(instance);
+        let is_changing = |node| {
+            own.pending
+                .as_ref()
+                .is_some_and(|it| it.node == node && matches!(it.task, Task::Start | Task::Stop))
+        };
+        let is_up =
+            move |node: &NodeIdx| self.state.node_state(*node).is_online_and_clean() && !is_changing(*node);
+        own.active_on.iter().copied().filter(is_up).filter(|_| !own.failed)
+    }
+
+    fn working(&self) -> Vec<NodeIdx> {
+        self.instances.iter().flat_map(|instance| self.nodes_of(*instance)).collect()
+    }
+
+    fn promoted(&self) -> Vec<NodeIdx> {
+        let is_promoted = |instance: &&ResourceIdx| {
+            let own = self.state.resource_state(**instance);
+            own.role == Role::Promoted
+                && !own.pending.as_ref().is_some_and(|it| matches!(it.task, Task::Promote | Task::Demote))
+        };
+        self.instances.iter().filter(is_promoted).flat_map(|instance| self.nodes_of(*instance)).collect()
+    }
+
+    fn promoted_max(&self) -> usize {
+        let clone = self.state.resource(self.state.config.outermost(self.first()));
+        clone.as_clone().filter(|_| clone.is_promotable).map_or(0, |it| it.promoted_max as usize)
+    }
+
+    /// The most instances in all and on one node, if it is cloned.
+    fn limits(&self) -> Option<(usize, usize)> {
+        let top = self.state.resource(self.state.config.top(self.first()));
+        let of_bundle = top.as_bundle().map(|it| (it.replicas.len(), it.replicas_per_host as usize));
+        of_bundle.or(top.as_clone().map(|it| (it.max as usize, it.node_max as usize)))
+    }
+
+    fn duplicate(&self) -> Option<Problem> {
+        if self.state.resource(self.first()).is_fence_device {
+            return None;
+        }
+
+        let mut nodes = self.promoted();
+        if nodes.len() <= self.promoted_max().max(1) {
+            // A live migration is active on both nodes.
+            let settled = self
+                .instances
+                .iter()
+                .filter(|it| self.state.resource_state(**it).partial_migration.is_none());
+            nodes = settled.map(|it| self.nodes_of(*it).collect::<Vec<_>>()).find(|nodes| nodes.len() > 1)?;
+        }
+
+        nodes.sort();
+        let nodes = nodes.into_iter().map(|node| self.state.node_name(node).to_string()).collect();
+        Some(self.problem(Level::Down, Origin::Fault, Reason::RunsTwice { nodes }))
+    }
+
+    /// A node on which it may have this role, without the cluster being able to tell or to stop it.
+    fn doubtful_node(&self, role: Role) -> Option<NodeIdx> {
+        let states = self.instances.iter().map(|instance| self.state.resource_state(*instance));
+        states.filter(|own| own.role >= role).find_map(|own| {
+            let is_doubtful =
+                |node: &NodeIdx| own.blocked.is_some() || !self.state.node_state(*node).is_online_and_clean();
+            own.active_on.iter().copied().find(is_doubtful)
+        })
+    }
+
+    fn has_failed(&self) -> bool {
+        self.instances.iter().any(|instance| self.state.resource_state(*instance).failed)
+    }
+}
+
+struct Assessment<'a> {
+    state: &'a ClusterState,
+    facts: &'a Facts,
+    intent: Intent,
+    candidates: Candidates<'a>,
+    checks: Checks,
+    /// The primitives that the transition starts or promotes, with that role.
+    planned: BTreeSet<(&'a str, Role)>,
+    /// The latest failure of each primitive.
+    failures: BTreeMap<&'a str, Failure>,
+}
+
+pub(crate) fn assess(schedule: &Schedule, facts: &Facts, health: &mut Health) {
+    let state = &schedule.state;
+    let assessment = Assessment::new(schedule, facts);
+
+    for service in all(state) {
+        let problems = assessment.problems(&service);
+        if assessment.checks.helpers.contains(service.id) {
+            // It stops and moves with the address, so only a failed operation of its own counts.
+            let failures = problems.into_iter().filter(|problem| problem.detail.is_some());
+            health.problems.extend(failures.map(|problem| Problem { level: Level::Degraded, ..problem }));
+            health.helpers.insert(service.id.into());
+            continue;
+        }
+
+        let otherwise = if service.working().is_empty() { Level::Stopped } else { Level::Ok };
+        let level = problems.iter().map(|problem| problem.level).max().unwrap_or(otherwise);
+        health.problems.extend(problems);
+
+        let lineage = state.config.lineage(service.first()).map(|index| state.resource(index));
+        for resource in lineage.filter(|it| it.definition.element.is_some()) {
+            let worst = health.services.entry(resource.configured_id().to_string()).or_insert(level);
+            *worst = level.max(*worst);
+        }
+    }
+}
+
+impl<'a> Assessment<'a> {
+    fn new(schedule: &'a Schedule, facts: &'a Facts) -> Assessment<'a> {
+        let state = &schedule.state;
+        let calls = schedule.agent_calls().map(|call| (primitive_id(call.resource), call.task));
+        let running = state
+            .resources()
+            .filter_map(|(it, own)| Some((it.configured_id().as_str(), own.pending.as_ref()?.task.clone())));
+        let planned = calls.chain(running).filter_map(|(id, task)| match task {
+            Task::Start | Task::MigrateFrom => Some((id, Role::Started)),
+            Task::Promote => Some((id, Role::Promoted)),
+            _ => None,
+        });
+
+        let mut failures = state.observed.failures.clone();
+        failures
+            .sort_by_key(|failure| (state.record(*failure).changed_s(), state.record(*failure).call_id()));
+
+        Assessment {
+            state,
+            facts,
+            intent: Intent::of(schedule),
+            candidates: Candidates::new(schedule),
+            checks: Checks::of(state),
+            planned: planned.collect(),
+            failures: failures
+                .into_iter()
+                .map(|it| (state.resource(it.resource).configured_id().as_str(), it))
+                .collect(),
+        }
+    }
+
+    fn problems(&self, service: &Service<'_>) -> Vec<Problem> {
+        if self.state.resource(service.first()).is_fence_device {
+            return Vec::from_iter(self.failed_device(service));
+        }
+
+        let mut found = Vec::from_iter(service.duplicate().or_else(|| self.unavailability(service)));
+        if self.intent.excludes(service.first(), Role::Started) {
+            return found;
+        }
+
+        found.extend(
+            self.checks.failed.iter().filter(|it| it.resource.as_deref() == Some(service.id)).cloned(),
+        );
+        if found.iter().any(|it| it.is_failed_check() && it.level == Level::Down)
+            && !self.is_planned(service, Role::Started)
+            && let Some(node) = self.checks.refuges.get(service.id)
+        {
+            found.push(service.problem(Level::Degraded, Origin::Fault, Reason::Pinned).on(node));
+        }
+        if found.is_empty() {
+            found.extend(self.lack_of_redundancy(service));
+        }
+        found.extend(self.ignored_failure(service).or_else(|| self.flapping(service)));
+        found
+    }
+
+    fn is_planned(&self, service: &Service<'_>, role: Role) -> bool {
+        service
+            .instances
+            .iter()
+            .any(|it| self.planned.contains(&(self.state.resource(*it).configured_id().as_str(), role)))
+    }
+
+    /// A fault, with the latest failed operation as its explanation.
+    fn fault(&self, service: &Service<'_>, level: Level, reason: Reason) -> Problem {
+        let problem = service.problem(level, Origin::Fault, reason);
+        let Some(failure) = self.failures.get(service.id) else { return problem };
+
+        let record = self.state.record(*failure);
+        let node = self.state.node_name(failure.node);
+        let task = record.task().map(String::from).unwrap_or_default();
+        let text = record.exit_reason().or(record.exit().map(|exit| exit.text())).unwrap_or("error");
+        Problem { detail: Some(format!("{task} failed on {node}: {text}")), ..problem.on(node) }
+    }
+
+    /// A fence device works while it is stopped, unless it has failed.
+    fn failed_device(&self, device: &Service<'_>) -> Option<Problem> {
+        let is_needed =
+            self.state.config.options.fencing_enabled && !self.intent.excludes(device.first(), Role::Started);
+        if !is_needed || !self.failures.contains_key(device.id) || !device.working().is_empty() {
+            return None;
+        }
+        Some(self.fault(device, Level::Degraded, Reason::FenceDeviceFailed))
+    }
+
+    fn unavailability(&self, service: &Service<'_>) -> Option<Problem> {
+        let mut states = service.instances.iter().map(|it| self.state.resource_state(*it));
+        let is_unmonitored = states.clone().any(|own| own.maintenance)
+            && states.all(|own| own.maintenance || own.active_on.is_empty());
+        if is_unmonitored
+            && !service.has_failed()
+            && self.state.resource(service.first()).role_limit.is_none()
+        {
+            return Some(service.problem(Level::Unknown, Origin::Expected, Reason::Unmonitored));
+        }
+
+        let (role, reason) = if service.working().is_empty() {
+            (Role::Started, Reason::NotRunning)
+        } else if service.promoted_max() > 0 && service.promoted().is_empty() {
+            (Role::Promoted, Reason::NoPrimary)
+        } else {
+            return None;
+        };
+
+        let unconfirmed = service.problem(Level::Unknown, Origin::Fault, Reason::Unconfirmed);
+        if let Some(node) = service.doubtful_node(role) {
+            let problem = if service.has_failed() {
+                self.fault(service, Level::Unknown, Reason::Unconfirmed)
+            } else {
+                unconfirmed
+            };
+            return Some(problem.on(self.state.node_name(node)));
+        }
+        if self.intent.excludes(service.first(), role) {
+            return None;
+        }
+        // It may run in another partition.
+        if lacks_quorum(self.state) || self.state.config.dc.is_none() {
+            return Some(unconfirmed);
+        }
+
+        // An agent sets its promotion score only once it has started.
+        let is_under_way = self.is_planned(service, role) || self.is_planned(service, Role::Started);
+        Some(if is_under_way && !service.has_failed() {
+            service.problem(Level::Down, Origin::Transition, reason)
+        } else {
+            self.fault(service, Level::Down, reason)
+        })
+    }
+
+    fn lack_of_redundancy(&self, service: &Service<'_>) -> Option<Problem> {
+        let working = service.working();
+        let nodes: Vec<_> = self.candidates.of(service.first()).collect();
+        let has_idle =
+            |wanted| nodes.iter().any(|(node, fitness)| *fitness == wanted && !working.contains(node));
+
+        let reason = match service.limits().filter(|(max, _)| *max > 1) {
+            Some((max, node_max)) => {
+                let wanted = max.min(nodes.len().saturating_mul(node_max));
+                (working.len() < wanted)
+                    .then_some(Reason::MissingInstances { active: working.len(), wanted })?
+            }
+            None if has_idle(Fitness::Ready) => return None,
+            None => Reason::NoFailover,
+        };
+
+        if service.has_failed() || has_idle(Fitness::Unfit) {
+            Some(self.fault(service, Level::Degraded, reason))
+        } else if reason != Reason::NoFailover && self.is_planned(service, Role::Started) {
+            Some(service.problem(Level::Degraded, Origin::Transition, reason))
+        } else {
+            // Otherwise the constraints allow no more than there is.
+            has_idle(Fitness::Absent).then(|| service.problem(Level::Degraded, Origin::Expected, reason))
+        }
+    }
+
+    fn ignored_failure(&self, service: &Service<'_>) -> Option<Problem> {
+        let failure = self
+            .failures
+            .get(service.id)
+            .filter(|it| self.state.resource_state(it.resource).failure_ignored)?;
+        let failed = self.state.record(*failure);
+        let is_recovery = |record: Record<'_>| {
+            record.exit() == record.expected_exit() && record.changed_s() > failed.changed_s()
+        };
+        let has_recovered = ResourceHistory::new(failed.element().parent()?).records().any(is_recovery);
+        (!has_recovered).then(|| self.fault(service, Level::Degraded, Reason::FailureIgnored))
+    }
+
+    /// A cleanup says that the cause has been repaired. Checks leave no failure to clean up.
+    fn flapping(&self, service: &Service<'_>) -> Option<Problem> {
+        let failures = self.facts.flapping(service.id, self.state.config.settings.now_s)?;
+        let is_recorded = self.failures.contains_key(service.id) || self.checks.checked.contains(service.id);
+        is_recorded.then(|| service.problem(Level::Degraded, Origin::Fault, Reason::Flapping { failures }))
+    }
+}

@@ -1,0 +1,142 @@
+use event_log::{Entry, Event};
+use xml::Document;
+
+use super::*;
+
+const ONLINE: &str = "in_ccm='true' crmd='online' join='member' expected='member'";
+const OFFLINE: &str = "in_ccm='false' crmd='offline' join='down' expected='down'";
+const DISABLED: &str =
+    "<meta_attributes id='m'><nvpair id='t' name='target-role' value='Stopped'/></meta_attributes>";
+const AGENT: &str = "class='ocf' provider='pacemaker' type='Stateful'";
+
+fn primitive(id: &str, content: &str) -> String {
+    format!("<primitive id='{id}' {AGENT}>{content}</primitive>")
+}
+
+/// `history` is `offline`, or has words such as `db:start:0`: a resource, its last operation and the exit code.
+fn node(number: u8, history: &str) -> String {
+    let resource = |word: &str| {
+        let [id, task, code] = word.split(':').collect::<Vec<_>>()[..] else { return String::new() };
+        format!(
+            "<lrm_resource id='{id}' {AGENT}><lrm_rsc_op id='{id}_last_0' operation_key='{id}_{task}_0' operation='{task}' \
+             interval='0' call-id='1' op-status='0' rc-code='{code}' exit-reason='no space' \
+             transition-key='1:1:0:00000000-0000-0000-0000-000000000000'/></lrm_resource>"
+        )
+    };
+    let resources: String = history.split(' ').map(resource).collect();
+    let state = if history == "offline" { OFFLINE } else { ONLINE };
+    format!(
+        "<node_state id='{number}' uname='n{number}' {state}><lrm><lrm_resources>{resources}</lrm_resources></lrm></node_state>"
+    )
+}
+
+fn cib(resources: &str, constraints: &str, [first, second]: [&str; 2]) -> String {
+    format!(
+        "<cib validate-with='pacemaker-3.9' have-quorum='1' dc-uuid='1'><configuration><crm_config>\
+         <cluster_property_set id='o'><nvpair id='s' name='stonith-enabled' value='false'/></cluster_property_set>\
+         </crm_config><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>{resources}</resources>\
+         <constraints>{constraints}</constraints></configuration><status>{}{}</status></cib>",
+        node(1, first),
+        node(2, second)
+    )
+}
+
+fn health(cib: &str, log: &[Entry]) -> Health {
+    let schedule =
+        scheduler::schedule(Document::parse(cib).unwrap(), &scheduler::Settings::default()).unwrap();
+    Health::of(&schedule, &Facts::of(log))
+}
+
+fn of_service(cib: &str) -> (Level, Option<(Reason, Origin)>) {
+    let health = health(cib, &[]);
+    (health.services["a"], health.problems_of("a").next().map(|it| (it.reason.clone(), it.origin)))
+}
+
+fn ban(node: &str) -> String {
+    format!("<rsc_location id='ban-{node}' rsc='a' node='{node}' score='-INFINITY'/>")
+}
+
+#[test]
+fn a_primitive_is_ok_only_if_it_runs_once_and_can_fail_over() {
+    let of = |constraints: &str, nodes| of_service(&cib(&primitive("a", ""), constraints, nodes));
+    assert_eq!(of("", ["a:start:0", ""]), (Level::Ok, None));
+    assert_eq!(of(&ban("n2"), ["a:start:0", "offline"]), (Level::Ok, None));
+    assert_eq!(
+        of("", ["a:start:0", "offline"]),
+        (Level::Degraded, Some((Reason::NoFailover, Origin::Expected)))
+    );
+    assert_eq!(of("", ["", ""]), (Level::Down, Some((Reason::NotRunning, Origin::Transition))));
+    assert_eq!(of(&ban("n1"), ["", "offline"]), (Level::Down, Some((Reason::NotRunning, Origin::Fault))));
+    assert_eq!(of("", ["a:stop:1", ""]), (Level::Unknown, Some((Reason::Unconfirmed, Origin::Fault))));
+
+    let twice = Reason::RunsTwice { nodes: vec!["n1".into(), "n2".into()] };
+    assert_eq!(of("", ["a:start:0"; 2]), (Level::Down, Some((twice, Origin::Fault))));
+}
+
+#[test]
+fn a_clone_needs_its_replicas_and_one_primary() {
+    let promotable =
+        "<meta_attributes id='m'><nvpair id='p' name='promotable' value='true'/></meta_attributes>";
+    let clone = format!("<clone id='c'>{promotable}{}</clone>", primitive("a", ""));
+    let of = |nodes| health(&cib(&clone, "", nodes), &[]);
+
+    assert_eq!(of(["a:promote:0", "a:start:0"]).level, Level::Ok);
+    assert_eq!(of(["a:start:0"; 2]).problems[0].reason, Reason::NoPrimary);
+    assert!(matches!(of(["a:promote:0"; 2]).problems[0].reason, Reason::RunsTwice { .. }));
+
+    let lacking = of(["a:promote:0", "a:start:1"]);
+    assert_eq!(lacking.services["c"], Level::Degraded);
+    assert_eq!(lacking.summary(), "degraded: a has 1 of 2 instances (start failed on n2: no space)");
+}
+
+#[test]
+fn what_needs_a_disabled_resource_is_stopped_on_purpose() {
+    let both = primitive("b", DISABLED) + &primitive("a", "");
+    let level = |resources: &str, constraints: &str| of_service(&cib(resources, constraints, ["", ""])).0;
+    assert_eq!(level(&format!("<group id='g'>{both}</group>"), ""), Level::Stopped);
+    assert_eq!(level(&both, "<rsc_order id='x' first='b' then='a'/>"), Level::Stopped);
+    assert_eq!(
+        level(&both, "<rsc_colocation id='x' rsc='a' with-rsc='b' score='INFINITY'/>"),
+        Level::Stopped
+    );
+
+    let optional =
+        format!("<rsc_order id='x' first='b' then='a' kind='Optional'/>{}{}", ban("n1"), ban("n2"));
+    assert_eq!(level(&both, &optional), Level::Down);
+}
+
+#[test]
+fn a_minority_does_not_know_what_runs() {
+    let minority =
+        cib(&primitive("a", ""), "", ["", "offline"]).replace("have-quorum='1'", "have-quorum='0'");
+    assert_eq!(of_service(&minority).0, Level::Unknown);
+    assert_eq!(health(&minority, &[]).problems[0].reason, Reason::NoQuorum);
+}
+
+fn loss() -> Entry {
+    Entry::new(0, Event::Lost { node: "n2".into(), noticed_after_ms: None, resources: BTreeMap::new() })
+}
+
+#[test]
+fn only_a_node_that_was_lost_is_a_fault() {
+    let origin = |log: &[Entry]| health(&cib("", "", ["", "offline"]), log).problems[0].origin;
+    assert_eq!(origin(&[loss()]), Origin::Fault);
+    assert_eq!(origin(&[Entry::new(0, Event::Left { node: "n2".into() })]), Origin::Expected);
+}
+
+#[test]
+fn a_fault_is_reported_at_once_after_a_failure_and_otherwise_once_it_lasts() {
+    let down = health(&cib(&primitive("a", ""), &ban("n1"), ["", "offline"]), &[]);
+    let mut reporter = Reporter::default();
+    assert_eq!([0, 30_000].map(|now_ms| reporter.next(&down, now_ms)), [None, None], "others may be booting");
+
+    let first = reporter.next(&Health::default(), 31_000).unwrap();
+    reporter.note(&Entry::new(0, Event::Health(first.clone())));
+    assert_eq!(reporter.next(&Health::default(), 32_000), None);
+    assert_eq!(reporter.next(&down, 40_000), None);
+    assert_eq!(reporter.next(&down, 45_000).unwrap().waited_ms, 5_000);
+
+    reporter.note(&Entry::new(0, Event::Health(first)));
+    reporter.note(&loss());
+    assert_eq!(reporter.next(&down, 50_000).unwrap().faults.len(), 1);
+}

@@ -1,0 +1,92 @@
+//! Watches what only this node can see: its disks and its links to the other nodes.
+
+use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
+use std::time::Duration;
+
+use corosync_conf::{Section, Syntax};
+use event_log::{Entry, Event};
+use health::{Level, Problem, Reason};
+
+use crate::events::announcements::{Announcer, now_ms};
+
+const INTERVAL: Duration = Duration::from_secs(5);
+/// Where the daemons keep the configuration, their logs and their state.
+const DIRECTORIES: [&str; 3] = ["/var/lib/pacemaker", "/var/log/pacemaker", "/run"];
+const FREE_BYTES_MIN: u64 = 1 << 20;
+
+/// It has a thread of its own, because a disk or Corosync may hang.
+pub struct HostWatch(SyncSender<()>);
+
+impl HostWatch {
+    pub fn start(node: String, announcer: Announcer) -> HostWatch {
+        let (joins, waiting) = sync_channel(1);
+        std::thread::spawn(move || {
+            let mut announced = None;
+            let mut has_had_faults = false;
+            loop {
+                let has_new_peer = match waiting.recv_timeout(INTERVAL) {
+                    Ok(()) => true,
+                    Err(RecvTimeoutError::Timeout) => false,
+                    Err(RecvTimeoutError::Disconnected) => return,
+                };
+                if has_new_peer {
+                    // Its links come up one after the other.
+                    std::thread::sleep(INTERVAL);
+                }
+
+                let reasons = full_disk().into_iter().chain(failed_links().unwrap_or_default());
+                let faults: Vec<_> =
+                    reasons.map(|reason| Problem::new(Level::Degraded, reason).on(&node)).collect();
+                has_had_faults |= !faults.is_empty();
+                if announced.as_ref() != Some(&faults) || (has_new_peer && has_had_faults) {
+                    announced = Some(faults.clone());
+                    announcer.announce(Entry::new(now_ms(), Event::Host { node: node.clone(), faults }));
+                }
+            }
+        });
+        HostWatch(joins)
+    }
+
+    /// A node that joins has missed the earlier announcements.
+    pub fn note_join(&self) {
+        // If the channel is full, a repeat is pending already.
+        let _ = self.0.try_send(());
+    }
+}
+
+fn full_disk() -> Option<Reason> {
+    let is_full = |path: &&str| {
+        rustix::fs::statvfs(*path).is_ok_and(|disk| {
+            // A file system without a limit reports a total of 0.
+            (disk.f_blocks > 0 && disk.f_bavail.saturating_mul(disk.f_frsize) < FREE_BYTES_MIN)
+                || (disk.f_files > 0 && disk.f_favail == 0)
+        })
+    };
+    DIRECTORIES.into_iter().find(is_full).map(|path| Reason::DiskFull { path: path.into() })
+}
+
+/// The links that are down to nodes which another link still reaches.
+fn failed_links() -> Option<Vec<Reason>> {
+    let conf =
+        Section::parse_as(&std::fs::read_to_string(corosync_conf::PATH).ok()?, Syntax::Corosync).ok()?;
+    if conf.nodes().all(|node| node.addresses().count() < 2) {
+        return None;
+    }
+
+    let mut corosync = corosync_client::Cfg::open().ok()?;
+    let own = corosync.local_node().ok()?;
+    let mut failed = Vec::new();
+    for node in conf.nodes() {
+        let Some(id) = node.id().and_then(|id| id.parse().ok()).filter(|id| *id != own) else { continue };
+        let Ok(status) = corosync.node_status(id) else { continue };
+        if status.links.iter().any(|link| link.connected) {
+            for link in status.links.iter().filter(|link| link.enabled && !link.connected) {
+                failed.push(Reason::LinkDown {
+                    link: link.link,
+                    peer: node.name().unwrap_or(&link.destination).into(),
+                });
+            }
+        }
+    }
+    Some(failed)
+}

@@ -1,0 +1,76 @@
+//! The health of a virtual IP in every display, and its actions in the web UI.
+
+use super::on_call::{OnCall, assert_says};
+use crate::common::PASSWORD;
+
+/// The command with which a user requests a page of nodo1.
+fn web(user: &str, options: &str, path: &str) -> String {
+    format!(
+        "curl -skL -c /run/{user}.jar -b /run/{user}.jar {options} 'https://nodo1.example.com:2224/{path}'"
+    )
+}
+
+fn confirm(o: &OnCall, fields: &str, command: &str) {
+    o.c.ok(
+        "host",
+        &web("hacluster", &format!("-d 'step=go&{fields}' --data-urlencode 'looked={command}'"), "manage/do"),
+    );
+}
+
+#[test]
+fn a_failing_check_is_shown_everywhere() {
+    let Some(o) = OnCall::new("incident-vip", 2) else { return };
+    let page = |path: &str, parts: &[&str]| o.until_says("host", &web("hacluster", "", path), parts);
+    let check = |parts: &[&str]| o.until_says("nodo2", "relevo status --check; echo exit $?", parts);
+    o.configure("pcs resource delete CLUSTER_IP; pcs resource defaults update resource-stickiness=");
+    o.configure("relevo vip add 172.31.0.101/16 --check '/usr/bin/test ! -e /run/sick' --yes");
+    o.until_says("nodo1", "relevo vip | grep -c ': healthy'", &["2"]);
+    o.configure("relevo vip move vip nodo2.example.com");
+
+    o.c.ok("host", &web("hacluster", &format!("-d username=hacluster -d password={PASSWORD}"), "login"));
+    confirm(&o, "do=vip-move&resource=vip&node=nodo1.example.com", "relevo vip move vip nodo1.example.com");
+    page("healthz?resource=vip", &["ok"]);
+    o.until_says("nodo1", "pcs constraint --full", &["!cli-prefer"]);
+    check(&["CLUSTER OK", "exit 0"]);
+    page("manage/resources", &["Resources OK", "!vip-check"]);
+
+    o.c.ok("nodo2", "touch /run/sick");
+    check(&["CLUSTER WARNING", "the check of vip failed on nodo2", "exit 1"]);
+    page("manage/resource?id=vip", &["Unhealthy", "exit status 1", "!Resources OK", "!Move here"]);
+    let warning = "A health check of vip fails on nodo2";
+    page("manage?do=move&resource=vip", &[warning, "!Move and keep", "!value=\"go\""]);
+    page("manage?do=standby&node=nodo1.example.com", &[warning]);
+
+    o.c.ok("nodo1", "touch /run/sick");
+    check(&["CLUSTER CRITICAL", "exit 2"]);
+    page("healthz?resource=vip", &["!ok"]);
+    for command in ["relevo why vip", "relevo doctor", "relevo status", "relevo incidents --open"] {
+        o.until_says("nodo1", command, &["the check of vip failed on nodo1"]);
+    }
+    assert_says(&o.first_screen("nodo1"), &["Health: down"]);
+    let metrics = web("none", "-b token=$(relevo metrics-token)", "metrics");
+    o.until_says("nodo1", &metrics, &["level=\"down\",resource=\"vip\"} 1", "severity=\"critical\"} 1"]);
+    o.until_says("host", "tail -n 1 /run/inbox/hook", &["open: CRITICAL vip"]);
+
+    o.c.everywhere("rm /run/sick");
+    o.until_says("host", "tail -n 1 /run/inbox/hook", &["resolved: vip", "vip was recovered within"]);
+    a_reader_has_no_controls(&o);
+
+    page("manage?do=delete&resource=vip", &["relevo vip remove vip", "value=\"go\""]);
+    confirm(&o, "do=vip-remove&resource=vip", "relevo vip remove vip");
+    o.until_says("nodo1", "cibadmin -Q -o resources", &["!vip"]);
+}
+
+fn a_reader_has_no_controls(o: &OnCall) {
+    o.configure(
+        "useradd eva -G haclient; echo eva:pw | chpasswd; \
+         pcs acl role create reader read xpath /cib; pcs acl user create eva reader; pcs acl enable",
+    );
+    o.c.ok("host", &web("eva", "-d username=eva -d password=pw", "login"));
+    o.until_says("host", &web("eva", "", "manage/resource?id=vip"), &["Health on each node", "!do="]);
+    o.until_says(
+        "host",
+        &web("eva", "-d do=notify-test -d target=notify-webhook", "manage/do"),
+        &["Permission denied"],
+    );
+}
