@@ -182,7 +182,7 @@ pub static TABLE: &[Rule] = &[
             set_corosync_conf",
         files: "corosync_conf",
         api: "cluster.add_nodes cluster.remove_nodes cluster.rename",
-        actions: "destroy node-add node-remove protect setup vip",
+        actions: "destroy node-add node-remove protect setup vip vip-update",
         ..rule(Privilege::ChangeMembership)
     },
     // Without the settings file every member of haclient can grant permissions, so removing it belongs here too.

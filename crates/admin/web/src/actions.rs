@@ -59,6 +59,8 @@ pub struct Command {
     pub private: std::collections::BTreeSet<String>,
     /// A word that is secret as a whole: anyone who has the URL of a webhook can post to it.
     pub secret: Option<String>,
+    /// The whole command, if it has options that the form lacks.
+    pub line: Option<String>,
 }
 
 /// Why a form is not ready.
@@ -148,6 +150,10 @@ impl Command {
 
     /// The command as it would be typed, with secrets masked, because it is shown and logged.
     pub fn text(&self) -> String {
+        if let Some(line) = &self.line {
+            return base::hide_embedded_secrets(line, base::HIDDEN_VALUE).into_owned();
+        }
+
         let quoted = |word: &String| {
             if self.secret.as_ref() == Some(word) {
                 return base::HIDDEN_VALUE.into();

@@ -23,7 +23,7 @@ fn a_failing_check_is_shown_everywhere() {
     let page = |path: &str, parts: &[&str]| o.until_says("host", &web("hacluster", "", path), parts);
     let check = |parts: &[&str]| o.until_says("nodo2", "relevo status --check; echo exit $?", parts);
     o.configure("pcs resource delete CLUSTER_IP; pcs resource defaults update resource-stickiness=");
-    o.configure("relevo vip add 172.31.0.101/16 --check '/usr/bin/test ! -e /run/sick' --yes");
+    o.configure("relevo vip add 172.31.0.101/16 --check '/usr/bin/test ! -e /run/sick' --fall 2 --yes");
     o.until_says("nodo1", "relevo vip | grep -c ': healthy'", &["2"]);
     o.configure("relevo vip move vip nodo2.example.com");
 
@@ -55,6 +55,15 @@ fn a_failing_check_is_shown_everywhere() {
     o.c.everywhere("rm /run/sick");
     o.until_says("host", "tail -n 1 /run/inbox/hook", &["resolved: vip", "vip was recovered within"]);
     a_reader_has_no_controls(&o);
+
+    page("manage?do=update&resource=vip", &["Edit the virtual IP", "value=\"/usr/bin/test"]);
+    let fields = "do=vip-update&resource=vip&ip=172.31.0.101/16&check=/usr/bin/true";
+    let preview =
+        o.until_says("host", &web("hacluster", &format!("-d '{fields}'"), "manage/do"), &["name=\"looked\""]);
+    let command = preview.split("name=\"looked\" value=\"").nth(1).unwrap().split('"').next().unwrap();
+    confirm(&o, fields, command);
+    o.until_says("nodo1", "relevo vip config", &["/usr/bin/true", "--fall 2", "!sick"]);
+    o.until_says("nodo1", "grep 'relevo vip add' /var/log/pcsd/pcsd.log", &[": done"]);
 
     page("manage?do=delete&resource=vip", &["relevo vip remove vip", "value=\"go\""]);
     confirm(&o, "do=vip-remove&resource=vip", "relevo vip remove vip");

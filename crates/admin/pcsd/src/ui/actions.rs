@@ -70,7 +70,15 @@ fn command_of(shown: &Observed, panel: &Panel) -> Option<Command> {
     if let ["ocf", provider, kind] = agent.split(':').collect::<Vec<_>>()[..] {
         command.private = admin::agent::private_parameters_of(&admin::AgentDirs::default(), provider, kind);
     }
+    command.line = virtual_ip::edited(shown, panel).map(|request| request.command());
     Some(command)
+}
+
+fn operation_of(shown: &Observed, panel: &Panel) -> Option<Operation> {
+    match virtual_ip::edited(shown, panel) {
+        Some(request) => Some(Operation::Cluster(ClusterOperation::AddVirtualIp(Box::new(request)))),
+        None => requests::operation(panel),
+    }
 }
 
 /// Loads the data that the form needs and, if the form is complete, previews the action.
@@ -92,7 +100,7 @@ pub async fn prepare(
         panel.stage = Stage::Refused { command, text, overrides: Vec::new() };
         return panel;
     }
-    let request = match (requests::operation(&panel), requests::preview(&panel)) {
+    let request = match (operation_of(shown, &panel), requests::preview(&panel)) {
         (Some(Operation::Cluster(ClusterOperation::Protect(request))), _) => {
             WorkerRequest::PlanProtection(request)
         }
@@ -219,7 +227,8 @@ impl ActionContext<'_> {
             panel.stage = if is.is_empty() { Stage::Gone { by } } else { Stage::Overtaken { by } };
             return Err(panel);
         }
-        let (Some(command), Some(operation)) = (command_of(self.shown, &panel), requests::operation(&panel))
+        let (Some(command), Some(operation)) =
+            (command_of(self.shown, &panel), operation_of(self.shown, &panel))
         else {
             return Err(again(panel).await);
         };

@@ -96,12 +96,13 @@ async fn show(
     fetch_remote_state(&shared, &user, &view).await;
     let viewer = viewer_of(&shared, &user, &headers, &shown, &view).await;
     let draft = if view == View::Permissions { permits::open(&query, &viewer) } else { None };
-    let action =
-        find(super::virtual_ip::action_name(&shown, &query)).filter(|action| viewer.rights.permit(action));
+    let action = find(super::virtual_ip::action_name(&shown, &query, viewer.rights))
+        .filter(|action| viewer.rights.permit(action));
     let panel = match action {
         Some(action) => {
             let current = form_data::current(&shown, &query);
-            let panel = Panel::open(action, query, current);
+            let mut panel = Panel::open(action, query, current);
+            super::virtual_ip::fill_in(&shown, &mut panel);
             Some(actions::prepare(&shared, &user, &shown, viewer.language, panel).await)
         }
         None => None,

@@ -143,8 +143,9 @@ pub fn operation(panel: &Panel) -> Option<Operation> {
             disk: form.optional("disk"),
             watchdog: false,
         })),
-        "vip" => Operation::Cluster(C::AddVirtualIp(Box::new(admin::vip::Request {
+        name @ ("vip" | "vip-update") => Operation::Cluster(C::AddVirtualIp(Box::new(admin::vip::Request {
             addresses: text("ip").split_whitespace().map(str::to_string).collect(),
+            id: (name == "vip-update").then(|| text("resource")),
             service: form.optional("service"),
             checks: form.optional("check").into_iter().collect(),
             gateway: form.optional("gateway"),

@@ -1,7 +1,9 @@
 //! The actions on a virtual IP, which treat its resources as one service.
 
+use admin::vip::Request;
 use cib_model::vip::{self, Part, VirtualIp};
-use web::{ClusterState, Form, Language, Panel};
+use privileges::Privilege;
+use web::{ClusterState, Form, Language, Panel, Rights};
 
 use crate::ui::actions::snapshot;
 use crate::ui::live_state::Observed;
@@ -15,14 +17,60 @@ fn of_form<'a>(shown: &'a Observed, form: &Form) -> Option<VirtualIp<'a>> {
 }
 
 /// The action that a link opens. Those for ordinary resources would ignore the checks, or leave them behind.
-pub fn action_name<'a>(shown: &Observed, query: &'a Form) -> &'a str {
+pub fn action_name<'a>(shown: &Observed, query: &'a Form, rights: Rights) -> &'a str {
     let name = query.text("do");
     let special = match name {
         "move" => "vip-move",
         "delete" => "vip-remove",
+        "update" if rights.allow(Privilege::ChangeMembership) => "vip-update",
         _ => return name,
     };
     if of_form(shown, query).is_some() { special } else { name }
+}
+
+/// The present definition of the virtual IP that a form edits.
+fn configured(shown: &Observed, panel: &Panel) -> Option<Request> {
+    if panel.action.name != "vip-update" {
+        return None;
+    }
+    of_form(shown, &panel.form).as_ref().map(Request::of)
+}
+
+/// Gives a form that edits a virtual IP its present values. Of several checks, the form has the first.
+pub fn fill_in(shown: &Observed, panel: &mut Panel) {
+    let Some(request) = configured(shown, panel) else { return };
+    let check =
+        request.checks.first().map(|it| base::hide_embedded_secrets(it, base::HIDDEN_VALUE).into_owned());
+
+    panel.form.set("ip", &request.addresses.join(" "));
+    for (name, value) in [
+        ("service", request.service),
+        ("check", check),
+        ("gateway", request.gateway),
+        ("prefer", request.prefer),
+    ] {
+        panel.form.set(name, &value.unwrap_or_default());
+    }
+}
+
+/// The definition with the form's values. An update removes whatever it omits, so the settings that the form lacks are kept.
+pub fn edited(shown: &Observed, panel: &Panel) -> Option<Request> {
+    let old = configured(shown, panel)?;
+    let form = &panel.form;
+    let old_check = old.checks.first().map_or("", String::as_str);
+    let check = form
+        .optional("check")
+        .map(|it| base::restore_embedded_secrets(&it, old_check, base::HIDDEN_VALUE).unwrap_or(it));
+
+    Some(Request {
+        addresses: form.list("ip"),
+        service: form.optional("service"),
+        checks: check.into_iter().chain(old.checks.iter().skip(1).cloned()).collect(),
+        gateway: form.optional("gateway"),
+        prefer: form.optional("prefer"),
+        prefer_delay: old.prefer_delay.filter(|_| form.has("prefer")),
+        ..old
+    })
 }
 
 /// Why a virtual IP should not be moved: each node that it could go to is unhealthy.

@@ -77,6 +77,12 @@ pub const ACTIONS: &[Action] = &[
         "El clúster deja de iniciar, detener y recuperar el recurso.",
     ),
     action("manage", ("Manage", "Gestionar"), "resource", "resource manage {resource}"),
+    action(
+        "vip-update",
+        ("Edit the virtual IP", "Editar la IP virtual"),
+        "resource",
+        "relevo vip add {ip} --id={resource} --service={service?} --check={check?} --gateway={gateway?} --prefer={prefer?}",
+    ),
     action("vip-move", ("Move", "Mover"), "resource", "relevo vip move {resource} {node?}"),
     noted(
         action("vip-remove", ("Delete", "Eliminar"), "resource", "relevo vip remove {resource}"),
