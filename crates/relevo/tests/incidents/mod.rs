@@ -300,6 +300,9 @@ fn notifications_survive_the_dc_and_failing_recipients() {
         o.messages(&id).iter().any(|message| message["status"] == "resolved")
     });
     assert_eq!(o.messages(&id).len(), 2);
+    c.until("no message is outstanding", |_| {
+        o.ids(other).iter().all(|id| o.messages(id).iter().any(|message| message["status"] == "resolved"))
+    });
 
     // While a recipient hangs, a further failure is recovered, and the cluster shuts down.
     c.ok("host", "touch /run/inbox/hook.hang");

@@ -3,6 +3,7 @@
 //! The event loop only copies the CIB, once it has stopped changing. A thread does the rest, and the pause after each run
 //! grows with its duration.
 
+use std::collections::BTreeSet;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use base::iso8601::Zone;
@@ -52,7 +53,6 @@ struct Run {
 struct Dc {
     name: String,
     since_ms: u64,
-    has_reported: bool,
 }
 
 pub struct HealthWatch {
@@ -60,6 +60,8 @@ pub struct HealthWatch {
     answers: Receiver<Option<Health>>,
     reporter: Reporter,
     dc: Option<Dc>,
+    /// The nodes from which a report has arrived since they joined.
+    reporting: BTreeSet<String>,
     is_active: bool,
     version: Option<cib::Version>,
     changes: Option<Changes>,
@@ -90,6 +92,7 @@ impl HealthWatch {
             answers,
             reporter: Reporter::default(),
             dc: None,
+            reporting: BTreeSet::new(),
             is_active: false,
             version: None,
             changes: None,
@@ -103,14 +106,21 @@ impl HealthWatch {
 
     pub fn note(&mut self, entry: &Entry) {
         self.reporter.note(entry);
+        // It may return with another release.
+        if let Event::Left { node } | Event::Lost { node, .. } = &entry.event
+            && !entry.is_late
+        {
+            self.reporting.remove(node);
+        }
+
         if !matches!(entry.event, Event::Health(_) | Event::Notified(_) | Event::AgentOutput { .. }) {
             self.outdate(sys::clock::monotonic_ms());
         }
     }
 
     pub fn note_announcement(&mut self, from: &str, entry: &Entry) {
-        if let Some(dc) = self.dc.as_mut().filter(|dc| dc.name == from) {
-            dc.has_reported |= matches!(entry.event, Event::Health(_));
+        if matches!(entry.event, Event::Health(_)) {
+            self.reporting.insert(from.into());
         }
     }
 
@@ -175,17 +185,14 @@ impl HealthWatch {
     fn follow_dc(&mut self, pacemaker: &Pacemaker, now_ms: u64) {
         let controller = pacemaker.controller();
         if self.dc.as_ref().map(|dc| dc.name.as_str()) != controller.dc_name() {
-            self.dc = controller.dc_name().map(|name| Dc {
-                name: name.into(),
-                since_ms: now_ms,
-                has_reported: false,
-            });
+            self.dc = controller.dc_name().map(|name| Dc { name: name.into(), since_ms: now_ms });
             self.reporter.request();
             self.outdate(now_ms);
         }
 
         let is_silent = |dc: &Dc| {
-            controller.is_led_by_foreign() || (!dc.has_reported && now_ms > dc.since_ms + SILENT_DC_MS)
+            controller.is_led_by_foreign()
+                || (!self.reporting.contains(&dc.name) && now_ms > dc.since_ms + SILENT_DC_MS)
         };
         self.is_active = controller.is_dc() || self.dc.as_ref().is_some_and(is_silent);
     }
