@@ -27,7 +27,7 @@ pub(crate) const COMMAND: Command = Command {
         usage: "[WORD…]",
         about: Some("Show the entries that contain these words"),
         options: &[SINCE, FAILURES, FOLLOW, SUMMARY, JSON],
-        run: run,
+        run,
     }],
     notes: || NOTES.into(),
 };

@@ -23,14 +23,9 @@ pub(crate) const COMMAND: Command = Command {
             usage: "[list]",
             about: Some("List the incidents, oldest first"),
             options: &[OPEN, SINCE, JSON],
-            run: run,
+            run,
         },
-        Form {
-            usage: "ID|last",
-            about: Some("Show one as a report"),
-            options: &[OPEN, SINCE, JSON],
-            run: run,
-        },
+        Form { usage: "ID|last", about: Some("Show one as a report"), options: &[OPEN, SINCE, JSON], run },
     ],
     notes: || NOTES.into(),
 };

@@ -32,7 +32,7 @@ pub(crate) const COMMAND: Command = Command {
         },
         Form { usage: "unsilence [KEY…]", about: Some("Show them again"), options: &[ALL], run: unsilence },
     ],
-    notes: notes,
+    notes,
 };
 
 const NOTES: &str = "\
