@@ -75,23 +75,26 @@
         enabled: true
       loop: [corosync, pacemaker]
 
-    - name: Is there a floating address?
-      ansible.builtin.command: pcs resource config CLUSTER_IP
-      register: address
+    - name: The cluster has elected its DC
+      ansible.builtin.command: crmadmin --dc_lookup
+      register: election
+      until: election.rc == 0
+      retries: 30
+      delay: 2
       changed_when: false
-      failed_when: false
       when: inventory_hostname == first_node
 
-    # Without a fence device. Who has data on shared disks adds one, and leaves the first two lines out.
+    # This cluster has no fence device. With data on shared disks, add one and remove the line with the properties.
     - name: The floating address is configured
-      ansible.builtin.command: "{{ item }}"
-      changed_when: true
-      loop:
-        - pcs property set stonith-enabled=false
-        - pcs property set no-quorum-policy=ignore
-        - pcs resource op defaults update timeout=20s
-        - >-
-          pcs resource create CLUSTER_IP ocf:heartbeat:IPaddr2 ip={{ floating_address }}
-          cidr_netmask={{ floating_netmask }} op monitor interval=60s --wait=60
-        - pcs constraint location CLUSTER_IP prefers {{ first_node }}=INFINITY
-      when: inventory_hostname == first_node and address.rc != 0
+      ansible.builtin.command:
+        cmd: relevo apply --yes --json -
+        stdin: |
+          property stonith-enabled=false no-quorum-policy=ignore
+          op_defaults timeout=20s
+          primitive CLUSTER_IP ocf:heartbeat:IPaddr2 \
+            params ip={{ floating_address }} cidr_netmask={{ floating_netmask }} \
+            op monitor interval=60s
+          location location-CLUSTER_IP-{{ first_node }}-INFINITY CLUSTER_IP inf: {{ first_node }}
+      register: configuration
+      changed_when: configuration.rc == 0 and (configuration.stdout | from_json).changed
+      when: inventory_hostname == first_node

@@ -13,6 +13,7 @@ mod crashes;
 mod crm_cluster;
 mod crm_configure;
 mod crm_suite;
+mod declared;
 mod detection;
 mod devices;
 mod diagnostics;

@@ -22,6 +22,7 @@ pub mod cluster;
 pub mod constraint;
 #[allow(clippy::disallowed_methods, reason = "a dry run is asked here")]
 pub mod daemon_calls;
+pub mod declared;
 pub mod defaults;
 pub mod dr;
 pub mod dry_run;

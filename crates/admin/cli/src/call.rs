@@ -60,6 +60,15 @@ impl Call {
         self.values(option).iter().map(parse).collect()
     }
 
+    /// A duration such as `30` or `2min`.
+    pub fn seconds(&self, option: Opt) -> Result<Option<u64>, UsageError> {
+        let Some(text) = self.value(option) else { return Ok(None) };
+        match admin::values::seconds(&text).filter(|seconds| u32::try_from(*seconds).is_ok()) {
+            Some(seconds) => Ok(Some(seconds)),
+            None => Err(format!("--{} takes a time such as 30s or 5min, not '{text}'", option.long).into()),
+        }
+    }
+
     /// The first operand of a form that requires one.
     pub fn operand(&self) -> &str {
         &self.operands[0]

@@ -2,6 +2,7 @@
 
 mod call;
 mod cluster_status;
+mod declared;
 mod definition;
 mod doctor;
 mod events;
@@ -34,6 +35,8 @@ pub const COMMANDS: &[Command] = &[
     doctor::COMMAND,
     vip::COMMAND,
     protect::COMMAND,
+    declared::EXPORT,
+    declared::APPLY,
     warnings::COMMAND,
     metrics_token::COMMAND,
     replay::COMMAND,

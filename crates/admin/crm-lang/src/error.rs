@@ -12,6 +12,16 @@ pub enum Error {
         "the text is not UTF-8 (byte 0x{byte:02X}); convert it, for example with 'iconv -f latin1 -t utf-8'"
     )]
     Encoding { byte: u8 },
+    #[error("the file may contain only definitions, because a command cannot be applied twice")]
+    NotDefinition,
+    #[error("a set with a rule or score needs an id, as in 'rsc_defaults night: rule ...'")]
+    AnonymousSet,
+    #[error("the file defines nothing; to delete the whole configuration, use 'crm configure erase'")]
+    NothingDefined,
+    #[error("this change would delete {0}, which requires --prune")]
+    NeedsPrune(String),
+    #[error("cannot use {reference}: {reason}")]
+    Secret { reference: String, reason: String },
     #[error("the text contains the control character U+{:04X}; save it as plain UTF-8 text", u32::from(*.0))]
     ControlCharacter(char),
     #[error("the quote ({quote}) in '{word}' is not closed")]

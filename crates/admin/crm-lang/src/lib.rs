@@ -7,6 +7,7 @@
 
 pub mod change;
 pub mod compare;
+pub mod declared;
 mod error;
 pub mod graph;
 mod object;

@@ -97,6 +97,19 @@ fn check(original: &Document) -> Result<(), String> {
             ));
         }
     }
+    check_export(original)
+}
+
+/// Applying an export changes nothing.
+fn check_export(original: &Document) -> Result<(), String> {
+    let text = crate::declared::export(original);
+    for prunes in [false, true] {
+        let applied =
+            crate::declared::apply(original, &text, prunes).map_err(|error| format!("{error}\n{text}"))?;
+        if !applied.doc.is_same(applied.doc.root(), original, original.root()) {
+            return Err(format!("the export changes {:?}\n{text}", applied.differences));
+        }
+    }
     Ok(())
 }
 

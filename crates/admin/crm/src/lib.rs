@@ -25,6 +25,7 @@ pub mod shell;
 use std::ffi::OsString;
 
 pub use completion::Candidate;
+pub use configure::introduced_findings;
 pub use error::Error;
 pub use invocation::{complete, main};
 

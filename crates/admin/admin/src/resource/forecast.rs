@@ -6,7 +6,7 @@ use std::sync::Arc;
 use base::iso8601::Zone;
 use scheduler::constraints::ColocationOrigin;
 use scheduler::{AgentCall, Schedule};
-use simulate::{record, sim};
+use simulate::{record, sim, what_if};
 use xml::Document;
 
 use crate::{Error, reports};
@@ -92,6 +92,12 @@ fn request() -> sim::Request {
     sim::Request { now_s: sys::clock::now_s(), zone, process: true, ..sim::Request::default() }
 }
 
-fn failed(error: &scheduler::Error) -> Error {
+/// A simulation in several steps that begins now.
+pub(crate) fn trial(cib: Document) -> Result<what_if::Trial, what_if::Error> {
+    let now = request();
+    what_if::Trial::new(cib, now.now_s, now.zone)
+}
+
+pub(crate) fn failed(error: &impl std::fmt::Display) -> Error {
     Error::failed(ForecastReport::Failed { reason: error.to_string() })
 }

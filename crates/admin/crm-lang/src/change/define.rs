@@ -11,11 +11,12 @@ use super::constraints::{self, Replacement};
 use super::ids::Ids;
 use super::prepare::{self, Plan};
 use super::{Changed, Method, remove};
+use crate::declared::operational::Operational;
 use crate::object::{MEMBER, own_id, section};
 use crate::parse::{Definition, Notation};
 use crate::{Environment, Error, Key, Kind, Object, objects};
 
-pub(super) fn define(
+pub(crate) fn define(
     old: &Document,
     definitions: Vec<Definition>,
     method: Method<'_>,
@@ -30,17 +31,21 @@ pub(super) fn define(
         .iter_mut()
         .for_each(|plan| plan.old = plan.old.filter(|old| is_same_family(old.kind, plan.new.kind)));
     let defined: HashSet<NodeId> = plans.iter().filter_map(|plan| Some(plan.old?.element.id())).collect();
-    let doomed: Vec<Object<'_>> = existing
+    let mut doomed: Vec<Object<'_>> = existing
         .iter()
         .copied()
         .filter(|object| !defined.contains(&object.element.id()) && is_replaced(*object, method))
         .collect();
+    if matches!(method, Method::Declare { .. }) {
+        let operational = Operational::of(old);
+        doomed.retain(|object| !operational.has_object(*object));
+    }
     let doomed_ids: HashSet<&str> =
         doomed.iter().filter(|object| object.kind != Kind::Node).map(|object| object.id()).collect();
     let adds_resource = plans.iter().any(|plan| plan.old.is_none() && plan.new.kind.is_resource());
     // Unchanged statements follow the deletion of an object that they name, as with `delete`. If a resource is added too,
     // the user has more probably changed an id and overlooked a reference.
-    let is_strict = adds_resource || matches!(method, Method::Replace);
+    let is_strict = adds_resource || matches!(method, Method::Replace | Method::Declare { .. });
     let (unchanged, mut plans): (Vec<Plan<'_>>, Vec<Plan<'_>>) = plans.into_iter().partition(|plan| {
         plan.is_unchanged() && !(is_strict && references(&plan.new, method).any(|id| doomed_ids.contains(id)))
     });
@@ -116,6 +121,7 @@ fn is_replaced(object: Object<'_>, method: Method<'_>) -> bool {
     match method {
         Method::Create | Method::Update => false,
         Method::Push => true,
+        Method::Declare { prunes } => prunes && object.kind != Kind::Node,
         Method::Replace => object.kind != Kind::Node,
         Method::Edit(selected) => selected.contains(&object.key()),
     }
@@ -134,7 +140,7 @@ fn check_allowed(Plan { new, old }: &Plan<'_>, method: Method<'_>) -> Result<(),
         Method::Edit(selected) if !selected.contains(&old.key()) && !is_member => {
             Err(Error::NotSelected(id()))
         }
-        Method::Update if !is_same_family(old.kind, new.kind) => {
+        Method::Update | Method::Declare { .. } if !is_same_family(old.kind, new.kind) => {
             Err(Error::KindChanged { id: id(), actual: old.kind, new: new.kind })
         }
         _ => Ok(()),

@@ -8,6 +8,7 @@ mod define;
 mod ids;
 mod prepare;
 mod remove;
+mod retain;
 
 use std::collections::HashSet;
 use std::fmt;
@@ -20,6 +21,8 @@ use crate::{Environment, Error, Key, Kind, Object, objects, select};
 
 pub use additions::Additions;
 pub use commands::{add_operation, set};
+pub(crate) use define::define;
+pub(crate) use prepare::CLUSTER_PROPERTIES;
 
 #[derive(Debug)]
 pub struct Changed {
@@ -66,6 +69,8 @@ pub enum Method<'a> {
     Push,
     /// The definitions become the whole configuration. Only nodes remain without being defined.
     Replace,
+    /// As [`Method::Update`], but the operational state stays. See [`crate::declared`].
+    Declare { prunes: bool },
     /// The definitions replace these objects, and must leave all others alone.
     Edit(&'a HashSet<Key<'a>>),
 }
@@ -80,7 +85,7 @@ pub fn command(doc: &Document, words: &[String], environment: &Environment) -> R
 
 fn execute(doc: &Document, instruction: Instruction, environment: &Environment) -> Result<Changed, Error> {
     match instruction {
-        Instruction::Define(definitions) => define::define(doc, definitions, Method::Create, environment),
+        Instruction::Define(definitions) => define(doc, definitions, Method::Create, environment),
         Instruction::Monitor { resource, operation } => {
             commands::monitor(doc, &resource, &operation).map(Changed::from)
         }
@@ -120,7 +125,7 @@ pub fn load(
             other => others.push((statement.line_of(0), other)),
         }
     }
-    let mut changed = define::define(doc, definitions, method, environment)?;
+    let mut changed = define(doc, definitions, method, environment)?;
     for (line, instruction) in others {
         let next = execute(&changed.doc, instruction, environment).map_err(|error| error.at(line))?;
         changed.doc = next.doc;
@@ -139,7 +144,7 @@ pub fn load_xml(
     method: Method<'_>,
     environment: &Environment,
 ) -> Result<Changed, Error> {
-    define::define(doc, parse::definitions_in(given.root_element())?, method, environment)
+    define(doc, parse::definitions_in(given.root_element())?, method, environment)
 }
 
 /// Deletes objects. The members of a container remain, and the first one inherits its constraints. Whatever has no meaning

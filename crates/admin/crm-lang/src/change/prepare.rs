@@ -7,14 +7,15 @@ use cib_model::resource::Resource;
 use cib_model::role;
 use xml::{Document, Element, NodeId};
 
-use super::Method;
+use super::{Method, retain};
 use crate::compare::{form, holds_role, inner_form};
+use crate::declared::references;
 use crate::object::{comments, node_names};
 use crate::parse::{self, Definition, Notation};
 use crate::{Environment, Error, Key, Kind, Object, secrets};
 
 /// The properties that the cluster maintains.
-const CLUSTER_PROPERTIES: &[&str] =
+pub(crate) const CLUSTER_PROPERTIES: &[&str] =
     &["dc-version", "cluster-infrastructure", "cluster-name", "have-watchdog", "last-lrm-refresh"];
 
 pub(super) struct Plan<'d> {
@@ -29,7 +30,7 @@ impl Plan<'_> {
     }
 }
 
-fn is_equivalent(new: &Definition, old: Object<'_>) -> bool {
+pub(super) fn is_equivalent(new: &Definition, old: Object<'_>) -> bool {
     let given: HashSet<&str> = new.object().parts().filter_map(|part| part.attr("id")).collect();
     let is_given = |id: &str| given.contains(id);
     form(new.xml.root_element(), &is_given) == form(old.element, &is_given)
@@ -60,6 +61,9 @@ pub(super) fn plans<'d>(
             Kind::Topology if !new.is_xml() => {
                 parse::apply_to_all_nodes(&mut new.xml, &Vec::from_iter(names.iter().map(String::as_str)))
             }
+            _ if matches!(method, Method::Declare { .. }) && is_anonymous_policy(new) => {
+                return Err(Error::AnonymousSet.at(new.line));
+            }
             _ => identify_set(new, existing, method),
         }
     }
@@ -69,6 +73,7 @@ pub(super) fn plans<'d>(
         let key = given.object().key();
         let (mut new, old) = (given.clone(), index.get(&key).copied());
         let at_line = |error: Error| error.at(given.line);
+        references::refuse_unresolved(&new).map_err(at_line)?;
         secrets::restore(&mut new, old).map_err(at_line)?;
         adapt_to_schema(&mut new, doc, old);
         let position = *positions.entry(key).or_insert(plans.len());
@@ -81,6 +86,9 @@ pub(super) fn plans<'d>(
     }
     if environment.has_cluster && matches!(method, Method::Replace | Method::Push) {
         keep_cluster_properties(&mut plans, index.get(&Key::Id(cib_model::FIRST_SET)).copied());
+    }
+    if let Method::Declare { prunes } = method {
+        retain::complete(doc, existing, &mut plans, prunes);
     }
     Ok(plans)
 }
@@ -97,12 +105,19 @@ fn is_unconditional(set: Element<'_>) -> bool {
     set.attr("id-ref").is_none() && set.child("rule").is_none()
 }
 
+/// Whether this is a set with a rule or score and without an id, which becomes a new set each time that it is loaded.
+fn is_anonymous_policy(new: &Definition) -> bool {
+    let set = new.xml.root_element();
+    let is_policy = !is_unconditional(set) || set.attr("score").is_some();
+    new.kind.default_set().is_some() && new.object().id().is_empty() && is_policy
+}
+
 /// Gives properties or defaults without an id that of the set which they are meant for.
 fn identify_set(new: &mut Definition, existing: &[Object<'_>], method: Method<'_>) {
     let Some(default) = new.kind.default_set().filter(|_| new.object().id().is_empty()) else { return };
     let sets = || existing.iter().filter(|set| set.kind == new.kind);
     let is_plain = is_unconditional(new.xml.root_element()) && new.xml.root_element().attr("score").is_none();
-    let adds = matches!(method, Method::Create | Method::Update);
+    let adds = matches!(method, Method::Create | Method::Update | Method::Declare { .. });
     let mut plain_sets = sets().filter(|set| is_unconditional(set.element));
     let id = if is_plain
         && adds
@@ -159,7 +174,7 @@ pub(super) fn adapt_to_schema(new: &mut Definition, doc: &Document, old: Option<
 }
 
 /// The first set of a kind that applies unconditionally. It is created if there is none.
-fn plain_set(xml: &mut Document, owner: NodeId, kind: SetKind) -> NodeId {
+pub(super) fn plain_set(xml: &mut Document, owner: NodeId, kind: SetKind) -> NodeId {
     let found =
         nvset::sets(xml.element(owner), kind).find(|set| is_unconditional(set.element())).map(NvSet::node);
     found.unwrap_or_else(|| xml.append(owner, kind.element()))
@@ -197,7 +212,7 @@ fn merged(new: Definition, old: Option<Object<'_>>, method: Method<'_>, is_parti
         Method::Update | Method::Push => is_partial || (is_set && !new.is_xml()),
         Method::Replace => is_partial,
         // The user sees the whole node, and removes an attribute by deleting it from the text.
-        Method::Edit(_) => false,
+        Method::Edit(_) | Method::Declare { .. } => false,
     };
     match old.filter(|old| adds && old.kind == new.kind && !is_equivalent(&new, *old)) {
         Some(old) => {

@@ -36,28 +36,28 @@ impl Default for Format {
 
 /// The statements for these objects of a configuration, sorted by kind.
 pub fn statements(doc: &Document, objects: &[Object<'_>], environment: &Environment, format: Format) -> Text {
-    let referenced =
-        elements(doc).filter_map(|element| element.attr("id-ref").or_else(|| element.attr("reference")));
-    let mut writer = Writer {
-        out: Text::new(format.layout),
-        environment,
-        referenced: referenced.collect(),
-        nodes: node_names(doc),
-    };
+    let mut writer = Writer::new(doc, environment, format.layout);
     let ordered = kinds_with_precedence(objects);
     let mut objects = objects.to_vec();
     objects.sort_by_key(|object| {
         (object.kind.rank(), (format.sorted && !ordered.contains(&object.kind)).then(|| object.id()))
     });
     for object in objects {
-        let start = writer.out.len();
-        if writer.statement(object).is_none() || !writer.defines(start, object) {
-            writer.out.truncate(start);
-            writer.xml(object);
-        }
-        writer.out.push("\n");
+        writer.object(object);
     }
     writer.out
+}
+
+/// The statement of each object.
+pub(crate) fn each(doc: &Document, objects: &[Object<'_>], environment: &Environment) -> Vec<String> {
+    let mut writer = Writer::new(doc, environment, Layout::Indented);
+    let mut all = Vec::new();
+    for object in objects {
+        writer.object(*object);
+        all.push(writer.out.as_str().to_string());
+        writer.out.truncate(0);
+    }
+    all
 }
 
 /// The kinds of which several sets have the same option. Their order decides which value is used, so it must be kept.
@@ -105,7 +105,27 @@ struct Writer<'a> {
     nodes: Vec<&'a str>,
 }
 
-impl Writer<'_> {
+impl<'a> Writer<'a> {
+    fn new(doc: &'a Document, environment: &'a Environment, layout: Layout) -> Writer<'a> {
+        let referenced =
+            elements(doc).filter_map(|element| element.attr("id-ref").or_else(|| element.attr("reference")));
+        Writer {
+            out: Text::new(layout),
+            environment,
+            referenced: referenced.collect(),
+            nodes: node_names(doc),
+        }
+    }
+
+    fn object(&mut self, object: Object<'_>) {
+        let start = self.out.len();
+        if self.statement(object).is_none() || !self.defines(start, object) {
+            self.out.truncate(start);
+            self.xml(object);
+        }
+        self.out.push("\n");
+    }
+
     fn statement(&mut self, object: Object<'_>) -> Written {
         let element = object.element;
         for comment in comments(element).map(str::trim) {

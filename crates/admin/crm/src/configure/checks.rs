@@ -124,6 +124,16 @@ pub(super) fn introduced(before: &Document, after: &Document) -> Vec<Finding> {
     found
 }
 
+/// The findings that `after` has and `before` did not have, for `relevo apply`.
+pub fn introduced_findings(before: &Document, after: &Document) -> Vec<admin::declared::Finding> {
+    let convert = |it: Finding| admin::declared::Finding {
+        text: it.to_string(),
+        is_error: it.is_error(),
+        object: it.object,
+    };
+    introduced(before, after).into_iter().map(convert).collect()
+}
+
 /// An agent, and the names and values of parameters whose combination must be unique among its resources.
 type UniqueValues<'d> = (String, Vec<(String, Option<&'d str>)>);
 

@@ -33,6 +33,7 @@ use crate::settings::Key;
 use crate::shell::Shell;
 
 pub(crate) use batch::Batch;
+pub use checks::introduced_findings;
 pub use error::ConfigureError;
 pub(crate) use table::LEVEL;
 

@@ -1,0 +1,267 @@
+//! Applies a configuration file: the plan, its checks, and the commit. [`crm_lang::declared`] has the meaning of the file.
+
+use std::collections::HashSet;
+
+use cib_model::nvset;
+use cib_model::resource::Resource;
+use crm_lang::Kind;
+use crm_lang::declared::{self, Action, Applied, Difference, Source};
+use simulate::what_if::{Outlook, Scenario};
+use xml::Document;
+
+use crate::resource::{State, fencing_left, forecast};
+use crate::store::StoreError;
+use crate::{Env, Error, Report, Reports, reports, verify};
+
+reports! {
+    pub enum ApplyReport {
+        Mistake { line: Option<usize>, reason: String } =
+            Other("{}{reason}", line.map(|line| format!("line {line}: ")).unwrap_or_default()),
+        Unset { variables: Vec<String> } =
+            Other("These variables are not set, so the stored secrets stay: {}", variables.join(", ")),
+        Unmanaged { resource_id: String } =
+            Other("{resource_id} cannot be stopped for its deletion, because it is unmanaged or in maintenance mode"),
+        Confirm = Other("This changes the configuration as shown"),
+        Outdated { objects: Vec<String> } =
+            Other("{} changed after the plan was made, so the file was not applied; run the command again", objects.join(", ")),
+        Stopping { resources: Vec<String> } = Other("Stopping {}", resources.join(", ")),
+        StillActive { resources: Vec<String> } =
+            Other("the file was not applied, because these resources have not stopped: {}", resources.join(", ")),
+        LeftDisabled { resources: Vec<String> } =
+            Other("The resources to be deleted stay disabled. To start them: pcs resource enable {}", resources.join(" ")),
+    }
+}
+
+/// A problem with the agent, parameters or options of an object.
+#[derive(Debug)]
+pub struct Finding {
+    pub object: String,
+    pub text: String,
+    pub is_error: bool,
+}
+
+#[derive(Debug)]
+pub struct Plan {
+    pub differences: Vec<Difference>,
+    /// What the cluster would do; `None` without differences.
+    pub outlook: Option<Outlook>,
+    /// The resources that are disabled before the commit.
+    to_stop: Vec<String>,
+}
+
+/// Compares a file with the configuration. `inspect` gives the findings that its second CIB has and its first has not.
+///
+/// # Errors
+/// If the file has a mistake, or cannot be applied safely.
+pub fn plan(
+    env: &mut Env<'_>,
+    source: Source<'_>,
+    inspect: fn(&Document, &Document) -> Vec<Finding>,
+) -> Result<Plan, Error> {
+    let before = env.load()?;
+    let applied = evaluate(&before, source)?;
+    if !applied.unset.is_empty() {
+        env.warn(ApplyReport::Unset { variables: applied.unset.iter().cloned().collect() });
+    }
+    if applied.differences.is_empty() {
+        return Ok(Plan { differences: Vec::new(), outlook: None, to_stop: Vec::new() });
+    }
+
+    env.settle(schema_faults(&applied))?;
+    let mut reports = Reports::default();
+    for finding in inspect(&before, &applied.doc) {
+        let mistake =
+            ApplyReport::Mistake { line: applied.lines.get(&finding.object).copied(), reason: finding.text };
+        reports.push(if finding.is_error { Report::forceable(mistake) } else { Report::warning(mistake) });
+    }
+    reports.0.extend(scheduler_messages(&before, &applied.doc));
+
+    let deleted = deleted(&before, &applied.differences);
+    if !crate::resource::fencing_left_without_sbd(&applied.doc).0.is_empty() {
+        reports.0.extend(fencing_left(env, &before, &deleted));
+    }
+
+    let mut to_stop = Vec::new();
+    if env.store.is_live() {
+        reports.0.extend(unknown_nodes(&before, &applied));
+        to_stop = stops(&before, &deleted, &mut reports);
+    }
+    env.settle(reports)?;
+
+    let outlook = predict(before, &applied.doc, &to_stop).map_err(|error| forecast::failed(&error))?;
+    Ok(Plan { differences: applied.differences, outlook: Some(outlook), to_stop })
+}
+
+fn evaluate(cib: &Document, source: Source<'_>) -> Result<Applied, Error> {
+    declared::apply(cib, source).map_err(|error| {
+        Error::failed(match error {
+            crm_lang::Error::AtLine { line, error } => {
+                ApplyReport::Mistake { line: Some(line), reason: error.to_string() }
+            }
+            other => ApplyReport::Mistake { line: None, reason: other.to_string() },
+        })
+    })
+}
+
+fn schema_faults(applied: &Applied) -> Reports {
+    let mut reports = Reports::default();
+    for fault in cib::schema::validate(&applied.doc).err().unwrap_or_default() {
+        // A container precedes its members, so the last match is the innermost object.
+        let objects = crm_lang::objects(&applied.doc);
+        let owner =
+            objects.iter().rfind(|it| fault.place.starts_with(&applied.doc.xpath_of(it.element.id())));
+        let line = owner.and_then(|owner| applied.lines.get(owner.name())).copied();
+        reports.push(Report::new(ApplyReport::Mistake { line, reason: fault.to_string() }));
+    }
+    reports
+}
+
+/// The scheduler's new errors. It runs the rest of such a configuration, so they are warnings here.
+fn scheduler_messages(before: &Document, after: &Document) -> Vec<Report> {
+    let errors = |cib: &Document| -> Vec<String> {
+        let schedule = scheduler::schedule(cib.clone(), &verify::scheduler_options());
+        let messages = schedule.iter().flat_map(scheduler::Schedule::messages);
+        messages.filter(|it| it.level == scheduler::Level::Error).map(|it| it.text.to_string()).collect()
+    };
+
+    let mut found = errors(after);
+    if !found.is_empty() {
+        let known = errors(before);
+        found.retain(|text| !known.contains(text));
+    }
+    found.into_iter().map(|reason| Report::warning(ApplyReport::Mistake { line: None, reason })).collect()
+}
+
+/// The cluster would try to fence a node that exists only in the file.
+fn unknown_nodes(before: &Document, applied: &Applied) -> Vec<Report> {
+    let known = cib_model::nodes::members(before);
+    let members =
+        cib_model::nodes::all(&applied.doc).filter(|node| !node.is_remote()).filter_map(|node| node.name());
+    let report = |name: &str| {
+        let reason =
+            format!("{name} is not a node of this cluster; correct the name, or use 'pcs cluster node add'");
+        Report::new(ApplyReport::Mistake { line: applied.lines.get(name).copied(), reason })
+    };
+    members.filter(|name| !known.iter().any(|it| it == name)).map(report).collect()
+}
+
+/// The deleted primitives and bundles. The members of a deleted group or clone may stay.
+fn deleted<'d>(cib: &'d Document, differences: &[Difference]) -> Vec<Resource<'d>> {
+    let is_meant =
+        |it: &&Difference| it.action == Action::Delete && matches!(it.kind, Kind::Primitive | Kind::Bundle);
+    let ids: HashSet<&str> = differences.iter().filter(is_meant).map(|it| it.name.as_str()).collect();
+    Resource::all(cib).filter(|resource| ids.contains(resource.id())).collect()
+}
+
+/// A fence device leaves nothing running, and must stay usable until its successor is configured.
+fn stoppable(resources: &[Resource<'_>]) -> Vec<String> {
+    resources.iter().filter(|it| !it.is_fence_device()).map(|it| it.id().to_string()).collect()
+}
+
+fn active(state: &State, resources: &[Resource<'_>]) -> Vec<String> {
+    stoppable(resources).into_iter().filter(|id| !state.active(id).is_empty()).collect()
+}
+
+fn stops(cib: &Document, deleted: &[Resource<'_>], reports: &mut Reports) -> Vec<String> {
+    let state = State::of(cib);
+    let active = active(&state, deleted);
+    if active.is_empty() {
+        return Vec::new();
+    }
+
+    for resource_id in active.into_iter().filter(|id| !state.is_managed(id)) {
+        reports.push(Report::new(ApplyReport::Unmanaged { resource_id }));
+    }
+    // Inactive resources are disabled too, because one of them might start when another has stopped.
+    stoppable(deleted)
+}
+
+fn disable(cib: &mut Document, ids: &[String]) {
+    let chosen = Resource::all(cib).filter(|resource| ids.iter().any(|id| id == resource.id()));
+    let nodes: Vec<_> = chosen.map(Resource::node).collect();
+    nvset::set_meta_of_all(cib, nodes, "target-role", "Stopped");
+}
+
+/// Includes the stops before the commit, which interrupt whatever depends on a deleted resource.
+fn predict(
+    before: Document,
+    after: &Document,
+    to_stop: &[String],
+) -> Result<Outlook, simulate::what_if::Error> {
+    let mut trial = forecast::trial(before)?;
+    if !to_stop.is_empty() {
+        let mut disabled = trial.cib().clone();
+        disable(&mut disabled, to_stop);
+        trial.replace(disabled);
+        trial.settle(Default::default())?;
+    }
+
+    let mut changed = trial.cib().clone();
+    if let [Some(old), Some(new)] = [&changed, after].map(|doc| doc.child(doc.root(), "configuration")) {
+        changed.overwrite(old, after, new);
+    }
+    trial.replace(changed);
+    trial.finish(Scenario::default())
+}
+
+/// Asks for confirmation, stops the resources to be deleted, and commits the file. Returns whether it has done so.
+///
+/// # Errors
+/// If an affected object has changed since the plan, or a resource does not stop within `timeout_s`.
+pub fn commit(env: &mut Env<'_>, source: Source<'_>, plan: &Plan, timeout_s: u64) -> Result<bool, Error> {
+    if plan.differences.is_empty() {
+        return Ok(false);
+    }
+    if !env.force.has(crate::ForceFlag::Confirm) && !env.confirm(ApplyReport::Confirm)? {
+        return Err(Error::Reported);
+    }
+    if plan.to_stop.is_empty() {
+        return write(env, source, &plan.differences).map(|()| true);
+    }
+
+    let expected = env.change(|env, cib| {
+        as_planned(cib, source, &plan.differences)?;
+        env.info(ApplyReport::Stopping { resources: plan.to_stop.clone() });
+        disable(cib, &plan.to_stop);
+        Ok(evaluate(cib, source)?.differences)
+    })?;
+
+    let outcome = match env.store.wait_idle(Some(timeout_s)) {
+        Ok(()) | Err(StoreError::Timeout) => write(env, source, &expected),
+        Err(error) => Err(error.into()),
+    };
+    if outcome.is_err() {
+        env.warn(ApplyReport::LeftDisabled { resources: plan.to_stop.clone() });
+    }
+    outcome.map(|()| true)
+}
+
+fn write(env: &mut Env<'_>, source: Source<'_>, expected: &[Difference]) -> Result<(), Error> {
+    env.change(|env, cib| {
+        let after = as_planned(cib, source, expected)?;
+
+        let deleted = deleted(cib, expected);
+        if env.store.is_live() && !deleted.is_empty() {
+            let resources = active(&State::of(cib), &deleted);
+            if !resources.is_empty() {
+                return Err(Error::failed(ApplyReport::StillActive { resources }));
+            }
+        }
+
+        *cib = after;
+        Ok(())
+    })
+}
+
+/// The result of applying the file to the present CIB, if that makes exactly the changes which the user has seen.
+fn as_planned(cib: &Document, source: Source<'_>, expected: &[Difference]) -> Result<Document, Error> {
+    let applied = evaluate(cib, source)?;
+    let found = &applied.differences;
+    let added = found.iter().filter(|it| !expected.contains(it));
+    let missing = expected.iter().filter(|it| !found.contains(it));
+
+    let mut objects: Vec<String> = added.chain(missing).map(|it| it.name.clone()).collect();
+    objects.sort();
+    objects.dedup();
+    if objects.is_empty() { Ok(applied.doc) } else { Err(Error::failed(ApplyReport::Outdated { objects })) }
+}

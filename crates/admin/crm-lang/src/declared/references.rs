@@ -1,0 +1,172 @@
+//! References that stand for secrets: `@env:NAME` and `@file:PATH`.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+use cib_model::secrets::{FREE_TEXT_ATTRIBUTES, Secrets};
+use xml::{Document, Element, NodeId};
+
+use crate::parse::Definition;
+use crate::{Error, Object, objects};
+
+const PREFIX: &str = "RELEVO_SECRET_";
+/// The value of a parameter that `cibsecret` keeps outside the CIB.
+const EXTERNAL: &str = "lrm://";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reference<'a> {
+    Variable(&'a str),
+    File(&'a str),
+}
+
+/// Gives the value of a reference, `None` for a variable that is not set, or the reason for a failure.
+pub type Lookup<'a> = &'a dyn Fn(Reference<'_>) -> Result<Option<String>, String>;
+
+impl Reference<'_> {
+    fn parse(value: &str) -> Option<Reference<'_>> {
+        let variable = value.strip_prefix("@env:").map(Reference::Variable);
+        variable.or_else(|| value.strip_prefix("@file:").map(Reference::File))
+    }
+}
+
+/// An attribute that may hold a secret.
+#[derive(Clone, Copy)]
+struct Slot<'d> {
+    element: Element<'d>,
+    attribute: &'static str,
+    value: &'d str,
+}
+
+fn slots(object: Object<'_>) -> impl Iterator<Item = Slot<'_>> {
+    object.parts().flat_map(|element| {
+        let slot = move |attribute| Some(Slot { element, attribute, value: element.attr(attribute)? });
+        FREE_TEXT_ATTRIBUTES.into_iter().filter_map(slot)
+    })
+}
+
+impl<'d> Slot<'d> {
+    fn name(self) -> &'d str {
+        self.element.attr("name").unwrap_or(self.element.name())
+    }
+
+    fn is_secret(self, secrets: &Secrets) -> bool {
+        // The path of a webhook is often its only credential.
+        let is_webhook = self.element.name() == "recipient" && self.value.contains("://");
+        // A stored value that looks like a reference could not be written literally.
+        let is_ambiguous = Reference::parse(self.value).is_some();
+        self.value != EXTERNAL
+            && (is_webhook || is_ambiguous || secrets.shown(self.name(), self.value) != self.value)
+    }
+}
+
+/// The secrets of a configuration with their names. A name does not depend on a position, so that a deletion cannot make it
+/// stand for the secret next to it.
+fn named_secrets(doc: &Document) -> Vec<(String, Slot<'_>)> {
+    let secrets = Secrets::of(doc);
+    let mut found = Vec::new();
+    let mut uses: HashMap<String, usize> = HashMap::new();
+    for object in objects(doc) {
+        for slot in slots(object).filter(|slot| slot.is_secret(&secrets)) {
+            let name = format!("{PREFIX}{}_{}", object.name(), slot.name()).to_ascii_uppercase();
+            let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
+            *uses.entry(name.clone()).or_default() += 1;
+            found.push((name, slot));
+        }
+    }
+
+    for (name, slot) in found.iter_mut().filter(|(name, _)| uses[name] > 1) {
+        let place = format!("{}/@{}", doc.xpath_of(slot.element.id()), slot.attribute);
+        *name = format!("{name}_{:.8}", xml::md5_hex(place.as_bytes()).to_ascii_uppercase());
+    }
+    found
+}
+
+/// Replaces each secret with a reference, and returns the names and values.
+pub(super) fn replace_secrets(doc: &mut Document, directory: Option<&str>) -> Vec<(String, String)> {
+    let original = doc.clone();
+    let mut values = Vec::new();
+    for (name, slot) in named_secrets(&original) {
+        let reference = match directory {
+            Some(directory) => format!("@file:{directory}/{name}"),
+            None => format!("@env:{name}"),
+        };
+        doc.set_attr(slot.element.id(), slot.attribute, &reference);
+        values.push((name, slot.value.to_string()));
+    }
+    values
+}
+
+/// Refuses a reference from an export, which would otherwise overwrite the password that it stands for.
+pub(crate) fn refuse_unresolved(definition: &Definition) -> Result<(), Error> {
+    let is_exported = |slot: &Slot<'_>| Reference::parse(slot.value).is_some() && slot.value.contains(PREFIX);
+    match slots(definition.object()).find(is_exported) {
+        Some(slot) => Err(Error::Secret {
+            reference: slot.value.into(),
+            reason: "only 'relevo apply' reads references".into(),
+        }),
+        None => Ok(()),
+    }
+}
+
+pub(super) struct Resolver<'a> {
+    lookup: Lookup<'a>,
+    stored: HashMap<String, Slot<'a>>,
+    /// The names of the parameters that were given by reference, and so are secret.
+    referred: HashSet<String>,
+    unset: BTreeSet<String>,
+}
+
+impl<'a> Resolver<'a> {
+    pub fn new(doc: &'a Document, lookup: Lookup<'a>) -> Resolver<'a> {
+        let stored = named_secrets(doc).into_iter().collect();
+        Resolver { lookup, stored, referred: HashSet::new(), unset: BTreeSet::new() }
+    }
+
+    pub fn resolve(&mut self, definition: &mut Definition) -> Result<(), Error> {
+        let mut values: Vec<(NodeId, &str, String)> = Vec::new();
+        for slot in slots(definition.object()) {
+            let Some(reference) = Reference::parse(slot.value) else { continue };
+            let value = self
+                .value(reference)
+                .map_err(|reason| Error::Secret { reference: slot.value.into(), reason })?;
+            self.referred.insert(slot.name().into());
+            values.push((slot.element.id(), slot.attribute, value));
+        }
+
+        for (element, attribute, value) in values {
+            definition.xml.set_attr(element, attribute, &value);
+        }
+        Ok(())
+    }
+
+    fn value(&mut self, reference: Reference<'_>) -> Result<String, String> {
+        let (Reference::Variable(name) | Reference::File(name)) = reference;
+        match (self.lookup)(reference)? {
+            Some(value) if value.is_empty() => Err("it is empty".into()),
+            Some(value) if value.contains(|it: char| it < ' ' && !"\t\r\n".contains(it)) => {
+                Err("it contains a control character".into())
+            }
+            Some(value) => Ok(value),
+            None => {
+                let stored =
+                    self.stored.get(name).ok_or("it is not set, and the cluster has no such secret")?;
+                self.unset.insert(name.into());
+                Ok(stored.value.into())
+            }
+        }
+    }
+
+    /// A copy of a configuration that may be shown.
+    pub fn masked(&self, doc: &Document, secrets: &Secrets) -> Document {
+        let mut masked = doc.clone();
+        for slot in objects(doc).into_iter().flat_map(slots) {
+            if slot.is_secret(secrets) || self.referred.contains(slot.name()) {
+                masked.set_attr(slot.element.id(), slot.attribute, base::HIDDEN_VALUE);
+            }
+        }
+        masked
+    }
+
+    pub fn into_unset(self) -> BTreeSet<String> {
+        self.unset
+    }
+}

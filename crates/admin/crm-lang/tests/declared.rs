@@ -1,0 +1,128 @@
+//! What a configuration file changes, and what it leaves alone.
+
+use crm_lang::change::Method;
+use crm_lang::declared::{self, Applied, Reference, Source};
+use xml::Document;
+
+use crate::common::{load, show};
+
+const RUNNING: &str = "
+node 1: n1 attributes rack=1 standby=on master-db=1001 db-data-status=LATEST
+primitive web Dummy params fake=1 passwd=hush meta target-role=Stopped priority=1
+primitive db Dummy op monitor interval=10 enabled=false meta is-managed=false
+location cli-ban-web-on-n1 web -inf: n1
+location drbd-fence-by-handler-r0-db db -inf: n1
+property batch-limit=5 maintenance-mode=true dc-version=2
+property mysql_replication: db_REPL_INFO=n1";
+const STATE: &[&str] = &[
+    "standby=on",
+    "master-db=1001",
+    "LATEST",
+    "target-role=Stopped",
+    "enabled=false",
+    "is-managed=false",
+    "cli-ban",
+    "drbd-fence",
+    "maintenance-mode=true",
+    "dc-version",
+    "REPL_INFO",
+    "hush",
+];
+
+fn running() -> Document {
+    let mut doc = cib::empty_cib();
+    load(&mut doc, RUNNING, Method::Update).unwrap();
+    doc
+}
+
+pub fn export(doc: &Document) -> String {
+    declared::export(doc, None, &Default::default()).text
+}
+
+pub fn apply(doc: &Document, text: &str, prunes: bool) -> Result<Applied, String> {
+    let lookup = |reference: Reference<'_>| match reference {
+        Reference::Variable("NEW") => Ok(Some("whisper".to_string())),
+        Reference::Variable("EMPTY") => Ok(Some(String::new())),
+        Reference::Variable(_) => Ok(None),
+        Reference::File(_) => Err("no such file".to_string()),
+    };
+    let source = Source { text, prunes, lookup: &lookup, environment: &Default::default() };
+    declared::apply(doc, source).map_err(|error| error.to_string())
+}
+
+/// The configuration after a file, which must change nothing when it is applied again.
+fn result(text: &str, prunes: bool) -> String {
+    let doc = apply(&running(), text, prunes).unwrap().doc;
+    assert_eq!(cib::schema::validate(&doc), Ok(()));
+    assert_eq!(apply(&doc, text, prunes).unwrap().differences, []);
+    show(&doc)
+}
+
+#[test]
+fn operational_state_is_not_exported_and_survives_changes() {
+    let file = export(&running()).replace("=1", "=2").replace("=5", "=6");
+    for prunes in [false, true] {
+        let after = result(&file, prunes);
+        for state in STATE {
+            assert!(!file.contains(state) && after.contains(state), "{state}\n{file}\n{after}");
+        }
+        for changed in ["rack=2", "fake=2", "priority=2", "interval=20", "batch-limit=6"] {
+            assert!(after.contains(changed), "{changed}\n{after}");
+        }
+    }
+}
+
+#[test]
+fn the_file_can_set_operational_state() {
+    let file = "node n1 attributes standby=off\nprimitive web Dummy meta target-role=Started\nproperty maintenance-mode=false";
+    let after = result(file, false);
+    for replaced in ["standby=on", "Stopped", "maintenance-mode=true"] {
+        assert!(!after.contains(replaced), "{after}");
+    }
+}
+
+#[test]
+fn only_pruning_deletes() {
+    for prunes in [false, true] {
+        let after = result("primitive db Dummy", prunes);
+        for part in ["primitive web", "cli-ban", "batch-limit"] {
+            assert_eq!(after.contains(part), !prunes, "{part}\n{after}");
+        }
+        for part in ["rack=1", "drbd-fence", "maintenance-mode=true", "REPL_INFO"] {
+            assert!(after.contains(part), "{part}\n{after}");
+        }
+    }
+    assert!(apply(&running(), "# nothing\n", true).unwrap_err().contains("defines nothing"));
+}
+
+#[test]
+fn a_difference_shows_no_secret() {
+    let applied =
+        apply(&running(), "primitive web Dummy params fake=@env:NEW passwd=@env:NEW", false).unwrap();
+    assert!(show(&applied.doc).contains("fake=whisper passwd=whisper"));
+    let text = &applied.differences[0].text;
+    assert!(text.contains("passwd") && !text.contains("whisper") && !text.contains("hush"), "{text}");
+}
+
+#[test]
+fn crm_does_not_store_a_reference_as_a_password() {
+    let error = load(&mut running(), &export(&running()), Method::Update).unwrap_err();
+    assert!(error.to_string().contains("relevo apply"), "{error}");
+}
+
+#[test]
+fn mistakes_have_their_line() {
+    for mistake in [
+        "primitve a Dummy",
+        "delete web",
+        "group web db",
+        "location l web 5: n1",
+        "primitive db Dummy",
+        "primitive a Dummy params passwd=@env:UNSET",
+        "primitive a Dummy params passwd=@env:EMPTY",
+        "primitive a Dummy params passwd=@file:missing",
+    ] {
+        let error = apply(&running(), &format!("primitive db Dummy\n\n{mistake}"), true).unwrap_err();
+        assert!(error.starts_with("line 3: "), "{mistake}: {error}");
+    }
+}
