@@ -26,6 +26,7 @@ mod fencing_suite;
 mod guides;
 mod incidents;
 mod knet;
+mod maintenance;
 mod mixed;
 mod moves;
 mod pacemaker;

@@ -36,6 +36,7 @@ pub mod files;
 pub mod host;
 #[allow(clippy::disallowed_methods, reason = "a dry run has a copy in its place")]
 pub mod live;
+pub mod maintenance;
 pub mod node;
 pub mod notification;
 mod paths;

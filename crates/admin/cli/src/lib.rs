@@ -7,6 +7,7 @@ mod definition;
 mod doctor;
 mod events;
 mod incidents;
+mod maintenance;
 mod metrics_token;
 mod notify;
 mod operation;
@@ -35,6 +36,8 @@ pub const COMMANDS: &[Command] = &[
     doctor::COMMAND,
     vip::COMMAND,
     protect::COMMAND,
+    maintenance::DRAIN,
+    maintenance::ROLLING,
     declared::EXPORT,
     declared::APPLY,
     warnings::COMMAND,

@@ -15,6 +15,11 @@ fn server() -> PathBuf {
     if unpacked.exists() { unpacked } else { "/usr/sbin/sshd".into() }
 }
 
+/// The command that starts a host's SSH server, which a boot of the host does not.
+pub fn start_server() -> String {
+    format!("mkdir -p /run/sshd && {} -f /root/sshd/config -E /var/log/sshd.log", server().display())
+}
+
 /// Hosts on which root can log in with [`ROOT_PASSWORD`]; `None` if a prerequisite is missing.
 pub fn machines_with_ssh(name: &str, nodes: u8) -> Option<Cluster> {
     let server = server();
@@ -28,12 +33,12 @@ pub fn machines_with_ssh(name: &str, nodes: u8) -> Option<Cluster> {
         echo root:{ROOT_PASSWORD} | chpasswd
         printf '#!/bin/sh\necho {ROOT_PASSWORD}\n' >/root/password; chmod 700 /root /root/password
         grep -q ^sshd: /etc/passwd || echo sshd:x:990:65534::/run/sshd:/usr/sbin/nologin >>/etc/passwd
-        mkdir -p /run/sshd /root/sshd
+        mkdir -p /root/sshd
         ssh-keygen -q -t ed25519 -N '' -f /root/sshd/key
         printf '%s\n' 'HostKey /root/sshd/key' 'PermitRootLogin yes' 'KexAlgorithms curve25519-sha256' \
-            "SetEnv PATH=$PATH" >/root/sshd/config
-        {} -f /root/sshd/config -E /var/log/sshd.log"#,
-        server.display()
+            "SetEnv PATH=/root/bin:$PATH" >/root/sshd/config
+        {}"#,
+        start_server()
     );
     for n in 1..=nodes {
         c.ok(&format!("nodo{n}"), &script);

@@ -1,0 +1,50 @@
+//! Planned work on nodes: draining one, and a rolling run over all of them.
+
+mod drain;
+mod hosts;
+#[allow(clippy::disallowed_methods, reason = "membership in a process group changes nothing")]
+mod lock;
+mod plan;
+mod record;
+mod replicas;
+mod rolling;
+mod view;
+
+pub use drain::{Drain, drain, undo_drain};
+pub use plan::{Plan, Request, Restart, plan};
+pub use record::{Record, Step};
+pub use rolling::{Summary, abandon, after_boot, resume, start};
+
+use crate::reports;
+
+reports! {
+    /// Why maintenance cannot go on at present.
+    pub enum Obstacle {
+        Unhealthy { summary: String } = Other("the cluster is {summary}"),
+        Outage { problems: Vec<String> } = Other("{}", problems.join("; ")),
+        WouldStop { node: String, problems: Vec<String> } =
+            Other("a service would have nowhere healthy to run without {node}: {}", problems.join("; ")),
+        WouldStay { node: String, resources: Vec<String> } = Other(
+            "{} would stay on {node}; the cluster does not move what is unmanaged, in maintenance mode or blocked",
+            resources.join(", ")
+        ),
+        WouldChange { changes: Vec<String> } = Other("the end of maintenance mode would disturb services: {}", changes.join("; ")),
+        Unstable = Other("the cluster would fence a node or keep moving resources"),
+        StillActive { node: String, resources: Vec<String> } = Other("{node} still runs {}", resources.join(", ")),
+        Offline { node: String } = Other("{node} is not online"),
+        OutOfService { node: String } = Other("{node} is in standby or maintenance mode"),
+        NotDrained { node: String } = Other("{node} is no longer in standby; run 'relevo drain {node}'"),
+        InMaintenance = Other("the cluster is in maintenance mode"),
+        NotInMaintenance = Other("maintenance mode has been ended; run 'pcs property set maintenance-mode=true'"),
+        QuorumLoss { node: String } = Other("the cluster would have no quorum without {node}"),
+        Lagging { resource: String } = Other("the replicas of {resource} have not regained their promotion scores"),
+        Busy = Other("the cluster is still running actions"),
+        TimedOut { timeout_s: u64, reason: String } = Other("timed out after {timeout_s} s: {reason}"),
+    }
+}
+
+impl From<Obstacle> for crate::Error {
+    fn from(obstacle: Obstacle) -> crate::Error {
+        crate::Error::failed(obstacle)
+    }
+}

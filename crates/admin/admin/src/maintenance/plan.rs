@@ -1,0 +1,151 @@
+//! Whether a rolling run can begin, and the order of its nodes.
+
+use simulate::what_if::{Change, Kind};
+
+use super::drain;
+use super::hosts::Hosts;
+use super::record::Record;
+use super::view::View;
+use crate::{Env, Error, reports};
+
+reports! {
+    enum PlanReport {
+        Unfinished = Other(
+            "a rolling run is already in progress; see 'relevo rolling status', and resume or abandon it if it has stopped"
+        ),
+        NeedsDaemons { resource: String } = Other(
+            "{resource} cannot keep running while the cluster's services restart; to move the resources instead, \
+             use --run 'pcs cluster stop && pcs cluster start' without --restart"
+        ),
+    }
+}
+
+/// What is restarted on each node after the command.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Restart {
+    Nothing,
+    Host,
+    /// Corosync and Pacemaker, in maintenance mode. The node is not drained.
+    Services,
+}
+
+#[derive(Debug, Clone)]
+pub struct Request {
+    pub command: Option<String>,
+    pub restart: Restart,
+    /// The resources that may be down while their node is drained.
+    pub may_stop: Vec<String>,
+    pub ssh_user: Option<String>,
+    /// The limit of each wait and of the command.
+    pub timeout_s: u64,
+    /// How long the cluster must stay healthy after a node has returned.
+    pub settle_s: u64,
+}
+
+impl Request {
+    /// The options that say what is done on each node.
+    pub(super) fn work(&self) -> String {
+        let command = self.command.as_ref().map(|command| format!(" --run {}", base::shell::quote(command)));
+        let restart = match self.restart {
+            Restart::Nothing => "",
+            Restart::Host => " --reboot",
+            Restart::Services => " --restart",
+        };
+        command.unwrap_or_default() + restart
+    }
+
+    /// It only detects a mistyped resumption, and need not resist an attacker.
+    pub(super) fn work_digest(&self) -> String {
+        xml::md5_hex(self.work().as_bytes())
+    }
+
+    pub(super) fn drains(&self) -> bool {
+        self.restart != Restart::Services
+    }
+}
+
+/// The nodes in their order, each with what its drain would change in the present state.
+#[derive(Debug)]
+pub struct Plan(pub Vec<(String, Vec<Change>)>);
+
+/// # Errors
+/// If the cluster is not healthy, another run is unfinished, or a node cannot be reached or spared.
+pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
+    env.need_live()?;
+    let view = View::load(env)?;
+    if Record::read(&view.cib)?.is_some() {
+        return Err(Error::failed(PlanReport::Unfinished));
+    }
+    view.require_healthy()?;
+    if !request.drains() {
+        require_independence(&view)?;
+    }
+
+    let excused = drain::with_members(&view.cib, &request.may_stop)?;
+    let hosts = Hosts::new(env, request.ssh_user.as_deref(), 0)?;
+    let mut nodes = Vec::new();
+    for node in view.members() {
+        view.require_quorum_without(&node)?;
+        let changes =
+            if request.drains() { drain::predict(&view, &node, &excused)?.found.changes } else { Vec::new() };
+        hosts.check(&node)?;
+        nodes.push((node, changes));
+    }
+
+    let last = (request.restart != Restart::Nothing).then_some(hosts.local());
+    Ok(Plan(ordered(nodes, last)))
+}
+
+/// DLM has a node fenced whose Corosync stops, and a connection to a remote node ends with its Pacemaker.
+fn require_independence(view: &View) -> Result<(), Error> {
+    for (resource, own) in view.state.resources().filter(|(it, _)| it.is_primitive()) {
+        let is_dependent = resource.is_connection || resource.agent().kind.as_deref() == Some("controld");
+        if is_dependent && !own.active_on.is_empty() {
+            return Err(Error::failed(PlanReport::NeedsDaemons {
+                resource: resource.configured_id().to_string(),
+            }));
+        }
+    }
+    Ok(())
+}
+
+/// A service moves twice if it goes to a node that is still to be drained, so the next node is the one with the fewest such moves.
+fn ordered(mut pending: Vec<(String, Vec<Change>)>, last: Option<&str>) -> Vec<(String, Vec<Change>)> {
+    let mut order = Vec::new();
+    loop {
+        let cost = |index: &usize| {
+            let (node, changes) = &pending[*index];
+            let moves = changes.iter().filter(|change| matches!(change.kind, Kind::Move | Kind::Promote));
+            let repeated =
+                moves.clone().filter(|change| pending.iter().any(|(other, _)| change.to.contains(other)));
+            (last == Some(node), repeated.count(), moves.count())
+        };
+        let Some(next) = (0..pending.len()).min_by_key(cost) else { return order };
+        order.push(pending.remove(next));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn services_move_to_nodes_that_are_done() {
+        let node = |name: &str, targets: &[&str]| {
+            let change = |to: &&str| Change {
+                resource: "web".into(),
+                kind: Kind::Move,
+                from: vec![name.into()],
+                to: vec![to.to_string()],
+                obstacle: None,
+            };
+            (name.to_string(), targets.iter().map(change).collect())
+        };
+        let order = |last| -> String {
+            let nodes = vec![node("a", &["b"]), node("b", &["c", "c"]), node("c", &[])];
+            ordered(nodes, last).into_iter().map(|(name, _)| name).collect()
+        };
+        assert_eq!(order(None), "cba");
+        assert_eq!(order(Some("b")), "cab");
+    }
+}

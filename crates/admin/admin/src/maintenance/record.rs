@@ -1,0 +1,108 @@
+//! The progress of a rolling run, which is stored in a cluster property.
+//!
+//! Users other than root may be able to write the CIB. The record therefore has only a digest of the work: what runs on a node,
+//! and whether the node reboots, always comes from the administrator's command line.
+
+use cib_model::nvset::{self, NvSet};
+use serde::{Deserialize, Serialize};
+use xml::Document;
+
+use super::replicas::Replicas;
+use crate::{Env, Error, reports};
+
+/// The name of the property, and the id of its set. pcs and crmsh check the names in the first set.
+const PROPERTY: &str = "relevo-rolling";
+
+reports! {
+    pub(super) enum RecordReport {
+        Unreadable { reason: String } =
+            Other("cannot read the progress of the rolling run ({reason}); 'relevo rolling abandon' removes it"),
+        Replaced = Other("another process has continued or abandoned this rolling run"),
+        NoSection = Other("unable to access the cluster properties in the CIB"),
+    }
+}
+
+/// The steps on each node, in their order. Each may be repeated after an interruption.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Step {
+    Check,
+    /// Standby, or maintenance mode if only the cluster's services restart.
+    Withdraw,
+    Run,
+    Restart,
+    Return,
+    Verify,
+}
+
+impl std::fmt::Display for Step {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Step::Check => "checking the cluster",
+            Step::Withdraw => "taking it out of service",
+            Step::Run => "running the command",
+            Step::Restart => "restarting",
+            Step::Return => "returning it to service",
+            Step::Verify => "waiting until the cluster is healthy",
+        })
+    }
+}
+
+/// Its serialised form is read by other versions during an upgrade.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Record {
+    /// The Unix time of the start, which also identifies the run.
+    pub started_ms: i64,
+    pub done: Vec<String>,
+    /// The first one is the current node.
+    pub pending: Vec<String>,
+    pub step: Step,
+    pub(super) work_digest: String,
+    pub(super) may_stop: Vec<String>,
+    /// As they were before the run.
+    pub(super) replicas: Replicas,
+}
+
+fn set(cib: &Document) -> Option<NvSet<'_>> {
+    NvSet::of(cib.root_element().path(&["configuration", "crm_config"])?.find_id(PROPERTY)?)
+}
+
+impl Record {
+    /// The record of the unfinished run, if there is one.
+    ///
+    /// # Errors
+    /// If it is damaged.
+    pub fn read(cib: &Document) -> Result<Option<Record>, Error> {
+        let Some(text) = set(cib).and_then(|set| set.pair(PROPERTY)?.value()) else { return Ok(None) };
+        serde_json::from_str(text)
+            .map_err(|error| Error::failed(RecordReport::Unreadable { reason: error.to_string() }))
+    }
+
+    /// Stores it in place of `former`. A run without pending nodes leaves no record.
+    pub(super) fn write(&self, env: &mut Env<'_>, former: Option<&Record>) -> Result<(), Error> {
+        env.change(|_, cib| {
+            if Record::read(cib)?.as_ref() != former {
+                return Err(Error::failed(RecordReport::Replaced));
+            }
+            if self.pending.is_empty() {
+                Record::remove(cib);
+                return Ok(());
+            }
+
+            let section = cib.root_element().path(&["configuration", "crm_config"]);
+            let section = section.ok_or_else(|| Error::failed(RecordReport::NoSection))?.id();
+            let existing = set(cib).map(NvSet::node);
+            let set = existing
+                .unwrap_or_else(|| cib.append_with(section, "cluster_property_set", &[("id", PROPERTY)]));
+            nvset::set_pair(cib, set, PROPERTY, &serde_json::json!(self).to_string());
+            Ok(())
+        })
+    }
+
+    /// Returns whether there was a record.
+    pub(super) fn remove(cib: &mut Document) -> bool {
+        let Some(set) = set(cib).map(NvSet::node) else { return false };
+        cib.remove(set);
+        true
+    }
+}

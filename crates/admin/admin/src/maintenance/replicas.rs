@@ -1,0 +1,65 @@
+//! Whether replicas have caught up. An agent tells the cluster only through its promotion scores.
+
+use std::collections::BTreeMap;
+
+use base::Score;
+use serde::{Deserialize, Serialize};
+
+use super::Obstacle;
+use super::view::View;
+
+/// The positive promotion scores of each promotable primitive, highest first. Which node has which score changes with the
+/// primary.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Replicas(BTreeMap<String, Vec<i32>>);
+
+impl Replicas {
+    pub fn of(view: &View) -> Replicas {
+        let mut all: BTreeMap<String, Vec<i32>> = BTreeMap::new();
+        for (resource, own) in view.state.resources().filter(|(it, _)| it.is_primitive()) {
+            let id = resource.configured_id();
+            for node in own.active_on.iter().map(|node| view.state.node_state(*node)) {
+                let text = node
+                    .attribute(&format!("master-{}", resource.id))
+                    .or(node.attribute(&format!("master-{id}")));
+                if let Some(score) =
+                    text.and_then(|text| text.parse::<Score>().ok()).filter(|score| *score > Score::ZERO)
+                {
+                    all.entry(id.to_string()).or_default().push(score.value());
+                }
+            }
+        }
+
+        for scores in all.values_mut() {
+            scores.sort_unstable_by(|a, b| b.cmp(a));
+        }
+        Replicas(all)
+    }
+
+    /// Each former score must be matched by one of at least half its size. Agents rank equally good replicas by small
+    /// differences, and mark an outdated one with a negative or much lower score.
+    pub fn require_recovery_of(&self, former: &Replicas) -> Result<(), Obstacle> {
+        for (resource, before) in &former.0 {
+            let now = self.0.get(resource).map_or(&[][..], Vec::as_slice);
+            // The primary's own score says nothing about replication.
+            let is_lower = now.iter().zip(before).skip(1).any(|(now, before)| *now < before / 2);
+            if now.len() < before.len() || is_lower {
+                return Err(Obstacle::Lagging { resource: resource.clone() });
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_or_much_lower_score_is_a_lagging_replica() {
+        let of = |scores: &[i32]| Replicas([("db".to_string(), scores.to_vec())].into());
+        assert!(of(&[1001, 1000, 990]).require_recovery_of(&of(&[1001, 1000, 1000])).is_ok());
+        assert!(of(&[1001, 1000]).require_recovery_of(&of(&[1001, 1000, 990])).is_err());
+        assert!(of(&[10000, 10]).require_recovery_of(&of(&[10000, 10000])).is_err());
+    }
+}

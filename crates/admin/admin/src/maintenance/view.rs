@@ -1,0 +1,173 @@
+//! The conditions of maintenance, on the present or a predicted state of the cluster, and waiting for them.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use scheduler::ClusterState;
+use scheduler::observed::NodeState;
+use snapshot::health::{Health, Level, Problem};
+use xml::Document;
+
+use super::Obstacle;
+use crate::report::common;
+use crate::resource::forecast;
+use crate::store::StoreError;
+use crate::{Env, Error, reports, verify};
+
+const POLL: Duration = Duration::from_millis(250);
+/// How often a wait says what it is waiting for.
+const PROGRESS: Duration = Duration::from_secs(10);
+
+reports! {
+    enum WaitReport {
+        Waiting { reason: String } = Other("  waiting: {reason}"),
+    }
+}
+
+pub(super) struct View {
+    pub cib: Document,
+    pub state: ClusterState,
+    pub health: Health,
+}
+
+impl View {
+    pub fn load(env: &mut Env<'_>) -> Result<View, Error> {
+        let log = if env.store.is_live() { snapshot::log_files::latest() } else { Vec::new() };
+        View::new(env.load()?, &log)
+    }
+
+    /// Fails during a transition, in which the status section lags behind the agents.
+    pub fn when_idle(env: &mut Env<'_>) -> Result<View, Error> {
+        match env.store.wait_idle(Some(1)) {
+            Ok(()) => View::load(env),
+            Err(StoreError::Timeout) => Err(Obstacle::Busy.into()),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    pub fn new(cib: Document, log: &[event_log::Entry]) -> Result<View, Error> {
+        let health = snapshot::live::health(cib.clone(), log).map_err(|error| forecast::failed(&error))?;
+        let state = ClusterState::read(cib.clone(), &verify::scheduler_options());
+        Ok(View { cib, state, health })
+    }
+
+    pub fn node(&self, name: &str) -> Result<&NodeState, Error> {
+        let index = self.state.config.node_named(name).ok_or_else(|| common::node_not_found(name))?;
+        Ok(self.state.node_state(index))
+    }
+
+    /// The cluster nodes, without remote and guest nodes.
+    pub fn members(&self) -> Vec<String> {
+        self.state
+            .config
+            .nodes
+            .iter()
+            .filter(|node| node.is_cluster_node())
+            .map(|node| node.name.to_string())
+            .collect()
+    }
+
+    /// The ids of the primitives that are active on a node.
+    pub fn active_on(&self, name: &str) -> Vec<String> {
+        let Some(node) = self.state.config.node_named(name) else { return Vec::new() };
+        let active =
+            self.state.resources().filter(|(it, own)| it.is_primitive() && own.active_on.contains(&node));
+        active.map(|(it, _)| it.configured_id().to_string()).collect()
+    }
+
+    /// The problems that are worse than a lack of redundancy.
+    pub fn outages(&self) -> impl Iterator<Item = &Problem> {
+        self.health.problems.iter().filter(|problem| problem.level > Level::Degraded)
+    }
+
+    pub fn outages_except(&self, excused: &BTreeSet<String>) -> Vec<String> {
+        let counts = |problem: &&Problem| problem.resource.as_ref().is_none_or(|id| !excused.contains(id));
+        self.outages().filter(counts).map(ToString::to_string).collect()
+    }
+
+    pub fn require_online(&self, node: &str) -> Result<(), Error> {
+        let own = self.node(node)?;
+        if !own.is_online_and_clean() || own.pending || own.shutting_down {
+            return Err(Obstacle::Offline { node: node.into() }.into());
+        }
+        Ok(())
+    }
+
+    pub fn require_in_service(&self, node: &str) -> Result<(), Error> {
+        self.require_online(node)?;
+        let own = self.node(node)?;
+        if own.standby || own.maintenance {
+            return Err(Obstacle::OutOfService { node: node.into() }.into());
+        }
+        Ok(())
+    }
+
+    pub fn require_healthy(&self) -> Result<(), Error> {
+        if self.state.config.options.maintenance_mode {
+            return Err(Obstacle::InMaintenance.into());
+        }
+        if self.health.level > Level::Ok {
+            return Err(Obstacle::Unhealthy { summary: self.health.summary() }.into());
+        }
+        self.members().iter().try_for_each(|node| self.require_in_service(node))
+    }
+
+    /// The node runs nothing, and all services but the `excused` ones work elsewhere.
+    pub fn require_drained(&self, node: &str, excused: &BTreeSet<String>) -> Result<(), Error> {
+        if !self.node(node)?.standby {
+            return Err(Obstacle::NotDrained { node: node.into() }.into());
+        }
+
+        let resources = self.active_on(node);
+        if !resources.is_empty() {
+            return Err(Obstacle::StillActive { node: node.into(), resources }.into());
+        }
+
+        let problems = self.outages_except(excused);
+        if problems.is_empty() { Ok(()) } else { Err(Obstacle::Outage { problems }.into()) }
+    }
+
+    pub fn require_quorum_without(&self, node: &str) -> Result<(), Error> {
+        let id = self.state.config.node_named(node).and_then(|index| self.state.node(index).id.parse().ok());
+        if id.and_then(|id| simulate::what_if::live_quorum(&[id])) != Some(true) {
+            return Err(Obstacle::QuorumLoss { node: node.into() }.into());
+        }
+        Ok(())
+    }
+}
+
+/// Waits until `condition` has held for `settle_s` without interruption. Its error says what is still missing.
+pub(super) fn wait<T>(
+    env: &mut Env<'_>,
+    timeout_s: u64,
+    settle_s: u64,
+    mut condition: impl FnMut(&mut Env<'_>) -> Result<T, Error>,
+) -> Result<T, Error> {
+    let began = Instant::now();
+    let mut reported = began;
+    let mut holds_since = None;
+
+    loop {
+        match condition(env) {
+            Ok(value) if holds_since.get_or_insert_with(Instant::now).elapsed().as_secs() >= settle_s => {
+                return Ok(value);
+            }
+            Ok(_) => {}
+            Err(missing) => {
+                holds_since = None;
+                // The local daemons may have restarted.
+                env.store.disconnect();
+
+                let reason = missing.to_string();
+                if began.elapsed().as_secs() >= timeout_s {
+                    return Err(Obstacle::TimedOut { timeout_s, reason }.into());
+                }
+                if reported.elapsed() >= PROGRESS {
+                    reported = Instant::now();
+                    env.info(WaitReport::Waiting { reason });
+                }
+            }
+        }
+        std::thread::sleep(POLL);
+    }
+}

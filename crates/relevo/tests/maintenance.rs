@@ -1,0 +1,206 @@
+//! `relevo drain` and `relevo rolling`, over a real SSH server.
+//!
+//! The `systemctl` of a lab cannot reboot anything. A wrapper notes the request, and the test restarts the lab's host.
+
+use std::collections::BTreeSet;
+
+use crate::common::ssh::{WITH_PASSWORD, machines_with_ssh, start_server};
+use crate::common::{Cluster, cluster};
+
+const NODES: [&str; 2] = ["nodo1", "nodo2"];
+const ROLLING: &str = "env PATH=/root/bin:$PATH relevo rolling --yes --settle 0";
+const WRAP_SYSTEMCTL: &str = r#"mkdir /root/bin; cat >/root/bin/systemctl <<'END'
+#!/bin/sh
+case "$*" in
+reboot) touch /run/reboot-requested ;;
+enable*/relevo-rolling.service) ln -s "$2" /root/unit ;;
+disable*relevo-rolling.service) rm /root/unit ;;
+*) exec /run/relevo/bin/systemctl "$@" ;;
+esac
+END
+chmod +x /root/bin/systemctl"#;
+/// Fails on the node with the virtual IP, or if that address does not answer.
+const WORK: &str =
+    "--run '! ip address | grep -q 172.31.0.100/ && ping -c 1 -W 10 172.31.0.100 && echo >>/root/runs'";
+
+/// Two nodes with fencing and a promotable clone. nodo1 has the virtual IP.
+fn pair(name: &str) -> Option<Cluster> {
+    let c = machines_with_ssh(name, 2)?;
+    for node in NODES {
+        c.ok(node, WRAP_SYSTEMCTL);
+    }
+    c.ok("nodo1", "crm cluster init -y -A 172.31.0.100");
+    c.ok("nodo2", &format!("{WITH_PASSWORD} crm cluster join -y -c nodo1"));
+    for line in [
+        "pcs resource defaults update resource-stickiness=100",
+        "pcs stonith create power fence_lab pcmk_host_list='nodo1.example.com nodo2.example.com'",
+        "pcs property set stonith-enabled=true",
+        "pcs resource create db ocf:pacemaker:Stateful promotable --wait",
+        "crm cluster disable --all",
+    ] {
+        c.ok("nodo1", line);
+    }
+    c.until("the cluster is healthy", |c| c.run("nodo1", "relevo rolling --dry-run").0 == 0);
+    Some(c)
+}
+
+/// Restarts the hosts that have asked for it, as systemd would.
+fn serve_reboots(c: &Cluster) {
+    for node in NODES.into_iter().filter(|node| c.run(node, "test -e /run/reboot-requested").0 == 0) {
+        assert!(!c.has_address(node), "{node} reboots with the address");
+        c.ok(node, "pcs cluster stop && echo >>/root/boots");
+        c.lab.kill(node).unwrap();
+        c.ok("host", "ping -c 1 -W 10 172.31.0.100");
+
+        c.lab.boot(node).unwrap();
+        c.ok(node, &start_server());
+        c.ok(node, "test ! -e /root/unit || PATH=/root/bin:$PATH $(sed -n s/^ExecStart=//p /root/unit)");
+    }
+}
+
+fn counts(c: &Cluster, file: &str) -> String {
+    c.everywhere(&format!("cat /root/{file} 2>/dev/null | wc -l")).replace('\n', "")
+}
+
+fn progress(c: &Cluster) -> serde_json::Value {
+    let status: serde_json::Value =
+        serde_json::from_str(&c.ok("nodo1", "relevo rolling status --json")).unwrap();
+    status["run"].clone()
+}
+
+/// Runs a command on one node, while the other one may reboot.
+fn with_reboots(c: &Cluster, node: &str, line: &str) -> String {
+    c.ok(
+        node,
+        &format!("rm -f /root/ended; ({line}; touch /root/ended) >/root/output 2>&1 </dev/null & true"),
+    );
+    c.until("the command has ended or a node reboots", |c| {
+        c.run(node, "test -e /root/ended").0 == 0 || c.everywhere("ls /run").contains("reboot-requested")
+    });
+    let has_ended = |c: &Cluster| c.run(node, "test -e /root/ended").0 == 0;
+    if !has_ended(c) && c.run(node, "test -e /run/reboot-requested").0 != 0 {
+        serve_reboots(c);
+    }
+    c.until("the command has ended", has_ended);
+    c.ok(node, "cat /root/output")
+}
+
+fn assert_finished(c: &Cluster) {
+    assert!(progress(c).is_null());
+    c.all_online();
+    c.ok("host", "ping -c 1 -W 10 172.31.0.100");
+    assert!(!c.lab.strips().unwrap().contains("nodo"), "a node was fenced");
+}
+
+#[test]
+fn a_rolling_reboot_survives_an_interruption_at_each_step() {
+    let Some(c) = pair("rolling-reboot") else { return };
+
+    // Each process repeats the step at which its predecessor was killed, and is killed when it announces the next one.
+    let mut announced = BTreeSet::new();
+    let mut driver = "nodo1";
+    let mut form = "";
+    loop {
+        let line = format!(
+            "sh -c 'echo $$ >/root/pid; exec \"$@\"' - {ROLLING} {form} {WORK} --reboot 2>&1 | \
+             {{ grep -m 2 -E '^(\\[|Error)' && kill -KILL $(cat /root/pid); }}"
+        );
+        let output = with_reboots(&c, driver, &line);
+        assert!(output.contains('[') && !output.contains("Error"), "{output}");
+        announced.extend(output.lines().filter(|line| line.starts_with('[')).map(str::to_string));
+        c.until("the lock is free", |c| !c.everywhere("corosync-cpgtool").contains("relevo-maintenance"));
+
+        form = "resume";
+        driver = match progress(&c)["pending"][0].as_str() {
+            Some("nodo2.example.com") => "nodo1",
+            Some(_) => "nodo2",
+            None => break,
+        };
+    }
+    assert!(announced.iter().any(|line| line.starts_with("[2/2]")), "{announced:#?}");
+    assert_eq!([counts(&c, "runs"), counts(&c, "boots")], ["11", "11"]);
+    assert_finished(&c);
+
+    let output = with_reboots(&c, "nodo2", &format!("{ROLLING} --reboot"));
+    assert!(output.contains("admin-ip: down for") && output.contains("by itself"), "{output}");
+    serve_reboots(&c);
+    assert_eq!(counts(&c, "boots"), "22");
+    c.ok("nodo2", "test ! -L /root/unit && test ! -e /etc/corosync/relevo-rolling.service");
+    assert_finished(&c);
+}
+
+#[test]
+fn a_run_stops_at_a_failure_and_a_restart_moves_nothing() {
+    let Some(c) = pair("rolling-failure") else { return };
+
+    let work = "--run 'echo >>/root/runs; until test -e /root/go; do sleep 0.1; done; cat /root/repaired'";
+    c.ok("nodo1", "pcs resource move db-clone nodo1.example.com --promoted; touch /root/go /root/repaired");
+    c.ok("nodo1", &format!("{ROLLING} {work} >/root/output 2>&1 </dev/null & true"));
+    c.until("the command runs on the idle node", |c| counts(c, "runs") == "01");
+    c.refused(ROLLING, "already in progress");
+    for line in
+        [&format!("{ROLLING} resume {work}"), "relevo rolling abandon", "relevo drain nodo1.example.com"]
+    {
+        c.refused(line, "already running");
+    }
+    assert!(!c.ok("nodo1", "cibadmin -Q").contains("repaired"), "the command is in the CIB");
+
+    c.ok("nodo2", "touch /root/go");
+    c.until("the run has stopped", |c| !c.everywhere("corosync-cpgtool").contains("relevo-maintenance"));
+    let output = c.ok("nodo1", "cat /root/output");
+    for part in
+        ["/root/repaired: No such file", "nodo2.example.com stays drained", "relevo rolling resume --run"]
+    {
+        assert!(output.contains(part), "{output}");
+    }
+    c.refused(&format!("{ROLLING} resume --run true"), "other options");
+
+    c.ok("nodo2", "touch /root/repaired; relevo drain nodo2.example.com --undo");
+    c.refused(&format!("{ROLLING} resume {work} --timeout 1"), "timed out");
+    c.ok("nodo2", &format!("relevo drain nodo2.example.com && {ROLLING} resume {work}"));
+    assert_eq!(counts(&c, "runs"), "12");
+
+    assert_eq!(c.run("nodo1", &format!("{ROLLING} --run false")).0, 1);
+    assert!(c.ok("nodo2", "relevo rolling abandon").contains("stays drained"));
+    c.refused(ROLLING, "degraded");
+    c.ok("nodo1", "pcs node unstandby --all --wait");
+
+    let holders = c.holders();
+    let processes = NODES.map(|node| c.ok(node, "pgrep -x corosync"));
+    let output = c.ok("nodo1", &format!("{ROLLING} --restart"));
+    assert!(output.contains("admin-ip: no downtime") && output.contains("db: no downtime"), "{output}");
+    assert_eq!(c.holders(), holders);
+    for (node, before) in NODES.into_iter().zip(processes) {
+        assert_ne!(c.ok(node, "pgrep -x corosync"), before);
+    }
+    assert_finished(&c);
+}
+
+#[test]
+fn a_drain_is_refused_unless_services_can_move() {
+    let Some(c) = cluster("drain", 2) else { return };
+    let (active, other) = c.active_and_other();
+    let drain = format!("relevo drain {active}.example.com");
+    c.ok("nodo1", "pcs resource defaults update resource-stickiness=100");
+    c.refused("relevo drain nodo9", "nodo9");
+
+    c.ok("nodo1", &format!("pcs resource ban CLUSTER_IP {other}.example.com --wait"));
+    c.refused(&drain, "nowhere healthy");
+    c.ok("nodo1", &format!("{drain} --allow-stop CLUSTER_IP --dry-run"));
+    c.ok("nodo1", "pcs resource clear CLUSTER_IP && pcs resource unmanage CLUSTER_IP");
+    c.refused(&drain, "would stay");
+    c.ok("nodo1", "pcs resource manage CLUSTER_IP");
+    assert_eq!(c.holders(), [active.as_str()]);
+
+    assert!(c.ok("nodo1", &drain).contains("CLUSTER_IP moves"));
+    assert_eq!(c.holders(), [other.as_str()]);
+    c.refused(&format!("relevo drain {other}.example.com"), "nowhere healthy");
+    c.ok("nodo1", &format!("{drain} --undo"));
+    c.all_online();
+
+    c.everywhere("sed -i /two_node/d /etc/corosync/corosync.conf");
+    c.ok("nodo1", "pcs cluster stop --all && pcs cluster start --all --wait");
+    c.until("nodo1 is indispensable", |c| {
+        c.run("nodo1", "relevo rolling --dry-run").1.contains("no quorum without nodo1")
+    });
+}
