@@ -6,9 +6,7 @@ use std::net::IpAddr;
 
 use cib_model::resource::Resource;
 use executor::Operation;
-use xml::Element;
-
-use crate::core::Pacemaker;
+use xml::{Document, Element};
 
 /// Which resource holds which address here.
 #[derive(Debug, Default)]
@@ -44,18 +42,18 @@ impl VirtualIps {
     }
 }
 
-impl Pacemaker {
-    /// If a client's attribute update gives the reason why the check of a unit fails, runs the monitor of that unit now.
-    pub(crate) fn monitor_failing_service(&mut self, update: Element<'_>) {
-        let name = update.attr("attr_value").and(update.attr("attr_name"));
-        let check = name.and_then(|name| Resource::find(&self.cib, name.strip_suffix("-reason")?));
-        let Some(unit) = check.and_then(|check| check.parameter("unit")) else { return };
+/// If a client's attribute update gives the reason why the check of a unit fails, returns the resources of that unit.
+pub(crate) fn failing_services(cib: &Document, update: Element<'_>) -> Vec<String> {
+    let name = update.attr("attr_value").and(update.attr("attr_name"));
+    let check = name.and_then(|name| Resource::find(cib, name.strip_suffix("-reason")?));
+    let Some(unit) = check.and_then(|check| check.parameter("unit")) else { return Vec::new() };
 
-        for resource in Resource::all(&self.cib) {
-            let agent = resource.agent();
-            if agent.class == "systemd" && agent.kind.trim_end_matches(".service") == unit {
-                self.executor.recheck(resource.id(), self.now.ms, self.now.wall_s);
-            }
+    let mut services = Vec::new();
+    for resource in Resource::all(cib) {
+        let agent = resource.agent();
+        if agent.class == "systemd" && agent.kind.trim_end_matches(".service") == unit {
+            services.push(resource.id().to_owned());
         }
     }
+    services
 }

@@ -9,6 +9,7 @@ use super::{Attrd, Context, Effect};
 use crate::clients::Request;
 use crate::core::Pacemaker;
 use crate::output::Group;
+use crate::virtual_ips::failing_services;
 
 const DAEMON: &str = "pacemaker-attrd";
 
@@ -90,7 +91,9 @@ impl Pacemaker {
             Ok(message) => {
                 self.clients.acknowledge(&request, 0);
                 if let Some(message) = message {
-                    self.monitor_failing_service(message.root_element());
+                    for service in failing_services(&self.cib, message.root_element()) {
+                        self.executor.recheck(&service, self.now.ms, self.now.wall_s);
+                    }
                     self.send(Group::Attributes, None, message.to_text());
                 }
             }
