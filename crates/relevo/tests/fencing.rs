@@ -344,7 +344,7 @@ fn wrong_devices_are_explained() {
     // A wrong password.
     c.lab.strip("strip-a", "password=right").unwrap();
     assert_ne!(
-        c.run("nodo1", &format!("pcs stonith create x fence_lab password=wrong {BOTH} --wait=20")).0,
+        c.run("nodo1", &format!("pcs stonith create x fence_lab password=mistyped {BOTH} --wait=20")).0,
         0
     );
     told(
