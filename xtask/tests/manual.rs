@@ -74,6 +74,18 @@ fn every_page_is_in_the_table_of_contents() {
 }
 
 #[test]
+fn every_guide_and_reference_page_is_in_the_index() {
+    let docs = root().join("docs");
+    let (links, _) = links_and_anchors(&docs.join("README.md"));
+    let listed: Vec<PathBuf> = links.iter().map(|link| docs.join(link)).collect();
+
+    let mut missing = markdown_in(&docs.join("how-to"), true);
+    missing.extend(markdown_in(&docs.join("reference"), true));
+    missing.retain(|page| !listed.contains(page));
+    assert!(missing.is_empty(), "{missing:#?}");
+}
+
+#[test]
 fn promtool_accepts_the_alert_rules() {
     let rules = root().join("contrib/prometheus/relevo.rules.test.yml");
     let Ok(output) = Command::new("promtool").args(["test", "rules"]).arg(rules).output() else {
