@@ -112,6 +112,10 @@ for package in relevo corosync pacemaker pacemaker-remote pacemaker-cli-utils pc
 done
 # On Debian the settings and agents belong to packages that stay. Here they would go with those that are replaced.
 cp -r %{staged}/../files/rpm/* %{buildroot}
+mkdir -p %{buildroot}/usr/share/doc/relevo
+for part in docs contrib CHANGELOG.md; do
+    cp -a %{staged}/relevo/usr/share/doc/relevo/$part %{buildroot}/usr/share/doc/relevo
+done
 install -D -m 644 %{staged}/relevo.copyright %{buildroot}/usr/share/licenses/relevo/copyright
 sed -i 's|/etc/default/|/etc/sysconfig/|' %{buildroot}/usr/lib/systemd/system/*.service
 printf 'auth include password-auth\naccount include password-auth\n' >%{buildroot}/etc/pam.d/pcsd
@@ -195,6 +199,7 @@ systemctl daemon-reload >/dev/null 2>&1 || :
 
 %files -f relevo.files
 /usr/libexec/relevo
+%doc /usr/share/doc/relevo
 %license /usr/share/licenses/relevo
 
 %files -n corosync -f corosync.files
