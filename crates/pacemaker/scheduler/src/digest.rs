@@ -169,6 +169,11 @@ impl Comparer {
         self.expired_recurring.insert(record.element().id());
     }
 
+    /// Whether the record is the expired failure of a recurring operation.
+    pub(crate) fn has_expired(&self, record: Record<'_>) -> bool {
+        self.expired_recurring.contains(&record.element().id())
+    }
+
     pub fn compare(
         &mut self,
         state: &ClusterState,
@@ -186,9 +191,8 @@ impl Comparer {
             }
             None => (record, operation.is_some_and(|op| op.has_parameters)),
         };
-        let is_forced = |record: Record<'_>| self.expired_recurring.contains(&record.element().id());
-        let needs_restart = (is_forced(first) || first.restart_digest().is_some())
-            && (is_forced(record)
+        let needs_restart = (self.has_expired(first) || first.restart_digest().is_some())
+            && (self.has_expired(record)
                 || record.restart_digest().is_some_and(|digest| !full.restart_part(first).matches(digest)));
         let verdict = match record.digest() {
             _ if needs_restart => Verdict::Restart,

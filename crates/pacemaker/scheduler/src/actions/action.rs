@@ -109,6 +109,8 @@ bitflags::bitflags! {
         const CANCELS = 1 << 3;
         /// A recurring operation that is in effect, but must be started again (CH3.1).
         const RUN_AGAIN = 1 << 4;
+        /// A recurring operation that is in effect, and whose latest result is an expired failure (RO2.4).
+        const UNCONFIRMED = 1 << 5;
     }
 }
 

@@ -28,6 +28,8 @@ enum Drift {
     Adjustable(Key),
     /// Parameters that take effect only when the operation is executed from the beginning.
     Fundamental(Key),
+    /// The latest result of a recurring operation is a failure that has expired.
+    Unconfirmed(Key),
 }
 
 #[derive(Clone, Copy)]
@@ -35,6 +37,8 @@ enum Remedy {
     Cancel(Key, Option<i64>, Cause),
     /// Runs a recurring operation again, if it still fits the resource's role.
     Renew(Key),
+    /// The same for an operation that is still valid, and so must be cancelled if it no longer fits.
+    Confirm(Key),
     Reload,
     /// Executes the operation again, wherever the resource is placed. For a start, that is a restart.
     Repeat(Key),
@@ -123,7 +127,10 @@ impl Drift {
             Drift::Fundamental(_) => Some(FenceReason::DeviceRestarts),
             Drift::Adjustable(Key { interval_ms: 0, .. }) => Some(FenceReason::DeviceReloads),
             Drift::Adjustable(_) => Some(FenceReason::DeviceMonitorChanged),
-            Drift::ResourceRemoved | Drift::Suspended(..) | Drift::OperationRemoved(..) => None,
+            Drift::ResourceRemoved
+            | Drift::Suspended(..)
+            | Drift::OperationRemoved(..)
+            | Drift::Unconfirmed(_) => None,
         }
     }
 }
@@ -183,7 +190,7 @@ impl Site {
         // Only an agent that can reload leaves a restart digest.
         let can_adjust = interval_ms > 0 || record.restart_digest().is_some();
         match comparison.verdict {
-            Verdict::Same => None,
+            Verdict::Same => comparer.has_expired(record).then_some(Drift::Unconfirmed(key)),
             Verdict::Changed | Verdict::Unknown if can_adjust => Some(Drift::Adjustable(key)),
             _ => Some(Drift::Fundamental(key)),
         }
@@ -207,6 +214,14 @@ impl Site {
             Drift::OperationRemoved(key, call) => {
                 [Some(Remedy::Cancel(key, call, Cause::DefinitionChange)), pardon]
             }
+            // Once a newer result exists, a failure that nothing clears would have the node unfenced in every transition (DG3.1).
+            Drift::Unconfirmed(_)
+                if inputs.resource(self.resource).is_fence_device
+                    && plan.table.on(self.resource, Operation::ClearFailcount, self.node).is_none() =>
+            {
+                [None, None]
+            }
+            Drift::Unconfirmed(key) => [Some(Remedy::Confirm(key)), None],
             Drift::Fundamental(key) => [Some(Remedy::Repeat(key)), pardon],
             Drift::Adjustable(key) if key.interval_ms > 0 => [Some(Remedy::Renew(key)), pardon],
             Drift::Adjustable(_) if !goal.managed || goal.failed => [None, pardon],
@@ -237,6 +252,11 @@ impl Site {
             Remedy::Renew(key) => {
                 let action = request_key(inputs, plan, key, Some(node), None);
                 plan.table[action].flags |= Flags::RUN_AGAIN;
+            }
+            Remedy::Confirm(key) => {
+                if let Some(action) = plan.table.find(resource, key.operation, key.interval_ms, Some(node)) {
+                    plan.table[action].flags |= Flags::UNCONFIRMED;
+                }
             }
             Remedy::Reload => {
                 let reload = request(inputs, plan, resource, ReloadAgent, node, CHANGED);

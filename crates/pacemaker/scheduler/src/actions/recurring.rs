@@ -5,7 +5,7 @@
 
 use base::Task;
 
-use super::Operation::{Demote, Monitor, Promote, ReloadAgent, Start, Stop};
+use super::Operation::{ClearFailcount, Demote, Monitor, Promote, ReloadAgent, Start, Stop};
 use super::declared::declare;
 use super::request::{Key, NOT_RUNNING, RUNNING_PROMOTED, request, request_key};
 use super::{ActionIdx, Actions, Blocker, Cause, Detail, End, Flags, Inputs, Marks, Operation};
@@ -112,6 +112,10 @@ impl Watch {
         let goal = plan.goals[self.key.resource];
         let cause = (!self.continues).then_some(Cause::NotInEffect);
         let id = request_key(inputs, plan, self.key, Some(self.node), cause);
+        if plan.table[id].flags.contains(Flags::UNCONFIRMED) && !plan.table[id].is_required() {
+            self.confirm(plan, id);
+        }
+
         plan.table[id].blocker = plan.table[id].blocker.or(self.obstacle(plan));
         plan.table[id].expected = match goal.next_role {
             _ if self.expects_stopped => NOT_RUNNING,
@@ -122,6 +126,17 @@ impl Watch {
             for (first, marks) in self.prerequisites(plan) {
                 declare(inputs, plan, first, id, marks | Marks::GATE);
             }
+        }
+    }
+
+    /// Starts the operation again after its failure has expired. The executor reports only changes, so a failure that persists
+    /// would otherwise never be recovered (RO2.4).
+    fn confirm(&self, plan: &mut Actions, id: ActionIdx) {
+        plan.table[id].require(Cause::Obsolete);
+
+        // A later clearing would erase the new failure too.
+        if let Some(clearing) = plan.table.on(self.key.resource, ClearFailcount, self.node) {
+            plan.edges.add(clearing, id, Marks::PLAIN);
         }
     }
 

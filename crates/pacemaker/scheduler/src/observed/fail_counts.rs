@@ -108,14 +108,15 @@ pub(super) fn cancel_timeout(state: &mut ClusterState, primitive: ResourceIdx) {
         .warning(format!("Ignoring failure timeout for {id} because it conflicts with on-fail=block"));
 }
 
-/// Whether the record is a failure that blocks (F1.4).
+/// Whether the record is a failure that blocks and never expires. That of a numbered instance expires, as in Pacemaker (F1.4).
 pub(super) fn blocks(state: &ClusterState, primitive: ResourceIdx, record: Record<'_>) -> bool {
     let resource = state.resource(primitive);
+    let has_instance_number = record.id().is_some_and(|id| id.contains(':'));
     resource.operations().iter().any(|op| {
         op.attributes.get("on-fail") == Some("block")
             && record.task().as_ref() == Some(&op.task)
             && record.interval_ms() == op.interval_ms
-            && (record.is_last_failure()
+            && ((record.is_last_failure() && !has_instance_number)
                 || (record.id() == Some(&op_key(resource.configured_id(), &op.task, op.interval_ms))
                     && record.exit() != record.expected_exit()))
     })

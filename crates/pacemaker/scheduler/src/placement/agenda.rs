@@ -126,7 +126,7 @@ fn resource_order(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
         // An absent node ranks like one with `-INFINITY`.
         let outlook =
             outlook(draft, resource).map(|score| score.filter(|score| *score > Score::MINUS_INFINITY));
-        let on_current = draft.current_node(resource).and_then(|node| outlook.get(node));
+        let on_current = claimed_node(draft, resource).and_then(|node| outlook.get(node));
         entries.push((Reverse((state.resource(resource).priority, on_current)), outlook, resource));
     }
     let by_nodes = |a: &Scores, b: &Scores| {
@@ -137,6 +137,23 @@ fn resource_order(draft: &mut Draft<'_>) -> Vec<ResourceIdx> {
     };
     entries.sort_by(|(a_key, a, _), (b_key, b, _)| a_key.cmp(b_key).then_with(|| by_nodes(a, b)));
     entries.into_iter().map(|(_, _, resource)| resource).collect()
+}
+
+/// The current node, for the order of placement. An unmanaged part that is left on an offline node must not cost its group or
+/// clone the claim to the node on which it still runs (P1.2).
+fn claimed_node(draft: &Draft<'_>, resource: ResourceIdx) -> Option<NodeIdx> {
+    let state = draft.state;
+    let current = draft.current_node(resource)?;
+    let is_collective = matches!(state.resource(resource).details, Details::Group(_) | Details::Clone(_));
+    let counts = |node: &NodeIdx| {
+        let mut parts = state.config.primitives(resource).map(|part| state.resource_state(part));
+        state.node_state(*node).online || parts.any(|part| part.managed && part.active_on.contains(node))
+    };
+    if !is_collective || counts(&current) {
+        return Some(current);
+    }
+
+    state.resource_state(resource).active_on.iter().copied().find(counts)
 }
 
 /// Estimates a resource's scores before anything is placed, from its own and those of its primaries (P1.3).

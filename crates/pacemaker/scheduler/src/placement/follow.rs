@@ -210,7 +210,7 @@ impl Link<'_, '_> {
 
     /// Makes the dependent's promotion depend on whether one of these instances is beside it (L4.3).
     fn promote_with(&mut self, instances: &[ResourceIdx]) {
-        let own = self.nodes_to_try();
+        let own = self.hosts_to_try(Some);
         let has_partner = self.usable(instances).any(|(node, instance)| {
             let side = self.side(instance);
             own.iter().any(|own| side.class(Some(*own)) == side.class(Some(node)))
@@ -228,7 +228,7 @@ impl Link<'_, '_> {
             }
             _ => Some(node),
         };
-        if let Some(partner) = self.nodes_to_try().into_iter().find_map(|node| partners.get(&host(node)?)) {
+        if let Some(partner) = self.hosts_to_try(host).iter().find_map(|host| partners.get(host)) {
             self.follow(*partner);
         } else if self.is_required() {
             self.draft.decisions.stop(
@@ -258,13 +258,14 @@ impl Link<'_, '_> {
         unblocked.filter_map(|instance| Some((decisions.sole_node(*instance)?, *instance)))
     }
 
-    /// Where to look for a partner: on the dependent's node, or else on all its nodes, best first (L4.6).
-    fn nodes_to_try(&self) -> Vec<NodeIdx> {
-        match self.draft.decisions[self.dependent].node {
-            Some(node) => vec![node],
-            None => {
-                self.draft.nodes.ranked(self.draft.state, self.draft.tables[self.dependent].scores(), None)
-            }
+    /// Where to look for a partner: on the dependent's host, or else on the hosts of all its nodes, best first (L4.6).
+    /// An instance whose container runs nowhere has a node, but no host.
+    fn hosts_to_try(&self, host: impl Fn(NodeIdx) -> Option<NodeIdx>) -> Vec<NodeIdx> {
+        if let Some(own) = self.draft.decisions[self.dependent].node.and_then(&host) {
+            return vec![own];
         }
+
+        let scores = self.draft.tables[self.dependent].scores();
+        self.draft.nodes.ranked(self.draft.state, scores, None).into_iter().filter_map(host).collect()
     }
 }

@@ -24,6 +24,8 @@ struct Example {
     resources: String,
     constraints: String,
     history: [String; 2],
+    /// The transient attributes of `n1`.
+    attributes: String,
 }
 
 impl Example {
@@ -75,8 +77,10 @@ impl Example {
             [("n1", true), ("n2", !self.has_lost_n2)].into_iter().zip(&self.history)
         {
             nodes += &format!("<node id='{name}' uname='{name}'/>");
+            let attributes = pairs("instance_attributes", if name == "n1" { &self.attributes } else { "" });
             states += &format!(
                 "<node_state id='{name}' uname='{name}' in_ccm='{is_member}' crmd='online' join='member' expected='member'>\
+                 <transient_attributes id='{name}'>{attributes}</transient_attributes>\
                  <lrm id='{name}'><lrm_resources>{history}</lrm_resources></lrm></node_state>"
             );
         }
@@ -95,7 +99,7 @@ impl Example {
                 pairs("meta_attributes", "resource-stickiness=1")
             ),
         );
-        ClusterState::read(Document::parse(&text).unwrap(), &Settings::default())
+        ClusterState::read(Document::parse(&text).unwrap(), &Settings { now_s: 1000, ..Settings::default() })
     }
 
     fn schedule(&self) -> Schedule {
@@ -315,4 +319,68 @@ fn the_ban_of_any_dependent_moves_its_group() {
 fn an_omitted_dependent_moves_no_group_that_is_at_rest() {
     assert!(group_with_dependents().ban("y", "n1").schedule().graph.is_empty());
     assert!(group_with_dependents().started("y", 1, 0).prefer("y", "n2").schedule().graph.is_empty());
+}
+
+/// The primitive `db` on `n1`, under this name in the history. Its monitor succeeded, and then failed longer ago than its
+/// `failure-timeout`.
+fn with_old_monitor_failure(name: &str, on_fail: &str) -> Example {
+    // The digest of a timeout of 20 s (DG1.1).
+    let monitor = format!(
+        "operation='monitor' operation_key='{name}_monitor_10000' interval='10000' call-id='2' op-status='0' \
+         transition-key='2:1:0:dc' op-digest='4811cef7f7f94e3a35a70be7916cb2fd'"
+    );
+    let records = format!(
+        "<lrm_rsc_op id='{name}_monitor_10000' {monitor} rc-code='0' last-rc-change='100'/>\
+         <lrm_rsc_op id='{name}_last_failure_0' {monitor} rc-code='1' last-rc-change='200'/></lrm_resource>"
+    );
+
+    let mut example = Example::default().started(name, 1, 0);
+    example.history[0] = example.history[0].replace("</lrm_resource>", &records);
+    example.attributes = format!("fail-count-{name}#monitor_10000=1 last-failure-{name}#monitor_10000=200");
+    example.resources = format!(
+        "<primitive id='db' {AGENT}>{}<operations>\
+         <op id='m' name='monitor' interval='10s' timeout='20s' on-fail='{on_fail}'/></operations></primitive>",
+        pairs("meta_attributes", "failure-timeout=60s")
+    );
+    example
+}
+
+/// The executor would never report the same failure again (RO2.4).
+#[test]
+fn a_monitor_whose_latest_failure_has_expired_starts_again() {
+    let schedule = with_old_monitor_failure("db", "restart").schedule();
+    assert_sequence(&schedule, &["db_clear_failcount_0 n1", "db_monitor_10000 n1"]);
+    assert_eq!(schedule.graph.synapses().count(), 2);
+}
+
+/// It could run after the stop, and report a false failure (RO2.4).
+#[test]
+fn an_expired_failure_starts_no_monitor_on_a_node_that_the_resource_leaves() {
+    let schedule = with_old_monitor_failure("db", "restart").prefer("db", "n2").schedule();
+    assert!(!action(&schedule, "db_monitor_10000 n1").is_required());
+}
+
+/// While the instance is blocked, nothing is ordered through its stop (F1.4).
+#[test]
+fn a_blocking_failure_expires_only_for_a_numbered_instance() {
+    for (name, is_unique) in [("db", false), ("db:0", true)] {
+        let mut example = with_old_monitor_failure(name, "block");
+        let meta = pairs("meta_attributes", &format!("globally-unique={is_unique}"));
+        example.resources = format!("<clone id='db-clone'>{meta}{}</clone>", example.resources);
+
+        let state = example.state();
+        assert_eq!(state.resource_state(state.find("db:0").unwrap()).managed, is_unique);
+    }
+}
+
+/// The group runs only on the lost node, so its score there gives it no precedence (P1.2).
+#[test]
+fn an_unmanaged_part_on_a_lost_node_does_not_count_for_the_order_of_placement() {
+    let options = "fencing-enabled=true placement-strategy=utilization";
+    let mut example = Example { options, has_lost_n2: true, ..Example::default() }.primitive("web", "");
+    let meta = pairs("meta_attributes", "is-managed=false");
+    example.resources += &format!("<group id='g'>{meta}<primitive id='db' {AGENT}/></group>");
+
+    let schedule = example.started("web", 1, 0).started("db", 2, 0).schedule();
+    assert_eq!(schedule.placement.resource_order().first().copied(), schedule.state.find("web"));
 }

@@ -1,6 +1,7 @@
 //! Recognizes the differences from Pacemaker that `docs/internals/scheduler.md` lists.
 
-use scheduler::{ClusterState, Settings};
+use scheduler::actions::Cause;
+use scheduler::{ClusterState, Schedule, Settings};
 use xml::{Document, XPath};
 
 use super::config::NOW_S;
@@ -25,13 +26,24 @@ pub fn listed(cib: &Document, found: &Differences) -> Option<&'static str> {
     if is_accident_of_order(found) {
         return Some("order of evaluation");
     }
+    if found.iter().any(|(aspect, _)| *aspect == "lost-orderings") {
+        return None;
+    }
+
+    let state = ClusterState::read(cib.clone(), &Settings { now_s: NOW_S, ..Settings::default() });
     let actions = found.iter().filter(|(aspect, _)| *aspect == "actions").flat_map(|(_, text)| text.lines());
     let adds_stop =
         actions.filter(|line| line.starts_with('+')).any(|line| line.contains(" operation=\"stop\""));
-    if !adds_stop && super::has_bundle_in_loop(cib) {
-        return Some("bundle in a colocation loop");
+    if super::has_bundle_in_loop(cib) {
+        if has_surplus_replica(&state) {
+            return Some("surplus replica on a host");
+        }
+        return (!adds_stop).then_some("bundle in a colocation loop");
     }
-    let state = ClusterState::read(cib.clone(), &Settings { now_s: NOW_S, ..Settings::default() });
+    if adds_stop {
+        return None;
+    }
+
     let parts = || state.config.resources.enumerate().filter(|(_, resource)| resource.parent.is_some());
     if matches!(found[..], [("status", _)]) && parts().any(|(part, _)| !state.resource_state(part).managed) {
         return Some("status of unmanaged parts");
@@ -44,7 +56,29 @@ pub fn listed(cib: &Document, found: &Differences) -> Option<&'static str> {
     if promotion_differs && has("//rsc_colocation[@node-attribute and @rsc-role='Promoted']") {
         return Some("promotion by node attribute");
     }
-    let may_expire = has("//op[@on-fail='block']") && has("//nvpair[@name='failure-timeout']");
-    (may_expire && has("//lrm_rsc_op[contains(@id, ':') and contains(@id, '_last_failure_')]"))
-        .then_some("on-fail=block with failure-timeout")
+    only_confirms_monitors(&Schedule::of(state), found).then_some("monitor after an expired failure")
+}
+
+/// Whether a host already runs more containers of a bundle than `replicas-per-host` permits (I6.4).
+fn has_surplus_replica(state: &ClusterState) -> bool {
+    state.config.resources.iter().filter_map(|resource| resource.as_bundle()).any(|bundle| {
+        let hosts =
+            || bundle.replicas.iter().flat_map(|replica| &state.resource_state(replica.container).active_on);
+        hosts().any(|host| hosts().filter(|other| *other == host).count() > bundle.replicas_per_host as usize)
+    })
+}
+
+/// Whether the only difference is that monitors start again after their failures have been cleared (RO2.4).
+fn only_confirms_monitors(schedule: &Schedule, found: &Differences) -> bool {
+    let actions = schedule.actions().ids().map(|id| schedule.actions()[id]);
+    let confirmed =
+        actions.filter(|action| action.interval_ms > 0 && action.cause == Some(Cause::Obsolete)).count();
+    let is_added_monitor = |line: &str| line.starts_with('+') && line.contains(" operation=\"monitor\"");
+
+    confirmed > 0
+        && found.iter().all(|(aspect, text)| match *aspect {
+            "actions" => text.lines().count() <= confirmed && text.lines().all(is_added_monitor),
+            "extra-orderings" => true,
+            _ => false,
+        })
 }

@@ -6,11 +6,12 @@ const SEEDS: u64 = 100;
 const STEPS: usize = 4;
 
 /// Seeds of larger runs that have found a bug.
-const ONCE_DIFFERENT: [u64; 11] = [
-    1003, 3645, // A stop did not wait for probes.
+const ONCE_DIFFERENT: [u64; 14] = [
+    1003, 3645, 4214, // A stop did not wait for probes.
     1514, // A guest that is being recovered got no `clear_failcount`.
     1539, 4075, // The transition stalled.
-    3793, 4487, 4494, // Other dependents were stopped.
+    800,  // An instance stayed blocked, so nothing was ordered through its stop.
+    2640, 3793, 4487, 4494, // Other dependents were stopped.
     969, 2388, 3842, // A bundle in a colocation loop had other actions.
 ];
 
