@@ -1,9 +1,16 @@
 //! Pairs the instances of interleaved clones and bundles (PG4.2 to PG4.4).
+//!
+//! The instances that keep their nodes are the largest set in which each has the partners that it needs. The edges between
+//! instances are those between their collectives, mapped through the partnerships.
+
+use std::cmp::Reverse;
 
 use cib_model::fast_hash::FastMap;
 
+use super::implications::{Implications, Statement};
 use super::parts::counterpart;
 use crate::actions::{self, ActionIdx, Actions, Blocker, Edge, Inputs, Marks, Operation, Phase, only};
+use crate::ids::Idx;
 use crate::{NodeIdx, ResourceIdx};
 
 /// The marks that an interleaved edge hands on to the pairs of instances.
@@ -13,73 +20,108 @@ const PAIRED: Marks =
 /// For the two ends of each edge between partners, the edge between their collectives.
 pub(super) type Pairs = FastMap<(ActionIdx, ActionIdx), Edge>;
 
-/// Orders each instance with its partner, and leaves an instance that lacks a partner which it needs without a node.
-///
-/// That can deprive other instances of their partners. Each round therefore judges all edges by the same placement, and the
-/// next one repeats those whose clones have changed.
-pub(super) fn pair_instances(inputs: Inputs<'_>, plan: &mut Actions) -> Pairs {
-    let mut pairs = Pairs::default();
-    let edges = plan.edges.iter().map(|(_, edge)| *edge);
-    let interleaved: Vec<Edge> =
-        edges.filter(|edge| applies(inputs, plan, edge) && edge.marks.intersects(PAIRED)).collect();
-    let mut round = interleaved.clone();
-    while !round.is_empty() {
-        let mut partners = Partners::default();
-        let mut stranded: Vec<_> =
-            round.iter().flat_map(|edge| pair(inputs, plan, &mut partners, &mut pairs, edge, true)).collect();
-        stranded.sort_unstable();
-
-        let mut changed = Vec::new();
-        for (instance, needed) in stranded {
-            for &primitive in inputs.members_or_self(&instance) {
-                if plan.goals[primitive].node.is_some() {
-                    changed.push(inputs.parent(instance));
-                }
-                actions::unassign(plan, primitive, Blocker::NoPartner(needed));
-            }
-        }
-        changed.dedup();
-        round.clone_from(&interleaved);
-        round.retain(|edge| changed.contains(&plan.table[edge.first].resource));
-    }
-
-    // An instance without a node may take any partner. One that is about to lose its node would make it count as restarting.
-    let mut partners = Partners::default();
-    for edge in &interleaved {
-        pair(inputs, plan, &mut partners, &mut pairs, edge, false);
-    }
-    pairs
+/// An interleaved edge, with the collectives at its ends.
+struct Coupling {
+    edge: Edge,
+    earlier: ResourceIdx,
+    later: ResourceIdx,
+    basis: Basis,
 }
 
-/// Adds the edges for the instances that are `placed` on a node, or for the others.
-/// Returns the instances that cannot run, each with the collective that has no partner for it.
-fn pair(
-    inputs: Inputs<'_>,
-    plan: &mut Actions,
-    partners: &mut Partners,
-    pairs: &mut Pairs,
-    edge: &Edge,
-    placed: bool,
-) -> Vec<(ResourceIdx, ResourceIdx)> {
-    let mut stranded = Vec::new();
-    let [first, then] = [edge.first, edge.then].map(|end| plan.table[end]);
-    let (Some(earlier), Some(later)) = (first.resource, then.resource) else { return stranded };
-    let basis = Basis::after(first.operation);
-    let needs_partner = basis == Basis::Assigned && edge.marks.intersects(Marks::TRIGGER | Marks::GATE);
-    for &instance in plan.goals.instances(inputs, later) {
-        let Some(partner) = partners.find(inputs, plan, instance, earlier, basis) else {
-            stranded.extend(needs_partner.then_some((instance, earlier)));
-            continue;
-        };
-        if placed == plan.goals.only_node(inputs, instance).is_some()
-            && let Some(first) = first_in(inputs, plan, partner, first.operation)
-            && let Some(then) = then_in(inputs, plan, instance, then.operation)
-        {
-            plan.edges.push(first, then, edge.marks & PAIRED);
-            pairs.insert((first, then), *edge);
+/// The statement that an instance cannot run for lack of a partner.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Stranded(ResourceIdx);
+
+impl Statement for Stranded {
+    fn slot(self) -> usize {
+        self.0.index()
+    }
+}
+
+/// Orders each instance with its partner, and leaves an instance that lacks a partner which it needs without a node.
+pub(super) fn pair_instances(inputs: Inputs<'_>, plan: &mut Actions) -> Pairs {
+    let couplings: Vec<Coupling> =
+        plan.edges.iter().filter_map(|(_, edge)| Coupling::of(inputs, plan, edge)).collect();
+    let stranded = stranded(inputs, plan, &couplings);
+
+    // A placed instance stays ordered with a partner that loses its node. An instance without a node may take any partner, and
+    // must not take such a one, which would make it count as restarting.
+    let mut links = Vec::new();
+    if !stranded.is_empty() {
+        links =
+            links_of(inputs, plan, &couplings, |instance| plan.goals.only_node(inputs, instance).is_some());
+    }
+    for (Stranded(instance), Reverse(needed)) in stranded {
+        for &primitive in inputs.members_or_self(&instance) {
+            actions::unassign(plan, primitive, Blocker::NoPartner(needed));
         }
     }
-    stranded
+    links.extend(links_of(inputs, plan, &couplings, |_| true));
+
+    for &((first, then), whole) in &links {
+        plan.edges.push(first, then, whole.marks & PAIRED);
+    }
+    links.into_iter().collect()
+}
+
+impl Coupling {
+    fn of(inputs: Inputs<'_>, plan: &Actions, edge: &Edge) -> Option<Coupling> {
+        if !applies(inputs, plan, edge) || !edge.marks.intersects(PAIRED) {
+            return None;
+        }
+        Some(Coupling {
+            edge: *edge,
+            earlier: plan.table[edge.first].resource?,
+            later: plan.table[edge.then].resource?,
+            basis: Basis::after(plan.table[edge.first].operation),
+        })
+    }
+
+    fn requires_partner(&self) -> bool {
+        self.basis == Basis::Assigned && self.edge.marks.intersects(Marks::TRIGGER | Marks::GATE)
+    }
+}
+
+/// An instance is stranded if all its candidates in a required collective are, which includes having none (PG4.4).
+/// Each comes with that collective, or with the first of several.
+fn stranded(
+    inputs: Inputs<'_>,
+    plan: &Actions,
+    couplings: &[Coupling],
+) -> Vec<(Stranded, Reverse<ResourceIdx>)> {
+    let mut partners = Partners::default();
+    let mut known = Implications::new(inputs.state.config.resources.len(), Vec::new());
+    for coupling in couplings.iter().filter(|coupling| coupling.requires_partner()) {
+        for &instance in plan.goals.instances(inputs, coupling.later) {
+            let candidates = partners.candidates(inputs, plan, instance, coupling.earlier, coupling.basis);
+            let premises: Vec<Stranded> = candidates.map(Stranded).collect();
+            known.all(&premises, Stranded(instance), Reverse(coupling.earlier));
+        }
+    }
+    known.conclude()
+}
+
+/// The pairs of actions that order the selected instances with their partners, each with the edge that it stands for (PG4.3).
+fn links_of(
+    inputs: Inputs<'_>,
+    plan: &Actions,
+    couplings: &[Coupling],
+    is_selected: impl Fn(ResourceIdx) -> bool,
+) -> Vec<((ActionIdx, ActionIdx), Edge)> {
+    let mut partners = Partners::default();
+    let mut links = Vec::new();
+    for &Coupling { edge, earlier, later, basis } in couplings {
+        for &instance in plan.goals.instances(inputs, later) {
+            if is_selected(instance)
+                && let Some(partner) = partners.find(inputs, plan, instance, earlier, basis)
+                && let Some(first) = first_in(inputs, plan, partner, plan.table[edge.first].operation)
+                && let Some(then) = then_in(inputs, plan, instance, plan.table[edge.then].operation)
+            {
+                links.push(((first, then), edge));
+            }
+        }
+    }
+    links
 }
 
 /// Which nodes of two instances are compared.
@@ -110,7 +152,7 @@ impl Basis {
 
 /// Finds partners, with an index by node for each collective that is asked about.
 #[derive(Default)]
-pub(super) struct Partners(FastMap<(ResourceIdx, Basis), FastMap<NodeIdx, ResourceIdx>>);
+pub(super) struct Partners(FastMap<(ResourceIdx, Basis), FastMap<NodeIdx, Vec<ResourceIdx>>>);
 
 impl Partners {
     /// The instance of `collective` that `instance` is paired with.
@@ -122,25 +164,37 @@ impl Partners {
         collective: ResourceIdx,
         basis: Basis,
     ) -> Option<ResourceIdx> {
-        let by_node = self.0.entry((collective, basis)).or_insert_with(|| {
-            let mut by_node = FastMap::default();
+        self.candidates(inputs, plan, instance, collective, basis).next()
+    }
+
+    /// The instances of `collective` that could be the partner, best first (PG4.2).
+    fn candidates(
+        &mut self,
+        inputs: Inputs<'_>,
+        plan: &Actions,
+        instance: ResourceIdx,
+        collective: ResourceIdx,
+        basis: Basis,
+    ) -> impl Iterator<Item = ResourceIdx> {
+        let by_node = &*self.0.entry((collective, basis)).or_insert_with(|| {
+            let mut by_node: FastMap<NodeIdx, Vec<ResourceIdx>> = FastMap::default();
             for candidate in plan.goals.instances(inputs, collective) {
                 let mut parts = inputs.members_or_self(candidate).iter().chain([candidate]);
                 if !parts.any(|part| plan.goals[*part].blocked)
                     && let Some(node) = basis.node(inputs, plan, *candidate)
                 {
-                    by_node.entry(node).or_insert(*candidate);
+                    by_node.entry(node).or_default().push(*candidate);
                 }
             }
             by_node
         });
-        if by_node.is_empty() {
-            return None;
-        }
-        match basis.node(inputs, plan, instance) {
-            Some(node) => by_node.get(&node).copied(),
-            None => inputs.ranked_nodes(instance).iter().find_map(|node| by_node.get(node)).copied(),
-        }
+
+        let nodes = match basis.node(inputs, plan, instance) {
+            _ if by_node.is_empty() => Vec::new(),
+            Some(node) => vec![node],
+            None => inputs.ranked_nodes(instance),
+        };
+        nodes.into_iter().filter_map(|node| by_node.get(&node)).flatten().copied()
     }
 }
 

@@ -228,6 +228,18 @@ fn interleaving_limits_a_restart_to_one_node() {
     }
 }
 
+/// The loss of a partner passes along a chain, and stays on its node (PG4.4).
+#[test]
+fn an_instance_is_stranded_with_its_partner() {
+    let example = Example::default().cloned("lock", "").ban("lock-clone", "n2");
+    let example = example.cloned("web", "interleave=true").cloned("fs", "interleave=true");
+    let schedule = example.order("fs-clone", "web-clone").order("lock-clone", "fs-clone").schedule();
+
+    let instances = ["fs:0", "fs:1", "web:0", "web:1"].map(|id| schedule.state.find(id).unwrap());
+    let nodes = instances.into_iter().filter_map(|instance| schedule.order.node(instance));
+    assert_eq!(nodes.map(|node| schedule.state.node_name(node)).collect::<Vec<_>>(), ["n1", "n1"]);
+}
+
 /// NT2.
 #[test]
 fn notifications_surround_the_start_of_an_instance() {
