@@ -37,11 +37,12 @@ def parse_arguments() -> argparse.Namespace:
     return arguments
 
 
-def exclusions(stack: Stack) -> dict[str, str]:
+def exclusions(stack: Stack, is_debian_13: bool) -> dict[str, str]:
     """The scenarios that do not apply to this kind of cluster, with the reasons."""
     lines = (SUITE / "not-mixed.txt").read_text().splitlines()
     entries = (line.split(None, 2) for line in lines if line and not line.startswith("#"))
-    return {name: reason for name, stacks, reason in entries if stack in stacks.split(",")}
+    modes = {stack.value, f"{stack}/13"} if is_debian_13 else {stack.value}
+    return {name: reason for name, listed, reason in entries if modes.intersection(listed.split(","))}
 
 
 def keep(directory: Path | None, play: Play, observed: list[Section], with_logs: bool) -> None:
@@ -78,7 +79,7 @@ def record(lab: Lab, scenario: Scenario, directory: Path | None) -> None:
 def main() -> int:
     arguments = parse_arguments()
     names = arguments.names or sorted(path.stem for path in SCENARIOS.glob("*.twin"))
-    excluded = {} if arguments.names else exclusions(arguments.on)
+    excluded = {} if arguments.names else exclusions(arguments.on, arguments.debian_13 is not None)
     for name, reason in excluded.items():
         print(f"skip {name}: {reason}")
     scenarios = [Scenario(SCENARIOS / f"{name}.twin") for name in names if name not in excluded]

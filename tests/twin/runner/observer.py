@@ -15,6 +15,8 @@ from .lab import Lab
 BUILTIN_ATTRIBUTES = re.compile(r"#feature-set|#attrd-protocol|relevo-.*|#relevo.*")
 NODE_FLAGS = ("online", "standby", "standby_onfail", "maintenance", "pending", "unclean")
 RESOURCE_FLAGS = ("orphaned", "blocked", "failed", "failure_ignored")
+# Pacemaker 3's descriptions of results, and those in the transcripts.
+FORMER_DESCRIPTIONS = {"OK": "ok", "Error occurred": "error"}
 
 Place = tuple[str, str]  # resource and host
 
@@ -168,6 +170,8 @@ class Observer:
                 values["desc"] = re.sub(pattern, text, values["desc"])
         if values.get("desc") == "Timed Out":
             values["desc"] = "Timed out"  # as in Pacemaker 3
+        if self.lab.debian_13 and values.get("desc") in FORMER_DESCRIPTIONS:
+            values["desc"] = FORMER_DESCRIPTIONS[values["desc"]]
         if "timestamp" in self.options:
             values["time"] = re.sub(r"\d", "9", values.get("timestamp", ""))
         varying = ("timestamp", "exec_time", "version", "recipient")

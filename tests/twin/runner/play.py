@@ -1,6 +1,7 @@
 """Plays one scenario. Each step is a method `step_WORD`."""
 
 import hashlib
+import re
 import shlex
 import subprocess
 import time
@@ -21,6 +22,8 @@ QUIET_S = 0.5
 DC_PROPERTIES = ("have-watchdog", "dc-version", "cluster-infrastructure", "cluster-name")
 # The hosts that start first, so that one of them becomes the DC.
 FIRST_HOSTS = {Stack.PACEMAKER_DC: HOSTS[2:], Stack.PACEMAKER_MEMBER: HOSTS[:2]}
+# The lines that configure fencing, would justify one, or would edit an added device.
+INVOLVES_FENCING = re.compile(r"^(fencing|power|cut)\b|^agent \S+ \S+ stop (?!slow=)|kill -9|--scope resources \| sed")
 
 T = TypeVar("T")
 
@@ -55,6 +58,10 @@ class Play:
         self.monitor_faults: list[MonitorFault] = []
         self.awaited_calls: set[str] = set()
         self.earlier_fencings = 0
+        # A misunderstanding between the two stacks often shows only as a needless fencing.
+        self.adds_fencing = lab.upstream_host is not None and not any(map(INVOLVES_FENCING.search, scenario.lines))
+        if self.adds_fencing:
+            scenario.ignored.append(r"^place of power$|, resource power ")
 
     def run(self) -> list[Section]:
         unconfigured = self.set_up()
@@ -87,26 +94,40 @@ class Play:
                 configuration.add(self.names.expand(line))
         if "power" in configuration.resources:
             configuration.prefer("power", *self.names.hosts)
+        if self.adds_fencing:
+            # The device works without being started, and a start would change the scenario's placement.
+            configuration.fencing("meta", "is-managed=false")
+            configuration.property("startup-fencing=false")
         return configuration
 
     def load(self, configuration: Configuration, cib: Element) -> Result:
         pairs = cib.iterfind("configuration/crm_config//nvpair")
         kept = {name: pair.get("value", "") for pair in pairs if (name := pair.get("name", "")) in DC_PROPERTIES}
-        path = self.lab.shared / "new.xml"
-        if self.lab.debian_13:
-            # Pacemaker 3 holds an election after a replacement, which a Relevo node would win.
-            old = self.lab.shared / "old.xml"
-            old.write_text(f"<cib>{''.join(tostring(part, 'unicode') for part in cib.iter('configuration'))}</cib>")
-            new = fromstring(configuration.to_xml(kept))
-            order = {node.get("id"): at for at, node in enumerate(cib.iterfind("configuration/nodes/node"))}
-            for nodes in new.iter("nodes"):
-                nodes[:] = sorted(nodes, key=lambda node: order.get(node.get("id"), len(order)))
-            path.write_text(f"<cib>{tostring(new, 'unicode')}</cib>")
-            patch = f"crm_diff --no-version -o {old} -n {path} > /run/patch || cibadmin --patch --xml-file /run/patch"
-            return self.lab.shell(self.names.hosts[0], patch)
+        if self.lab.debian_13 and self.lab.stack == Stack.PACEMAKER_DC:
+            return self.load_without_election(fromstring(configuration.to_xml(kept)), cib)
 
+        path = self.lab.shared / "new.xml"
         path.write_text(configuration.to_xml(kept))
         return self.lab.shell(self.names.hosts[0], f"cibadmin --replace --scope configuration --xml-file {path}")
+
+    def load_without_election(self, new: Element, cib: Element) -> Result:
+        """Pacemaker 3 holds an election when cibadmin changes <nodes>, and a Relevo node would win it."""
+        commands = []
+        for node in new.iterfind("nodes/node"):
+            for values in node:
+                options = f"-N {node.get('uname')} --set-name {values.get('id')}"
+                if values.tag == "utilization":
+                    options += " --utilization"
+                for pair in values:
+                    words = ["--id", pair.attrib["id"], "-n", pair.attrib["name"], "-v", pair.attrib["value"]]
+                    commands.append(f"crm_attribute {options} {shlex.join(words)}")
+
+        shared = self.lab.shared
+        for name, sections in (("old", cib.findall("configuration/*")), ("new", list(new))):
+            text = "".join("<nodes/>" if part.tag == "nodes" else tostring(part, "unicode") for part in sections)
+            (shared / f"{name}.xml").write_text(f"<cib><configuration>{text}</configuration></cib>")
+        commands.append(f"crm_diff --no-version -o {shared}/old.xml -n {shared}/new.xml | cibadmin --patch --xml-pipe")
+        return self.lab.shell(self.names.hosts[0], " && ".join(commands))
 
     def set_up(self) -> Element | None:
         """Returns the CIB of an empty, running cluster; nothing for a cold start, whose configuration is on disk."""
@@ -117,7 +138,7 @@ class Play:
             return None
         cib = None if lab.needs_reset else self.reuse_cluster()
         for _ in range(3):
-            if cib is None:
+            if cib is None or not self.has_wanted_dc(cib):
                 cib = self.new_cluster()
         if cib is None:
             raise SystemExit("the cluster does not start")
@@ -128,9 +149,11 @@ class Play:
         dc = f"nodo{cib.get('dc-uuid')}"
         others = sorted((host for host in HOSTS if host != dc), key=lambda host: host != lab.upstream_host)
         self.names.hosts = [dc, *others]
-        if lab.upstream_host and (dc == lab.upstream_host) != (lab.stack == Stack.PACEMAKER_DC):
-            print(f"     (the DC is {'Pacemaker' if dc == lab.upstream_host else 'Relevo'})")
         return cib
+
+    def has_wanted_dc(self, cib: Element) -> bool:
+        is_upstream = f"nodo{cib.get('dc-uuid')}" == self.lab.upstream_host
+        return is_upstream == (self.lab.stack == Stack.PACEMAKER_DC)
 
     def new_cluster(self) -> Element | None:
         self.lab.reset(Configuration(self.lab.shared))
@@ -333,13 +356,15 @@ class Play:
         if cib is None:
             self.observer.note("cluster", "does not come to rest")
             self.lab.needs_reset = True
+        elif not self.sections and not self.has_wanted_dc(cib):
+            print(f"     ({self.scenario.name} runs under the other stack's DC)")
         self.step_look(host, cib)
 
     def step_look(self, host: str | None = None, idle_cib: Element | None = None) -> None:
         host = host or self.vantage(self.lab.running_hosts())
         self.observer.note_calls(is_idle=idle_cib is not None)
         self.observer.note_alerts()
-        if any(line.startswith("fencing") for line in self.scenario.lines):
+        if self.adds_fencing or any(line.startswith("fencing") for line in self.scenario.lines):
             self.note_fencings()
         self.observer.note_hosts()
         if host:
