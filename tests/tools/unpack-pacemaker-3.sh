@@ -1,18 +1,19 @@
 #!/bin/sh
-# Unpacks Debian 13's Pacemaker 3.0 into a directory, without installing it. Only the first call needs a mirror.
+# Unpacks Debian 13's Pacemaker 3.0 and pcs 0.12 into a directory, without installing them. Only the first call needs a mirror.
 #
 #   DIRECTORY/root  the packages with their libraries; a lab can run the daemons there with chroot
-#   DIRECTORY/bin   crm_simulate, as a script that any user can run on an older system
+#   DIRECTORY/bin   crm_simulate and pcs, as scripts that any user can run on an older system
 set -eu
 
 directory=${1:?usage: unpack-pacemaker-3.sh DIRECTORY}
 root=$directory/root
 
-if [ ! -d "$root" ]; then
+if [ ! -e "$root/usr/sbin/pcs" ]; then
     rm -rf --one-file-system "$root.partial"
     mkdir -p "$directory"
-    mmdebstrap --quiet --variant=extract --include=base-files,dash,coreutils,pacemaker,pacemaker-cli-utils \
+    mmdebstrap --quiet --variant=extract --include=base-files,dash,coreutils,pacemaker,pacemaker-cli-utils,pcs \
         --aptopt='Acquire::Check-Valid-Until "false"' trixie "$root.partial"
+    rm -rf --one-file-system "$root"
     mv "$root.partial" "$root"
 fi
 
@@ -25,4 +26,22 @@ for loader in "$root"/usr/lib/*-linux-*/ld-linux*; do
     exec "$loader" --library-path "${loader%/*}" "$root/usr/sbin/${0##*/}" "$@"
 done
 END
-chmod 755 "$directory/bin/crm_simulate"
+
+# This pcs runs the system's cluster tools. For `host auth`, it also runs the Ruby helper of the system's pcs.
+cat >"$directory/bin/pcs" <<'END'
+#!/bin/sh
+root=$(realpath "${0%/*}/../root")
+for loader in "$root"/usr/lib/*-linux-*/ld-linux*; do
+    exec "$loader" --library-path "${loader%/*}" "$root/usr/bin/python3" -I -c '
+import sys
+from pcs import settings
+
+for name, value in vars(settings).items():
+    if isinstance(value, str) and value.startswith(("/usr/share/pcs/", "/usr/share/pacemaker/")):
+        setattr(settings, name, sys.prefix + value.removeprefix("/usr"))
+
+from pcs.app import main
+main(sys.argv[1:])' "$@"
+done
+END
+chmod 755 "$directory/bin/crm_simulate" "$directory/bin/pcs"
