@@ -1,6 +1,7 @@
 //! Planned work on nodes: draining one, and a rolling run over all of them.
 
 mod drain;
+#[allow(clippy::disallowed_methods, reason = "a dry run ends with the plan")]
 mod hosts;
 #[allow(clippy::disallowed_methods, reason = "membership in a process group changes nothing")]
 mod lock;

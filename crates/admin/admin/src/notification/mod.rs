@@ -1,5 +1,6 @@
 //! Notification targets: who is told of incidents. Each is stored as an alert.
 
+#[allow(clippy::disallowed_methods, reason = "a dry run ends before a test message is sent")]
 mod delivery;
 mod message;
 mod template;

@@ -7,7 +7,6 @@ mod resources;
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
-use std::process::{Command, Stdio};
 
 use corosync_client::Detection;
 use fencer::sbd::SbdState;
@@ -281,9 +280,7 @@ fn check(is_right: bool, right: &str, wrong: &str, remedy: &str) -> Finding {
 
 /// Whether a command succeeds; its output is discarded.
 fn succeeds(program: &str, words: &[&str]) -> bool {
-    let mut command = Command::new(program);
-    command.args(words).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    command.status().is_ok_and(|status| status.success())
+    admin::program::run(program, words).is_ok_and(|ended| ended.code == 0)
 }
 
 /// The command that installs packages on this system, given their names on Debian and elsewhere. `is_again`: reinstall them,

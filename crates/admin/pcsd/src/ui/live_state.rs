@@ -191,17 +191,20 @@ static BOOT: Mutex<Option<(Instant, Option<bool>)>> = Mutex::new(None);
 
 /// Whether the cluster starts at boot, if known. The result is cached, because each check starts a process.
 fn starts_at_boot() -> Option<bool> {
-    let Ok(mut known) = BOOT.lock() else { return None };
-    match *known {
-        Some((at, is_started)) if at.elapsed() < BOOT_CACHE_TIME => is_started,
-        _ => known.insert((Instant::now(), are_enabled())).1,
+    let known = *BOOT.lock().ok()?;
+    if let Some((at, is_started)) = known
+        && at.elapsed() < BOOT_CACHE_TIME
+    {
+        return is_started;
     }
+
+    let is_started = are_enabled();
+    *BOOT.lock().ok()? = Some((Instant::now(), is_started));
+    is_started
 }
 
 fn are_enabled() -> Option<bool> {
-    let asked =
-        std::process::Command::new("systemctl").args(["is-enabled", "corosync", "pacemaker"]).output();
-    let text = String::from_utf8(asked.ok()?.stdout).ok()?;
+    let text = sys::service::query(&["is-enabled", "corosync", "pacemaker"]).ok()?.stdout_text();
     Some(!text.lines().any(|line| line.trim() == "disabled"))
 }
 

@@ -4,15 +4,14 @@ use std::ffi::OsStr;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use admin::Paths;
+use admin::cluster::conf;
+use admin::remote::ssh::{Prompts, Ssh};
 use base::ExitCode;
 
 use super::Failure;
 use super::files::Secret;
 use crate::{out, session};
-
-/// Never prompt, and give up quickly on a node that is down. Accept the key of a new host, but not a changed key.
-const SSH_OPTIONS: [&str; 6] =
-    ["-o", "BatchMode=yes", "-o", "ConnectTimeout=5", "-o", "StrictHostKeyChecking=accept-new"];
 
 /// The change to make on the other nodes.
 pub enum Delivery<'a> {
@@ -22,8 +21,11 @@ pub enum Delivery<'a> {
     Delete(&'a Secret),
 }
 
-/// The names of the other nodes, and whether each is a member now.
-pub struct Peers(Vec<(String, bool)>);
+pub struct Peers {
+    /// The names of the other nodes, and whether each is a member now.
+    nodes: Vec<(String, bool)>,
+    login: Ssh,
+}
 
 impl Peers {
     /// # Errors
@@ -38,14 +40,19 @@ impl Peers {
         let own = controller.node_info(None).map_err(unavailable)?.name;
         let all = controller.nodes().map_err(unavailable)?;
         let others = all.into_iter().filter(|node| Some(&node.name) != own.as_ref());
-        Ok(Peers(others.map(|node| (node.name, node.state == "member")).collect()))
+        let nodes = others.map(|node| (node.name, node.state == "member")).collect();
+
+        // Pacemaker's name is certain. A peer that passed for this node would have the local secrets deleted.
+        let mut login = Ssh::of_cluster(conf::read_lossy(&Paths::default()).as_ref());
+        login.local = own.unwrap_or_default();
+        Ok(Peers { nodes, login })
     }
 
     /// # Errors
     /// When the change failed on a member.
     pub fn distribute(&self, delivery: &Delivery<'_>) -> Result<(), Failure> {
-        for (node, is_member) in &self.0 {
-            let Err(reason) = distribute_to(node, delivery) else { continue };
+        for (node, is_member) in &self.nodes {
+            let Err(reason) = distribute_to(&self.login, node, delivery) else { continue };
             if *is_member {
                 let text = format!(
                     "could not update node {node}: {reason}; give root an ssh key for it, then run: \
@@ -60,31 +67,37 @@ impl Peers {
     }
 }
 
-fn distribute_to(node: &str, delivery: &Delivery<'_>) -> Result<(), String> {
+fn distribute_to(login: &Ssh, node: &str, delivery: &Delivery<'_>) -> Result<(), String> {
     let quoted = |path: &Path| base::shell::quote(&path.to_string_lossy());
     match delivery {
         Delivery::Delete(secret) => {
             let [value, sum] = secret.paths();
-            ssh(node, &format!("rm -f {} {}", quoted(&value), quoted(&sum)), Stdio::null())
+            ssh(login, node, &format!("rm -f {} {}", quoted(&value), quoted(&sum)), Stdio::null())
         }
         Delivery::One(secret) => {
             let names = secret.paths().map(|path| path.file_name().unwrap_or_default().to_owned());
             let names: Vec<&OsStr> = names.iter().map(AsRef::as_ref).collect();
             let to = quoted(&secret.directory);
-            send(node, &secret.directory, &names, &format!("umask 077; mkdir -p {to} && tar -C {to} -xpf -"))
+            send(
+                login,
+                node,
+                &secret.directory,
+                &names,
+                &format!("umask 077; mkdir -p {to} && tar -C {to} -xpf -"),
+            )
         }
         Delivery::All(top) => {
             let to = quoted(top);
             let take = format!("umask 077; rm -rf {to} && mkdir -p {to} && tar -C {to} -xpf -");
             // An empty directory makes the other nodes delete their secrets.
             let _ = std::fs::create_dir_all(top);
-            send(node, top, &[OsStr::new(".")], &take)
+            send(login, node, top, &[OsStr::new(".")], &take)
         }
     }
 }
 
 /// Sends files to a node as an archive.
-fn send(node: &str, directory: &Path, names: &[&OsStr], take: &str) -> Result<(), String> {
+fn send(login: &Ssh, node: &str, directory: &Path, names: &[&OsStr], take: &str) -> Result<(), String> {
     let mut tar = Command::new("tar")
         .arg("-C")
         .arg(directory)
@@ -94,13 +107,13 @@ fn send(node: &str, directory: &Path, names: &[&OsStr], take: &str) -> Result<()
         .spawn()
         .map_err(|error| format!("tar: {error}"))?;
     let packed = tar.stdout.take().map_or_else(Stdio::null, Stdio::from);
-    let sent = ssh(node, take, packed);
+    let sent = ssh(login, node, take, packed);
     let is_packed = tar.wait().is_ok_and(|status| status.success());
     sent.and(if is_packed { Ok(()) } else { Err("tar failed".to_owned()) })
 }
 
-fn ssh(node: &str, command: &str, input: Stdio) -> Result<(), String> {
-    let output = Command::new("ssh").args(SSH_OPTIONS).args(["--", node, command]).stdin(input).output();
+fn ssh(login: &Ssh, node: &str, command: &str, input: Stdio) -> Result<(), String> {
+    let output = login.command(node, command, Prompts::Never).stdin(input).output();
     let output = output.map_err(|error| format!("ssh: {error}"))?;
     if output.status.success() {
         return Ok(());
