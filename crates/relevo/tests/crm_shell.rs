@@ -311,3 +311,21 @@ fn corosync_conf_is_changed_only_to_a_valid_file() {
     home.ok(&crm("del-node birch"));
     home.refuses(&crm("get quorum.two_node"), "is not set");
 }
+
+#[test]
+fn debug_output_tells_a_change_from_a_repeat() {
+    let home = Home::new("debug");
+    let line = "echo property batch-limit=3 | crm -d configure load update - 2>/dev/null";
+    home.shows(line, &["CIB commit successful"]);
+    assert_eq!(home.ok(line), "");
+}
+
+#[test]
+fn a_saved_listing_warns_of_hidden_secrets() {
+    let home = Home::new("hidden");
+    assert_eq!(home.ok("crm configure show >backup"), "");
+
+    home.ok("crm configure primitive share ocf:pacemaker:Dummy params passwd=sesame");
+    home.shows("crm configure show >backup", &["crm configure save"]);
+    assert_eq!(home.ok("crm configure show website >backup"), "");
+}

@@ -33,7 +33,7 @@ const OPTIONS: &[Flag] = &[
     Flag::new('w', "wait", "", "After each change, wait until the cluster is idle"),
     Flag::new('H', "history", "DIRECTORY", "Use this unpacked report as the source of the history level"),
     Flag::new('o', "opt", "OPTION=VALUE", "Set a preference for this run, such as core.pager=more"),
-    Flag::new('d', "debug", "", "Accepted for compatibility; has no effect"),
+    Flag::new('d', "debug", "", "Report each commit that changes the configuration"),
     Flag::new('R', "regression-tests", "", "Accepted for compatibility; has no effect"),
     Flag::new('X', "profile", "FILE", "Accepted for compatibility; has no effect"),
     Flag::long("scriptdir", "DIRECTORY", "Accepted for compatibility; has no effect"),
@@ -61,6 +61,7 @@ fn run(arguments: Vec<OsString>) -> Result<i32, Error> {
     shell.settings = settings(&parsed)?;
     shell.apply_settings();
     shell.answers_no = parsed.has("no");
+    shell.reports_commits = parsed.has("debug");
     if let Some(source) = parsed.value("history")? {
         shell.set_history_source(source)?;
     }

@@ -34,6 +34,7 @@ pub struct Shell {
     /// The preference `core.force`, which `--force` sets.
     pub(crate) force: bool,
     pub(crate) answers_no: bool,
+    pub(crate) reports_commits: bool,
     /// Whether a user types the commands, and can be asked about uncommitted changes.
     pub(crate) interactive: bool,
     pub(crate) is_script: bool,
@@ -60,6 +61,7 @@ impl Shell {
             settings: Settings::default(),
             force,
             answers_no: false,
+            reports_commits: false,
             interactive: false,
             is_script: false,
             has_quit: false,

@@ -135,6 +135,10 @@ impl Shell {
             // A resource may have started since it was deleted from the working copy.
             self.protect_running(before, after)?;
             self.write(before, after, concurrent)?;
+            if self.reports_commits {
+                // Ansible roles look for this line of crmsh to learn whether anything changed.
+                say("DEBUG: CIB commit successful");
+            }
             if self.place.is_live() {
                 fence_lint::check(before, after);
             }

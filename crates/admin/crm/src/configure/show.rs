@@ -1,5 +1,7 @@
 //! The commands that print the configuration.
 
+use std::io::IsTerminal;
+
 use cib_model::nvset::{self, SetKind};
 use cib_model::properties::{PROPERTIES, Property};
 use crm_lang::render::{self, Format, Layout, Part, Text};
@@ -8,8 +10,7 @@ use xml::Document;
 
 use super::ConfigureError;
 use crate::Error;
-use crate::output::columns;
-use crate::output::say;
+use crate::output::{columns, say, warn};
 use crate::settings::Key;
 use crate::shell::Shell;
 
@@ -133,6 +134,13 @@ pub(super) fn show(shell: &mut Shell, words: &[String]) -> Result<(), Error> {
     let in_copy =
         |object: Object<'_>| Object { kind: object.kind, element: shown.element(object.element.id()) };
     let selected: Vec<Object<'_>> = shell.select(&doc, &selection)?.into_iter().map(in_copy).collect();
+
+    // The owner of a backup job must learn this before the restore fails.
+    let is_altered = |object: &Object<'_>| !shown.is_same(object.element.id(), &doc, object.element.id());
+    if patterns.is_empty() && !std::io::stdout().is_terminal() && selected.iter().any(is_altered) {
+        warn("secrets are hidden in this output; for a backup, use: crm configure save FILE");
+    }
+
     if selection.is_xml {
         return shell.page(&xml_text(&selection.cib(&shown, &selected)));
     }
