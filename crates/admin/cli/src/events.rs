@@ -97,7 +97,12 @@ pub(crate) fn moment(text: &str, now: Timestamp, zone: &TimeZone) -> Result<i64,
 }
 
 fn show(request: &Request) -> ExitCode {
-    let (mut formatter, mut printed) = (Formatter::default(), 0);
+    // Earlier releases logged exit reasons without masking them.
+    let cib = snapshot::live::connect("relevo events", "").ok().map(|overview| overview.cib);
+    let mask = snapshot::secrets::mask(cib.as_ref());
+
+    let mut formatter = Formatter::default();
+    let mut printed = 0;
     loop {
         let entries = match snapshot::log_files::entries() {
             Ok(entries) => entries,
@@ -112,8 +117,9 @@ fn show(request: &Request) -> ExitCode {
         }
         let (new, count) = (entries[printed..].to_vec(), entries.len());
         // With `--follow`, late entries are printed when they arrive.
-        let new = if printed == 0 { event_log::in_order(new) } else { new };
-        for entry in &new {
+        let mut new = if printed == 0 { event_log::in_order(new) } else { new };
+        for entry in &mut new {
+            mask.apply_to(entry);
             let text = formatter.format(entry);
             if matches(request, entry, &text) {
                 out(&if request.is_json { entry.to_line() } else { line(entry, &text) });
