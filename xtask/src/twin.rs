@@ -20,7 +20,7 @@ const SMOKE: &[&str] = &[
 ];
 
 /// The scenarios that it runs beside a node with Debian 13's stack, under either DC.
-const MIXED_SMOKE: &[&str] = &["attribute-read-back"];
+const MIXED_SMOKE: &[&str] = &["attribute-read-back", "notify"];
 
 /// `cargo xtask twin check|record|generate|lint`.
 ///

@@ -106,7 +106,9 @@ impl Pacemaker {
         let to = root.attr("crm_sys_to").unwrap_or("");
         // Upstream answers a client's resource request with a request of its own, addressed to that client.
         let is_for_client = task == "lrm_invoke" && !matches!(to, "" | "lrmd" | "crmd" | "tengine");
-        if root.attr("subt") == Some("response") || is_for_client {
+        // Pacemaker 3 marks a direct result, such as that of a notification, as a response.
+        let is_result = task == "lrm_invoke" && to == "tengine";
+        if (root.attr("subt") == Some("response") && !is_result) || is_for_client {
             self.relay_response(&message);
             return;
         }
