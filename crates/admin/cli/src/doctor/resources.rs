@@ -127,7 +127,7 @@ fn is_gone(kind: &str) -> bool {
 fn is_removed_by_rpm(agent: &Path) -> bool {
     const PROVIDED: [&str; 2] = ["attribute", "ping"];
     const TIMEOUT: Duration = Duration::from_secs(30);
-    let is_debian = Path::new("/var/lib/dpkg/info/pacemaker-resource-agents.list").exists();
+    let is_debian = Path::new("/usr/share/doc/pacemaker-resource-agents/copyright").exists();
     if is_debian || PROVIDED.iter().any(|name| agent.ends_with(name)) {
         return false;
     }
