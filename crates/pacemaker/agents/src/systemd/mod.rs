@@ -22,6 +22,7 @@ use crate::Outcome;
 /// systemd's directory for runtime units, which last until the next boot. If it is missing, the host is not running systemd.
 const RUNTIME_UNITS: &str = "/run/systemd/system";
 const DROP_IN: &str = "50-pacemaker.conf";
+const CHECK_DROP_IN_PREFIX: &str = "50-relevo-";
 /// Polling interval for a unit in a transitional state.
 const POLL: Duration = Duration::from_millis(250);
 const SUFFIXES: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"];
@@ -238,9 +239,20 @@ impl Unit {
         std::fs::write(&path, text)
     }
 
-    /// Removes the drop-in. Returns whether it existed.
+    /// Removes the cluster's drop-ins, and returns whether systemd must reload. During a shutdown, each of them would hold up
+    /// the unit's stop until Pacemaker has stopped, which waits for that stop.
     pub fn give_back(&self) -> bool {
-        std::fs::remove_file(self.drop_in()).is_ok()
+        let files = std::fs::read_dir(self.drop_in().with_file_name("")).into_iter().flatten().flatten();
+        for file in files {
+            let name = file.file_name();
+            if name == DROP_IN || name.to_string_lossy().starts_with(CHECK_DROP_IN_PREFIX) {
+                // A check may be removing its own just now.
+                let _ = std::fs::remove_file(file.path());
+            }
+        }
+
+        // The drop-in of a check that has stopped is gone, but still loaded.
+        self.has_systemd()
     }
 }
 
@@ -276,7 +288,14 @@ mod tests {
         let text = std::fs::read_to_string(directory.join("web.service.d/50-pacemaker.conf")).unwrap();
         assert!(text.contains("\nBefore=pacemaker.service") && text.contains("\n[Service]\nRestart=no\n"));
         assert!(!std::fs::read_to_string(socket.drop_in()).unwrap().contains("Restart"));
-        assert!(service.give_back() && !service.give_back());
+
+        let [of_check, of_user] =
+            ["50-relevo-vip-check.conf", "override.conf"].map(|name| service.drop_in().with_file_name(name));
+        std::fs::write(&of_check, "").unwrap();
+        std::fs::write(&of_user, "").unwrap();
+        assert!(service.give_back());
+        assert!(!service.drop_in().exists() && !of_check.exists() && of_user.exists());
+        assert!(service.give_back(), "a removed drop-in may still be loaded");
         std::fs::remove_dir_all(directory).unwrap();
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use sys::poll::EventFd;
 
-use super::{RUNTIME_UNITS, Unit, bus, control};
+use super::{CHECK_DROP_IN_PREFIX, RUNTIME_UNITS, Unit, bus, control};
 
 const RELOAD_TIMEOUT: Duration = Duration::from_secs(5);
 const RECONNECT_DELAY: Duration = Duration::from_secs(5);
@@ -56,7 +56,7 @@ pub(crate) struct ShutdownOrder {
 impl ShutdownOrder {
     pub fn new(unit: &str, check: &str) -> ShutdownOrder {
         let directory = Path::new(RUNTIME_UNITS).join(format!("{}.d", Unit::new(unit, RUNTIME_UNITS).name));
-        ShutdownOrder { file: directory.join(format!("50-relevo-{check}.conf")), directory }
+        ShutdownOrder { file: directory.join(format!("{CHECK_DROP_IN_PREFIX}{check}.conf")), directory }
     }
 
     /// The check works without the drop-in, so a failure is only reported.
@@ -76,7 +76,7 @@ impl ShutdownOrder {
         Ok(())
     }
 
-    /// systemd is not reloaded, because during a shutdown the order must last until the cluster has stopped.
+    /// systemd is not reloaded, because during a shutdown the order must last until the cluster stops the unit.
     pub fn remove(&self) {
         // It may never have been installed.
         let _ = std::fs::remove_file(&self.file);
