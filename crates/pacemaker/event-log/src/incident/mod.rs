@@ -7,7 +7,7 @@ mod report;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -257,10 +257,20 @@ impl Incident {
         self.unobserved.iter().filter_map(|time| time.within(past)).map(Interval::length_ms).sum()
     }
 
-    /// The longest observed downtime of a resource, up to `now_ms`.
+    /// The longest observed downtime of a resource, up to `now_ms`. The parts before and after a gap are added up.
     #[must_use]
     pub fn downtime_ms(&self, now_ms: i64) -> u64 {
-        self.outages.iter().map(|outage| outage.downtime_ms(now_ms)).max().unwrap_or(0)
+        let mut before_gap_ms: BTreeMap<&str, u64> = BTreeMap::new();
+        let mut longest_ms = 0;
+        for outage in &self.outages {
+            let earlier_ms = before_gap_ms.remove(&*outage.resource).unwrap_or(0);
+            let total_ms = earlier_ms.saturating_add(outage.downtime_ms(now_ms));
+            if outage.is_unobserved {
+                before_gap_ms.insert(&outage.resource, total_ms);
+            }
+            longest_ms = longest_ms.max(total_ms);
+        }
+        longest_ms
     }
 
     /// The resources that are still unavailable.

@@ -231,6 +231,7 @@ fn an_outage_without_a_failure_stays_open_across_a_restart() {
     assert_eq!((ended.state, ended.unobserved_ms(99_000)), (State::Resolved, 41_000));
     let times: Vec<_> = ended.outages.iter().map(|it| (it.time.from_ms, it.time.to_ms)).collect();
     assert_eq!(times, [(1_000, 9_000), (51_000, 60_000)]);
+    assert_eq!(ended.downtime_ms(99_000), 8_000 + 9_000);
 }
 
 #[test]
@@ -265,4 +266,23 @@ fn incidents_without_a_logged_id_keep_theirs() {
     ] {
         assert_eq!(only(&format!("7 {event}")).id, crate::short_id(&format!("7 {hashed}")));
     }
+}
+
+#[test]
+fn a_service_that_works_again_without_redundancy_is_sent_as_a_warning() {
+    let degraded = report("{'level':'degraded','kind':'no-failover','resource':'a'}");
+    let sent = messages(&format!("0 {HEALTHY}; 1000 {}; 20000 {degraded}", report(DOWN)));
+    let brief: Vec<_> = sent.iter().map(|(at_s, it)| (*at_s, it.severity)).collect();
+    assert_eq!(brief, [(4, Some(Severity::Critical)), (80, Some(Severity::Warning))]);
+}
+
+#[test]
+fn an_outage_that_no_report_has_seen_stays_open_across_a_restart() {
+    let restarted = format!("0 {HEALTHY}; 1000 start! a n1 0; 2000 stopped n1; 9000 started n1");
+    assert!(only(&restarted).is_open());
+    assert!(!only(&format!("{restarted}; 10000 {HEALTHY}")).is_open());
+
+    let starting = format!("{restarted}; 10000 json {{'event':'health','pending':['a']}}");
+    assert!(only(&starting).is_open());
+    assert!(only(&format!("{starting}; 18000 start! a n2 8000; 19000 {}", report(DOWN))).is_open());
 }

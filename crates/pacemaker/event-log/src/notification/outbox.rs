@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::{Attempt, Target};
+use crate::health::Reason;
 use crate::incident::{Incident, Severity};
 use crate::{Entry, Event};
 
@@ -14,6 +15,8 @@ use crate::{Entry, Event};
 const DELAY_MS: i64 = 3_000;
 /// How long the end of an incident waits for the report of the health that confirms it.
 const CONFIRMATION_MS: i64 = 30_000;
+/// How long the services must have worked again before an open incident is sent as less severe.
+const RELIEF_MS: i64 = 60_000;
 /// The pauses after failed attempts. The last one is repeated.
 const RETRY_MS: [i64; 4] = [5_000, 30_000, 120_000, 300_000];
 const HOUR_MS: i64 = 3_600_000;
@@ -158,7 +161,7 @@ impl<'a> Outbox<'a> {
         Some(Due { at_ms, incidents })
     }
 
-    /// A thread gets another message when it ends, reopens or becomes more severe.
+    /// A thread gets another message when it ends, reopens or changes its severity.
     fn update<'b>(&self, incidents: Vec<&'b Incident>) -> Option<Due<'b>> {
         let last = self.delivered(incidents.first()?)?;
         let due = Due { at_ms: incidents.iter().map(|it| self.ready_ms(it)).max()?, incidents };
@@ -168,6 +171,13 @@ impl<'a> Outbox<'a> {
             let is_recent =
                 due.incidents.iter().any(|it| self.now_ms.saturating_sub(it.updated_ms) <= END_AGE_MAX_MS);
             return (last.is_open && is_recent).then_some(due);
+        }
+
+        let is_better = last.severity.is_some_and(|severity| worst.severity() < severity);
+        let is_flapping = worst.problems.iter().any(|it| matches!(it.reason, Reason::Flapping { .. }));
+        if is_better && !is_flapping {
+            let changed_ms = due.incidents.iter().map(|it| it.updated_ms).max()?;
+            return Some(Due { at_ms: due.at_ms.max(changed_ms.saturating_add(RELIEF_MS)), ..due });
         }
 
         let is_worse = !last.is_open || worst.severity() > last.severity.unwrap_or(Severity::Critical);

@@ -21,6 +21,8 @@ pub(super) struct Faults<'a> {
     owned: Vec<(&'a Problem, usize)>,
     /// The resources that are still recovering, each with its incident.
     recovering: BTreeMap<&'a str, usize>,
+    /// The resources that were down when a gap began, each with its incident. The next report tells whether they still are.
+    interrupted: BTreeMap<&'a str, usize>,
     /// The incidents that have had an entry since the last report.
     unassessed: BTreeSet<usize>,
     /// The primitives that became unavailable outside any incident, with the node and the time.
@@ -47,6 +49,13 @@ impl<'a> Faults<'a> {
     pub fn note_recovery(&mut self, resource: &str) {
         self.stopped.remove(resource);
         self.changed.remove(resource);
+        self.interrupted.remove(resource);
+    }
+
+    pub fn interrupt(&mut self, resource: &'a str, incident: usize) {
+        if self.is_reported {
+            self.interrupted.insert(resource, incident);
+        }
     }
 
     /// Downtime is not counted across a gap.
@@ -62,9 +71,12 @@ impl<'a> Faults<'a> {
     /// The open incident of which another failure of this resource on this node is a repeat.
     pub fn repeated_in(&self, resource: &str, node: &str) -> Option<usize> {
         let is_same = |fault: &Problem| {
-            matches!(fault.reason, Reason::Flapping { .. }) || fault.node.as_deref() == Some(node)
+            matches!(fault.reason, Reason::Flapping { .. })
+                || fault.level == Level::Down
+                || fault.node.as_deref() == Some(node)
         };
         self.owner(|fault| fault.resource.as_deref() == Some(resource) && is_same(fault))
+            .or_else(|| self.recovering.get(resource).or(self.interrupted.get(resource)).copied())
     }
 
     fn incidents(&self) -> BTreeSet<usize> {
@@ -94,6 +106,7 @@ impl<'a> Finder<'a> {
         let before = self.faults.incidents();
         self.faults.owned = owned;
         self.faults.recovering = recovering;
+        self.faults.interrupted.clear();
 
         for incident in &before | &self.faults.incidents() {
             self.add(incident, index);
@@ -111,6 +124,7 @@ impl<'a> Finder<'a> {
         self.responsible_for(resource)
             .or_else(|| self.faults.unassessed.iter().copied().rfind(is_named))
             .or_else(|| self.faults.recovering.get(resource).copied())
+            .or_else(|| self.faults.interrupted.get(resource).copied())
             .or_else(|| self.faults.owner(|fault| fault.resource.as_deref() == Some(resource)))
     }
 
@@ -288,6 +302,9 @@ impl<'a> Finder<'a> {
 
         for (fault, incident) in &self.faults.owned {
             self.all[*incident].problems.push((*fault).clone());
+        }
+        for incident in self.faults.interrupted.values() {
+            self.all[*incident].state = State::Open;
         }
         for incident in &self.faults.unassessed {
             self.all[*incident].awaits_report = true;

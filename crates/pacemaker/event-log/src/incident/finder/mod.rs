@@ -670,7 +670,8 @@ impl<'a> Finder<'a> {
     /// Downtime is not counted in a gap. If this node was down, it cannot tell what is still awaited either.
     fn begin_gap(&mut self, at_ms: i64, was_down: bool) {
         self.faults.begin_gap();
-        for (incident, outage) in std::mem::take(&mut self.down).into_values() {
+        for (resource, (incident, outage)) in std::mem::take(&mut self.down) {
+            self.faults.interrupt(resource, incident);
             self.all[incident].state = State::Unobserved;
             let outage = &mut self.all[incident].outages[outage];
             (outage.time.to_ms, outage.is_unobserved) = (at_ms.max(outage.time.from_ms), true);
