@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use base::Task;
 use cib_model::resource::{self, Resource};
 use cib_model::status;
+use cib_model::vip::Part;
 use xml::Document;
 
 use super::ties::Ties;
@@ -26,6 +27,8 @@ struct Unit {
     tied: BTreeSet<String>,
     /// The parts of virtual IPs and the plain addresses among them.
     movable: BTreeSet<String>,
+    /// The resources among them that run commands after an address has moved.
+    hooks: BTreeSet<String>,
 }
 
 #[derive(Debug, Default)]
@@ -70,7 +73,7 @@ impl Overtaking {
         }
 
         let Some(busy) = in_flight(cx, env.cib, graphs) else { return false };
-        let idle: Vec<Unit> = units.iter().filter(|unit| unit.tied.is_disjoint(&busy)).cloned().collect();
+        let idle: Vec<Unit> = units.iter().filter_map(|unit| unit.idle_part(&busy)).collect();
         self.is_current &= idle == self.idle;
         self.idle = idle;
         !self.is_current && !self.idle.is_empty()
@@ -93,6 +96,17 @@ impl Overtaking {
 }
 
 impl Unit {
+    /// What may move despite the `busy` resources. A slow command must not keep an address on a failed node, so its hook is
+    /// left behind, and follows in the next full transition.
+    fn idle_part(&self, busy: &BTreeSet<String>) -> Option<Unit> {
+        let is_free = self.tied.intersection(busy).all(|id| self.hooks.contains(id));
+        is_free.then(|| Unit {
+            tied: &self.tied - busy,
+            movable: &self.movable - busy,
+            hooks: &self.hooks - busy,
+        })
+    }
+
     /// All of its actions, or `None` if one would have to wait. Half a move would leave the address stopped, or apart from
     /// its service, until the slow action has ended.
     fn actions(&self, graph: &Graph, inputs: &BTreeMap<i32, Vec<i32>>) -> Option<BTreeSet<i32>> {
@@ -149,7 +163,9 @@ fn units(env: &Env<'_>) -> Vec<Unit> {
         let movable = resources
             .iter()
             .filter(|resource| parts.contains(resource.id()) || resource.agent().kind == "IPaddr2");
+        let hooks = resources.iter().filter(|resource| Part::of(**resource) == Some(Part::Hook));
         units.push(Unit {
+            hooks: hooks.map(|resource| resource.id().to_string()).collect(),
             tied: tied.into_iter().map(str::to_string).collect(),
             movable: movable.map(|resource| resource.id().to_string()).collect(),
         });
