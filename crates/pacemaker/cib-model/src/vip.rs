@@ -15,6 +15,8 @@ use crate::status;
 pub const OWNER: &str = "relevo-vip";
 /// The ids of the constraints that `relevo vip` maintains begin with this.
 pub const CONSTRAINT_PREFIX: &str = "relevo-";
+/// The meta attribute of a required check that tests for a role, such as primary, and so normally fails on the other nodes.
+pub const ROLE_CHECK: &str = "relevo-role-check";
 const LEGACY_CHECKS: [&str; 3] = ["link", "check", "gateway"];
 
 /// What a primitive does for a virtual IP.
@@ -138,6 +140,13 @@ pub struct Check<'a> {
     pub resource: Resource<'a>,
     /// A node that fails this check never holds the address, even if no other node can.
     pub is_required: bool,
+}
+
+impl Check<'_> {
+    /// See [`ROLE_CHECK`].
+    pub fn tests_role(&self) -> bool {
+        self.is_required && self.resource.meta(ROLE_CHECK).and_then(base::parse_bool) == Some(true)
+    }
 }
 
 #[derive(Debug, Clone)]

@@ -22,7 +22,7 @@ pub(crate) struct Candidates<'a> {
     locations: BTreeMap<ResourceIdx, Vec<&'a Location>>,
     /// The bans that result from failures; `false` if the agent is merely not installed.
     bans: BTreeMap<(ResourceIdx, NodeIdx), bool>,
-    /// The node attributes that `ping` resources maintain.
+    /// The node attributes that `ping` resources and the checks of virtual IPs maintain.
     connectivity: BTreeSet<String>,
 }
 
@@ -53,6 +53,14 @@ impl<'a> Candidates<'a> {
                 );
             }
         }
+        for vip in cib_model::vip::all(&state.config.cib) {
+            connectivity.extend(
+                vip.checks
+                    .iter()
+                    .filter(|check| !check.tests_role())
+                    .map(|check| check.resource.id().to_string()),
+            );
+        }
         Candidates { state, locations, bans, connectivity }
     }
 
@@ -76,6 +84,8 @@ impl<'a> Candidates<'a> {
         for location in self.locations.get(&top).into_iter().flatten() {
             match location.scores.get(node) {
                 Some(Score::MINUS_INFINITY) if self.tests_connectivity(location) => is_cut_off = true,
+                // An absent node has no results, but the configuration does not exclude it.
+                Some(score) if score < Score::ZERO && self.tests_connectivity(location) => {}
                 Some(score) => total = Some(total.unwrap_or(Score::ZERO) + score),
                 None => {}
             }

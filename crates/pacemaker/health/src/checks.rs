@@ -5,12 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use cib_model::vip::{self, Part};
 use scheduler::ClusterState;
 
-use crate::{Level, Problem, Reason};
+use crate::{Level, Origin, Problem, Reason};
 
 #[derive(Default)]
 pub(crate) struct Checks {
     /// At most one for each address and node.
     pub failed: Vec<Problem>,
+    /// For each address whose holder lacks the result of a check.
+    pub missing: BTreeMap<String, Problem>,
     /// The addresses that have checks.
     pub checked: BTreeSet<String>,
     /// For each address, a usable node that passes all checks.
@@ -37,15 +39,32 @@ impl Checks {
                     checks.refuges.insert(vip.leader.id().into(), node.name.to_string());
                 }
 
-                let failed = results.iter().filter(|it| it.level == Some(vip::Level::Failed));
+                let holds = |id: &str| own.active.iter().any(|active| state.resource(*active).id == id);
+                if let Some(result) = results.iter().find(|it| it.level.is_none()) {
+                    for address in vip.parts(Part::Address).filter(|address| holds(address.id())) {
+                        let problem = Problem {
+                            origin: Origin::Expected,
+                            resource: Some(address.id().into()),
+                            detail: result.problem(),
+                            ..Problem::new(Level::Unknown, Reason::Unconfirmed).on(&node.name)
+                        };
+                        checks.missing.insert(address.id().into(), problem);
+                    }
+                }
+
+                let is_normal = |id: &str| {
+                    !holds(vip.leader.id())
+                        && vip.checks.iter().any(|check| check.resource.id() == id && check.tests_role())
+                };
+                let failed =
+                    results.iter().filter(|it| it.level == Some(vip::Level::Failed) && !is_normal(it.check));
                 let Some(first) = failed.min_by_key(|it| it.failing_since_ms.unwrap_or(u64::MAX)) else {
                     continue;
                 };
                 let since_ms = first.failing_since_ms.and_then(|ms| i64::try_from(ms).ok());
 
                 for address in vip.parts(Part::Address) {
-                    let is_holder =
-                        own.active.iter().any(|active| state.resource(*active).id == address.id());
+                    let is_holder = holds(address.id());
                     // A service may well be stopped on a node that has been taken out of use.
                     if !is_holder && !is_in_use {
                         continue;

@@ -102,6 +102,11 @@ pub fn fleeting_problems(state: &ClusterState) -> Vec<Problem> {
 /// not be reported: with a lost node still online, it would resolve the incident of that loss.
 #[must_use]
 pub fn is_reportable(state: &ClusterState, members: &[String]) -> bool {
+    // Every service now counts as stopped on purpose, which would resolve the outages that a restart does not cure.
+    if intent::is_shutting_down(state) {
+        return false;
+    }
+
     let has_dc = state.config.dc.map(|dc| state.node_state(dc)).is_some_and(|dc| dc.online && !dc.pending);
     let mut online = state
         .nodes()

@@ -201,6 +201,9 @@ impl<'a> Assessment<'a> {
             return found;
         }
 
+        if found.is_empty() {
+            found.extend(self.checks.missing.get(service.id).cloned());
+        }
         found.extend(
             self.checks.failed.iter().filter(|it| it.resource.as_deref() == Some(service.id)).cloned(),
         );

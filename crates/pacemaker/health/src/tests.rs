@@ -140,3 +140,38 @@ fn a_fault_is_reported_at_once_after_a_failure_and_otherwise_once_it_lasts() {
     reporter.note(&loss());
     assert_eq!(reporter.next(&down, 50_000).unwrap().faults.len(), 1);
 }
+
+/// Gives the first node a transient attribute.
+fn with_attribute(cib: &str, name: &str, value: &str) -> String {
+    let set = format!(
+        "<transient_attributes id='1'><instance_attributes id='status-1'>\
+         <nvpair id='v' name='{name}' value='{value}'/></instance_attributes></transient_attributes></node_state>"
+    );
+    cib.replacen("</node_state>", &set, 1)
+}
+
+#[test]
+fn an_address_needs_a_result_and_a_second_node() {
+    let address = "class='ocf' provider='heartbeat' type='IPaddr2'";
+    let resources = format!(
+        "<primitive id='a' {address}/><primitive id='a-link' class='ocf' provider='relevo' type='healthcheck'/>"
+    );
+    let rule = "<rsc_location id='l' rsc='a'><rule id='r' score='-1'>\
+        <expression id='e' attribute='a-link' operation='not_defined'/></rule></rsc_location>";
+    let unchecked = cib(&resources, rule, ["a:start:0", "offline"]).replace(AGENT, address);
+    assert_eq!(of_service(&unchecked).0, Level::Unknown);
+
+    let checked = with_attribute(&unchecked, "a-link", "1000");
+    assert_eq!(of_service(&checked), (Level::Degraded, Some((Reason::NoFailover, Origin::Expected))));
+}
+
+#[test]
+fn nothing_is_reported_while_the_whole_cluster_shuts_down() {
+    let may_report = |cib: &str| {
+        let state = ClusterState::read(Document::parse(cib).unwrap(), &scheduler::Settings::default());
+        is_reportable(&state, &["n1".into()])
+    };
+    let failed = cib(&primitive("a", ""), "", ["a:start:1", "offline"]);
+    assert!(may_report(&failed));
+    assert!(!may_report(&with_attribute(&failed, "shutdown", "1")));
+}

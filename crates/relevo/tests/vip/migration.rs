@@ -53,6 +53,11 @@ fn keepalived_is_replaced_and_returns_if_that_fails() {
     on_both(&c, "test ! -e /etc/corosync/corosync.conf && pidof keepalived");
     await_on(&c, IP, "nodo2");
 
+    c.ok("nodo1", "sed 's,! test -e /run/sick,pidof keepalived,' /run/k.conf >/run/own.conf");
+    let (status, text) = c.run("nodo1", &format!("{import} /run/own.conf --force"));
+    assert!(status != 0 && text.contains("Without keepalived") && text.contains("were undone"), "{text}");
+    await_on(&c, IP, "nodo2");
+
     assert!(c.ok("nodo1", &format!("{import} /run/k.conf")).contains("--prefer nodo2"));
     c.until("keepalived has exited", |c| c.run("nodo2", "pidof keepalived").0 != 0);
     await_on(&c, IP, "nodo2");

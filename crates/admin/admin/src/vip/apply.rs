@@ -9,11 +9,13 @@ use xml::Document;
 
 use super::edit::{Edit, EditReport};
 use super::keepalived::{self, Control};
-use super::{Plan, SETTLE, Step, new_cluster, pairs};
+use super::plan::failure_on_all;
+use super::survey::{self, Question};
+use super::{Plan, Request, SETTLE, Step, new_cluster, pairs};
 use crate::cluster::{self, ConfigUpdate, Setup, Startup, Target};
 use crate::procedure::{ProcedureReport, attempt, without};
 use crate::resource::{self, Delete, State};
-use crate::{Env, Error, Force, ForceFlag, Report, Severity, property, reports};
+use crate::{Env, Error, Force, ForceFlag, Report, Severity, host, property, reports};
 
 /// How long a service that has just started may take to pass its check.
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(15);
@@ -23,6 +25,7 @@ reports! {
     enum ApplyReport {
         Unhealthy { node: String, problem: String } = Other("{node}: {problem}"),
         NotStarted { id: String, reason: String } = Other("{id} has not started: {reason}"),
+        NeedsKeepalived { problem: String } = Other("Without keepalived, no node may hold the address: {problem}. Change or remove that script"),
         WasStopped = Other("The cluster was stopped, and already has a configuration. It is running now; repeat the command"),
         ServiceStopped { agent: String } = Other("{agent} is now stopped on all nodes; start it with systemctl where it ran before"),
         Undone = Other("The virtual IP was not set up, and the changes were undone"),
@@ -45,7 +48,8 @@ pub fn apply(env: &mut Env<'_>, plan: &Plan) -> Result<(), Error> {
     }
     env.force = Force::default();
 
-    let verified = plan.steps.iter().position(|step| matches!(step, Step::AwaitStart(_)));
+    let verified =
+        plan.steps.iter().rposition(|step| matches!(step, Step::AwaitStart(_) | Step::Recheck { .. }));
     let (reversible, rest) = plan.steps.split_at(verified.map_or(0, |index| index + 1));
     let mut begun = Vec::new();
     if let Err(error) = run_all(env, reversible, &mut begun) {
@@ -137,6 +141,7 @@ fn run(env: &mut Env<'_>, step: &Step) -> Result<(), Error> {
             checks.iter().try_for_each(|(id, must_pass)| await_check(env, id, *must_pass))
         }
         Step::AwaitStart(ids) => await_start(env, ids),
+        Step::Recheck { request, indexes, nodes } => recheck(env, request, indexes, nodes),
         Step::Delete(ids) => resource::delete(env, &Delete { ids: ids.clone(), ..Delete::default() }),
         Step::StopKeepalived { nodes, addresses } => {
             keepalived::control(env, nodes, Control::Stop(addresses.clone()))
@@ -214,6 +219,16 @@ fn await_start(env: &mut Env<'_>, ids: &[String]) -> Result<(), Error> {
         }
     }
     Ok(())
+}
+
+fn recheck(env: &mut Env<'_>, request: &Request, indexes: &[usize], nodes: &[String]) -> Result<(), Error> {
+    let hosts = host::find_all(env.paths, nodes)?;
+    let surveys = survey::ask(env, &hosts, &Question::Survey(Box::new(request.clone())))?;
+
+    match indexes.iter().find_map(|index| failure_on_all(&surveys, *index)) {
+        Some(problem) => Err(Error::failed(ApplyReport::NeedsKeepalived { problem: problem.to_string() })),
+        None => Ok(()),
+    }
 }
 
 fn undo(env: &mut Env<'_>, begun: &Begun<'_>) -> Result<(), Error> {

@@ -64,6 +64,8 @@ pub(super) struct Layout<'a> {
     pub saved_token: String,
     pub has_fencing: bool,
     pub is_unit_running: bool,
+    /// The indexes of the required checks that pass on some nodes only.
+    pub role_checks: Vec<usize>,
 }
 
 /// The edits, by the stage of the plan in which they are made.
@@ -73,6 +75,8 @@ pub(super) struct Changes {
     pub preparation: Vec<Edit>,
     /// New checks, each with whether it is expected to pass on all nodes.
     pub new_checks: Vec<(String, bool)>,
+    /// Those of them that are marked with [`vip::ROLE_CHECK`].
+    pub role_checks: Vec<String>,
     pub main: Vec<Edit>,
     pub obsolete: Vec<String>,
     /// Taking over a running service. It is last, because undoing it would stop the service.
@@ -84,6 +88,7 @@ struct WantedCheck {
     suffix: &'static str,
     parameters: Pairs,
     is_required: bool,
+    tests_role: bool,
 }
 
 /// The parts of a virtual IP that nothing else needs, including those left over after its address was deleted.
@@ -177,10 +182,10 @@ impl Layout<'_> {
             .set("configured", &list(places().filter(|place| place.is_configured).filter_map(interface)));
         parameters.set("network", &list(places().filter(|place| place.is_in_network).map(ip)));
         parameters.set("announce", &list(places().map(ip)));
-        WantedCheck { part: Part::Check, suffix: "link", parameters, is_required: true }
+        WantedCheck { part: Part::Check, suffix: "link", parameters, is_required: true, tests_role: false }
     }
 
-    fn service_check(&self, wanted: &TimedCheck) -> WantedCheck {
+    fn service_check(&self, index: usize, wanted: &TimedCheck) -> WantedCheck {
         let mut parameters = self.timed(wanted.interval, wanted.fall, wanted.rise);
         parameters.set("unit", wanted.unit.as_deref().unwrap_or_default());
         parameters.set("user", wanted.user.as_deref().unwrap_or_default());
@@ -190,7 +195,13 @@ impl Layout<'_> {
         if wanted.timeout.0 != DEFAULT_TIMEOUT_MS {
             parameters.set("timeout_ms", &wanted.timeout.0.to_string());
         }
-        WantedCheck { part: Part::Check, suffix: "check", parameters, is_required: wanted.is_required }
+        WantedCheck {
+            part: Part::Check,
+            suffix: "check",
+            parameters,
+            is_required: wanted.is_required,
+            tests_role: self.role_checks.contains(&index),
+        }
     }
 
     fn gateway_check(&self) -> Option<WantedCheck> {
@@ -202,7 +213,13 @@ impl Layout<'_> {
             ("timeout", "1"),
             ("dampen", "5s"),
         ]);
-        Some(WantedCheck { part: Part::Gateway, suffix: "gateway", parameters, is_required: false })
+        Some(WantedCheck {
+            part: Part::Gateway,
+            suffix: "gateway",
+            parameters,
+            is_required: false,
+            tests_role: false,
+        })
     }
 }
 
@@ -407,7 +424,9 @@ impl Builder<'_> {
     fn checks(&mut self) -> Result<(), Error> {
         let layout = self.layout;
         let mut all = vec![layout.link_check()];
-        all.extend(layout.wanted.checks.iter().map(|check| layout.service_check(check)));
+        all.extend(
+            layout.wanted.checks.iter().enumerate().map(|(index, check)| layout.service_check(index, check)),
+        );
         all.extend(layout.gateway_check());
         let equal: Vec<_> = all.iter().map(|check| self.equal_check(check)).collect();
 
@@ -435,7 +454,12 @@ impl Builder<'_> {
                 is_healthy += &format!(" and defined {}", stable_attribute(&id));
             }
 
-            self.ensure(self.primitive(check.part, &id, check.parameters))?;
+            let mut primitive = self.primitive(check.part, &id, check.parameters);
+            if check.tests_role && !id::exists(self.cib, &id) {
+                primitive.meta.set(vip::ROLE_CHECK, "true");
+                self.changes.role_checks.push(id.clone());
+            }
+            self.ensure(primitive)?;
             self.follow(&id, check.is_required)?;
         }
 
@@ -501,7 +525,10 @@ impl Builder<'_> {
     fn hook(&mut self) -> Result<(), Error> {
         let request = self.layout.wanted.request;
         if self.layout.wanted.hooks.is_empty() {
-            return Ok(());
+            // The node keeps the address, so deleting the hook must not run the command for its loss.
+            let obsolete = self.spare.iter().find(|one| Part::by_agent(**one) == Some(Part::Hook));
+            let Some(id) = obsolete.map(|hook| hook.id().to_string()) else { return Ok(()) };
+            return self.ensure(self.primitive(Part::Hook, &id, pairs(&[("on_gain", ""), ("on_loss", "")])));
         }
 
         let id = self.reuse(Part::Hook, |_| true).unwrap_or_else(|| self.new_id("hook"));
@@ -533,7 +560,11 @@ impl Builder<'_> {
     }
 
     fn finish(mut self, existing: Option<&VirtualIp<'_>>) -> Result<(), Error> {
-        let own = existing.map(VirtualIp::constraints).unwrap_or_default();
+        // An obsolete part stays with the address until it is deleted. Otherwise it would start on another node first.
+        let mut own = existing.map(VirtualIp::constraints).unwrap_or_default();
+        own.retain(|one| {
+            self.spare.iter().all(|part| one.id() != format!("{CONSTRAINT_PREFIX}{}-together", part.id()))
+        });
         let mut missing = std::mem::take(&mut self.ties);
 
         for configured in constraint::all(self.before) {

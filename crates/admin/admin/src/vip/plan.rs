@@ -95,6 +95,7 @@ pub(super) struct Planner {
     taken_over: Vec<IpAddr>,
     first: Vec<Step>,
     handover: Vec<Step>,
+    rechecks: Vec<Step>,
     last: Vec<Step>,
     changes: Changes,
     ids: Vec<String>,
@@ -118,6 +119,7 @@ impl Planner {
             taken_over: Vec::new(),
             first: Vec::new(),
             handover: Vec::new(),
+            rechecks: Vec::new(),
             last: Vec::new(),
             changes: Changes::default(),
             ids: Vec::new(),
@@ -177,6 +179,8 @@ impl Planner {
             self.first = vec![new_cluster::step(env, &self.hosts, &surveys)?, Step::DisableFencing];
         }
 
+        self.plan_recheck(&wanted, &surveys);
+
         let conf = self.conf.as_ref();
         let mut saved_token = String::new();
         if request.is_fast {
@@ -197,6 +201,7 @@ impl Planner {
             saved_token,
             has_fencing: self.has_fencing,
             is_unit_running: surveys.iter().all(|(_, survey)| survey.is_unit_active),
+            role_checks: role_checks(&wanted, &surveys),
         };
         layout.build(&mut self.cib, &mut self.changes)?;
 
@@ -214,6 +219,16 @@ impl Planner {
         self.notes.extend(notes(&layout));
         self.ids.push(id);
         Ok(())
+    }
+
+    fn plan_recheck(&mut self, wanted: &Wanted<'_>, surveys: &Surveys) {
+        let is_vital =
+            |index: &usize| wanted.checks[*index].is_required && failure_on_all(surveys, *index).is_none();
+        let indexes: Vec<usize> = (0..wanted.checks.len()).filter(is_vital).collect();
+        if !self.handover.is_empty() && !indexes.is_empty() {
+            let request = Box::new(wanted.request.clone());
+            self.rechecks.push(Step::Recheck { request, indexes, nodes: remote::names(&self.hosts) });
+        }
     }
 
     /// A fault of something that is in use already is the cluster's business, and must not prevent a change.
@@ -246,20 +261,33 @@ impl Planner {
                         let Some(check) = wanted.checks.get(*index) else { continue };
                         let is_tolerable = if check.is_required {
                             // Failing on all nodes, it would release an address that works now.
-                            let fails = |other: &Problem| matches!(other, Problem::Check { index: own, .. } if own == index);
-                            !is_on_all(&fails) || existing.is_none() && self.taken_over.is_empty()
+                            failure_on_all(surveys, *index).is_none()
+                                || existing.is_none() && self.taken_over.is_empty()
                         } else {
                             self.is_import
                         };
-                        if is_tolerable || is_known(check) { Report::warning(report) } else { Report::forceable(report) }
+                        if is_tolerable || is_known(check) {
+                            Report::warning(report)
+                        } else {
+                            Report::forceable(report)
+                        }
                     }
-                    Problem::NoNetwork(_) | Problem::NoInterface(_) | Problem::InterfaceDown(_) | Problem::Gateway(_)
-                        if existing.is_some() && !is_on_all(&|other| std::mem::discriminant(other) == std::mem::discriminant(problem)) =>
+                    Problem::NoNetwork(_)
+                    | Problem::NoInterface(_)
+                    | Problem::InterfaceDown(_)
+                    | Problem::Gateway(_)
+                        if existing.is_some()
+                            && !is_on_all(&|other| {
+                                std::mem::discriminant(other) == std::mem::discriminant(problem)
+                            }) =>
                     {
                         Report::warning(report)
                     }
                     // An ARP proxy answers for free addresses too.
-                    Problem::Answered { .. } | Problem::Gateway(_) | Problem::Program(_) | Problem::InterfaceDown(_) => Report::forceable(report),
+                    Problem::Answered { .. }
+                    | Problem::Gateway(_)
+                    | Problem::Program(_)
+                    | Problem::InterfaceDown(_) => Report::forceable(report),
                     _ => Report::new(report),
                 });
             }
@@ -316,7 +344,7 @@ impl Planner {
     }
 
     pub fn finish(mut self) -> Plan {
-        let Changes { preparation, new_checks, main, obsolete, adoption } = self.changes;
+        let Changes { preparation, new_checks, role_checks, main, obsolete, adoption } = self.changes;
         let mut steps = self.first;
         if !preparation.is_empty() {
             steps.extend(preparation.into_iter().map(Step::Edit));
@@ -334,6 +362,7 @@ impl Planner {
             let verification = Step::AwaitStart(changed.collect());
             steps.extend(main.into_iter().map(Step::Edit));
             steps.push(verification);
+            steps.extend(self.rechecks);
         }
 
         if !obsolete.is_empty() {
@@ -342,6 +371,11 @@ impl Planner {
         steps.extend(adoption.into_iter().map(Step::Edit));
         steps.extend(self.last);
 
+        for id in role_checks {
+            self.notes.push(format!(
+                "{id} passes on some nodes only, so it is taken to test for a role, and its failure is reported only on the \
+                 holder. If it should pass everywhere: pcs resource meta {id} {}=false", vip::ROLE_CHECK));
+        }
         if self.conf.is_none() && self.nodes.len() == 2 {
             self.notes.push(STARTS_ALONE.into());
         }
@@ -350,6 +384,22 @@ impl Planner {
         }
         Plan { ids: self.ids, steps, notes: self.notes }
     }
+}
+
+fn failures(surveys: &Surveys, check: usize) -> Vec<&Problem> {
+    let problems = surveys.iter().flat_map(|(_, survey)| &survey.problems);
+    problems.filter(|problem| matches!(problem, Problem::Check { index, .. } if *index == check)).collect()
+}
+
+/// The failure of a check on the first node, if it fails on all of them.
+pub(super) fn failure_on_all(surveys: &Surveys, check: usize) -> Option<&Problem> {
+    let found = failures(surveys, check);
+    found.first().copied().filter(|_| found.len() == surveys.len())
+}
+
+fn role_checks(wanted: &Wanted<'_>, surveys: &Surveys) -> Vec<usize> {
+    let required = (0..wanted.checks.len()).filter(|index| wanted.checks[*index].is_required);
+    required.filter(|index| (1..surveys.len()).contains(&failures(surveys, *index).len())).collect()
 }
 
 /// The id for a request, and the virtual IP that has this id or one of the addresses.

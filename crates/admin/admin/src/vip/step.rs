@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use base::shell::word;
 use cib_model::Pairs;
 
+use super::Request;
 use super::edit::Edit;
 use crate::cluster;
 use crate::procedure::words;
@@ -28,6 +29,12 @@ pub enum Step {
     AwaitChecks(Vec<(String, bool)>),
     /// Waits until these new resources run. A later failure undoes nothing, because the address works.
     AwaitStart(Vec<String>),
+    /// Runs the required checks with these indexes again, because they may have passed only while keepalived ran.
+    Recheck {
+        request: Box<Request>,
+        indexes: Vec<usize>,
+        nodes: Vec<String>,
+    },
     Delete(Vec<String>),
     StopKeepalived {
         nodes: Vec<String>,
@@ -66,6 +73,7 @@ impl fmt::Display for Step {
             Step::SetTotem { options, .. } => write!(f, "pcs cluster config update totem{}", words(options)),
             Step::Edit(edit) => edit.fmt(f),
             Step::AwaitChecks(_) | Step::AwaitStart(_) => f.write_str("pcs status wait"),
+            Step::Recheck { .. } => f.write_str("relevo vip   # the checks must pass without keepalived"),
             Step::Delete(ids) => write!(f, "pcs resource delete {}", ids.join(" ")),
             Step::StopKeepalived { nodes, .. } => {
                 write!(f, "systemctl stop keepalived   # on {}", nodes.join(", "))

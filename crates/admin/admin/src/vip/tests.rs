@@ -22,6 +22,7 @@ fn add(cib: &mut Document, request: &Request) -> Changes {
         saved_token: String::new(),
         has_fencing: false,
         is_unit_running: true,
+        role_checks: Vec::new(),
     };
     let mut changes = Changes::default();
     layout.build(cib, &mut changes).unwrap();
