@@ -286,3 +286,15 @@ fn an_outage_that_no_report_has_seen_stays_open_across_a_restart() {
     assert!(only(&starting).is_open());
     assert!(only(&format!("{starting}; 18000 start! a n2 8000; 19000 {}", report(DOWN))).is_open());
 }
+
+#[test]
+fn a_decision_after_a_restart_does_not_take_over_an_open_outage() {
+    let moved = "json {'event':'decided','occasion':{'kind':'attribute','node':'n1','name':'link','from':null,'to':'1'},\
+        'actions':[{'verb':'move','subject':'a'}]}";
+    let incident = only(&format!(
+        "0 {HEALTHY}; 1000#i {}; 2000 stopped n1; 9000 started n1; 10000 {moved}; \
+         11000 json {{'event':'health','pending':['a']}}",
+        report(DOWN)
+    ));
+    assert_eq!((&*incident.id, incident.state), ("i", State::Open));
+}

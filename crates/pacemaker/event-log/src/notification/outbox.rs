@@ -7,7 +7,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::{Attempt, Target};
-use crate::health::Reason;
 use crate::incident::{Incident, Severity};
 use crate::{Entry, Event};
 
@@ -173,10 +172,9 @@ impl<'a> Outbox<'a> {
             return (last.is_open && is_recent).then_some(due);
         }
 
-        let is_better = last.severity.is_some_and(|severity| worst.severity() < severity);
-        let is_flapping = worst.problems.iter().any(|it| matches!(it.reason, Reason::Flapping { .. }));
-        if is_better && !is_flapping {
-            let changed_ms = due.incidents.iter().map(|it| it.updated_ms).max()?;
+        if last.severity.is_some_and(|severity| worst.severity() < severity) {
+            let ended = due.incidents.iter().flat_map(|it| &it.outages).filter(|it| !it.is_ongoing());
+            let changed_ms = ended.map(|it| it.time.to_ms).max().unwrap_or(worst.updated_ms);
             return Some(Due { at_ms: due.at_ms.max(changed_ms.saturating_add(RELIEF_MS)), ..due });
         }
 

@@ -68,15 +68,20 @@ impl<'a> Faults<'a> {
         self.owned.iter().find(|(fault, _)| is_meant(fault)).map(|(_, incident)| *incident)
     }
 
+    /// The incident that waits for this resource to work again. If a newer one took the resource over, that incident would be
+    /// resolved during the outage.
+    pub fn awaiting(&self, resource: &str) -> Option<usize> {
+        let reported =
+            self.owner(|fault| fault.level == Level::Down && fault.resource.as_deref() == Some(resource));
+        reported.or(self.recovering.get(resource).or(self.interrupted.get(resource)).copied())
+    }
+
     /// The open incident of which another failure of this resource on this node is a repeat.
     pub fn repeated_in(&self, resource: &str, node: &str) -> Option<usize> {
         let is_same = |fault: &Problem| {
-            matches!(fault.reason, Reason::Flapping { .. })
-                || fault.level == Level::Down
-                || fault.node.as_deref() == Some(node)
+            matches!(fault.reason, Reason::Flapping { .. }) || fault.node.as_deref() == Some(node)
         };
         self.owner(|fault| fault.resource.as_deref() == Some(resource) && is_same(fault))
-            .or_else(|| self.recovering.get(resource).or(self.interrupted.get(resource)).copied())
     }
 
     fn incidents(&self) -> BTreeSet<usize> {
@@ -123,8 +128,6 @@ impl<'a> Finder<'a> {
         };
         self.responsible_for(resource)
             .or_else(|| self.faults.unassessed.iter().copied().rfind(is_named))
-            .or_else(|| self.faults.recovering.get(resource).copied())
-            .or_else(|| self.faults.interrupted.get(resource).copied())
             .or_else(|| self.faults.owner(|fault| fault.resource.as_deref() == Some(resource)))
     }
 

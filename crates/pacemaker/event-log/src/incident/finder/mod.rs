@@ -284,7 +284,11 @@ impl<'a> Finder<'a> {
 
     fn responsible_for(&self, resource: &'a str) -> Option<usize> {
         let failed = self.failed.range((resource, "")..).next().filter(|((own, _), _)| *own == resource);
-        self.down.get(resource).map(|(incident, _)| *incident).or(failed.map(|(_, incident)| *incident))
+        self.down
+            .get(resource)
+            .map(|(incident, _)| *incident)
+            .or(failed.map(|(_, incident)| *incident))
+            .or_else(|| self.faults.awaiting(resource))
     }
 
     /// The incident whose recovery includes an operation of a resource that has not failed.
