@@ -96,4 +96,17 @@ fn banned_primary(schedule: &Schedule, colocation: &Colocation, node: NodeIdx) -
     let group = lineage.find(|part| part.as_group().is_some_and(|group| group.colocated));
     let chooser = group.and_then(|group| group.children.first().copied());
     banned_from(schedule, chooser.unwrap_or(primary), node)
+        .or_else(|| banned_instance(schedule, primary, node))
+}
+
+/// Failures and interleaved colocations ban the instances of a clone, not the clone.
+fn banned_instance(schedule: &Schedule, clone: ResourceIdx, node: NodeIdx) -> Option<Source> {
+    let Schedule { state, placement, .. } = schedule;
+    state.resource(clone).as_clone()?;
+
+    let unplaced = state
+        .config
+        .subtree(clone)
+        .filter(|part| state.resource(*part).is_primitive() && placement.node(*part).is_none());
+    unplaced.filter_map(|part| banned_from(schedule, part, node)).find(|source| source.reason.is_some())
 }

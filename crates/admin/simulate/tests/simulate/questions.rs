@@ -200,3 +200,23 @@ fn a_spare_replica_is_not_blamed_for_the_restart_of_a_bundle() {
         .with("power", &set("instance_attributes", "ip", "192.0.2.1"));
     assert_eq!(cluster.action("vip", &Task::Stop).cause.kind.root(), &ReasonKind::DefinitionChanged);
 }
+
+#[test]
+fn a_ban_is_traced_through_interleaved_clones() {
+    let mut cluster = Cluster::running().with("rsc_defaults", &set("meta_attributes", "interleave", "true"));
+    for (id, primary) in [("lvm", "db"), ("share", "lvm")] {
+        let clone = format!(
+            "<clone id='{id}-clone'><primitive id='{id}' class='ocf' provider='pacemaker' type='Dummy'/></clone>"
+        );
+        let colocation = format!(
+            "<rsc_colocation id='{id}-with' rsc='{id}-clone' with-rsc='{primary}-clone' score='INFINITY'/>"
+        );
+        cluster = cluster.with("resources", &clone).with("constraints", &colocation);
+    }
+
+    let banned = Cluster(at_rest(cluster.0, NOW_S, Zone::default()).expect("a CIB"))
+        .with("constraints", "<rsc_location id='cli-ban-db' rsc='db-clone' node='n1' score='-INFINITY'/>");
+    let steps = banned.why("share-clone").nodes.into_iter().flat_map(|place| place.steps);
+    let remedies: Vec<_> = steps.filter_map(|step| step.origin?.remedy).collect();
+    assert!(remedies.contains(&Remedy::ClearResource("db-clone".into())), "{remedies:?}");
+}
