@@ -121,25 +121,25 @@ fn run(action: &Task, parameters: &Parameters) -> Outcome {
         },
         (_, Err(reason)) => return Outcome::because(OcfExit::NOT_CONFIGURED, reason),
         (Task::ValidateAll, _) => Ok(()),
-        (Task::Start, Ok(config)) => start(&process, &config),
+        (Task::Start, Ok(config)) => start(&process, &config, false),
         (_, Ok(config)) if action.as_str() == process::WATCH => watcher::run(&config),
         _ => return Outcome::because(OcfExit::UNIMPLEMENTED, format!("unsupported action '{action}'")),
     };
     Outcome::of_result(result)
 }
 
-fn start(process: &Process, config: &Config) -> io::Result<()> {
+fn start(process: &Process, config: &Config, is_replacement: bool) -> io::Result<()> {
     if let Some(unit) = &config.unit {
         ShutdownOrder::new(unit, &config.id).install();
     }
-    process.start()
+    process.start(is_replacement)
 }
 
 fn monitor(process: &Process, config: &Config, is_probe: bool) -> io::Result<()> {
     // A probe may follow a restart of the cluster, which loses the attributes. A new watcher publishes them at once.
     if is_probe && !verdict::is_published(&config.id, &config.node) || process.is_outdated() {
         process.stop()?;
-        return start(process, config);
+        return start(process, config, true);
     }
     if !process.is_hung() {
         return Ok(());

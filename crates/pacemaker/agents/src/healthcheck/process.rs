@@ -108,7 +108,9 @@ impl Process {
         program.is_some_and(|path| path != sys::child::own_program())
     }
 
-    pub fn start(&self) -> io::Result<()> {
+    /// With `is_replacement`, the first passed check counts at once. Otherwise a node that was healthy all along would be
+    /// uncertain for a while, and an address of the legacy layout could move.
+    pub fn start(&self, is_replacement: bool) -> io::Result<()> {
         if self.is_running()? {
             return Ok(());
         }
@@ -118,6 +120,7 @@ impl Process {
         let (mut ready, output) = io::pipe()?;
         Command::new(sys::child::own_program())
             .args([super::AGENT.name, WATCH])
+            .envs(is_replacement.then_some(("OCF_RESKEY_trust_first", "true")))
             .process_group(0)
             .current_dir("/")
             .stdin(Stdio::null())
