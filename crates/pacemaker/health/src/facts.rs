@@ -26,6 +26,8 @@ enum Departure {
 struct Series {
     count: usize,
     last_ms: i64,
+    /// This node knows of them only from a report, so `last_ms` is too late.
+    is_adopted: bool,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -67,8 +69,14 @@ impl Facts {
                 self.hosts.insert(node.clone(), faults.clone());
             }
             Event::Health(report) => {
+                let is_reported = |id: &String| {
+                    report.faults.iter().any(|it| {
+                        matches!(it.reason, Reason::Flapping { .. }) && it.resource.as_ref() == Some(id)
+                    })
+                };
+                self.failures.retain(|id, series| !series.is_adopted || is_reported(id));
                 for fault in &report.faults {
-                    self.adopt(fault);
+                    self.adopt(fault, entry.at_ms);
                 }
             }
             Event::Operation { resource, operation, failure: Some(_), .. } if operation == "monitor" => {
@@ -86,7 +94,15 @@ impl Facts {
     }
 
     /// Learns from the DC's report what happened before the first entry.
-    fn adopt(&mut self, fault: &Problem) {
+    fn adopt(&mut self, fault: &Problem, at_ms: i64) {
+        if let (Reason::Flapping { failures }, Some(id)) = (&fault.reason, &fault.resource) {
+            self.failures.entry(id.clone()).or_insert(Series {
+                count: *failures,
+                last_ms: at_ms,
+                is_adopted: true,
+            });
+        }
+
         let Some(node) = fault.node.clone() else { return };
         if fault.is_missing_node() {
             self.departures.entry(node).or_insert(Departure::Lost);
@@ -97,9 +113,14 @@ impl Facts {
 
     fn count_failure(&mut self, resource: &str, at_ms: i64) {
         self.failures.retain(|_, series| at_ms.saturating_sub(series.last_ms) < STABLE_MS);
-        let series = self.failures.entry(resource.into()).or_insert(Series { count: 1, last_ms: at_ms });
+        let series = self.failures.entry(resource.into()).or_insert(Series {
+            count: 1,
+            last_ms: at_ms,
+            is_adopted: false,
+        });
         if at_ms.saturating_sub(series.last_ms) >= SIMULTANEOUS_MS {
-            series.count += 1;
+            series.count = series.count.saturating_add(1);
+            series.is_adopted = false;
             series.last_ms = at_ms;
         }
     }

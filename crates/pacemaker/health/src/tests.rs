@@ -175,3 +175,16 @@ fn nothing_is_reported_while_the_whole_cluster_shuts_down() {
     assert!(may_report(&failed));
     assert!(!may_report(&with_attribute(&failed, "shutdown", "1")));
 }
+
+#[test]
+fn a_node_that_has_just_started_learns_of_flapping_from_the_reports() {
+    let flapping = Problem {
+        resource: Some("a".into()),
+        ..Problem::new(Level::Degraded, Reason::Flapping { failures: 4 })
+    };
+    let log = [vec![flapping], Vec::new()].map(|faults| {
+        Entry::new(0, Event::Health(event_log::health::Report { faults, ..Default::default() }))
+    });
+    assert_eq!(Facts::of(&log[..1]).flapping("a", 10), Some(4));
+    assert_eq!(Facts::of(&log).flapping("a", 10), None);
+}
