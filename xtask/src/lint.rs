@@ -12,7 +12,7 @@ const TYPED_PYTHON: &[&[&str]] = &[
     &["tests/released"],
     &["tests/soak/runner"],
     &["tests/twin/runner", "tests/twin/generator.py"],
-    &["tests/vm/runner", "tests/vm/guest/agent.py", "tests/vm/guest/record_server.py"],
+    &["tests/vm/runner", "tests/vm/guest"],
     &["packaging/files/pcs/usr/lib/pcs/pcs_bundled/packages"],
 ];
 

@@ -18,6 +18,7 @@ install -m 755 fence_vm.sh /usr/sbin/fence_vm
 install -D -m 755 tracker.sh /usr/lib/ocf/resource.d/vm/Tracker
 install -D -m 755 records.sh /usr/lib/ocf/resource.d/vm/Records
 install -m 755 record_server.py /usr/local/sbin/record-server
+install -m 755 locked_writer.py /usr/local/sbin/locked-writer
 install -m 644 agent.service /etc/systemd/system/vm-agent.service
 install -m 644 setup.service /etc/systemd/system/vm-setup.service
 mkdir /share
@@ -36,7 +37,8 @@ END
 # Every service costs seconds under emulation, so only pcsd starts at boot. Debian enables sbd on installation.
 cd /etc/systemd/system
 rm -rf multi-user.target.wants/* sockets.target.wants/* timers.target.wants getty.target.wants ./*.requires
-rm -f /lib/systemd/system-generators/*
+rm -rf remote-fs.target.wants
+find /lib/systemd/system-generators -mindepth 1 ! -name rpc-pipefs-generator -delete
 ln -s ../vm-agent.service ../vm-setup.service /lib/systemd/system/pcsd.service multi-user.target.wants
 for unit in getty.target timers.target dev-hugepages.mount dev-mqueue.mount sys-kernel-debug.mount \
     sys-kernel-tracing.mount sys-fs-fuse-connections.mount lvm2-lvmpolld.socket systemd-tmpfiles-clean.timer; do

@@ -12,7 +12,7 @@ PACKAGES = (
     "systemd-sysv udev dbus kmod linux-image-amd64 busybox iproute2 iputils-ping iputils-arping nftables procps psmisc "
     "python3 curl strace e2fsprogs corosync pacemaker pacemaker-cli-utils pcs resource-agents fence-agents sbd "
     "corosync-qdevice corosync-qnetd libnss3-tools openssl drbd-utils dlm-controld gfs2-utils lvm2 lvm2-lockd "
-    "sg3-utils open-iscsi tgt nginx-light openssh-server"
+    "sg3-utils open-iscsi tgt nginx-light openssh-server nfs-kernel-server"
 )
 IMAGE_SIZE = "3G"
 # Loaded by the initial RAM disk, which saves the guests a scan of their devices by udev.

@@ -7,7 +7,12 @@ from .timeouts import AGENT_S
 VERBOSE_CONSOLE = "dmesg --console-level info"
 
 
+def stretch_timeouts(file: str) -> str:
+    """The command that gives all operations in a CIB file a timeout that suits emulation."""
+    return f"""sed -Ei '/<op /s/timeout="[^"]*"/timeout="{AGENT_S}s"/' {file}"""
+
+
 def configure(node: Guest, commands: str) -> None:
     """Runs pcs commands on a copy of the CIB in `new.xml` and pushes it, with timeouts that suit emulation."""
-    stretch = f"""sed -Ei '/<op /s/timeout="[^"]*"/timeout="{AGENT_S}s"/' new.xml"""
+    stretch = stretch_timeouts("new.xml")
     node.run(f"pcs cluster cib new.xml\n{commands}\n{stretch}\npcs cluster cib-push new.xml --config")

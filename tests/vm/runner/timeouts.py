@@ -29,6 +29,7 @@ BOOT_S = 300 * SCALE
 COMMAND_S = 180 * SCALE
 SETTLE_S = 180 * SCALE
 PROTECT_S = 600 * SCALE
+NFS_S = 400 * SCALE
 SCENARIO_S = 3600 * SCALE
 
 # Each command costs a guest a noticeable part of a second.
