@@ -36,6 +36,11 @@ def hang(service: str) -> Fault:
     return lambda node: node.run(f"systemctl kill --kill-whom=main --signal=STOP {service}")
 
 
+def hang_pacemaker(node: Guest) -> None:
+    """Also stops the supervisor, which would otherwise replace the hung controller."""
+    node.run("systemctl kill --kill-whom=all --signal=STOP pacemaker")
+
+
 @dataclass(frozen=True)
 class Protected:
     """A running cluster with SBD and one resource."""

@@ -9,7 +9,11 @@ def run(bed: Bed) -> None:
     protected = sbd.three_diskless_nodes(bed)
     protected.survive("power cut", Guest.power_off)
     protected.survive("hung Corosync", sbd.hang("corosync"))
-    protected.survive("hung Pacemaker", sbd.hang("pacemaker"))
+
+    with protected.unnoticed("hung supervisor"):
+        sbd.hang("pacemaker")(protected.active())
+    protected.survive("hung supervisor and controller", sbd.hang_pacemaker)
+
     protected.survive("failed stop", protected.fail_stop)
     protected.survive("hung sbd", sbd.hang("sbd"))
     protected.fail_over("pcs stonith fence", protected.fence)
