@@ -151,12 +151,25 @@ impl Pacemaker {
         state: cib::State,
         started: BTreeMap<String, Start>,
     ) -> Pacemaker {
+        Pacemaker::as_release(base::VERSION, now, identity, config, state, started)
+    }
+
+    /// The same under the version number of another release. The DC writes its version into the CIB, so a replay needs the
+    /// recorded one.
+    pub(crate) fn as_release(
+        release: &str,
+        now: Now,
+        identity: Identity,
+        config: Config,
+        state: cib::State,
+        started: BTreeMap<String, Start>,
+    ) -> Pacemaker {
         let mut controller = Controller::new(controller::Config {
             id: identity.id,
             name: identity.name.clone(),
             cluster_name: identity.cluster_name.clone(),
             nodes: identity.nodes.clone(),
-            version: base::PACEMAKER_VERSION.to_string(),
+            version: base::PACEMAKER_VERSION.trim_end_matches(base::VERSION).to_string() + release,
             uuid: config.uuid.clone(),
         });
         if let Some(agents) = config.agents {

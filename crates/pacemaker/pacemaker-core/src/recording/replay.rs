@@ -114,7 +114,8 @@ impl<'a> Replay<'a> {
         let config = first.config(agents);
         let Identity { name, cluster_name, .. } = &first.identity;
         let title = format!("{name} of cluster {cluster_name}, written by relevo {}", first.program);
-        let pacemaker = Pacemaker::new(now, first.identity, config, state, first.started);
+        let pacemaker =
+            Pacemaker::as_release(&first.program, now, first.identity, config, state, first.started);
         Ok(Replay {
             lines,
             is_whole: text.ends_with('\n'),
