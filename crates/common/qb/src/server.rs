@@ -244,6 +244,12 @@ impl Server {
         self.events.drain(..).collect()
     }
 
+    /// Serves only the present clients from now on. A new one waits, and fails to connect when the server is dropped.
+    pub fn stop_accepting(&mut self) {
+        // It fails only if the listener has been removed before.
+        let _ = self.poller.remove(&self.listener);
+    }
+
     /// Answers a request. A client that is gone or cannot be served any more is reported by `Disconnected`.
     pub fn respond(&mut self, conn: ConnId, bytes: &[u8]) -> Result<(), Error> {
         self.send(conn, Channel::Response, &[bytes])

@@ -105,6 +105,10 @@ impl SbdHandshake {
         SbdHandshake { state: State::ShutdownComplete, clients: Clients::new("shutdown"), told: None }
     }
 
+    pub fn has_reported_shutdown(&self) -> bool {
+        self.told.is_some()
+    }
+
     /// Takes an event of the endpoint; `wall_s` is the time in seconds since 1970.
     pub fn handle(&mut self, wall_s: i64, input: Input) -> Option<HandshakeEnd> {
         match input {

@@ -109,6 +109,12 @@ impl Endpoints {
         self.0.retain(|known, _| *known == service);
     }
 
+    pub fn stop_accepting(&mut self) {
+        for server in self.0.values_mut() {
+            server.stop_accepting();
+        }
+    }
+
     pub fn servers(&self) -> impl Iterator<Item = (Service, &Server)> {
         self.0.iter().map(|(service, server)| (*service, server))
     }

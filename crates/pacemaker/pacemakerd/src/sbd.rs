@@ -157,6 +157,10 @@ fn serve(
         }
         for input in endpoints.dispatch(Service::Manager) {
             let end = handshake.handle(now().wall_s, input);
+            // sbd replaces its watcher at once. The new one pings only once, and the next daemon waits for that ping.
+            if handshake.has_reported_shutdown() {
+                endpoints.stop_accepting();
+            }
             while let Some(answer) = handshake.poll_answer() {
                 endpoints.answer(answer);
             }
