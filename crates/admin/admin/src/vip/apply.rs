@@ -222,6 +222,8 @@ fn await_start(env: &mut Env<'_>, ids: &[String]) -> Result<(), Error> {
 }
 
 fn recheck(env: &mut Env<'_>, request: &Request, indexes: &[usize], nodes: &[String]) -> Result<(), Error> {
+    keepalived::control(env, nodes, Control::AwaitExit)?;
+
     let hosts = host::find_all(env.paths, nodes)?;
     let surveys = survey::ask(env, &hosts, &Question::Survey(Box::new(request.clone())))?;
 

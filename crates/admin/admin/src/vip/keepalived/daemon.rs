@@ -25,6 +25,8 @@ const POLL: Duration = Duration::from_millis(10);
 pub enum Control {
     /// Returns as soon as the host has released these addresses, since keepalived takes another second to exit.
     Stop(Vec<IpAddr>),
+    /// A master exits about a second after it has released its addresses.
+    AwaitExit,
     Start,
     Disable,
 }
@@ -217,6 +219,7 @@ impl Control {
     pub(in crate::vip) fn run(&self) -> io::Result<()> {
         match self {
             Control::Stop(addresses) => stop(addresses),
+            Control::AwaitExit => await_exit(),
             Control::Start => start(),
             Control::Disable => systemctl(&["disable"]),
         }
