@@ -203,7 +203,7 @@ impl Pacemaker {
             self.write_results();
         }
         self.outputs.extend(saved);
-        if let Some(status) = &attributes {
+        if let Some(status) = attributes {
             self.write_attributes(status);
         }
         true

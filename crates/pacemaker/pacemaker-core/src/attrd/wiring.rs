@@ -11,6 +11,8 @@ use crate::core::Pacemaker;
 use crate::output::Group;
 use crate::virtual_ips::failing_services;
 
+const PACEMAKER_3_FEATURE_SET: &str = "3.20.0";
+
 const DAEMON: &str = "pacemaker-attrd";
 
 /// A macro, because it must borrow individual fields.
@@ -106,9 +108,18 @@ impl Pacemaker {
     }
 
     /// Merges the writer's pending values into the CIB.
-    pub(crate) fn write_attributes(&mut self, status: &Status) {
+    pub(crate) fn write_attributes(&mut self, mut status: Status) {
+        let foreign = self.controller.foreign_members(&self.cib);
+        if foreign
+            .iter()
+            .any(|(_, set)| cib_model::text::compare_versions(set, PACEMAKER_3_FEATURE_SET).is_ge())
+        {
+            status.use_pacemaker_3_ids();
+        }
+        status.delete_duplicates(&self.cib);
+
         let bits = options::CAN_CREATE | options::QUORUM_OVERRIDE;
-        if self.controller.foreign_members(&self.cib).is_empty() {
+        if foreign.is_empty() {
             return self.write_cib(
                 CibOperation::Modify,
                 "status",
