@@ -40,6 +40,9 @@ for name, value in vars(settings).items():
     if isinstance(value, str) and value.startswith(("/usr/share/pcs/", "/usr/share/pacemaker/")):
         setattr(settings, name, sys.prefix + value.removeprefix("/usr"))
 
+# The output of crm_mon is newer than this schema; see docs/how-to/migrate.md.
+settings.pacemaker_api_result_schema = ""
+
 from pcs.app import main
 main(sys.argv[1:])' "$@"
 done

@@ -140,6 +140,16 @@ fn upstream_pcs_manages_hosts_with_our_pcsd() {
     c.live_through(&format!("PATH=/usr/sbin:/usr/bin:/sbin:/bin {UPSTREAM}"));
 }
 
+#[test]
+fn pcs_0_12_manages_hosts_with_our_pcsd() {
+    let pcs = concat!(env!("CARGO_TARGET_TMPDIR"), "/../pacemaker-3/bin/pcs");
+    if !test_support::has_upstream(&[pcs]) {
+        return;
+    }
+    let Some(c) = hosts("newer") else { return };
+    c.live_through(&format!("PATH=/usr/sbin:/usr/bin:/sbin:/bin {pcs}"));
+}
+
 /// Debian's Pacemaker executes the requests of Relevo's tools, which understand its replies.
 #[test]
 fn our_tools_work_with_upstream_pacemaker() {
