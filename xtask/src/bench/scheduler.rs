@@ -225,7 +225,13 @@ fn make(programs: &[Program], file: &Path, kind: Kind, shape: Shape) -> Result<(
     std::fs::write(file, input.to_pretty()).map_err(fault)?;
     let Some(ours) = programs.first().filter(|_| kind.loses_node()) else { return Ok(()) };
     let status = start(ours, file, &["-X"])?.wait().map_err(fault)?;
-    if status.success() { Ok(()) } else { Err(format!("{}: the transition failed", file.display())) }
+    if !status.success() {
+        return Err(format!("{}: the transition failed", file.display()));
+    }
+
+    // The simulation names the latest schema, which Pacemaker 2.1.5 cannot read. The content is valid in both.
+    let text = std::fs::read_to_string(file).map_err(fault)?;
+    std::fs::write(file, text.replacen("pacemaker-4.0", "pacemaker-3.9", 1)).map_err(fault)
 }
 
 fn start(program: &Program, file: &Path, arguments: &[&str]) -> Result<std::process::Child, String> {
