@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use base::Score;
+use cib_model::resource::Resource;
+use cib_model::text::interval_ms;
 use serde::{Deserialize, Serialize};
+use xml::{Document, Element};
 
 use super::Obstacle;
 use super::view::View;
@@ -51,9 +54,38 @@ impl Replicas {
     }
 }
 
+/// For how many seconds after a node's return its promotion scores may still be those from before its drain. An agent such as
+/// PAF stores them permanently, and corrects them in the primary's next monitor.
+pub(super) fn staleness_s(cib: &Document) -> u64 {
+    let nodes = cib.root_element().path(&["configuration", "nodes"]);
+    let names = nodes.into_iter().flat_map(Element::descendants).filter_map(|it| it.attr("name"));
+    let resources = names.filter_map(|name| Resource::find(cib, name.strip_prefix("master-")?));
+
+    let shortest_interval_ms = |resource: Resource<'_>| {
+        let monitors = resource.operations().filter(|it| it.is_monitor() && it.is_enabled());
+        let of_primary = monitors.filter(|it| matches!(it.role(), Some("Promoted" | "Master")));
+        of_primary.map(|it| interval_ms(it.interval())).min()
+    };
+    resources.filter_map(shortest_interval_ms).max().map_or(0, |ms| u64::from(ms).div_ceil(1000))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_permanent_score_is_stale_until_the_next_monitor_of_the_primary() {
+        let with = |attribute: &str| {
+            let cib = format!(
+                "<cib><configuration><nodes><node><instance_attributes><nvpair name='{attribute}'/></instance_attributes>\
+                 </node></nodes><resources><primitive id='db'><operations><op name='monitor' interval='5s'/>\
+                 <op name='monitor' interval='15s' role='Promoted'/></operations></primitive></resources></configuration></cib>"
+            );
+            staleness_s(&Document::parse(&cib).unwrap())
+        };
+        assert_eq!(with("master-db"), 15);
+        assert_eq!(with("rack"), 0);
+    }
 
     #[test]
     fn a_missing_or_much_lower_score_is_a_lagging_replica() {

@@ -11,7 +11,7 @@ use snapshot::{Outside, Snapshot};
 
 use super::hosts::Hosts;
 use super::lock::Lock;
-use super::replicas::Replicas;
+use super::replicas::{self, Replicas};
 use super::view::{View, wait};
 use super::{Obstacle, Plan, Record, Request, Restart, Step, drain};
 use crate::{Env, Error, ForceFlag, Report, procedure, reports};
@@ -411,7 +411,9 @@ impl<'a> Run<'a> {
     }
 
     fn verify(&mut self, env: &mut Env<'_>, node: &str) -> Result<(), Error> {
-        let Request { timeout_s, settle_s, .. } = *self.request;
+        let timeout_s = self.request.timeout_s;
+        let staleness_s = wait(env, timeout_s, 0, |env| Ok(replicas::staleness_s(&env.load()?)))?;
+        let settle_s = self.request.settle_s.saturating_add(staleness_s);
         let outcome = wait(env, timeout_s, settle_s, |env| self.require_recovered(&View::when_idle(env)?));
 
         // A node that may be broken is drained again, unless a service depends on it by now.
