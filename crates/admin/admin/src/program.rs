@@ -2,11 +2,10 @@
 
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
-use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
-use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::time::Duration;
 
+use sys::child::Child;
 use sys::{RunError, Spawn};
 
 use crate::agent::packages;
@@ -106,13 +105,10 @@ fn is_read_only(words: &[String]) -> bool {
 ///
 /// # Errors
 /// When it cannot be started.
-pub fn start(command: &mut Command) -> std::io::Result<Option<Child>> {
-    let words = std::iter::once(command.get_program()).chain(command.get_args());
-    let words: Vec<String> = words.map(|word| word.to_string_lossy().into_owned()).collect();
-    if !may_run(&words)? {
-        return Ok(None);
-    }
-    command.stdin(Stdio::null()).spawn().map(Some)
+pub fn start(spawn: &Spawn) -> std::io::Result<Option<Child>> {
+    let mut words = vec![spawn.program.to_string_lossy().into_owned()];
+    words.extend(spawn.args.iter().map(|word| word.to_string_lossy().into_owned()));
+    if may_run(&words)? { spawn.start().map(Some) } else { Ok(None) }
 }
 
 /// Whether a command line is really run. Otherwise it is noted for the dry run.
@@ -131,11 +127,20 @@ fn may_run(words: &[String]) -> std::io::Result<bool> {
 ///
 /// # Errors
 /// When it cannot be started.
-pub fn output(command: &mut Command) -> std::io::Result<Output> {
-    match start(command.stdout(Stdio::piped()).stderr(Stdio::piped()))? {
-        Some(child) => child.wait_with_output(),
-        None => Ok(Output { status: ExitStatus::from_raw(0), stdout: Vec::new(), stderr: Vec::new() }),
-    }
+pub fn output(spawn: Spawn) -> std::io::Result<Finished> {
+    Ok(output_within(spawn, Duration::MAX)?)
+}
+
+fn output_within(spawn: Spawn, limit: Duration) -> Result<Finished, RunError> {
+    let spawn = Spawn { output_limit_bytes: OUTPUT_LIMIT_BYTES, ..spawn.in_foreground() };
+    let Some(child) = start(&spawn)? else { return Ok(Finished::default()) };
+
+    let ended = child.finish(limit)?;
+    Ok(Finished {
+        code: ended.code().unwrap_or(-1),
+        stdout: ended.stdout_text(),
+        stderr: ended.stderr_text(),
+    })
 }
 
 /// Kills all processes with these names that this user may signal, however they were started.
@@ -185,27 +190,14 @@ pub(crate) fn failed(name: &str, error: &std::io::Error) -> Error {
 }
 
 fn run_within(name: &str, words: &[&str], limit: Duration) -> Result<Finished, Error> {
-    let fault = |error: std::io::Error| {
-        if error.kind() == ErrorKind::NotFound { missing(name) } else { failed(name, &error) }
-    };
-    let line: Vec<String> = [name].iter().chain(words).map(ToString::to_string).collect();
-    if !may_run(&line).map_err(fault)? {
-        return Ok(Finished::default());
-    }
-
-    let spawn = Spawn { output_limit_bytes: OUTPUT_LIMIT_BYTES, ..Spawn::new(name) };
-    match spawn.args(words).in_foreground().run(limit) {
-        Ok(ended) => Ok(Finished {
-            code: ended.code().unwrap_or(-1),
-            stdout: ended.stdout_text(),
-            stderr: ended.stderr_text(),
-        }),
-        Err(RunError::Io(error)) => Err(fault(error)),
-        Err(RunError::TimedOut(_)) => Err(Error::failed(ProgramReport::TimedOut {
-            command: line.join(" "),
+    output_within(Spawn::new(name).args(words), limit).map_err(|error| match error {
+        RunError::Io(error) if error.kind() == ErrorKind::NotFound => missing(name),
+        RunError::Io(error) => failed(name, &error),
+        RunError::TimedOut(_) => Error::failed(ProgramReport::TimedOut {
+            command: [&[name], words].concat().join(" "),
             timeout_s: limit.as_secs(),
-        })),
-    }
+        }),
+    })
 }
 
 /// Runs a program that must succeed, and returns its standard output.

@@ -4,7 +4,6 @@
 //! the operation history are updated together with the parameter, so the scheduler sees no change.
 
 use std::collections::BTreeSet;
-use std::process::Command;
 
 use cib_model::nvset::{self, SetKind};
 use cib_model::{find, nodes, status};
@@ -322,18 +321,15 @@ pub fn unfence(env: &mut Env<'_>, agent: Agent, plug: &str, old: &Disks, new: &D
     let run = |action: &str, devices: &str| {
         let arguments =
             [format!("--action={action}"), format!("--devices={devices}"), format!("--plug={plug}")];
-        let output = program::output(Command::new(&path).args(arguments))
+        let output = program::output(sys::Spawn::new(&path).args(arguments))
             .map_err(|error| failed(format!("{name}: {error}")))?;
-        Ok::<_, Error>((
-            output.status.code(),
-            String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).trim().to_string(),
-        ))
+        Ok::<_, Error>((output.code, output.output()))
     };
     let mut devices = Vec::new();
     for device in old.intersection(new) {
         match run("status", device)? {
-            (Some(0), _) => {}
-            (Some(FENCED), _) => devices.push(device.clone()),
+            (0, _) => {}
+            (FENCED, _) => devices.push(device.clone()),
             (_, reason) => {
                 return Err(Error::failed(ScsiReport::StatusFailed { device: device.clone(), reason }));
             }
@@ -344,7 +340,7 @@ pub fn unfence(env: &mut Env<'_>, agent: Agent, plug: &str, old: &Disks, new: &D
         return Ok(());
     }
     match run("on", &added.join(","))? {
-        (Some(0), _) => Ok(()),
+        (0, _) => Ok(()),
         (_, reason) => Err(failed(reason)),
     }
 }

@@ -1,6 +1,6 @@
 //! Services of this host, through `systemctl`.
 
-use std::process::{Child, Command, Stdio};
+use sys::child::Child;
 
 use crate::dry_run::{self, Event};
 use crate::report::phrases;
@@ -44,10 +44,10 @@ reports! {
 pub fn run(action: Action, service: &str) -> Result<(), Error> {
     let failed = |reason| Error::failed(ServiceReport::Failed { action, service: service.into(), reason });
     let verb = if dry_run::is_on() { "is-enabled".into() } else { action.to_string() };
-    let output = program::output(Command::new("systemctl").args([&verb, service]));
+    let output = program::output(sys::service::systemctl(&[&verb, service]));
     let output = output.map_err(|error| failed(format!("systemctl: {error}")))?;
     if dry_run::is_on() {
-        if matches!(output.stdout.trim_ascii(), b"" | b"not-found") {
+        if matches!(output.stdout.trim(), "" | "not-found") {
             return Err(failed(format!("{service}.service does not exist")));
         }
         dry_run::note(dry_run::calls::service_effect(&action.to_string(), service));
@@ -56,8 +56,8 @@ pub fn run(action: Action, service: &str) -> Result<(), Error> {
             (Action::Stop, "pacemaker" | "corosync") => dry_run::expect(Event::Leaves(None)),
             _ => {}
         }
-    } else if !output.status.success() {
-        let mut reason = String::from_utf8_lossy(&output.stderr).trim().to_string();
+    } else if output.code != 0 {
+        let mut reason = output.stderr.trim().to_string();
         // The service manager reports only an exit status.
         if (action, service) == (Action::Start, "corosync")
             && let Ok(check) = program::run("corosync", &["-t"])
@@ -92,16 +92,14 @@ impl Query {
             State::Enabled => ("is-enabled", "enabled"),
             State::Disabled => ("is-enabled", "disabled"),
         };
-        let mut command = Command::new("systemctl");
-        command.arg(verb).args(services).stdout(Stdio::piped()).stderr(Stdio::null());
-        Query { expected, count: services.len(), child: program::start(&mut command).ok().flatten() }
+        let spawn = sys::service::systemctl(&[verb]).args(services).in_foreground();
+        Query { expected, count: services.len(), child: program::start(&spawn).ok().flatten() }
     }
 
     /// For each service, whether it is in the state.
     pub fn finish(self) -> Vec<bool> {
-        let output = self.child.and_then(|child| child.wait_with_output().ok());
-        let text =
-            output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default();
+        let output = self.child.and_then(|child| child.finish(sys::service::QUERY_TIMEOUT).ok());
+        let text = output.map(|output| output.stdout_text()).unwrap_or_default();
         let mut lines = text.lines().map(|line| line.trim() == self.expected);
         (0..self.count).map(|_| lines.next().unwrap_or(false)).collect()
     }

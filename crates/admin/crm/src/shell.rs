@@ -335,7 +335,13 @@ impl Shell {
     /// A command that runs one of Relevo's own tools, even if another program of that name is installed.
     pub(crate) fn tool(&self, name: &str) -> std::process::Command {
         let mut command = std::process::Command::new(sys::child::own_program());
-        self.place.hand_on(command.arg(name));
+        command.arg(name);
+        for (variable, value) in self.place.environment() {
+            match value {
+                Some(value) => command.env(variable, value),
+                None => command.env_remove(variable),
+            };
+        }
         command
     }
 }

@@ -68,20 +68,25 @@ impl Spawn {
     /// Runs the program until it exits, or kills it with its process group after `timeout`. `Duration::MAX` means no limit.
     /// Processes that it leaves in the background do not delay the result, even if they keep its output open.
     pub fn run(&self, timeout: Duration) -> Result<Finished, RunError> {
-        let began = Instant::now();
-        let mut child = self.start()?;
+        self.start()?.finish(timeout)
+    }
+}
 
-        let result = collect(&mut child, began, timeout);
+impl Child {
+    /// The second half of [`Spawn::run`], for a caller that does other work after the start.
+    pub fn finish(mut self, timeout: Duration) -> Result<Finished, RunError> {
+        let result = collect(&mut self, timeout);
         if result.is_err() {
             // The first error is the one to report. A process on a hung mount may outlive SIGKILL, so it is not awaited.
-            let _ = child.signal_group(signal::SIGKILL);
-            child.reap_in_background();
+            let _ = self.signal_group(signal::SIGKILL);
+            self.reap_in_background();
         }
         result
     }
 }
 
-fn collect(child: &mut Child, began: Instant, timeout: Duration) -> Result<Finished, RunError> {
+fn collect(child: &mut Child, timeout: Duration) -> Result<Finished, RunError> {
+    let began = Instant::now();
     loop {
         if let Some(exit) = child.try_wait().map_err(io::Error::from)? {
             for _ in 0..FINAL_READS {

@@ -9,11 +9,11 @@ use std::time::Duration;
 use crate::{Finished, RunError, Spawn};
 
 /// The time limit for a question. It exceeds the 25 s after which `systemctl` itself gives up on the bus.
-const QUERY_TIMEOUT: Duration = Duration::from_secs(30);
+pub const QUERY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A call of `systemctl`.
+/// A call of `systemctl`, which must not send notifications in the name of the calling service.
 pub fn systemctl(arguments: &[&str]) -> Spawn {
-    Spawn::new("systemctl").args(arguments)
+    Spawn::new("systemctl").args(arguments).without_env("NOTIFY_SOCKET")
 }
 
 /// Runs a command of `systemctl` that changes nothing, such as `is-enabled`.

@@ -103,16 +103,12 @@ impl Place {
         }
     }
 
-    /// Makes a child process use the same target.
-    pub fn hand_on(&self, program: &mut std::process::Command) {
-        program.env_remove(SHADOW);
-        if !matches!(self, Place::Shadow(_)) {
-            // The CIB underlying a shadow CIB is inherited unchanged.
-            program.env_remove(FILE).env_remove(PORT);
-        }
-        if let Some((name, value)) = self.variable() {
-            program.env(name, value);
-        }
+    /// The variables to set or, without a value, to remove, so that a child process uses the same target.
+    pub fn environment(&self) -> Vec<(&'static str, Option<OsString>)> {
+        // The CIB underlying a shadow CIB is inherited unchanged.
+        let names: &[&str] = if matches!(self, Place::Shadow(_)) { &[SHADOW] } else { &[SHADOW, FILE, PORT] };
+        let value = |name| self.variable().filter(|(own, _)| *own == name).map(|(_, value)| value);
+        names.iter().map(|name| (*name, value(*name))).collect()
     }
 
     /// The environment variable and value that select this target in other programs.

@@ -41,9 +41,9 @@ impl Reconnect {
 
 /// A service manager starts Corosync along with this daemon, which does not exit here.
 fn start_corosync() {
-    let spawn = Spawn { output: Output::Discard, ..Spawn::new("systemctl") };
+    let spawn = Spawn { output: Output::Discard, ..sys::service::systemctl(&["start", "corosync"]) };
     // Without a service manager, Corosync must return by itself.
-    let _ = spawn.arg("start").arg("corosync").launch();
+    let _ = spawn.launch();
 }
 
 impl Daemon {

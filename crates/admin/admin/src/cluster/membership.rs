@@ -1,7 +1,5 @@
 //! Adding nodes to an existing cluster and removing them. The cluster may be running.
 
-use std::process::Command;
-
 use cib_model::nodes::{Remote, remotes};
 use corosync_conf::Section;
 use pacemaker_client::{Cib, Place};
@@ -397,12 +395,12 @@ pub fn remove_nodes_from_cib(env: &mut Env<'_>, names: &[String]) -> Result<(), 
 
 /// Runs the installed `crm_node`, which matches the running Pacemaker even if that is upstream's.
 fn purge(name: &str) -> Result<(), Error> {
-    let output = program::output(Command::new("crm_node").args(["--force", "--remove", name]));
+    let output = program::output(sys::Spawn::new("crm_node").args(["--force", "--remove", name]));
     let output = output.map_err(|error| program::failed("crm_node", &error))?;
-    if output.status.success() {
+    if output.code == 0 {
         return Ok(());
     }
-    let reason = String::from_utf8_lossy(&output.stderr).trim().into();
+    let reason = output.stderr.trim().into();
     Err(Error::failed(MembershipReport::PacemakerRefused { node_list_to_remove: vec![name.into()], reason }))
 }
 

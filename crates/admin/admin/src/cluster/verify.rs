@@ -1,7 +1,5 @@
 //! Checking the whole configuration: what `crm_verify` finds, and further checks of fencing levels and bundles.
 
-use std::process::Command;
-
 use xml::Document;
 
 use crate::{Env, Error, Report, Reports, program, reports};
@@ -47,15 +45,18 @@ fn pacemaker_findings(env: &Env<'_>, doc: &Document, verbose: bool) -> Result<Op
             VerifyReport::Invalid { report, can_be_more_verbose: !verbose }
         }));
     }
-    let mut command = Command::new(TOOL);
-    command.args(std::iter::repeat_n("-V", verbosity)).arg("--live-check");
-    env.store.place().hand_on(&mut command);
-    let output = program::output(&mut command).map_err(|error| program::failed(TOOL, &error))?;
+    let mut command = sys::Spawn::new(TOOL).args(std::iter::repeat_n("-V", verbosity)).arg("--live-check");
+    for (name, value) in env.store.place().environment() {
+        command = match value {
+            Some(value) => command.env(name, value),
+            None => command.without_env(name),
+        };
+    }
+    let output = program::output(command).map_err(|error| program::failed(TOOL, &error))?;
     // The tool's advice names its own option.
-    let text = String::from_utf8_lossy(&output.stderr);
+    let text = output.stderr;
     let (advice, lines): (Vec<&str>, Vec<&str>) =
         text.trim().lines().partition(|line| line.contains("-V") && line.contains("more detail"));
     let can_be_more_verbose = !advice.is_empty() && !verbose;
-    Ok((!output.status.success())
-        .then(|| VerifyReport::Invalid { report: lines.join("\n"), can_be_more_verbose }))
+    Ok((output.code != 0).then(|| VerifyReport::Invalid { report: lines.join("\n"), can_be_more_verbose }))
 }

@@ -205,7 +205,7 @@ fn has_only_corosync() -> bool {
 }
 
 fn corosync_host() -> Vec<Finding> {
-    let asked = |question: &str| succeeds("systemctl", &["--quiet", question, "corosync"]);
+    let asked = |question: &str| unit_is(question, "corosync");
     let mut findings =
         vec![Ok("Pacemaker is not installed, so only Corosync is checked".into()), corosync_directory()];
     findings.extend(configuration());
@@ -237,7 +237,7 @@ fn corosync_host() -> Vec<Finding> {
 
 /// A remote node needs neither Corosync nor a CIB of its own.
 fn remote_host(is_connected: bool) -> Vec<Finding> {
-    let asked = |question: &str| succeeds("systemctl", &["--quiet", question, "pacemaker_remote"]);
+    let asked = |question: &str| unit_is(question, "pacemaker_remote");
     vec![
         user(),
         agents(),
@@ -276,6 +276,11 @@ fn print_json(
 
 fn check(is_right: bool, right: &str, wrong: &str, remedy: &str) -> Finding {
     if is_right { Ok(right.to_owned()) } else { Err((wrong.to_owned(), remedy.to_owned())) }
+}
+
+/// Asks the service manager `is-active` or `is-enabled`.
+fn unit_is(question: &str, unit: &str) -> bool {
+    sys::service::query(&["--quiet", question, unit]).is_ok_and(|ended| ended.is_success())
 }
 
 /// Whether a command succeeds; its output is discarded.
@@ -441,16 +446,15 @@ fn services(
         let text = "systemd is not running, so nothing starts the cluster services";
         return vec![Err((text.into(), "start them manually".into())).into()];
     }
-    let asked = |question: &str, unit: &str| succeeds("systemctl", &["--quiet", question, unit]);
     let pcsd = check(
-        asked("is-active", "pcsd"),
+        unit_is("is-active", "pcsd"),
         "pcsd is running",
         "pcsd is not running",
         "systemctl enable --now pcsd",
     );
     let mut findings = Vec::from_iter(uses_pcs.then(|| silenceable(Topic::Pcsd, pcsd)));
     if Path::new(CONFIGURATION).exists() {
-        let is_enabled = asked("is-enabled", "corosync") && asked("is-enabled", "pacemaker");
+        let is_enabled = unit_is("is-enabled", "corosync") && unit_is("is-enabled", "pacemaker");
         let wrong = "cluster services are not enabled at boot";
         let boot = match !is_enabled && has_promotable_clone {
             // A failed primary must be rebuilt before it rejoins.
@@ -458,7 +462,7 @@ fn services(
             false => check(is_enabled, "cluster services are enabled at boot", wrong, "pcs cluster enable"),
         };
         findings.push(silenceable(Topic::Boot, boot));
-        let runs = asked("is-active", "corosync") && asked("is-active", "pacemaker");
+        let runs = unit_is("is-active", "corosync") && unit_is("is-active", "pacemaker");
         findings.push(
             check(runs, "the cluster is running", "the cluster is not running", "pcs cluster start").into(),
         );

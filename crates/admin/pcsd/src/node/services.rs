@@ -1,6 +1,5 @@
 //! Queries and controls this host's services through `systemctl`.
 
-use std::process::Stdio;
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -13,7 +12,7 @@ const ENABLED: &[&str] = &["enabled", "enabled-runtime", "alias", "static", "ind
 
 /// Whether `systemctl` succeeds with this verb and service.
 pub(crate) async fn systemctl(verb: &str, service: &str) -> bool {
-    run(&[verb, "--quiet", service]).await.is_some_and(|ended| ended.status.success())
+    run(&[verb, "--quiet", service]).await.is_some_and(|ended| ended.is_success())
 }
 
 /// Starts, stops, enables or disables a service.
@@ -22,20 +21,18 @@ pub(crate) async fn systemctl(verb: &str, service: &str) -> bool {
 /// What `systemctl` says, or else where to look.
 pub(crate) async fn control(verb: &str, service: &str) -> Result<(), String> {
     let ended = run(&[verb, service]).await;
-    let said = ended.as_ref().map(|ended| String::from_utf8_lossy(&ended.stderr).trim().to_string());
+    let said = ended.as_ref().map(|ended| ended.stderr_text().trim().to_string());
     match ended {
-        Some(ended) if ended.status.success() => Ok(()),
+        Some(ended) if ended.is_success() => Ok(()),
         _ => Err(said
             .filter(|text| !text.is_empty())
             .unwrap_or_else(|| format!("see: systemctl status {service}"))),
     }
 }
 
-async fn run(words: &[&str]) -> Option<std::process::Output> {
-    let mut command = tokio::process::Command::new("systemctl");
-    let ended =
-        command.args(words).env_remove("NOTIFY_SOCKET").stdin(Stdio::null()).kill_on_drop(true).output();
-    tokio::time::timeout(LIMIT, ended).await.ok()?.ok()
+async fn run(words: &[&str]) -> Option<sys::Finished> {
+    let spawn = sys::service::systemctl(words);
+    tokio::task::spawn_blocking(move || spawn.run(LIMIT)).await.ok()?.ok()
 }
 
 /// The state of each service, in the form of the `/remote/` calls.
@@ -51,7 +48,7 @@ pub(crate) async fn states(names: &[&str]) -> Vec<Value> {
 async fn which<'a>(question: &str, names: &[&'a str], yes: &[&str]) -> Vec<&'a str> {
     let ended = if names.is_empty() { None } else { run(&[&[question], names].concat()).await };
     let Some(ended) = ended else { return Vec::new() };
-    if let Some(found) = answered(&String::from_utf8_lossy(&ended.stdout), names, yes) {
+    if let Some(found) = answered(&ended.stdout_text(), names, yes) {
         return found;
     }
     let mut found = Vec::new();

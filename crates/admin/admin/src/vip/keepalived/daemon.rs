@@ -1,9 +1,7 @@
 //! The keepalived that runs on this host, under systemd or without it.
 
 use std::net::IpAddr;
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
@@ -158,12 +156,8 @@ pub(in crate::vip) fn inspect(fallback: &Path) -> io::Result<Inspection> {
 }
 
 fn systemctl(arguments: &[&str]) -> io::Result<()> {
-    let output = program::output(Command::new("systemctl").args(arguments).arg(NAME))?;
-    if output.status.success() {
-        Ok(())
-    } else {
-        Err(io::Error::other(String::from_utf8_lossy(&output.stderr).trim()))
-    }
+    let output = program::output(sys::service::systemctl(arguments).arg(NAME))?;
+    if output.code == 0 { Ok(()) } else { Err(io::Error::other(output.stderr.trim())) }
 }
 
 fn wait_until(failure: &str, is_done: impl Fn() -> io::Result<bool>) -> io::Result<()> {
@@ -207,11 +201,11 @@ fn start() -> io::Result<()> {
     let process: Process = serde_json::from_slice(&saved)?;
     await_exit()?;
 
-    let mut command = Command::new(process.arguments.first().map_or(NAME, String::as_str));
-    command.args(process.arguments.iter().skip(1)).current_dir(process.directory);
-    command.process_group(0).stdout(Stdio::null()).stderr(Stdio::null());
-    sys::child::reset_signals(&mut command);
-    program::start(&mut command)?;
+    let name = process.arguments.first().map_or(NAME, String::as_str);
+    let mut spawn = sys::Spawn::new(name).args(process.arguments.iter().skip(1));
+    spawn.directory = Some(process.directory);
+    spawn.output = sys::child::Output::Discard;
+    program::start(&spawn)?;
     files::remove(Path::new(SAVED_PROCESS))
 }
 

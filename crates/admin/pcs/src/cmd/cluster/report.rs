@@ -1,7 +1,6 @@
 //! `pcs cluster report`.
 
 use std::path::Path;
-use std::process::Command;
 
 use crate::context::Context;
 use crate::report::{Failure, Outcome};
@@ -24,10 +23,10 @@ pub(super) fn report(context: &mut Context<'_>, words: &[String]) -> Outcome {
         let now = sys::clock::local_now();
         now.checked_sub(jiff::Span::new().days(1)).unwrap_or(now).strftime("%Y-%m-%d %H:%M").to_string()
     };
-    let mut command = Command::new("crm_report");
-    command.arg("-f").arg(context.options.value("--from").map_or_else(day_ago, str::to_string));
+    let mut command = sys::Spawn::new("crm_report");
+    command = command.arg("-f").arg(context.options.value("--from").map_or_else(day_ago, str::to_string));
     if let Some(end) = context.options.value("--to") {
-        command.args(["-t", end]);
+        command = command.args(["-t", end]);
     }
     let output = admin::program::output(command.arg(name)).map_err(|error| {
         Failure::Error(format!(
@@ -36,8 +35,7 @@ pub(super) fn report(context: &mut Context<'_>, words: &[String]) -> Outcome {
         ))
     })?;
     let text = [output.stdout, output.stderr].concat();
-    let text = String::from_utf8_lossy(&text);
-    if output.status.success() {
+    if output.code == 0 {
         context.info(text.trim_end());
         return Ok(());
     }

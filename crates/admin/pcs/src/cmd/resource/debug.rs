@@ -1,7 +1,5 @@
 //! `pcs resource debug-start` and its relatives, which run an agent action on this node outside the cluster's control.
 
-use std::process::Command;
-
 use admin::resource;
 use cib_model::resource::{Kind, Resource};
 
@@ -29,23 +27,21 @@ pub(super) fn run(context: &mut Context<'_>, words: &[String]) -> Outcome {
     };
     context.need_live()?;
     check(context, resource, word)?;
-    let mut command = Command::new("crm_resource");
-    command.args(["-r", resource, option]);
+    let mut command = sys::Spawn::new("crm_resource").args(["-r", resource, option]);
     if context.options.has("--full") {
         // One level of verbosity shows too little for debugging.
-        command.args(["--verbose", "--verbose"]);
+        command = command.args(["--verbose", "--verbose"]);
     }
     if context.force() {
-        command.arg("--force");
+        command = command.arg("--force");
     }
-    let output = admin::program::output(&mut command)
-        .map_err(|error| Failure::Error(format!("crm_resource: {error}")))?;
-    let text =
-        [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned()).concat();
+    let output =
+        admin::program::output(command).map_err(|error| Failure::Error(format!("crm_resource: {error}")))?;
+    let text = [output.stdout, output.stderr].concat();
     context.output(text.trim_end());
-    match output.status.code() {
-        Some(0) => Ok(()),
-        code => Err(Failure::Exit(code.unwrap_or(1))),
+    match output.code {
+        0 => Ok(()),
+        code => Err(Failure::Exit(code.max(1))),
     }
 }
 
