@@ -54,7 +54,7 @@ async fn follow_on(connection: &Connection, unit: &Unit, mut report: impl FnMut(
         call(connection, "LoadUnit", &unit.name.as_str()).await?.body().deserialize()?;
     let rule = format!("type='signal',interface='{PROPERTIES}',path='{}'", path.as_str());
     let mut changes = MessageStream::for_match_rule(rule.as_str(), connection, None).await?;
-    call(connection, "Subscribe", &()).await?;
+    subscribe(connection).await?;
     let mut previous = None;
     while let Ok(state) =
         tokio::time::timeout(FOLLOW_TIMEOUT, text_of(connection, &path, (UNIT, "ActiveState"))).await
@@ -127,6 +127,15 @@ where
     connection.call_method(Some(NAME), PATH, Some(MANAGER), method, body).await
 }
 
+/// After a restart of the bus, systemd may take a new client for a former one with the same name, and answer
+/// `AlreadySubscribed`. No refusal is a reason to fail an action, because the callers also poll.
+async fn subscribe(connection: &Connection) -> zbus::Result<()> {
+    match call(connection, "Subscribe", &()).await {
+        Err(error) if is_unanswered(&error) => Err(error),
+        _ => Ok(()),
+    }
+}
+
 /// A string property of a unit.
 async fn property(connection: &Connection, unit: &Unit, name: &str) -> zbus::Result<String> {
     let loaded = call(connection, "LoadUnit", &unit.name.as_str()).await?;
@@ -189,7 +198,7 @@ async fn reload(connection: &Connection) {
 async fn job(connection: &Connection, method: &str, unit: &Unit) -> zbus::Result<Outcome> {
     // Subscribe before submitting the job, or its completion could be missed.
     let mut ends = MessageStream::for_match_rule(JOBS_END, connection, None).await?;
-    call(connection, "Subscribe", &()).await?;
+    subscribe(connection).await?;
     let answer = call(connection, method, &(unit.name.as_str(), "replace")).await?;
     let ours: OwnedObjectPath = answer.body().deserialize()?;
     let mut has_ended = false;
@@ -247,10 +256,18 @@ mod tests {
         let builder = Builder::unix_stream(socket).server(Guid::generate()).p2p();
         let mut calls = builder.build_message_stream().await.unwrap();
         let connection = Connection::from(&calls);
-        let (mut looks, mut running) = (0, BTreeSet::new());
+        let mut looks = 0;
+        let mut running = BTreeSet::new();
+        let mut is_subscribed = false;
         while let Some(Ok(message)) = poll_fn(|context| Pin::new(&mut calls).poll_next(context)).await {
             let header = message.header();
             match header.member().map(|member| member.as_str()).unwrap_or("") {
+                "Subscribe" if std::mem::replace(&mut is_subscribed, true) => {
+                    connection
+                        .reply_error(&header, "org.freedesktop.systemd1.AlreadySubscribed", &"no")
+                        .await
+                        .unwrap();
+                }
                 "LoadUnit" => {
                     let name: String = message.body().deserialize().unwrap();
                     let path = format!("/unit/{}", name.split('.').next().unwrap());
