@@ -59,7 +59,9 @@ pub fn all(directories: &[PathBuf]) -> BTreeSet<(String, String)> {
     let mut found = BTreeSet::new();
     for directory in directories {
         for provider in names_in(directory) {
-            let names = names_in(&directory.join(&provider));
+            let place = directory.join(&provider);
+            let mut names = names_in(&place);
+            names.retain(|name| place.join(name).is_file());
             found.extend(names.into_iter().map(|name| (provider.clone(), name)));
         }
     }
