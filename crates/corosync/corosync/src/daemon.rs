@@ -24,7 +24,7 @@ use crate::stats::{Counters, ScheduleMisses};
 use crate::transport::Transport;
 
 pub use background::{announce_ready, announce_service, background, is_background, withdraw_service};
-pub use start::{Options, StartError, check, missing_address, read_config, start};
+pub use start::{Options, StartError, check, check_content, missing_address, read_config, start};
 
 /// Why the daemon exits. The values are upstream's exit statuses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -116,7 +116,7 @@ fn run(call: &Call) -> i32 {
     let silenced = cib.as_ref().map(Silenced::of).unwrap_or_default();
     let is_corosync_only = cib.is_none() && has_only_corosync();
     let mut findings: Vec<Found> = match call.has(RESOURCES) {
-        true => resources::look(true).into_iter().map(Found::from).collect(),
+        true => resources::before_migration().into_iter().map(Found::from).collect(),
         false if snapshot::live::is_remote_host() => {
             remote_host(is_live).into_iter().map(Found::from).collect()
         }

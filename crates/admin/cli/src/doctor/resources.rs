@@ -8,7 +8,7 @@ use std::time::Duration;
 use cib_model::{properties, renamed};
 use xml::{Document, Element};
 
-use super::Finding;
+use super::{CONFIGURATION, Finding};
 
 pub(super) const CIB: &str = "/var/lib/pacemaker/cib/cib.xml";
 const WAY_BACK: &str = "keep the distribution's pacemaker package, or return to it (man relevo)";
@@ -19,6 +19,27 @@ pub(super) fn is_pacemaker_ours() -> bool {
     let mut directories = std::env::split_paths(&path).chain(["/usr/sbin".into()]);
     let program = directories.find_map(|directory| directory.join("pacemakerd").canonicalize().ok());
     program.is_some_and(|program| !program.ends_with("pacemakerd"))
+}
+
+/// The findings of `--resources`. They include corosync.conf, unless another cluster's CIB is being checked.
+pub(super) fn before_migration() -> Vec<Finding> {
+    let mut findings = look(true);
+    let is_local = std::env::var_os("CIB_file").is_none_or(|name| name.is_empty());
+    if is_local
+        && Path::new(CONFIGURATION).exists()
+        && let Err(cause) = check_corosync()
+    {
+        findings.retain(Result::is_err);
+        let remedy =
+            format!("change {CONFIGURATION} on all nodes first, or keep the distribution's packages");
+        findings.push(Err((format!("Relevo's Corosync would not start: {cause}"), remedy)));
+    }
+    findings
+}
+
+fn check_corosync() -> Result<(), String> {
+    let map = corosync::daemon::read_config(Path::new(CONFIGURATION)).map_err(|error| error.to_string())?;
+    corosync::daemon::check_content(&map).map_err(|error| error.to_string())
 }
 
 /// `is_alone`: no other check runs. The others report renamed properties themselves.

@@ -236,7 +236,9 @@ fn check(kind: Kind, text: &str) -> Result<Value, ValueError> {
         }
         Kind::Dscp => {
             let named = DSCP_NAMES.iter().find(|(name, _)| *name == text).map(|(_, value)| *value);
-            let value = named.or_else(|| text.parse().ok().filter(|value| *value <= 63u8));
+            let number =
+                text.strip_prefix("0x").map_or_else(|| text.parse(), |digits| u8::from_str_radix(digits, 16));
+            let value = named.or(number.ok().filter(|value| *value <= 63));
             value.map(Value::from).ok_or(ValueError::BadDscp)
         }
     }

@@ -226,6 +226,15 @@ pub fn check(map: &Map) -> Result<(), StartError> {
         let path = settings.state_dir.clone();
         state.check().map_err(|source| StartError::StateFile { path, source })?;
     }
+    check_content(map)
+}
+
+/// The part of [`check`] that writes nothing, and so may run beside another Corosync.
+///
+/// # Errors
+/// If a setting is invalid or not supported.
+pub fn check_content(map: &Map) -> Result<(), StartError> {
+    let (settings, _) = settings_of(map)?;
     let mut copy = Map::default();
     for (key, value) in map.with_prefix("") {
         copy.set(key, value.clone());
