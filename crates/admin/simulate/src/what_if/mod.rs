@@ -7,6 +7,7 @@ mod command;
 pub mod detection;
 mod error;
 pub mod failover;
+mod history;
 mod pcs_command;
 mod quorum;
 mod remote;
@@ -200,6 +201,7 @@ fn play(cib: Arc<Document>, injections: Injections, now_s: i64, zone: Zone) -> R
         let (Some(schedule), Some(output)) = (run.decided, run.output) else { break };
         let did = note_actions(&schedule, &mut played.fenced, &mut played.restarted);
         played.state = output;
+        history::renew(&schedule, &mut played.state);
         // Actions that wait for a node which cannot be fenced will wait forever.
         let is_stuck = !run.complete && std::mem::replace(&mut was_incomplete, true);
         if !did || is_stuck {
