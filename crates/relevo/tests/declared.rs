@@ -21,9 +21,13 @@ fn a_file_is_planned_applied_and_pruned() {
 
     c.refused("relevo apply /root/more --yes", "@env:WORD");
     c.refused("WORD=hush relevo apply /root/more </dev/null", "--yes");
-    for mistake in
-        ["node ghost", "primitive a NoSuchAgent", "primitive a IPaddr2", "xml <group id=\"g\" odd=\"1\"/>"]
-    {
+    for mistake in [
+        "node ghost",
+        "primitive a NoSuchAgent",
+        "primitive a IPaddr2",
+        "primitive a IPaddr2 ip=172.31.0.100",
+        "xml <group id=\"g\" odd=\"1\"/>",
+    ] {
         c.refused(&format!("printf 'property batch-limit=7\\n{mistake}' | relevo apply - --yes"), "line 2: ");
     }
 
@@ -33,6 +37,11 @@ fn a_file_is_planned_applied_and_pruned() {
     shows(&c, "relevo export", 0, &["@env:RELEVO_SECRET_EXTRA_PASSWD"]);
     shows(&c, "relevo export --secrets /root/s | relevo apply - --check --prune", 0, &["matches"]);
     assert_eq!(c.ok("nodo1", "stat -c %a /root/s/*; cat /root/s/*"), "600\nhush\n");
+    c.ok(
+        "nodo1",
+        r"relevo export --secrets /root/s >/root/all; printf '\357\273\277hush\r\n' | tee /root/s/*",
+    );
+    shows(&c, "relevo apply /root/all --check", 0, &["matches"]);
 
     c.ok("nodo1", "pcs resource unmanage extra");
     c.refused("relevo apply /root/base --prune --yes", "unmanaged");
@@ -51,4 +60,40 @@ fn a_file_is_planned_applied_and_pruned() {
     assert_eq!(session.send("y\r").expect("Stopping extra").expect("was applied").finish(), Some(0));
     c.ok("nodo1", "test ! -e /run/extra && relevo export | grep rack=2");
     shows(&c, "relevo apply /root/base --check --prune", 0, &["matches"]);
+}
+
+#[test]
+fn an_unfinished_prune_restores_the_service() {
+    let Some(c) = cluster("unpruned", 1) else { return };
+    c.ok("nodo1", "relevo export >/root/base");
+    c.ok("nodo1", &format!("echo '{EXTRA}' | WORD=hush relevo apply - --yes && crm_resource --wait"));
+
+    for change in ["ocf:heartbeat:Dummy", "ocf:pacemaker:Dummy state=/run/other"] {
+        let (_, plan) = c.run("nodo1", &format!("echo primitive extra {change} | relevo apply - --check"));
+        assert!(plan.contains("extra restarts") && !plan.contains("stabilize"), "{plan}");
+    }
+
+    c.ok("nodo1", "pcs constraint delete first; echo primitive extra ocf:heartbeat:Dummy >/root/other");
+    let mut session = Session::start(
+        c.lab.command("nodo1", &[&IN_SESSION[..], &["relevo", "apply", "/root/other"]].concat()),
+    );
+    session.expect("to cancel: ");
+    c.ok("nodo1", "pcs constraint order extra then CLUSTER_IP");
+    assert_eq!(session.send("y\r").expect("CLUSTER_IP restarts").finish(), Some(1));
+
+    // The stop lasts for as long as /run/hold exists.
+    let script = r"#!/bin/sh\ncase $1 in start) touch /run/held;; status) test -e /run/held || exit 3;;\nstop) while test -e /run/hold; do sleep 0.1; done; rm -f /run/held;; esac\n";
+    c.ok("nodo1", &format!("printf '{script}' | install -D /dev/stdin /etc/init.d/held"));
+    let held = "primitive held lsb:held op stop timeout=120\norder held-first Mandatory: held extra";
+    c.ok("nodo1", &format!("echo '{held}' | relevo apply - --yes --force && crm_resource --wait"));
+    let is_restored = "rm /run/hold && crm_resource --wait && test -e /run/held -a -e /run/extra";
+
+    c.refused("touch /run/hold; relevo apply /root/base --prune --yes --timeout 1", "have not stopped");
+    c.ok("nodo1", is_restored);
+
+    c.ok("nodo1", "touch /run/hold");
+    let prune = [&IN_SESSION[..], &["relevo", "apply", "/root/base", "--prune", "--yes"]].concat();
+    let mut session = Session::start(c.lab.command("nodo1", &prune));
+    session.expect("Stopping").send("\x03").expect("interrupted");
+    c.ok("nodo1", is_restored);
 }

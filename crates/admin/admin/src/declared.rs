@@ -1,12 +1,14 @@
 //! Applies a configuration file: the plan, its checks, and the commit. [`crm_lang::declared`] has the meaning of the file.
 
 use std::collections::HashSet;
+use std::time::Instant;
 
 use cib_model::nvset;
 use cib_model::resource::Resource;
 use crm_lang::Kind;
 use crm_lang::declared::{self, Action, Applied, Difference, Source};
 use simulate::what_if::{Outlook, Scenario};
+use sys::signal::{SIGHUP, SIGINT, SIGTERM, SignalFd};
 use xml::Document;
 
 use crate::resource::{State, fencing_left, forecast};
@@ -24,9 +26,15 @@ reports! {
         Confirm = Other("This changes the configuration as shown"),
         Outdated { objects: Vec<String> } =
             Other("{} changed after the plan was made, so the file was not applied; run the command again", objects.join(", ")),
+        OtherEffects { effects: Vec<String> } = Other(
+            "the cluster changed after the plan was made, so the file was not applied; it would now have these effects too: {}",
+            effects.join("; ")
+        ),
         Stopping { resources: Vec<String> } = Other("Stopping {}", resources.join(", ")),
         StillActive { resources: Vec<String> } =
             Other("the file was not applied, because these resources have not stopped: {}", resources.join(", ")),
+        Interrupted = Other("the file was not applied, because the command was interrupted"),
+        Restored = Other("The resources to be deleted have their former target roles again."),
         LeftDisabled { resources: Vec<String> } =
             Other("The resources to be deleted stay disabled. To start them: pcs resource enable {}", resources.join(" ")),
     }
@@ -212,28 +220,73 @@ pub fn commit(env: &mut Env<'_>, source: Source<'_>, plan: &Plan, timeout_s: u64
     if plan.differences.is_empty() {
         return Ok(false);
     }
-    if !env.force.has(crate::ForceFlag::Confirm) && !env.confirm(ApplyReport::Confirm)? {
-        return Err(Error::Reported);
+    if !env.force.has(crate::ForceFlag::Confirm) {
+        if !env.confirm(ApplyReport::Confirm)? {
+            return Err(Error::Reported);
+        }
+        require_planned_effects(env.load()?, source, plan)?;
     }
     if plan.to_stop.is_empty() {
         return write(env, source, &plan.differences).map(|()| true);
     }
 
-    let expected = env.change(|env, cib| {
+    // From here on, an abrupt end would leave services down that only depend on a deleted resource.
+    let signals = SignalFd::new(&[SIGINT, SIGHUP, SIGTERM]).ok();
+    let (before, expected) = env.change(|env, cib| {
         as_planned(cib, source, &plan.differences)?;
         env.info(ApplyReport::Stopping { resources: plan.to_stop.clone() });
+        let before = cib.clone();
         disable(cib, &plan.to_stop);
-        Ok(evaluate(cib, source)?.differences)
+        Ok((before, evaluate(cib, source)?.differences))
     })?;
 
-    let outcome = match env.store.wait_idle(Some(timeout_s)) {
-        Ok(()) | Err(StoreError::Timeout) => write(env, source, &expected),
-        Err(error) => Err(error.into()),
-    };
+    let outcome = await_stops(env, timeout_s, signals.as_ref()).and_then(|()| write(env, source, &expected));
     if outcome.is_err() {
-        env.warn(ApplyReport::LeftDisabled { resources: plan.to_stop.clone() });
+        match restore_roles(env, &before, &plan.to_stop) {
+            Ok(()) => env.info(ApplyReport::Restored),
+            Err(_) => env.warn(ApplyReport::LeftDisabled { resources: plan.to_stop.clone() }),
+        }
     }
     outcome.map(|()| true)
+}
+
+/// While the question was open, a new constraint or a failover may have made the same changes affect other services.
+fn require_planned_effects(cib: Document, source: Source<'_>, plan: &Plan) -> Result<(), Error> {
+    let after = as_planned(&cib, source, &plan.differences)?;
+    let outlook = predict(cib, &after, &plan.to_stop).map_err(|error| forecast::failed(&error))?;
+
+    let is_planned = |change| plan.outlook.iter().any(|shown| shown.found.changes.contains(change));
+    let effects: Vec<String> =
+        outlook.found.changes.iter().filter(|it| !is_planned(it)).map(ToString::to_string).collect();
+    if effects.is_empty() { Ok(()) } else { Err(Error::failed(ApplyReport::OtherEffects { effects })) }
+}
+
+/// The timeout is no error here, because other actions may keep the cluster busy. The commit checks what is still active.
+fn await_stops(env: &mut Env<'_>, timeout_s: u64, signals: Option<&SignalFd>) -> Result<(), Error> {
+    let began = Instant::now();
+    loop {
+        let result = env.store.wait_idle(Some(1));
+        if signals.and_then(SignalFd::next_signal).is_some() {
+            return Err(Error::failed(ApplyReport::Interrupted));
+        }
+        match result {
+            Err(StoreError::Timeout) if began.elapsed().as_secs() < timeout_s => {}
+            Ok(()) | Err(StoreError::Timeout) => return Ok(()),
+            Err(error) => return Err(error.into()),
+        }
+    }
+}
+
+fn restore_roles(env: &mut Env<'_>, before: &Document, ids: &[String]) -> Result<(), Error> {
+    env.change(|_, cib| {
+        for id in ids {
+            let role = Resource::find(before, id).and_then(|it| it.meta("target-role"));
+            if let Some(node) = Resource::find(cib, id).map(Resource::node) {
+                nvset::set_meta(cib, node, "target-role", role.unwrap_or_default());
+            }
+        }
+        Ok(())
+    })
 }
 
 fn write(env: &mut Env<'_>, source: Source<'_>, expected: &[Difference]) -> Result<(), Error> {

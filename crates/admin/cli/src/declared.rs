@@ -24,8 +24,10 @@ const SECRETS: Opt =
     Opt::single("secrets", "DIRECTORY", "Write each secret to a file there, and refer to the files");
 const CHECK: Opt = Opt::flag("check", "Only show the plan; the exit status is 2 if there is a difference");
 const PRUNE: Opt = Opt::flag("prune", "Stop and delete what the file does not define");
-const FORCE: Opt =
-    Opt::flag("force", "Accept unknown agents, parameters and values; requires --yes or --check");
+const FORCE: Opt = Opt::flag(
+    "force",
+    "Accept unknown agents and parameters, and invalid or duplicate values; requires --yes or --check",
+);
 const TIMEOUT: Opt =
     Opt::single("timeout", "TIME", "How long deleted resources may take to stop (default: 10min)");
 
@@ -116,9 +118,13 @@ fn look_up(file: &Path, reference: Reference<'_>) -> Result<Option<String>, Stri
             Err(VarError::NotUnicode(_)) => Err("it is not UTF-8".into()),
         },
         Reference::File(path) => {
-            let text =
-                std::fs::read_to_string(file.with_file_name(path)).map_err(|error| error.to_string())?;
-            Ok(Some(text.strip_suffix('\n').unwrap_or(&text).into()))
+            let bytes = std::fs::read(file.with_file_name(path)).map_err(|error| error.to_string())?;
+            let text = String::from_utf8(bytes).map_err(|_| "it is not UTF-8")?;
+
+            // What a Windows editor adds would silently become part of a password.
+            let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
+            let secret = text.strip_suffix("\r\n").or(text.strip_suffix('\n')).unwrap_or(text);
+            Ok(Some(secret.into()))
         }
     }
 }

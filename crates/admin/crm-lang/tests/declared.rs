@@ -1,5 +1,6 @@
 //! What a configuration file changes, and what it leaves alone.
 
+use cib_model::resource::Resource;
 use crm_lang::change::Method;
 use crm_lang::declared::{self, Applied, Reference, Source};
 use xml::Document;
@@ -43,6 +44,7 @@ pub fn apply(doc: &Document, text: &str, prunes: bool) -> Result<Applied, String
     let lookup = |reference: Reference<'_>| match reference {
         Reference::Variable("NEW") => Ok(Some("whisper".to_string())),
         Reference::Variable("EMPTY") => Ok(Some(String::new())),
+        Reference::Variable("BLANK") => Ok(Some("word\n".to_string())),
         Reference::Variable(_) => Ok(None),
         Reference::File(_) => Err("no such file".to_string()),
     };
@@ -78,6 +80,23 @@ fn the_file_can_set_operational_state() {
     let after = result(file, false);
     for replaced in ["standby=on", "Stopped", "maintenance-mode=true"] {
         assert!(!after.contains(replaced), "{after}");
+    }
+}
+
+#[test]
+fn a_member_that_leaves_its_group_stays_held() {
+    const MEMBERS: &str = "primitive a Dummy\nprimitive b Dummy\nprimitive c Dummy";
+    for (name, value) in [("target-role", "Stopped"), ("is-managed", "false"), ("maintenance", "true")] {
+        let mut doc = cib::empty_cib();
+        load(&mut doc, &format!("{MEMBERS}\ngroup g a b meta {name}={value}"), Method::Update).unwrap();
+
+        for (group, holders) in [("h a b", "h"), ("g a", "b g"), ("h c a b", "a b")] {
+            let after = apply(&doc, &format!("{MEMBERS}\ngroup {group}"), true).unwrap().doc;
+            let held = Resource::all(&after).filter(|it| it.meta(name) == Some(value));
+            let mut ids: Vec<&str> = held.map(Resource::id).collect();
+            ids.sort_unstable();
+            assert_eq!(ids.join(" "), holders, "{name} in {group}");
+        }
     }
 }
 
@@ -120,6 +139,9 @@ fn mistakes_have_their_line() {
         "primitive db Dummy",
         "primitive a Dummy params passwd=@env:UNSET",
         "primitive a Dummy params passwd=@env:EMPTY",
+        "primitive a Dummy params passwd=@env:BLANK",
+        "primitive a Dummy params passwd=@ENV:NEW",
+        "primitive a Dummy params passwd=“@env:NEW”",
         "primitive a Dummy params passwd=@file:missing",
     ] {
         let error = apply(&running(), &format!("primitive db Dummy\n\n{mistake}"), true).unwrap_err();

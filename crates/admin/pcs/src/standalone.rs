@@ -23,7 +23,15 @@ pub fn run(name: &'static str, yes: bool, command: impl FnOnce(&mut Context<'_>)
         options.give("--yes", "");
     }
     let mut context = Context { options, paths: Paths::default(), store, sink, command: "" };
-    command(&mut context).map_or_else(|failure| crate::finish(&mut context, failure), |()| 0)
+    match command(&mut context) {
+        Ok(()) => 0,
+        // The closing line of pcs would name a program that the user has not run.
+        Err(Failure::Issues(issues)) if !issues.is_empty() => {
+            crate::show_issues(&mut context, &issues);
+            crate::FAILED
+        }
+        Err(failure) => crate::finish(&mut context, failure),
+    }
 }
 
 pub fn require_root() -> Outcome {

@@ -2,6 +2,7 @@
 //!
 //! The file describes what the cluster runs. It leaves out the operational state, and refers to secrets by name.
 
+mod inherited;
 pub(crate) mod operational;
 pub(crate) mod references;
 
@@ -113,7 +114,8 @@ pub fn apply(doc: &Document, source: Source<'_>) -> Result<Applied, Error> {
     }
 
     let method = Method::Declare { prunes: source.prunes };
-    let after = change::define(doc, definitions, method, source.environment)?.doc;
+    let mut after = change::define(doc, definitions, method, source.environment)?.doc;
+    inherited::keep_holds(doc, &mut after);
     let differences = differences([doc, &after], &resolver, source.environment);
 
     // An empty file more probably results from a failed export than from the wish to delete everything.

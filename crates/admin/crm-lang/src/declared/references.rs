@@ -28,6 +28,12 @@ impl Reference<'_> {
     }
 }
 
+/// Whether a value is a reference, or was meant as one but has typographic quotes or capitals.
+fn resembles_reference(value: &str) -> bool {
+    let bare = value.trim_start_matches(['“', '”', '„', '‘', '’', ' ']);
+    bare.starts_with('@') && Reference::parse(&bare.to_ascii_lowercase()).is_some()
+}
+
 /// An attribute that may hold a secret.
 #[derive(Clone, Copy)]
 struct Slot<'d> {
@@ -52,7 +58,7 @@ impl<'d> Slot<'d> {
         // The path of a webhook is often its only credential.
         let is_webhook = self.element.name() == "recipient" && self.value.contains("://");
         // A stored value that looks like a reference could not be written literally.
-        let is_ambiguous = Reference::parse(self.value).is_some();
+        let is_ambiguous = resembles_reference(self.value);
         self.value != EXTERNAL
             && (is_webhook || is_ambiguous || secrets.shown(self.name(), self.value) != self.value)
     }
@@ -123,10 +129,10 @@ impl<'a> Resolver<'a> {
 
     pub fn resolve(&mut self, definition: &mut Definition) -> Result<(), Error> {
         let mut values: Vec<(NodeId, &str, String)> = Vec::new();
-        for slot in slots(definition.object()) {
-            let Some(reference) = Reference::parse(slot.value) else { continue };
-            let value = self
-                .value(reference)
+        for slot in slots(definition.object()).filter(|slot| resembles_reference(slot.value)) {
+            let value = Reference::parse(slot.value)
+                .ok_or_else(|| "write @env:NAME or @file:PATH, with plain quotes or none".to_string())
+                .and_then(|reference| self.value(reference))
                 .map_err(|reason| Error::Secret { reference: slot.value.into(), reason })?;
             self.referred.insert(slot.name().into());
             values.push((slot.element.id(), slot.attribute, value));
@@ -145,6 +151,7 @@ impl<'a> Resolver<'a> {
             Some(value) if value.contains(|it: char| it < ' ' && !"\t\r\n".contains(it)) => {
                 Err("it contains a control character".into())
             }
+            Some(value) if self.has_stray_line_break(&value) => Err("it has an extra line break".into()),
             Some(value) => Ok(value),
             None => {
                 let stored =
@@ -153,6 +160,13 @@ impl<'a> Resolver<'a> {
                 Ok(stored.value.into())
             }
         }
+    }
+
+    /// The plan hides secrets, so a blank line after a password would go unnoticed until a fence device fails.
+    fn has_stray_line_break(&self, value: &str) -> bool {
+        const BREAKS: [char; 2] = ['\r', '\n'];
+        let is_stored = || self.stored.values().any(|slot| slot.value == value);
+        value.contains(BREAKS) && !value.trim().contains(BREAKS) && !is_stored()
     }
 
     /// A copy of a configuration that may be shown.

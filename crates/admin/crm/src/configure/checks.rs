@@ -27,8 +27,16 @@ pub(super) const CONTAINER_META: &[&str] = &[
     "promoted-node-max",
 ];
 /// Meta attributes that are valid but rare or deprecated.
-const OTHER_META: &[&str] =
-    &["collocated", "container", "description", "master-max", "master-node-max", "provides"];
+const OTHER_META: &[&str] = &[
+    "collocated",
+    "container",
+    "description",
+    "master-max",
+    "master-node-max",
+    "provides",
+    cib_model::vip::OWNER,
+    cib_model::vip::ROLE_CHECK,
+];
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, thiserror::Error)]
 #[error("{object}: {problem}")]
@@ -128,7 +136,8 @@ pub(super) fn introduced(before: &Document, after: &Document) -> Vec<Finding> {
 pub fn introduced_findings(before: &Document, after: &Document) -> Vec<admin::declared::Finding> {
     let convert = |it: Finding| admin::declared::Finding {
         text: it.to_string(),
-        is_error: it.is_error(),
+        // crmsh only warns. In a file, this is usually a renamed resource that would run beside its predecessor.
+        is_error: it.is_error() || matches!(it.problem, Problem::NotUnique { .. }),
         object: it.object,
     };
     introduced(before, after).into_iter().map(convert).collect()
