@@ -167,7 +167,10 @@ fn stoppable(resources: &[Resource<'_>]) -> Vec<String> {
 }
 
 fn active(state: &State, resources: &[Resource<'_>]) -> Vec<String> {
-    stoppable(resources).into_iter().filter(|id| !state.active(id).is_empty()).collect()
+    stoppable(resources)
+        .into_iter()
+        .filter(|id| !state.active(id).is_empty() || state.is_stopping(id))
+        .collect()
 }
 
 fn stops(cib: &Document, deleted: &[Resource<'_>], reports: &mut Reports) -> Vec<String> {

@@ -170,6 +170,15 @@ impl State {
         self.roles(places.filter(|(_, node)| !(is_bundle && self.cluster.node(*node).replica.is_some())))
     }
 
+    /// Whether a part of a resource has an unfinished stop. Its record replaces that of the start, so the resource may not count
+    /// as [`active`](Self::active) any more.
+    pub fn is_stopping(&self, id: &str) -> bool {
+        let primitives = self.primitives(self.named(id), false);
+        let mut pending =
+            primitives.iter().filter_map(|rsc| self.cluster.resource_state(*rsc).pending.as_ref());
+        pending.any(|pending| pending.task == Task::Stop)
+    }
+
     /// Where a resource runs and has neither failed nor is changing its role. A group runs where its last member does.
     pub fn working(&self, id: &str) -> Roles {
         let is_sound = |(rsc, _): &(ResourceIdx, NodeIdx)| {
