@@ -8,13 +8,14 @@
 //! Before a ring exists, join messages carry the same information in a header field that upstream ignores.
 
 use core::time::Duration;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
 
 use crate::detection::JOINS_MISSED_MIN;
 use crate::pack::write_group_header;
 use crate::state::Totem;
+use crate::wire::{CommitToken, Join};
 
 /// Group of the announcements. The first releases used `relevo` and the mark 0x52, and always applied the short timeouts
 /// among themselves. The new values make both sides treat each other as upstream nodes during a rolling upgrade.
@@ -47,6 +48,8 @@ pub(crate) struct PeerCapabilities {
     known: BTreeSet<NodeId>,
     /// Nodes whose last join was marked.
     marked: BTreeSet<NodeId>,
+    /// The ring number in each node's last marked join since this ring was installed.
+    marked_at: BTreeMap<NodeId, u64>,
 }
 
 /// The version, then the sender's longest stall in ms (little-endian).
@@ -80,12 +83,25 @@ impl Totem {
     }
 
     /// Records whether a join marks its sender as a Relevo peer.
-    pub(crate) fn note_join(&mut self, sender: NodeId, mark: u8) {
+    pub(crate) fn note_join(&mut self, join: &Join, mark: u8) {
+        let sender = join.system_from;
         if mark == JOIN_MARK {
             self.peers.marked.insert(sender);
+            self.peers.marked_at.insert(sender, join.ring_seq);
         } else {
             self.peers.marked.remove(&sender);
             self.peers.known.remove(&sender);
+        }
+    }
+
+    /// A member that comes from another ring may have been restarted with upstream's Corosync, and only the representative is
+    /// sure to have seen its join. Taking it for a peer would stall the synchronisation of services for good.
+    pub(crate) fn forget_outdated_marks(&mut self, token: &CommitToken) {
+        for (id, entry) in token.members.iter().filter(|(_, entry)| entry.ring != self.old_ring) {
+            if self.peers.marked_at.get(id).is_none_or(|seq| *seq < entry.ring.seq) {
+                self.peers.marked.remove(id);
+                self.peers.known.remove(id);
+            }
         }
     }
 

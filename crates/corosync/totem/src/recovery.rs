@@ -36,6 +36,7 @@ impl Totem {
             self.nodes.memb.contains(id) && entry.ring.rep == *id && entry.ring.seq == first_seq
         });
         self.nodes.restarted = restarted.map(|(id, _)| *id).collect();
+        self.forget_outdated_marks(&token);
         self.send_commit(token);
         self.nodes.trans = from_old_ring.iter().map(|(id, _)| *id).collect();
         if from_old_ring.iter().any(|(_, entry)| entry.received_flg == 0) {

@@ -314,7 +314,7 @@ impl Totem {
                 self.stats.memb_join_rx += 1;
                 if !stale {
                     if header.nodeid != NodeId::NONE {
-                        self.note_join(join.system_from, header.encapsulated);
+                        self.note_join(&join, header.encapsulated);
                         self.note_caller(header.encapsulated, &join);
                     }
                     self.handle_join(header.nodeid, &join);

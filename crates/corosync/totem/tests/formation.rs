@@ -82,3 +82,22 @@ proptest! {
         prop_assert!(time < Duration::from_millis(260), "{time:?}");
     }
 }
+
+/// A node accepts a commit token without having seen a join of each member.
+#[test]
+fn a_peer_that_returns_with_upstream_is_recognised_without_its_join() {
+    let ids = [1, 2, 3].map(NodeId);
+    for pause_s in [0, 10] {
+        let (_, mut net) = form(&ids.map(|id| (id, 0)), true);
+        net.run_until(net.now.after(Duration::from_secs(1)));
+        net.nodes.remove(&NodeId(2));
+        net.run_until(net.now.after(Duration::from_secs(pause_s)));
+
+        net.without_joins.insert((NodeId(2), NodeId(3)));
+        net.start(NodeId(2), 3, false);
+        net.run_until(net.now.after(Duration::from_secs(20)));
+
+        assert!(net.is_whole(&ids), "{:?}", net.rings);
+        assert!(!net.nodes[&NodeId(3)].has_only_relevo_peers(), "after {pause_s} s");
+    }
+}

@@ -10,6 +10,8 @@ use totem::{Config, Destination, Event, Instant, State, Timing, TimingSettings, 
 /// Minimum latency and maximum jitter; packets can be reordered.
 const LATENCY: Duration = Duration::from_micros(50);
 const JITTER_US: u64 = 400;
+const TYPE_OFFSET: usize = 3;
+const JOIN: u8 = 3;
 pub const START: Instant = Instant(1_000_000_000);
 
 /// Recipient and contents.
@@ -24,6 +26,8 @@ pub struct Net {
     sent: u64,
     /// Nodes whose cables are cut.
     pub cut: BTreeSet<NodeId>,
+    /// Senders and recipients between which joins are lost.
+    pub without_joins: BTreeSet<(NodeId, NodeId)>,
     /// Packet loss by node, in percent, in each direction.
     pub lossy: BTreeMap<NodeId, u64>,
     /// The configured timeouts.
@@ -43,6 +47,7 @@ impl Net {
             wire: BTreeMap::new(),
             sent: 0,
             cut: BTreeSet::new(),
+            without_joins: BTreeSet::new(),
             lossy: BTreeMap::new(),
             timing: TimingSettings::default(),
             allows_short: true,
@@ -82,6 +87,9 @@ impl Net {
             };
             for to in to {
                 if self.cut.contains(&id) || self.cut.contains(&to) {
+                    continue;
+                }
+                if transmit.bytes[TYPE_OFFSET] == JOIN && self.without_joins.contains(&(id, to)) {
                     continue;
                 }
                 self.sent += 1;
