@@ -156,14 +156,20 @@ fn a_run_stops_at_a_failure_and_a_restart_moves_nothing() {
     c.refused(&format!("{ROLLING} resume --run true"), "other options");
 
     c.ok("nodo2", "touch /root/repaired; relevo drain nodo2.example.com --undo");
-    c.refused(&format!("{ROLLING} resume {work} --timeout 1"), "timed out");
-    c.ok("nodo2", &format!("relevo drain nodo2.example.com && {ROLLING} resume {work}"));
+    c.ok("nodo2", &format!("{ROLLING} resume {work} --timeout 60"));
     assert_eq!(counts(&c, "runs"), "12");
 
-    assert_eq!(c.run("nodo1", &format!("{ROLLING} --run false")).0, 1);
-    assert!(c.ok("nodo2", "relevo rolling abandon").contains("stays drained"));
+    let lasting = "--run 'touch /root/began; until test -e /root/end; do sleep 0.1; done'";
+    c.ok("nodo1", &format!("{ROLLING} {lasting} >/dev/null 2>&1 </dev/null & echo $! >/root/pid"));
+    c.until("the command runs", |c| c.everywhere("ls /root").contains("began"));
+    c.ok("nodo1", "kill -KILL $(cat /root/pid)");
+    c.until("the lock is free", |c| !c.everywhere("corosync-cpgtool").contains("relevo-maintenance"));
+    let output = c.ok("nodo2", "relevo rolling abandon");
+    assert!(output.contains("stays drained") && output.contains("may still be running"), "{output}");
     c.refused(ROLLING, "degraded");
     c.ok("nodo1", "pcs node unstandby --all --wait");
+    c.refused(ROLLING, "still running");
+    c.everywhere("touch /root/end; flock /run/relevo-rolling/lock true");
 
     let holders = c.holders();
     let processes = NODES.map(|node| c.ok(node, "pgrep -x corosync"));
@@ -174,6 +180,13 @@ fn a_run_stops_at_a_failure_and_a_restart_moves_nothing() {
         assert_ne!(c.ok(node, "pgrep -x corosync"), before);
     }
     assert_finished(&c);
+
+    c.ok("nodo1", "pcs resource create web ocf:pacemaker:Dummy state=/run/web clone --wait");
+    let (status, output) = c.run("nodo1", &format!("{ROLLING} --restart --run 'rm /run/web'"));
+    assert!(status == 1 && output.contains("were not running: web"), "{output}");
+    assert!(output.contains("admin-ip: downtime unknown"), "{output}");
+    c.everywhere("crm_resource --wait && test -e /run/web");
+    assert!(!c.has_address(progress(&c)["pending"][0].as_str().unwrap().trim_end_matches(".example.com")));
 }
 
 #[test]
@@ -197,6 +210,20 @@ fn a_drain_is_refused_unless_services_can_move() {
     c.refused(&format!("relevo drain {other}.example.com"), "nowhere healthy");
     c.ok("nodo1", &format!("{drain} --undo"));
     c.all_online();
+
+    c.ok(
+        &active,
+        "mkdir /run/here; pcs resource create local ocf:pacemaker:Dummy state=/run/here/state --wait",
+    );
+    c.refused(&drain, "local is down, because it has failed to start");
+    c.ok("nodo1", &format!("{drain} --undo && pcs resource delete local"));
+
+    c.ok("nodo1", "pcs resource create db ocf:pacemaker:Stateful promotable --wait");
+    c.ok("nodo1", "crm_attribute -l reboot -n master-db --update=-1000");
+    c.until("a replica is broken", |c| {
+        c.run("nodo1", "relevo rolling --dry-run").1.contains("negative promotion score")
+    });
+    c.ok("nodo1", "pcs resource delete db");
 
     c.everywhere("sed -i /two_node/d /etc/corosync/corosync.conf");
     c.ok("nodo1", "pcs cluster stop --all && pcs cluster start --all --wait");

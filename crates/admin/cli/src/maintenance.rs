@@ -223,6 +223,9 @@ fn print_summary(summary: &Summary) {
 
     for service in &summary.services {
         let downtime = match service.outages {
+            0 if summary.was_unmonitored => {
+                "downtime unknown, because nothing is monitored in maintenance mode".into()
+            }
             0 => "no downtime".into(),
             1 => format!("down for {}", duration(service.down_ms)),
             outages => format!("down for {} in {outages} interruptions", duration(service.down_ms)),

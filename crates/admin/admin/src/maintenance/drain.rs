@@ -65,14 +65,30 @@ pub fn drain(env: &mut Env<'_>, request: &Drain) -> Result<(), Error> {
     }
 
     set_standby(env, &node, true)?;
-    let outcome =
-        wait(env, request.timeout_s, 0, |env| View::when_idle(env)?.require_drained(&node, &excused));
+    let outcome = await_drained(env, &node, &excused, request.timeout_s);
     env.info(if outcome.is_ok() {
         DrainReport::Drained { node }
     } else {
         DrainReport::StaysInStandby { node }
     });
     outcome
+}
+
+/// Waits until the services of a node in standby work elsewhere, or one of them has failed to start.
+pub(super) fn await_drained(
+    env: &mut Env<'_>,
+    node: &str,
+    excused: &BTreeSet<String>,
+    timeout_s: u64,
+) -> Result<(), Error> {
+    let view = wait(env, timeout_s, 0, |env| {
+        let view = View::when_idle(env)?;
+        if view.require_no_failed_start(excused).is_ok() {
+            view.require_drained(node, excused)?;
+        }
+        Ok(view)
+    })?;
+    view.require_no_failed_start(excused)
 }
 
 /// Ends the standby of a node, and waits until the cluster has reacted.

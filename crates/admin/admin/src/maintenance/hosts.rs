@@ -32,6 +32,8 @@ reports! {
         WrongHost { node: String, actual: String } = Other("the SSH login for {node} leads to the node '{actual}'"),
         StillRunning { node: String, timeout_s: u64 } =
             Other("the command on {node} has not ended within {timeout_s} s and was left running; see {LOG} there"),
+        Occupied { node: String } =
+            Other("the command of an earlier run is still running on {node}; wait for its end, and see {LOG} there"),
         NotRebooted { node: String } = Other("{node} has not rebooted"),
     }
 }
@@ -76,11 +78,16 @@ impl Hosts {
         let answer = self.ask(node, "setsid --wait flock --version && relevo crm_node --name");
         let actual =
             answer.map_err(|error| Error::failed(HostReport::NoLogin { reason: error.to_string() }))?;
-        if actual == node {
-            Ok(())
-        } else {
-            Err(Error::failed(HostReport::WrongHost { node: node.into(), actual }))
+        if actual != node {
+            return Err(Error::failed(HostReport::WrongHost { node: node.into(), actual }));
         }
+
+        // A reboot would interrupt the package manager of an abandoned run.
+        let script = format!("test ! -e {MARKERS}/lock || flock --nonblock {MARKERS}/lock true || echo busy");
+        if self.ask(node, &script)? == "busy" {
+            return Err(Error::failed(HostReport::Occupied { node: node.into() }));
+        }
+        Ok(())
     }
 
     /// Runs a command unless it has already succeeded under this `name`, after waiting for an earlier attempt to end.

@@ -29,16 +29,22 @@ reports! {
             "{} would stay on {node}; the cluster does not move what is unmanaged, in maintenance mode or blocked",
             resources.join(", ")
         ),
-        WouldChange { changes: Vec<String> } = Other("the end of maintenance mode would disturb services: {}", changes.join("; ")),
+        WouldChange { changes: Vec<String> } = Other("the end of maintenance mode would move or stop services, possibly because they have failed: {}", changes.join("; ")),
+        StartFailed { resource: String } =
+            Other("{resource} is down, because it has failed to start elsewhere; see 'relevo why {resource}', or undo the drain"),
         Unstable = Other("the cluster would fence a node or keep moving resources"),
         StillActive { node: String, resources: Vec<String> } = Other("{node} still runs {}", resources.join(", ")),
         Offline { node: String } = Other("{node} is not online"),
         OutOfService { node: String } = Other("{node} is in standby or maintenance mode"),
-        NotDrained { node: String } = Other("{node} is no longer in standby; run 'relevo drain {node}'"),
+        NotDrained { node: String } = Other("{node} is no longer in standby; interrupt and repeat or resume the command to drain it again"),
         InMaintenance = Other("the cluster is in maintenance mode"),
         NotInMaintenance = Other("maintenance mode has been ended; run 'pcs property set maintenance-mode=true'"),
         QuorumLoss { node: String } = Other("the cluster would have no quorum without {node}"),
         Lagging { resource: String } = Other("the replicas of {resource} have not regained their promotion scores"),
+        BrokenReplica { resource: String, node: String } = Other(
+            "{resource} has a negative promotion score on {node}, so it may not be replicating there; repair it, or give \
+             --allow-stop {resource} if that score is normal"
+        ),
         Busy = Other("the cluster is still running actions"),
         TimedOut { timeout_s: u64, reason: String } = Other("timed out after {timeout_s} s: {reason}"),
     }

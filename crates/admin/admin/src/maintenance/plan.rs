@@ -2,10 +2,10 @@
 
 use simulate::what_if::{Change, Kind};
 
-use super::drain;
 use super::hosts::Hosts;
 use super::record::Record;
 use super::view::View;
+use super::{drain, replicas};
 use crate::{Env, Error, reports};
 
 reports! {
@@ -44,7 +44,7 @@ pub struct Request {
 
 impl Request {
     /// The options that say what is done on each node.
-    pub(super) fn work(&self) -> String {
+    fn work(&self) -> String {
         let command = self.command.as_ref().map(|command| format!(" --run {}", base::shell::quote(command)));
         let restart = match self.restart {
             Restart::Nothing => "",
@@ -52,6 +52,12 @@ impl Request {
             Restart::Services => " --restart",
         };
         command.unwrap_or_default() + restart
+    }
+
+    /// The options with which the run is resumed.
+    pub(super) fn options(&self) -> String {
+        let user = self.ssh_user.as_ref().map(|user| format!(" --ssh-user {user}")).unwrap_or_default();
+        format!("{}{user} --timeout {} --settle {}", self.work(), self.timeout_s, self.settle_s)
     }
 
     /// It only detects a mistyped resumption, and need not resist an attacker.
@@ -76,12 +82,15 @@ pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
     if Record::read(&view.cib)?.is_some() {
         return Err(Error::failed(PlanReport::Unfinished));
     }
-    view.require_healthy()?;
-    if !request.drains() {
-        require_independence(&view)?;
-    }
 
     let excused = drain::with_members(&view.cib, &request.may_stop)?;
+    if request.drains() {
+        replicas::require_none_broken(&view, &excused)?;
+    } else {
+        require_independence(&view)?;
+    }
+    view.require_healthy()?;
+
     let hosts = Hosts::new(env, request.ssh_user.as_deref(), 0)?;
     let mut nodes = Vec::new();
     for node in view.members() {
@@ -92,7 +101,11 @@ pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
         nodes.push((node, changes));
     }
 
-    let last = (request.restart != Restart::Nothing).then_some(hosts.local());
+    if !request.drains() {
+        // Nothing moves, but a harmful command should fail on an idle node.
+        nodes.sort_by_key(|(node, _)| view.active_on(node).iter().filter(|id| view.is_service(id)).count());
+    }
+    let last = (request.restart == Restart::Host).then_some(hosts.local());
     Ok(Plan(ordered(nodes, last)))
 }
 

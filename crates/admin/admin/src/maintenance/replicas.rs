@@ -1,6 +1,6 @@
 //! Whether replicas have caught up. An agent tells the cluster only through its promotion scores.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use base::Score;
 use cib_model::resource::Resource;
@@ -19,18 +19,8 @@ pub(super) struct Replicas(BTreeMap<String, Vec<i32>>);
 impl Replicas {
     pub fn of(view: &View) -> Replicas {
         let mut all: BTreeMap<String, Vec<i32>> = BTreeMap::new();
-        for (resource, own) in view.state.resources().filter(|(it, _)| it.is_primitive()) {
-            let id = resource.configured_id();
-            for node in own.active_on.iter().map(|node| view.state.node_state(*node)) {
-                let text = node
-                    .attribute(&format!("master-{}", resource.id))
-                    .or(node.attribute(&format!("master-{id}")));
-                if let Some(score) =
-                    text.and_then(|text| text.parse::<Score>().ok()).filter(|score| *score > Score::ZERO)
-                {
-                    all.entry(id.to_string()).or_default().push(score.value());
-                }
-            }
+        for (resource, _, score) in scores(view).into_iter().filter(|(.., score)| *score > Score::ZERO) {
+            all.entry(resource.into()).or_default().push(score.value());
         }
 
         for scores in all.values_mut() {
@@ -51,6 +41,34 @@ impl Replicas {
             }
         }
         Ok(())
+    }
+}
+
+/// The id, the node and the promotion score of each active instance that has one.
+fn scores(view: &View) -> Vec<(&str, &str, Score)> {
+    let mut found = Vec::new();
+    for (resource, own) in view.state.resources().filter(|(it, _)| it.is_primitive()) {
+        let id = resource.configured_id();
+        for index in own.active_on.iter() {
+            let node = view.state.node_state(*index);
+            let text = node
+                .attribute(&format!("master-{}", resource.id))
+                .or(node.attribute(&format!("master-{id}")));
+            if let Some(score) = text.and_then(|text| text.parse().ok()) {
+                found.push((id.as_str(), view.state.node_name(*index), score));
+            }
+        }
+    }
+    found
+}
+
+/// A run that began with a broken replica would take that for the normal state, and stop the only one that works.
+pub(super) fn require_none_broken(view: &View, excused: &BTreeSet<String>) -> Result<(), Obstacle> {
+    match scores(view).into_iter().find(|(id, _, score)| *score < Score::ZERO && !excused.contains(*id)) {
+        Some((resource, node, _)) => {
+            Err(Obstacle::BrokenReplica { resource: resource.into(), node: node.into() })
+        }
+        None => Ok(()),
     }
 }
 

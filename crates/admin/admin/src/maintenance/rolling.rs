@@ -17,10 +17,12 @@ use super::{Obstacle, Plan, Record, Request, Restart, Step, drain};
 use crate::{Env, Error, ForceFlag, Report, procedure, reports};
 
 const RESTART_SERVICES: &str = "relevo pcs cluster stop && relevo pcs cluster start";
+/// How long a restarted node may take to restore its attributes. Meanwhile, maintenance mode prevents any recovery.
+const UNPROTECTED_WAIT_MAX_S: u64 = 120;
 
 reports! {
     enum RollingReport {
-        Confirm = Other("This takes each node out of service in turn"),
+        Confirm = Other("This runs these steps on each node in turn"),
         Progress { number: usize, count: usize, node: String, step: Step } = Other("[{number}/{count}] {node}: {step}"),
         Effect { text: String } = Other("  {text}"),
         NoRun = Other("no rolling run is in progress"),
@@ -35,6 +37,13 @@ reports! {
         StaysInMaintenance = Other(
             "The cluster stays in maintenance mode and recovers nothing; 'pcs property set maintenance-mode=false' ends it"
         ),
+        MayStillRun { node: String } = Other(
+            "The command may still be running on {node}. Verify that it has ended before the node returns to service"
+        ),
+        FoundStopped { node: String, resources: Vec<String> } = Other(
+            "after the work on {node}, these resources were not running: {}. Maintenance mode was ended to recover them",
+            resources.join(", ")
+        ),
         Abandoned = Other("The rolling run is abandoned."),
         OwnReboot = Other(
             "This node now reboots and returns to service by itself. For the result: journalctl -u relevo-rolling"
@@ -46,10 +55,12 @@ reports! {
 #[derive(Debug)]
 pub struct Summary {
     pub done: Vec<String>,
-    /// The nodes that are not done, because the local node is about to reboot.
+    /// The nodes that are not done, because the run has failed or the local node is about to reboot.
     pub pending: Vec<String>,
     pub duration_ms: u64,
     pub services: Vec<Availability>,
+    /// A command ran in maintenance mode, where no monitor would have noticed an outage.
+    pub was_unmonitored: bool,
 }
 
 /// Receives the summary. It cannot be a result, because the reboot of the local node ends the process.
@@ -104,6 +115,7 @@ pub fn resume(env: &mut Env<'_>, request: &Request, conclude: Conclude<'_>) -> R
             waiting.sort_by_key(|node| *node == local);
         }
     })?;
+    run.withdraw_again(env, &view)?;
     run.finish(env)
 }
 
@@ -148,10 +160,16 @@ pub fn after_boot(
 /// If there is no run, or it is still active.
 pub fn abandon(env: &mut Env<'_>) -> Result<(), Error> {
     let _lock = drain::lock(env)?;
+    // A damaged record can be abandoned too.
+    let record = Record::read(&env.load()?).ok().flatten();
     if !env.change(|_, cib| Ok(Record::remove(cib)))? {
         return Err(Error::failed(RollingReport::NoRun));
     }
     env.info(RollingReport::Abandoned);
+    if let Some(node) = record.filter(|it| it.step == Step::Run).and_then(|it| it.pending.into_iter().next())
+    {
+        env.warn(RollingReport::MayStillRun { node });
+    }
     report_leftovers(env);
     Ok(())
 }
@@ -171,6 +189,22 @@ fn report_leftovers(env: &mut Env<'_>) {
 fn set_maintenance(env: &mut Env<'_>, enabled: bool) -> Result<(), Error> {
     let pairs = Pairs(vec![("maintenance-mode".into(), enabled.to_string())]);
     procedure::without(env, |report| !Report::is_error(report), |env| crate::property::set(env, &pairs))
+}
+
+/// A restart erases a node's transient attributes, so services would move if the mode ended before the probes have restored them.
+/// Moves are accepted only if something has to be recovered. Returns the resources that would start.
+fn may_end_maintenance(view: &View) -> Result<Vec<String>, Error> {
+    let (outlook, after) = drain::simulate(view, |env| set_maintenance(env, false))?;
+    let of_services = outlook.found.changes.iter().filter(|change| view.is_service(&change.resource));
+    let (starts, disturbing): (Vec<_>, Vec<_>) = of_services.partition(|change| change.kind == Kind::Start);
+
+    let recovers = !starts.is_empty() && after.outages().next().is_none();
+    if !disturbing.is_empty() && !recovers {
+        return Err(
+            Obstacle::WouldChange { changes: disturbing.iter().map(ToString::to_string).collect() }.into()
+        );
+    }
+    Ok(starts.iter().map(|change| change.resource.clone()).collect())
 }
 
 #[derive(PartialEq, Eq)]
@@ -207,13 +241,10 @@ impl<'a> Run<'a> {
                 Ok(Flow::Continue) => {}
                 Ok(Flow::End) => return Ok(()),
                 Err(error) => {
+                    self.summarize(env);
                     let error = env.fail(error.into_reports());
                     report_leftovers(env);
-                    let user = self.request.ssh_user.as_ref().map(|user| format!(" --ssh-user {user}"));
-                    env.info(RollingReport::Stopped {
-                        node,
-                        options: self.request.work() + &user.unwrap_or_default(),
-                    });
+                    env.info(RollingReport::Stopped { node, options: self.request.options() });
                     return Err(error);
                 }
             }
@@ -321,10 +352,22 @@ impl<'a> Run<'a> {
 
         if self.request.drains() {
             drain::set_standby(env, node, true)?;
+            drain::await_drained(env, node, &self.excused(), self.request.timeout_s)?;
         } else {
             set_maintenance(env, true)?;
         }
         self.until(env, |view| self.require_dispensable(view, node))
+    }
+
+    /// An operator may have returned the current node to service while the run was stopped.
+    fn withdraw_again(&self, env: &mut Env<'_>, view: &View) -> Result<(), Error> {
+        let Some(node) = self.record.pending.first() else { return Ok(()) };
+        let is_in_service =
+            view.require_in_service(node).is_ok() && !view.state.config.options.maintenance_mode;
+        if is_in_service && matches!(self.record.step, Step::Run | Step::Restart) {
+            self.withdraw(env, node)?;
+        }
+        Ok(())
     }
 
     /// Precedes every action on a node, because another node may have failed, or an operator may have ended the standby.
@@ -397,17 +440,16 @@ impl<'a> Run<'a> {
             return drain::set_standby(env, node, false);
         }
 
-        // The restart has erased the node's transient attributes. Services would move if the probes had not restored them.
-        self.until(env, |view| {
-            let (outlook, _) = drain::simulate(view, |env| set_maintenance(env, false))?;
-            let disturbing = outlook.found.changes.iter().filter(|change| change.kind != Kind::Start);
-            let is_device =
-                |id: &str| view.state.find(id).is_some_and(|it| view.state.resource(it).is_fence_device);
-            let changes: Vec<String> =
-                disturbing.filter(|it| !is_device(&it.resource)).map(ToString::to_string).collect();
-            if changes.is_empty() { Ok(()) } else { Err(Obstacle::WouldChange { changes }.into()) }
-        })?;
-        set_maintenance(env, false)
+        let timeout_s = self.request.timeout_s.min(UNPROTECTED_WAIT_MAX_S);
+        let resources = wait(env, timeout_s, 0, |env| may_end_maintenance(&View::when_idle(env)?))?;
+        set_maintenance(env, false)?;
+
+        // The same work would stop them on the next node too.
+        if resources.is_empty() {
+            Ok(())
+        } else {
+            Err(Error::failed(RollingReport::FoundStopped { node: node.into(), resources }))
+        }
     }
 
     fn verify(&mut self, env: &mut Env<'_>, node: &str) -> Result<(), Error> {
@@ -432,12 +474,17 @@ impl<'a> Run<'a> {
         let outside = Outside { now_s: sys::clock::now_s(), ..Outside::default() };
         let snapshot = env.load().ok().and_then(|cib| Snapshot::new(&cib.into(), &outside).ok());
         let log = EventLog::read(snapshot.as_ref());
+        let mut services = log.map(|log| log.history.summary(period).resources).unwrap_or_default();
+        if let Ok(view) = View::load(env) {
+            services.retain(|it| view.is_service(&it.resource));
+        }
 
         (self.conclude)(&Summary {
             done: self.record.done.clone(),
             pending: self.record.pending.clone(),
             duration_ms: period.length_ms(),
-            services: log.map(|log| log.history.summary(period).resources).unwrap_or_default(),
+            was_unmonitored: !self.request.drains() && self.request.command.is_some(),
+            services,
         });
     }
 }

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use cib_model::resource::Resource;
+use cib_model::vip::Part;
 use scheduler::ClusterState;
 use scheduler::observed::NodeState;
 use snapshot::health::{Health, Level, Problem};
@@ -75,6 +77,12 @@ impl View {
         active.map(|(it, _)| it.configured_id().to_string()).collect()
     }
 
+    /// Fence devices and Relevo's checks serve no clients, and end with the cluster's daemons.
+    pub fn is_service(&self, id: &str) -> bool {
+        let is_auxiliary = |it: Resource<'_>| it.is_fence_device() || Part::by_agent(it) == Some(Part::Check);
+        !Resource::find(&self.cib, id).is_some_and(is_auxiliary)
+    }
+
     /// The problems that are worse than a lack of redundancy.
     pub fn outages(&self) -> impl Iterator<Item = &Problem> {
         self.health.problems.iter().filter(|problem| problem.level > Level::Degraded)
@@ -125,6 +133,21 @@ impl View {
 
         let problems = self.outages_except(excused);
         if problems.is_empty() { Ok(()) } else { Err(Obstacle::Outage { problems }.into()) }
+    }
+
+    /// Fails if a service is down after failed starts. In an idle cluster, waiting would only prolong the outage.
+    pub fn require_no_failed_start(&self, excused: &BTreeSet<String>) -> Result<(), Error> {
+        let members = self.members();
+        for problem in self.outages() {
+            let Some(id) = problem.resource.as_ref().filter(|id| !excused.contains(*id)) else { continue };
+            let count = format!("fail-count-{id}#start_0");
+            let has_failed =
+                members.iter().any(|name| self.node(name).is_ok_and(|own| own.attribute(&count).is_some()));
+            if has_failed && !members.iter().any(|name| self.active_on(name).contains(id)) {
+                return Err(Obstacle::StartFailed { resource: id.clone() }.into());
+            }
+        }
+        Ok(())
     }
 
     pub fn require_quorum_without(&self, node: &str) -> Result<(), Error> {
