@@ -37,6 +37,11 @@ def run(bed: Bed) -> None:
 
     with protected.unnoticed("package upgrade"):
         protected.active().run("cd /srv/relevo; dpkg --install relevo_*.deb corosync_*.deb pacemaker_*.deb pcs_*.deb")
+    with protected.unnoticed("restart in maintenance mode, as in the upgrade guide"):
+        active = protected.active()
+        active.run("pcs property set maintenance-mode=true && pcs cluster stop && pcs cluster start")
+        protected.settle()
+        active.run("pcs property set maintenance-mode=false")
     stop_one_node(protected, "pcs cluster stop", "pcs cluster start")
     reboot(protected)
 
