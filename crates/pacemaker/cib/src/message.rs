@@ -31,6 +31,8 @@ pub(crate) const TERM_NODES: &str = "relevo_nodes";
 pub(crate) const KEPT: &str = "relevo_kept";
 /// `cib_clientid` of the CIB managers' internal changes.
 pub const INTERNAL: &str = "internal";
+/// The schema at which an upgrade ends.
+const SCHEMA_MAX: &str = "cib_schema_max";
 /// `original_cib_op` of a copy that was sent because digests differed.
 const PING: &str = "ping";
 
@@ -213,8 +215,37 @@ pub(crate) fn repeats_transaction(message: Element<'_>) -> bool {
 pub(crate) fn has_no_effect(message: Element<'_>) -> bool {
     const READ_ONLY: [&str; 5] = ["cib_master", "cib_slave", "cib_slave_all", "cib_ismaster", "cib_schemas"];
     message.name() == "cib-reply"
+        || message.attr("cib_upgrade_rc").is_some()
         || options_of(message) & crate::options::DRY_RUN != 0
         || message.attr("cib_op").is_none_or(|name| READ_ONLY.contains(&name))
+}
+
+/// States in a client's change what Relevo assumes, so that Pacemaker's nodes arrive at the same result.
+pub fn make_explicit(change: &mut Document) {
+    let root = change.root();
+    match change.attr(root, "cib_op").and_then(Operation::from_name) {
+        Some(Operation::Modify) => {
+            let options = options_of(change.root_element()) | crate::options::SCORE_UPDATE;
+            change.set_attr(root, "cib_callopt", &options.to_string());
+        }
+        Some(Operation::Upgrade) => change.set_attr(root, SCHEMA_MAX, base::CURRENT_SCHEMA),
+        _ => {}
+    }
+}
+
+/// Whether this is an upgrade that waits for the DC to choose the schema. Relevo's own requests, which are held, do not.
+pub(crate) fn asks_dc_to_upgrade(message: Element<'_>) -> bool {
+    message.attr("cib_op") == Some(Operation::Upgrade.name())
+        && message.attr(SCHEMA_MAX).or(message.attr(HOLD)).is_none()
+}
+
+/// The first operation in a message whose result Relevo cannot compute, such as an upgrade to another schema than its own.
+pub(crate) fn unknown_operation(message: Element<'_>) -> Option<&str> {
+    changes_in(message).find_map(|change| {
+        let name = change.attr("cib_op")?;
+        let has_other_goal = change.attr(SCHEMA_MAX).is_some_and(|schema| schema != base::CURRENT_SCHEMA);
+        (has_other_goal || Operation::from_name(name).is_none()).then_some(name)
+    })
 }
 
 /// The changes in a message: the steps of a transaction, or the message itself.

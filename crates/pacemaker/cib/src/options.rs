@@ -18,6 +18,8 @@ pub const MIXED_UPDATE: u32 = 0x80;
 pub const SCOPE_LOCAL: u32 = 0x100;
 /// Report the result without applying it.
 pub const DRY_RUN: u32 = 0x200;
+/// `NAME++` and `NAME+=N` are increments. Only Pacemaker 3 needs this bit; Relevo and Pacemaker 2.1.5 always read them so.
+pub const SCORE_UPDATE: u32 = 0x800;
 /// The client waits for the reply.
 pub const SYNC_CALL: u32 = 0x1000;
 /// Do not update the last-written time.

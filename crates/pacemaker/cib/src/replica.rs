@@ -264,8 +264,20 @@ impl Replica {
             _ if message::repeats_transaction(root) && self.has_reached(root) => Vec::new(),
             _ if is_copy(root) => self.take_copy(from, message, moment),
             _ if message::has_no_effect(root) => Vec::new(),
+            _ if message::asks_dc_to_upgrade(root) => self.order_upgrade(message, moment),
             _ => self.change(from, message, moment),
         }
+    }
+
+    /// Pacemaker's nodes upgrade, and answer their client, only when the DC repeats the request with the schema to reach.
+    fn order_upgrade(&self, request: &Document, moment: &Moment<'_>) -> Vec<Event> {
+        if moment.dc != Some(self.name.as_str()) {
+            return Vec::new();
+        }
+        let mut order = request.clone();
+        order.remove_attr(order.root(), "cib_host");
+        message::make_explicit(&mut order);
+        vec![Event::Send { to: None, message: order }]
     }
 
     /// Whether our copy has at least the version of the one in a message. Adopting that one would undo later results.
@@ -440,10 +452,7 @@ impl Replica {
             },
         };
 
-        let operation = message::changes_in(root)
-            .filter_map(|change| change.attr("cib_op"))
-            .find(|name| Operation::from_name(name).is_none());
-        if let Some(unknown) = operation
+        if let Some(unknown) = message::unknown_operation(root)
             && from != self.id
         {
             events.extend(self.resync(from, unknown));

@@ -94,6 +94,9 @@ impl Pacemaker {
                 self.cib_reply(&message, CibError::BadSchemaName.code(), Some(&fault));
             }
             Some(_) => {
+                if !self.controller.foreign_members(&self.cib).is_empty() {
+                    cib::message::make_explicit(&mut message);
+                }
                 cib::hold(&mut message, true);
                 if self.controller.is_quorate() && self.has_corosync() {
                     cib::require_quorum(&mut message);

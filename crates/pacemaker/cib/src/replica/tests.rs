@@ -388,14 +388,19 @@ fn the_copy_that_follows_a_transaction_does_not_undo_later_changes() {
 #[test]
 fn an_unknown_change_is_logged_and_fetched_from_its_sender() {
     let unknown = step("cib_future", "a");
-    for change in [Document::parse(&unknown).unwrap(), transaction(&[unknown])] {
+    let upgrade = Document::parse("<up cib_op='cib_upgrade' cib_schema_max='pacemaker-4.0'/>").unwrap();
+    for (name, change) in [
+        ("cib_future", Document::parse(&unknown).unwrap()),
+        ("cib_future", transaction(&[unknown])),
+        ("cib_upgrade", upgrade),
+    ] {
         let mut cluster = Cluster::new(3);
         let sender = &mut cluster.nodes.get_mut(&NodeId(1)).unwrap().cib;
         let status = sender.child(sender.root(), "status").unwrap();
         sender.append_with(status, "node_state", &[("id", "s-a")]);
 
         cluster.send(NodeId(1), &change);
-        assert!(cluster.log.iter().any(|line| line.contains("'cib_future' from n1")));
+        assert!(cluster.log.iter().any(|line| line.contains(&format!("'{name}' from n1"))));
         assert!(cluster.has(NodeId(3), "a"));
         cluster.check_equal();
     }

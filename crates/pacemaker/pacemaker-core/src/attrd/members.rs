@@ -157,7 +157,13 @@ impl Attrd {
                 || context.remotes.is_connected(node)
                 || joined.iter().any(|name| name == node)
         };
-        let mut table = message::sync(self.table.entries(is_sent));
+        let mut entries = self.table.entries(is_sent);
+        // Pacemaker takes every protocol version in a table for the sender's, and would wait for confirmations from us.
+        entries.retain(|entry| {
+            entry.name != PROTOCOL_ATTRIBUTE || entry.value.as_deref() == Some(PROTOCOL_VERSION)
+        });
+
+        let mut table = message::sync(entries);
         let kind = if self.members.is_restored { SAVED } else { COMPLETE };
         table.set_attr(table.root(), OWN_VALUES, kind);
         self.unconfirmed.describe_sent(&mut table);
