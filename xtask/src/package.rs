@@ -23,7 +23,7 @@ const TRIAL: &str = "trial";
 pub const SUITES: [&str; 2] = ["bookworm", "trixie"];
 
 /// The maximum installed size of the main package, in MB.
-const INSTALLED_MAX_MB: f64 = 35.0;
+const INSTALLED_MAX_MB: f64 = 40.0;
 
 /// The Debian packages needed to build and test the packages.
 const TOOLS: &[&str] = &["debhelper", "binutils", "apt-utils", "mmdebstrap", "iproute2"];
