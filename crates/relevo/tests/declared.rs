@@ -88,7 +88,7 @@ fn an_unfinished_prune_restores_the_service() {
     c.ok("nodo1", &format!("echo '{held}' | relevo apply - --yes --force && crm_resource --wait"));
     let is_restored = "rm /run/hold && crm_resource --wait && test -e /run/held -a -e /run/extra";
 
-    c.refused("touch /run/hold; relevo apply /root/base --prune --yes --timeout 1", "have not stopped");
+    shows(&c, "touch /run/hold; relevo apply /root/base --prune --yes --timeout 1", 1, &["have not stopped"]);
     c.ok("nodo1", is_restored);
 
     c.ok("nodo1", "touch /run/hold");

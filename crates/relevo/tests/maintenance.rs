@@ -215,7 +215,8 @@ fn a_drain_is_refused_unless_services_can_move() {
         &active,
         "mkdir /run/here; pcs resource create local ocf:pacemaker:Dummy state=/run/here/state --wait",
     );
-    c.refused(&drain, "local is down, because it has failed to start");
+    let (status, output) = c.run("nodo1", &drain);
+    assert!(status == 1 && output.contains("local is down, because it has failed to start"), "{output}");
     c.ok("nodo1", &format!("{drain} --undo && pcs resource delete local"));
 
     c.ok("nodo1", "pcs resource create db ocf:pacemaker:Stateful promotable --wait");

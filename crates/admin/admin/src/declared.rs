@@ -127,7 +127,8 @@ fn schema_faults(applied: &Applied) -> Reports {
 /// The scheduler's new errors. It runs the rest of such a configuration, so they are warnings here.
 fn scheduler_messages(before: &Document, after: &Document) -> Vec<Report> {
     let errors = |cib: &Document| -> Vec<String> {
-        let schedule = scheduler::schedule(cib.clone(), &verify::scheduler_options());
+        // In the status, a deleted clone would look like one resource that is active on several nodes.
+        let schedule = scheduler::schedule(cib::without_status(cib.clone()), &verify::scheduler_options());
         let messages = schedule.iter().flat_map(scheduler::Schedule::messages);
         messages.filter(|it| it.level == scheduler::Level::Error).map(|it| it.text.to_string()).collect()
     };
