@@ -24,7 +24,6 @@ pub(crate) struct Host {
     pub(crate) is_relevo: bool,
     /// Best link of the passive policy, to notice a change.
     pub(crate) best: Option<u8>,
-    last_timed_seq: Option<u16>,
     last_untimed_seq: Option<u16>,
     /// Timestamp of the newest ping, by the sender's clock; a ping that is not newer may be a replay.
     newest_ping: Option<(u64, u64)>,
@@ -103,7 +102,9 @@ impl Host {
         self.newest_ping = Some(time);
         self.ping_seq = Some(beat.seq);
         if beat.timed != 0 {
-            if self.last_timed_seq.replace(beat.seq) != Some(beat.seq) && beat.seq == 0 {
+            // The previous ping may have had a zero too, if its sender lived for less than one interval. If this one was only
+            // overtaken by data, a duplicate may pass, which the ring drops.
+            if beat.seq == 0 {
                 self.restart(0);
             }
             return;
@@ -199,6 +200,11 @@ mod tests {
         assert!(host.window.is_delivered(1), "an old ping means nothing");
         host.handle_ping_seq(&beat(6, 0));
         assert!(!host.window.is_delivered(1));
+
+        host.window.reach(1);
+        host.window.set_delivered(1);
+        host.handle_ping_seq(&beat(100, 0));
+        assert!(!host.window.is_delivered(1), "a second restart before the next ping");
     }
 
     #[test]
