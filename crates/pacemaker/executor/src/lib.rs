@@ -17,3 +17,6 @@ pub use operation::{
     Agent, BadOperation, DEFAULT_TIMEOUT_MS, Finish, FinishStatus, Operation, Report, is_meta,
     read_parameters, target_rc, write_parameters,
 };
+
+/// A parameter of the start of a systemd unit: no recurring monitor will follow.
+pub const UNMONITORED_PARAMETER: &str = "CRM_meta_relevo_unmonitored";

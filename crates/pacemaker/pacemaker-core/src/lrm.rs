@@ -2,6 +2,7 @@
 
 use base::{OcfExit, OpStatus, Task};
 use cib::{Operation as CibOperation, options};
+use cib_model::resource::Resource;
 use controller::alerts::Event;
 use controller::history::{Record, status_of};
 use controller::{Env, TransitionKey};
@@ -21,6 +22,22 @@ use crate::start_params::Source;
 const POSTPONED_MS: u64 = 300_000;
 /// Stands for the DC's UUID in the transition key of a result that no transition asked for.
 const NO_DC: &str = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+
+/// Only its start can notice that such a unit dies at once. A monitor in a template is not counted, which only delays the start.
+fn starts_unmonitored_unit(cib: &Document, operation: &Operation) -> bool {
+    if operation.task != Task::Start || !matches!(operation.agent.class.as_str(), "systemd" | "service") {
+        return false;
+    }
+
+    let id = operation.resource.split(':').next().unwrap_or_default();
+    let mut configured = Resource::find(cib, id).into_iter().flat_map(Resource::operations);
+    !configured.any(|it| {
+        it.is_monitor()
+            && it.is_enabled()
+            && it.role() != Some("Stopped")
+            && cib_model::text::interval_ms(it.interval()) > 0
+    })
+}
 
 impl Pacemaker {
     /// Executes an operation requested by the DC.
@@ -87,6 +104,9 @@ impl Pacemaker {
             && self.config.agents.is_some_and(|agents| (agents.is_instant)(&operation));
         if matches!(operation.task, Task::Start | Task::MigrateFrom) {
             self.remember_start(&operation, Source::Start);
+        }
+        if starts_unmonitored_unit(&self.cib, &operation) {
+            operation.parameters.push((executor::UNMONITORED_PARAMETER.into(), "true".into()));
         }
         if operation.task != Task::MetaData {
             let what = readable(operation.task.as_str(), operation.interval_ms);

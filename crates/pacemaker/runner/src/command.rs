@@ -72,6 +72,11 @@ pub(crate) fn command(
     if matches!(agent, Resolved::Ocf(_)) {
         spawn = with_parameters(spawn, operation);
     }
+    if matches!(agent, Resolved::Unit(_))
+        && operation.parameters.iter().any(|(name, _)| name == executor::UNMONITORED_PARAMETER)
+    {
+        spawn = spawn.arg(agents::systemd::UNMONITORED);
+    }
 
     for (name, value) in surroundings {
         spawn = spawn.env(*name, value);

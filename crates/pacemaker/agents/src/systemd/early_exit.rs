@@ -2,7 +2,8 @@
 //!
 //! systemd reports the start of a `Type=simple` service before the program has read its configuration. If it then exits, a
 //! monitor fails and the cluster restarts it on the same node, for ever; only a failed start moves it. Once a unit has died
-//! early, its next start therefore succeeds only if it survives for a while. Other starts are not delayed.
+//! early, its next start therefore succeeds only if it survives for a while. The same holds for a unit without a monitor.
+//! Other starts are not delayed.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -51,8 +52,12 @@ fn has_died_early(properties: &str) -> bool {
 }
 
 /// The result of a start that systemd has reported as successful.
-pub(super) fn confirm_start(unit: &Unit, mut monitor: impl FnMut() -> Outcome) -> Outcome {
-    if marker(unit).exists() {
+pub(super) fn confirm_start(
+    unit: &Unit,
+    is_monitored: bool,
+    mut monitor: impl FnMut() -> Outcome,
+) -> Outcome {
+    if !is_monitored || marker(unit).exists() {
         let began = Instant::now();
         while began.elapsed() < PROBATION {
             std::thread::sleep(POLL);
@@ -88,14 +93,18 @@ mod tests {
     fn starts_are_checked_from_an_early_exit_until_the_unit_survives() {
         let directory = std::env::temp_dir().join(format!("relevo-early-exit-{}", std::process::id()));
         let unit = Unit::new("web", &directory);
-        let start = |seen: OcfExit| confirm_start(&unit, || Outcome::of(seen)).exit;
+        let start = |seen: OcfExit| confirm_start(&unit, true, || Outcome::of(seen)).exit;
         std::fs::create_dir_all(directory.join("web.service.d")).unwrap();
         std::fs::write(marker(&unit), "").unwrap();
 
         assert_eq!(start(OcfExit::NOT_RUNNING), OcfExit::UNKNOWN_ERROR);
         assert_eq!(start(OcfExit::NOT_RUNNING), OcfExit::UNKNOWN_ERROR);
         assert_eq!(start(OcfExit::OK), OcfExit::OK);
-        assert_eq!(confirm_start(&unit, || panic!("a good start waits")).exit, OcfExit::OK);
+        assert_eq!(confirm_start(&unit, true, || panic!("a good start waits")).exit, OcfExit::OK);
+        assert_eq!(
+            confirm_start(&unit, false, || Outcome::of(OcfExit::NOT_RUNNING)).exit,
+            OcfExit::UNKNOWN_ERROR
+        );
         std::fs::remove_dir_all(directory).unwrap();
     }
 }

@@ -26,8 +26,10 @@ const CHECK_DROP_IN_PREFIX: &str = "50-relevo-";
 /// Polling interval for a unit in a transitional state.
 const POLL: Duration = Duration::from_millis(250);
 const SUFFIXES: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"];
+/// The option of a start that no recurring monitor will follow.
+pub const UNMONITORED: &str = "--unmonitored";
 
-/// `systemd-unit ACTION UNIT`
+/// `systemd-unit ACTION UNIT [--unmonitored]`
 pub(crate) fn main(arguments: &[OsString]) -> i32 {
     let word = |at: usize| arguments.get(at).and_then(|word| word.to_str()).unwrap_or("");
     let (action, name) = (&Task::from(word(0)), word(1));
@@ -42,7 +44,8 @@ pub(crate) fn main(arguments: &[OsString]) -> i32 {
     }
     let mut outcome = run(action, &unit);
     if *action == Task::Start && outcome.exit == OcfExit::OK {
-        outcome = early_exit::confirm_start(&unit, || run(&Task::Monitor, &unit));
+        let is_monitored = word(2) != UNMONITORED;
+        outcome = early_exit::confirm_start(&unit, is_monitored, || run(&Task::Monitor, &unit));
     }
 
     let Outcome { exit, reason } = outcome;
