@@ -182,11 +182,23 @@ fn a_run_stops_at_a_failure_and_a_restart_moves_nothing() {
     assert_finished(&c);
 
     c.ok("nodo1", "pcs resource create web ocf:pacemaker:Dummy state=/run/web clone --wait");
+    // This resource depends on an attribute that returns late, and must not move because another one is recovered.
+    let idle = NODES.into_iter().find(|node| !c.has_address(node)).unwrap();
+    for line in [
+        "pcs resource create ping ocf:pacemaker:ping host_list=127.0.0.1 attempts=1 dampen=600 clone --wait",
+        "attrd_updater --refresh",
+        "pcs resource create tied ocf:pacemaker:Dummy state=/run/tied clone --wait",
+        "pcs constraint location tied-clone rule score=-INFINITY 'not_defined pingd' && crm_resource --wait",
+    ] {
+        c.ok("nodo1", line);
+    }
+    c.ok(idle, "echo original >/run/tied");
     let (status, output) = c.run("nodo1", &format!("{ROLLING} --restart --run 'rm /run/web'"));
     assert!(status == 1 && output.contains("were not running: web"), "{output}");
     assert!(output.contains("admin-ip: downtime unknown"), "{output}");
     c.everywhere("crm_resource --wait && test -e /run/web");
-    assert!(!c.has_address(progress(&c)["pending"][0].as_str().unwrap().trim_end_matches(".example.com")));
+    assert_eq!(progress(&c)["pending"][0], format!("{idle}.example.com"));
+    c.ok(idle, "grep original /run/tied");
 }
 
 #[test]

@@ -166,6 +166,11 @@ impl Hosts {
         self.ask(node, "relevo pcs cluster start").map(drop)
     }
 
+    /// Writes the attributes to the CIB that a node has set with a delay, such as `pingd`.
+    pub fn publish_attributes(&self, node: &str) -> Result<(), Error> {
+        self.ask(node, "relevo attrd_updater --refresh").map(drop)
+    }
+
     /// Makes the next boot of the local node continue this run.
     pub fn install_unit(&self, timeout_s: u64, settle_s: u64) -> Result<(), Error> {
         let unit = format!(

@@ -109,10 +109,12 @@ pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
     Ok(Plan(ordered(nodes, last)))
 }
 
-/// DLM has a node fenced whose Corosync stops, and a connection to a remote node ends with its Pacemaker.
+/// DLM has a node fenced whose Corosync stops, and a connection to a remote node ends with its Pacemaker. So does the
+/// value of `ocf:pacemaker:attribute`, which no probe restores.
 fn require_independence(view: &View) -> Result<(), Error> {
     for (resource, own) in view.state.resources().filter(|(it, _)| it.is_primitive()) {
-        let is_dependent = resource.is_connection || resource.agent().kind.as_deref() == Some("controld");
+        let is_dependent = resource.is_connection
+            || matches!(resource.agent().kind.as_deref(), Some("controld" | "attribute"));
         if is_dependent && !own.active_on.is_empty() {
             return Err(Error::failed(PlanReport::NeedsDaemons {
                 resource: resource.configured_id().to_string(),

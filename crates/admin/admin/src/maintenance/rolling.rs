@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use cib_model::Pairs;
 use event_log::history::{Availability, Interval};
 use simulate::what_if::Kind;
+use snapshot::health::Level;
 use snapshot::history::EventLog;
 use snapshot::incidents::now_ms;
 use snapshot::{Outside, Snapshot};
@@ -19,6 +20,8 @@ use crate::{Env, Error, ForceFlag, Report, procedure, reports};
 const RESTART_SERVICES: &str = "relevo pcs cluster stop && relevo pcs cluster start";
 /// How long a restarted node may take to restore its attributes. Meanwhile, maintenance mode prevents any recovery.
 const UNPROTECTED_WAIT_MAX_S: u64 = 120;
+/// How long a recovery waits for the first results of a restarted node's checks.
+const FIRST_RESULTS_S: u64 = 5;
 
 reports! {
     enum RollingReport {
@@ -44,6 +47,7 @@ reports! {
             "after the work on {node}, these resources were not running: {}. Maintenance mode was ended to recover them",
             resources.join(", ")
         ),
+        Down { problem: String } = Other("A service is down: {problem}"),
         Abandoned = Other("The rolling run is abandoned."),
         OwnReboot = Other(
             "This node now reboots and returns to service by itself. For the result: journalctl -u relevo-rolling"
@@ -176,6 +180,9 @@ pub fn abandon(env: &mut Env<'_>) -> Result<(), Error> {
 
 fn report_leftovers(env: &mut Env<'_>) {
     let Ok(view) = View::load(env) else { return };
+    for problem in view.outages().filter(|problem| problem.level == Level::Down) {
+        env.warn(RollingReport::Down { problem: problem.to_string() });
+    }
     if view.state.config.options.maintenance_mode {
         env.warn(RollingReport::StaysInMaintenance);
     }
@@ -441,7 +448,13 @@ impl<'a> Run<'a> {
         }
 
         let timeout_s = self.request.timeout_s.min(UNPROTECTED_WAIT_MAX_S);
-        let resources = wait(env, timeout_s, 0, |env| may_end_maintenance(&View::when_idle(env)?))?;
+        let is_ready = |env: &mut Env<'_>| may_end_maintenance(&View::when_idle(env)?);
+        let mut resources = wait(env, timeout_s, 0, is_ready)?;
+        if !resources.is_empty() {
+            // Moves are accepted now, so attributes that are merely late must not cause any.
+            self.hosts.publish_attributes(node)?;
+            resources = wait(env, timeout_s, FIRST_RESULTS_S, is_ready)?;
+        }
         set_maintenance(env, false)?;
 
         // The same work would stop them on the next node too.
