@@ -195,7 +195,7 @@ fn another_transport_waits_for_a_restart() {
             |ring: &Ring, text| !ring.shell(1, &format!("grep '{text}' /var/log/corosync/*")).is_empty();
         ring.until("it is noted", |ring| {
             is_noted(ring, "totem.transport.* cannot be changed at run-time")
-                && is_noted(ring, "will not start again: Transport udpu supports only one link")
+                && is_noted(ring, "will fail to start .*: Transport udpu supports only one link")
         });
         assert_eq!(
             ring.tool(1, "corosync-cmapctl", "-g config.reload_error_message").matches(" = ").count(),
@@ -221,7 +221,7 @@ fn a_second_link_waits_for_another_transport() {
         let warns =
             said.contains("Warning: This node will fail to start with the new corosync.conf: Transport udpu");
         assert_eq!(warns, transport == "udpu", "{said}");
-        let line = "grep 'will not start again: Transport udpu supports only one link' /var/log/corosync/*";
+        let line = "grep 'will fail to start .*: Transport udpu supports only one link' /var/log/corosync/*";
         if transport == "udpu" {
             ring.until("it is noted", |ring| !ring.shell(1, line).is_empty());
         } else {

@@ -54,7 +54,7 @@ impl Request {
         command.unwrap_or_default() + restart
     }
 
-    /// The options with which the run is resumed.
+    /// The options with which the run is resumed. The record has those of `--allow-stop`.
     pub(super) fn options(&self) -> String {
         let user = self.ssh_user.as_ref().map(|user| format!(" --ssh-user {user}")).unwrap_or_default();
         format!("{}{user} --timeout {} --settle {}", self.work(), self.timeout_s, self.settle_s)
