@@ -20,7 +20,7 @@ const SMOKE: &[&str] = &[
 ];
 
 /// The scenarios that it runs beside a node with Debian 13's stack, under either DC.
-const MIXED_SMOKE: &[&str] = &["attribute-read-back", "increments", "notify"];
+const MIXED_SMOKE: &[&str] = &["apostrophe", "attribute-read-back", "increments", "notify"];
 
 /// `cargo xtask twin check|record|generate|lint`.
 ///

@@ -123,7 +123,7 @@ pub(crate) fn copy(
     generation: Generation,
 ) -> Document {
     let echo = |name: &str, usual: &'static str| request.attr(name).unwrap_or(usual).to_string();
-    let copy = message(
+    let mut copy = message(
         "copy",
         &[
             ("cib_op", Operation::Replace.name()),
@@ -141,7 +141,20 @@ pub(crate) fn copy(
             (GENERATION, &generation.to_text()),
         ],
     );
+
+    // Pacemaker rejects a copy with a wrong digest, and then joins with its old configuration. It accepts one without.
+    if has_ambiguous_digest(cib) {
+        copy.remove_attr(copy.root(), "digest");
+    }
     with_data(copy, cib)
+}
+
+/// Whether a value has a character that the versions of Pacemaker escape differently for a digest.
+fn has_ambiguous_digest(cib: &Document) -> bool {
+    let mut attributes = cib.root_element().descendants().flat_map(Element::attrs);
+    attributes.any(|(_, value)| {
+        value.bytes().any(|byte| byte == b'\'' || byte.is_ascii_control() || !byte.is_ascii())
+    })
 }
 
 /// A message that only Relevo peers understand.

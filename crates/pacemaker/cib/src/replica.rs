@@ -615,7 +615,10 @@ impl Replica {
     fn compare(&mut self, from: NodeId, pong: Element<'_>) -> Vec<Event> {
         let Some(theirs) = message::digest_in(pong) else { return Vec::new() };
         let is_answer = theirs.number == self.asked.number.to_string();
-        let differs = |ours: &mut String| is_answer && *ours != theirs.digest;
+        // Another version of Pacemaker may compute another digest for the same copy.
+        let differs = |ours: &mut String| {
+            is_answer && *ours != theirs.digest && !self.cib.has_digest_filtered(theirs.digest)
+        };
         let Some(digest) = self.asked.digest.take_if(differs) else { return Vec::new() };
         let ours = Version::of(self.cib.root_element());
         let name = self.names.get(&from).map_or("", String::as_str);

@@ -211,7 +211,18 @@ pub fn parameters_digest<'a>(
     parameters: impl Iterator<Item = (&'a str, &'a str)>,
     interval_ms: u64,
 ) -> String {
-    xml::digest_of_pairs(digested(parameters, interval_ms))
+    let all: Vec<_> = parameters.collect();
+    digest_for_dc(digested(all.iter().copied(), interval_ms), all.iter().copied())
+}
+
+/// The digest of `part`, as the DC that sent `all` these parameters computes it. Pacemaker 3 escapes an apostrophe differently
+/// from 2.1.5, and would restart the resource again and again if the digests differed.
+pub(crate) fn digest_for_dc<'a>(
+    part: BTreeMap<&str, &str>,
+    mut all: impl Iterator<Item = (&'a str, &'a str)>,
+) -> String {
+    let feature_set = all.find(|(name, _)| *name == "crm_feature_set").map_or("", |(_, value)| value);
+    xml::md5_hex(xml::parameters_text(part, xml::Escapes::of(feature_set)).as_bytes())
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use xml::{Document, Element};
 
-use crate::history::{Digests, digested};
+use crate::history::{Digests, digest_for_dc, digested};
 
 /// Parameters treated as secret if the agent marks none as private.
 const USUALLY_SECRET: [&str; 3] = ["password", "passwd", "user"];
@@ -68,12 +68,12 @@ impl Metadata {
         digests.restart = self.restart.as_ref().filter(|_| interval_ms == 0).map(|names| {
             let fitting: BTreeMap<&str, &str> =
                 pairs().filter(|(name, _)| names.iter().any(|known| known == name)).collect();
-            (list(names), xml::digest_of_pairs(fitting))
+            (list(names), digest_for_dc(fitting, pairs()))
         });
         if !self.secret.is_empty() {
             let mut open = digested(pairs(), interval_ms);
             open.retain(|name, _| !self.secret.iter().any(|known| known == name));
-            digests.secure = Some((list(&self.secret), xml::digest_of_pairs(open)));
+            digests.secure = Some((list(&self.secret), digest_for_dc(open, pairs())));
         }
         digests
     }
