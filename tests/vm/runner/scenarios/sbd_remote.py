@@ -40,7 +40,11 @@ def run(bed: Bed) -> None:
         # The cluster connects as soon as it can, which must not be before sbd has started.
         check("cannot be fenced" not in node.run("pcs status"), "the cluster has not found sbd on the remote node")
 
-    for command in ("systemctl stop pacemaker_remote", "systemctl restart pacemaker_remote", f"dpkg --install {PACKAGE}"):
+    for command in (
+        "systemctl stop pacemaker_remote",
+        "systemctl restart pacemaker_remote",
+        f"dpkg --install {PACKAGE}",
+    ):
         reconnect()
         with protected.harmless(command) as begin:
             remote.run(command)
