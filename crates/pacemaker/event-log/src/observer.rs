@@ -149,7 +149,14 @@ impl Observer {
             self.seen.clear();
             self.failed.clear();
         }
-        self.seen.insert(key, result) != Some(result)
+        if self.seen.insert(key, result) == Some(result) {
+            return false;
+        }
+
+        // That request may also have a call id of its own. Its result then follows the first directly, with the same times.
+        let run = hash(&["operation", "rc-code", "op-status", "last-rc-change", "exec-time"], &[]);
+        let is_same_run = self.seen.insert(hash(&[], &[node, resource]), run) == Some(run);
+        !(may_be_shared && is_same_run)
     }
 }
 
@@ -223,6 +230,13 @@ mod tests {
             other => format!("{other:?}"),
         });
         words.collect()
+    }
+
+    #[test]
+    fn one_run_that_answers_two_requests_is_logged_once() {
+        let calls = [("stop", 6), ("stop", 7), ("start", 8), ("stop", 9)];
+        let results = calls.map(|(name, call)| operation("vip_last_0", name, 0, call, [0, 0, 0]));
+        assert_eq!(texts(&mut Observer::default(), &results), ["stop None", "start None", "stop None"]);
     }
 
     #[test]
