@@ -232,11 +232,12 @@ fn a_drain_is_refused_unless_services_can_move() {
     c.ok("nodo1", &format!("{drain} --undo && pcs resource delete local"));
 
     c.ok("nodo1", "pcs resource create db ocf:pacemaker:Stateful promotable --wait");
-    c.ok("nodo1", "crm_attribute -l reboot -n master-db --update=-1000");
+    // A demotion would reset the score.
+    c.ok("nodo1", "pcs resource unmanage db && crm_attribute -l reboot -n master-db --update=-1000");
     c.until("a replica is broken", |c| {
         c.run("nodo1", "relevo rolling --dry-run").1.contains("negative promotion score")
     });
-    c.ok("nodo1", "pcs resource delete db");
+    c.ok("nodo1", "pcs resource manage db && pcs resource delete db");
 
     c.everywhere("sed -i /two_node/d /etc/corosync/corosync.conf");
     c.ok("nodo1", "pcs cluster stop --all && pcs cluster start --all --wait");
