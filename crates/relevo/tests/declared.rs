@@ -83,6 +83,8 @@ fn an_unfinished_prune_restores_the_service() {
 
     // The stop lasts for as long as /run/hold exists.
     let script = r"#!/bin/sh\ncase $1 in start) touch /run/held;; status) test -e /run/held || exit 3;;\nstop) while test -e /run/hold; do sleep 0.1; done; rm -f /run/held;; esac\n";
+    // A lab host shares this directory with the machine.
+    c.ok("nodo1", "mkdir -p /etc/init.d && mount -t tmpfs none /etc/init.d");
     c.ok("nodo1", &format!("printf '{script}' | install -D /dev/stdin /etc/init.d/held"));
     let held = "primitive held lsb:held op stop timeout=120\norder held-first Mandatory: held extra";
     c.ok("nodo1", &format!("echo '{held}' | relevo apply - --yes --force && crm_resource --wait"));
