@@ -160,6 +160,15 @@ pub(crate) fn assess(schedule: &Schedule, facts: &Facts, health: &mut Health) {
     }
 }
 
+/// Whether the operation that failed has succeeded in a later call, so that the failure does not explain a present outage.
+fn was_recovered(failure: Record<'_>) -> bool {
+    let history = failure.element().parent().into_iter().flat_map(|it| it.children());
+    history.map(Record::new).any(|it| {
+        let is_later = it.call_id() > failure.call_id() && it.changed_s() >= failure.changed_s();
+        is_later && it.task() == failure.task() && it.exit() == Some(base::OcfExit::OK)
+    })
+}
+
 impl<'a> Assessment<'a> {
     fn new(schedule: &'a Schedule, facts: &'a Facts) -> Assessment<'a> {
         let state = &schedule.state;
@@ -233,6 +242,10 @@ impl<'a> Assessment<'a> {
         let Some(failure) = self.failures.get(service.id) else { return problem };
 
         let record = self.state.record(*failure);
+        if problem.reason == Reason::NotRunning && was_recovered(record) {
+            return problem;
+        }
+
         let node = self.state.node_name(failure.node);
         let task = record.task().map(String::from).unwrap_or_default();
         let text = record.exit_reason().or(record.exit().map(|exit| exit.text())).unwrap_or("error");

@@ -115,6 +115,8 @@ fn primary_fails_and_promotion_is_banned(o: &OnCall) {
     let trigger = "root on nodo1 changed the configuration: location constraint cli-ban-db-clone-on-nodo2";
     let details = ["app is unavailable", "db has no promoted instance", "!failed", "!INFINITY"];
     let id = o.expect("nodo1", "open", trigger, &details, &["cli-ban-db-clone", "!depends on db:"]);
+    // The earlier failure of app was recovered, and is not the cause.
+    o.until_says("nodo1", "relevo status --check", &["app is unavailable", "!failed"]);
     let warning = &o.json("nodo1", "relevo status --json")["warnings"][0];
     assert!(
         warning["about"] == "db-clone" && warning["weight"] == "serious" && warning["key"].is_null(),
