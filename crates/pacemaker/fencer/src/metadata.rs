@@ -42,6 +42,11 @@ impl Fencer {
         self.questions.missing.get(agent).map(String::as_str)
     }
 
+    /// Whether it is not known yet if a device's agent is here.
+    pub fn is_checking_agent(&self, device: &str) -> bool {
+        self.devices.get(device).is_some_and(|device| self.questions.first.contains(&device.given.agent))
+    }
+
     /// Requests the metadata of an unknown agent. Returns whether requests must wait for it.
     pub(crate) fn request_metadata(&mut self, now: Now, agent: &str) -> bool {
         if is_watchdog(agent) || self.abilities.contains_key(agent) {

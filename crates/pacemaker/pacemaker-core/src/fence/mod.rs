@@ -1,9 +1,10 @@
 //! Fencing: this node's fencer, its clients, and the daemon's own requests to it.
 //!
 //! `service` holds the core, `requests` the DC's fencing requests, `resources` the devices that are started and monitored as
-//! resources, `devices` the configuration from the CIB, and `watchdog` self-fencing.
+//! resources, `probes` their probes, `devices` the configuration from the CIB, and `watchdog` self-fencing.
 
 mod devices;
+mod probes;
 mod requests;
 mod resources;
 mod service;
@@ -33,6 +34,7 @@ pub(crate) struct Fences {
     orders: requests::FenceRequests,
     /// Executor operations that are waiting for the fencer, by call id.
     operations: BTreeMap<i32, resources::Running>,
+    probes: probes::Probes,
     last_call: i32,
     own_pid: u32,
     /// The fencing configuration last read from the CIB.
@@ -55,6 +57,7 @@ impl Fences {
             service: FenceService::new(identity, &config.uuid, config.pid, config.seed),
             orders: requests::FenceRequests::default(),
             operations: BTreeMap::new(),
+            probes: probes::Probes::default(),
             last_call: 0,
             own_pid: config.pid,
             configured: None,
@@ -68,7 +71,10 @@ impl Fences {
     }
 
     pub fn poll_timeout(&self) -> Option<u64> {
-        [self.service.core.poll_timeout(), self.orders.poll_timeout()].into_iter().flatten().min()
+        [self.service.core.poll_timeout(), self.orders.poll_timeout(), self.probes.poll_timeout()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Another copy of the CIB may have other devices under the same epoch.
@@ -140,6 +146,13 @@ impl Fences {
 
     /// Handles the fencer's next output; false if there is none.
     pub fn advance(&mut self, cx: &mut Context<'_>) -> bool {
+        let is_configured = self.awaits_watchdog.is_none();
+        if let Some((call_id, finish)) = self.probes.poll_result(cx.now.ms, &self.service.core, is_configured)
+        {
+            cx.end_operation(call_id, finish);
+            return true;
+        }
+
         match self.service.next(cx.clients) {
             None if std::mem::take(&mut self.has_news) => self.report_fencing_targets(cx),
             None => return false,

@@ -9,7 +9,6 @@ use super::Fences;
 use crate::context::Context;
 
 const CLIENT: &str = "pacemaker-execd";
-const RUNNING_NOT: i32 = 7;
 const INSTALLED_NOT: i32 = 5;
 const IMPLEMENTED_NOT: i32 = 3;
 
@@ -41,10 +40,9 @@ impl Fences {
                 cx.end_operation(call_id, done(0));
             }
             Task::Monitor | Task::Status if operation.interval_ms == 0 => {
-                let rc = if self.service.core.is_started(id) { 0 } else { RUNNING_NOT };
-                // A node that lacks the agent cannot fence with the device. Status tools read the reason here.
-                let reason = self.service.core.lacks_agent(id).unwrap_or_default().to_string();
-                cx.end_operation(call_id, Finish::new(FinishStatus::Done, rc, reason));
+                // The device may have been added in this iteration of the event loop.
+                self.configure(cx);
+                self.probes.begin(cx.now.ms, call_id, operation);
             }
             Task::Monitor | Task::Status => self.monitor_device(cx, call_id, id, timeout_s),
             other => {
@@ -102,7 +100,7 @@ impl Fences {
             self.operations.remove(call);
             cx.end_operation(call_id, Finish::new(FinishStatus::Error, 1, "the fence agent timed out"));
         }
-        !calls.is_empty()
+        !calls.is_empty() || self.probes.expire(call_id)
     }
 }
 

@@ -52,6 +52,8 @@ pub struct Cluster {
     pub stalls_at: Option<(NodeId, &'static str)>,
     deferred: Vec<(NodeId, Input)>,
     pub calls: Vec<Call>,
+    /// The runs of fence agents. They end only when a test says so.
+    pub fence_runs: Vec<(NodeId, u64)>,
     /// Messages to other controllers: addressee and text.
     pub sent: Vec<(Option<String>, String)>,
     /// Client replies, alerts, log messages and exit requests, each with its node.
@@ -93,6 +95,7 @@ impl Cluster {
             stalls_at: None,
             deferred: Vec::new(),
             calls: Vec::new(),
+            fence_runs: Vec::new(),
             sent: Vec::new(),
             notes: Vec::new(),
             pacemakers: BTreeMap::new(),
@@ -321,6 +324,7 @@ impl Cluster {
             Output::Run { call_id, operation } => {
                 self.run_agent(call_id, Call { node, at_ms: self.now_ms, operation })
             }
+            Output::RunFenceAgent(order) => self.fence_runs.push((node, order.run)),
             Output::Kill { call_id } => {
                 self.ends.retain(|(_, id, call), _| (*id, *call) != (node, call_id));
                 self.ends.insert((self.now_ms, node, call_id), 1);

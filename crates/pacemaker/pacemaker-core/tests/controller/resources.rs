@@ -159,3 +159,40 @@ fn the_log_names_the_action_that_holds_up_scheduling() {
     cluster.wait(2_000);
     assert!(cluster.has_noted(NodeId(1), "Scheduling waits for the stop of A on n2"));
 }
+
+/// A cluster that has just got an unmanaged fence device, and has asked its agent for metadata.
+fn with_new_device() -> Cluster {
+    let mut cluster = Cluster::running(&on_n2("", &primitive("A", MONITOR)));
+    cluster.modify(
+        "resources",
+        "<primitive id='x' class='stonith' type='fence_x'>\
+         <meta_attributes id='x-m'><nvpair id='x-r' name='is-managed' value='false'/></meta_attributes></primitive>",
+    );
+    assert_eq!(cluster.fence_runs.len(), 3);
+    cluster
+}
+
+#[test]
+fn a_probe_records_a_fence_agent_that_is_found_missing_a_moment_later() {
+    let mut cluster = with_new_device();
+    cluster.wait(100);
+
+    for (node, run) in cluster.fence_runs.clone() {
+        let end = fencer::End::NotInstalled("fence_x is not installed".into());
+        let ended = fencer::Ended { end, pid: 0, output: String::new(), errors: String::new() };
+        cluster.tell(node, Input::FenceAgentEnd { run, ended });
+    }
+    cluster.wait(100);
+
+    assert_eq!(cluster.cib(NodeId(1)).matches("exit-reason=\"fence_x is not installed\"").count(), 3);
+}
+
+#[test]
+fn a_fence_agent_that_hangs_does_not_hold_up_the_probe() {
+    let mut cluster = with_new_device();
+    cluster.wait(1_000);
+
+    let cib = cluster.cib(NodeId(1));
+    let is_stopped = |record: &&str| record.contains("\"x_monitor_0\"") && record.contains("rc-code=\"7\"");
+    assert_eq!(cib.split('<').filter(is_stopped).count(), 3, "{cib}");
+}
