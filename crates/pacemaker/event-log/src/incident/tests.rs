@@ -298,3 +298,12 @@ fn a_decision_after_a_restart_does_not_take_over_an_open_outage() {
     ));
     assert_eq!((&*incident.id, incident.state), ("i", State::Open));
 }
+
+#[test]
+fn a_crash_is_not_resolved_before_the_dc_has_reported() {
+    let restarted = format!(
+        "0 {HEALTHY}; 1000 json {{'event':'crashed','node':'n2'}}; 1200 json {{'event':'joined','node':'n2'}}"
+    );
+    assert!(only(&restarted).is_open());
+    assert!(!only(&format!("{restarted}; 1500 {HEALTHY}")).is_open());
+}

@@ -310,10 +310,17 @@ impl<'a> Finder<'a> {
             self.all[*incident].state = State::Open;
         }
         for incident in &self.faults.unassessed {
-            self.all[*incident].awaits_report = true;
-            // The report will say so, and the incident must not look resolved until then.
-            if self.nodes.values().any(|it| it.incident == *incident && it.stage != Stage::Member) {
-                self.all[*incident].state = State::Open;
+            let record = &mut self.all[*incident];
+            record.awaits_report = true;
+
+            // The report may still list the node, and the incident must not look resolved until then. After a crash, that
+            // holds even if Pacemaker has restarted, because it has yet to join. No report follows an entry that came late.
+            let is_absent =
+                self.nodes.values().any(|it| it.incident == *incident && it.stage != Stage::Member);
+            let is_rejoining = matches!(record.trigger, Trigger::PacemakerCrashed { .. })
+                && record.entries.iter().all(|index| !self.entries[*index].entry.is_late);
+            if is_absent || is_rejoining {
+                record.state = State::Open;
             }
         }
     }
