@@ -98,4 +98,31 @@ fn an_unfinished_prune_restores_the_service() {
     let mut session = Session::start(c.lab.command("nodo1", &prune));
     session.expect("Stopping").send("\x03").expect("interrupted");
     c.ok("nodo1", is_restored);
+
+    c.ok(
+        "nodo1",
+        "touch /run/hold; nohup relevo apply /root/base --prune --yes >/run/out 2>&1 & \
+         timeout 60 sh -c 'until grep -q Stopping /run/out; do sleep 0.1; done'; kill -HUP $!; rm /run/hold; wait $!",
+    );
+    shows(&c, "relevo apply /root/base --check --prune", 0, &["matches"]);
+}
+
+#[test]
+fn a_primitive_runs_after_its_bundle_is_pruned() {
+    let Some(c) = cluster("unbundled", 1) else { return };
+    c.ok(
+        "nodo1",
+        "{ relevo export; echo primitive inner ocf:pacemaker:Dummy state=/run/inner; } >/root/base",
+    );
+    c.ok(
+        "nodo1",
+        "set -e; pcs cluster cib /run/f; pcs -f /run/f resource create extra ocf:pacemaker:Dummy; \
+         pcs -f /run/f resource bundle create box container podman image=none network control-port=3121; \
+         pcs -f /run/f resource create inner ocf:pacemaker:Dummy state=/run/inner bundle box; \
+         pcs -f /run/f constraint location add off box nodo1.example.com -- -INFINITY resource-discovery=never; \
+         pcs cluster cib-push /run/f --config --wait=60",
+    );
+
+    shows(&c, "relevo apply /root/base --prune --yes", 0, &["inner starts", "Stopping", "was applied"]);
+    c.ok("nodo1", "crm_resource --wait && test -e /run/inner");
 }

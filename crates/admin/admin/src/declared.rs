@@ -1,6 +1,6 @@
 //! Applies a configuration file: the plan, its checks, and the commit. [`crm_lang::declared`] has the meaning of the file.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::time::Instant;
 
 use cib_model::nvset;
@@ -231,22 +231,28 @@ pub fn commit(env: &mut Env<'_>, source: Source<'_>, plan: &Plan, timeout_s: u64
         require_planned_effects(env.load()?, source, plan)?;
     }
     if plan.to_stop.is_empty() {
-        return write(env, source, &plan.differences).map(|()| true);
+        return write(env, source, &plan.differences, &FormerRoles::default()).map(|()| true);
     }
 
     // From here on, an abrupt end would leave services down that only depend on a deleted resource.
-    let signals = SignalFd::new(&[SIGINT, SIGHUP, SIGTERM]).ok();
-    let (before, expected) = env.change(|env, cib| {
+    let signals = SignalFd::unless_ignored(&[SIGINT, SIGHUP, SIGTERM]).ok();
+    let (roles, expected) = env.change(|env, cib| {
         as_planned(cib, source, &plan.differences)?;
         env.info(ApplyReport::Stopping { resources: plan.to_stop.clone() });
-        let before = cib.clone();
+        let roles = FormerRoles::of(cib, &plan.to_stop);
         disable(cib, &plan.to_stop);
-        Ok((before, evaluate(cib, source)?.differences))
+        let expected = evaluate(&roles.restored_in(cib), source)?.differences;
+        Ok((roles, expected))
     })?;
 
-    let outcome = await_stops(env, timeout_s, signals.as_ref()).and_then(|()| write(env, source, &expected));
+    let outcome =
+        await_stops(env, timeout_s, signals.as_ref()).and_then(|()| write(env, source, &expected, &roles));
     if outcome.is_err() {
-        match restore_roles(env, &before, &plan.to_stop) {
+        let restored = env.change(|_, cib| {
+            *cib = roles.restored_in(cib);
+            Ok(())
+        });
+        match restored {
             Ok(()) => env.info(ApplyReport::Restored),
             Err(_) => env.warn(ApplyReport::LeftDisabled { resources: plan.to_stop.clone() }),
         }
@@ -281,21 +287,41 @@ fn await_stops(env: &mut Env<'_>, timeout_s: u64, signals: Option<&SignalFd>) ->
     }
 }
 
-fn restore_roles(env: &mut Env<'_>, before: &Document, ids: &[String]) -> Result<(), Error> {
-    env.change(|_, cib| {
-        for id in ids {
-            let role = Resource::find(before, id).and_then(|it| it.meta("target-role"));
-            if let Some(node) = Resource::find(cib, id).map(Resource::node) {
-                nvset::set_meta(cib, node, "target-role", role.unwrap_or_default());
-            }
+/// What [`disable`] overwrites, by resource: the target role in its first set of meta attributes, or an empty text.
+#[derive(Default)]
+struct FormerRoles(HashMap<String, String>);
+
+impl FormerRoles {
+    fn of(cib: &Document, ids: &[String]) -> FormerRoles {
+        let mut roles = HashMap::new();
+        for resource in Resource::all(cib).filter(|it| ids.iter().any(|id| id == it.id())) {
+            let first = nvset::sets(resource.element(), nvset::SetKind::Meta).next();
+            let role = first.and_then(|set| set.pair("target-role")?.value());
+            roles.insert(resource.id().into(), role.unwrap_or_default().into());
         }
-        Ok(())
-    })
+        FormerRoles(roles)
+    }
+
+    fn restored_in(&self, cib: &Document) -> Document {
+        let mut restored = cib.clone();
+        let roles: Vec<_> =
+            Resource::all(&restored).filter_map(|it| Some((it.node(), self.0.get(it.id())?))).collect();
+        for (node, role) in roles {
+            nvset::set_meta(&mut restored, node, "target-role", role);
+        }
+        restored
+    }
 }
 
-fn write(env: &mut Env<'_>, source: Source<'_>, expected: &[Difference]) -> Result<(), Error> {
+fn write(
+    env: &mut Env<'_>,
+    source: Source<'_>,
+    expected: &[Difference],
+    roles: &FormerRoles,
+) -> Result<(), Error> {
     env.change(|env, cib| {
-        let after = as_planned(cib, source, expected)?;
+        // A primitive that outlives its bundle would otherwise inherit this command's stop, as if an operator had ordered it.
+        let after = as_planned(&roles.restored_in(cib), source, expected)?;
 
         let deleted = deleted(cib, expected);
         if env.store.is_live() && !deleted.is_empty() {
