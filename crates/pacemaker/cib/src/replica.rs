@@ -289,7 +289,7 @@ impl Replica {
     fn resync(&mut self, from: NodeId, operation: &str) -> Vec<Event> {
         let name = self.names.get(&from).cloned().unwrap_or_default();
         let mut events = vec![Event::Log(format!(
-            "Cannot apply the unknown CIB operation '{operation}' from {name}. Resynchronising the CIB"
+            "Cannot apply the CIB operation '{operation}' from {name}. Resynchronising the CIB"
         ))];
 
         // The copy of a node that has not joined may be outdated. Its join compares the copies.

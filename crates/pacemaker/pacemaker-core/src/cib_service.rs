@@ -93,8 +93,9 @@ impl Pacemaker {
             Some(_) if let Some(fault) = self.unreadable_elsewhere(&message) => {
                 self.cib_reply(&message, CibError::BadSchemaName.code(), Some(&fault));
             }
-            Some(_) => {
-                if !self.controller.foreign_members(&self.cib).is_empty() {
+            Some(operation) => {
+                // An upgrade that names no schema waits for a DC once its hold has ended.
+                if operation == Operation::Upgrade || !self.controller.foreign_members(&self.cib).is_empty() {
                     cib::message::make_explicit(&mut message);
                 }
                 cib::hold(&mut message, true);
