@@ -237,6 +237,10 @@ fn a_drain_is_refused_unless_services_can_move() {
     c.until("a replica is broken", |c| {
         c.run("nodo1", "relevo rolling --dry-run").1.contains("negative promotion score")
     });
+    for (option, is_refused) in [("--allow-stop", true), ("--allow-unpromotable", false)] {
+        let (status, output) = c.run("nodo1", &format!("relevo rolling --dry-run {option} db"));
+        assert!(status != 2 && output.contains("negative promotion score") == is_refused, "{output}");
+    }
     c.ok("nodo1", "pcs resource manage db && pcs resource delete db");
 
     c.everywhere("sed -i /two_node/d /etc/corosync/corosync.conf");

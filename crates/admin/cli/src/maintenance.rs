@@ -18,6 +18,8 @@ const UNDO: Opt = Opt::flag("undo", "Return the node to service");
 const DRY_RUN: Opt = Opt::flag("dry-run", "Only make the checks and show what would move");
 const ALLOW_STOP: Opt =
     Opt::value("allow-stop", "RESOURCE", "Accept that this resource has no other node; may be repeated");
+const ALLOW_UNPROMOTABLE: Opt =
+    Opt::value("allow-unpromotable", "RESOURCE", "Accept replicas with a negative promotion score");
 const DRAIN_TIMEOUT: Opt = Opt::single("timeout", "TIME", "How long to wait (default: 10min)");
 const RUN: Opt = Opt::single("run", "COMMAND", "Run this shell command as root on each node");
 const REBOOT: Opt = Opt::flag("reboot", "Reboot each node, after the command");
@@ -51,7 +53,18 @@ pub(crate) const ROLLING: Command = Command {
         Form {
             usage: "",
             about: Some("Begin a run"),
-            options: &[RUN, REBOOT, RESTART, ALLOW_STOP, SSH_USER, TIMEOUT, SETTLE, DRY_RUN, YES],
+            options: &[
+                RUN,
+                REBOOT,
+                RESTART,
+                ALLOW_STOP,
+                ALLOW_UNPROMOTABLE,
+                SSH_USER,
+                TIMEOUT,
+                SETTLE,
+                DRY_RUN,
+                YES,
+            ],
             run: start,
         },
         Form {
@@ -63,7 +76,7 @@ pub(crate) const ROLLING: Command = Command {
         Form {
             usage: "resume",
             about: Some("Continue it; repeat its --run, --reboot and --restart"),
-            options: &[RUN, REBOOT, RESTART, ALLOW_STOP, SSH_USER, TIMEOUT, SETTLE, YES],
+            options: &[RUN, REBOOT, RESTART, ALLOW_STOP, ALLOW_UNPROMOTABLE, SSH_USER, TIMEOUT, SETTLE, YES],
             run: resume,
         },
         Form {
@@ -136,6 +149,7 @@ fn read(call: &Call) -> Result<Request, UsageError> {
             (false, false) => Restart::Nothing,
         },
         may_stop: call.values(ALLOW_STOP),
+        unpromotable: call.values(ALLOW_UNPROMOTABLE),
         ssh_user: call.value(SSH_USER),
         timeout_s: timeout(call, TIMEOUT, STEP_TIMEOUT_S)?,
         settle_s: call.seconds(SETTLE)?.unwrap_or(SETTLE_S),

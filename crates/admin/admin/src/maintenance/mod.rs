@@ -43,7 +43,7 @@ reports! {
         Lagging { resource: String } = Other("the replicas of {resource} have not regained their promotion scores"),
         BrokenReplica { resource: String, node: String } = Other(
             "{resource} has a negative promotion score on {node}, so it may not be replicating there; repair it, or give \
-             --allow-stop {resource} if that score is normal"
+             --allow-unpromotable {resource} if that score is normal"
         ),
         Busy = Other("the cluster is still running actions"),
         TimedOut { timeout_s: u64, reason: String } = Other("timed out after {timeout_s} s: {reason}"),

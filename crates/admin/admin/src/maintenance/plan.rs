@@ -35,6 +35,8 @@ pub struct Request {
     pub restart: Restart,
     /// The resources that may be down while their node is drained.
     pub may_stop: Vec<String>,
+    /// The resources whose replicas may have a negative promotion score when the run begins.
+    pub unpromotable: Vec<String>,
     pub ssh_user: Option<String>,
     /// The limit of each wait and of the command.
     pub timeout_s: u64,
@@ -85,7 +87,7 @@ pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
 
     let excused = drain::with_members(&view.cib, &request.may_stop)?;
     if request.drains() {
-        replicas::require_none_broken(&view, &excused)?;
+        replicas::require_none_broken(&view, &drain::with_members(&view.cib, &request.unpromotable)?)?;
     } else {
         require_independence(&view)?;
     }

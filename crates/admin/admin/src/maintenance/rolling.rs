@@ -26,7 +26,7 @@ const FIRST_RESULTS_S: u64 = 5;
 reports! {
     enum RollingReport {
         Confirm = Other("This runs these steps on each node in turn"),
-        Progress { number: usize, count: usize, node: String, step: Step } = Other("[{number}/{count}] {node}: {step}"),
+        Progress { number: usize, count: usize, node: String, step: String } = Other("[{number}/{count}] {node}: {step}"),
         Effect { text: String } = Other("  {text}"),
         NoRun = Other("no rolling run is in progress"),
         OtherWork = Other(
@@ -119,7 +119,10 @@ pub fn resume(env: &mut Env<'_>, request: &Request, conclude: Conclude<'_>) -> R
             waiting.sort_by_key(|node| *node == local);
         }
     })?;
-    run.withdraw_again(env, &view)?;
+
+    if let Some(node) = run.record.pending.first() {
+        run.withdraw_again(env, &view, node).map_err(|error| run.stop(env, node, error))?;
+    }
     run.finish(env)
 }
 
@@ -247,17 +250,20 @@ impl<'a> Run<'a> {
             match self.advance(env, &node) {
                 Ok(Flow::Continue) => {}
                 Ok(Flow::End) => return Ok(()),
-                Err(error) => {
-                    self.summarize(env);
-                    let error = env.fail(error.into_reports());
-                    report_leftovers(env);
-                    env.info(RollingReport::Stopped { node, options: self.request.options() });
-                    return Err(error);
-                }
+                Err(error) => return Err(self.stop(env, &node, error)),
             }
         }
         self.summarize(env);
         Ok(())
+    }
+
+    /// Reports a failure, the state in which it leaves the cluster, and how to go on.
+    fn stop(&self, env: &mut Env<'_>, node: &str, error: Error) -> Error {
+        self.summarize(env);
+        let error = env.fail(error.into_reports());
+        report_leftovers(env);
+        env.info(RollingReport::Stopped { node: node.into(), options: self.request.options() });
+        error
     }
 
     fn update(&mut self, env: &mut Env<'_>, change: impl FnOnce(&mut Record)) -> Result<(), Error> {
@@ -276,7 +282,11 @@ impl<'a> Run<'a> {
             number: done + 1,
             count: done + self.record.pending.len(),
             node: node.into(),
-            step,
+            step: match step {
+                Step::Withdraw if !self.request.drains() => "turning maintenance mode on".into(),
+                Step::Return if !self.request.drains() => "turning maintenance mode off".into(),
+                _ => step.to_string(),
+            },
         });
 
         match (step, self.request.restart) {
@@ -367,14 +377,16 @@ impl<'a> Run<'a> {
     }
 
     /// An operator may have returned the current node to service while the run was stopped.
-    fn withdraw_again(&self, env: &mut Env<'_>, view: &View) -> Result<(), Error> {
-        let Some(node) = self.record.pending.first() else { return Ok(()) };
-        let is_in_service =
-            view.require_in_service(node).is_ok() && !view.state.config.options.maintenance_mode;
-        if is_in_service && matches!(self.record.step, Step::Run | Step::Restart) {
-            self.withdraw(env, node)?;
+    fn withdraw_again(&self, env: &mut Env<'_>, view: &View, node: &str) -> Result<(), Error> {
+        if view.require_in_service(node).is_err() || view.state.config.options.maintenance_mode {
+            return Ok(());
         }
-        Ok(())
+
+        let has_work_left = match (self.record.step, self.request.restart) {
+            (Step::Restart, Restart::Host) => !self.hosts.has_rebooted(node)?,
+            (step, _) => matches!(step, Step::Run | Step::Restart),
+        };
+        if has_work_left { self.withdraw(env, node) } else { Ok(()) }
     }
 
     /// Precedes every action on a node, because another node may have failed, or an operator may have ended the standby.
@@ -451,8 +463,9 @@ impl<'a> Run<'a> {
         let is_ready = |env: &mut Env<'_>| may_end_maintenance(&View::when_idle(env)?);
         let mut resources = wait(env, timeout_s, 0, is_ready)?;
         if !resources.is_empty() {
-            // Moves are accepted now, so attributes that are merely late must not cause any.
-            self.hosts.publish_attributes(node)?;
+            // Moves are accepted now, so attributes that are merely late must not cause any. A failed login must not keep a
+            // service down.
+            procedure::attempt(env, |_| self.hosts.publish_attributes(node));
             resources = wait(env, timeout_s, FIRST_RESULTS_S, is_ready)?;
         }
         set_maintenance(env, false)?;
