@@ -27,9 +27,11 @@ fn failures_of_resources() {
 
 fn planned_work_is_no_incident(o: &OnCall) {
     let figures = || o.json("nodo1", "relevo events --summary --json app")["resources"][0].clone();
+    o.until_says("nodo1", "relevo events app", &["app was started on nodo2"]);
     let before = figures();
     o.configure("pcs resource group add site app; pcs node standby nodo2.example.com");
     o.configure("pcs resource ungroup site; pcs node unstandby nodo2.example.com");
+    o.c.until("both moves are logged", |_| figures()["outages"] == 2);
     o.until_says("nodo1", "relevo events app | tail -n 1", &["app was started on nodo2"]);
     let after = figures();
     assert!(after["outages"] == 2 && after["disabled_ms"] == before["disabled_ms"], "{before} {after}");

@@ -62,6 +62,8 @@ pub struct HealthWatch {
     dc: Option<Dc>,
     /// The nodes from which a report has arrived since they joined.
     reporting: BTreeSet<String>,
+    /// The time of a crash that no report has followed. The DC's report comes over another connection, and may overtake it.
+    crashed_ms: Option<u64>,
     is_active: bool,
     version: Option<cib::Version>,
     changes: Option<Changes>,
@@ -93,6 +95,7 @@ impl HealthWatch {
             reporter: Reporter::default(),
             dc: None,
             reporting: BTreeSet::new(),
+            crashed_ms: None,
             is_active: false,
             version: None,
             changes: None,
@@ -106,11 +109,15 @@ impl HealthWatch {
 
     pub fn note(&mut self, entry: &Entry) {
         self.reporter.note(entry);
-        // It may return with another release.
-        if let Event::Left { node } | Event::Lost { node, .. } = &entry.event
-            && !entry.is_late
-        {
-            self.reporting.remove(node);
+        match &entry.event {
+            _ if entry.is_late => {}
+            // It may return with another release.
+            Event::Left { node } | Event::Lost { node, .. } => {
+                self.reporting.remove(node);
+            }
+            Event::Crashed { .. } => self.crashed_ms = Some(sys::clock::monotonic_ms()),
+            Event::Health(_) => self.crashed_ms = None,
+            _ => {}
         }
 
         if !matches!(entry.event, Event::Health(_) | Event::Notified(_) | Event::AgentOutput { .. }) {
@@ -193,6 +200,7 @@ impl HealthWatch {
         let is_silent = |dc: &Dc| {
             controller.is_led_by_foreign()
                 || (!self.reporting.contains(&dc.name) && now_ms > dc.since_ms + SILENT_DC_MS)
+ || self.crashed_ms.is_some_and(|ms| now_ms > ms + SILENT_DC_MS)
         };
         self.is_active = controller.is_dc() || self.dc.as_ref().is_some_and(is_silent);
     }
