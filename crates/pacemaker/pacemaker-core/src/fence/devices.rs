@@ -41,6 +41,7 @@ impl Fences {
             self.awaits_watchdog = Some(relevant);
             cx.output(Output::CheckWatchdog);
         } else {
+            self.awaits_watchdog = None;
             self.set_fencing(cx, &relevant, Sbd::default());
         }
     }

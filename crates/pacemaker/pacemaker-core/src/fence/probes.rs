@@ -7,7 +7,7 @@ use executor::{Finish, FinishStatus, Operation};
 use fencer::Fencer;
 
 /// A missing agent is noticed within milliseconds. One that hangs must neither fail the probe nor hold up the transition.
-const WAIT_MAX_MS: u64 = 500;
+const WAIT_MAX_MS: u64 = 1_000;
 const NOT_RUNNING: i32 = 7;
 
 #[derive(Debug)]

@@ -190,7 +190,7 @@ fn a_probe_records_a_fence_agent_that_is_found_missing_a_moment_later() {
 #[test]
 fn a_fence_agent_that_hangs_does_not_hold_up_the_probe() {
     let mut cluster = with_new_device();
-    cluster.wait(1_000);
+    cluster.wait(2_000);
 
     let cib = cluster.cib(NodeId(1));
     let is_stopped = |record: &&str| record.contains("\"x_monitor_0\"") && record.contains("rc-code=\"7\"");
