@@ -200,7 +200,7 @@ impl HealthWatch {
         let is_silent = |dc: &Dc| {
             controller.is_led_by_foreign()
                 || (!self.reporting.contains(&dc.name) && now_ms > dc.since_ms + SILENT_DC_MS)
- || self.crashed_ms.is_some_and(|ms| now_ms > ms + SILENT_DC_MS)
+                || self.crashed_ms.is_some_and(|ms| now_ms > ms + SILENT_DC_MS)
         };
         self.is_active = controller.is_dc() || self.dc.as_ref().is_some_and(is_silent);
     }

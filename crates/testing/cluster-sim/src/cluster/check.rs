@@ -188,8 +188,11 @@ impl Cluster {
     }
 
     /// In a two-node fence race one node survives, unless a device acts after its slot has ended. The survivor may later
-    /// request its own fencing because a stop has failed.
+    /// request its own fencing because a stop has failed, and an administrator may ask for both nodes.
     pub(super) fn check_survivor(&mut self) {
+        if self.ledger.as_ref().is_some_and(|ledger| ledger.are_requested(&self.checks.off)) {
+            return;
+        }
         if self.nodes == 2 && self.checks.off.len() == 2 && self.checks.off_out_of_turn.is_empty() {
             self.fail("both nodes were shot".into());
         }

@@ -60,6 +60,7 @@ impl Run {
         let start = self.cluster.ring.now;
         let mut was_idle = false;
         loop {
+            let attempts = self.cluster.checks.attempts;
             self.advance(if was_idle { IDLE } else { 2 * LOOK })?;
             let waited = self.cluster.ring.now.since(start);
             let can_recover = self.can_recover();
@@ -69,7 +70,10 @@ impl Run {
                 return Ok(());
             }
 
-            match outage.or_else(|| self.cluster.what_goes_on()) {
+            // Between two attempts at an administrator's request, no agent runs and the DC is idle.
+            let retry =
+                (self.cluster.checks.attempts > attempts).then(|| "fencing is being attempted".to_string());
+            match outage.or_else(|| self.cluster.what_goes_on()).or(retry) {
                 None if was_idle => break,
                 None => was_idle = true,
                 Some(_) if !can_recover && waited >= DETECTION => return Ok(()),
