@@ -32,7 +32,7 @@ fn used(cluster: &Cluster) -> Result<(f64, f64), String> {
 
 /// Copies the browser test scripts next to the packages that they need.
 fn scripts() -> Result<PathBuf, String> {
-    crate::prerequisites::require(&["chromium"])?;
+    crate::prerequisites::require(&["chromium-headless-shell"])?;
     crate::prerequisites::npm_tools()?;
     let place = crate::prerequisites::npm().join("bench");
     command("cp", &["-rT", "crates/relevo/tests/browser", &place.to_string_lossy()])?;
@@ -48,7 +48,7 @@ fn in_browser(cluster: &Cluster, place: &Path) -> Result<[Vec<f64>; 2], String> 
         text.lines().filter_map(|line| line.strip_prefix(word)?.trim().parse().ok()).collect()
     };
     let script = format!(
-        "cd '{}' && PASSWORD=hapass CHROMIUM=$(command -v chromium) HOME=/tmp timeout 180 node speed.mjs {TURNS} > speed.log",
+        "cd '{}' && PASSWORD=hapass CHROMIUM=$(command -v chromium-headless-shell) HOME=/tmp timeout 180 node speed.mjs {TURNS} > speed.log",
         place.display()
     );
     let change = |turn: usize| {
