@@ -305,16 +305,19 @@ fn peak_mb(program: &Program, file: &Path, kind: Kind) -> Option<f64> {
 
 /// Scheduling time alone, in ms, from `--profile`: a mean over at least half a second.
 fn alone(program: &Program, file: &Path, kind: Kind) -> Result<Option<f64>, String> {
-    let dir = file.parent().unwrap_or(file);
+    let mut dir = file.parent().unwrap_or(file).to_path_buf();
     if kind.loses_node() {
-        // `--profile` cannot inject events, so the node failure is written into the file.
-        let status = start(program, file, &["-d", "node2", "-I", &file.display().to_string()])?.wait();
+        // `--profile` cannot inject events, so the node failure is written into a copy. The other programs need the original.
+        dir.set_file_name("lost");
+        std::fs::create_dir_all(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
+        let copy = dir.join("cib.xml").display().to_string();
+        let status = start(program, file, &["-d", "node2", "-I", &copy])?.wait();
         status.map_err(|error| error.to_string())?;
     }
     // Each profile reads the file once, so the cost of one more run is the scheduling time alone.
     let mut more = 1;
     loop {
-        let (Some(one), Some(many)) = (profile_s(program, dir, 1)?, profile_s(program, dir, 1 + more)?)
+        let (Some(one), Some(many)) = (profile_s(program, &dir, 1)?, profile_s(program, &dir, 1 + more)?)
         else {
             return Ok(None);
         };
