@@ -372,7 +372,9 @@ impl Cluster {
         let end = self.ring.now.after(limit);
         loop {
             self.run(self.ring.now.after(LOOK))?;
-            match self.what_is_missing() {
+            // The others may not have noticed a stall yet, and will still fence the node.
+            let stall = (!self.ring.paused.is_empty()).then(|| "a node is stalled".to_string());
+            match self.what_is_missing().or(stall) {
                 None => return Ok(()),
                 Some(missing) if self.ring.now >= end => {
                     return Err(format!("not at rest after {limit:?}: {missing}"));
