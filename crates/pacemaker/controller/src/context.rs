@@ -46,7 +46,7 @@ pub struct Config {
     pub id: NodeId,
     pub name: String,
     pub cluster_name: String,
-    /// Ids and names of the configured nodes.
+    /// Corosync's node list. A name is empty if the list has only an address.
     pub nodes: Vec<(NodeId, String)>,
     /// Text for `dc-version`.
     pub version: String,

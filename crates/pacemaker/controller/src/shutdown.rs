@@ -113,7 +113,7 @@ pub(crate) fn evacuate(cx: &mut Context, env: &Env<'_>, transitions: &mut Transi
 pub(crate) fn permit(cx: &mut Context, env: &Env<'_>, node: &str) {
     if let Some(id) = cx.peers.by_name(node).filter(|peer| peer.is_running()).map(|peer| peer.id) {
         cx.peers.permit_leaving(id);
-        cx.account.note_clean_stop(node, env.now_ms);
+        cx.account.note_clean_stop(id, env.now_ms);
         // The others must know before the node exits, or the next DC would fence it.
         Exchange::broadcast(cx, env);
         cx.out.write(

@@ -151,7 +151,8 @@ pub struct Fencer {
 
 impl Fencer {
     pub fn new(config: Config) -> Fencer {
-        let names = config.nodes.iter().cloned().chain([(config.id, config.name.clone())]).collect();
+        let named = config.nodes.iter().filter(|(_, name)| !name.is_empty());
+        let names = named.cloned().chain([(config.id, config.name.clone())]).collect();
         Fencer {
             rng: Rng::new(config.seed),
             names,
@@ -197,6 +198,12 @@ impl Fencer {
                 Timer::Metadata(agent) => self.ask_agent(now, &agent),
             }
         }
+    }
+
+    /// Takes the cluster nodes from the controller's table. A node whose name is not known yet has an empty one.
+    pub fn set_nodes<'a>(&mut self, nodes: impl Iterator<Item = (NodeId, &'a str)>) {
+        let named = nodes.filter(|(_, name)| !name.is_empty());
+        self.names = named.map(|(id, name)| (id, name.to_string())).collect();
     }
 
     /// Handles a membership change of the fencer group.

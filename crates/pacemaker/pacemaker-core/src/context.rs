@@ -181,7 +181,9 @@ impl Pacemaker {
     fn note_fenced(&mut self, target: &str) {
         let node = match self.controller.peers().find(|peer| peer.name.eq_ignore_ascii_case(target)) {
             Some(peer) => peer.name.clone(),
-            None if self.is_remote_node(target) => target.to_string(),
+            None if self.is_remote_node(target) || cib_model::nodes::by_name(&self.cib, target).is_some() => {
+                target.to_string()
+            }
             None => return,
         };
 

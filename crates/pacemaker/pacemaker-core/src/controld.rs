@@ -65,6 +65,8 @@ impl Pacemaker {
         let top = message.root_element();
         let host = top.attr("crm_host_to").map(str::to_string);
         let target = match (host, top.attr("crm_sys_to")) {
+            // Every node keeps an account of the nodes that are down.
+            _ if top.attr("crm_task") == Some("rm_node_cache") => None,
             (Some(host), _) if !host.is_empty() => Some(host),
             (_, Some("dc")) => match self.controller.dc_name() {
                 Some(dc) => Some(dc.to_string()),
@@ -139,7 +141,7 @@ impl Pacemaker {
             ("noop", _) if root.attr(crate::restart::SUPERVISOR_RESTARTED).is_some() => {
                 self.note_supervisor_restart(from, root.attr("reference").unwrap_or_default())
             }
-            ("lrm_refresh" | "rm_node_cache", _) => {}
+            ("lrm_refresh", _) => {}
             // A client must not pose as the DC, which sends its account this way.
             ("noop", _) if root.attr("crm_sys_from") != Some("crmd") => {}
             _ => {
@@ -244,6 +246,7 @@ impl Pacemaker {
         let peers: Vec<(String, String, bool)> = self
             .controller
             .peers()
+            .filter(|peer| !peer.name.is_empty() || peer.is_member())
             .map(|peer| (peer.id.to_string(), peer.name.clone(), peer.is_member()))
             .collect();
         for (id, name, member) in peers {

@@ -54,6 +54,7 @@ pub struct Identity {
     pub id: NodeId,
     pub name: String,
     pub cluster_name: String,
+    /// Corosync's node list. A name is empty if the list has only an address.
     pub nodes: Vec<(NodeId, String)>,
 }
 
@@ -175,7 +176,7 @@ impl Pacemaker {
         if let Some(agents) = config.agents {
             controller.set_builtin_agents(agents.is_instant);
         }
-        Pacemaker {
+        let mut pacemaker = Pacemaker {
             now,
             clients: Clients::new(&config.uuid),
             cib: cib::Replica::new(identity.id, &identity.name, &identity.nodes, &config.uuid, state),
@@ -212,7 +213,9 @@ impl Pacemaker {
             needs_cib_maintenance: false,
             config,
             identity,
-        }
+        };
+        pacemaker.controller.handle_node_list(&env!(pacemaker), &pacemaker.identity.nodes);
+        pacemaker
     }
 
     /// The next output; `None` until there is another input.
@@ -309,7 +312,7 @@ impl Pacemaker {
 
     pub(crate) fn know_nodes(&mut self, nodes: &[(NodeId, String)]) {
         self.identity.nodes = nodes.to_vec();
-        self.controller.know_nodes(nodes);
+        self.controller.handle_node_list(&env!(self), nodes);
         self.cib.know_nodes(nodes);
         self.needs_cib_maintenance = true;
     }
@@ -363,6 +366,7 @@ impl Pacemaker {
         message: Document,
     ) {
         self.begin(now);
+        self.controller.handle_name(&env!(self), node, from);
         match group {
             Group::Cib => self.cib_message(node, from, message),
             Group::Controller => self.controller_message(node, from, message),

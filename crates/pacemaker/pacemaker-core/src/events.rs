@@ -37,7 +37,9 @@ impl Pacemaker {
             return self.note(Event::Stalled { node: self.identity.name.clone() });
         }
         let mut news = Vec::new();
-        for peer in self.controller.peers().filter(|peer| peer.id != self.identity.id) {
+        for peer in
+            self.controller.peers().filter(|peer| peer.id != self.identity.id && !peer.name.is_empty())
+        {
             let (node, is_there) = (peer.name.clone(), members.nodes.contains(&peer.id));
             match (peer.is_running(), is_there) {
                 (false, true) => news.push(Event::Joined { node }),

@@ -191,6 +191,7 @@ impl Daemon {
         let mut cfg = Cfg::open()?;
         cfg.track()?;
         let nodes = crate::node::addresses(&mut cfg, &identity);
+        let owners = crate::node::with_owners(&nodes, &identity);
         poller.add(cfg.fd(), TOKEN_CFG, Interest::READ)?;
         let node_list = crate::node::track_node_list()?;
         poller.add(node_list.fd(), TOKEN_NODE_LIST, Interest::READ)?;
@@ -216,7 +217,7 @@ impl Daemon {
         Ok(Daemon {
             peer_ports: PeerPorts::new(&nodes),
             identity,
-            runner: Runner::new(&poller, TOKEN_AGENT, settings.for_agents("pacemaker-execd"), nodes)?,
+            runner: Runner::new(&poller, TOKEN_AGENT, settings.for_agents("pacemaker-execd"), owners)?,
             fence_agents: Agents::new(&poller, settings.for_agents("pacemaker-fenced"))?,
             alerts: Alerts::new(log.clone()),
             agent_errors: AgentErrors::start(settings.log_file().map(Into::into), announcer.clone()),

@@ -50,7 +50,7 @@ pub fn identity(local_id: NodeId) -> Result<Identity, Error> {
         };
         let id = u32::try_from(id).unwrap_or(0);
         let id = NodeId(id);
-        let name = name.unwrap_or_else(|| if id == local_id { host_name() } else { format!("node{id}") });
+        let name = name.unwrap_or_else(|| if id == local_id { host_name() } else { String::new() });
         nodes.push((id, name));
     }
     let name = nodes.iter().find(|(id, _)| *id == local_id).map_or_else(host_name, |(_, name)| name.clone());
@@ -89,17 +89,26 @@ pub fn have_peers_been_silent(since_ms: u64) -> bool {
 }
 
 /// The nodes' cluster communication addresses.
-pub fn addresses(cfg: &mut Cfg, identity: &Identity) -> Vec<(IpAddr, String)> {
+pub fn addresses(cfg: &mut Cfg, identity: &Identity) -> Vec<(IpAddr, NodeId)> {
     let mut found = Vec::new();
-    for (index, (id, name)) in identity.nodes.iter().enumerate() {
+    for (index, (id, _)) in identity.nodes.iter().enumerate() {
         let mut own = cfg.node_addresses(*id).unwrap_or_default();
         if own.is_empty() {
             // Corosync reports only nodes that it can reach, and a node is configured before it joins.
             own = configured_addresses(index);
         }
-        found.extend(own.into_iter().map(|ip| (ip, name.clone())));
+        found.extend(own.into_iter().map(|ip| (ip, *id)));
     }
     found
+}
+
+/// Says whose each address is, for messages.
+pub fn with_owners(addresses: &[(IpAddr, NodeId)], identity: &Identity) -> Vec<(IpAddr, String)> {
+    let owner = |id: NodeId| match identity.nodes.iter().find(|(known, _)| *known == id) {
+        Some((_, name)) if !name.is_empty() => name.clone(),
+        _ => id.to_string(),
+    };
+    addresses.iter().map(|(ip, id)| (*ip, owner(*id))).collect()
 }
 
 /// A node's addresses in the node list, excluding host names.
@@ -159,10 +168,10 @@ impl Daemon {
         self.learn_at_ms = None;
         let Ok(identity) = identity(self.identity.id) else { return };
         let is_changed = identity.nodes != self.identity.nodes;
-        if is_changed || !self.runner.knows_all(&identity.nodes) {
+        if is_changed || !self.peer_ports.knows_all(&identity.nodes) {
             let nodes = addresses(&mut self.cfg, &identity);
             self.peer_ports = crate::peer_ports::PeerPorts::new(&nodes);
-            self.runner.know_nodes(nodes);
+            self.runner.know_nodes(with_owners(&nodes, &identity));
         }
         if is_changed {
             self.identity.nodes = identity.nodes;

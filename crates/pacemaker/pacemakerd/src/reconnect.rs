@@ -109,8 +109,7 @@ impl Daemon {
 
         if orphan.check_peers_ms.take_if(|at_ms| *at_ms <= now_ms).is_some() {
             let others = self.pacemaker.controller().peers().filter(|peer| peer.id != self.identity.id);
-            orphan.check =
-                self.peer_ports.check(others.filter(|peer| peer.is_member()).map(|peer| &*peer.name));
+            orphan.check = self.peer_ports.check(others.filter(|peer| peer.is_member()).map(|peer| peer.id));
         }
         if orphan.check.take_if(PortCheck::are_all_closed).is_some() {
             self.handle_input(Input::CorosyncGoneEverywhere);

@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use agents::installed::prefers_packaged;
-use base::{NodeId, Task};
+use base::Task;
 use executor::{Finish, FinishStatus, InheritedAgent, Operation, OwnAgents};
 use serde::{Deserialize, Serialize};
 use sys::background::{JobEnd, Jobs};
@@ -205,11 +205,6 @@ impl Runner {
 
     pub fn know_nodes(&mut self, nodes: Vec<(IpAddr, String)>) {
         self.nodes = nodes;
-    }
-
-    /// Whether each of these nodes has an address here.
-    pub fn knows_all(&self, nodes: &[(NodeId, String)]) -> bool {
-        nodes.iter().all(|(_, name)| self.nodes.iter().any(|(_, known)| known == name))
     }
 
     /// Takes over the agents that are recorded in `directory`, and records its own there from now on. Monitors are killed,

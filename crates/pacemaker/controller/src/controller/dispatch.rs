@@ -127,7 +127,7 @@ impl Controller {
     fn note_guests_stopped(&mut self, env: &Env<'_>, action: Element<'_>) {
         let downed = action.child("downed").into_iter().flat_map(Element::children);
         for node in downed.filter_map(|node| node.attr("id")) {
-            let evidence = self.cx.account.note_clean_stop(node, env.now_ms);
+            let evidence = self.cx.account.note_clean_stop(self.cx.peers.node(node), env.now_ms);
             self.record_down(env, node, evidence);
         }
     }
@@ -187,7 +187,7 @@ impl Controller {
     /// Call on every node when the fencer reports that the current incarnation of a node was fenced, whoever requested it.
     pub fn handle_node_fenced(&mut self, env: &Env<'_>, node: &str) {
         // The reply to our own request comes first.
-        let is_known = self.cx.account.evidence(node).is_some_and(Evidence::is_fencing);
+        let is_known = self.cx.account.evidence(self.cx.peers.node(node)).is_some_and(Evidence::is_fencing);
         if !is_known && !self.fencings.is_outdated(node, env.now_ms) {
             self.note_fencing(env, node);
             self.progress(env);
@@ -195,7 +195,7 @@ impl Controller {
     }
 
     fn note_fencing(&mut self, env: &Env<'_>, node: &str) {
-        let evidence = self.cx.account.note_fencing(node, env.now_ms);
+        let evidence = self.cx.account.note_fencing(self.cx.peers.node(node), env.now_ms);
         self.discarded.forget(node);
         if let Some(id) = self.cx.peers.by_name(node).map(|peer| peer.id) {
             self.cx.peers.stop_waiting_for(id);
@@ -222,6 +222,11 @@ impl Controller {
         } else if !evidence.is_fencing() || remote_nodes::is_remote_node(env.cib, node) {
             self.transitions.fail_actions_on(node);
             remote_nodes::write_down(&mut self.cx.out, env, node, evidence);
+        } else if let Some(id) = cib_model::nodes::all(env.cib)
+            .find(|entry| entry.name() == Some(node))
+            .and_then(|entry| entry.id())
+        {
+            node_states::write_down_as(&mut self.cx.out, id, &Peer::without_id(node), evidence);
         } else {
             self.cx.out.log(format!("{node} was fenced, but is not a known node"));
         }

@@ -5,8 +5,8 @@ use base::NodeId;
 use super::Controller;
 use crate::active::has_stopped_everything;
 use crate::isolation::{FinalStop, delay_takeover};
-use crate::membership::{Departure, Processes, Quorum};
-use crate::status::{absent, facts, node_states};
+use crate::membership::{Departure, Join, Processes, Quorum, names};
+use crate::status::{facts, node_states};
 use crate::timers::Timer;
 use crate::transition::Purpose;
 use crate::{Env, Level, Role, join, remote_nodes};
@@ -18,17 +18,33 @@ const MEMBERSHIP_WAIT_MS: u64 = 5_000;
 const REUNION_WAIT_MS: u64 = 500;
 
 impl Controller {
-    /// Updates the list of configured nodes.
-    pub fn know_nodes(&mut self, nodes: &[(NodeId, String)]) {
-        self.cx.config.nodes = nodes.to_vec();
+    /// Call with Corosync's node list at the start, and whenever it changes.
+    pub fn handle_node_list(&mut self, env: &Env<'_>, nodes: &[(NodeId, String)]) {
         for (id, name) in nodes {
-            self.cx.peers.set_name(*id, name);
+            // A node that is being added must not be fenced before it has been started.
+            if self.cx.peers.get(*id).is_none() && self.cx.peers.by_name(name).is_none() {
+                self.cx.account.note_pending(*id, env.now_ms);
+            }
+        }
+        self.cx.config.nodes = nodes.to_vec();
+        names::follow(&mut self.cx, env);
+    }
+
+    /// Call with the sender of every message, whichever daemon it is for.
+    pub fn handle_name(&mut self, env: &Env<'_>, id: NodeId, name: &str) {
+        if name.is_empty() || self.cx.peers.name(id) == name {
+            return;
+        }
+
+        names::assign(&mut self.cx, id, name);
+        if self.is_dc() && self.cx.peers.is_in_phase(id, Join::Offered) {
+            self.integration.offer(&mut self.cx, env, id);
         }
     }
 
     /// Whether the exit of a node's controller would be no failure.
     pub fn is_expected_to_go(&self, id: NodeId) -> bool {
-        self.cx.account.expects_exit(self.cx.peers.name(id))
+        self.cx.account.expects_exit(id)
     }
 
     /// The holder of a connection has announced that its remote or guest node is up or down.
@@ -51,7 +67,7 @@ impl Controller {
     pub fn handle_membership(&mut self, env: &Env<'_>, members: &[NodeId], is_quorate: bool) {
         self.race.follow_ring(&mut self.cx, env, members);
 
-        let mut changed = self.cx.peers.set_ring(members);
+        let mut changed = self.cx.peers.set_ring(members, env.now_ms);
         for id in &changed {
             let state = if members.contains(id) { "member" } else { "lost" };
             self.cx.out.log(format!("Node {} state is now {state} | nodeid={id}", self.cx.peers.name(*id)));
@@ -118,20 +134,21 @@ impl Controller {
         let mut arrived = Vec::new();
         for id in processes.running {
             if !self.cx.peers.is_running(*id) {
-                self.note_arrival(env, *id);
+                self.cx.peers.arrive(*id, env.now_ms);
+                self.cx.account.note_arrival(*id, env.now_ms);
+                self.race.end_with(&mut self.cx, *id);
                 arrived.push(*id);
             }
+        }
+        // Controllers that appear together come from another partition.
+        if !self.is_dc() || arrived.len() > 1 {
+            self.cx.account.stop_vouching();
         }
 
         let mut left = self.cx.peers.running_ids();
         left.retain(|id| !processes.running.contains(id));
         for id in &left {
             self.note_departure(env, *id, processes);
-        }
-
-        let has_lost_any = left.iter().any(|id| processes.dead.contains(id));
-        if has_lost_any && 2 * processes.running.len() <= self.cx.config.nodes.len() {
-            self.cx.account.note_isolation();
         }
 
         // Quorum is recalculated only with the new membership. Until then, a minority would act as if it had quorum.
@@ -157,15 +174,6 @@ impl Controller {
         self.progress(env);
     }
 
-    fn note_arrival(&mut self, env: &Env<'_>, id: NodeId) {
-        self.cx.peers.arrive(id);
-        self.cx.account.note_arrival(self.cx.peers.name(id), env.now_ms);
-        if !self.is_dc() {
-            self.cx.account.stop_vouching();
-        }
-        self.race.end_with(&mut self.cx, id);
-    }
-
     fn note_departure(&mut self, env: &Env<'_>, id: NodeId, processes: Processes<'_>) {
         let node = self.cx.peers.name(id);
         // During a pause of this node, the other may have joined another DC.
@@ -173,10 +181,10 @@ impl Controller {
             self.cx.account.stop_vouching();
         }
         let is_idle = cib_model::status::node_named(env.cib, node).is_some_and(has_stopped_everything);
-        self.cx.account.note_departure(node, is_idle && !processes.dead.contains(&id), env.now_ms);
+        self.cx.account.note_departure(id, is_idle && !processes.dead.contains(&id), env.now_ms);
         self.exchange.note_departure(id);
 
-        let how = if self.cx.account.evidence(node).is_some() {
+        let how = if self.cx.account.evidence(id).is_some() {
             Departure::Expected
         } else if self.quorum_loss.has_stalled() {
             Departure::AfterOwnPause
@@ -306,7 +314,6 @@ impl Controller {
         // Nodes that were lost while there was no DC must be recorded before the first scheduler run.
         self.write_node_states(env, &node_states::lost(&self.cx.peers, env.cib), "do_dc_takeover");
         node_states::delete_attributes_of_absent(&mut self.cx, env.cib);
-        absent::enter_lost(&mut self.cx, env.cib);
 
         for id in self.cx.peers.running_ids() {
             self.integration.offer(&mut self.cx, env, id);

@@ -7,6 +7,7 @@ use super::Controller;
 use crate::isolation::Eviction;
 use crate::leadership::{Reaction, Vote};
 use crate::membership::{Join, Peer};
+use crate::status::nodes;
 use crate::{Env, LocalState, Output, Role, Throttle, join, shutdown, throttle};
 
 impl Controller {
@@ -19,10 +20,6 @@ impl Controller {
         message: &Document,
         local: &LocalState,
     ) {
-        if !name.is_empty() {
-            self.cx.peers.set_name(from, name);
-        }
-
         let message = message.root_element();
         let is_from_dc = self.leadership.dc() == Some(from);
         match message.attr("crm_task").unwrap_or("") {
@@ -37,7 +34,7 @@ impl Controller {
                 shutdown::evacuate(&mut self.cx, env, &mut self.transitions, from);
             }
             "req_shutdown" if self.admission.upstream_dc().is_some() => {
-                self.cx.account.note_request_to_upstream(self.cx.peers.name(from), env.now_ms);
+                self.cx.account.note_request_to_upstream(from, env.now_ms);
             }
             "noop" if self.is_dc() => self.handover.receive(&mut self.cx, env, &self.transitions, message),
             "noop" => {
@@ -45,6 +42,7 @@ impl Controller {
                 self.receive_account(from, message);
             }
             "do_shutdown" if is_from_dc || self.leadership.dc().is_none() => self.shutdown.exit(&mut self.cx),
+            "rm_node_cache" => self.receive_removal(env, message),
             "throttle" => {
                 if let Some(throttle) = throttle::read(message) {
                     self.note_throttle(from, throttle);
@@ -53,6 +51,21 @@ impl Controller {
             _ => {}
         }
         self.progress(env);
+    }
+
+    /// `crm_node --remove`. Unlike an edit of the configuration, this says that the node runs nothing.
+    fn receive_removal(&mut self, env: &Env<'_>, message: Element<'_>) {
+        let peer = match message.attr("uname") {
+            Some(name) => self.cx.peers.all().find(|peer| peer.name.eq_ignore_ascii_case(name)),
+            None => message.attr("id").and_then(|id| self.cx.peers.get(id.parse().ok()?)),
+        };
+        let Some(id) = peer.filter(|peer| !peer.is_running()).map(|peer| peer.id) else { return };
+
+        self.cx.account.note_removal(id, env.now_ms);
+        // The command's own deletion may have arrived first, and was then undone.
+        if self.is_dc() {
+            nodes::delete(&mut self.cx.out, id);
+        }
     }
 
     fn receive_vote(&mut self, env: &Env<'_>, vote: &Vote<'_>) {
@@ -107,7 +120,7 @@ impl Controller {
         // Only the DC counts a fencing during which the target's controller restarted. If this node kept the crashes before it,
         // it would fence the healthy node again on becoming DC.
         for peer in self.cx.peers.all() {
-            if self.cx.account.evidence(&peer.name).is_some() {
+            if self.cx.account.evidence(peer.id).is_some() {
                 self.returns.note_down(peer.id);
             }
         }
@@ -124,9 +137,8 @@ impl Controller {
         }
 
         // A node that has been a member of another partition may run resources before it has reported them.
-        let node = self.cx.peers.name(from);
-        if join::has_state(request) != Some(false) && self.cx.account.evidence(node).is_none() {
-            self.cx.account.note_join(node, env.now_ms);
+        if join::has_state(request) != Some(false) && self.cx.account.evidence(from).is_none() {
+            self.cx.account.note_join(from, env.now_ms);
         }
 
         if !self.returns.is_excluded(from) {
@@ -161,7 +173,7 @@ impl Controller {
         self.discarded.forget(&name);
         // A node that this DC has permitted to exit gets nothing to run, even if it joins once more.
         if !self.cx.peers.get(from).is_some_and(Peer::may_leave) {
-            self.cx.account.note_join(&name, env.now_ms);
+            self.cx.account.note_join(from, env.now_ms);
         }
 
         if self.returns.note_confirmation(from, env.now_ms, join::busy_ms(message)) {

@@ -356,26 +356,26 @@ impl Controller {
 
     /// The status section of `env.cib` was saved by this node's previous controller, and no node has changed since.
     pub fn handle_saved_status(&mut self, env: &Env<'_>) {
-        Exchange::merge_status(&mut self.cx, env.cib, env.now_ms);
+        Exchange::adopt_saved_status(&mut self.cx, env.cib);
     }
 
     /// The other cluster nodes that may run resources, for the next controller's [`Controller::note_former_members`].
     pub fn joined_peers(&self) -> BTreeSet<NodeId> {
         let others = self.cx.peers.all().filter(|peer| peer.id != self.cx.config.id);
-        others.filter(|peer| self.cx.account.may_have_joined(&peer.name)).map(|peer| peer.id).collect()
+        others.filter(|peer| self.cx.account.may_have_joined(peer.id)).map(|peer| peer.id).collect()
     }
 
     /// These nodes had joined when this node's previous controller ended.
     pub fn note_former_members(&mut self, nodes: &BTreeSet<NodeId>) {
         for peer in nodes.iter().filter_map(|id| self.cx.peers.get(*id)) {
-            self.cx.account.recall_join(&peer.name);
+            self.cx.account.recall_join(peer.id);
         }
     }
 
     /// This node's previous controller has crashed, and its saved state is unusable.
     pub fn note_lost_state(&mut self) {
         for peer in self.cx.peers.all() {
-            self.cx.account.note_forgotten(&peer.name);
+            self.cx.account.note_forgotten(peer.id);
         }
     }
 

@@ -6,7 +6,7 @@ use xml::{Document, Element};
 use super::Controller;
 use crate::evidence::Exchange;
 use crate::isolation::QuorumLoss;
-use crate::membership::{Join, Quorum};
+use crate::membership::{Join, Quorum, names};
 use crate::status::{absent, clock, facts, node_states, nodes};
 use crate::timers::Timer;
 use crate::transition::invariants::ActiveNodes;
@@ -37,6 +37,7 @@ impl Controller {
     /// section was replaced by that of another copy.
     pub fn handle_cib_change(&mut self, env: &Env<'_>, patch: Option<Element<'_>>, is_replaced: bool) {
         debug_assert!(patch.is_some() || !self.reads_changes(), "Unprocessed CIB change");
+        names::follow(&mut self.cx, env);
         self.exchange.follow_status(&mut self.cx, env);
         if !self.is_dc() {
             self.discarded.follow(&self.cx, env.cib);
@@ -93,7 +94,6 @@ impl Controller {
 
         self.cx.out.log("The CIB was replaced: requesting resource history from all nodes");
         facts::write(&mut self.cx, env, self.has_watchdog);
-        absent::enter_lost(&mut self.cx, env.cib);
         node_states::delete_attributes_of_absent(&mut self.cx, env.cib);
 
         // A node that is still joining has not confirmed yet, and will do so on top of the new copy.
@@ -165,6 +165,7 @@ impl Controller {
         }
 
         self.exchange.take_charge();
+        names::follow(&mut self.cx, env);
         absent::complete_account(&mut self.cx, env);
         Exchange::broadcast(&mut self.cx, env);
 
@@ -188,6 +189,7 @@ impl Controller {
         if self.final_stop.is_none() {
             has_corrected |= clock::redate_failures(&mut self.cx, env, &mut self.transitions);
             has_corrected |= nodes::reconcile(&mut self.cx, env);
+            has_corrected |= self.integration.ask_for_missing_states(&mut self.cx, env);
         }
 
         if self.has_wrong_facts(env) {

@@ -9,15 +9,17 @@ use base::NodeId;
 use cib_model::status::{self, NodeState, Presence};
 use xml::{Document, Element};
 
-use super::{Account, Cause, Entry, Evidence, Standing};
+use super::{Account, Cause, Evidence, Standing};
 use crate::active::has_change_in_flight;
 use crate::context::{Context, Env};
-use crate::membership::{Join, Peer};
+use crate::membership::{Join, Node, Peer, names};
 use crate::message::Route;
 
-/// The attribute that holds an account, as in `n1=joined n2=fenced?`; a question mark means that the entry is not current. A
-/// join offer has it, empty, to show that the DC keeps an account.
+/// The attribute that holds an account, as in `n1=joined n2=fenced?`. The question mark tells Relevo 0.2 that another node's
+/// doubt wins. A join offer has the attribute, empty, to show that the DC keeps an account.
 pub(crate) const ACCOUNT: &str = "relevo_account";
+/// The ids of the cluster nodes in an account, as in `n1=1 n2=2`.
+const IDS: &str = "relevo_ids";
 
 const WORDS: [(&str, Standing); 6] = [
     ("seen", Standing::Seen { earlier: None }),
@@ -28,60 +30,95 @@ const WORDS: [(&str, Standing); 6] = [
     ("reported", Standing::Down(Evidence(Cause::Reported))),
 ];
 
-impl Account {
-    pub fn to_text(&self) -> String {
-        let mut items = Vec::new();
-        // A part of a name with spaces could be taken for another node.
-        for (node, entry) in self.entries.iter().filter(|(node, _)| !node.contains(char::is_whitespace)) {
-            let standing = match entry.standing {
-                Standing::Seen { .. } => Standing::Seen { earlier: None },
-                other => other,
-            };
-            let word = WORDS.iter().find(|(_, known)| *known == standing).map_or("joined", |(word, _)| word);
-            items.push(format!("{node}={word}{}", if entry.is_current { "" } else { "?" }));
-        }
-        items.join(" ")
-    }
+/// How another node's account has reached this one.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Source {
+    /// When it was asked for, in ms.
+    pub asked_ms: u64,
+    /// Since when its holder has been in one ring with this node, in ms.
+    pub together_since_ms: u64,
+}
 
-    /// Takes another node's entry if it is more reliable than ours. That node was asked at `asked_ms`.
-    pub(super) fn merge(&mut self, node: &str, theirs: Entry, asked_ms: u64) {
-        let is_better = match self.entries.get(node) {
-            None => true,
-            // The answer may have been under way when this node saw the fencing or the return.
-            Some(ours) if ours.since_ms >= asked_ms && ours.is_current => false,
-            Some(ours) => rank(theirs) > rank(*ours),
+impl Account {
+    /// Merges another node's entry. Doubt wins unless both are known to be about the same incarnation: doubt costs a fencing
+    /// at most, whereas evidence for an earlier incarnation would let a resource run twice.
+    pub(super) fn merge(&mut self, node: &Node, theirs: Standing, source: Source) {
+        let Some(ours) = self.entries.get(node) else { return self.adopt(node, theirs) };
+
+        // Both holders would have seen a later incarnation appear.
+        let is_same_incarnation = ours.witnessed_ms >= source.together_since_ms;
+        let is_better = match (ours.standing, theirs) {
+            (Standing::Joined | Standing::Stopping, _) | (Standing::Down(_), Standing::Down(_)) => false,
+            (Standing::Down(_), _) => !is_same_incarnation,
+            // A controller that has just started sees nodes leave without knowing what the DC has permitted them.
+            (Standing::Seen { .. }, Standing::Down(evidence)) => {
+                is_same_incarnation && ours.since_ms < source.asked_ms && !evidence.is_never_joined()
+            }
+            (Standing::Seen { .. }, _) => theirs == Standing::Joined,
         };
         if is_better {
-            self.entries.insert(node.to_string(), theirs);
-            self.has_news = true;
+            self.adopt(node, theirs);
         }
+    }
+
+    /// Takes a standing that another node has observed. It is older than any observation of this one.
+    fn adopt(&mut self, node: &Node, standing: Standing) {
+        self.set(node, standing, 0);
     }
 }
 
-/// A current entry beats one that may have missed a change. Between equals, doubt wins: that costs a fencing at most, whereas
-/// evidence for an earlier incarnation would let a resource run twice.
-fn rank(entry: Entry) -> (bool, u8) {
-    let doubt = match entry.standing {
-        Standing::Down(_) => 0,
-        Standing::Seen { .. } => 1,
-        Standing::Joined | Standing::Stopping => 2,
+/// The attributes that carry this node's account.
+pub(crate) fn describe(cx: &Context) -> [(&'static str, String); 2] {
+    let mut items = Vec::new();
+    let mut ids = Vec::new();
+    for (node, entry) in &cx.account.entries {
+        let name = match node {
+            Node::Cluster(id) => cx.peers.name(*id),
+            Node::Named(name) => name,
+        };
+        // A part of a name with spaces could be taken for another node.
+        if name.is_empty() || name.contains(char::is_whitespace) {
+            continue;
+        }
+
+        let standing = match entry.standing {
+            Standing::Seen { .. } => Standing::Seen { earlier: None },
+            other => other,
+        };
+        let word = WORDS.iter().find(|(_, known)| *known == standing).map_or("joined", |(word, _)| word);
+        items.push(format!("{name}={word}{}", if word == "joined" { "" } else { "?" }));
+        if let Node::Cluster(id) = node {
+            ids.push(format!("{name}={id}"));
+        }
+    }
+    [(ACCOUNT, items.join(" ")), (IDS, ids.join(" "))]
+}
+
+/// Reads the account in a message, and learns the names of the nodes that have joined. A word of a later release is no
+/// evidence.
+fn read(cx: &mut Context, message: Element<'_>) -> BTreeMap<Node, Standing> {
+    let pairs = |name| {
+        message.attr(name).unwrap_or_default().split_whitespace().filter_map(|item| item.rsplit_once('='))
     };
-    (entry.is_current, doubt)
-}
-
-/// An entry that another node has observed. It is older than any observation of this one.
-fn hearsay(standing: Standing, is_current: bool) -> Entry {
-    Entry { standing, since_ms: 0, is_current }
-}
-
-/// A word of a later release is no evidence.
-pub(super) fn parse(text: &str) -> impl Iterator<Item = (&str, Entry)> {
-    text.split_whitespace().filter_map(|item| {
-        let (node, value) = item.rsplit_once('=')?;
+    let mut account = BTreeMap::new();
+    for (name, value) in pairs(ACCOUNT) {
         let word = value.trim_end_matches('?');
         let standing = WORDS.iter().find(|(known, _)| *known == word).map_or(Standing::Joined, |(_, it)| *it);
-        Some((node, hearsay(standing, word == value)))
-    })
+        let id = pairs(IDS).find(|(known, _)| *known == name).and_then(|(_, id)| id.parse().ok());
+        if let Some(id) = id
+            && cx.peers.by_name(name).is_none()
+            && (standing == Standing::Joined || cx.peers.name(id).is_empty())
+        {
+            names::suggest(cx, id, name);
+        }
+
+        let node = match (cx.peers.node(name), id) {
+            (Node::Named(_), Some(id)) => id.into(),
+            (node, _) => node,
+        };
+        account.insert(node, standing);
+    }
+    account
 }
 
 /// What the writer of a status section knew about a node.
@@ -100,19 +137,37 @@ fn reported(state: NodeState<'_>) -> Option<(&str, Standing)> {
 }
 
 /// A state without `expected` may be the remains of a replaced status, and proves nothing about a node that has joined.
-fn is_incomplete(account: &Account, node: &str, standing: Standing) -> bool {
+fn is_incomplete(account: &Account, node: &Node, standing: Standing) -> bool {
     standing == Standing::Down(Evidence(Cause::NeverJoined)) && account.has_joined(node)
 }
 
-fn is_running(cx: &Context, node: &str) -> bool {
-    cx.peers.by_name(node).is_some_and(Peer::is_running)
+fn peer<'a>(cx: &'a Context, node: &Node) -> Option<&'a Peer> {
+    match node {
+        Node::Cluster(id) => cx.peers.get(*id),
+        Node::Named(_) => None,
+    }
 }
 
-fn merge_report(cx: &mut Context, node: &str, entry: Entry, asked_ms: u64) {
-    // Evidence about a node that is running belongs to an earlier incarnation.
-    let is_outdated = is_running(cx, node) && entry.standing != Standing::Joined;
-    if !is_outdated {
-        cx.account.merge(node, entry, asked_ms);
+/// Evidence about a node that is running belongs to an earlier incarnation.
+fn is_outdated(cx: &Context, node: &Node, standing: Standing) -> bool {
+    peer(cx, node).is_some_and(Peer::is_running) && standing != Standing::Joined
+}
+
+/// What a status section says about each node, as far as it can still be true.
+fn read_status(cx: &Context, cib: &Document) -> BTreeMap<Node, Standing> {
+    let reports = status::nodes(cib).filter_map(reported);
+    let mut account: BTreeMap<_, _> =
+        reports.map(|(name, standing)| (cx.peers.node(name), standing)).collect();
+    account.retain(|node, standing| !is_incomplete(&cx.account, node, *standing));
+    account
+}
+
+fn merge(cx: &mut Context, from: NodeId, account: BTreeMap<Node, Standing>, asked_ms: u64) {
+    let source = Source { asked_ms, together_since_ms: cx.peers.together_since_ms(from) };
+    for (node, standing) in account {
+        if !is_outdated(cx, &node, standing) {
+            cx.account.merge(&node, standing, source);
+        }
     }
 }
 
@@ -171,32 +226,34 @@ impl Exchange {
 
     /// Merges the account in a join request, which answers an offer of `asked_ms`.
     pub fn receive_request(&mut self, cx: &mut Context, from: NodeId, request: Element<'_>, asked_ms: u64) {
-        let Some(text) = request.attr(ACCOUNT) else {
+        if request.attr(ACCOUNT).is_none() {
             self.nodes_without_account.insert(from);
             return;
-        };
+        }
         self.nodes_without_account.remove(&from);
 
         cx.account.has_news = true;
         if from != cx.config.id {
-            for (node, entry) in parse(text) {
-                merge_report(cx, node, entry, asked_ms);
-            }
+            let account = read(cx, request);
+            merge(cx, from, account, asked_ms);
         }
     }
 
     /// The CIB of a joining node has won.
     pub fn receive_copy(&self, cx: &mut Context, from: NodeId, cib: &Document, asked_ms: u64) {
         if self.nodes_without_account.contains(&from) {
-            Exchange::merge_status(cx, cib, asked_ms);
+            let account = read_status(cx, cib);
+            merge(cx, from, account, asked_ms);
         }
     }
 
-    /// Merges what a status section says that is known to be current.
-    pub fn merge_status(cx: &mut Context, cib: &Document, asked_ms: u64) {
-        for (node, standing) in status::nodes(cib).filter_map(reported) {
-            if !is_incomplete(&cx.account, node, standing) {
-                merge_report(cx, node, hearsay(standing, true), asked_ms);
+    /// Adopts a status section that is known to be current, except for what this controller has seen since it started.
+    pub fn adopt_saved_status(cx: &mut Context, cib: &Document) {
+        for (node, standing) in read_status(cx, cib) {
+            let is_observed = cx.account.entries.get(&node).is_some_and(|ours| ours.since_ms > 0);
+            let adds_doubt = standing == Standing::Joined && cx.account.evidence(&node).is_none();
+            if !is_outdated(cx, &node, standing) && (adds_doubt || !is_observed) {
+                cx.account.adopt(&node, standing);
             }
         }
     }
@@ -210,43 +267,45 @@ impl Exchange {
 
         cx.account.has_news = false;
         if cx.peers.running().count() > 1 {
+            let account = describe(cx);
             // Controllers that keep no account ignore a `noop`.
-            cx.out.send(
-                env,
-                "share_account",
-                Route::to_all("noop"),
-                None,
-                &[(ACCOUNT, cx.account.to_text())],
-            );
+            cx.out.send(env, "share_account", Route::to_all("noop"), None, &account);
         }
     }
 
     /// Adopts the DC's account, except for what this node has seen while the message may have been under way.
     pub fn receive_broadcast(&self, cx: &mut Context, from: NodeId, message: Element<'_>) {
-        let Some(text) = message.attr(ACCOUNT) else { return };
-        if self.dc != Some(from) || from == cx.config.id {
+        if message.attr(ACCOUNT).is_none() || self.dc != Some(from) || from == cx.config.id {
             return;
         }
 
-        let mut entries: BTreeMap<String, Entry> =
-            parse(text).map(|(node, entry)| (node.to_string(), entry)).collect();
-        for (node, ours) in &cx.account.entries {
-            let theirs = entries.get(node).map(|entry| entry.standing);
-            let is_newer = match (cx.peers.by_name(node), ours.standing) {
+        let mut account = read(cx, message);
+        // A node that has entered the ring later may have told the DC of a later incarnation.
+        let last_entry_ms = cx.peers.running().map(|peer| cx.peers.together_since_ms(peer.id)).max();
+        for (node, ours) in cx.account.entries.clone() {
+            let theirs = account.get(&node);
+            let is_newer = match (peer(cx, &node), ours.standing) {
                 // It has returned, and the DC's evidence is for its earlier incarnation.
-                (Some(peer), Standing::Seen { .. }) if peer.is_running() => {
-                    ours.is_current && matches!(theirs, Some(Standing::Down(_)))
+                (Some(peer), Standing::Seen { .. }) => {
+                    peer.is_running() && matches!(theirs, Some(Standing::Down(_)))
                 }
-                (Some(peer), Standing::Down(_)) => !peer.is_running() && theirs.is_some(),
+                (Some(peer), Standing::Down(_)) => {
+                    !peer.is_running() && theirs.is_some() && Some(ours.witnessed_ms) >= last_entry_ms
+                }
                 (Some(_), _) => false,
                 // Every node hears when a remote node connects or is fenced.
                 (None, _) => true,
             };
             if is_newer && ours.since_ms >= self.told_ms {
-                entries.insert(node.clone(), *ours);
+                account.remove(&node);
+            } else if theirs.is_none() {
+                cx.account.forget(node);
             }
         }
-        cx.account.entries = entries;
+
+        for (node, standing) in account {
+            cx.account.adopt(&node, standing);
+        }
     }
 
     /// Adopts the decisions of a DC that keeps no account. Call after each change of the CIB.
@@ -255,25 +314,19 @@ impl Exchange {
             return;
         }
 
-        for (node, standing) in status::nodes(env.cib).filter_map(reported) {
+        let dc_since_ms = self.dc.map_or(0, |dc| cx.peers.together_since_ms(dc));
+        for (node, standing) in read_status(cx, env.cib) {
             // The status lags behind a fencing or a shutdown that this node has seen, and the DC may never record it.
-            let is_ahead = cx.account.entries.get(node).is_some_and(|ours| match ours.standing {
+            let is_ahead = cx.account.entries.get(&node).is_some_and(|ours| match ours.standing {
                 Standing::Down(Evidence(Cause::Fencing | Cause::CleanStop)) => {
-                    (ours.is_current && ours.since_ms > 0) || standing != Standing::Joined
+                    ours.since_ms > dc_since_ms || standing != Standing::Joined
                 }
                 Standing::Stopping => standing == Standing::Joined,
                 _ => false,
             });
-            let has_joined_us = cx.peers.by_name(node).is_some_and(|peer| peer.join() >= Join::Requested);
-            if !is_ahead && !has_joined_us && !is_incomplete(&cx.account, node, standing) {
-                cx.account.entries.insert(node.to_string(), hearsay(standing, true));
-            }
-        }
-
-        // The administrator has removed these nodes.
-        for peer in cx.peers.all().filter(|peer| !peer.is_running()) {
-            if !crate::status::nodes::is_listed(env.cib, peer) {
-                cx.account.forget(&peer.name);
+            let has_joined_us = peer(cx, &node).is_some_and(|peer| peer.join() >= Join::Requested);
+            if !is_ahead && !has_joined_us {
+                cx.account.adopt(&node, standing);
             }
         }
     }

@@ -8,7 +8,7 @@ use super::CLUSTER_FEATURE_SET;
 use super::feature_set::{feature_set_of, newer};
 use crate::TransitionKey;
 use crate::context::{Context, Env};
-use crate::evidence::ACCOUNT;
+use crate::evidence;
 use crate::message::{Route, body};
 use crate::output::element;
 
@@ -110,7 +110,7 @@ impl Admission {
         let version: Vec<(&str, &str)> = env.cib.attrs(env.cib.root()).collect();
         let mut attributes = self.reply_attributes(env, offer);
         attributes.push((HAS_STATE, self.has_state.to_string()));
-        attributes.push((ACCOUNT, cx.account.to_text()));
+        attributes.extend(evidence::describe(cx));
         let route = Route { task: "join_request", to: "dc", from: "crmd", host: Some(dc) };
         cx.out.send(
             env,

@@ -13,7 +13,7 @@ use crate::context::{Context, Env};
 use crate::evidence::ACCOUNT;
 use crate::membership::{Join, Peers};
 use crate::message::{Route, body};
-use crate::status::nodes;
+use crate::status::{node_states, nodes};
 use crate::timers::Timer;
 use crate::{Output, outdated_history};
 
@@ -72,6 +72,11 @@ impl Integration {
         let timeout_ms = env.duration_ms(&["join-integration-timeout", "crmd-integration-timeout"]);
         cx.timers.start(Timer::Integration, env.now_ms, timeout_ms.unwrap_or(JOIN_TIMEOUT_MS));
 
+        // Messages are addressed by name. The offer is repeated when the node has told it.
+        if cx.peers.name(id).is_empty() {
+            return;
+        }
+
         let attributes = [
             // An older Pacemaker that is offered a newer feature set exits immediately and leaves its resources running.
             ("crm_feature_set", base::CRM_FEATURE_SET.to_string()),
@@ -80,6 +85,16 @@ impl Integration {
             (ACCOUNT, String::new()),
         ];
         self.send(cx, env, "join_offer", id, &attributes);
+    }
+
+    /// Has the members whose state was deleted report it again. Returns whether there are any.
+    pub fn ask_for_missing_states(&mut self, cx: &mut Context, env: &Env<'_>) -> bool {
+        let mut members = cx.peers.in_phase(Join::Confirmed);
+        members.retain(|id| node_states::state_of(env.cib, *id).is_none());
+        for id in &members {
+            self.offer(cx, env, *id);
+        }
+        !members.is_empty()
     }
 
     fn send(&self, cx: &mut Context, env: &Env<'_>, task: &str, to: NodeId, more: &[(&str, String)]) {
@@ -150,10 +165,8 @@ impl Integration {
         cx.timers.start(Timer::Finalization, env.now_ms, timeout_ms.unwrap_or(FINALIZATION_TIMEOUT_MS));
         for id in &ready {
             cx.peers.set_phase(*id, Join::Acknowledged);
-            nodes::enter(&mut cx.out, *id, cx.peers.name(*id));
             self.answer(cx, env, *id, true);
         }
-        nodes::enter_unseen(cx, env, &ready);
     }
 
     /// Replaces a node's history with that in its confirmation. Returns false if the message was not expected.

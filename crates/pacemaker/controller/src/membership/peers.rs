@@ -1,4 +1,4 @@
-//! The state of peer controllers.
+//! The table of cluster nodes, with the state of their controllers.
 
 use std::collections::BTreeMap;
 
@@ -13,6 +13,26 @@ const RETURN_WAIT_MS: u64 = 5_000;
 /// The same wait if the node's Corosync is still in the ring, in ms. Pacemaker fences nothing when only `pacemakerd` crashes,
 /// so this leaves time for a core dump and for several attempts to restart it on a busy host.
 const RESTART_WAIT_MS: u64 = 20_000;
+
+/// Identifies a node of any kind.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Node {
+    Cluster(NodeId),
+    /// A node without a Corosync id, such as a remote or guest node.
+    Named(String),
+}
+
+impl From<NodeId> for Node {
+    fn from(id: NodeId) -> Node {
+        Node::Cluster(id)
+    }
+}
+
+impl From<&Node> for Node {
+    fn from(node: &Node) -> Node {
+        node.clone()
+    }
+}
 
 /// A node's phase in the join process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
@@ -84,15 +104,25 @@ enum Presence {
 #[derive(Debug, Clone, Default)]
 pub struct Peer {
     pub id: NodeId,
+    /// Empty until it is known.
     pub name: String,
     presence: Presence,
     /// Corosync reports its membership and the process group separately, in either order.
     is_in_ring: bool,
+    /// When it last entered the ring of this controller, in ms.
+    entered_ms: u64,
+    /// Its controller has left together with its Corosync, which the membership may not show yet.
+    has_left_ring: bool,
     join: Join,
     throttle: Option<Throttle>,
 }
 
 impl Peer {
+    /// A node that Corosync cannot know.
+    pub(crate) fn without_id(name: &str) -> Peer {
+        Peer { name: name.to_string(), ..Peer::default() }
+    }
+
     /// Whether it is in Corosync's membership.
     pub fn is_member(&self) -> bool {
         self.is_in_ring
@@ -155,7 +185,17 @@ impl Peers {
     }
 
     pub fn by_name(&self, name: &str) -> Option<&Peer> {
-        self.all().find(|peer| peer.name == name)
+        self.all().find(|peer| peer.name == name && !name.is_empty())
+    }
+
+    /// The node of this name, whether or not it is a cluster node.
+    pub fn node(&self, name: &str) -> Node {
+        self.by_name(name).map_or_else(|| Node::Named(name.to_string()), |peer| peer.id.into())
+    }
+
+    /// The node other than `id` that has this name. Host names ignore case.
+    pub fn namesake(&self, id: NodeId, name: &str) -> Option<NodeId> {
+        self.all().find(|peer| peer.id != id && peer.name.eq_ignore_ascii_case(name)).map(|peer| peer.id)
     }
 
     /// Empty if the name is not known.
@@ -184,6 +224,11 @@ impl Peers {
         self.get(id).is_some_and(Peer::is_member)
     }
 
+    /// Since when a member has been in one ring with this node, in ms.
+    pub fn together_since_ms(&self, id: NodeId) -> u64 {
+        self.get(id).map_or(u64::MAX, |peer| peer.entered_ms)
+    }
+
     pub fn is_in_phase(&self, id: NodeId, phase: Join) -> bool {
         self.get(id).is_some_and(|peer| peer.join == phase)
     }
@@ -204,14 +249,16 @@ impl Peers {
         self.all().any(|peer| peer.is_in_ring && !peer.is_running() && peer.id != self.own)
     }
 
-    /// Names a node. An absent node of the same name is the same host under a former id, and is forgotten.
-    pub fn set_name(&mut self, id: NodeId, name: &str) {
-        if self.entry(id).name != name {
-            self.nodes.retain(|_, peer| {
-                peer.is_running() || peer.is_in_ring || !peer.name.eq_ignore_ascii_case(name)
-            });
-            self.entry(id).name = name.to_string();
-        }
+    pub(super) fn add(&mut self, id: NodeId) {
+        self.entry(id);
+    }
+
+    pub(super) fn remove(&mut self, id: NodeId) {
+        self.nodes.remove(&id);
+    }
+
+    pub(super) fn set_name(&mut self, id: NodeId, name: &str) {
+        self.entry(id).name = name.to_string();
     }
 
     pub fn set_phase(&mut self, id: NodeId, phase: Join) {
@@ -229,7 +276,7 @@ impl Peers {
     }
 
     /// Records Corosync's membership; returns the nodes that have entered or left it.
-    pub fn set_ring(&mut self, members: &[NodeId]) -> Vec<NodeId> {
+    pub fn set_ring(&mut self, members: &[NodeId], now_ms: u64) -> Vec<NodeId> {
         for id in members {
             self.entry(*id);
         }
@@ -237,6 +284,9 @@ impl Peers {
         let mut changed = Vec::new();
         for peer in self.nodes.values_mut().filter(|peer| peer.is_in_ring != members.contains(&peer.id)) {
             peer.is_in_ring = !peer.is_in_ring;
+            if peer.is_in_ring {
+                peer.entered_ms = now_ms;
+            }
             // The whole node has gone silent, so waiting for its controller would only delay recovery.
             if !peer.is_in_ring && matches!(peer.presence, Presence::ControllerGone { .. }) {
                 peer.presence = Presence::Absent;
@@ -246,8 +296,12 @@ impl Peers {
         changed
     }
 
-    pub fn arrive(&mut self, id: NodeId) {
+    pub fn arrive(&mut self, id: NodeId, now_ms: u64) {
         let peer = self.entry(id);
+        if !peer.is_in_ring || peer.has_left_ring {
+            peer.entered_ms = now_ms;
+        }
+        peer.has_left_ring = false;
         peer.presence = Presence::Running;
         peer.is_in_ring = true;
         peer.join = Join::None;
@@ -263,6 +317,7 @@ impl Peers {
                 Presence::CorosyncGone { until_ms: now_ms + RETURN_WAIT_MS }
             }
         };
+        peer.has_left_ring = !matches!(how, Departure::Expected | Departure::ControllerExit);
         peer.join = Join::None;
         if !is_own {
             peer.throttle = None;

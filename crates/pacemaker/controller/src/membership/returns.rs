@@ -123,7 +123,7 @@ impl Returns {
     /// Decides whether a node that asks to join must be fenced instead; returns whether that is new. Agents keep roles and
     /// scores in transient attributes, so without them even a probe can take a promoted instance for an unpromoted one.
     pub fn review(&mut self, cx: &mut Context, env: &Env<'_>, id: NodeId, has_state: Option<bool>) -> bool {
-        if !cx.account.has_joined(cx.peers.name(id)) {
+        if !cx.account.has_joined(id) {
             self.unprobed.remove(&id);
             self.excluded.remove(&id);
             return false;
@@ -189,9 +189,8 @@ impl Returns {
     /// loss of that DC does not, as upstream.
     pub fn awaits_earlier_actions(&self, cx: &Context, cib: &Document) -> bool {
         let mut states = self.busy_until_ms.keys().filter_map(|id| state_of(cib, *id)).map(NodeState::new);
-        let has_lost_dc = self
-            .former_dc
-            .is_some_and(|id| cx.account.has_joined(cx.peers.name(id)) && !cx.peers.is_running(id));
+        let has_lost_dc =
+            self.former_dc.is_some_and(|id| cx.account.has_joined(id) && !cx.peers.is_running(id));
         !has_lost_dc && states.any(has_change_in_flight)
     }
 

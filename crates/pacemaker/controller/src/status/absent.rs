@@ -24,9 +24,7 @@ pub(crate) fn unclean<'a>(cx: &'a Context, env: &Env<'_>) -> Vec<&'a Peer> {
     let mut peers: Vec<&Peer> = cx.peers.all().filter(|peer| !peer.is_running()).collect();
     if !peers.is_empty() {
         let options = env.options();
-        peers.retain(|peer| {
-            cx.account.verdict(&peer.name, &options).is_none() && nodes::is_listed(env.cib, peer)
-        });
+        peers.retain(|peer| cx.account.verdict(peer.id, &options).is_none() && !peer.name.is_empty());
     }
     peers
 }
@@ -51,19 +49,11 @@ pub(crate) fn show_unclean(input: &mut Document, id: NodeId) {
     }
 }
 
-/// Adds the lost nodes to a configuration that lacks them, where they would never be fenced.
-pub(crate) fn enter_lost(cx: &mut Context, cib: &Document) {
-    for peer in cx.config.nodes.iter().filter_map(|(id, _)| cx.peers.get(*id)) {
-        if !peer.is_running() && cx.account.has_joined(&peer.name) && !nodes::is_listed(cib, peer) {
-            nodes::enter(&mut cx.out, peer.id, &peer.name);
-        }
-    }
-}
-
 /// Completes the account before a scheduler run. The status can add doubt here, but never evidence.
 pub(crate) fn complete_account(cx: &mut Context, env: &Env<'_>) {
     for state in status::nodes(env.cib) {
-        let Some(node) = state.name() else { continue };
+        let Some(name) = state.name() else { continue };
+        let node = &cx.peers.node(name);
         let is_shown_up = if state.is_remote() {
             state.membership().is_present() && !state.was_fenced()
         } else {
@@ -78,15 +68,9 @@ pub(crate) fn complete_account(cx: &mut Context, env: &Env<'_>) {
     // may be about to report running resources.
     let has_waited = cx.quorum.is_held() && cx.quorum.grace_left_ms(env.now_ms).is_none();
     for peer in cx.peers.all().filter(|peer| !peer.is_running()) {
-        if peer.is_member() && has_waited && !peer.name.is_empty() {
-            cx.account.note_pending(&peer.name, env.now_ms);
-        } else if !peer.is_member() && !nodes::is_listed(env.cib, peer) {
-            cx.account.forget(&peer.name);
+        if peer.is_member() && has_waited {
+            cx.account.note_pending(peer.id, env.now_ms);
         }
-    }
-
-    if cx.quorum.is_held() {
-        cx.account.note_complete();
     }
 }
 
@@ -103,7 +87,7 @@ pub(crate) fn correct_cluster_nodes(cx: &mut Context, env: &Env<'_>) -> Vec<Node
             state.is_some_and(|state| matches!(state.expected(), None | Some(status::Join::Down)));
         let has_history = state.is_some_and(|state| state.histories().next().is_some());
 
-        let is_wrong = match cx.account.evidence(&peer.name) {
+        let is_wrong = match cx.account.evidence(peer.id) {
             // The scheduler would fence the node again.
             Some(evidence) if evidence.is_fencing() && has_history => {
                 node_states::write_down(&mut cx.out, peer, evidence);
@@ -111,7 +95,7 @@ pub(crate) fn correct_cluster_nodes(cx: &mut Context, env: &Env<'_>) -> Vec<Node
             }
             Some(_) => !is_shown_down,
             // The scheduler would start the node's resources elsewhere without fencing it.
-            None if cx.account.has_joined(&peer.name) => is_shown_down || state.is_none(),
+            None if cx.account.has_joined(peer.id) => is_shown_down || state.is_none(),
             None => is_shown_down && node_states::is_unclean(cx, env, peer),
         };
         if is_wrong {
@@ -123,8 +107,7 @@ pub(crate) fn correct_cluster_nodes(cx: &mut Context, env: &Env<'_>) -> Vec<Node
 
 /// Corrects the states of remote and guest nodes; returns whether any was wrong.
 pub(crate) fn correct_remote_nodes(cx: &mut Context, env: &Env<'_>) -> bool {
-    let known = cx.account.nodes().filter(|node| cx.peers.by_name(node).is_none());
-    let known: Vec<String> = known.map(str::to_string).collect();
+    let known: Vec<String> = cx.account.named_nodes().map(str::to_string).collect();
     if known.is_empty() {
         return false;
     }
@@ -136,8 +119,8 @@ pub(crate) fn correct_remote_nodes(cx: &mut Context, env: &Env<'_>) -> bool {
     for node in &known {
         let state = states.get(node.as_str());
         let is_shown_fenced = state.is_some_and(|state| state.was_fenced());
-        match cx.account.evidence(node) {
-            _ if state.is_none() && !configured.contains(node) => cx.account.forget(node),
+        match cx.account.evidence(cx.peers.node(node)) {
+            _ if state.is_none() && !configured.contains(node) => cx.account.forget(cx.peers.node(node)),
             // The scheduler would take the fencing of an earlier incarnation for that of this one.
             None if is_shown_fenced => {
                 cx.out.modify("status", element("node_state", &[("id", node), ("node_fenced", "0")]));
@@ -173,7 +156,7 @@ impl Discarded {
         for (node, state) in states_by_name(before) {
             let is_superseded =
                 !is_authoritative && states.get(node).is_some_and(|state| state.has_history_list());
-            if state.has_history_list() && cx.account.has_joined(node) && !is_superseded {
+            if state.has_history_list() && cx.account.has_joined(cx.peers.node(node)) && !is_superseded {
                 self.0.entry(node.to_string()).or_insert_with(|| before.extract(state.element().id()));
             }
         }
@@ -193,7 +176,7 @@ impl Discarded {
         if !self.0.is_empty() {
             let states = states_by_name(cib);
             let is_restored = |node: &str| states.get(node).is_some_and(|state| state.has_history_list());
-            self.0.retain(|node, _| cx.account.has_joined(node) && !is_restored(node));
+            self.0.retain(|node, _| cx.account.has_joined(cx.peers.node(node)) && !is_restored(node));
         }
     }
 
@@ -205,7 +188,7 @@ impl Discarded {
                 Some(peer) => peer.join() == Join::Confirmed,
                 None => connection_hosts(env.cib, &node).next().is_some(),
             };
-            if can_report || !cx.account.has_joined(&node) || !has_fencing(&env.options()) {
+            if can_report || !cx.account.has_joined(cx.peers.node(&node)) || !has_fencing(&env.options()) {
                 continue;
             }
 

@@ -6,7 +6,7 @@ use base::{FOREIGN_MARK, NodeId};
 use cib_model::status::{self, NodeState};
 use xml::{Document, Element};
 
-use super::pending;
+use super::{nodes, pending};
 use crate::context::{Context, Env};
 use crate::evidence::{Evidence, Exchange};
 use crate::membership::{Join, Peer, Peers};
@@ -22,9 +22,10 @@ pub(crate) fn write(
     origin: &str,
 ) {
     let mut status = Document::new("status");
-    for peer in ids.iter().filter_map(|id| cx.peers.get(*id)) {
+    for peer in ids.iter().filter_map(|id| cx.peers.get(*id)).filter(|peer| !peer.name.is_empty()) {
         // A node of which nothing is known has no state, so that `startup-fencing` applies.
-        let is_known = cx.account.has_joined(&peer.name) || cx.account.evidence(&peer.name).is_some();
+        let is_known = cx.account.has_joined(peer.id)
+            || (cx.account.evidence(peer.id).is_some() && nodes::is_listed(env.cib, peer));
         if !is_known && !peer.is_running() && state_of(env.cib, peer.id).is_none() {
             continue;
         }
@@ -43,10 +44,10 @@ pub(crate) fn write(
 
         // The account is complete only when all members have joined, and the last updates of the former DC have arrived.
         let is_decided = cx.peers.are_integrated() && !exchange.follows_status();
-        if peer.may_leave() || (is_decided && cx.account.evidence(&peer.name).is_some()) {
+        if peer.may_leave() || (is_decided && cx.account.evidence(peer.id).is_some()) {
             status.set_attr(state, "expected", "down");
         } else if peer.join() == Join::Confirmed
-            || (cx.account.has_joined(&peer.name) && !exchange.follows_status())
+            || (cx.account.has_joined(peer.id) && !exchange.follows_status())
             || (is_decided && is_unclean(cx, env, peer))
         {
             status.set_attr(state, "expected", "member");
@@ -67,7 +68,7 @@ pub(crate) fn write(
 }
 
 pub(super) fn is_unclean(cx: &Context, env: &Env<'_>, peer: &Peer) -> bool {
-    !peer.is_running() && cx.account.verdict(&peer.name, &env.options()).is_none()
+    !peer.is_running() && cx.account.verdict(peer.id, &env.options()).is_none()
 }
 
 fn controller_text(peer: &Peer) -> &'static str {
@@ -76,12 +77,16 @@ fn controller_text(peer: &Peer) -> &'static str {
 
 /// Records that all resources that were active on a node are stopped.
 pub(crate) fn write_down(out: &mut Outbox, peer: &Peer, evidence: Evidence) {
+    write_down_as(out, &peer.id.to_string(), peer, evidence);
+}
+
+/// The same for a node whose id in the CIB need not be a Corosync id.
+pub(crate) fn write_down_as(out: &mut Outbox, id: &str, peer: &Peer, evidence: Evidence) {
     debug_assert!(evidence.is_fencing());
-    let id = peer.id.to_string();
     let state = element(
         "node_state",
         &[
-            ("id", &id),
+            ("id", id),
             ("uname", &peer.name),
             ("in_ccm", &peer.is_member().to_string()),
             ("crmd", controller_text(peer)),

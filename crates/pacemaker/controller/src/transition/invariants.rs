@@ -257,7 +257,9 @@ pub(crate) fn objection(
     let is_fenced = |node: &str| graph.fencing_targets().any(|target| target == node);
     let is_there = |node: &str| match cx.peers.by_name(node) {
         Some(peer) => Some(peer.is_running() && !is_fenced(node)),
-        None if cx.account.has_joined(node) && graph.holders.policy(env).remote_nodes.contains(node) => {
+        None if cx.account.has_joined(cx.peers.node(node))
+            && graph.holders.policy(env).remote_nodes.contains(node) =>
+        {
             Some(false)
         }
         None => None,
@@ -326,6 +328,7 @@ mod tests {
         let nodes =
             lost.filter_map(|(node, _)| Some((node.id.parse().ok()?, node.name.to_string()))).collect();
         let mut cx = Context::new(crate::Config { nodes, ..crate::Config::of_pair(u32::MAX) });
+        cx.peers.arrive(cx.config.id, 0);
         if cluster.config.options.has_quorum {
             cx.quorum = crate::membership::Quorum::gained(0, false);
         }
@@ -351,10 +354,11 @@ mod tests {
             };
             let mut cx = Context::new(crate::Config::of_pair(2));
             cx.quorum = crate::membership::Quorum::gained(0, false);
-            cx.account.note_join("n1", 1);
+            cx.peers.arrive(cx.config.id, 0);
+            cx.account.note_join(base::NodeId(1), 1);
             assert!(is_refused(&cx), "{task}");
 
-            cx.account.note_fencing("n1", 2);
+            cx.account.note_fencing(base::NodeId(1), 2);
             assert!(!is_refused(&cx), "{task}");
         }
     }
@@ -411,7 +415,7 @@ mod tests {
                         found.push(format!("{node} is fenced"));
                     }
                     graph.holders.forget(&node);
-                    cx.account.note_fencing(&node, 1);
+                    cx.account.note_fencing(cx.peers.node(&node), 1);
                 }
                 // A recurring monitor starts nothing, and in bug-rh-1097457 one is planned where its resource has stopped.
                 if operation == Task::Monitor && !graph.action(id).unwrap().is_probe() {

@@ -17,6 +17,7 @@ const WATCHDOG_AGENT: &str = "fence_watchdog";
 impl Fences {
     /// Call often: does nothing unless the configuration has changed or this node has joined.
     pub fn configure(&mut self, cx: &mut Context<'_>) {
+        self.service.core.set_nodes(cx.controller.peers().map(|peer| (peer.id, peer.name.as_str())));
         self.follow_fencing(cx);
         self.publish_watchdog_state(cx);
     }
