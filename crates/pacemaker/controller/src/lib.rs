@@ -12,7 +12,6 @@ pub mod alerts;
 mod context;
 mod controller;
 mod evidence;
-mod fence_race;
 mod fencing;
 pub mod history;
 mod isolation;
@@ -32,7 +31,6 @@ mod transition;
 
 pub use context::{Config, Env};
 pub use controller::Controller;
-pub use fence_race::FenceRace;
 pub use fencing::{FenceOrder, Fencing};
 pub use join::{LocalState, TOLD_AT_JOINING, can_read};
 pub use leadership::{Age, Role};

@@ -8,7 +8,7 @@ use xml::Document;
 #[cfg(doc)]
 use crate::Controller;
 use crate::message::{Messages, Route};
-use crate::{Env, FenceOrder, FenceRace};
+use crate::{Env, FenceOrder};
 
 /// The severity of a log line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,8 +39,6 @@ pub enum Output {
     Fence(FenceOrder),
     /// A remote node runs nothing any more: drop its attributes, and tell the other nodes.
     RemoteDown(String),
-    /// Save this for the next controller on this node ([`Controller::restore_fence_race`]); `None` discards it.
-    SaveFenceRace(Option<FenceRace>),
     /// This node is isolated and exiting, and has given up stopping these resources: they may still be running.
     StillRuns(Vec<String>),
     /// Reset this host immediately, as required by `no-quorum-policy`.

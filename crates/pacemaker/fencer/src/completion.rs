@@ -1,6 +1,5 @@
 //! Completion of a fencing operation: the coordinator broadcasts the result, and each node notifies its clients.
 
-use base::OpStatus;
 use xml::{Document, Element};
 
 use crate::core::{Conclusion, Fencer, Level, Now, Output};
@@ -165,11 +164,6 @@ impl Fencer {
             client_name: op.client_name.clone(),
             is_outdated: self.is_back_since(&op.target, op.created_ms),
         }));
-
-        // Fencing itself makes its target rejoin. If that counted, a device that reports too late would reboot it for ever.
-        if op.outcome.status != OpStatus::Cancelled && op.isolates() {
-            self.forget_joins(&op.target);
-        }
     }
 
     /// Tells a client that waits for an event how long the operation may take.

@@ -1,6 +1,5 @@
 //! Carries out the moves that `plan` chooses for an operation of this node: messages, timers and log lines.
 
-use base::OpStatus;
 use xml::{Document, Element};
 
 use crate::core::{Fencer, Level, Now, Output};
@@ -58,15 +57,6 @@ impl Fencer {
         })
     }
 
-    /// Whether the target has rejoined in time to have its fencing cancelled (FC5.6).
-    pub(crate) fn is_spared(&self, op: &Operation) -> bool {
-        // Once a device of the level has acted, cancelling would leave the target without one of its power supplies.
-        if !op.isolates() || op.route.has_advanced() {
-            return false;
-        }
-        self.is_forgiven(&op.target, op.created_ms)
-    }
-
     /// Asks all nodes for their devices (FC4.1).
     pub(crate) fn open_query(&mut self, now: Now, op: &mut Operation) {
         let text = format!(
@@ -118,15 +108,10 @@ impl Fencer {
         }
         let Some(mut op) = self.operations.remove(id) else { return };
 
-        if self.is_spared(&op) {
-            let reason = format!("{} rejoined before fencing began", op.target);
-            self.end(&mut op, Outcome::error(OpStatus::Cancelled, reason));
-        } else {
-            if !self.timers.is_set(&Timer::Total(id.into())) {
-                self.start_total_timeout(now, &mut op);
-            }
-            while self.make_move(now, &mut op) {}
+        if !self.timers.is_set(&Timer::Total(id.into())) {
+            self.start_total_timeout(now, &mut op);
         }
+        while self.make_move(now, &mut op) {}
         self.operations.insert(id.to_string(), op);
     }
 

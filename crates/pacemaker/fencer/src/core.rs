@@ -188,12 +188,12 @@ impl Fencer {
     }
 
     pub fn handle_timeout(&mut self, now: Now) {
-        while let Some((timer, late_ms)) = self.timers.due(now.ms) {
+        while let Some(timer) = self.timers.due(now.ms) {
             match timer {
                 Timer::Query(id) => self.query_expired(now, &id),
                 Timer::Total(id) => self.total_expired(now, &id),
                 Timer::Attempt(id) => self.attempt_expired(now, &id),
-                Timer::Start(key) => self.delay_over(now, key, late_ms),
+                Timer::Start(key) => self.delay_over(now, key),
                 Timer::Agent(run) => self.agent_expired(now, run),
                 Timer::Metadata(agent) => self.ask_agent(now, &agent),
             }
@@ -221,13 +221,6 @@ impl Fencer {
             // Each node broadcasts its history; nodes that know more reply.
             if !is_first || ids.len() > 1 {
                 self.share_history();
-            }
-        }
-        let come: Vec<String> =
-            ids.iter().filter(|id| !had.contains(id)).filter_map(|id| self.names.get(id).cloned()).collect();
-        if !is_first {
-            for node in &come {
-                self.spare(now, node);
             }
         }
         if had.iter().any(|id| !ids.contains(id)) {
@@ -403,23 +396,6 @@ impl Fencer {
         self.has_come_since(node, ms)
             && (self.is_member(node)
                 || self.ids_of(node).any(|id| self.incarnations.may_be_born_since(id, ms)))
-    }
-
-    /// Whether a node's return cancels fencing that was requested at this time and has not begun.
-    pub(crate) fn is_forgiven(&self, node: &str, requested_ms: u64) -> bool {
-        self.is_member(node) && self.has_come_since(node, requested_ms) && !self.is_flapping(node)
-    }
-
-    /// A node in a crash loop rejoins during every fencing delay. If that always cancelled the fencing, its resources would never
-    /// be recovered.
-    pub(crate) fn is_flapping(&self, node: &str) -> bool {
-        self.ids_of(node).any(|id| self.incarnations.is_flapping(id))
-    }
-
-    pub(crate) fn forget_joins(&mut self, node: &str) {
-        for id in self.ids_of(node).collect::<Vec<_>>() {
-            self.incarnations.forget_joins(id);
-        }
     }
 
     /// Resolves a node name; some clients pass the node id instead.

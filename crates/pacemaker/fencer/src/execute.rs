@@ -22,17 +22,8 @@ use crate::timer::Timer;
 const TRIES: u32 = 2;
 /// Delay before a failed agent is retried, as upstream: a device that allows only one session is often free by then.
 const PAUSE_MS: u64 = 1_000;
-/// Initial retry delay for the controller's requests; it doubles with each attempt. Recovery waits for this fencing, and the
-/// controller repeats a failed request itself.
-const URGENT_PAUSE_MS: u64 = 100;
-const LONGEST_PAUSE_MS: u64 = 2_000;
-/// Prefix of the controller's client name.
-const CONTROLLER: &str = "pacemaker-controld";
 /// Percentage of the timeout after which an agent is no longer retried.
 const LAST_TRY_PERCENT: u64 = 70;
-/// Maximum lateness of a delay. In a two-node split, a node that stalled through its own slot and resumed during the peer's
-/// would get both nodes powered off.
-const STALL_MS: u64 = 1_000;
 /// Maximum lines of an agent's stderr that are logged.
 const MAX_LINES: usize = 50;
 
@@ -221,14 +212,6 @@ impl Command {
         }
     }
 
-    /// The retry delay after this many failed attempts.
-    fn pause_ms(&self, tries: u32) -> u64 {
-        if !self.client_name.starts_with(CONTROLLER) {
-            return PAUSE_MS;
-        }
-        (URGENT_PAUSE_MS << tries.saturating_sub(1).min(8)).min(LONGEST_PAUSE_MS)
-    }
-
     fn against(&self) -> String {
         self.target.as_ref().map_or(String::new(), |target| format!(" targeting {target}"))
     }
@@ -385,61 +368,13 @@ impl Fencer {
     }
 
     /// Handles expiry of a fencing delay or retry delay.
-    pub(crate) fn delay_over(&mut self, now: Now, key: u64, late_ms: u64) {
+    pub(crate) fn delay_over(&mut self, now: Now, key: u64) {
         let Some(command) = self.commands.get(&key) else { return };
-        // Acting at once after a stall could coincide with the peer's request, and power off both nodes.
-        if command.attempt.is_none() && late_ms > STALL_MS && is_fencing(&command.action) {
-            let text = format!(
-                "This host stalled for {late_ms} ms: restarting the delay before '{}'{}, because the \
-                 peer may have begun fencing in the meantime",
-                command.action,
-                command.against()
-            );
-            self.timers.set(Timer::Start(key), now.ms.saturating_add(command.waits_ms));
-            return self.log(Level::Notice, text);
-        }
         match (&command.attempt, command.device.clone()) {
             (Some(_), _) => self.try_agent(now, key),
             (None, Some(device)) => self.advance(now, &device),
             (None, None) => {}
         }
-    }
-
-    /// Cancels pending fencing of a node that has rejoined, whether it was waiting for a delay, a busy device or a retry.
-    /// Fencing is requested again if it is still needed.
-    pub(crate) fn spare(&mut self, now: Now, node: &str) {
-        if self.is_flapping(node) {
-            return;
-        }
-
-        let waits = |command: &Command| {
-            command.attempt.as_ref().is_none_or(|attempt| attempt.run.is_none())
-                && command.purpose == Purpose::Answer
-                && is_fencing(&command.action)
-                && command.target.as_ref().is_some_and(|target| target.eq_ignore_ascii_case(node))
-        };
-        let keys: Vec<u64> =
-            self.commands.iter().filter(|(_, command)| waits(command)).map(|(key, _)| *key).collect();
-        for key in keys {
-            self.give_up(now, key, node);
-        }
-    }
-
-    /// The fencing target, if it has rejoined since the request.
-    fn rejoined_target(&self, key: u64) -> Option<String> {
-        let command = self.commands.get(&key).filter(|command| is_fencing(&command.action))?;
-        let target = command.target.as_deref()?;
-        self.is_forgiven(target, command.created_ms).then(|| target.to_string())
-    }
-
-    fn give_up(&mut self, now: Now, key: u64, node: &str) {
-        let Some(command) = self.commands.get_mut(&key) else { return };
-        command.next_devices.clear();
-        if let Some(device) = command.device.as_ref().and_then(|id| self.devices.get_mut(id)) {
-            device.queue.retain(|waiting| *waiting != key);
-        }
-        let reason = format!("{node} rejoined before fencing began");
-        self.finish(now, key, Outcome::error(OpStatus::Cancelled, reason), 0);
     }
 
     fn command_of(&self, run: u64) -> Option<u64> {
@@ -477,13 +412,6 @@ impl Fencer {
         let pid = ended.pid;
         let outcome = ended.outcome();
 
-        // A retry would power off a node that is a healthy member again.
-        if !outcome.is_success()
-            && let Some(node) = self.rejoined_target(key)
-        {
-            return self.give_up(now, key, &node);
-        }
-
         // A missing agent will still be missing a second later, and a start does not wait for a retry of the port list.
         let is_orphan_probe =
             self.commands.get(&key).is_some_and(|command| command.purpose == Purpose::Plugs);
@@ -512,7 +440,7 @@ impl Fencer {
         let last_try_ms = command.timeout_s.unsigned_abs() * 1000 * LAST_TRY_PERCENT / 100;
         let has_time = elapsed_ms < last_try_ms;
         // The delay must leave the agent part of its timeout.
-        let pause_ms = command.pause_ms(tries).min(last_try_ms.saturating_sub(elapsed_ms));
+        let pause_ms = PAUSE_MS.min(last_try_ms.saturating_sub(elapsed_ms));
         for line in lines {
             self.log(Level::Warning, line);
         }

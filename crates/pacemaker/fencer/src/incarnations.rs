@@ -10,9 +10,6 @@ use crate::message::command;
 /// Attribute of the greeting with which a fencer joins the others: for how many ms it has run. Pacemaker's own fencer does
 /// not send it, and does not read it.
 const AGE: &str = "relevo-age";
-/// A node that joins more often than this within [`FLAPPING_MS`] is flapping.
-const JOINS_MAX: usize = 3;
-const FLAPPING_MS: u64 = 300_000;
 
 /// When a node last joined, and when its fencer started, in ms.
 #[derive(Debug, Default)]
@@ -20,8 +17,6 @@ struct Life {
     came_ms: u64,
     /// `None` until its greeting arrives.
     born_ms: Option<u64>,
-    /// Its recent joins, the latest first.
-    joins_ms: Vec<u64>,
 }
 
 /// The incarnation of each node, including nodes that have left.
@@ -40,21 +35,6 @@ impl Incarnations {
         let life = self.0.entry(id).or_default();
         life.came_ms = now_ms;
         life.born_ms = None;
-
-        life.joins_ms.retain(|at_ms| now_ms.saturating_sub(*at_ms) < FLAPPING_MS);
-        life.joins_ms.truncate(JOINS_MAX);
-        life.joins_ms.insert(0, now_ms);
-    }
-
-    pub fn forget_joins(&mut self, id: NodeId) {
-        if let Some(life) = self.0.get_mut(&id) {
-            life.joins_ms.clear();
-        }
-    }
-
-    /// Whether a node had joined too often when it last joined.
-    pub fn is_flapping(&self, id: NodeId) -> bool {
-        self.0.get(&id).is_some_and(|life| life.joins_ms.len() > JOINS_MAX)
     }
 
     /// A delayed greeting makes a node appear younger than it is. This is safe: fencing that predates a node's start is

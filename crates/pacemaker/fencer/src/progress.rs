@@ -37,6 +37,7 @@ impl Fencer {
         let Some(mut op) = self.operations.remove(id) else { return };
         op.outcome = outcome.clone();
         op.delegate = Some(host.to_string());
+        // Relevo 0.2 cancels its part when the target rejoins.
         let goes_on = if outcome.status == OpStatus::Cancelled {
             self.end(&mut op, outcome);
             false

@@ -247,13 +247,6 @@ impl Fencer {
         };
         let Some(target) = command.target.clone() else { return Some(Outcome::bad_request()) };
         command.target = Some(self.node_name(&target, command.options));
-        // The target rejoined while this request was in flight, when there was no command to cancel yet.
-        let operation = command.remote_op.as_ref().and_then(|id| self.operations.get(id));
-        if operation.is_some_and(|op| (op.is_ours || !op.uses_levels()) && self.is_spared(op)) {
-            let reason = format!("{target} rejoined before fencing began");
-            self.send_end(&command, &Outcome::error(OpStatus::Cancelled, reason), 0, false);
-            return None;
-        }
         match command.device.clone() {
             Some(id) if !self.devices.contains_key(&id) => {
                 let reason = format!("Requested device '{id}' not found");

@@ -40,11 +40,12 @@ impl Timers {
         self.0.values().min().copied()
     }
 
-    /// Removes and returns the earliest expired timer, with how overdue it is in ms.
-    pub fn due(&mut self, now_ms: u64) -> Option<(Timer, u64)> {
-        let (timer, at_ms) = self.0.iter().min_by_key(|(_, at)| **at)?;
-        let found = (timer.clone(), now_ms.checked_sub(*at_ms)?);
-        self.0.remove(&found.0);
-        Some(found)
+    /// Removes and returns the earliest expired timer.
+    pub fn due(&mut self, now_ms: u64) -> Option<Timer> {
+        let (timer, _) =
+            self.0.iter().filter(|(_, at_ms)| **at_ms <= now_ms).min_by_key(|(_, at_ms)| **at_ms)?;
+        let timer = timer.clone();
+        self.0.remove(&timer);
+        Some(timer)
     }
 }

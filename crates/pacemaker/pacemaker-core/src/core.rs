@@ -502,7 +502,6 @@ impl Pacemaker {
                 self.purge_attributes(&node);
                 self.with_remotes(|_, cx| crate::remote_nodes::announce(cx, &node, false));
             }
-            Effect::SaveFenceRace(turns) => self.outputs.push_back(Output::SaveFenceRace(turns)),
             Effect::StillRuns(resources) => self.leave_behind(&resources),
             Effect::SelfFence => {
                 self.log.error(

@@ -5,7 +5,6 @@ use std::net::IpAddr;
 
 use base::NodeId;
 use cib::Kept;
-use controller::FenceRace;
 use executor::{Agent, Finish, Stamp};
 use serde::{Deserialize, Serialize};
 use xml::Document;
@@ -33,15 +32,14 @@ pub enum Input {
     Restored(Restored),
     /// The first input.
     Start,
-    /// The second input, if an earlier daemon on this node saved it:
-    /// [`Output::SaveFenceRace`](crate::Output::SaveFenceRace).
+    /// This input and the next two have no effect. Recordings of Relevo 0.1 and 0.2 contain them.
     #[serde(rename = "turns")]
-    FenceRace(FenceRace),
-    /// When Corosync's current ring formed, in ms of the monotonic clock. Follows those two inputs, if known.
+    PeerLost {
+        since_ms: u64,
+    },
     Ring {
         since_ms: u64,
     },
-    /// Follows a membership without the other of two nodes, if none of this node's cluster links has carrier.
     NoCarrier,
     /// Must be given once per iteration of the driver's loop; it also applies configuration changes.
     Timeout,
@@ -163,9 +161,7 @@ impl Pacemaker {
             Input::SavedAttributes(saved) => self.restore_attributes(now, &saved),
             Input::Restored(restored) => self.restore(now, restored),
             Input::Start => self.handle_start(now),
-            Input::FenceRace(turns) => self.controller.restore_fence_race(now.ms, turns),
-            Input::Ring { since_ms } => self.controller.note_ring(since_ms),
-            Input::NoCarrier => self.controller.note_no_carrier(),
+            Input::PeerLost { .. } | Input::Ring { .. } | Input::NoCarrier => {}
             Input::Timeout => self.handle_timeout(now),
             Input::Collected => {
                 self.write_collected(now);

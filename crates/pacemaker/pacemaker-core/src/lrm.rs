@@ -277,14 +277,6 @@ impl Pacemaker {
         {
             record.last_rc_change_s = record.last_rc_change_s.max(earliest_s);
         }
-        // The location of a fence device does not matter, and a probe that found nothing changes nothing.
-        if is_local
-            && report.operation.agent.class != "stonith"
-            && (!is_probe(&report.operation)
-                || matches!(OcfExit(record.rc), OcfExit::OK | OcfExit::RUNNING_PROMOTED))
-        {
-            self.controller.note_operation(self.now.ms, &record.resource);
-        }
         if report.finish.is_some() {
             self.alert_result(&record);
         }

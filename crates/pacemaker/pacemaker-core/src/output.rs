@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 
 use base::NodeId;
-use controller::FenceRace;
 use controller::alerts::{Alert, Event};
 use executor::{Agent, Operation};
 use serde::{Deserialize, Serialize};
@@ -100,9 +99,6 @@ pub enum Output {
         resource: String,
         start: Option<Start>,
     },
-    /// Save the fence race state for the next daemon on this node, which gets it as
-    /// [`Input::FenceRace`](crate::Input::FenceRace), or (`None`) discard it.
-    SaveFenceRace(Option<FenceRace>),
     /// Save the state of a resource for the next daemon on this node, which gets it as
     /// [`Input::Restored`](crate::Input::Restored), or (`None`) discard it.
     SaveResource {

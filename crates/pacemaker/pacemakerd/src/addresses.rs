@@ -136,26 +136,7 @@ fn down_interfaces(held: &BTreeSet<IpAddr>) -> Option<String> {
     down.map(|link| link.name).reduce(|all, name| format!("{all} {name}"))
 }
 
-/// Whether an interface with carrier has one of these addresses; `None` if the kernel does not say.
-fn has_carrier(own: &[IpAddr]) -> Option<bool> {
-    let mut kernel = Rtnl::open().ok()?;
-    let (links, addresses) = (kernel.links().ok()?, kernel.addresses().ok()?);
-    let is_running = |index| links.iter().any(|link| link.index == index && link.is_running());
-    Some(addresses.iter().any(|address| own.contains(&address.ip) && is_running(address.index)))
-}
-
 impl Daemon {
-    /// This node is alone. In a two-node cluster, the carrier of its links helps to decide which node fences first.
-    pub(crate) fn check_carrier(&mut self) {
-        if self.identity.nodes.len() != 2 {
-            return;
-        }
-        let own = self.cfg.node_addresses(self.identity.id).unwrap_or_default();
-        if !own.is_empty() && has_carrier(&own) == Some(false) {
-            self.handle_input(Input::NoCarrier);
-        }
-    }
-
     pub(crate) fn note_address_changes(&mut self) {
         let now_ms = sys::clock::monotonic_ms();
         for change in self.watcher.as_mut().and_then(|watcher| watcher.changes().ok()).unwrap_or_default() {

@@ -319,12 +319,6 @@ impl Daemon {
         if crate::sbd::runs() {
             self.handle_input(crate::sbd::look());
         }
-        if let Some(turns) = self.saved.fence_race() {
-            self.handle_input(Input::FenceRace(turns));
-        }
-        if let Some(since_ms) = crate::node::ring_since_ms(self.identity.id, sys::clock::monotonic_ms()) {
-            self.handle_input(Input::Ring { since_ms });
-        }
         for ended in ended {
             self.agent_ended(ended);
         }
@@ -510,11 +504,7 @@ impl Daemon {
                 Ok(Some(QuorumEvent::State { quorate, members, ring_sequence })) => {
                     self.new_ring = Some(ring_sequence);
                     self.note_members(&members);
-                    let is_alone = members.len() == 1;
                     self.handle_input(Input::Membership { members, quorate });
-                    if is_alone {
-                        self.check_carrier();
-                    }
                     self.pump();
                 }
                 // Only a connection of model 1 gets these.

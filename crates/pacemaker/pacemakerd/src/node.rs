@@ -1,19 +1,15 @@
 //! Queries Corosync about this node and the cluster.
 
 use std::net::IpAddr;
-use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use base::NodeId;
 use corosync_client::{Cfg, Cmap, Error, Quorum, QuorumEvent};
 use pacemaker_core::{Identity, Input};
-use sys::background::Lookup;
 use sys::poll::{Interest, wait_one};
 
 use crate::daemon::Daemon;
 
-/// Where Corosync keeps its files unless `system.state_dir` says otherwise.
-const STATE_DIRECTORY: &str = "/var/lib/corosync";
 /// Maximum links per node.
 const MAX_LINKS: usize = 8;
 /// Maximum node list entries read.
@@ -55,18 +51,6 @@ pub fn identity(local_id: NodeId) -> Result<Identity, Error> {
     }
     let name = nodes.iter().find(|(id, _)| *id == local_id).map_or_else(host_name, |(_, name)| name.clone());
     Ok(Identity { id: local_id, name, cluster_name, nodes })
-}
-
-/// When Corosync's current ring formed, in ms of the monotonic clock. Both Relevo's and upstream's Corosync store the ring
-/// id at that moment.
-pub fn ring_since_ms(id: NodeId, now_ms: u64) -> Option<u64> {
-    static MODIFIED: Lookup<PathBuf, Option<SystemTime>> = Lookup::new();
-    let configured = Cmap::open().and_then(|mut cmap| cmap.find("system.state_dir")).ok().flatten();
-    let directory = configured.as_ref().and_then(|value| value.as_str()).unwrap_or(STATE_DIRECTORY);
-    let file = Path::new(directory).join(format!("ringid_{id}"));
-    let formed = MODIFIED.current(file, |file| std::fs::metadata(file).ok()?.modified().ok())??;
-    let age = SystemTime::now().duration_since(formed).ok()?;
-    now_ms.checked_sub(u64::try_from(age.as_millis()).ok()?)
 }
 
 /// The number of Corosync's members, if its ring has this sequence number.

@@ -29,7 +29,6 @@ impl Daemon {
                 self.handle_input(Input::AgentFile { agent, stamp });
             }
             Output::Remember { resource, start } => self.saved.save_start(&resource, start.as_ref()),
-            Output::SaveFenceRace(race) => self.saved.save_fence_race(race),
             Output::SaveStatus(saved) => self.saved.save_status(saved.as_ref()),
             Output::SaveAttributes(saved) => self.saved.save_attributes(saved.as_ref()),
             Output::SaveResource { resource, saved } => self.saved.save_resource(&resource, saved.as_ref()),

@@ -20,9 +20,9 @@ use std::time::Duration;
 use base::NodeId;
 pub use cable_loss::{Parting, part};
 pub use cluster::{
-    Broken, ClusterReport, DeviceTiming, Extra, Fault, Fingerprint, Load, Played, REMOTE_SEEDS, Race,
-    STATEFUL_SEEDS, SearchReport, Setup, Space, WATCHDOG_SEEDS, play_scenario, record_cluster, run_cluster,
-    run_history, run_incidents, run_overlaps, run_sequence, run_tie, search,
+    Broken, ClusterReport, Extra, Fault, Fingerprint, Load, Played, REMOTE_SEEDS, STATEFUL_SEEDS,
+    SearchReport, Setup, Space, WATCHDOG_SEEDS, play_scenario, record_cluster, run_cluster, run_history,
+    run_incidents, run_overlaps, run_sequence, search,
 };
 pub use options::{Options, QuorumKind};
 use random::Random;

@@ -176,7 +176,6 @@ fn fingerprints(seeds: std::ops::Range<u64>, files: &[String]) -> ExitCode {
         }
         print_fingerprint("overlaps", seed, |seed| cluster_sim::run_overlaps(seed, &Fault::ALL));
         print_fingerprint("incidents", seed, cluster_sim::run_incidents);
-        print_fingerprint("tie", seed, cluster_sim::run_tie);
     }
 
     for file in files {

@@ -188,24 +188,12 @@ fn regression_seeds() {
     }
 }
 
-/// Number of fence races, unless `RELEVO_SEEDS` says otherwise.
-const TIES: u64 = 20;
-
-#[test]
-fn of_two_nodes_that_lose_each_other_amid_moves_one_survives() {
-    let seeds = std::env::var("RELEVO_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(TIES);
-    let failures: Vec<String> = (0..seeds).filter_map(|seed| cluster_sim::run_tie(seed).err()).collect();
-    let heads: Vec<&str> = failures.iter().filter_map(|text| text.lines().next()).collect();
-    assert!(failures.is_empty(), "{}\n{}", heads.join("\n"), failures[0]);
-}
-
 /// Tests the checks themselves: a misbehaving Pacemaker is caught.
 #[test]
 fn deliberately_broken_daemons_are_caught() {
     for (broken, expected) in [
         (cluster_sim::Broken::ConfirmsEarly, "and runs on"),
         (cluster_sim::Broken::ForgetsChanges, "were acknowledged and are lost"),
-        (cluster_sim::Broken::ShootsAtOnce, "both nodes were shot"),
     ] {
         let found = (0..60).find_map(|seed| {
             let problem = cluster_sim::run_cluster(seed, Some(broken)).err()?;

@@ -8,4 +8,3 @@ mod replay;
 mod scenarios;
 mod search;
 mod seeds;
-mod time_slots;

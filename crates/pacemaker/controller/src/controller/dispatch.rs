@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use base::{FenceAction, Task};
+use base::Task;
 use xml::{Document, Element};
 
 use super::Controller;
@@ -72,7 +72,7 @@ impl Controller {
                 return self.send_operation(env, id, &node, &host, &xml);
             }
             (Kind::Controller, Task::Fence) => {
-                return self.order_fencing(env, FenceOrder::read(transition, id, &node, element));
+                return self.cx.out.push(Output::Fence(FenceOrder::read(transition, id, &node, element)));
             }
             // The DC leaves last. Its successor would repeat the actions in flight, and drop their post-notifications.
             (Kind::Controller, Task::Shutdown) if node == self.cx.config.name => shuts_down_dc = true,
@@ -130,15 +130,6 @@ impl Controller {
             let evidence = self.cx.account.note_clean_stop(self.cx.peers.node(node), env.now_ms);
             self.record_down(env, node, evidence);
         }
-    }
-
-    fn order_fencing(&mut self, env: &Env<'_>, mut order: FenceOrder) {
-        order.delay_s = order.delay_s.max(self.fence_race_delay_s(env, &order.node, order.action));
-        self.cx.out.push(Output::Fence(order));
-    }
-
-    pub(crate) fn fence_race_delay_s(&mut self, env: &Env<'_>, target: &str, action: FenceAction) -> i64 {
-        if action.is_fencing() { self.race.delay_s(&mut self.cx, env, target) } else { 0 }
     }
 
     /// Call on every node with the targets of the pending fencing operations, after the results of those that have ended.

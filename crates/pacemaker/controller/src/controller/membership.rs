@@ -65,8 +65,6 @@ impl Controller {
 
     /// Corosync's membership. Nodes that are not listed are gone.
     pub fn handle_membership(&mut self, env: &Env<'_>, members: &[NodeId], is_quorate: bool) {
-        self.race.follow_ring(&mut self.cx, env, members);
-
         let mut changed = self.cx.peers.set_ring(members, env.now_ms);
         for id in &changed {
             let state = if members.contains(id) { "member" } else { "lost" };
@@ -136,7 +134,6 @@ impl Controller {
             if !self.cx.peers.is_running(*id) {
                 self.cx.peers.arrive(*id, env.now_ms);
                 self.cx.account.note_arrival(*id, env.now_ms);
-                self.race.end_with(&mut self.cx, *id);
                 arrived.push(*id);
             }
         }
@@ -267,7 +264,6 @@ impl Controller {
         );
         self.leadership.seek_again(&mut self.cx, env);
         self.step_down();
-        self.race.wait_after_pause(&mut self.cx, env);
     }
 
     /// Corosync exited and did not return in time. The other nodes will take over the local resources, so they are stopped;

@@ -15,7 +15,6 @@ use xml::Document;
 
 use crate::context::{Config, Context, Env};
 use crate::evidence::Exchange;
-use crate::fence_race::{FenceRace, Race};
 use crate::fencing::Fencings;
 use crate::isolation::{Eviction, FinalStop, QuorumLoss};
 use crate::join::{Admission, Integration};
@@ -73,7 +72,6 @@ pub struct Controller {
     transitions: Transitions,
     wait: Wait,
     fencings: Fencings,
-    race: Race,
     quorum_loss: QuorumLoss,
     eviction: Option<Eviction>,
     /// Set when Corosync is permanently gone.
@@ -100,7 +98,6 @@ impl Controller {
             transitions: Transitions::default(),
             wait: Wait::default(),
             fencings: Fencings::default(),
-            race: Race::default(),
             quorum_loss: QuorumLoss::default(),
             eviction: None,
             final_stop: None,
@@ -382,29 +379,6 @@ impl Controller {
     /// Clears a shutdown lock without involving its node.
     pub fn lift_lock(&mut self, node: &str, resource: &str) {
         shutdown_locks::lift(&mut self.cx.out, node, resource);
-    }
-
-    /// Records that an operation on a local resource began or ended. Fence devices and probes that found nothing do not
-    /// count.
-    pub fn note_operation(&mut self, now_ms: u64, resource: &str) {
-        self.race.note_operation(&self.cx, now_ms, resource);
-    }
-
-    /// Records when Corosync's current ring formed, in ms of the monotonic clock. If the peer is not in it and was lost
-    /// while no controller ran here, this is the time of the loss.
-    pub fn note_ring(&mut self, since_ms: u64) {
-        self.race.note_ring(since_ms);
-    }
-
-    /// Restores the turns of an earlier controller that had lost the peer. They still apply because the peer counts them
-    /// too, and end when the peer is seen again.
-    pub fn restore_fence_race(&mut self, now_ms: u64, turns: FenceRace) {
-        self.race.restore(&self.cx, now_ms, turns);
-    }
-
-    /// Call after the membership in which the peer was lost: none of this node's cluster links has carrier.
-    pub fn note_no_carrier(&mut self) {
-        self.race.note_no_carrier(&mut self.cx);
     }
 }
 

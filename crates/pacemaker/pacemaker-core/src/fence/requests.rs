@@ -136,14 +136,6 @@ impl Fences {
             return cx.controller.handle_fenced(&cx.env, &order.what, end);
         }
 
-        if outcome.status == OpStatus::Cancelled
-            && self.service.core.has_come_since(&order.what.node, order.asked_ms)
-        {
-            let text = format!("{} rejoined before it was fenced: rechecking its state", order.what.node);
-            cx.log.notice("pacemaker-controld", &text);
-            return self.orders.failed.push((cx.now.ms + RETRY_MS, Fencing::Failed, order));
-        }
-
         let most = cx.options().get("fencing-max-attempts").and_then(most_attempts);
         let attempts = self.orders.attempts.entry(order.what.node.clone()).or_default();
         *attempts = attempts.saturating_add(1);

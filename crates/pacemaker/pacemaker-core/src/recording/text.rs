@@ -123,8 +123,8 @@ pub(crate) fn of_input(input: &Input) -> Option<String> {
         Input::Start => "Pacemaker starts".into(),
         Input::NoCarrier => "no cluster link has carrier".into(),
         Input::Ring { since_ms } => format!("the membership has been stable since {since_ms} ms"),
-        Input::FenceRace(turns) => {
-            format!("a previous Pacemaker process lost the peer at {} ms", turns.since_ms)
+        Input::PeerLost { since_ms } => {
+            format!("a previous Pacemaker process lost the peer at {since_ms} ms")
         }
         Input::Connected { service, conn, name, user, .. } => {
             format!("client {conn} connects to {}: process {name} of {user}", service_name(*service))
@@ -247,15 +247,11 @@ pub(crate) fn of_output(output: &Output, secrets: &mut Secrets) -> String {
         Output::StatAgent(agent) => format!("look at the file of {}", agent.kind),
         Output::Remember { resource, start: Some(_) } => format!("remember what {resource} is started with"),
         Output::Remember { resource, start: None } => format!("forget what {resource} was started with"),
-        Output::SaveFenceRace(Some(turns)) => {
-            format!("remember that the other node was lost at {} ms", turns.since_ms)
-        }
         Output::SaveResource { resource, .. } => format!("save the state of {resource}"),
         Output::SaveStatus(Some(_)) => "save the status".into(),
         Output::SaveStatus(None) => "discard the saved status".into(),
         Output::SaveAttributes(Some(_)) => "save this node's attributes".into(),
         Output::SaveAttributes(None) => "discard the saved attributes".into(),
-        Output::SaveFenceRace(None) => "forget when the other node was lost".into(),
         Output::RunFenceAgent(order) => {
             let mut input = order.input.clone();
             secrets.hide_parameters(&mut input);

@@ -2,7 +2,6 @@
 
 pub mod cluster_files;
 mod disk;
-mod fence_race;
 pub mod pe_inputs;
 pub mod saved_state;
 pub mod saver;

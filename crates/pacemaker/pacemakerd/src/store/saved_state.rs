@@ -8,18 +8,15 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use controller::FenceRace;
 use pacemaker_core::{SavedResource, Start};
 use runner::state_file::{self, file_of};
 use xml::Document;
 
-use crate::store::fence_race;
 use crate::store::start_params;
 
 pub const DIRECTORY: &str = "/run/relevo";
 const ATTRIBUTES: &str = "attributes.xml";
 const STATUS: &str = "status.xml";
-const FENCE_RACE: &str = "turns.xml";
 const RESOURCES: &str = "history";
 const STARTS: &str = "started";
 const AGENTS: &str = "agents";
@@ -56,10 +53,6 @@ impl SavedState {
 
     pub fn starts(&self) -> BTreeMap<String, Start> {
         start_params::read_all(&self.directory.join(STARTS))
-    }
-
-    pub fn fence_race(&self) -> Option<FenceRace> {
-        fence_race::parse(&self.read(FENCE_RACE)?)
     }
 
     /// Reads the history, the attributes and the status. `is_trusted`: the heartbeat vouches for them.
@@ -104,10 +97,6 @@ impl SavedState {
     pub fn save_start(&mut self, resource: &str, start: Option<&Start>) {
         let file = file_of(&self.directory.join(STARTS), resource, "xml");
         self.save(file, start.map(|start| start_params::to_text(resource, start)));
-    }
-
-    pub fn save_fence_race(&mut self, race: Option<FenceRace>) {
-        self.save(self.directory.join(FENCE_RACE), race.map(fence_race::to_text));
     }
 
     /// Why the state is incomplete, if it is.

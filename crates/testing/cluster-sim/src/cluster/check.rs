@@ -28,10 +28,6 @@ pub(super) struct Checks {
     pub shots: u32,
     /// The number of times that a fence agent was asked to switch a node off.
     pub attempts: u32,
-    /// Nodes that are off because a device has switched them off.
-    pub off: BTreeSet<NodeId>,
-    /// Those that were fenced after their slot in the fence race, or at their own request.
-    pub off_out_of_turn: BTreeSet<NodeId>,
     /// The resources of failed nodes, until the nodes are confirmed fenced or have rejoined.
     lost: BTreeMap<NodeId, BTreeSet<String>>,
     /// Until when there is a reason to fence a node, in ms.
@@ -184,17 +180,6 @@ impl Cluster {
         let is_managed = self.has_daemon(target) && !self.is_hung(target);
         if is_managed && self.checks.reasons.get(&target).is_none_or(|until_ms| *until_ms < self.now_ms()) {
             self.fail(format!("{} shoots {} without a reason", name(by), name(target)));
-        }
-    }
-
-    /// In a two-node fence race one node survives, unless a device acts after its slot has ended. The survivor may later
-    /// request its own fencing because a stop has failed, and an administrator may ask for both nodes.
-    pub(super) fn check_survivor(&mut self) {
-        if self.ledger.as_ref().is_some_and(|ledger| ledger.are_requested(&self.checks.off)) {
-            return;
-        }
-        if self.nodes == 2 && self.checks.off.len() == 2 && self.checks.off_out_of_turn.is_empty() {
-            self.fail("both nodes were shot".into());
         }
     }
 

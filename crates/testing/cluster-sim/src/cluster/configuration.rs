@@ -184,8 +184,6 @@ pub(crate) struct Layout {
     pub guests: Vec<NodeId>,
     /// The number of fence devices. Each can fence every node; the second is tried if the first fails.
     pub devices: usize,
-    /// The first device fences only n1 instead, and the second only n2.
-    pub has_device_per_node: bool,
     /// Options for all fence devices.
     pub device_options: Vec<(String, String)>,
     pub options: Vec<(String, String)>,
@@ -208,6 +206,7 @@ impl Layout {
             nodes,
             resources: ["vip", "web", "db"].map(resource).into(),
             devices: usize::from(has_fencing),
+            device_options: vec![fencing_delay(nodes, 0)],
             options: vec![option("stonith-timeout", "10s"), option("start-failure-is-fatal", "false")],
             ..Layout::default()
         }
@@ -268,8 +267,8 @@ impl Layout {
         }
         let all: Vec<String> =
             node_ids(self.nodes + self.spare_nodes).chain(self.remotes.iter().copied()).map(name).collect();
-        for (agent, number) in FENCE_AGENTS.iter().take(self.devices).zip(1..) {
-            let targets = if self.has_device_per_node { name(NodeId(number)) } else { all.join(" ") };
+        for agent in FENCE_AGENTS.iter().take(self.devices) {
+            let targets = all.join(" ");
             let more = self.device_options.iter();
             let more: String = more
                 .map(|(name, value)| format!("<nvpair id='{agent}-{name}' name='{name}' value='{value}'/>"))
@@ -286,8 +285,7 @@ impl Layout {
     /// The fencing levels, if there is a second device.
     fn levels_xml(&self) -> String {
         let mut xml = String::new();
-        for target in node_ids(self.nodes).filter(|_| self.devices > 1 && !self.has_device_per_node).map(name)
-        {
+        for target in node_ids(self.nodes).filter(|_| self.devices > 1).map(name) {
             for (agent, level) in FENCE_AGENTS.iter().take(self.devices).zip(1..) {
                 let _ = write!(
                     xml,
@@ -436,12 +434,21 @@ pub(crate) fn prefer(call: u32, resource: &str, node: NodeId) -> Option<Document
     modify(call, "constraints", &text)
 }
 
+/// The option that delays a fence device. The nodes of a pair would switch each other off without a head start for n1.
+pub(crate) fn fencing_delay(nodes: u32, delay_s: u64) -> (String, String) {
+    const HEAD_START_S: u64 = 5;
+    let value =
+        if nodes == 2 { format!("n1:{};n2:{delay_s}", delay_s + HEAD_START_S) } else { delay_s.to_string() };
+    ("pcmk_delay_base".into(), value)
+}
+
 /// Sets `pcmk_delay_base` of the first fence device.
-pub(crate) fn set_fencing_delay(call: u32, delay_s: u64) -> Option<Document> {
+pub(crate) fn set_fencing_delay(call: u32, nodes: u32, delay_s: u64) -> Option<Document> {
+    let (name, value) = fencing_delay(nodes, delay_s);
     let [id, _] = FENCE_AGENTS;
     let text = format!(
         "<resources><primitive id='{id}'><instance_attributes id='{id}-p'>\
-         <nvpair id='{id}-delay' name='pcmk_delay_base' value='{delay_s}'/></instance_attributes></primitive></resources>"
+         <nvpair id='{id}-{name}' name='{name}' value='{value}'/></instance_attributes></primitive></resources>"
     );
     modify(call, "resources", &text)
 }

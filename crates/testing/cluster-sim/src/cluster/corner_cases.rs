@@ -3,7 +3,6 @@
 #![allow(clippy::unwrap_used, reason = "tests report failures by panicking")]
 
 mod elections;
-mod fence_race;
 mod isolation;
 mod stale;
 

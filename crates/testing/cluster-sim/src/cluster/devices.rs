@@ -29,8 +29,6 @@ pub(super) enum AgentEnd {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Cut {
     pub target: NodeId,
-    /// The node requested its own fencing, because no other node was there to do it.
-    pub is_own: bool,
     /// The device acted after the request had timed out.
     pub is_late: bool,
 }
@@ -173,28 +171,16 @@ impl Cluster {
         self.agent_finished(id, call, &agent, finish);
     }
 
-    pub(super) fn run_fence_agent(&mut self, id: NodeId, order: fencer::Run) {
-        let Some(host) = self.hosts.get_mut(&id) else { return };
-        host.fence_agents.insert(order.run);
-        let life = host.life;
-
-        let login = self.scripted_device(&order).map_or(Duration::ZERO, |device| device.login);
-        if login.is_zero() || order.action == "metadata" {
-            self.command_device(id, &order);
-        } else {
-            self.plan(login, Future::LoggedIn { host: id, life, order: Box::new(order) });
-        }
-    }
-
     fn scripted_device(&self, order: &fencer::Run) -> Option<Device> {
         let index = FENCE_AGENTS.iter().position(|agent| *agent == order.agent).unwrap_or(0);
         self.script.as_ref()?.devices.get(index).copied()
     }
 
     /// A fence agent sends its command, which takes effect even if the agent's host goes down.
-    pub(super) fn command_device(&mut self, id: NodeId, order: &fencer::Run) {
+    pub(super) fn run_fence_agent(&mut self, id: NodeId, order: fencer::Run) {
         let run = order.run;
-        let Some(host) = self.hosts.get(&id).filter(|host| host.fence_agents.contains(&run)) else { return };
+        let Some(host) = self.hosts.get_mut(&id) else { return };
+        host.fence_agents.insert(run);
         let life = host.life;
         let input = |wanted: &str| {
             order.input.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str())
@@ -207,7 +193,7 @@ impl Cluster {
             errors: String::new(),
         };
         let after = self.random.micros(500, 30_000);
-        let scripted = self.scripted_device(order);
+        let scripted = self.scripted_device(&order);
         match (order.action.as_str(), target) {
             ("metadata", _) => {
                 let ended = end(FENCE_METADATA);
@@ -230,7 +216,7 @@ impl Cluster {
                     }
                     let deed = match device.does {
                         Does::Lie => Future::Lie(target),
-                        _ => Future::Cut(Cut { target, is_own: id == target, is_late: false }),
+                        _ => Future::Cut(Cut { target, is_late: false }),
                     };
                     self.plan(takes, deed);
                     let report =
@@ -255,7 +241,7 @@ impl Cluster {
         let refused = Ended { end: End::Exited(1), ..ended.clone() };
         self.note_fencing(id, target);
         let cut_after = self.agents.fencing_takes.unwrap_or_else(|| self.random.micros(100_000, 2_000_000));
-        let cut = |is_late| Future::Cut(Cut { target, is_own: id == target, is_late });
+        let cut = |is_late| Future::Cut(Cut { target, is_late });
         let (end_after, ended, off) = match self.random.below(12) {
             0 | 1 if !self.is_calm => (cut_after, refused, None),
             2 if !self.is_calm => (FOR_EVER, refused, None),

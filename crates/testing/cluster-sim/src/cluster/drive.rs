@@ -111,19 +111,12 @@ impl Cluster {
             }
             self.request(id, client, &first_request(client, life as u32));
         }
-        let turns = self.hosts.get(&id).and_then(|host| host.turns);
         self.restore_state(id);
         if self.watchdogs.is_some() {
             self.with(id, self.sbd_state());
         }
         self.with(id, Input::Start);
-        if let Some(turns) = turns {
-            self.with(id, Input::FenceRace(turns));
-        }
         self.with(id, Input::TwoNode(self.ring.options.quorum == crate::options::QuorumKind::TwoNode));
-        if let Some(since) = self.ring.ring_since.get(&id) {
-            self.with(id, Input::Ring { since_ms: since.0 / 1_000_000 });
-        }
         self.wake(id);
     }
 
@@ -240,11 +233,6 @@ impl Cluster {
                     None => host.started.remove(&resource),
                 };
             }
-            Output::SaveFenceRace(turns) => {
-                if let Some(host) = self.hosts.get_mut(&id) {
-                    host.turns = turns;
-                }
-            }
             Output::SaveResource { resource, saved } => {
                 let Some(host) = self.hosts.get_mut(&id) else { return };
                 match saved {
@@ -330,10 +318,6 @@ impl Cluster {
 
     pub(super) fn send(&mut self, id: NodeId, group: Group, to: Option<String>, text: String) {
         let life = self.hosts.get(&id).map_or(0, |host| host.life);
-        let text = match self.broken {
-            Some(Broken::ShootsAtOnce) if group == Group::Fencer => without_delay(&text),
-            _ => text,
-        };
         if let Some(to) = to.as_deref().filter(|_| group == Group::Controller) {
             self.note_action(to, &text);
         }
@@ -550,11 +534,4 @@ impl Cluster {
             self.checks.acknowledged.push(option(change));
         }
     }
-}
-
-/// A fencer message with its requested delay removed.
-fn without_delay(text: &str) -> String {
-    let Some((before, rest)) = text.split_once("st_delay=\"") else { return text.to_string() };
-    let after = rest.split_once('"').map_or("", |(_, after)| after);
-    format!("{before}st_delay=\"0\"{after}")
 }

@@ -24,7 +24,7 @@ impl Cluster {
         }
         let kind = match self.broken {
             // Choose the fault that exposes the deliberate bug.
-            Some(Broken::ConfirmsEarly | Broken::ShootsAtOnce) => 0,
+            Some(Broken::ConfirmsEarly) => 0,
             Some(Broken::ForgetsChanges) => 9,
             _ => self.random.below(12),
         };
@@ -271,11 +271,6 @@ impl Cluster {
             let after = self.random.micros(3_000_000, 12_000_000);
             return self.plan(after, Future::Remote(super::remotes::Event::Start(target)));
         }
-        self.checks.off.insert(target);
-        if cut.is_late || cut.is_own {
-            self.checks.off_out_of_turn.insert(target);
-        }
-        self.check_survivor();
         if let Some(script) = &mut self.script {
             script.fenced.push(target);
         }
@@ -286,8 +281,6 @@ impl Cluster {
     pub(super) fn power_on(&mut self, id: NodeId) {
         let Some(host) = self.hosts.get_mut(&id).filter(|host| !host.is_on) else { return };
         host.is_on = true;
-        self.checks.off.remove(&id);
-        self.checks.off_out_of_turn.remove(&id);
         self.start_corosync(id);
     }
 

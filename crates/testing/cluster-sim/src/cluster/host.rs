@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use base::NodeId;
-use controller::FenceRace;
 use executor::{Finish, InheritedAgent, Operation};
 use pacemaker_core::{Group, Pacemaker, SavedResource, Start};
 use totem::Instant;
@@ -50,8 +49,6 @@ pub(crate) struct Host {
     pub active: BTreeSet<String>,
     pub instances: Instances,
     pub started: BTreeMap<String, Start>,
-    /// In a two-node cluster, the fence race since the peer was lost.
-    pub turns: Option<FenceRace>,
     /// The transient attributes that Pacemaker has saved for a restart.
     pub attributes: Option<Document>,
     /// The same for the resources, and when the daemon that saved them ended, in ms.
@@ -93,7 +90,6 @@ impl Host {
             active: BTreeSet::new(),
             instances: Instances::new(),
             started: BTreeMap::new(),
-            turns: None,
             attributes: None,
             resources: BTreeMap::new(),
             served_ms: 0,
@@ -131,7 +127,6 @@ impl Host {
         self.active.clear();
         self.instances.clear();
         self.started.clear();
-        self.turns = None;
         self.attributes = None;
         self.resources.clear();
         self.results.clear();

@@ -14,7 +14,6 @@ mod corner_cases;
 mod devices;
 mod drive;
 mod faults;
-mod fence_race;
 mod fingerprint;
 mod hangs;
 mod host;
@@ -39,7 +38,6 @@ use base::NodeId;
 use check::Checks;
 use configuration::{Layout, initial, name};
 use devices::{AgentEnd, Cut};
-pub use fence_race::{DeviceTiming, Race, run_tie};
 pub use fingerprint::Fingerprint;
 use host::Host;
 pub use incidents::run_incidents;
@@ -120,12 +118,6 @@ enum Future {
     Saved {
         host: NodeId,
         life: u64,
-    },
-    /// A fence agent has logged in to its device.
-    LoggedIn {
-        host: NodeId,
-        life: u64,
-        order: Box<fencer::Run>,
     },
     FenceAgentEnd {
         host: NodeId,
@@ -241,7 +233,7 @@ fn cluster_of(seed: u64, broken: Option<Broken>) -> Result<Cluster, String> {
         return Ok(cluster);
     }
     let nodes = match broken {
-        Some(Broken::ConfirmsEarly | Broken::ShootsAtOnce) => 2,
+        Some(Broken::ConfirmsEarly) => 2,
         Some(Broken::ForgetsChanges) => 3,
         _ => 2 + u32::try_from(random.below(3)).unwrap_or(0),
     };
@@ -508,7 +500,6 @@ impl Cluster {
             | Future::Decision { host, .. }
             | Future::Saved { host, .. }
             | Future::MustHaveStopped { host, .. }
-            | Future::LoggedIn { host, .. }
             | Future::FenceAgentEnd { host, .. } => Some(*host),
             Future::CorosyncStart(host)
             | Future::PacemakerStart(host)
@@ -546,9 +537,6 @@ impl Cluster {
                 self.decide(host, id, &cib, now_s);
             }
             Future::Saved { host, life } if self.incarnations(host, life) => self.saved(host),
-            Future::LoggedIn { host, life, order } if self.incarnations(host, life) => {
-                self.command_device(host, &order);
-            }
             Future::FenceAgentEnd { host, life, run, ended, off } if self.incarnations(host, life) => {
                 self.fence_agent_ended(host, run, ended, off);
             }

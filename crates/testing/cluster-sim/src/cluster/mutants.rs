@@ -16,8 +16,6 @@ pub enum Broken {
     ConfirmsEarly,
     /// Pacemaker reports a change as saved, but does not save it.
     ForgetsChanges,
-    /// Pacemaker does not delay fencing in a two-node split.
-    ShootsAtOnce,
     /// Pacemaker waits for less than the watchdog timeout before it recovers the resources of a lost node.
     TrustsWatchdogsEarly,
     /// The scheduler orders starts after neither stops nor fencing.

@@ -40,7 +40,7 @@ pub fn run_overlaps(seed: u64, faults: &[Fault]) -> Result<ClusterReport, String
     let rounds: Vec<Vec<Fault>> = (0..=random.below(2)).map(|_| draw_round(&mut random, &faults)).collect();
     let grows = rounds.iter().flatten().any(|fault| *fault == Fault::Addition);
     let layout = draw_layout(&mut random, has_remotes, grows);
-    // The fence race of a two-node cluster gives each node's device only a few seconds.
+    // The fencing delay of a pair gives the device only a few seconds.
     let fencing_takes = (layout.nodes > 2).then(|| random.micros(1_000_000, 15_000_000));
     let mut cluster = Cluster::new(random, &layout, 0)?;
     cluster.agents.fencing_takes = fencing_takes;

@@ -35,8 +35,6 @@ pub(super) enum Does {
 pub(super) struct Device {
     /// How long it takes to switch a node off.
     pub usual: Duration,
-    /// How long its agent takes before it sends any command. Nothing happens if the agent ends in that time.
-    pub login: Duration,
     pub does: Does,
 }
 
@@ -116,11 +114,7 @@ pub struct Played {
 pub fn play_scenario(text: &str, seed: u64) -> Result<Played, String> {
     let scenario = syntax::read(text)?;
     let mut cluster = Cluster::new(Random::new(seed), &scenario.layout, 0)?;
-    let devices = scenario
-        .devices
-        .iter()
-        .map(|usual| Device { usual: *usual, login: Duration::ZERO, does: Does::Its })
-        .collect();
+    let devices = scenario.devices.iter().map(|usual| Device { usual: *usual, does: Does::Its }).collect();
     cluster.script = Some(Script { devices, ..Script::default() });
     let mut lines: Vec<String> = text.lines().map(str::to_string).collect();
     for (number, step) in &scenario.steps {

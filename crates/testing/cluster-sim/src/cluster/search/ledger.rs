@@ -33,10 +33,6 @@ impl Ledger {
         self.requested.insert(id);
     }
 
-    pub(in crate::cluster) fn are_requested(&self, nodes: &BTreeSet<NodeId>) -> bool {
-        self.requested.is_superset(nodes)
-    }
-
     /// These nodes have settled in one partition, so they are healthy and share what they know.
     pub(super) fn note_settled(&mut self, members: &BTreeSet<NodeId>) {
         self.requested.clear();

@@ -13,7 +13,7 @@ use xml::Document;
 
 use super::Ledger;
 use super::step::{Device, Event, Pause, Step};
-use crate::cluster::configuration::{Layout, Resource, remote_id, set_fencing_delay};
+use crate::cluster::configuration::{Layout, Resource, fencing_delay, remote_id, set_fencing_delay};
 use crate::cluster::scenario::{self, Does, Script};
 use crate::cluster::{Cluster, FORMING};
 use crate::node_ids;
@@ -66,6 +66,7 @@ fn service(id: NodeId) -> String {
 impl Run {
     pub fn new(setup: Setup) -> Result<Run, String> {
         let mut layout = Layout { nodes: setup.nodes, devices: 1, ..Layout::default() };
+        layout.device_options.push(fencing_delay(setup.nodes, 0));
         for id in node_ids(setup.nodes) {
             layout.resources.push(Resource { prefers: vec![id], ..Resource::new(&service(id), "Sim") });
         }
@@ -177,7 +178,7 @@ impl Run {
             Device::ReportsLate => Does::ReportsLate(LATE_REPORT),
         };
         if let Some(script) = &mut self.cluster.script {
-            script.devices = vec![scenario::Device { usual: FENCING_TAKES, login: Duration::ZERO, does }];
+            script.devices = vec![scenario::Device { usual: FENCING_TAKES, does }];
         }
     }
 
@@ -187,7 +188,7 @@ impl Run {
         }
         self.fencing_delay = delay;
         let member = self.members().pop_first().ok_or("no node can change the configuration")?;
-        self.cluster.ask(member, |call| set_fencing_delay(call, delay.as_secs()));
+        self.cluster.ask(member, |call| set_fencing_delay(call, self.setup.nodes, delay.as_secs()));
         self.pause(Pause::Soon)
     }
 

@@ -13,7 +13,7 @@ use crate::node_ids;
 /// The interval between checks, and the length of [`Pause::Soon`].
 const LOOK: Duration = Duration::from_millis(250);
 const LATER: Duration = Duration::from_secs(5);
-/// The time in which a loss is detected and fencing is attempted, including the wait for a time slot.
+/// The time in which a loss is detected and fencing is attempted, including the fencing delay of a pair.
 const DETECTION: Duration = Duration::from_secs(15);
 /// How long a cluster must remain idle to count as settled. It exceeds the delay before a failed fencing is retried.
 const IDLE: Duration = Duration::from_secs(2);
