@@ -10,6 +10,7 @@ use xml::Document;
 use super::views::with_everything_stopped;
 use crate::active::{has_one_promoted, instance_of, presumed_activity, runs_once};
 use crate::context::{Context, Env};
+use crate::fencing::has_fencing;
 use crate::transition::{Graph, Kind, Purpose, Transitions};
 
 /// The resources that a node must stop.
@@ -28,6 +29,10 @@ impl Eviction {
         transitions: &mut Transitions,
         node: NodeId,
     ) -> Option<Eviction> {
+        if has_fencing(&env.options()) {
+            return None;
+        }
+
         let resources = taken_over(env, node);
         if resources.is_empty() {
             return None;

@@ -3,6 +3,8 @@
 //! - It has lost quorum, or has stalled while the others continued: it stops what they may start ([`QuorumLoss`]).
 //! - It returns from such a stall: the DC first has it stop what was taken over ([`Eviction`]).
 //! - Its Corosync is permanently gone: it stops all its resources and exits ([`FinalStop`]).
+//!
+//! The first two apply only without fencing.
 
 mod eviction;
 mod final_stop;

@@ -1,4 +1,4 @@
-//! A partition that loses quorum immediately stops the resources that require it, before the other partition starts them.
+//! Without fencing, a partition that loses quorum immediately stops the resources that require it.
 //!
 //! With fencing disabled, only timing keeps a resource from running in both partitions. A node that loses quorum therefore
 //! does not elect or join a DC first: it stops its own resources, in the order that the constraints require. Stops that
@@ -12,7 +12,7 @@ use base::{NodeId, Task};
 use cib_model::ClusterOptions;
 use xml::Document;
 
-use super::views::{set_options, show_only};
+use super::views::show_only;
 use crate::Output;
 use crate::active::{has_one_promoted, runs_once};
 use crate::context::{Context, Env};
@@ -24,9 +24,6 @@ use crate::transition::{Action, Graph, Purpose, Transitions};
 /// How long after the new ring the quorate partition waits before it recovers from an unexpected node loss, in ms. The lost
 /// node detects the loss earlier (the simulator measures this); the delay covers its scheduler run and its stops.
 const HEAD_START_MS: u64 = 60;
-/// No node is fenced without quorum, so stops must not wait for fencing.
-const WITHOUT_FENCING: [(&str, &str); 3] =
-    [("stonith-enabled", "false"), ("fencing-enabled", "false"), ("startup-fencing", "false")];
 
 /// The state of the reaction to a quorum loss.
 #[derive(Debug, Default)]
@@ -73,13 +70,12 @@ impl QuorumLoss {
         cx.timers.stop(Timer::HeadStart);
 
         let options = env.options();
-        let is_fatal = fences_without_quorum(&options);
-        if is_fatal && has_watchdog {
+        if fences_without_quorum(&options) && has_watchdog {
             cx.out.push(Output::SelfFence);
         }
 
-        // The DC of this partition fences its nodes instead, or first waits for `transition-delay`.
-        let is_left_to_dc = (is_fatal && has_fencing(&options)) || env.transition_delay_ms().is_some();
+        // With fencing, nothing starts elsewhere before this node is down, and quorum may return before its DC acts.
+        let is_left_to_dc = has_fencing(&options) || env.transition_delay_ms().is_some();
         if !is_left_to_dc && stops_without_quorum(&options) {
             cx.out.log("Quorum lost: immediately stopping local resources that require quorum");
             self.scheduler_run = Some(transitions.run_scheduler(&mut cx.out));
@@ -139,7 +135,6 @@ impl QuorumLoss {
 
         let mut view = cib.clone();
         view.set_attr(view.root(), "have-quorum", "0");
-        set_options(&mut view, &WITHOUT_FENCING);
         show_only(&mut view, &members, |_| !cx.quorum.is_held());
         view
     }

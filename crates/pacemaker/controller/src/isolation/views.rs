@@ -37,7 +37,7 @@ pub(crate) fn with_everything_stopped(mut view: Document, node: NodeId) -> Docum
 }
 
 /// Overrides cluster options.
-pub(crate) fn set_options(view: &mut Document, values: &[(&str, &str)]) {
+fn set_options(view: &mut Document, values: &[(&str, &str)]) {
     let root = view.root();
     let config = view.child(root, "configuration").and_then(|config| view.child(config, "crm_config"));
     let Some(config) = config else { return };

@@ -1,4 +1,4 @@
-//! Moves the addresses of `relevo vip` while unrelated actions are in flight.
+//! Moves the addresses of `relevo vip` while unrelated actions are in flight, in a cluster without fencing.
 //!
 //! An aborted transition ends only with its slowest action. Meanwhile the scheduler runs as usual, but the DC executes only
 //! the actions of those virtual IPs that are tied to nothing in flight, and that need no other resource to move.
@@ -15,6 +15,7 @@ use super::ties::Ties;
 use super::{Graph, Kind};
 use crate::active::instance_of;
 use crate::context::{Context, Env};
+use crate::fencing::has_fencing;
 use crate::membership::Peer;
 use crate::timers::Timer;
 
@@ -139,8 +140,11 @@ fn units(env: &Env<'_>) -> Vec<Unit> {
         parts.extend(vip.checks.iter().map(|check| check.resource.id()));
     }
 
+    if parts.is_empty() || has_fencing(&env.options()) {
+        return Vec::new();
+    }
     // Each transition counts only its own actions, so two could exceed the administrator's limit.
-    if parts.is_empty() || env.options().get("batch-limit").is_some_and(|limit| limit != "0") {
+    if env.options().get("batch-limit").is_some_and(|limit| limit != "0") {
         return Vec::new();
     }
 
