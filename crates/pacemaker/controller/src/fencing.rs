@@ -13,8 +13,10 @@ use crate::transition::Graph;
 
 /// How long transitions wait for a pending fencing operation, in ms, in case its result is never announced.
 const PENDING_MAX_MS: u64 = 300_000;
+/// When a node was unfenced; 0 if it was not.
+pub(crate) const UNFENCED: &str = "#node-unfenced";
 /// The node attributes that record an unfencing.
-pub(crate) const UNFENCING_ATTRIBUTES: [&str; 3] = ["#node-unfenced", "#digests-all", "#digests-secure"];
+pub(crate) const UNFENCING_ATTRIBUTES: [&str; 3] = [UNFENCED, "#digests-all", "#digests-secure"];
 
 /// The result of fencing. Only a confirmed result lets the node's resources start elsewhere.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -145,7 +145,7 @@ impl Fencer {
             return false;
         }
         // The earlier result would count for an incarnation that was not fenced, whose resources would then run twice.
-        if self.is_back_since(&op.target, earlier.created_ms) {
+        if self.has_restarted_since(&op.target, earlier.created_ms) {
             return false;
         }
 

@@ -3,7 +3,8 @@
 use xml::{Document, Element};
 
 use crate::core::{Conclusion, Fencer, Level, Now, Output};
-use crate::message::{command, options, reply, set, with_attr};
+use crate::incarnations::AGE;
+use crate::message::{command, number, options, reply, set, with_attr};
 use crate::operation::{Operation, Phase, State};
 use crate::outcome::Outcome;
 use crate::timer::Timer;
@@ -37,6 +38,9 @@ impl Fencer {
         {
             message.set_attr(root, name, value);
         }
+        if op.created_ms > 0 {
+            message.set_attr(root, AGE, &self.now_ms.saturating_sub(op.created_ms).to_string());
+        }
         let wrapper = message.append(root, "st_calldata");
         let data = describe(op);
         let place = message.import(wrapper, &data, data.root());
@@ -60,7 +64,14 @@ impl Fencer {
             self.learn_operation(now, &id, message);
         }
 
-        let Some(op) = self.operations.get(&id) else { return };
+        let Some(op) = self.operations.get_mut(&id) else { return };
+        // A node that has missed the request, such as its target, must know whether the target has restarted since.
+        if op.created_ms == 0
+            && let Some(age_ms) = number(message, AGE)
+        {
+            op.created_ms = now.ms.saturating_sub(age_ms);
+        }
+
         // A second result could be taken for the fencing of a later incarnation.
         if op.is_told {
             let text = format!(
@@ -162,7 +173,7 @@ impl Fencer {
             delegate: op.delegate.clone(),
             originator: op.originator.clone(),
             client_name: op.client_name.clone(),
-            is_outdated: self.is_back_since(&op.target, op.created_ms),
+            is_outdated: self.has_restarted_since(&op.target, op.created_ms),
         }));
     }
 

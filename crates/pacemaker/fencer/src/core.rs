@@ -80,7 +80,7 @@ pub struct Conclusion {
     pub delegate: Option<String>,
     pub originator: String,
     pub client_name: String,
-    /// The target has rejoined since the request, so the result does not apply to its current incarnation.
+    /// The target has restarted since the request, so the result may not apply to its current incarnation.
     pub is_outdated: bool,
 }
 
@@ -147,6 +147,8 @@ pub struct Fencer {
     pub(crate) listeners: BTreeMap<String, BTreeSet<String>>,
     pub(crate) last_key: u64,
     pub(crate) broadcasts: u32,
+    /// The time of the latest input that can end an operation, in ms.
+    pub(crate) now_ms: u64,
 }
 
 impl Fencer {
@@ -175,6 +177,7 @@ impl Fencer {
             listeners: BTreeMap::new(),
             last_key: 0,
             broadcasts: 0,
+            now_ms: 0,
         }
     }
 
@@ -188,6 +191,7 @@ impl Fencer {
     }
 
     pub fn handle_timeout(&mut self, now: Now) {
+        self.now_ms = now.ms;
         while let Some(timer) = self.timers.due(now.ms) {
             match timer {
                 Timer::Query(id) => self.query_expired(now, &id),
@@ -208,6 +212,7 @@ impl Fencer {
 
     /// Handles a membership change of the fencer group.
     pub fn handle_members(&mut self, now: Now, ids: &[NodeId]) {
+        self.now_ms = now.ms;
         let had = std::mem::replace(&mut self.members, ids.iter().copied().collect());
         let is_first = had.is_empty();
         for id in ids.iter().filter(|id| !had.contains(id)) {
@@ -230,6 +235,7 @@ impl Fencer {
 
     /// Handles a message from any node's fencer, including this one.
     pub fn handle_peer(&mut self, now: Now, id: NodeId, name: &str, message: Document) {
+        self.now_ms = now.ms;
         if !name.is_empty() {
             self.names.insert(id, name.to_string());
         }
@@ -250,6 +256,7 @@ impl Fencer {
 
     /// Handles a local client's request. `client` is a unique id, and `name` is the name that the client reported.
     pub fn handle_client(&mut self, now: Now, client: &str, name: &str, trust: Trust, mut message: Document) {
+        self.now_ms = now.ms;
         let root = message.root();
         let own = self.config.name.clone();
         for (key, value) in [("st_clientid", client), ("st_clientname", name), ("st_clientnode", &own)] {
@@ -292,6 +299,7 @@ impl Fencer {
 
     /// Handles an agent's exit or failure to start.
     pub fn handle_agent(&mut self, now: Now, run: u64, ended: Ended) {
+        self.now_ms = now.ms;
         self.agent_ended(now, run, ended);
     }
 
@@ -384,18 +392,21 @@ impl Fencer {
         })
     }
 
-    /// Whether a node has joined since the given time, which makes earlier actions against it obsolete.
+    /// Whether a node has joined since the given time.
     pub fn has_come_since(&self, node: &str, ms: u64) -> bool {
         self.ids_of(node).any(|id| self.incarnations.has_come_since(id, ms))
     }
 
-    /// Whether fencing that began at this time does not apply to the node's current incarnation: the node has joined since,
-    /// and is either present or has restarted. A node that rejoined without restarting and left again was powered off after
-    /// rejoining: devices take time, and a stalled or partitioned node may return before the device acts.
-    pub fn is_back_since(&self, node: &str, ms: u64) -> bool {
-        self.has_come_since(node, ms)
-            && (self.is_member(node)
-                || self.ids_of(node).any(|id| self.incarnations.may_be_born_since(id, ms)))
+    /// Whether a node's daemons have restarted since this time. A stalled or partitioned node that merely rejoins is still
+    /// the incarnation that a device acts on.
+    pub(crate) fn has_restarted_since(&self, node: &str, ms: u64) -> bool {
+        if self.is_own(node) {
+            return self.born_ms.is_none_or(|born_ms| born_ms > ms);
+        }
+
+        // Upstream does not tell its uptime. As a member, it leaves on hearing of its own fencing.
+        self.ids_of(node)
+            .any(|id| self.incarnations.is_born_since(id, ms).unwrap_or(!self.members.contains(&id)))
     }
 
     /// Resolves a node name; some clients pass the node id instead.

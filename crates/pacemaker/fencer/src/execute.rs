@@ -513,8 +513,8 @@ impl Fencer {
 
     /// Completes identical actions queued on this device with the same result.
     fn answer_same(&mut self, done: &Command, outcome: &Outcome, pid: i32) {
-        // A target that rejoined in the meantime must be fenced again.
-        if done.target.as_deref().is_some_and(|target| self.is_back_since(target, done.created_ms)) {
+        // A target that restarted in the meantime must be fenced again.
+        if done.target.as_deref().is_some_and(|target| self.has_restarted_since(target, done.created_ms)) {
             return;
         }
         let is_same = |other: &Command| {

@@ -7,9 +7,9 @@ use xml::{Document, Element};
 
 use crate::message::command;
 
-/// Attribute of the greeting with which a fencer joins the others: for how many ms it has run. Pacemaker's own fencer does
-/// not send it, and does not read it.
-const AGE: &str = "relevo-age";
+/// Attribute of the greeting with which a fencer joins the others: for how many ms it has run. A result has it too, with
+/// the age of its operation. Pacemaker's own fencer neither sends nor reads it.
+pub const AGE: &str = "relevo-age";
 
 /// When a node last joined, and when its fencer started, in ms.
 #[derive(Debug, Default)]
@@ -50,10 +50,11 @@ impl Incarnations {
         self.0.get(&id).is_some_and(|life| life.came_ms > ms)
     }
 
-    /// Whether a node may have started after the given time. A node that does not report its uptime counts as new.
-    pub fn may_be_born_since(&self, id: NodeId, ms: u64) -> bool {
-        self.0
-            .get(&id)
-            .is_some_and(|life| life.came_ms > ms && life.born_ms.is_none_or(|born_ms| born_ms > ms))
+    /// Whether a node's fencer has started after the given time; `None` if it has joined since without telling its uptime.
+    pub fn is_born_since(&self, id: NodeId, ms: u64) -> Option<bool> {
+        match self.0.get(&id) {
+            Some(life) if life.came_ms > ms => Some(life.born_ms? > ms),
+            _ => Some(false),
+        }
     }
 }

@@ -7,7 +7,7 @@ use xml::{Document, Element};
 
 use super::Controller;
 use crate::evidence::Evidence;
-use crate::fencing::{FenceOrder, Fencing, UNFENCING_ATTRIBUTES};
+use crate::fencing::{FenceOrder, Fencing, UNFENCED, UNFENCING_ATTRIBUTES};
 use crate::membership::{Join, Peer};
 use crate::message::Route;
 use crate::status::node_states;
@@ -181,6 +181,18 @@ impl Controller {
         let is_known = self.cx.account.evidence(self.cx.peers.node(node)).is_some_and(Evidence::is_fencing);
         if !is_known && !self.fencings.is_outdated(node, env.now_ms) {
             self.note_fencing(env, node);
+            self.progress(env);
+        }
+    }
+
+    /// Call on every node when a fencing has succeeded whose target has restarted since the request. A device that cuts off
+    /// storage may have acted after the restart, so the node must be unfenced again.
+    pub fn handle_late_fencing(&mut self, env: &Env<'_>, node: &str) {
+        let state = cib_model::status::node_named(env.cib, node);
+        let was_unfenced = state.is_some_and(|state| state.attributes().any(|pair| pair.is_named(UNFENCED)));
+        if was_unfenced && (self.is_dc() || node == self.cx.config.name) {
+            self.transitions.set_attribute(&mut self.cx, env, node, UNFENCED, "0".into());
+            self.request_transition(&format!("{node} must be unfenced again"));
             self.progress(env);
         }
     }

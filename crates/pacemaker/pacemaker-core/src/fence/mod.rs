@@ -228,8 +228,11 @@ impl Fences {
         cx.log.line("pacemaker-controld", level, &text);
         cx.ask(Effect::Alert(Event::fencing(target, &alert_description(conclusion), outcome.legacy())));
 
-        if !is_success || !is_fencing(action) || conclusion.is_outdated {
+        if !is_success || !is_fencing(action) {
             return;
+        }
+        if conclusion.is_outdated {
+            return cx.controller.handle_late_fencing(&cx.env, target);
         }
         if target.eq_ignore_ascii_case(&cx.identity.name) {
             return handle_own_fencing(cx, by);

@@ -24,8 +24,14 @@ const RESERVE_S: i64 = 30;
 #[derive(Debug, Clone)]
 struct Order {
     what: FenceOrder,
-    asked_ms: u64,
     until_ms: u64,
+}
+
+/// The failed attempts to fence one node.
+#[derive(Debug, Default)]
+struct Attempts {
+    count: u32,
+    last_ms: u64,
 }
 
 /// All fencing requests in progress.
@@ -34,7 +40,7 @@ pub struct FenceRequests {
     asked: BTreeMap<i32, Order>,
     /// Deferred failures: when to report, the result, and the request.
     failed: Vec<(u64, Fencing, Order)>,
-    attempts: BTreeMap<String, u32>,
+    attempts: BTreeMap<String, Attempts>,
 }
 
 impl FenceRequests {
@@ -88,8 +94,7 @@ impl Fences {
 
         let until_ms =
             after_s(cx.now.ms, timeout_s.saturating_mul(2).saturating_add(delay_s.max(0) + RESERVE_S));
-        let asked_ms = cx.now.ms;
-        let order = Order { what, asked_ms, until_ms };
+        let order = Order { what, until_ms };
         self.orders.asked.insert(call, order);
     }
 
@@ -113,23 +118,10 @@ impl Fences {
     fn end_fence_request(&mut self, cx: &mut Context<'_>, order: Order, outcome: &Outcome) {
         if outcome.is_success() {
             self.orders.attempts.remove(&order.what.node);
-            // A node that rejoined and has left again was given nothing to run, because the transition waited for this result.
+            // Even a target that has restarted was given nothing to run, because the transition has waited for this result.
             // Fencing it again would never end if it boots faster than the device acts.
-            let fencer = &self.service.core;
-            let is_back =
-                fencer.has_come_since(&order.what.node, order.asked_ms) && fencer.is_member(&order.what.node);
-            let end = match order.what.action {
-                FenceAction::On => Fencing::Unfenced,
-                _ if is_back => Fencing::Failed,
-                _ => Fencing::Confirmed,
-            };
-            if end == Fencing::Failed {
-                let text = format!(
-                    "{} rejoined while its fencing was pending, and is still a member: rechecking its state",
-                    order.what.node
-                );
-                cx.log.notice("pacemaker-controld", &text);
-            }
+            let end =
+                if order.what.action == FenceAction::On { Fencing::Unfenced } else { Fencing::Confirmed };
             if end == Fencing::Unfenced {
                 note_unfenced(cx, &order);
             }
@@ -138,8 +130,13 @@ impl Fences {
 
         let most = cx.options().get("fencing-max-attempts").and_then(most_attempts);
         let attempts = self.orders.attempts.entry(order.what.node.clone()).or_default();
-        *attempts = attempts.saturating_add(1);
-        let gives_up = outcome.status == OpStatus::NoFenceDevice || *attempts >= most.unwrap_or(MAX_ATTEMPTS);
+        if self.service.core.has_come_since(&order.what.node, attempts.last_ms) {
+            attempts.count = 0;
+        }
+        attempts.count = attempts.count.saturating_add(1);
+        attempts.last_ms = cx.now.ms;
+        let gives_up =
+            outcome.status == OpStatus::NoFenceDevice || attempts.count >= most.unwrap_or(MAX_ATTEMPTS);
 
         let node = &order.what.node;
         let next = if gives_up {
