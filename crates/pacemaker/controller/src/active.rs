@@ -70,8 +70,13 @@ pub(crate) fn runs_once(cib: &Document, resource: &str) -> bool {
 
 /// Whether the resource is part of a clone or bundle of which only one instance may be promoted.
 pub(crate) fn has_one_promoted(env: &Env<'_>, resource: &str) -> bool {
+    promoted_max(env, resource).is_some_and(|most| most <= 1)
+}
+
+/// `promoted-max` of the resource's clone or bundle.
+pub(crate) fn promoted_max(env: &Env<'_>, resource: &str) -> Option<usize> {
     let now = RuleInput::at(Moment { epoch_s: env.wall_s, zone: env.zone });
-    clone_of(env.cib, resource).is_some_and(|clone| clone.promoted_max(&now) <= 1)
+    usize::try_from(clone_of(env.cib, resource)?.promoted_max(&now)).ok()
 }
 
 /// The clone or bundle that allows a resource to run on several nodes, if any.

@@ -202,7 +202,7 @@ impl Controller {
         for id in self.returns.follow(&self.cx.peers, env.now_ms, self.is_dc()) {
             self.transitions.fail_actions_on(self.cx.peers.name(id));
         }
-        self.transitions.follow_attempts(&mut self.cx.out, env);
+        self.transitions.follow_attempts(&mut self.cx, env);
         self.run_graphs(env);
 
         if self.is_dc() {
@@ -246,9 +246,10 @@ impl Controller {
         matches!(self.state(), State::Idle | State::NotDc)
     }
 
-    /// Why this DC has not run the scheduler although something has changed.
+    /// Why this DC has not run the scheduler although something has changed, or holds back an action.
     pub fn scheduling_wait(&self) -> Option<String> {
-        self.wait.explanation(&self.cx, self.transitions.graphs())
+        let held = self.transitions.unprobed.explanation().filter(|_| self.is_dc());
+        self.wait.explanation(&self.cx, self.transitions.graphs()).or(held.map(str::to_string))
     }
 
     pub fn role(&self) -> Role {

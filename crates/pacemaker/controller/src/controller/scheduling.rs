@@ -300,7 +300,8 @@ impl Controller {
                 self.final_stop.is_none() || action.kind != Kind::Controller
             }),
         };
-        graph.holders = ActiveNodes::of(env.cib, &graph.starts());
+        graph.holders = ActiveNodes::of(env.cib, &graph.activations());
+        self.transitions.unprobed.hold_actions(&mut self.cx, env, &mut graph);
         self.transitions.attempts().hold_actions(&mut graph);
         graph
     }

@@ -46,3 +46,26 @@ fn a_node_lost_before_it_was_seen_has_no_state() {
         .collect();
     assert!(said.iter().all(|text| !text.contains("node_state id=\"1\"")), "{said:?}");
 }
+
+#[test]
+fn the_fencing_of_a_node_that_only_the_cib_knows_is_recorded() {
+    for id in ["3", "retired"] {
+        let text = format!(
+            "<cib><configuration><nodes><node id='{id}' uname='retired'/></nodes></configuration></cib>"
+        );
+        let cib = Document::parse(&text).unwrap();
+        let env = Env::at_rest(&cib, 1);
+        let config = Config::of_pair(1);
+        let mut controller = Controller::new(config.clone());
+        controller.handle_node_list(&env, &config.nodes);
+        controller.take_over(&env);
+        controller.handle_node_fenced(&env, "retired");
+
+        let is_recorded = std::iter::from_fn(|| controller.poll_output()).any(|output| {
+            let Output::Cib { data: Some(data), .. } = output else { return false };
+            let state = data.root_element();
+            state.attr("id") == Some(id) && state.attr("expected") == Some("down")
+        });
+        assert!(is_recorded, "{id}");
+    }
+}

@@ -10,7 +10,7 @@ use xml::Document;
 
 use super::Graph;
 use crate::Env;
-use crate::output::Outbox;
+use crate::context::Context;
 use crate::remote_nodes::{is_clean, keep_off};
 
 /// An attempt to connect that no transition waits for any more.
@@ -27,11 +27,13 @@ pub(crate) struct Attempts(BTreeMap<String, Attempt>);
 
 impl Attempts {
     /// Stops an aborted transition from waiting for slow attempts to reach nodes that run nothing.
-    pub fn detach_from(&mut self, out: &mut Outbox, env: &Env<'_>, graph: &mut Graph) {
-        for (node, host, until_ms) in
-            graph.detach_slow_connections(env.now_ms, |node| is_clean(env.cib, node))
-        {
-            out.log(format!("Not waiting for {host} to connect to {node}: scheduling without that node"));
+    pub fn detach_from(&mut self, cx: &mut Context, env: &Env<'_>, graph: &mut Graph) {
+        // The history of a node that was never connected is empty, whatever it runs.
+        let is_down = |node: &str| {
+            is_clean(env.cib, node) && cx.account.verdict(cx.peers.node(node), &env.options()).is_some()
+        };
+        for (node, host, until_ms) in graph.detach_slow_connections(env.now_ms, is_down) {
+            cx.out.log(format!("Not waiting for {host} to connect to {node}: scheduling without that node"));
             self.0.insert(node, Attempt { host, until_ms });
         }
     }

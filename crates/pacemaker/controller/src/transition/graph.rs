@@ -455,9 +455,10 @@ impl Graph {
         self.aborted.is_none() && self.placements.get(node).is_some_and(|count| *count > 0)
     }
 
-    /// Resources that this transition starts.
-    pub fn starts(&self) -> HashSet<&str> {
-        let is_start = |action: &&Action| matches!(action.operation, Task::Start | Task::MigrateFrom);
+    /// The resources that it starts or promotes.
+    pub fn activations(&self) -> HashSet<&str> {
+        let is_start =
+            |action: &&Action| matches!(action.operation, Task::Start | Task::MigrateFrom | Task::Promote);
         self.actions.values().filter(is_start).filter_map(Action::resource).map(instance_of).collect()
     }
 

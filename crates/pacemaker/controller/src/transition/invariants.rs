@@ -17,7 +17,7 @@ use xml::{Document, Element};
 
 use super::event::{OperationResult, TransitionKey};
 use super::{Action, Graph, Kind};
-use crate::active::{instance_of, runs_once};
+use crate::active::{instance_of, promoted_max, runs_once};
 use crate::context::{Context, Env};
 use crate::fencing::{action_of, has_fencing};
 use crate::history::status_of;
@@ -25,10 +25,12 @@ use crate::isolation::QuorumLoss;
 use crate::membership::{Join, fences_without_quorum};
 use crate::status::absent;
 
-/// The nodes on which the resources started by a transition are known to be active.
+/// The nodes on which the resources started or promoted by a transition are known to be active.
 #[derive(Debug, Default)]
 pub(crate) struct ActiveNodes {
     nodes: HashMap<String, BTreeSet<String>>,
+    /// The resources that are known to be promoted, each with its node.
+    promoted: BTreeSet<(String, String)>,
     /// The resources whose stop has `on-fail=ignore`. The administrator may choose that, but after a failed stop the
     /// resource's state is then unknown.
     ignores_failures: HashSet<String>,
@@ -78,6 +80,24 @@ fn implies_active(operation: &Task, status: OpStatus, rc: OcfExit) -> Option<boo
     }
 }
 
+/// Whether a result proves that the resource is promoted on its node; `None` if the operation says nothing about the role.
+fn implies_promoted(operation: &Task, status: OpStatus, rc: OcfExit) -> Option<bool> {
+    let concerns_role =
+        matches!(operation, Task::Start | Task::Stop | Task::Promote | Task::Demote | Task::Monitor);
+    if !concerns_role || matches!(status, OpStatus::Pending | OpStatus::Cancelled) {
+        return None;
+    }
+    Some(Activity::after(operation, status, Some(rc)) == Some(Activity::Promoted))
+}
+
+fn is_promoted(history: ResourceHistory<'_>) -> bool {
+    let told = history.records().filter_map(|record| {
+        let told = implies_promoted(&record.task()?, record.status()?, record.exit()?)?;
+        Some((record.call_id().unwrap_or(0), !told))
+    });
+    told.max().is_some_and(|(_, is_unpromoted)| !is_unpromoted)
+}
+
 impl ActiveNodes {
     fn implies_active(
         &self,
@@ -103,7 +123,7 @@ impl ActiveNodes {
             Resource::all(cib).filter(|it| wanted.contains(it.id()) && it.may_ignore_failed_stop());
         let ignores_failures = ignoring.map(|resource| resource.id().to_string()).collect();
         let nodes = wanted.iter().map(|id| (id.to_string(), BTreeSet::new())).collect();
-        let mut holders = ActiveNodes { nodes, ignores_failures, policy: OnceCell::new() };
+        let mut holders = ActiveNodes { nodes, ignores_failures, ..ActiveNodes::default() };
 
         for state in status::nodes(cib) {
             let may_be_up = state.is_remote()
@@ -114,6 +134,9 @@ impl ActiveNodes {
                     let id = history.id().map(instance_of).unwrap_or_default();
                     if wanted.contains(id) && holders.runs(history) {
                         holders.nodes.entry(id.to_string()).or_default().insert(node.to_string());
+                        if is_promoted(history) {
+                            holders.promoted.insert((id.to_string(), node.to_string()));
+                        }
                     }
                 }
             }
@@ -126,6 +149,16 @@ impl ActiveNodes {
         let told =
             self.implies_active(&result.resource, &result.operation, result.status, OcfExit(result.rc));
         let Some(nodes) = self.nodes.get_mut(instance_of(&result.resource)) else { return };
+
+        if let Some(is_promoted) = implies_promoted(&result.operation, result.status, OcfExit(result.rc)) {
+            let instance = (instance_of(&result.resource).to_string(), result.node.clone());
+            if is_promoted {
+                self.promoted.insert(instance);
+            } else {
+                self.promoted.remove(&instance);
+            }
+        }
+
         let Some(runs) = told else { return };
         if runs {
             nodes.insert(result.node.clone());
@@ -139,6 +172,16 @@ impl ActiveNodes {
         for nodes in self.nodes.values_mut() {
             nodes.remove(node);
         }
+        self.promoted.retain(|(_, holder)| holder != node);
+    }
+
+    pub fn is_active(&self, resource: &str) -> bool {
+        self.nodes.get(resource).is_some_and(|nodes| !nodes.is_empty())
+    }
+
+    pub fn promoted_nodes(&self, resource: &str) -> impl Iterator<Item = &str> {
+        let own = self.promoted.iter().filter(move |(id, _)| id == instance_of(resource));
+        own.map(|(_, node)| node.as_str())
     }
 
     /// Whether a resource's history on a node ends with it running. Results with the same call id belong to a recurring
@@ -153,7 +196,7 @@ impl ActiveNodes {
     }
 
     /// With `requires=quorum` or `nothing`, a resource is allowed to start while it may still be active on a lost node.
-    fn waits_for_fencing(&self, env: &Env<'_>, resource: &str) -> bool {
+    pub fn waits_for_fencing(&self, env: &Env<'_>, resource: &str) -> bool {
         has_fencing(&env.options()) && !self.policy(env).not_requiring_fencing.contains(instance_of(resource))
     }
 
@@ -200,6 +243,34 @@ fn against_start(
         "{resource} was about to start on {node}, but its previous node {other} is lost and has \
          not been fenced; if you have verified that {other} is powered off, run: pcs stonith \
          confirm {other}"
+    ))
+}
+
+/// Why a resource must not be promoted on a node. `is_there` is as for [`against_start`].
+fn against_promotion(
+    env: &Env<'_>,
+    holders: &ActiveNodes,
+    action: &Action,
+    is_there: impl Fn(&str) -> Option<bool>,
+) -> Option<String> {
+    if action.kind != Kind::Resource || action.operation != Task::Promote {
+        return None;
+    }
+
+    let resource = action.resource()?;
+    let node = &action.node;
+    let mut others: Vec<&str> = holders.promoted_nodes(resource).filter(|other| other != node).collect();
+    others.retain(|other| {
+        is_there(other).is_some_and(|is_there| is_there || holders.waits_for_fencing(env, resource))
+    });
+    if others.is_empty() || others.len() < promoted_max(env, resource)? {
+        return None;
+    }
+
+    let others = others.join(" ");
+    Some(format!(
+        "{resource} was about to be promoted on {node} while promoted on {others}; if it is not promoted \
+         there, run: pcs resource refresh {resource}"
     ))
 }
 
@@ -265,6 +336,7 @@ pub(crate) fn objection(
         None => None,
     };
     against_start(env, &graph.holders, action, is_there)
+        .or_else(|| against_promotion(env, &graph.holders, action, is_there))
         .or_else(|| without_evidence(cx, env, &graph.holders, action))
 }
 
@@ -385,7 +457,7 @@ mod tests {
         let is_quorate = cib.attr(cib.root(), "have-quorum").is_none_or(base::is_true);
         let env = Env::at_rest(cib, NOW_S);
         let mut graph = Graph::read_some(graph, 1, |_| true);
-        graph.holders = ActiveNodes::of(cib, &graph.starts());
+        graph.holders = ActiveNodes::of(cib, &graph.activations());
         let mut cx = context_of(&env);
         let mut found = Vec::new();
         loop {
@@ -395,13 +467,15 @@ mod tests {
             }
             for id in fired {
                 let action = graph.action(id).unwrap();
-                found.extend(against_start(&env, &graph.holders, action, |node| {
+                let presence = |node: &str| {
                     if has_corosync(node) {
                         return Some(is_there(node));
                     }
                     let was_fenced = status::node_named(cib, node).is_some_and(NodeState::was_fenced);
                     (!was_fenced && graph.holders.policy(&env).remote_nodes.contains(node)).then_some(false)
-                }));
+                };
+                found.extend(against_start(&env, &graph.holders, action, presence));
+                found.extend(against_promotion(&env, &graph.holders, action, presence));
                 found.extend(without_evidence(&cx, &env, &graph.holders, action));
                 let how = graph.element(id).unwrap().child("attributes");
                 let is_on = how.and_then(|meta| meta.attr("CRM_meta_stonith_action")) == Some("on");
@@ -435,6 +509,23 @@ mod tests {
                 });
                 graph.confirm(id, false);
             }
+        }
+    }
+
+    #[test]
+    fn a_promotion_beyond_promoted_max_is_refused() {
+        for (most, last, is_refused) in [(1, "promote", true), (2, "promote", false), (1, "demote", false)] {
+            let text = format!(
+                "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources><clone id='c'>\
+                 <meta_attributes id='m'><nvpair id='p' name='promoted-max' value='{most}'/></meta_attributes>\
+                 <primitive id='a' class='ocf'/></clone></resources></configuration><status>\
+                 <node_state id='1' uname='n1' crmd='online' in_ccm='true' join='member'><lrm><lrm_resources>\
+                 <lrm_resource id='a'><lrm_rsc_op operation='{last}' call-id='1' rc-code='0' op-status='0'/>\
+                 </lrm_resource></lrm_resources></lrm></node_state></status></cib>"
+            );
+            let graph = Document::parse(&START_ON_N2.replace("start", "promote")).unwrap();
+            let found = objections(&Document::parse(&text).unwrap(), &graph);
+            assert_eq!(!found.is_empty(), is_refused, "{most} {last}: {found:?}");
         }
     }
 

@@ -10,6 +10,7 @@ mod job_limits;
 mod overtaking;
 pub mod results;
 mod ties;
+mod unprobed;
 
 use std::collections::BTreeSet;
 
@@ -19,6 +20,7 @@ use base::Task;
 pub(crate) use blocker::{Blocker, Wait};
 pub(crate) use graph::{Action, Graph, Kind, Purpose};
 use overtaking::Overtaking;
+use unprobed::Unprobed;
 
 use crate::context::{Context, Env};
 use crate::evidence::Evidence;
@@ -51,6 +53,7 @@ pub(crate) struct Transitions {
     waits: Waits,
     attempts: Attempts,
     pub overtaking: Overtaking,
+    pub unprobed: Unprobed,
 }
 
 impl Transitions {
@@ -329,9 +332,9 @@ impl Transitions {
         &self.attempts
     }
 
-    pub fn follow_attempts(&mut self, out: &mut Outbox, env: &Env<'_>) {
+    pub fn follow_attempts(&mut self, cx: &mut Context, env: &Env<'_>) {
         for graph in &mut self.graphs {
-            self.attempts.detach_from(out, env, graph);
+            self.attempts.detach_from(cx, env, graph);
         }
         if self.attempts.expire(env.now_ms) {
             self.request("Remote connection attempt lost");
