@@ -47,6 +47,7 @@ fn main() -> ExitCode {
         ["sequence", nodes, "promotable", steps @ ..] => {
             return sequence(nodes, Some(Extra::Promotable), steps);
         }
+        ["sequence", nodes, "nameless", steps @ ..] => return sequence(nodes, Some(Extra::Nameless), steps),
         ["sequence", nodes, "remote", steps @ ..] => return sequence(nodes, Some(Extra::Remote), steps),
         _ => {}
     }
@@ -93,7 +94,7 @@ fn usage() -> ExitCode {
         "usage: sim SEED | sim FROM TO | sim --seeds N | sim cluster SEED | sim cluster FROM TO | sim overlaps FAULTS SEED | \
          sim overlaps FAULTS FROM TO | sim record SEED DIRECTORY | sim scenario FILE | sim load N | sim remotes N | \
          sim fingerprints FROM TO [FILE...] | sim search quick|full|SPACE... | sim histories FROM TO | \
-         sim sequence NODES plain|promotable|remote STEP...\n\
+         sim sequence NODES plain|promotable|nameless|remote STEP...\n\
          FAULTS is `all`, or some of these with commas between them: {}",
         Fault::ALL.map(Fault::name).join(",")
     );

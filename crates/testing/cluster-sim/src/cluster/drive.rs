@@ -59,8 +59,13 @@ impl Cluster {
         }
     }
 
+    pub(super) fn node_list(&self) -> Vec<(NodeId, String)> {
+        node_ids(self.nodes).map(|id| (id, if self.has_names { name(id) } else { String::new() })).collect()
+    }
+
     /// The supervisor starts a Pacemaker daemon as soon as its Corosync accepts clients.
     pub(super) fn start_pacemaker(&mut self, id: NodeId) {
+        let nodes = self.node_list();
         let is_ready = self.ring.nodes.get(&id).is_some_and(|node| node.is_settled());
         let now = self.now_of(id);
         let Some(host) = self.hosts.get_mut(&id).filter(|host| host.is_on && host.pacemaker.is_none()) else {
@@ -73,12 +78,7 @@ impl Cluster {
         let life = self.incarnations;
         host.lose_pacemaker();
         host.life = life;
-        let identity = Identity {
-            id,
-            name: name(id),
-            cluster_name: "sim".into(),
-            nodes: node_ids(self.nodes).map(|id| (id, name(id))).collect(),
-        };
+        let identity = Identity { id, name: name(id), cluster_name: "sim".into(), nodes };
         let config = Config {
             uuid: format!("life-{life}"),
             pid: u32::try_from(life).unwrap_or(0),

@@ -167,6 +167,8 @@ struct Cluster {
     more_random: Random,
     nodes: u32,
     has_fencing: bool,
+    /// Corosync's node list has names, and not only addresses.
+    has_names: bool,
     /// Resources that may be active on only one node.
     resources: BTreeSet<String>,
     /// Promotable clones with notifications.
@@ -271,6 +273,7 @@ impl Cluster {
             more_random: Random::new(0),
             nodes,
             has_fencing: layout.devices > 0,
+            has_names: true,
             resources: (layout.resources.iter().map(|resource| resource.name.clone()))
                 .chain(layout.promotables.iter().map(|clone| promotable::promoted(&clone.name)))
                 .collect(),

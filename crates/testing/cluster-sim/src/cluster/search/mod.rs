@@ -68,7 +68,7 @@ pub fn search(space: &Space, nodes: u32, mut on_failure: impl FnMut(String)) -> 
     let mut report = SearchReport::default();
     let mut paths = Paths::default();
     loop {
-        let mut run = Run::new(Setup { nodes, extra: space.needs_remote_node().then_some(Extra::Remote) })?;
+        let mut run = Run::new(Setup { nodes, extra: space.extra })?;
         if let Err(failure) = play(&mut run, space, |options| paths.choose(options)) {
             report.failures += 1;
             on_failure(failure);

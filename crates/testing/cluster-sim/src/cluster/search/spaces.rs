@@ -1,8 +1,10 @@
 //! The bounds of the search. `docs/internals/verification.md` lists them.
 
+use super::Extra;
 use super::step::Event::{
-    Confirm, CorosyncLoop, Crash, CrashLoop, EraseStatus, Fence, Halt, Hang, HangLoop, HungAgents, Partition,
-    PowerLoss, RemoteLoss, ReplaceEmpty, ReplaceOffline, ReplaceOnline, Return, ReturnNewer, Stop,
+    Confirm, CorosyncLoop, Crash, CrashLoop, DropEntry, EraseStatus, Fence, Halt, Hang, HangLoop, HungAgents,
+    Partition, PowerLoss, RemoteLoss, RenameEntry, RenumberEntry, ReplaceEmpty, ReplaceOffline,
+    ReplaceOnline, Retire, Return, ReturnNewer, Stop,
 };
 use super::step::Pause::{Fencing, Later, Settled, Soon};
 use super::step::{Device, Event, Pause};
@@ -19,12 +21,14 @@ pub struct Space {
     pub(super) pauses: &'static [Pause],
     /// Events happen only to the DC.
     pub(super) is_dc_only: bool,
+    pub(super) extra: Option<Extra>,
 }
 
 const LOSSES: &[Event] = &[Hang, PowerLoss, Partition];
 const DEPARTURES: &[Event] = &[Hang, PowerLoss, Partition, Crash, Stop, Halt, Fence];
 const RETURNS: &[Event] = &[Return, ReturnNewer];
 const REPLACEMENTS: &[Event] = &[ReplaceEmpty, ReplaceOnline, ReplaceOffline, EraseStatus];
+const NODE_EDITS: &[Event] = &[DropEntry, Retire, RenameEntry, RenumberEntry];
 const LASTING: &[Event] = &[CrashLoop, CorosyncLoop, HangLoop, HungAgents];
 const DEVICES: &[Device] = &[Device::Works, Device::Fails, Device::ReportsLate];
 
@@ -36,6 +40,7 @@ const fn space(name: &'static str, groups: &'static [&'static [Event]]) -> Space
         groups,
         pauses: &[Soon, Fencing, Settled],
         is_dc_only: false,
+        extra: None,
     }
 }
 
@@ -50,6 +55,7 @@ impl Space {
         },
         Space { devices: DEVICES, pauses: &[Fencing], ..space("results", &[LOSSES, &[Return, Confirm]]) },
         Space { devices: &[Device::Works, Device::Slow], ..space("lasting", &[LASTING]) },
+        Space { pauses: &[Soon], extra: Some(Extra::Nameless), ..space("nodes", &[&[Hang], NODE_EDITS]) },
     ];
 
     /// The spaces that `cargo xtask test --full` adds.
@@ -69,13 +75,19 @@ impl Space {
             pauses: &[Soon, Settled],
             ..space("four-events", &[&[Hang], &[Halt], &[Return], &[ReplaceOffline]])
         },
+        Space { extra: Some(Extra::Promotable), ..space("all-nodes", &[DEPARTURES, NODE_EDITS]) },
+        Space { extra: Some(Extra::Nameless), ..space("all-names", &[DEPARTURES, NODE_EDITS]) },
         space("lasting-and-stop", &[LASTING, &[Stop]]),
-        Space { rounds: 3, is_dc_only: true, ..space("remote-rounds", &[&[RemoteLoss, Fence]]) },
-        space("remote-replacements", &[&[RemoteLoss], REPLACEMENTS]),
-        space("remote-departures", &[&[RemoteLoss], &[Hang, Halt, Fence]]),
+        Space {
+            rounds: 3,
+            is_dc_only: true,
+            extra: Some(Extra::Remote),
+            ..space("remote-rounds", &[&[RemoteLoss, Fence]])
+        },
+        Space { extra: Some(Extra::Remote), ..space("remote-replacements", &[&[RemoteLoss], REPLACEMENTS]) },
+        Space {
+            extra: Some(Extra::Remote),
+            ..space("remote-departures", &[&[RemoteLoss], &[Hang, Halt, Fence]])
+        },
     ];
-
-    pub(super) fn needs_remote_node(&self) -> bool {
-        self.groups.iter().any(|group| group.contains(&RemoteLoss))
-    }
 }

@@ -63,6 +63,14 @@ named! {
         ReplaceOffline = "replace-offline",
         /// `cibadmin --replace --scope status`, with an empty status.
         EraseStatus = "erase-status",
+        /// A configuration is restored that lacks the node.
+        DropEntry = "drop-entry",
+        /// The same, and the node leaves the node list of corosync.conf too.
+        Retire = "retire",
+        /// A configuration is restored in which the node has another name.
+        RenameEntry = "rename-entry",
+        /// A configuration is restored in which the node has another id.
+        RenumberEntry = "renumber-entry",
         /// The controller crashes every second. This fault and those below last until the node is switched off.
         CrashLoop = "crash-loop",
         CorosyncLoop = "corosync-loop",

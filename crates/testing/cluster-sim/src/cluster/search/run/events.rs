@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use base::NodeId;
+use pacemaker_core::Input;
 use xml::Document;
 
 use super::{Run, service};
@@ -24,8 +25,12 @@ impl Event {
         )
     }
 
+    fn edits_nodes(self) -> bool {
+        matches!(self, Event::DropEntry | Event::Retire | Event::RenameEntry | Event::RenumberEntry)
+    }
+
     pub(super) fn may_remove_node(self) -> bool {
-        !self.is_replacement() && !matches!(self, Event::Return | Event::ReturnNewer)
+        !self.is_replacement() && !self.edits_nodes() && !matches!(self, Event::Return | Event::ReturnNewer)
     }
 }
 
@@ -40,6 +45,8 @@ impl Run {
             Event::ReturnNewer => is_absent && !self.cluster.has_daemon(id),
             Event::Confirm => is_absent && self.may_be_fenced(id) && !members.is_empty(),
             Event::Fence => is_member && members.len() > 1,
+            Event::Retire => is_absent && !members.is_empty(),
+            _ if event.edits_nodes() => self.cluster.hosts.contains_key(&id) && !members.is_empty(),
             // Every member applies the change, so it does not matter which one receives it.
             _ if event.is_replacement() => members.first() == Some(&id),
             _ => is_member,
@@ -97,6 +104,17 @@ impl Run {
             Event::EraseStatus => {
                 self.cluster.ask(id, |call| Some(replace(call, Some("status"), &Document::new("status"))));
             }
+            Event::DropEntry => self.replace_entry(id, None),
+            Event::Retire => {
+                let mut nodes = self.cluster.node_list();
+                nodes.retain(|(other, _)| *other != id);
+                for member in self.members() {
+                    self.cluster.with(member, Input::Nodes(nodes.clone()));
+                }
+                self.replace_entry(id, None);
+            }
+            Event::RenameEntry => self.replace_entry(id, Some((id, "former".into()))),
+            Event::RenumberEntry => self.replace_entry(id, Some((NodeId(id.0 + 10), name(id)))),
             Event::CrashLoop | Event::CorosyncLoop | Event::HangLoop | Event::HungAgents => {
                 self.lasting.insert(id, (event, self.cluster.ring.now.after(RELAPSE)));
                 self.strike(event, id);
@@ -201,6 +219,17 @@ impl Run {
             let cib = &mut host.disk.cib;
             cib.set_attr(cib.root(), "admin_epoch", &self.admin_epoch.to_string());
         }
+    }
+
+    fn replace_entry(&mut self, id: NodeId, replacement: Option<(NodeId, String)>) {
+        let Some(member) = self.members().pop_first() else { return };
+        let others =
+            node_ids(self.setup.nodes).filter(|other| *other != id).map(|other| (other, name(other)));
+        let mut nodes = Document::new("nodes");
+        for (id, name) in others.chain(replacement) {
+            nodes.append_with(nodes.root(), "node", &[("id", &id.to_string()), ("uname", &name)]);
+        }
+        self.cluster.ask(member, |call| Some(replace(call, Some("nodes"), &nodes)));
     }
 
     fn replace_cib(&mut self, id: NodeId, status: &Document) {

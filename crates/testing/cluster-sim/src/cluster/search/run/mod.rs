@@ -41,6 +41,8 @@ pub enum Extra {
     Promotable,
     /// A remote node with a resource of its own.
     Remote,
+    /// A promotable clone, and no names in corosync.conf.
+    Nameless,
 }
 
 pub(super) struct Run {
@@ -72,7 +74,9 @@ impl Run {
         }
         match setup.extra {
             None => {}
-            Some(Extra::Promotable) => layout.promotables.push(Resource::new("store", "Sim")),
+            Some(Extra::Promotable | Extra::Nameless) => {
+                layout.promotables.push(Resource::new("store", "Sim"))
+            }
             Some(Extra::Remote) => {
                 let id = remote_id(1);
                 layout.remotes.push(id);
@@ -83,6 +87,7 @@ impl Run {
         }
 
         let mut cluster = Cluster::new(Random::new(0), &layout, 0)?;
+        cluster.has_names = setup.extra != Some(Extra::Nameless);
         cluster.script = Some(Script::default());
         cluster.ledger = Some(Ledger::default());
         let mut run = Run {
@@ -139,6 +144,7 @@ impl Run {
             None => "plain",
             Some(Extra::Promotable) => "promotable",
             Some(Extra::Remote) => "remote",
+            Some(Extra::Nameless) => "nameless",
         };
         format!("sim sequence {} {resources} {}", self.setup.nodes, steps.join(" "))
     }
