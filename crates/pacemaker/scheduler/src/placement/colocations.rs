@@ -151,7 +151,7 @@ impl List<'_, '_> {
         self.items.to_mut().splice(position..position, std::iter::repeat_n(new, copies));
     }
 
-    /// Merges the own list of a resource, with the quirk of L2.2.
+    /// Merges the own list of a resource, with the quirk of L2.2. A dependent never loses a mandatory colocation.
     fn merge(&mut self, resource: ResourceIdx) {
         let other = self.colocations.own(resource, self.direction);
         if self.items.is_empty() {
@@ -159,7 +159,8 @@ impl List<'_, '_> {
         } else if let Some(first) = other.first() {
             self.insert(*first, other.len());
             for index in other.iter().skip(1) {
-                if self.carries_failover(*index) {
+                let binds = self.direction == Direction::Outgoing && self.colocations[*index].is_mandatory();
+                if binds || self.carries_failover(*index) {
                     self.insert(*index, 1);
                 }
             }
