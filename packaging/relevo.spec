@@ -15,6 +15,7 @@ Version: %{own_version}
 Release: 1
 Epoch: 1
 Summary: Linux high-availability cluster in one program
+# The source is GPL-2.0-or-later, but linked crates under Apache-2.0 require version 3. The copyright file has all notices.
 License: GPL-3.0-or-later AND BSD-3-Clause
 Requires(pre): (shadow-utils or shadow)
 Requires(post): (policycoreutils-python-utils if selinux-policy-targeted)
