@@ -39,8 +39,7 @@ cargo xtask COMMAND
   vm [NAME…]                  SBD, DRBD and GFS2 on real kernels in virtual machines (needs root; tests/vm)
   edges                       check that dependencies point one way only
   dependencies                check for unused dependencies and unsuitable licences
-  scheduler-suite [ARGS…]     run Pacemaker's scheduler cases: [DIR] [NAME…] [--diff]
-  scheduler-random [ARGS…]    compare the scheduling of random clusters with upstream: [--seeds N] [--reference PATH]
+  scheduler-oracle ARGS…      judge the scheduler: suite [NAME…], files FILE…, incidents FIRST [LAST] and others
   sim [--seeds N]             simulate clusters with faults, one per seed
   package [--program PATH] [--check [--suite bookworm|trixie]]
                               packages for Debian with an apt repository of them, and for rpm (--check: tested in a
@@ -66,8 +65,7 @@ fn main() -> ExitCode {
         Some("dependencies") => dependencies::check(),
         Some("lint") => lint::check(),
         Some("edges") => edges::check(),
-        Some("scheduler-suite") => run::cargo_run("scheduler-tests", "scheduler-suite", rest),
-        Some("scheduler-random") => run::cargo_run("scheduler-tests", "scheduler-random", rest),
+        Some("scheduler-oracle") => run::cargo_run("scheduler-tests", "scheduler-oracle", rest),
         Some("sim") => run::cargo_run("cluster-sim", "cluster-sim", rest),
         Some("fuzz") => fuzz::fuzz(rest),
         Some("package") => package::package(rest),

@@ -72,7 +72,7 @@ fn after(cib: &Document, command: &str, file: &Path) -> Result<Document, String>
 fn generated(seed: u64, file: &Path) -> Document {
     let start = Start::random(seed).unwrap();
     let mut cib = start.cib.clone();
-    own_history(seed, start, 2, |_, step, _, _| cib = step.clone());
+    own_history(seed, start, 2, |_, step| cib = step.clone());
 
     let first = |section, attribute| {
         let section = cib.root_element().child("configuration")?.child(section)?;

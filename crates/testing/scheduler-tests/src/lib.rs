@@ -1,7 +1,8 @@
-//! Compares the scheduler with Pacemaker's: [`suite`] runs its regression suite, [`random`] generates clusters for both, and
-//! [`generate`] makes large configurations for benchmarks.
+//! Tests of the scheduler. The [`oracle`] judges a [`simulator`] on the cases of Pacemaker's regression [`suite`] and on
+//! [`random`] clusters. [`generate`] makes large configurations for benchmarks.
 
 pub mod generate;
-pub mod meaning;
+pub mod oracle;
 pub mod random;
+pub mod simulator;
 pub mod suite;

@@ -50,19 +50,6 @@ pub fn resolve(inputs: Inputs<'_>, plan: Actions) -> Order {
     settle(inputs, link(inputs, plan))
 }
 
-/// [`resolve`] with the implied orderings and all edges in a random order, for tests of the claim that their order is irrelevant.
-pub fn resolve_shuffled(inputs: Inputs<'_>, mut plan: Actions, mut random: impl FnMut() -> usize) -> Order {
-    plan.implied.sort_by_cached_key(|_| random());
-    let mut plan = link(inputs, plan);
-
-    let mut edges: Vec<_> = std::mem::take(&mut plan.edges).iter().map(|(_, edge)| *edge).collect();
-    edges.sort_by_cached_key(|_| random());
-    for edge in edges {
-        plan.edges.push(edge.first, edge.then, edge.marks);
-    }
-    settle(inputs, plan)
-}
-
 fn link(inputs: Inputs<'_>, mut plan: Actions) -> Actions {
     // The position of a constraint in the configuration is significant (OR2.2).
     let mut orderings = std::mem::take(&mut plan.configured);

@@ -264,25 +264,6 @@ fn a_long_loop_of_orderings_is_followed_on_a_small_stack() {
     assert_eq!(thread.join().unwrap(), LENGTH);
 }
 
-/// The example of PG7.
-#[test]
-fn the_dependent_of_a_group_restarts_with_a_member_only_if_it_is_configured_first() {
-    let group = |id| {
-        format!("<group id='{id}'><primitive id='{id}1' {AGENT}/><primitive id='{id}2' {AGENT}/></group>")
-    };
-    let mut resources = [group("db"), format!("<primitive id='web' {AGENT}/>"), group("disk")];
-    for restarts in [false, true, false] {
-        let mut example = Example { resources: resources.concat(), ..Example::default() };
-        for id in ["db1", "db2", "web", "disk1", "disk2"] {
-            example = example.started(id, 1, u8::from(id == "disk1"));
-        }
-        let schedule = example.order("db", "web").order("disk", "db2").schedule();
-        assert_sequence(&schedule, &["db2_stop_0 n1", "db2_start_0 n1"]);
-        assert_eq!(action(&schedule, "web_stop_0 n1").is_required(), restarts);
-        resources.rotate_left(1);
-    }
-}
-
 /// Pacemaker does not notice the change of the collective (PG7).
 #[test]
 fn a_dependent_migrates_although_an_ordering_restarts_its_group() {

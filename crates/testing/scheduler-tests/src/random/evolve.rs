@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, HashSet};
 
 use cib_model::text::Str;
 use simulate::inject::Injections;
-use simulate::sim::Request;
 use xml::{Document, NodeId};
 
 use super::config::{NOW, NOW_S};
 use super::dice::Dice;
+use crate::simulator::Simulator;
 
 /// Injected events for one run.
 #[derive(Debug, Clone)]
 pub struct Events {
-    /// The simulated time.
-    pub date: &'static str,
+    /// The simulated time, unless the CIB gives it.
+    pub date: Option<&'static str>,
     pub injections: Injections,
     /// Operations that fail when executed.
     pub op_fail: Vec<String>,
@@ -22,7 +22,7 @@ pub struct Events {
 
 impl Default for Events {
     fn default() -> Events {
-        Events { date: NOW, injections: Injections::default(), op_fail: Vec::new() }
+        Events { date: Some(NOW), injections: Injections::default(), op_fail: Vec::new() }
     }
 }
 
@@ -30,7 +30,7 @@ impl Events {
     /// The events as `crm_simulate` options.
     pub fn options(&self) -> Vec<String> {
         let i = &self.injections;
-        let mut out = vec!["-t".to_string(), self.date.to_string()];
+        let mut out = self.date.map_or_else(Vec::new, |date| vec!["-t".to_string(), date.to_string()]);
         for (option, list) in [
             ("-u", &i.node_up),
             ("-d", &i.node_down),
@@ -81,7 +81,7 @@ pub(super) fn remotes(doc: &Document) -> Vec<String> {
 }
 
 /// Generates events that are applicable to a document.
-pub fn events(doc: &Document, dice: &mut Dice) -> Events {
+pub fn events(doc: &Document, dice: &mut Dice, simulator: &dyn Simulator) -> Events {
     let mut out = Events::default();
     let mut nodes = values(doc, "node", "uname");
     nodes.extend(remotes(doc));
@@ -120,7 +120,7 @@ pub fn events(doc: &Document, dice: &mut Dice) -> Events {
         }
     }
     if dice.chance(50) {
-        let planned = planned(doc, inject);
+        let planned = planned(doc, inject, simulator);
         for operation in dice.some(&planned, 2) {
             let code = dice.pick(&["1", "7", "5", "8", "9", "6", "2"]);
             out.op_fail.push(format!("{operation}={code}"));
@@ -130,13 +130,9 @@ pub fn events(doc: &Document, dice: &mut Dice) -> Events {
 }
 
 /// The resource operations that would be executed, sorted so that the choice does not depend on their numbers.
-fn planned(doc: &Document, injections: &Injections) -> Vec<String> {
-    let request =
-        Request { injections: injections.clone(), simulate: false, ..Request::full(NOW_S, Some(NOW)) };
-    let Ok(Some(schedule)) = simulate::sim::run(doc, &request).map(|run| run.decided) else {
-        return Vec::new();
-    };
-    let graph = schedule.graph_xml();
+fn planned(doc: &Document, injections: &Injections, simulator: &dyn Simulator) -> Vec<String> {
+    let events = Events { injections: injections.clone(), ..Events::default() };
+    let Ok(graph) = simulator.run(doc, &events).map(|output| output.graph) else { return Vec::new() };
     let actions =
         graph.root_element().children().filter_map(|synapse| synapse.path(&["action_set", "rsc_op"]));
     let specification = |action: xml::Element<'_>| {
@@ -326,7 +322,7 @@ fn set_node_attr(doc: &mut Document, dice: &mut Dice, from: &[(&str, &str)]) {
 }
 
 /// Sets a name-value pair in a block of an element.
-pub(super) fn set_pair(doc: &mut Document, owner: NodeId, block: &str, name: &str, value: &str) {
+pub fn set_pair(doc: &mut Document, owner: NodeId, block: &str, name: &str, value: &str) {
     let set = doc.child(owner, block).unwrap_or_else(|| {
         let id = format!("{block}-of-{}", doc.attr(owner, "id").unwrap_or("x"));
         let set = doc.append_with(owner, block, &[("id", &id)]);

@@ -4,15 +4,11 @@
 //! executions, with failures and configuration changes in between. Each step is an input to both schedulers.
 
 mod clone_meta;
-mod compare;
 mod config;
 mod constraints;
 mod dice;
 mod evolve;
 mod incidents;
-mod listed;
-mod loops;
-mod minimise;
 mod mixtures;
 mod mutate;
 mod past;
@@ -23,28 +19,16 @@ mod status;
 mod themes;
 mod words;
 
-pub use compare::{REFUSED, Reference, Verdict, compare, has_conflicting_options, installed, packaged};
 pub use config::cib;
 pub use dice::Dice;
 pub use evolve::Events;
+pub(crate) use evolve::{events, evolve, set_pair};
 pub use incidents::Clusters;
-pub use listed::{is_accident_of_order, listed};
-pub use loops::has_bundle_in_loop;
-pub use minimise::minimise;
+pub(crate) use incidents::happen;
 pub use mutate::{Pool, inputs};
 
-use crate::meaning::Meaning;
+use crate::simulator::{Builtin, Simulator};
 use xml::{Document, XmlError};
-
-/// One step of a history.
-#[derive(Debug)]
-pub struct Step {
-    pub seed: u64,
-    pub number: usize,
-    pub cib: Document,
-    pub events: Events,
-    pub verdict: Verdict,
-}
 
 /// A history's initial input, and the date simulated throughout it.
 #[derive(Debug, Clone)]
@@ -84,72 +68,20 @@ impl Start {
     }
 }
 
-/// Runs the given number of steps of a seed's history, passing each to the callback.
-pub fn history(reference: &Reference, seed: u64, start: Start, steps: usize, mut each: impl FnMut(Step)) {
+/// Runs a seed's history with Relevo's own simulated executions, so that it needs no other program. Passes the number and the
+/// input of each step to the callback. An invalid input ends the history.
+pub fn own_history(seed: u64, start: Start, steps: usize, mut each: impl FnMut(usize, &Document)) {
     let Start { mut cib, date } = start;
     let mut dice = Dice::new(!seed);
     for number in 0..steps {
-        let mut events = match number {
-            0 => Events::default(),
-            _ => evolve::events(&cib, &mut dice),
-        };
-        events.date = date;
-        let verdict = compare(reference, &cib, &events);
-        let next = verdict.next_input();
-        each(Step { seed, number, cib, events, verdict });
-        let Some(next) = next else { break };
-        cib = next;
-        evolve::evolve(&mut cib, &mut dice);
-    }
-}
+        each(number, &cib);
+        if number + 1 == steps || cib::schema::validate_upgradable(&cib).is_err() {
+            break;
+        }
 
-/// Like [`history`], with the mutations of `incidents` before each step.
-pub fn history_of_incidents(
-    reference: &Reference,
-    seed: u64,
-    mut cib: Document,
-    steps: usize,
-    mut each: impl FnMut(Step),
-) {
-    let mut dice = Dice::new(!seed);
-    for number in 0..steps {
-        let events = incidents::happen(&mut cib, &mut dice);
-        let verdict = compare(reference, &cib, &events);
-        let next = verdict.next_input();
-        each(Step { seed, number, cib, events, verdict });
-        let Some(next) = next else { break };
-        cib = next;
-    }
-}
-
-/// Runs a seed's history with Relevo's own simulated executions, so that it is reproducible on any machine. Passes each step
-/// to the callback with Relevo's result, or the reason for rejecting it.
-pub fn own_history(
-    seed: u64,
-    start: Start,
-    steps: usize,
-    mut each: impl FnMut(usize, &Document, &Events, Result<&Meaning, &str>),
-) {
-    let Start { mut cib, date } = start;
-    let mut dice = Dice::new(!seed);
-    for number in 0..steps {
-        let mut events = match number {
-            0 => Events::default(),
-            _ => evolve::events(&cib, &mut dice),
-        };
-        events.date = date;
-        let next = match compare::ours(&cib, &events) {
-            Ok((answer, next)) => {
-                each(number, &cib, &events, Ok(&answer));
-                next
-            }
-            Err(reason) => {
-                each(number, &cib, &events, Err(&reason));
-                None
-            }
-        };
-        let Some(next) = next else { break };
-        cib = next;
-        evolve::evolve(&mut cib, &mut dice);
+        let events = if number == 0 { Events::default() } else { events(&cib, &mut dice, &Builtin) };
+        let Ok(output) = Builtin.run(&cib, &Events { date: Some(date), ..events }) else { break };
+        cib = output.next;
+        evolve(&mut cib, &mut dice);
     }
 }

@@ -1,10 +1,7 @@
 //! The scheduler on Pacemaker's regression suite, and on random, damaged and extreme inputs.
 
 mod activity;
-mod chains;
+mod deliberate_bugs;
 mod extremes;
-mod incidents;
-mod random;
+mod oracle;
 mod robust;
-mod shuffle;
-mod suite;

@@ -24,7 +24,7 @@ type Cases = Vec<(String, Arc<Document>)>;
 static GENERATED: LazyLock<Cases> = LazyLock::new(|| {
     let mut cases = Cases::new();
     for seed in 1..=60 {
-        random::own_history(seed, Start::random(seed).expect("well-formed"), 2, |step, cib, _, _| {
+        random::own_history(seed, Start::random(seed).expect("well-formed"), 2, |step, cib| {
             cases.push((format!("seed {seed}-{step}"), Arc::new(cib.clone())));
         });
     }

@@ -12,6 +12,7 @@ use xml::Document;
 use super::config::NOW_S;
 use super::dice::Dice;
 use super::evolve::{Events, elements, values};
+use crate::simulator::portable;
 use editor::Editor;
 
 /// The size of the largest input, in XML nodes. The reference is slow on larger ones.
@@ -26,15 +27,6 @@ const ATTEMPTS: usize = 30;
 /// Changes the CIB, or returns `None` if it has nothing to apply the change to.
 type Mutation = fn(&mut Editor<'_>) -> Option<()>;
 
-/// Option names that Pacemaker 3.0.0 knows only in their older form.
-const OLDER_NAMES: [(&str, &str); 5] = [
-    ("fencing-enabled", "stonith-enabled"),
-    ("fencing-action", "stonith-action"),
-    ("fencing-timeout", "stonith-timeout"),
-    ("stop-removed-resources", "stop-orphan-resources"),
-    ("cancel-removed-actions", "stop-orphan-actions"),
-];
-
 /// Small clusters with operation history, in a form that every Pacemaker 3.0 reads.
 #[derive(Debug)]
 pub struct Clusters(Vec<(String, Document)>);
@@ -44,19 +36,7 @@ impl Clusters {
         inputs.retain(|(_, cib)| {
             cib.len() <= MOST_NODES && elements(cib, "lrm_rsc_op").len() >= FEWEST_RECORDS
         });
-        inputs.retain_mut(|(_, cib)| cib::upgrade::for_decision(cib).is_ok());
-        for (_, cib) in &mut inputs {
-            cib.set_attr(cib.root(), "validate-with", "none");
-            cib.remove_attr(cib.root(), "crm_feature_set");
-            for pair in elements(cib, "nvpair") {
-                if let Some((_, older)) =
-                    OLDER_NAMES.iter().find(|(name, _)| cib.attr(pair, "name") == Some(name))
-                {
-                    cib.set_attr(pair, "name", older);
-                }
-            }
-        }
-        Clusters(inputs)
+        Clusters(inputs.into_iter().filter_map(|(name, cib)| Some((name, portable(cib)?))).collect())
     }
 
     /// The cluster of a seed, with its name.
@@ -66,7 +46,7 @@ impl Clusters {
 }
 
 /// Applies one to five mutations, and chooses the actions that fail in the resulting transition.
-pub(super) fn happen(cib: &mut Document, dice: &mut Dice) -> Events {
+pub fn happen(cib: &mut Document, dice: &mut Dice) -> Events {
     replace_real_times(cib);
     let weighted = status::MUTATIONS.iter().chain(configuration::MUTATIONS);
     let mutations: Vec<Mutation> =

@@ -1,0 +1,294 @@
+//! The demands that compare the candidate's answers (`ours`) with the reference's (`theirs`).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use base::Score;
+
+use super::answer::{Answer, Status};
+use super::configuration::{Configuration, id, score};
+use super::graph::{Action, Graph};
+use super::settle::Course;
+use super::{difference, without_number};
+
+/// Prefixes of the attributes that describe other actions of the transition.
+const DEPEND_ON_PLACEMENT: [&str; 4] =
+    ["CRM_meta_notify_", "CRM_meta_migrate_", "CRM_meta_physical_host", "rsc_op/router_node"];
+
+fn names_where(graph: &Graph, is_wanted: impl Fn(&Action) -> bool) -> Vec<String> {
+    graph.actions.iter().filter(|(_, action)| is_wanted(action)).map(|(name, _)| name.clone()).collect()
+}
+
+pub fn facts(theirs: &Answer, ours: &Answer) -> Vec<String> {
+    let mut found = difference(&theirs.before.lines, &ours.before.lines);
+    found.extend(difference(&theirs.graph.settings, &ours.graph.settings));
+
+    // Pacemaker 3.0.0 can name the present second, although a rule changes only in the next.
+    if let Some(time_s) = theirs.graph.recheck_s
+        && ours.graph.recheck_s.is_none_or(|own_s| own_s - 1 > time_s)
+    {
+        found.push(format!("the recheck is later than {time_s}"));
+    }
+
+    // Probes, monitors, notifications and cleanups follow from the changes of role.
+    let has_same_changes =
+        names_where(&theirs.graph, Action::changes_role) == names_where(&ours.graph, Action::changes_role);
+    let is_determined =
+        |action: &Action| has_same_changes || matches!(action.task.as_str(), "fence" | "unfence");
+    found.extend(difference(
+        &names_where(&theirs.graph, is_determined),
+        &names_where(&ours.graph, is_determined),
+    ));
+
+    for (name, expected) in &theirs.graph.actions {
+        let Some(actual) = ours.graph.actions.get(name).filter(|own| own.attributes != expected.attributes)
+        else {
+            continue;
+        };
+        let [expected, actual] = [expected, actual].map(|action| {
+            let is_compared = |key: &str| {
+                has_same_changes || !DEPEND_ON_PLACEMENT.iter().any(|start| key.starts_with(start))
+            };
+            let pairs = action.attributes.iter().filter(|(key, _)| is_compared(key));
+            pairs.map(|(key, value)| format!("{name}: {key}={value}")).collect::<Vec<_>>()
+        });
+        found.extend(difference(&expected, &actual));
+    }
+
+    for line in &theirs.summary {
+        let resource = without_number(line.split(' ').nth(1).unwrap_or_default());
+        let is_repair = |action: &Action| {
+            action.resource == resource && (action.changes_role() || action.task == "reload-agent")
+        };
+        if (line.starts_with("Recover") || line.starts_with("Reload") || line.ends_with("definition change"))
+            && theirs.graph.actions.values().any(is_repair)
+            && !ours.graph.actions.values().any(is_repair)
+        {
+            found.push(format!("a failure or changed definition is ignored: {line}"));
+        }
+    }
+    found
+}
+
+/// The instances of an ordered clone act one at a time, but their sequence follows from their numbers, which are free.
+fn lost_orderings<'a>(
+    config: &Configuration<'_>,
+    old: &'a Graph,
+    new: &Graph,
+) -> Vec<(&'a String, &'a String)> {
+    let is_in_ordered_clone = |action: &Action| {
+        let clone = config.top(&action.resource).filter(|top| top.name() == "clone");
+        let is_set = |name| clone.and_then(|clone| config.meta(id(clone), name)).is_some_and(base::is_true);
+        is_set("ordered") && !is_set("globally-unique")
+    };
+
+    let mut lost = old.orderings_missing_in(new);
+    let mut swapped = Vec::new();
+    for (first, then) in &lost {
+        let [one, other] = [first, then].map(|name| &new.actions[*name]);
+        if one.is(&other.task, &other.resource, &one.node) && one.follows(other) && is_in_ordered_clone(one) {
+            swapped.push((*first, *then));
+        }
+    }
+
+    // Across nodes, the orderings that followed from the old sequence go with it.
+    let leads_to =
+        |first: &String, then: &String| first == then || old.actions[then].follows(&old.actions[first]);
+    lost.retain(|(first, then)| {
+        old.actions[*first].node == old.actions[*then].node
+            || !swapped.iter().any(|(one, other)| leads_to(first, one) && leads_to(other, then))
+    });
+    lost
+}
+
+pub fn ordering(config: &Configuration<'_>, theirs: &Graph, ours: &Graph) -> Vec<String> {
+    let mut found = Vec::new();
+    for (first, then) in lost_orderings(config, theirs, ours) {
+        found.push(format!("'{then}' does not wait for '{first}'"));
+    }
+    for name in &ours.stalled {
+        if theirs.stalled.is_empty() || theirs.actions.contains_key(name) {
+            found.push(format!("'{name}' waits for ever"));
+        }
+    }
+
+    for (first_name, then_name) in ours.orderings_missing_in(theirs) {
+        let first = &ours.actions[first_name];
+        let then = &ours.actions[then_name];
+        let frees_capacity = first.task == "stop" && !config.ignores_utilization();
+        if then.changes_role()
+            && !frees_capacity
+            && [first, then].iter().all(|action| config.is_ordinary(&action.resource))
+            && config.related([&first.resource]) != config.related([&then.resource])
+        {
+            found.push(format!("'{then_name}' waits for the unrelated '{first_name}'"));
+        }
+    }
+    found
+}
+
+pub fn outcome(theirs: &Course, ours: &Course) -> Vec<String> {
+    let mut found = Vec::new();
+    if theirs.rest.is_some() && ours.rest.is_none() {
+        found.push(format!("the cluster never rests: {}", ours.last().graph.names().join(", ")));
+    }
+
+    // Without the reference's state at rest, only its first transition can be compared. The candidate may take longer.
+    let transitions = if theirs.rest.is_some() { usize::MAX } else { 1 };
+    let [expected, reached] = [theirs, ours].map(|course| {
+        let answer = if theirs.rest.is_some() { course.last() } else { &course.first };
+        services(&answer.after)
+    });
+    let settled = services(&ours.last().after);
+    for (key @ (resource, role), count) in &expected {
+        let own = reached.get(key).max(settled.get(key)).unwrap_or(&0);
+        if own < count {
+            found.push(format!("{resource} has {own} {role} instances instead of {count}"));
+        }
+    }
+
+    let allowed = interruptions(theirs, transitions);
+    for (key @ (resource, task), nodes) in interruptions(ours, transitions) {
+        if nodes.len() > allowed.get(&key).map_or(0, BTreeSet::len) {
+            found.push(format!("a further {task} interrupts the healthy {resource} on one of {nodes:?}"));
+        }
+    }
+    found
+}
+
+/// The number of healthy instances by resource and role.
+fn services(status: &Status) -> BTreeMap<(&str, &str), usize> {
+    let mut counts = BTreeMap::new();
+    for instance in status.instances.iter().filter(|instance| instance.is_healthy) {
+        *counts.entry((instance.resource.as_str(), "active")).or_default() += 1;
+        *counts.entry((instance.resource.as_str(), "promoted")).or_default() +=
+            usize::from(instance.is_promoted);
+    }
+    counts
+}
+
+/// The nodes on which a healthy resource is stopped or demoted, by resource and operation.
+fn interruptions(course: &Course, transitions: usize) -> BTreeMap<(&str, &str), BTreeSet<&str>> {
+    let mut nodes: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for answer in course.answers().take(transitions) {
+        let actions = || answer.graph.actions.values();
+        for Action { task, resource, node, .. } in
+            actions().filter(|action| matches!(action.task.as_str(), "stop" | "demote"))
+        {
+            let mut failed = answer.before.instances.iter().filter(|instance| !instance.is_healthy);
+            if !failed.any(|instance| instance.resource == *resource && instance.node == *node)
+                && !actions().any(|action| action.is("migrate_to", resource, node))
+            {
+                nodes.entry((resource.as_str(), task.as_str())).or_default().insert(node.as_str());
+            }
+        }
+    }
+    nodes
+}
+
+/// Where scores are plain sums, the manual determines them, and a single highest score determines the node.
+pub fn node(config: &Configuration<'_>, theirs: &Answer, ours: &Answer) -> Vec<String> {
+    let mut found = Vec::new();
+    if !config.ignores_utilization() {
+        return found;
+    }
+
+    let mut colocated = BTreeSet::new();
+    let mut dependents = BTreeSet::new();
+    // Preferences add up without weights if all colocations are mandatory and form trees of resources that run once.
+    let mut are_trees = true;
+    for constraint in config.entries("constraints", "rsc_colocation") {
+        let named = config.named_by(constraint);
+        let dependent = constraint.attr("rsc").and_then(|name| config.top(name));
+        are_trees &= score(constraint) == Some(Score::INFINITY)
+            && named.iter().all(|name| config.is_single(name))
+            && dependent.is_some_and(|top| dependents.insert(id(top)));
+        colocated.extend(named);
+    }
+
+    for (table, is_promotion) in [(&theirs.scores, false), (&theirs.promotion_scores, true)] {
+        for (resource, scores) in table.iter().filter(|(resource, _)| config.is_ordinary(resource)) {
+            let Some(top) = config.top(resource) else { continue };
+            let is_alone = !colocated.contains(id(top));
+            let is_root = is_alone || (are_trees && !dependents.contains(id(top)));
+            let is_first = config.leaves(id(top)).first() == Some(&resource.as_str());
+            if !is_root || !is_first || config.is_single(resource) == is_promotion {
+                continue;
+            }
+
+            let own = ours.scores.get(resource);
+            if is_alone && top.name() == "primitive" {
+                for (node, score) in scores {
+                    if own.and_then(|own| own.get(node)) != Some(score) {
+                        found.push(format!("the score of {resource} on {node} is not {score}"));
+                    }
+                }
+            }
+
+            let highest = scores.values().max();
+            let best: Vec<_> =
+                scores.keys().filter(|node| scores.get(*node) == highest).map(String::as_str).collect();
+            let chosen = ours.after.nodes(resource, is_promotion);
+            if best.len() == 1
+                && theirs.after.nodes(resource, is_promotion) == best
+                && !chosen.is_empty()
+                && chosen != best
+            {
+                found.push(format!("{resource} is on {chosen:?}, but {} has the highest score", best[0]));
+            }
+        }
+    }
+    found
+}
+
+/// Equal decisions must be reported in equal words.
+pub fn format(theirs: &Answer, ours: &Answer) -> Vec<String> {
+    let has_stall = !theirs.graph.stalled.is_empty() || !ours.graph.stalled.is_empty();
+    if has_stall || theirs.graph.names() != ours.graph.names() {
+        return Vec::new();
+    }
+
+    let mut found = difference(&changes(theirs), &changes(ours));
+    if theirs.before.lines == ours.before.lines {
+        found.extend(difference(&theirs.after.lines, &ours.after.lines));
+    }
+    found.extend(theirs.capacities.difference(&ours.capacities).map(|line| format!("- {line}")));
+    for (kind, expected, actual) in [
+        ("allocation", &theirs.scores, &ours.scores),
+        ("promotion", &theirs.promotion_scores, &ours.promotion_scores),
+    ] {
+        for resource in expected.keys().filter(|resource| !actual.contains_key(*resource)) {
+            if !ours.after.nodes(resource, false).is_empty() {
+                found.push(format!("{resource} has no {kind} score"));
+            }
+        }
+    }
+    found
+}
+
+/// The summary without reasons and blocked lines.
+fn changes(answer: &Answer) -> Vec<String> {
+    let mut lines = Vec::new();
+    for line in answer.summary.iter().filter(|line| !line.trim_end_matches(')').ends_with("blocked")) {
+        let words: Vec<_> =
+            line.split(' ').take_while(|word| *word != "due" && !word.starts_with('\'')).collect();
+        let [verb, subject, rest @ ..] = &words[..] else { continue };
+        // The numbers of instances decide whether a stop and a start are shown as one move.
+        if without_number(subject) == *subject
+            || (matches!(*verb, "Promote" | "Demote") && !rest.contains(&"Stopped"))
+        {
+            lines.push(format!("{verb} {} {}", without_number(subject), rest.join(" ")));
+        }
+    }
+    lines.sort();
+    lines
+}
+
+pub fn invariance(config: &Configuration<'_>, plain: &Graph, shuffled: &Graph) -> Vec<String> {
+    let mut found = difference(&plain.names(), &shuffled.names());
+    for (first, then) in
+        [lost_orderings(config, plain, shuffled), lost_orderings(config, shuffled, plain)].concat()
+    {
+        found.push(format!("'{then}' waits for '{first}' in only one order of the input"));
+    }
+    found
+}

@@ -1,0 +1,121 @@
+//! The validity of a transition, judged without a reference: a start or promotion follows whatever makes it safe.
+
+use xml::Element;
+
+use super::answer::Answer;
+use super::configuration::{Configuration, id, means_promoted};
+use super::graph::Action;
+
+pub fn violations(config: &Configuration<'_>, answer: &Answer) -> Vec<String> {
+    let mut found = Vec::new();
+    let orderings = config.orderings();
+    for (name, action) in &answer.graph.actions {
+        let resource = action.resource.as_str();
+        let is_promotion = action.task == "promote";
+        if !(is_promotion || action.task == "start") || !config.is_ordinary(resource) {
+            continue;
+        }
+
+        let limit = if is_promotion {
+            config.promoted_max(resource)
+        } else {
+            config.is_single(resource).then_some(1)
+        };
+        let mut rivals = answer.before.nodes(resource, is_promotion);
+        rivals.retain(|node| *node != action.node && !has_left(config, answer, action, node));
+        if limit.is_some_and(|limit| rivals.len() >= limit) {
+            found.push(format!("'{name}' can run while the resource still has that role on {rivals:?}"));
+        }
+
+        let opposite = name.replacen(&action.task, if is_promotion { "demote" } else { "stop" }, 1);
+        if answer.graph.actions.get(&opposite).is_some_and(|first| !action.follows(first)) {
+            found.push(format!("'{name}' does not wait for '{opposite}'"));
+        }
+
+        if !config.has_quorum() && stops_without_quorum(config, resource) {
+            found.push(format!("'{name}' runs without quorum"));
+        }
+        for constraint in missing_tickets(config, resource, is_promotion) {
+            found.push(format!("'{name}' runs without the ticket of {}", id(constraint)));
+        }
+
+        for ordering in &orderings {
+            let (first, after_promotion) = ordering.primary;
+            let (then, before_promotion) = ordering.dependent;
+            // The start of one instance can be enough for a dependent of a clone.
+            let waits_for_all =
+                if after_promotion { config.is_single(then) } else { config.is_single(first) };
+            if before_promotion != is_promotion || !waits_for_all || !config.leaves(then).contains(&resource)
+            {
+                continue;
+            }
+
+            let task = if after_promotion { "promote" } else { "start" };
+            let leaves = config.leaves(first);
+            for (other_name, other) in &answer.graph.actions {
+                if other.task == task
+                    && leaves.contains(&other.resource.as_str())
+                    && other_name != name
+                    && !action.follows(other)
+                {
+                    found.push(format!("'{name}' does not wait for '{other_name}', against {}", ordering.id));
+                }
+            }
+        }
+    }
+    found
+}
+
+/// Whether the instance on a node has given up its role by the time of the action.
+fn has_left(config: &Configuration<'_>, answer: &Answer, action: &Action, node: &str) -> bool {
+    let resource = action.resource.as_str();
+    let ends = |other: &&Action| {
+        other.is("stop", resource, node)
+            || other.is("fence", "", node)
+            || (action.task == "promote" && other.is("demote", resource, node))
+    };
+    if answer.graph.actions.values().filter(ends).any(|other| action.follows(other)) {
+        return true;
+    }
+
+    // The status shows all members of a group as promoted while its first member is.
+    let is_first = config.top(resource).is_some_and(|top| config.leaves(id(top)).first() == Some(&resource));
+    if action.task == "promote" && !is_first && !answer.graph.actions.values().any(|other| ends(&other)) {
+        return true;
+    }
+
+    let needs_fencing = config.has_fencing()
+        && matches!(config.meta(resource, "requires"), None | Some("fencing" | "unfencing"));
+    let is_lost = answer
+        .before
+        .instances
+        .iter()
+        .any(|one| one.resource == resource && one.node == node && !one.is_healthy);
+    !needs_fencing && is_lost && !answer.graph.actions.values().any(|other| other.is("stop", resource, node))
+}
+
+pub fn stops_without_quorum(config: &Configuration<'_>, resource: &str) -> bool {
+    matches!(config.option("no-quorum-policy"), None | Some("stop"))
+        && matches!(config.meta(resource, "requires"), None | Some("quorum" | "fencing" | "unfencing"))
+        && config.is_ordinary(resource)
+}
+
+/// The ticket constraints that forbid a role of a resource, because their ticket is not granted.
+pub fn missing_tickets<'a>(
+    config: &Configuration<'a>,
+    resource: &str,
+    is_promoted: bool,
+) -> Vec<Element<'a>> {
+    let mut constraints = config.entries("constraints", "rsc_ticket");
+    constraints.retain(|constraint| {
+        let state =
+            config.cib.path(&["status", "tickets"]).and_then(|list| list.find_id(constraint.attr("ticket")?));
+        let is_set = |name| state.and_then(|state| state.attr(name)).is_some_and(base::is_true);
+        (!is_set("granted") || is_set("standby"))
+            && matches!(constraint.attr("loss-policy"), None | Some("stop" | "demote"))
+            && means_promoted(constraint.attr("rsc-role"))
+                .is_some_and(|only_promoted| is_promoted || !only_promoted)
+            && config.leaves(constraint.attr("rsc").unwrap_or_default()).contains(&resource)
+    });
+    constraints
+}

@@ -1,0 +1,251 @@
+//! Each demand of the oracle can fail. The bugs are put around the scheduler, so these tests apply to any implementation.
+
+use scheduler_tests::oracle::{Case, Demand, Reference, Tally, Verdict, judge};
+use scheduler_tests::random::Events;
+use scheduler_tests::simulator::{Builtin, Output, Simulator};
+use xml::{Document, XPath};
+
+#[derive(Debug, Clone, Copy)]
+enum Bug<'a> {
+    /// Does not see the elements of the input that match an XPath.
+    Overlooks(&'a str),
+    /// Replaces a text in the input.
+    Misreads(&'a str, &'a str),
+    /// Removes the elements of the graph that match an XPath.
+    Omits(&'a str),
+    /// Replaces a text in the report and the graph.
+    Writes(&'a str, &'a str),
+    /// Makes the action with the second key wait for that with the first.
+    Orders(&'a str, &'a str),
+}
+
+fn select(document: &Document, path: &str) -> Vec<xml::NodeId> {
+    XPath::parse(path).and_then(|path| path.select(document)).expect("a valid path")
+}
+
+fn without(document: &Document, path: &str) -> Document {
+    let mut copy = document.clone();
+    for element in select(document, path) {
+        copy.remove(element);
+    }
+    copy
+}
+
+fn replaced(document: &Document, old: &str, new: &str) -> Document {
+    Document::parse(&document.to_text().replace(old, new)).expect("well-formed")
+}
+
+impl Simulator for Bug<'_> {
+    fn run(&self, cib: &Document, events: &Events) -> Result<Output, String> {
+        let input = match *self {
+            Bug::Overlooks(path) => without(cib, path),
+            Bug::Misreads(old, new) => replaced(cib, old, new),
+            _ => cib.clone(),
+        };
+        let mut output = Builtin.run(&input, events)?;
+        let configuration = |cib| select(cib, "/cib/configuration")[0];
+        let changed = configuration(&output.next);
+        let original = configuration(cib);
+        output.next.overwrite(changed, cib, original);
+
+        let graph = &mut output.graph;
+        match *self {
+            Bug::Omits(path) => *graph = without(graph, path),
+            Bug::Writes(old, new) => {
+                *graph = replaced(graph, old, new);
+                output.report = output.report.replace(old, new);
+            }
+            Bug::Orders(first, then) => {
+                let firsts = select(graph, &format!("//action_set/*[@operation_key='{first}']"));
+                let lists =
+                    select(graph, &format!("//synapse[action_set/*[@operation_key='{then}']]/inputs"));
+                for (first, inputs) in firsts.into_iter().zip(lists) {
+                    let trigger = graph.append(inputs, "trigger");
+                    graph.duplicate(trigger, first);
+                }
+            }
+            _ => {}
+        }
+        Ok(output)
+    }
+}
+
+const BAN: &str = "<rsc_location id='x' rsc='a' node='n1' score='-INFINITY'/>";
+const PREFERENCE: &str = "<rsc_location id='x' rsc='a' node='n2' score='500'/>";
+const TICKET: &str = "<rsc_ticket id='x' rsc='a' ticket='t'/>";
+const OVERLOOKS_X: Bug<'_> = Bug::Overlooks("//*[@id='x']");
+
+/// `a` prefers `n1` and `b` prefers `n2`. The clone `db` is promoted on `n1`. Nothing runs yet.
+fn new_cluster() -> Document {
+    Document::parse(include_str!("two-nodes.xml")).expect("well-formed")
+}
+
+fn running() -> Document {
+    Builtin.run(&new_cluster(), &Events::default()).expect("an answer").next
+}
+
+fn with(cib: &Document, constraints: &str) -> Document {
+    replaced(cib, "</constraints>", &format!("{constraints}</constraints>"))
+}
+
+fn with_lost_node() -> Document {
+    let mut events = Events::default();
+    events.injections.node_fail.push("n1".to_string());
+    Document::clone(&Builtin.run(&running(), &events).expect("an answer").input)
+}
+
+fn verdict(cib: &Document, candidate: &dyn Simulator) -> Verdict {
+    let case = Case { name: String::new(), cib: cib.clone(), date: None };
+    judge(&case, candidate, &Reference::Simulator(&Builtin)).expect("the reference answers")
+}
+
+#[track_caller]
+fn assert_found(cib: &Document, bug: Bug<'_>, demand: Demand, text: &str) {
+    assert_eq!(verdict(cib, &Builtin).violations, [].into(), "without the bug");
+
+    let found = verdict(cib, &bug).violations;
+    assert!(found.iter().any(|(kind, line)| *kind == demand && line.contains(text)), "{bug:?}: {found:#?}");
+}
+
+#[test]
+fn rest_fails_in_both_directions() {
+    for side in ["candidate", "reference"] {
+        assert_found(&with(&new_cluster(), PREFERENCE), OVERLOOKS_X, Demand::Rest, side);
+    }
+}
+
+#[test]
+fn wrong_facts_are_found() {
+    for (bug, text) in [
+        (Bug::Writes("UNCLEAN", "pending"), "UNCLEAN"),
+        (Bug::Writes("first-value", "other"), "fake=other"),
+        (Bug::Writes("notify_promote_uname=\"n2", "notify_promote_uname=\"n1"), "promote_uname"),
+        (Bug::Writes("recheck-by=\"", "recheck-by=\"1"), "recheck"),
+        (Bug::Omits("//synapse[action_set/crm_event]"), "fence on n1"),
+        (Bug::Overlooks("//op"), "monitor a"),
+    ] {
+        assert_found(&with_lost_node(), bug, Demand::Facts, text);
+    }
+
+    let changed = replaced(&running(), "first-value", "new-value");
+    assert_found(&changed, Bug::Misreads("new-value", "first-value"), Demand::Facts, "changed definition");
+}
+
+#[test]
+fn lost_and_harmful_orderings_are_found() {
+    for (bug, text) in [
+        (Bug::Omits("//trigger[*[@operation='monitor']]"), "does not wait"),
+        (Bug::Orders("a_start_0", "a_monitor_0"), "for ever"),
+        (Bug::Orders("b_start_0", "a_start_0"), "unrelated"),
+    ] {
+        assert_found(&new_cluster(), bug, Demand::Ordering, text);
+    }
+}
+
+#[test]
+fn worse_outcomes_are_found() {
+    for (cib, bug, text) in [
+        (new_cluster(), Bug::Overlooks("//primitive[@id='b']"), "0 active"),
+        (new_cluster(), Bug::Overlooks("//nvpair[@name='master-db']"), "0 promoted"),
+        (running(), Bug::Misreads("first-value", "other"), "healthy a"),
+        (running(), Bug::Overlooks("//lrm"), "never rests"),
+    ] {
+        assert_found(&cib, bug, Demand::Outcome, text);
+    }
+}
+
+#[test]
+fn broken_constraints_are_found() {
+    let order = "<rsc_order id='x' first='a' then='b'/>";
+    for (constraint, text) in [
+        (BAN, "the ban x"),
+        ("<rsc_colocation id='x' rsc='b' with-rsc='a' score='INFINITY'/>", "colocation x"),
+        (
+            "<rsc_colocation id='x' rsc='a' with-rsc='c' with-rsc-role='Promoted' score='-INFINITY'/>",
+            "colocation x",
+        ),
+        (order, "against x"),
+        (&format!("{order}<rsc_ticket id='y' rsc='a' ticket='t'/>"), "prerequisite"),
+        (TICKET, "runs without the ticket"),
+        (TICKET, "n1 without the ticket"),
+    ] {
+        assert_found(&with(&new_cluster(), constraint), OVERLOOKS_X, Demand::Validity, text);
+    }
+}
+
+#[test]
+fn broken_limits_are_found() {
+    for (lax, strict, text) in [
+        ("have-quorum=\"1", "have-quorum=\"0", "runs without quorum"),
+        ("have-quorum=\"1", "have-quorum=\"0", "n1 without quorum"),
+        ("clone-max\" value=\"2", "clone-max\" value=\"1", "limit of instances"),
+        ("promoted-max\" value=\"2", "promoted-max\" value=\"1", "limit of promoted"),
+        ("value=\"default", "value=\"utilization", "capacity"),
+    ] {
+        assert_found(
+            &replaced(&new_cluster(), lax, strict),
+            Bug::Misreads(strict, lax),
+            Demand::Validity,
+            text,
+        );
+    }
+}
+
+#[test]
+fn unsafe_starts_and_promotions_are_found() {
+    let moved = with(&running(), &format!("{BAN}<rsc_location id='y' rsc='c' node='n1' score='-INFINITY'/>"));
+    for cib in [moved, with_lost_node()] {
+        for text in ["'start a on n2' can run", "'promote db on n2' can run"] {
+            assert_found(&cib, Bug::Omits("//trigger"), Demand::Validity, text);
+        }
+    }
+}
+
+#[test]
+fn a_wrong_node_and_a_wrong_score_are_found() {
+    for text in ["highest score", "is not 500"] {
+        assert_found(&with(&new_cluster(), PREFERENCE), OVERLOOKS_X, Demand::Node, text);
+    }
+    assert_found(&new_cluster(), Bug::Overlooks("//*[@id='n1-db']"), Demand::Node, "db is on");
+}
+
+#[test]
+fn a_dependence_on_the_order_of_the_input_is_found() {
+    let cib = with(&without(&running(), "//rsc_location[@rsc='b']"), BAN);
+    for path in ["//constraints/*[1]", "//node_state[1]/lrm"] {
+        assert_found(&cib, Bug::Overlooks(path), Demand::Invariance, " a ");
+    }
+}
+
+#[test]
+fn changed_formats_are_found() {
+    for word in ["Start ", "allocation", "promotion", "Remaining"] {
+        assert_found(&new_cluster(), Bug::Writes(word, "Other "), Demand::Format, word);
+    }
+}
+
+#[test]
+fn instance_numbers_pseudo_actions_and_reasons_are_free() {
+    for (old, new) in
+        [("db:0", "db:7"), ("db:1", "db:8"), ("c_promoted_0", "done"), ("node availability", "a reason")]
+    {
+        assert_eq!(verdict(&with_lost_node(), &Bug::Writes(old, new)).violations, [].into());
+    }
+}
+
+#[test]
+fn a_run_passes_only_with_exactly_the_listed_failures() {
+    let failure = || Ok(Verdict { violations: [(Demand::Rest, String::new())].into(), ..Verdict::default() });
+    let passes = |list, result| {
+        let mut tally = Tally::new(list, false);
+        tally.add("case", &result);
+        tally.finish(false).is_ok()
+    };
+
+    assert!(passes("case rest", failure()));
+    assert!(!passes("case facts", failure()));
+    assert!(!passes("", failure()));
+    assert!(!passes("case rest", Ok(Verdict::default())));
+    assert!(!passes("", Err("the reference has crashed".to_string())));
+    assert!(Tally::default().finish(false).is_err());
+}

@@ -1,0 +1,56 @@
+//! The oracle on the suite, and on a sample of each generator. `cargo xtask scheduler-oracle` runs single cases and more seeds.
+
+use scheduler_tests::oracle::{KNOWN_FAILURES, Reference, Source, Tally, judge, suite_case};
+use scheduler_tests::random::{Clusters, Pool, inputs};
+use scheduler_tests::simulator::{Builtin, Program};
+use scheduler_tests::suite;
+
+/// Seeds of `incidents` that have found a bug.
+const ONCE_DIFFERENT: [u64; 14] = [
+    1003, 3645, 4214, // A stop did not wait for probes.
+    1514, // A guest that is being recovered got no `clear_failcount`.
+    1539, 4075, // The transition stalled.
+    800,  // An instance stayed blocked, so nothing was ordered through its stop.
+    2640, 3793, 4487, 4494, // Other dependents were stopped.
+    969, 2388, 3842, // A bundle in a colocation loop had other actions.
+];
+
+#[test]
+fn the_oracle_holds_on_the_regression_suite() {
+    let Some(dir) = test_support::upstream_data(test_support::SCHEDULER_SUITE) else { return };
+    let mut tally = Tally::new(KNOWN_FAILURES, false);
+    for name in suite::names(&dir).expect("the suite is readable") {
+        let (case, report, graph) = suite_case(&dir, &name).expect("the case is readable");
+        let reference = Reference::Expected { report: &report, graph: &graph };
+        print!("{}", tally.add(&case.name, &judge(&case, &Builtin, &reference)));
+    }
+    println!("{}", tally.finish(true).expect("the oracle holds"));
+}
+
+fn assert_holds(source: &Source, seeds: impl Iterator<Item = u64>) {
+    let program = Program::pacemaker_3();
+    if !test_support::has_upstream(&[&program.0.to_string_lossy()]) {
+        return;
+    }
+
+    let mut tally = Tally::new(KNOWN_FAILURES, false);
+    for case in seeds.flat_map(|seed| source.history(seed, &program)) {
+        print!("{}", tally.add(&case.name, &judge(&case, &Builtin, &Reference::Simulator(&program))));
+    }
+    println!("{}", tally.finish(false).expect("the oracle holds"));
+}
+
+#[test]
+fn the_oracle_holds_on_changed_inputs_of_the_suite() {
+    let Some(dir) = test_support::upstream_data(test_support::SCHEDULER_SUITE) else { return };
+    let inputs = inputs(&dir.join("xml")).expect("the suite is readable");
+    assert_holds(&Source::Incidents(Clusters::new(inputs.clone())), (1..=30).chain(ONCE_DIFFERENT));
+    assert_holds(&Source::Mutated(Pool::new(inputs)), 1..=8);
+}
+
+#[test]
+fn the_oracle_holds_on_random_configurations() {
+    for source in [Source::Random, Source::Rules, Source::CloneMeta] {
+        assert_holds(&source, 1..=4);
+    }
+}
