@@ -67,7 +67,7 @@ fn a_hundred_changes_at_once_are_made_and_survive_a_power_cut() {
 }
 
 #[test]
-fn the_quorate_partition_wins_and_the_changes_of_the_other_are_saved() {
+fn the_higher_version_wins_and_the_changes_of_the_other_are_saved() {
     let Some(c) = cluster("sides", 3) else { return };
     c.lab.cut("nodo3").unwrap();
     c.until("nodo3 is alone", |c| {
@@ -89,6 +89,7 @@ fn the_quorate_partition_wins_and_the_changes_of_the_other_are_saved() {
         c.ok("nodo3", &format!("crm_attribute --name minority-{n} --update 1"));
     }
     c.ok("nodo3", "pcs resource create D ocf:heartbeat:Dummy");
+    c.ok("nodo1", "cibadmin --modify --xml-text '<cib admin_epoch=\"1\"/>'");
     c.lab.heal("nodo3").unwrap();
     c.all_online();
     c.until("all have one configuration", |c| c.are_equal());

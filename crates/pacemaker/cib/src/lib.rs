@@ -5,8 +5,9 @@
 //! [`Replica`] is one node's replicated copy. This crate uses no files, clocks or sockets.
 
 pub mod acl;
+mod disks;
 mod edit;
-mod generation;
+mod lineage;
 pub mod message;
 mod ops;
 pub mod options;
@@ -18,14 +19,14 @@ pub mod schema;
 mod sections;
 mod split_files;
 mod split_merge;
-mod terms;
 mod transfer;
 mod update;
 pub mod upgrade;
 mod version;
 
+pub use disks::Kept;
 pub use edit::{as_update, rebase, with_a_twin};
-pub use generation::{Claim, Epochs, Generation, choose, from_file, to_file};
+pub use lineage::{Lineage, from_file, to_file};
 pub use patchset::{apply_patchset, make_patchset, starts_from, with_versions};
 pub use pending_replies::{PendingReplies, Situation, Turn, hold, require_quorum};
 pub use perform::{
@@ -34,7 +35,6 @@ pub use perform::{
 pub use replica::{Before, Event, Lost, Moment, Replica, State};
 pub use sections::{SECTIONS, parent_of, section_path};
 pub use split_files::{MAX_NOTES, Note};
-pub use terms::Kept;
 pub use transfer::without_status;
 pub use update::{merge, merge_or_fail};
-pub use version::{Version, empty_cib};
+pub use version::{Epochs, Version, empty_cib};

@@ -7,12 +7,12 @@ use base::{CibError, NodeId};
 use xml::{Document, Element};
 
 use crate::acl::User;
-use crate::generation::Generation;
+use crate::lineage::Lineage;
 use crate::perform::{Operation, Request};
 use crate::version::Version;
 
-/// The generation of the copy in a message, or of a joining node's copy ([`Generation::to_text`]).
-pub const GENERATION: &str = "relevo_standing";
+/// Marks the copies and join messages of Relevo nodes. Its value is [`Lineage::to_text`].
+pub const LINEAGE: &str = "relevo_standing";
 /// Marks a change that must be applied only when all members are in sync.
 pub const HOLD: &str = "relevo_hold";
 /// Marks a change that is resent because it is unknown whether all nodes applied it.
@@ -21,12 +21,10 @@ pub const AGAIN: &str = "relevo_again";
 pub const GROUPS: &str = "relevo_groups";
 /// Ids of the nodes that must adopt the requested copy.
 const TAKERS: &str = "relevo_takers";
-/// A request for a new term: its number, or one of the two keywords below.
-pub(crate) const TERM: &str = "relevo_term";
-pub(crate) const TERM_MINOR: &str = "minor";
-pub(crate) const TERM_NONE: &str = "none";
-/// Beside [`TERM`]: the number of configured nodes.
-pub(crate) const TERM_NODES: &str = "relevo_nodes";
+/// The DC's request for reports of disk writes: one of the two keywords below, or a number from release 0.2.0.
+pub(crate) const REPORTS: &str = "relevo_term";
+pub(crate) const REPORTS_WANTED: &str = "minor";
+pub(crate) const REPORTS_NONE: &str = "none";
 /// A node's on-disk state ([`crate::Kept::to_text`]).
 pub(crate) const KEPT: &str = "relevo_kept";
 /// `cib_clientid` of the CIB managers' internal changes.
@@ -120,7 +118,7 @@ pub(crate) fn copy(
     asker: &str,
     request: Element<'_>,
     cib: &Document,
-    generation: Generation,
+    lineage: &Lineage,
 ) -> Document {
     let echo = |name: &str, usual: &'static str| request.attr(name).unwrap_or(usual).to_string();
     let mut copy = message(
@@ -138,7 +136,7 @@ pub(crate) fn copy(
             ("cib_update", "true"),
             ("crm_feature_set", base::CRM_FEATURE_SET),
             ("digest", &cib.digest_filtered()),
-            (GENERATION, &generation.to_text()),
+            (LINEAGE, &lineage.to_text()),
         ],
     );
 

@@ -2,9 +2,9 @@
 
 use xml::Document;
 
-use crate::generation::Epochs;
 use crate::message::{AGAIN, HOLD};
 use crate::replica::Replica;
+use crate::version::Epochs;
 
 /// How long a reply waits for the local and remote disk writes. The change is applied regardless. A full disk fails sooner,
 /// so this covers hung disks.
@@ -39,7 +39,7 @@ pub enum Turn {
     Send(Document),
     /// Reply that the change was applied. `is_late`: it is not known to be on enough disks.
     Answer { change: Document, is_late: bool },
-    /// Reply with an error: the change was applied here, but the majority's configuration may replace it.
+    /// Reply with an error: the change was applied here, but another partition's configuration may replace it.
     Fail(Document),
 }
 
@@ -142,8 +142,8 @@ impl PendingReplies {
             return Some(Turn::Send(change));
         }
 
-        // A change may be delivered at the very end of a term, after Corosync has already reported the loss of quorum.
-        let has_quorum = is_quorate || replica.is_in_term();
+        // A change may be delivered just before a membership change, after Corosync has already reported the loss of quorum.
+        let has_quorum = is_quorate || replica.is_quorate();
         for waiting in &mut self.waiting {
             waiting.had_quorum |= has_quorum;
         }
@@ -156,7 +156,7 @@ impl PendingReplies {
         let waiting = self.waiting.remove(at);
         let is_late = !is_safe(&waiting);
 
-        // A slow disk loses nothing while a quorum has the change in memory. Without that, the change is likely to be
+        // A slow disk loses nothing while a quorum has the change in memory. Without that, the change may be
         // discarded when the copies are compared, and the client must not rely on it.
         if is_late && waiting.had_quorum && !(is_quorate && is_in_step) {
             return Some(Turn::Fail(waiting.change));
@@ -196,14 +196,14 @@ mod tests {
     use base::NodeId;
 
     use super::*;
-    use crate::{Event, Generation, Moment, State};
+    use crate::{Event, Lineage, Moment, State};
 
     fn change() -> Document {
         Document::new("cib_command")
     }
 
     fn replica() -> Replica {
-        let state = State { cib: crate::empty_cib(), generation: Generation::default(), base: None };
+        let state = State { cib: crate::empty_cib(), lineage: Lineage::default(), base: None };
         Replica::new(NodeId(1), "n1", &[(NodeId(1), "n1".into()), (NodeId(2), "n2".into())], "life", state)
     }
 
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_change_of_a_term_is_not_confirmed_by_the_own_disk() {
+    fn the_last_change_with_quorum_is_not_confirmed_by_the_own_disk() {
         let (mut answers, mut replica) = (PendingReplies::default(), replica());
         let moment = Moment { written: "", expects_copy: false, dc: None };
         replica.handle_members(&[NodeId(1), NodeId(2)]);
@@ -275,9 +275,9 @@ mod tests {
                     _ => {}
                 }
             }
-            messages.extend(replica.ask_for_term(false).map(|effect| (1, effect)));
+            messages.extend(replica.ask_for_reports(false).map(|effect| (1, effect)));
         }
-        assert!(replica.is_in_term());
+        assert!(replica.is_quorate());
         answers.made(0, change(), (0, 9), 1);
         assert!(answers.poll(&at(1, 1, &replica)).is_none(), "the others may not have it");
         replica.handle_members(&[NodeId(1)]);

@@ -10,30 +10,29 @@ use std::sync::Arc;
 use base::{CibError, NodeId};
 use xml::{Changes, Document, Element};
 
-use crate::generation::{Epochs, Generation};
+use crate::disks::{Disks, Kept};
+use crate::lineage::Lineage;
 use crate::message::{
-    self, GENERATION, KEPT, TERM, TERM_MINOR, TERM_NODES, TERM_NONE, calldata, is_copy, request_of,
+    self, KEPT, LINEAGE, REPORTS, REPORTS_NONE, REPORTS_WANTED, calldata, is_copy, request_of,
 };
 use crate::perform::{Operation, Outcome, Request, is_configuration_change, patch_between, perform};
 use crate::schema::{self, Fault};
 use crate::split_merge::meet;
-use crate::terms::{Kept, Terms};
 use crate::transfer::{Transfers, adopt, without_status};
-use crate::version::Version;
+use crate::version::{Epochs, Version};
 
 /// A consistent snapshot of a node's persistent state.
 #[derive(Debug, Clone)]
 pub struct State {
     pub cib: Document,
-    pub generation: Generation,
-    /// The configuration before the first change made without the other nodes.
+    pub lineage: Lineage,
+    /// The configuration before the first change that some configured node lacks.
     pub base: Option<Arc<Document>>,
 }
 
 impl State {
     pub fn kept(&self) -> Kept {
-        let Generation { promised, term, .. } = self.generation;
-        Kept { promised, term, epochs: Version::of(self.cib.root_element()).epochs() }
+        Kept { epochs: Version::of(self.cib.root_element()).epochs() }
     }
 }
 
@@ -77,8 +76,6 @@ pub enum Event {
     /// Local changes were discarded in favour of another copy.
     Lost(Box<Lost>),
     Log(String),
-    /// Log this violation of an invariant as an error.
-    Bug(String),
 }
 
 /// The document before a change. The diff is computed on demand, since most nodes never need it.
@@ -124,10 +121,13 @@ pub struct Replica {
     name: String,
     names: BTreeMap<NodeId, String>,
     cib: Document,
-    generation: Generation,
+    lineage: Lineage,
+    /// The configuration is unchanged since the last membership change, so an absent node may have it.
+    is_branch_point: bool,
+    /// See [`State::base`].
     base: Option<Arc<Document>>,
     transfers: Transfers<Document>,
-    terms: Terms,
+    disks: Disks,
     asked: Asked,
     /// Identifies this incarnation of the CIB manager.
     life: String,
@@ -156,10 +156,11 @@ impl Replica {
             name: name.to_string(),
             names,
             cib: state.cib,
-            generation: state.generation,
+            lineage: state.lineage,
+            is_branch_point: true,
             base: state.base,
             transfers: Transfers::default(),
-            terms: Terms::new(nodes.len()),
+            disks: Disks::new(nodes.len()),
             asked: Asked { number: 0, digest: None },
             life: life.to_string(),
             copies_asked: 0,
@@ -168,16 +169,12 @@ impl Replica {
         }
     }
 
-    /// Nodes were added to corosync.conf, or removed from it. The DC then begins a term with the new majority.
+    /// Nodes were added to corosync.conf, or removed from it.
     pub fn know_nodes(&mut self, nodes: &[(NodeId, String)]) {
         for (id, name) in nodes {
             self.names.entry(*id).or_insert_with(|| name.clone());
         }
-        self.terms.set_configured(nodes.len());
-    }
-
-    pub fn generation(&self) -> Generation {
-        self.generation
+        self.disks.set_configured(nodes.len());
     }
 
     /// How the document violates its schema.
@@ -192,7 +189,9 @@ impl Replica {
 
     /// The state to persist.
     pub fn state(&self) -> State {
-        State { cib: self.cib.clone(), generation: self.generation, base: self.base.clone() }
+        // While all nodes are present, the base lasts only until they have written the change, and is not worth a write.
+        let base = self.base.clone().filter(|_| !self.disks.is_whole());
+        State { cib: self.cib.clone(), lineage: self.lineage.clone(), base }
     }
 
     pub fn epochs(&self) -> Epochs {
@@ -206,24 +205,25 @@ impl Replica {
 
     /// Nodes with a CIB manager in the group.
     pub fn members(&self) -> &BTreeSet<NodeId> {
-        self.terms.members()
+        self.disks.members()
     }
 
     /// Whether a configuration is durable: every later quorum includes it.
     pub fn is_kept(&self, epochs: Epochs) -> bool {
-        self.terms.is_kept(epochs)
+        self.disks.is_kept(epochs)
     }
 
     /// Whether changes delivered now belong to a quorate group.
-    pub fn is_in_term(&self) -> bool {
-        self.terms.begun().is_some() || self.terms.is_minor()
+    pub fn is_quorate(&self) -> bool {
+        self.disks.is_quorate()
     }
 
     /// Handles a membership change of the group, at this point in the message order.
     pub fn handle_members(&mut self, nodes: &[NodeId]) {
         self.is_resync_pending = false;
-        self.terms.handle_members(nodes);
-        self.transfers.handle_members(self.terms.members());
+        self.is_branch_point = true;
+        self.disks.handle_members(nodes);
+        self.transfers.handle_members(self.disks.members());
     }
 
     /// Fills the empty status section of a copy from the disk. No message is sent, so all members must restore the same.
@@ -310,12 +310,12 @@ impl Replica {
         let id = source.and_then(|source| self.names.iter().find(|(_, name)| *name == source));
         let Some(id) = id.map(|(id, _)| *id) else { return Vec::new() };
         let takers = message::takers(request).unwrap_or_else(|| self.transfers.equal().clone());
-        self.transfers.begin(id, message::copy_request(request), takers, self.generation);
+        self.transfers.begin(id, message::copy_request(request), takers);
         if id != self.id {
             return Vec::new();
         }
         let asker = self.names.get(&from).map_or("", String::as_str);
-        let message = message::copy(&self.name, asker, request, &self.cib, self.generation);
+        let message = message::copy(&self.name, asker, request, &self.cib, &self.lineage);
         vec![Event::Send { to: None, message }]
     }
 
@@ -324,9 +324,9 @@ impl Replica {
         let root = message.root_element();
         let transfer = self.transfers.finish(from, &message::copy_request(root));
         let Some(copy) = calldata(root).filter(|copy| copy.name() == "cib") else { return Vec::new() };
-        let generation = root.attr(GENERATION).and_then(Generation::parse);
+        let lineage = root.attr(LINEAGE).map(Lineage::parse);
         let is_for_us = match &transfer {
-            _ if generation.is_none() => {
+            _ if lineage.is_none() => {
                 self.takes_foreign_copy(root, copy, transfer.is_some() && moment.expects_copy)
             }
             Some(transfer) => transfer.is_for(self.id),
@@ -338,41 +338,14 @@ impl Replica {
         if is_for_us {
             let noted = transfer.as_ref().map_or(&[][..], |transfer| &transfer.noted);
             let cib = with_changes(copy, noted, moment);
-            let theirs = generation.unwrap_or_default();
-            let is_older = transfer.is_some_and(|transfer| self.outranks(transfer.own, theirs));
-            // A copy of an older generation may have the same content, in which case nothing is lost.
-            events = if is_older && is_configuration_change(&self.cib, &cib) {
-                self.keep_ours(from)
-            } else {
-                self.adopt(from, cib, theirs)
-            };
+            events = self.adopt(from, cib, lineage.clone().unwrap_or_default());
         }
 
         // Other nodes may request copies from the same source; the controller waits for the one that it requested.
-        if generation.is_none() || root.attr("cib_clientid") == Some(self.life.as_str()) {
+        if lineage.is_none() || root.attr("cib_clientid") == Some(self.life.as_str()) {
             events.push(Event::Copy(from));
         }
         events
-    }
-
-    /// Upstream changes the configuration without terms, so in a mixed cluster they prove nothing.
-    fn outranks(&self, ours: Generation, theirs: Generation) -> bool {
-        ours.is_known && theirs.is_known && ours.order(&theirs).is_gt() && !self.terms.is_mixed()
-    }
-
-    /// Rejects a copy that lacks later changes made with quorum. Clients were told that those succeeded, so our copy is sent
-    /// to all nodes, whichever node decided otherwise.
-    fn keep_ours(&mut self, from: NodeId) -> Vec<Event> {
-        let name = self.names.get(&from).map_or("", String::as_str);
-        let Generation { term, made, .. } = self.generation;
-        let text = format!(
-            "BROKEN INVARIANT: an older CIB from {name} was about to replace the local one, which had \
-             quorum more recently (term {term}, {}.{}). Rejecting it and syncing the local CIB to all \
-             nodes. This is a bug: please report it with this log",
-            made.0, made.1
-        );
-        let own = self.name.clone();
-        vec![Event::Bug(text), Event::Send { to: None, message: self.ask_for_copy(&own, None) }]
     }
 
     /// Upstream Pacemaker sends its request only to the source node, and does not hold changes back.
@@ -382,39 +355,22 @@ impl Replica {
         is_expected || message::is_correction(message) || Version::of(copy) >= own
     }
 
-    fn adopt(&mut self, from: NodeId, cib: Document, generation: Generation) -> Vec<Event> {
+    fn adopt(&mut self, from: NodeId, cib: Document, lineage: Lineage) -> Vec<Event> {
         let mut events = Vec::new();
-        // A node that forgot its promise could help two groups to begin the same term.
-        let promised = self.generation.promised.max(generation.promised);
-        let mut generation = Generation { promised, ..generation };
-        match self.terms.begun() {
-            // Changes of this term were applied on top of the copy while it was in flight.
-            Some(term) if term == generation.term => {
-                generation.made = Version::of(cib.root_element()).epochs()
-            }
-            Some(_) => self.terms.reopen(),
-            None => {}
-        }
-
         let outcome = adopt(&self.cib, cib);
-        let must_save = outcome.configuration_changed || generation != self.generation || self.base.is_some();
-        self.generation = generation;
+        let epochs = self.epochs();
         self.is_validated &= !outcome.configuration_changed;
         let ours = std::mem::replace(&mut self.cib, outcome.cib);
+        let must_save = outcome.configuration_changed || self.epochs() != epochs || self.base.is_some();
 
-        // Changes that were made without the other nodes would otherwise vanish without a trace.
-        if let Some(base) = self.base.take()
-            && outcome.configuration_changed
-            && is_configuration_change(&base, &ours)
-        {
-            let winner = self.names.get(&from).cloned().unwrap_or_default();
-            let version = Version::of(self.cib.root_element());
-            let ours = without_status(ours.clone());
-            let base = Arc::new(meet(&base, &ours, &self.cib));
-            events.push(Event::Lost(Box::new(Lost { base, ours, winner, version })));
-        }
         if outcome.configuration_changed {
+            self.lineage = lineage;
+            self.is_branch_point = true;
+            events.extend(self.take_lost_changes(from, &ours).map(|lost| Event::Lost(Box::new(lost))));
             events.push(Event::Overtaken);
+        }
+        if self.disks.is_mixed() {
+            self.base = None;
         }
         if must_save {
             events.push(Event::Save);
@@ -425,6 +381,19 @@ impl Replica {
             events.push(Event::Changed { before, is_replaced: true });
         }
         events
+    }
+
+    /// The changes in `ours` that the copy just adopted from `winner` discards.
+    fn take_lost_changes(&mut self, winner: NodeId, ours: &Document) -> Option<Lost> {
+        let base = self.base.take_if(|_| !self.lineage.includes(ours))?;
+        let ours = without_status(ours.clone());
+        let base = Arc::new(meet(&base, &ours, &self.cib));
+        if !is_configuration_change(&base, &ours) {
+            return None;
+        }
+
+        let winner = self.names.get(&winner).cloned().unwrap_or_default();
+        Some(Lost { base, ours, winner, version: Version::of(self.cib.root_element()) })
     }
 
     fn change(&mut self, from: NodeId, message: &Document, moment: &Moment<'_>) -> Vec<Event> {
@@ -477,13 +446,10 @@ impl Replica {
         let old = std::mem::replace(&mut self.cib, outcome.cib);
         let mut events = Vec::new();
         if outcome.configuration_changed || self.epochs() != before {
-            let has_begun = self.terms.begun().is_some();
-            // Changes made without quorum must not make this copy outrank the majority's.
-            if self.is_in_term() {
-                self.generation.made = self.epochs();
+            if std::mem::take(&mut self.is_branch_point) {
+                self.lineage.add(&old);
             }
-            let is_apart = !has_begun && !self.terms.is_mixed();
-            if is_apart && !is_internal && self.base.is_none() {
+            if !self.disks.is_mixed() && !is_internal && self.base.is_none() {
                 self.base = Some(Arc::new(without_status(old.clone())));
             }
             events.push(Event::Save);
@@ -495,92 +461,52 @@ impl Replica {
         events
     }
 
-    /// The DC's request for a new term, if one is needed. `is_mixed`: a member runs upstream Pacemaker.
-    pub fn ask_for_term(&mut self, is_mixed: bool) -> Option<Document> {
-        if !self.terms.is_open() || !self.has_one_copy() {
+    /// The DC's request for reports of disk writes, if one is needed. `is_mixed`: a member runs upstream Pacemaker.
+    pub fn ask_for_reports(&mut self, is_mixed: bool) -> Option<Document> {
+        if !self.disks.is_open() || !self.has_one_copy() {
             return None;
         }
-        self.terms.asked();
-        let effect = match (is_mixed, self.terms.has_majority()) {
-            (true, _) => TERM_NONE.to_string(),
-            (false, true) => {
-                self.generation.promised.max(self.terms.highest_promise()).saturating_add(1).to_string()
-            }
-            (false, false) => TERM_MINOR.to_string(),
-        };
-        let mut request = message::notice(&self.name, TERM, &effect);
-        request.set_attr(request.root(), TERM_NODES, &self.terms.configured().to_string());
-        Some(request)
+        self.disks.asked();
+        Some(message::notice(&self.name, REPORTS, if is_mixed { REPORTS_NONE } else { REPORTS_WANTED }))
     }
 
     fn has_one_copy(&self) -> bool {
         self.transfers.is_in_step() && !self.transfers.is_any_open()
     }
 
-    /// Drops the generation when the DC runs upstream Pacemaker, which has no terms, since it would become stale. Returns
-    /// whether to save.
-    #[must_use]
-    pub fn follow_foreign(&mut self) -> bool {
-        self.terms.begin_mixed();
-        let nothing = Generation { promised: self.generation.promised, ..Generation::default() };
-        self.base = None;
-        let has_changed = self.generation != nothing;
-        self.generation = nothing;
-        has_changed
+    /// The DC runs upstream Pacemaker, which does not ask for reports of disk writes.
+    pub fn follow_foreign(&mut self) {
+        self.disks.begin_mixed();
     }
 
     fn notice(&mut self, from: NodeId, notice: Element<'_>) -> Vec<Event> {
         if let Some(kept) = notice.attr(KEPT).and_then(Kept::parse) {
-            return self.hear(from, kept);
-        }
-        let Some(effect) = notice.attr(TERM) else { return Vec::new() };
-        // A member with an outdated copy would store it under the new term, and win a later comparison.
-        if !self.has_one_copy() {
-            self.terms.reopen();
+            self.disks.hear(from, kept);
+            if self.disks.is_everywhere(self.epochs()) {
+                self.base = None;
+            }
             return Vec::new();
         }
-        self.terms.count(notice.attr(TERM_NODES).and_then(|nodes| nodes.parse().ok()));
-        match (effect, effect.parse::<u64>()) {
-            (TERM_NONE, _) => {
-                return if self.follow_foreign() { vec![Event::Save] } else { Vec::new() };
-            }
-            (TERM_MINOR, _) => {
-                self.terms.begin_minor();
-                self.generation.is_minor = true;
-                self.generation.made = self.epochs();
-            }
-            (_, Ok(term)) if term > self.generation.term => {
-                self.terms.propose(term);
-                let promised = &mut self.generation.promised;
-                // A node that already agreed to this number in another group must not count again, or two groups could begin
-                // the same term. Its higher promise makes the DC choose a higher number.
-                *promised = if *promised == term { term.saturating_add(1) } else { term.max(*promised) };
-            }
-            _ => {
-                self.terms.reopen();
-                return Vec::new();
-            }
-        }
-        vec![Event::Save]
-    }
 
-    fn hear(&mut self, from: NodeId, kept: Kept) -> Vec<Event> {
-        let Some(term) = self.terms.hear(from, kept) else { return Vec::new() };
-        if term <= self.generation.term {
-            // A newer copy has arrived since the term was proposed.
-            self.terms.reopen();
+        let Some(request) = notice.attr(REPORTS) else { return Vec::new() };
+        // The epochs in the reports are comparable only if all members have the same copy.
+        if !self.has_one_copy() {
+            self.disks.reopen();
             return Vec::new();
         }
-        let promised = self.generation.promised.max(term);
-        self.generation = Generation { is_known: true, term, promised, is_minor: false, made: self.epochs() };
-        // All changes since the membership change are now on a majority of the nodes.
-        self.base = None;
+
+        if request == REPORTS_NONE {
+            self.disks.begin_mixed();
+            self.base = None;
+        } else {
+            self.disks.begin_quorate(request.parse().unwrap_or(0));
+        }
         vec![Event::Save]
     }
 
     /// The broadcast that reports what is on our disk, if any node needs it.
     pub fn tell_kept(&self, kept: Kept) -> Option<Document> {
-        (!self.terms.is_mixed()).then(|| message::notice(&self.name, KEPT, &kept.to_text()))
+        self.disks.report(kept).map(|text| message::notice(&self.name, KEPT, &text))
     }
 
     /// Builds a request to adopt the copy of `source`, for `takers` or else for all nodes that were last in sync.
@@ -623,7 +549,7 @@ impl Replica {
         let ours = Version::of(self.cib.root_element());
         let name = self.names.get(&from).map_or("", String::as_str);
         let is_newer = theirs.version > ours;
-        let is_mixed = self.terms.is_mixed();
+        let is_mixed = self.disks.is_mixed();
         let source = if is_newer && !is_mixed { name } else { &self.name }.to_string();
         let text = format!(
             "The local CIB {ours} ({digest}) differs from the CIB on {name}: {} ({}). Syncing the CIB \

@@ -10,7 +10,6 @@ use base::NodeId;
 use xml::Document;
 
 use crate::Outcome;
-use crate::generation::Generation;
 use crate::perform::is_configuration_change;
 
 /// Maximum changes recorded for one transfer. Beyond this the transfer is abandoned; the DC starts another when it compares
@@ -37,8 +36,6 @@ pub struct Transfer<M> {
     takers: BTreeSet<NodeId>,
     /// The changes to replay on the copy, oldest first.
     pub noted: Vec<M>,
-    /// The generation of our own copy when the snapshot was taken.
-    pub own: Generation,
     /// Too many changes have occurred since, so the copy will be discarded.
     is_void: bool,
 }
@@ -91,11 +88,11 @@ impl<M: Clone> Transfers<M> {
         self.equal.clone_from(&self.members);
     }
 
-    /// Records that `source` was asked for its copy; `own` is our current generation.
-    pub fn begin(&mut self, source: NodeId, request: String, mut takers: BTreeSet<NodeId>, own: Generation) {
+    /// Records that `source` was asked for its copy.
+    pub fn begin(&mut self, source: NodeId, request: String, mut takers: BTreeSet<NodeId>) {
         takers.insert(source);
         takers.retain(|node| self.members.contains(node));
-        self.open.push(Transfer { source, request, takers, noted: Vec::new(), own, is_void: false });
+        self.open.push(Transfer { source, request, takers, noted: Vec::new(), is_void: false });
     }
 
     /// Records a delivered change.
@@ -175,10 +172,10 @@ mod tests {
     fn changes_between_request_and_copy_are_made_again() {
         let mut transfers = transfers(NodeId(3).0);
         transfers.note(&"too early");
-        transfers.begin(NodeId(2), "q".into(), BTreeSet::new(), Generation::default());
+        transfers.begin(NodeId(2), "q".into(), BTreeSet::new());
         transfers.note(&"a");
-        transfers.begin(NodeId(2), "r".into(), BTreeSet::new(), Generation::default());
-        transfers.begin(NodeId(3), "q".into(), BTreeSet::new(), Generation::default());
+        transfers.begin(NodeId(2), "r".into(), BTreeSet::new());
+        transfers.begin(NodeId(3), "q".into(), BTreeSet::new());
         transfers.note(&"b");
         assert_eq!(transfers.finish(NodeId(2), "p"), None, "it was asked for before we were here");
         assert_eq!(transfers.finish(NodeId(2), "q").unwrap().noted, ["a", "b"]);
@@ -189,8 +186,8 @@ mod tests {
     #[test]
     fn changes_sent_before_a_sync_are_discarded() {
         let mut transfers = transfers::<()>(NodeId(3).0);
-        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2), NodeId(3)]), Generation::default());
-        transfers.begin(NodeId(2), "q".into(), BTreeSet::from([NodeId(1)]), Generation::default());
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2), NodeId(3)]));
+        transfers.begin(NodeId(2), "q".into(), BTreeSet::from([NodeId(1)]));
         assert!(transfers.finish(NodeId(2), "q").is_some());
         assert_eq!(transfers.finish(NodeId(1), "q"), None);
         assert!(!transfers.is_in_step() && !transfers.is_any_open());
@@ -200,9 +197,9 @@ mod tests {
     fn a_copy_syncs_the_recipients_that_stayed() {
         let mut transfers = transfers::<()>(NodeId(2).0);
         assert!(!transfers.is_in_step());
-        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2)]), Generation::default());
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2)]));
         assert!(transfers.finish(NodeId(1), "q").unwrap().is_for(NodeId(2)) && transfers.is_in_step());
-        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2)]), Generation::default());
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2)]));
         transfers.handle_members(&BTreeSet::from([NodeId(1), NodeId(3)]));
         transfers.handle_members(&BTreeSet::from([NodeId(1), NodeId(2), NodeId(3)]));
         assert!(!transfers.finish(NodeId(1), "q").unwrap().is_for(NodeId(2)), "it was away");
@@ -212,8 +209,8 @@ mod tests {
     #[test]
     fn transfers_end_with_their_source_and_do_not_grow_for_ever() {
         let mut transfers = transfers(NodeId(2).0);
-        transfers.begin(NodeId(1), "q".into(), BTreeSet::new(), Generation::default());
-        transfers.begin(NodeId(2), "q".into(), BTreeSet::new(), Generation::default());
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::new());
+        transfers.begin(NodeId(2), "q".into(), BTreeSet::new());
         transfers.handle_members(&BTreeSet::from([NodeId(2)]));
         assert_eq!(transfers.finish(NodeId(1), "q"), None);
         for _ in 0..=MAX_NOTED {

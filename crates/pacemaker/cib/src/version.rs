@@ -4,6 +4,9 @@ use std::fmt;
 
 use xml::{Document, Element};
 
+/// `admin_epoch` and `epoch`, the counters of configuration changes.
+pub type Epochs = (u32, u32);
+
 /// A CIB version. The first counter that differs determines which of two is newer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Version {

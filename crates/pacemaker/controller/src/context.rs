@@ -64,9 +64,6 @@ pub struct Env<'a> {
     pub zone: Zone,
     pub age: Age,
     pub cib: &'a Document,
-    /// The generation of this copy of the CIB. It decides which copy wins when nodes join, so it must be accurate from the
-    /// first message.
-    pub generation: cib::Generation,
 }
 
 impl Env<'_> {
@@ -93,8 +90,7 @@ impl Env<'_> {
 #[cfg(test)]
 impl<'a> Env<'a> {
     pub(crate) fn at_rest(cib: &'a Document, wall_s: i64) -> Self {
-        let generation = cib::Generation::default();
-        Env { now_ms: 0, wall_s, zone: Zone::default(), age: Age::default(), cib, generation }
+        Env { now_ms: 0, wall_s, zone: Zone::default(), age: Age::default(), cib }
     }
 }
 

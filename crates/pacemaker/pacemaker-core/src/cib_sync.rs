@@ -1,4 +1,4 @@
-//! Replication of the CIB: group messages, terms, persistence and comparison of copies.
+//! Replication of the CIB: group messages, persistence and comparison of copies.
 
 use std::collections::BTreeSet;
 
@@ -17,8 +17,8 @@ use crate::results;
 const LOG_NAME: &str = "pacemaker-based";
 /// Marks a request that has changed the configuration, while its reply is pending.
 const CONFIGURES: &str = "relevo_configures";
-const NO_QUORUM_WARNING: &str = "This node has no quorum. The change is in effect here, but will be discarded if the \
-    other nodes have quorum; in that case, repeat it on one of them";
+const NO_QUORUM_WARNING: &str = "This node has no quorum. The change is in effect here, but if the absent nodes \
+    have changed the configuration too, only the copy with the higher version will be kept";
 
 impl Pacemaker {
     pub(crate) fn cib_members(&mut self, members: &[NodeId]) {
@@ -60,7 +60,6 @@ impl Pacemaker {
                 self.send(Group::Cib, to.as_deref(), message.to_text());
             }
             Event::Lost(lost) => self.outputs.push_back(Output::Keep(lost)),
-            Event::Bug(text) => self.log.error(LOG_NAME, &text),
             Event::Log(text) => self.log.notice(LOG_NAME, &text),
         }
     }
@@ -135,14 +134,12 @@ impl Pacemaker {
         self.send(Group::Cib, None, change.to_text());
     }
 
-    /// Housekeeping after any input: begins a new term, and sends deferred changes and replies.
+    /// Housekeeping after any input: asks for reports of disk writes, and sends deferred changes and replies.
     pub(crate) fn maintain_cib(&mut self) {
         if self.controller.is_led_by_foreign() {
-            if self.cib.follow_foreign() {
-                self.save_cib();
-            }
-        } else if self.controller.may_begin_term(self.cib.members())
-            && let Some(effect) = self.cib.ask_for_term(self.controller.is_mixed())
+            self.cib.follow_foreign();
+        } else if self.controller.leads_quorum(self.cib.members())
+            && let Some(effect) = self.cib.ask_for_reports(self.controller.is_mixed())
         {
             self.send(Group::Cib, None, effect.to_text());
         }
@@ -182,9 +179,7 @@ impl Pacemaker {
                         self.log.error(LOG_NAME, text);
                     }
 
-                    // A copy without a known term competes by its version, as upstream.
-                    let may_be_discarded = !is_quorate && self.cib.generation().is_known;
-                    if may_be_discarded && change.root_element().attr(CONFIGURES).is_some() {
+                    if !is_quorate && change.root_element().attr(CONFIGURES).is_some() {
                         change.set_attr(change.root(), WARNING, NO_QUORUM_WARNING);
                     }
                     self.cib_reply(&change, 0, None);

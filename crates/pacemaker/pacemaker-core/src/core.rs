@@ -137,7 +137,6 @@ macro_rules! env {
             zone: $pacemaker.config.zone,
             age: $pacemaker.now.age,
             cib: &$pacemaker.cib,
-            generation: $pacemaker.cib.generation(),
         }
     };
 }

@@ -37,8 +37,8 @@ fn parts(resources: &str) -> (Identity, Config, cib::State) {
          <configuration><crm_config/><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes>\
          <resources>{resources}</resources><constraints/></configuration><status/></cib>"
     );
-    let generation = cib::Generation::default();
-    (identity, config, cib::State { cib: Document::parse(&cib).unwrap(), generation, base: None })
+    let lineage = cib::Lineage::default();
+    (identity, config, cib::State { cib: Document::parse(&cib).unwrap(), lineage, base: None })
 }
 
 /// A daemon whose configuration has secrets, and its recording up to now.

@@ -43,7 +43,7 @@ impl Node {
             agents: None,
         };
         let state =
-            cib::State { cib: Document::parse(CIB).unwrap(), generation: Default::default(), base: None };
+            cib::State { cib: Document::parse(CIB).unwrap(), lineage: Default::default(), base: None };
         let mut node = Node(Pacemaker::new(NOW, identity, config, state, BTreeMap::new()));
         node.handle(Input::Start);
         node.handle(Input::Members {

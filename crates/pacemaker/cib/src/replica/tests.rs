@@ -3,7 +3,7 @@
 use base::NodeId;
 
 use super::*;
-use crate::{Claim, options};
+use crate::options;
 
 const NOW: &str = "Sat Dec 19 01:00:00 2026";
 
@@ -23,8 +23,7 @@ fn names(size: u32) -> Vec<(NodeId, String)> {
 
 impl Cluster {
     fn new(size: u32) -> Cluster {
-        let generation = Generation { is_known: true, ..Generation::default() };
-        let fresh = State { cib: crate::empty_cib(), generation, base: None };
+        let fresh = State { cib: crate::empty_cib(), lineage: Lineage::default(), base: None };
         let nodes = (1..=size)
             .map(NodeId)
             .map(|id| (id, Replica::new(id, &format!("n{id}"), &names(size), "life", fresh.clone())))
@@ -50,12 +49,8 @@ impl Cluster {
     fn join(&mut self, parts: &[&[NodeId]]) {
         self.split(parts);
         for part in self.parts.clone() {
-            let claim = |id: &NodeId| Claim {
-                version: Version::of(self.nodes[id].root_element()),
-                generation: Some(self.nodes[id].generation()),
-            };
-            let claims: Vec<Claim> = part.iter().map(claim).collect();
-            let best = part[crate::choose(&claims).unwrap()];
+            let best =
+                *part.iter().rev().max_by_key(|id| Version::of(self.nodes[*id].root_element())).unwrap();
             let takers = part.iter().copied().collect();
             let question =
                 self.nodes.get_mut(&part[0]).unwrap().ask_for_copy(&format!("n{best}"), Some(&takers));
@@ -63,13 +58,10 @@ impl Cluster {
         }
     }
 
-    /// The first node of a quorate partition starts a new term.
-    fn begin_term(&mut self, leader: NodeId) {
-        for _ in 0..3 {
-            let effect = self.nodes.get_mut(&leader).unwrap().ask_for_term(false);
-            if let Some(effect) = effect {
-                self.send(leader, &effect);
-            }
+    /// The DC of a quorate partition asks for reports of disk writes.
+    fn gain_quorum(&mut self, leader: NodeId) {
+        if let Some(request) = self.nodes.get_mut(&leader).unwrap().ask_for_reports(false) {
+            self.send(leader, &request);
         }
     }
 
@@ -91,7 +83,7 @@ impl Cluster {
                     }
                     Event::Send { message, .. } => next.push((id, message)),
                     Event::Lost(lost) => self.lost.push((id, lost)),
-                    Event::Log(line) | Event::Bug(line) => self.log.push(line),
+                    Event::Log(line) => self.log.push(line),
                     Event::Changed { .. } | Event::Copy(_) | Event::Overtaken => {}
                 }
             }
@@ -137,70 +129,47 @@ impl Cluster {
 }
 
 #[test]
-fn a_majority_wins_over_many_changes_of_a_minority() {
-    let mut cluster = Cluster::new(3);
-    cluster.begin_term(NodeId(1));
-    assert_eq!(cluster.set(NodeId(1), "all"), Some(None));
-    assert!(cluster.nodes[&NodeId(1)].is_kept(cluster.nodes[&NodeId(1)].epochs()));
-    cluster.split(&[&[NodeId(1), NodeId(2)], &[NodeId(3)]]);
-    cluster.begin_term(NodeId(1));
-    cluster.set(NodeId(2), "majority");
-    for n in 0..50 {
-        cluster.set(NodeId(3), &format!("minority-{n}"));
-    }
-    assert!(!cluster.nodes[&NodeId(3)].is_kept(cluster.nodes[&NodeId(3)].epochs()));
-    cluster.join(&[&[NodeId(3), NodeId(1), NodeId(2)]]);
-    cluster.check_equal();
-    assert!(cluster.has(NodeId(3), "majority") && !cluster.has(NodeId(3), "minority-1"));
-    // Discarded changes are reported once, with the common base.
-    let [(NodeId(3), lost)] = cluster.lost.as_slice() else { panic!("{:?}", cluster.lost) };
-    assert!(lost.ours.to_text().contains("minority-49") && lost.base.to_text().contains("s-all"));
-    assert!(!lost.base.to_text().contains("minority"));
-}
+fn the_higher_version_wins_and_the_discarded_changes_are_reported() {
+    for (winner, loser, reporters) in [(1, 3, vec![3]), (3, 1, vec![1, 2])] {
+        let mut cluster = Cluster::new(3);
+        cluster.gain_quorum(NodeId(1));
+        cluster.set(NodeId(1), "all");
+        cluster.split(&[&[NodeId(1), NodeId(2)], &[NodeId(3)]]);
+        cluster.gain_quorum(NodeId(1));
+        cluster.set(NodeId(loser), "discarded");
+        cluster.set(NodeId(winner), "first");
+        cluster.set(NodeId(winner), "second");
 
-/// The DC chooses the wrong copy.
-#[test]
-fn an_older_copy_never_replaces_quorate_changes() {
-    let mut cluster = Cluster::new(3);
-    cluster.begin_term(NodeId(1));
-    cluster.split(&[&[NodeId(1), NodeId(2)], &[NodeId(3)]]);
-    cluster.begin_term(NodeId(1));
-    assert_eq!(cluster.set(NodeId(2), "majority"), Some(None));
-    for n in 0..50 {
-        cluster.set(NodeId(3), &format!("minority-{n}"));
+        (1..=3).map(NodeId).for_each(|id| cluster.reboot(id));
+        cluster.join(&[&[NodeId(1), NodeId(2), NodeId(3)]]);
+        cluster.check_equal();
+        assert!(cluster.has(NodeId(2), "second") && !cluster.has(NodeId(2), "discarded"));
+
+        assert_eq!(cluster.lost.iter().map(|(id, _)| id.0).collect::<Vec<_>>(), reporters);
+        for (_, lost) in &cluster.lost {
+            assert!(lost.ours.to_text().contains("discarded") && lost.base.to_text().contains("s-all"));
+            assert!(!lost.base.to_text().contains("discarded"));
+        }
     }
-    cluster.split(&[&[NodeId(3), NodeId(1), NodeId(2)]]);
-    let takers = BTreeSet::from([1, 2, 3].map(NodeId));
-    let question = cluster.nodes.get_mut(&NodeId(3)).unwrap().ask_for_copy("n3", Some(&takers));
-    cluster.send(NodeId(3), &question);
-    assert!(cluster.log.iter().any(|line| line.starts_with("BROKEN INVARIANT")), "{:?}", cluster.log);
-    cluster.check_equal();
-    assert!(cluster.has(NodeId(3), "majority") && !cluster.has(NodeId(1), "minority-1"));
 }
 
 #[test]
-fn a_restarted_minority_still_loses_and_is_reported() {
+fn a_change_that_the_winning_copy_builds_on_is_not_reported() {
     let mut cluster = Cluster::new(3);
-    cluster.begin_term(NodeId(1));
-    cluster.split(&[&[NodeId(1), NodeId(2)], &[NodeId(3)]]);
-    cluster.begin_term(NodeId(1));
-    cluster.set(NodeId(1), "majority");
-    cluster.set(NodeId(3), "minority-1");
-    cluster.set(NodeId(3), "minority-2");
+    cluster.join(&[&[NodeId(1), NodeId(2)]]);
+    cluster.set(NodeId(2), "changed-twice");
+    cluster.join(&[&[NodeId(1), NodeId(3)]]);
+    cluster.set(NodeId(3), "changed-twice");
+
     (1..=3).map(NodeId).for_each(|id| cluster.reboot(id));
-    cluster.split(&[&[NodeId(3)]]);
-    cluster.set(NodeId(3), "minority-3");
-    cluster.join(&[&[NodeId(1), NodeId(2), NodeId(3)]]);
-    cluster.check_equal();
-    assert!(cluster.has(NodeId(1), "majority") && !cluster.has(NodeId(1), "minority-1"));
-    assert!(cluster.lost[0].1.ours.to_text().contains("minority-3"));
-    assert!(!cluster.lost[0].1.base.to_text().contains("minority-1"));
+    cluster.join(&[&[NodeId(2), NodeId(3)]]);
+    assert!(cluster.lost.is_empty(), "{:?}", cluster.lost);
 }
 
 #[test]
 fn without_quorum_anywhere_nothing_is_lost_when_all_meet() {
     let mut cluster = Cluster::new(3);
-    cluster.begin_term(NodeId(1));
+    cluster.gain_quorum(NodeId(1));
     cluster.set(NodeId(1), "all");
     (1..=3).map(NodeId).for_each(|id| cluster.reboot(id));
     cluster.split(&[&[NodeId(3)]]);
@@ -214,7 +183,7 @@ fn without_quorum_anywhere_nothing_is_lost_when_all_meet() {
 #[test]
 fn a_change_waits_until_all_have_one_copy() {
     let mut cluster = Cluster::new(3);
-    cluster.begin_term(NodeId(1));
+    cluster.gain_quorum(NodeId(1));
     cluster.split(&[&[NodeId(1), NodeId(2)], &[NodeId(3)]]);
     cluster.set(NodeId(3), "minority");
     cluster.split(&[&[NodeId(1), NodeId(2), NodeId(3)]]);
@@ -233,7 +202,7 @@ fn a_difference_is_found_and_healed() {
     for (is_mixed, epoch, goes_on) in [(false, "1", "1"), (false, "70", "wrong"), (true, "70", "1")] {
         let mut cluster = Cluster::new(3);
         if is_mixed {
-            cluster.nodes.values_mut().for_each(|node| assert!(node.follow_foreign()));
+            cluster.nodes.values_mut().for_each(Replica::follow_foreign);
         }
         cluster.set(NodeId(1), "all");
         let ping = cluster.nodes.get_mut(&NodeId(1)).unwrap().ping();
@@ -255,10 +224,10 @@ fn a_difference_is_found_and_healed() {
     }
 }
 
-/// Random partitions, reboots and changes: every change that was on a majority of disks when it was acknowledged survives,
-/// and all copies end up equal.
+/// Random partitions, reboots and changes: every change that was on a majority of disks when it was acknowledged survives
+/// or is reported, and all copies end up equal.
 #[test]
-fn a_change_stored_by_a_majority_is_never_lost() {
+fn a_change_stored_by_a_majority_is_never_lost_silently() {
     for seed in 1..60u64 {
         let mut random = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
         let mut below = |limit: u64| {
@@ -285,7 +254,7 @@ fn a_change_stored_by_a_majority_is_never_lost() {
                     cluster.join(&parts);
                     let larger = if one.len() > two.len() { &one } else { &two };
                     if larger.len() as u32 * 2 > size && below(4) > 0 {
-                        cluster.begin_term(larger[0]);
+                        cluster.gain_quorum(larger[0]);
                     }
                 }
                 _ => {
@@ -299,31 +268,18 @@ fn a_change_stored_by_a_majority_is_never_lost() {
         }
         cluster.join(&[&(1..=size).map(NodeId).collect::<Vec<NodeId>>()]);
         cluster.check_equal();
-        let missing: Vec<&String> =
-            answered.iter().filter(|option| !cluster.has(NodeId(1), option)).collect();
+        let is_reported = |option: &str| {
+            cluster
+                .lost
+                .iter()
+                .any(|(_, lost)| lost.ours.find_id(lost.ours.root(), &format!("s-{option}")).is_some())
+        };
+        let missing: Vec<&String> = answered
+            .iter()
+            .filter(|option| !cluster.has(NodeId(1), option) && !is_reported(option))
+            .collect();
         assert!(missing.is_empty(), "seed {seed}: {missing:?}");
     }
-}
-
-#[test]
-fn the_majority_follows_the_node_list_of_the_dc() {
-    let mut cluster = Cluster::new(3);
-    let set_size = |cluster: &mut Cluster, id, size| {
-        cluster.nodes.get_mut(&NodeId(id)).unwrap().know_nodes(&names(size));
-        cluster.begin_term(NodeId(1));
-    };
-    // Whether a change that only the disk of n2 has counts as durable there.
-    let one_disk_is_enough = |cluster: &mut Cluster, option| {
-        let all = std::mem::replace(&mut cluster.parts, vec![vec![NodeId(2)]]);
-        cluster.set(NodeId(2), option);
-        let is_kept = cluster.nodes[&NodeId(2)].is_kept(cluster.nodes[&NodeId(2)].epochs());
-        cluster.parts = all;
-        is_kept
-    };
-    (1..=3).for_each(|id| set_size(&mut cluster, id, 1));
-    assert!(one_disk_is_enough(&mut cluster, "alone"));
-    set_size(&mut cluster, 1, 3);
-    assert!(cluster.nodes[&NodeId(2)].is_in_term() && !one_disk_is_enough(&mut cluster, "grown"));
 }
 
 /// A step that adds the state of a node.

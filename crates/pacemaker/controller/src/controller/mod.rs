@@ -299,9 +299,9 @@ impl Controller {
         self.integration.compared_nodes(&self.cx)
     }
 
-    /// Whether this node may begin a new CIB term. `members` are those of the CIB's process group: both views must be from
+    /// Whether this node is the DC of a quorate partition. `members` are those of the CIB's process group: both views must be from
     /// the same moment, or a node that was just partitioned would believe that it has quorum.
-    pub fn may_begin_term(&self, members: &BTreeSet<NodeId>) -> bool {
+    pub fn leads_quorum(&self, members: &BTreeSet<NodeId>) -> bool {
         let is_known = !self.cx.timers.is_set(Timer::Membership)
             && self.cx.peers.running().map(|peer| &peer.id).eq(members);
         self.is_dc() && is_known && self.is_quorate()

@@ -97,7 +97,7 @@ impl Admission {
     pub fn request(&mut self, cx: &mut Context, env: &Env<'_>, dc: &str, offer: Element<'_>) {
         let ours = feature_set_of(env.cib);
         let theirs = offer.attr(CLUSTER_FEATURE_SET).or_else(|| offer.attr("crm_feature_set")).unwrap_or("");
-        let is_upstream = offer.attr(cib::message::GENERATION).is_none();
+        let is_upstream = offer.attr(cib::message::LINEAGE).is_none();
         self.is_accepted = false;
         self.upstream_dc = is_upstream.then(|| theirs.to_string());
         self.feature_set = newer(ours, theirs).to_string();
@@ -156,7 +156,7 @@ impl Admission {
         vec![
             ("join_id", answered.attr("join_id").unwrap_or("0").to_string()),
             ("crm_feature_set", self.feature_set.clone()),
-            (cib::message::GENERATION, env.generation.to_text()),
+            (cib::message::LINEAGE, cib::Lineage::default().to_text()),
         ]
     }
 }

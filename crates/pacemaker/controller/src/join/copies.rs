@@ -1,9 +1,9 @@
-//! Selects the winning copy of the CIB when nodes join, from what each node reports about its copy.
+//! Selects the winning copy of the CIB when nodes join: the one with the highest version.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
-use cib::{Claim, Version};
+use cib::Version;
 
 use crate::Output;
 use crate::context::{Context, Env};
@@ -16,17 +16,17 @@ const SYNC_TIMEOUT_MS: u64 = 5_000;
 #[derive(Debug, Default)]
 pub(crate) struct Copies {
     /// Nodes that are joining and whose copies have not been compared with ours yet.
-    claims: BTreeMap<NodeId, Claim>,
+    claims: BTreeMap<NodeId, Version>,
     /// The node that was asked for its copy, because it claims the best.
     awaited: Option<NodeId>,
 }
 
-fn own_claim(env: &Env<'_>) -> Claim {
-    Claim { version: Version::of(env.cib.root_element()), generation: Some(env.generation) }
+fn own_version(env: &Env<'_>) -> Version {
+    Version::of(env.cib.root_element())
 }
 
 impl Copies {
-    pub fn note(&mut self, id: NodeId, claim: Claim) {
+    pub fn note(&mut self, id: NodeId, claim: Version) {
         self.claims.insert(id, claim);
     }
 
@@ -60,7 +60,7 @@ impl Copies {
         while let Some((node, claim)) = self.better_claim(env) {
             if cx.peers.is_running(node) {
                 let name = cx.peers.name(node);
-                cx.out.log(format!("{name} has the best CIB ({}): requesting it", claim.version));
+                cx.out.log(format!("{name} has the best CIB ({claim}): requesting it"));
                 cx.out.push(Output::SyncFrom(name.to_string()));
                 cx.timers.start(Timer::Copy, env.now_ms, SYNC_TIMEOUT_MS);
                 self.awaited = Some(node);
@@ -72,38 +72,19 @@ impl Copies {
     }
 
     /// The best claim, unless it is ours.
-    fn better_claim(&self, env: &Env<'_>) -> Option<(NodeId, Claim)> {
-        let mut claims = vec![own_claim(env)];
-        claims.extend(self.claims.values());
-        let place = cib::choose(&claims)?.checked_sub(1)?;
-        self.claims.iter().nth(place).map(|(id, claim)| (*id, *claim))
+    fn better_claim(&self, env: &Env<'_>) -> Option<(NodeId, Version)> {
+        let (node, claim) = self.claims.iter().rev().max_by_key(|(_, claim)| **claim)?;
+        (*claim > own_version(env)).then_some((*node, *claim))
     }
 
     /// The awaited copy has arrived. Returns whether it is as new as its node claimed.
     pub fn receive(&mut self, cx: &mut Context, env: &Env<'_>) -> bool {
         let claim = self.stop_waiting(cx).and_then(|node| self.claims.remove(&node));
-        claim.is_none_or(|claim| !claim.beats(&own_claim(env)))
+        claim.is_none_or(|claim| claim <= own_version(env))
     }
 
-    /// Our copy has won. Its counters continue from the highest of any copy, so that upstream Pacemaker and clients that
-    /// compare only counters do not take it for an older one.
-    pub fn raise_epoch(&mut self, cx: &mut Context, env: &Env<'_>) {
-        let own = Version::of(env.cib.root_element());
-        let heard = std::mem::take(&mut self.claims);
-        let highest = heard.values().map(|claim| claim.version).max().unwrap_or_default();
-        let has_own_changes = |claim: &Claim| {
-            claim
-                .generation
-                .is_some_and(|generation| generation.is_known && generation.made < claim.version.epochs())
-        };
-        let is_equal = highest.epochs() == own.epochs() && heard.values().any(has_own_changes);
-
-        if highest.epochs() > own.epochs() || is_equal {
-            cx.out.write_root(&[
-                ("admin_epoch", &highest.admin_epoch.to_string()),
-                ("epoch", &highest.epoch.saturating_add(1).to_string()),
-                ("num_updates", "0"),
-            ]);
-        }
+    /// Our copy has won, so it may replace those of all nodes that have reported.
+    pub fn finish_comparison(&mut self) {
+        self.claims.clear();
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
-use cib::{Claim, Generation, Version};
+use cib::{Lineage, Version};
 use xml::Element;
 
 use super::CLUSTER_FEATURE_SET;
@@ -81,7 +81,7 @@ impl Integration {
             // An older Pacemaker that is offered a newer feature set exits immediately and leaves its resources running.
             ("crm_feature_set", base::CRM_FEATURE_SET.to_string()),
             (CLUSTER_FEATURE_SET, feature_set_of(env.cib).to_string()),
-            (cib::message::GENERATION, env.generation.to_text()),
+            (cib::message::LINEAGE, Lineage::default().to_text()),
             (ACCOUNT, String::new()),
         ];
         self.send(cx, env, "join_offer", id, &attributes);
@@ -128,8 +128,7 @@ impl Integration {
 
     pub fn accept(&mut self, cx: &mut Context, env: &Env<'_>, from: NodeId, request: Element<'_>) {
         let feature_set = request.attr("crm_feature_set").unwrap_or("0");
-        let generation = request.attr(cib::message::GENERATION).and_then(Generation::parse);
-        match generation {
+        match request.attr(cib::message::LINEAGE) {
             Some(_) => self.upstream_nodes.remove(&from),
             None => self.upstream_nodes.insert(from, feature_set.to_string()),
         };
@@ -137,7 +136,7 @@ impl Integration {
         if from != cx.config.id
             && let Some(tuple) = body(request)
         {
-            self.copies.note(from, Claim { version: Version::of(tuple), generation });
+            self.copies.note(from, Version::of(tuple));
         }
         cx.peers.set_phase(from, Join::Requested);
 
@@ -157,7 +156,7 @@ impl Integration {
             return;
         }
 
-        self.copies.raise_epoch(cx, env);
+        self.copies.finish_comparison();
         cx.out.push(Output::SyncOurs);
         nodes::reconcile(cx, env);
 
@@ -228,7 +227,7 @@ fn incompatibility(env: &Env<'_>, request: Element<'_>) -> Option<String> {
 
     // The node would keep its current configuration and wait forever.
     let schema = env.cib.attr(env.cib.root(), "validate-with").unwrap_or("");
-    if request.attr(cib::message::GENERATION).is_none() && !can_read(feature_set, schema) {
+    if request.attr(cib::message::LINEAGE).is_none() && !can_read(feature_set, schema) {
         return Some(format!(
             "its Pacemaker (feature set {feature_set}) does not support validate-with='{schema}'; upgrade it first"
         ));

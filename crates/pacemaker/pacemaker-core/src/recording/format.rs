@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use base::iso8601::Zone;
-use cib::{Epochs, Generation, Kept, State};
+use cib::{Epochs, Kept, Lineage, State};
 use controller::Age;
 use executor::OwnAgents;
 use serde::{Deserialize, Serialize};
@@ -44,7 +44,7 @@ pub(crate) struct Beginning {
     /// Built-in agents are used.
     pub own_agents: bool,
     #[serde(rename = "standing")]
-    pub generation: String,
+    pub lineage: String,
     #[serde(with = "text")]
     pub cib: Document,
     /// The configuration before the first change that was made without the others.
@@ -114,10 +114,10 @@ impl Beginning {
         }
     }
 
-    /// The stored CIB; `None` if its generation cannot be parsed.
-    pub fn state(&self) -> Option<State> {
+    /// The stored CIB.
+    pub fn state(&self) -> State {
         let base = self.base.clone().map(std::sync::Arc::new);
-        Some(State { cib: self.cib.clone(), generation: Generation::parse(&self.generation)?, base })
+        State { cib: self.cib.clone(), lineage: Lineage::parse(&self.lineage), base }
     }
 }
 
@@ -125,8 +125,6 @@ impl Beginning {
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "Kept")]
 pub(crate) struct KeptOnDisk {
-    promised: u64,
-    term: u64,
     epochs: Epochs,
 }
 

@@ -61,7 +61,7 @@ impl Recorder {
             action_limit: config.action_limit.clone(),
             processors: config.processors,
             own_agents: config.agents.is_some(),
-            generation: state.generation.to_text(),
+            lineage: state.lineage.to_text(),
             cib,
             base,
             started,

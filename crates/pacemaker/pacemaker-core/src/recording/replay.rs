@@ -110,7 +110,7 @@ impl<'a> Replay<'a> {
         let damaged = |cause: String| Problem::Damaged { line: 1, cause };
         let first: Beginning = serde_json::from_str(first).map_err(|error| damaged(error.to_string()))?;
         let now = first.at.now().ok_or_else(|| damaged("invalid timestamp".into()))?;
-        let state = first.state().ok_or_else(|| damaged("the CIB generation is corrupt".into()))?;
+        let state = first.state();
         let config = first.config(agents);
         let Identity { name, cluster_name, .. } = &first.identity;
         let title = format!("{name} of cluster {cluster_name}, written by relevo {}", first.program);

@@ -120,7 +120,7 @@ impl Remotes {
         let lost_ms = self.last_peer_loss_ms.filter(|at_ms| cx.now.ms < at_ms + RESCUE_MS);
         let is_due = lost_ms.is_some() && lost_ms != self.watches.rescued_ms;
         // An upstream node would not tell this one when it fences the remote node.
-        if !is_due || !cx.controller.may_begin_term(cx.cib.members()) || cx.controller.is_mixed() {
+        if !is_due || !cx.controller.leads_quorum(cx.cib.members()) || cx.controller.is_mixed() {
             return;
         }
         self.watches.rescued_ms = lost_ms;

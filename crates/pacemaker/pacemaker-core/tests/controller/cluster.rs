@@ -128,7 +128,7 @@ impl Cluster {
             processors: 2,
             agents: None,
         };
-        let state = cib::State { cib, generation: cib::Generation::default(), base: None };
+        let state = cib::State { cib, lineage: cib::Lineage::default(), base: None };
         self.pacemakers.insert(id, Pacemaker::new(self.now(), identity, config, state, BTreeMap::new()));
     }
 

@@ -136,10 +136,10 @@ impl Store {
         self.make_directory()?;
         self.save_base(state.base.as_ref())?;
         let cib = cib::without_status(state.cib.clone());
-        let (text, digest) = (cib::to_file(&cib, state.generation), cib.digest_on_disk());
+        let (text, digest) = (cib::to_file(&cib, &state.lineage), cib.digest_on_disk());
         let signature = self.path("cib.xml.sig");
         if fs::read_to_string(&signature).is_ok_and(|old| old.trim() == digest) {
-            // Only the generation has changed, so a history entry would be a duplicate.
+            // The configuration is unchanged, so a history entry would be a duplicate.
             self.replace("cib.xml", text.as_bytes())?;
             return File::open(&self.directory)?.sync_all();
         }
@@ -248,14 +248,13 @@ impl Store {
         let path = self.path(name);
         let bytes = fs::read(&path).map_err(|error| ReadError::Io(path.clone(), error))?;
         let read = cib::from_file(&bytes);
-        let (cib, generation) = read.map_err(|_| ReadError::Damaged(path.clone()))?;
+        let (cib, lineage) = read.map_err(|_| ReadError::Damaged(path.clone()))?;
         // A missing signature is accepted, as upstream: the file was installed manually.
         let signature = fs::read_to_string(self.path(&format!("{name}.sig")));
-        if generation.is_none() && signature.is_ok_and(|signature| !cib.has_digest_on_disk(signature.trim()))
-        {
+        if lineage.is_none() && signature.is_ok_and(|signature| !cib.has_digest_on_disk(signature.trim())) {
             return Err(ReadError::Signature(path));
         }
-        Ok(State { cib, generation: generation.unwrap_or_default(), base: None })
+        Ok(State { cib, lineage: lineage.unwrap_or_default(), base: None })
     }
 }
 
@@ -273,8 +272,8 @@ mod tests {
     fn state(epoch: u32) -> State {
         let text =
             format!("<cib admin_epoch='0' epoch='{epoch}' num_updates='0'><configuration/><status/></cib>");
-        let generation = cib::Generation { promised: 5, ..Default::default() };
-        State { cib: Document::parse(&text).unwrap(), generation, base: None }
+        let lineage = cib::Lineage::parse("ancestors=05");
+        State { cib: Document::parse(&text).unwrap(), lineage, base: None }
     }
 
     fn epoch(loaded: Loaded) -> String {
@@ -314,7 +313,7 @@ mod tests {
             store.save(&state(n)).unwrap();
         }
         let Loaded::Current(found) = store.load() else { panic!("nothing is there") };
-        assert_eq!((found.generation, found.cib.to_text()), (state(3).generation, state(3).cib.to_text()));
+        assert_eq!((found.lineage, found.cib.to_text()), (state(3).lineage, state(3).cib.to_text()));
         let mode = fs::metadata(store.path("cib.xml")).unwrap().permissions().mode();
         assert_eq!(mode & 0o777, 0o600);
     }
@@ -339,7 +338,7 @@ mod tests {
             let store = store("round");
             fs::create_dir_all(&store.directory).unwrap();
             for n in 1..=saved {
-                let text = cib::to_file(&state(n).cib, state(n).generation);
+                let text = cib::to_file(&state(n).cib, &state(n).lineage);
                 fs::write(store.path(&format!("cib-{}.raw", (n - 1) % HISTORY)), text).unwrap();
             }
             fs::write(store.path("cib.last"), format!("{}\n", saved % HISTORY)).unwrap();
@@ -389,17 +388,17 @@ mod tests {
         assert_eq!(own.mode() & 0o777, 0o755, "as it was");
         assert_eq!(fs::metadata(&store.directory).unwrap().mode() & 0o777, DIRECTORY_MODE);
         let Loaded::Current(found) = store.load() else { panic!("the file is good") };
-        assert!(!found.generation.is_known);
+        assert_eq!(found.lineage, cib::Lineage::default());
     }
 
     #[test]
-    fn a_new_generation_alone_adds_no_history_entry() {
+    fn a_new_lineage_alone_adds_no_history_entry() {
         let mut store = store("standing");
         let mut state = state(1);
         store.save(&state).unwrap();
-        state.generation.promised = 6;
+        state.lineage = cib::Lineage::parse("ancestors=06");
         store.save(&state).unwrap();
-        assert!(matches!(store.load(), Loaded::Current(found) if found.generation.promised == 6));
+        assert!(matches!(store.load(), Loaded::Current(found) if found.lineage == state.lineage));
         assert!(store.history_numbers().is_empty());
     }
 

@@ -199,8 +199,7 @@ impl Writer {
     fn keep(&mut self, lost: &Lost) {
         let version = Version::of(lost.ours.root_element());
         let start = format!(
-            "The local configuration ({version}) was superseded by the one from {} ({}), which had \
-             quorum or more changes",
+            "The local configuration ({version}) was superseded by the one from {} ({})",
             lost.winner, lost.version
         );
         let line = match self.store.keep(lost) {
@@ -224,7 +223,7 @@ impl Writer {
 }
 
 fn load(store: &Store, log: &Log) -> State {
-    let empty = || State { cib: cib::empty_cib(), generation: cib::Generation::default(), base: None };
+    let empty = || State { cib: cib::empty_cib(), lineage: cib::Lineage::default(), base: None };
     let mut state = match store.load() {
         Loaded::Current(state) => state,
         Loaded::History(state, reason) => {
@@ -264,7 +263,7 @@ mod tests {
     fn state(epoch: u32) -> Box<State> {
         let text = format!("<cib admin_epoch='0' epoch='{epoch}' num_updates='0'><configuration/></cib>");
         let cib = Document::parse(&text).expect("a CIB");
-        Box::new(State { cib, generation: cib::Generation::default(), base: None })
+        Box::new(State { cib, lineage: cib::Lineage::default(), base: None })
     }
 
     /// Waits until this state is written or has timed out; returns the log lines.

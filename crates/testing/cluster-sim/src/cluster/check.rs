@@ -23,6 +23,8 @@ pub(super) struct Checks {
     pub probes: BTreeSet<u32>,
     /// Changes that a node with quorum has acknowledged.
     pub acknowledged: Vec<String>,
+    /// The configurations that nodes have saved because a higher version replaced them.
+    pub discarded: Vec<xml::Document>,
     /// Pacemaker has just logged that the next answer is not known to be safe.
     pub next_answer_is_unsure: bool,
     pub shots: u32,
@@ -304,6 +306,9 @@ impl Cluster {
             .acknowledged
             .iter()
             .filter(|option| cib.find_id(cib.root(), option).is_none())
+            .filter(|option| {
+                self.checks.discarded.iter().all(|saved| saved.find_id(saved.root(), option).is_none())
+            })
             .collect();
         if lost.is_empty() { Ok(()) } else { Err(format!("{lost:?} were acknowledged and are lost")) }
     }

@@ -385,7 +385,7 @@ pub(crate) fn initial(layout: &Layout) -> Result<cib::State, String> {
     let mut cib = cib::empty_cib();
     let place = cib::section_path(&cib, Some("configuration")).ok_or("no such section")?;
     cib::merge(&mut cib, place, part.root_element());
-    Ok(cib::State { cib, generation: cib::Generation::default(), base: None })
+    Ok(cib::State { cib, lineage: cib::Lineage::default(), base: None })
 }
 
 /// The usual ping rule: the resource is banned from nodes on which the attribute is missing or less than 1.

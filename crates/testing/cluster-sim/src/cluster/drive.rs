@@ -256,7 +256,8 @@ impl Cluster {
             Output::Dial { link, server, .. } => self.dial(id, life, link, &server),
             Output::SendRemote { link, text } => self.send_to_remote(life, link, Some(text)),
             Output::CloseLink(link) => self.send_to_remote(life, link, None),
-            Output::Alert { .. } | Output::Keep(_) => {}
+            Output::Keep(lost) => self.checks.discarded.push(lost.ours),
+            Output::Alert { .. } => {}
             Output::Note(entry) => {
                 if let Some(logs) = &mut self.event_logs {
                     logs.entries.entry(id).or_default().push(entry);
@@ -515,7 +516,7 @@ impl Cluster {
         self.wake(id);
     }
 
-    /// A client receives the result of its change. A change made without quorum, or in the minority partition, may be lost.
+    /// A client receives the result of its change. A change made with quorum must survive or be reported as discarded.
     fn answered(&mut self, id: NodeId, text: &str) {
         let is_unsure = std::mem::take(&mut self.checks.next_answer_is_unsure);
         let Ok(answer) = Document::parse(text) else { return };
@@ -526,9 +527,7 @@ impl Cluster {
             return script.note_answer(change);
         }
         let pacemaker = self.hosts.get(&id).and_then(|host| host.pacemaker.as_ref());
-        let counts = pacemaker.is_some_and(|pacemaker| {
-            pacemaker.controller().is_quorate() && !pacemaker.copy().generation().is_minor && !is_unsure
-        });
+        let counts = pacemaker.is_some_and(|pacemaker| pacemaker.controller().is_quorate() && !is_unsure);
         if counts && self.checks.probes.contains(&change) {
             self.tell(format!("{}: {} is acknowledged", name(id), option(change)));
             self.checks.acknowledged.push(option(change));

@@ -85,35 +85,3 @@ fn a_node_that_shuts_down_before_joining_stops_its_resources() {
         cluster.rest();
     }
 }
-
-/// A node that has just started may be asked to join before it knows anything about the other CIB copies. It must describe
-/// its own copy correctly, or an old copy with many changes would replace what a quorate partition has written since.
-#[test]
-fn a_node_knows_the_generation_of_its_cib_at_start() {
-    let mut cluster = formed(5, 3);
-    let dc = cluster.elected_dc();
-    let member = successor(dc, 3);
-    assert!(cluster.kill_pacemaker(member));
-    cluster.pass(Duration::from_secs(2));
-    let first = cluster.messages.len();
-    cluster.start_pacemaker(member);
-    let mut offer = Document::new("create_request_adv");
-    let root = offer.root();
-    for (name, value) in [
-        ("t", "crmd"),
-        ("subt", "request"),
-        ("crm_task", "join_offer"),
-        ("crm_sys_to", "crmd"),
-        ("join_id", "1"),
-        (cib::message::GENERATION, "known=1 term=1 promised=1 minor=0 made=0.1"),
-    ] {
-        offer.set_attr(root, name, value);
-    }
-    let members = pacemaker_core::Members { nodes: node_ids(3).collect(), ..Default::default() };
-    cluster.with(member, pacemaker_core::Input::Members { group: Group::Controller, members });
-    let (node, from) = (dc, name(dc));
-    let message = pacemaker_core::Input::Message { group: Group::Controller, node, from, content: offer };
-    cluster.with(member, message);
-    assert!(cluster.has_said(member, first, "join_request"));
-    assert!(cluster.has_said(member, first, "relevo_standing=\"known=1 term=1"), "{}", cluster.told());
-}

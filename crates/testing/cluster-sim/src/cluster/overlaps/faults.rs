@@ -290,7 +290,7 @@ impl Cluster {
         // A partition stays one.
         let isolated = self.hosts.keys().copied().find(|other| self.is_cut_off(*other));
         self.ring.cut.extend(isolated.into_iter().flat_map(|other| [(id, other), (other, id)]));
-        let disk = cib::State { cib: cib::empty_cib(), generation: cib::Generation::default(), base: None };
+        let disk = cib::State { cib: cib::empty_cib(), lineage: cib::Lineage::default(), base: None };
         self.hosts.insert(id, Host { is_on: false, ..Host::new(id, disk) });
         self.power_on(id);
     }

@@ -54,8 +54,7 @@ impl Remotes {
     pub fn new(remotes: &[NodeId], guests: &[NodeId]) -> Remotes {
         let remote = |id: &NodeId| {
             let is_guest = guests.contains(id);
-            let disk =
-                cib::State { cib: xml::Document::new("cib"), generation: Default::default(), base: None };
+            let disk = cib::State { cib: xml::Document::new("cib"), lineage: Default::default(), base: None };
             let host = Host { is_on: false, ..Host::new(*id, disk) };
             (*id, Remote { host, daemon: None, is_guest, is_unplugged: false, is_listening: false })
         };

@@ -214,8 +214,6 @@ impl Run {
     fn raise_admin_epoch(&mut self, id: NodeId) {
         self.admin_epoch += 1;
         if let Some(host) = self.cluster.host_mut(id) {
-            // An edit invalidates the generation in the file.
-            host.disk.generation = cib::Generation::default();
             let cib = &mut host.disk.cib;
             cib.set_attr(cib.root(), "admin_epoch", &self.admin_epoch.to_string());
         }
