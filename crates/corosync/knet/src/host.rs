@@ -13,6 +13,25 @@ use crate::wire::Beat;
 /// The maximum number of messages that a sender may have sent since its last ping: two periods of its sequence pings.
 const AHEAD_MAX: u16 = u16::MAX / 4;
 
+/// When a ping was sent, and when it arrived.
+#[derive(Debug, Clone, Copy)]
+struct Ping {
+    /// Seconds and nanoseconds of the sender's monotonic clock, which restarts at boot.
+    sent: (u64, u32),
+    /// Identifies the sender's run. Upstream sends zero.
+    nonce: u32,
+    arrived: Instant,
+}
+
+impl Ping {
+    /// All implementations store the time in the sender's byte order.
+    fn parse(time: [u8; 16], arrived: Instant) -> Ping {
+        let [a, b, c, d, e, f, g, h, i, j, k, l, nonce @ ..] = time;
+        let sent = (u64::from_ne_bytes([a, b, c, d, e, f, g, h]), u32::from_ne_bytes([i, j, k, l]));
+        Ping { sent, nonce: u32::from_ne_bytes(nonce), arrived }
+    }
+}
+
 /// State of one host.
 #[derive(Debug, Default)]
 pub(crate) struct Host {
@@ -25,8 +44,10 @@ pub(crate) struct Host {
     /// Best link of the passive policy, to notice a change.
     pub(crate) best: Option<u8>,
     last_untimed_seq: Option<u16>,
-    /// Timestamp of the newest ping, by the sender's clock; a ping that is not newer may be a replay.
-    newest_ping: Option<(u64, u64)>,
+    /// A ping of the same run that is not newer than this one may be a replay.
+    newest_ping: Option<Ping>,
+    /// The nonce of the sender's previous run.
+    former_nonce: Option<u32>,
     /// Sequence in the newest ping.
     ping_seq: Option<u16>,
     got_data: bool,
@@ -93,13 +114,31 @@ impl Host {
         self.got_data = true;
     }
 
+    /// Whether a ping with an earlier time than the newest one comes from a host that has rebooted, and is no replay.
+    fn has_rebooted(&self, newest: Ping, ping: Ping) -> bool {
+        let is_new_run = ping.nonce != newest.nonce && Some(ping.nonce) != self.former_nonce;
+
+        // Without a nonce, the only sign is that newer pings have ceased. The host's pongs keep its links up meanwhile.
+        let silence = ping.arrived.since(newest.arrived);
+        is_new_run || self.links.values().all(|link| silence > link.config.ping_timeout)
+    }
+
     /// The sequence number in a ping reveals restarts, and messages sent to other hosts.
-    pub(crate) fn handle_ping_seq(&mut self, beat: &Beat) {
-        let time = clock_of(beat.time);
-        if self.newest_ping.is_some_and(|newest| time <= newest) {
-            return;
+    pub(crate) fn handle_ping_seq(&mut self, now: Instant, beat: &Beat) {
+        let ping = Ping::parse(beat.time, now);
+        if let Some(newest) = self.newest_ping {
+            if ping.sent <= newest.sent {
+                if !self.has_rebooted(newest, ping) {
+                    return;
+                }
+                self.restart(beat.seq);
+            }
+            if ping.nonce != newest.nonce {
+                self.former_nonce = Some(newest.nonce);
+            }
         }
-        self.newest_ping = Some(time);
+
+        self.newest_ping = Some(ping);
         self.ping_seq = Some(beat.seq);
         if beat.timed != 0 {
             // The previous ping may have had a zero too, if its sender lived for less than one interval. If this one was only
@@ -123,14 +162,6 @@ impl Host {
         self.window.restart(seq);
         self.reassembly.clear();
     }
-}
-
-/// Parses seconds and nanoseconds, which all implementations store in the sender's byte order. The last four bytes are
-/// Relevo's nonce, or zero.
-fn clock_of(time: [u8; 16]) -> (u64, u64) {
-    let [a, b, c, d, e, f, g, h, i, j, k, l, ..] = time;
-    let nanos = u32::from_ne_bytes([i, j, k, l]);
-    (u64::from_ne_bytes([a, b, c, d, e, f, g, h]), u64::from(nanos))
 }
 
 #[cfg(test)]
@@ -194,17 +225,36 @@ mod tests {
             time[..8].copy_from_slice(&seconds.to_ne_bytes());
             Beat { link: 0, time, seq, timed: 1 }
         };
-        host.handle_ping_seq(&beat(5, 100));
-        host.handle_ping_seq(&beat(5, 0));
-        host.handle_ping_seq(&beat(4, 0));
+        host.handle_ping_seq(Instant(1), &beat(5, 100));
+        host.handle_ping_seq(Instant(1), &beat(5, 0));
+        host.handle_ping_seq(Instant(1), &beat(4, 0));
         assert!(host.window.is_delivered(1), "an old ping means nothing");
-        host.handle_ping_seq(&beat(6, 0));
+        host.handle_ping_seq(Instant(1), &beat(6, 0));
         assert!(!host.window.is_delivered(1));
 
         host.window.reach(1);
         host.window.set_delivered(1);
-        host.handle_ping_seq(&beat(100, 0));
+        host.handle_ping_seq(Instant(1), &beat(100, 0));
         assert!(!host.window.is_delivered(1), "a second restart before the next ping");
+    }
+
+    #[test]
+    fn a_sender_whose_clock_has_restarted_is_heard_again() {
+        // Relevo's nonce shows the reboot at once. Upstream has none.
+        for (nonce, after_ms) in [(7, 1), (0, 201)] {
+            let mut host = host(&[1]);
+            let mut time = [0; 16];
+            time[0] = 200;
+            host.window.reach(30_000);
+            host.handle_ping_seq(Instant(1), &Beat { link: 0, time, seq: 30_000, timed: 1 });
+            assert!(!host.is_plausible(4));
+
+            time[0] = 5;
+            time[12] = nonce;
+            let now = Instant(1).after(Duration::from_millis(after_ms));
+            host.handle_ping_seq(now, &Beat { link: 0, time, seq: 3, timed: 1 });
+            assert!(host.is_plausible(4));
+        }
     }
 
     #[test]
@@ -214,7 +264,7 @@ mod tests {
         assert!(host.is_plausible(100), "nothing is known yet");
         let mut time = [0; 16];
         time[0] = 1;
-        host.handle_ping_seq(&Beat { link: 0, time, seq: 10_000, timed: 1 });
+        host.handle_ping_seq(Instant(1), &Beat { link: 0, time, seq: 10_000, timed: 1 });
         assert!(!host.is_plausible(100));
         assert!(host.is_plausible(20_000) && host.is_plausible(7000));
     }

@@ -102,7 +102,7 @@ impl Knet {
         let Some(host) = self.hosts.get_mut(&header.node) else { return };
         let [_, mark] = header.pads;
         host.is_relevo = mark == OWN_MARK;
-        host.handle_ping_seq(beat);
+        host.handle_ping_seq(now, beat);
         let is_relevo = host.is_relevo;
         let bytes = self.seal(&Packet::Pong(Beat { link: number, ..*beat }), header.pads);
         let mut copies = 1;
