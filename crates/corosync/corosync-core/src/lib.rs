@@ -27,7 +27,7 @@ pub use node::{Action, Node};
 use output::Ctx;
 pub use output::{Client, Counters, Message, Output, Service};
 pub use reload::{RELOAD_WARNING, config_prefixes};
-pub use short_timeouts::{Agreement, SHORT_TIMEOUTS_GROUP};
+pub use short_timeouts::{Agreement, FAST_TIMEOUTS_GROUP, SHORT_TIMEOUTS_GROUP};
 use sync::{Step, Sync};
 use totem::{Configuration, Delivery, Event, Instant, Level, RingId};
 pub use wire::CsError;

@@ -85,7 +85,7 @@ impl Node {
         }
         if self.agreement != self.engine.agreement() {
             self.agreement = self.engine.agreement();
-            self.ring.allow_short_timeouts(self.agreement == Agreement::Agreed);
+            self.ring.permit(self.agreement.shortcuts());
         }
         let stop = self.synchronising || self.backlogged || self.lagging;
         if stop != self.stopped {

@@ -8,9 +8,12 @@
 use std::collections::BTreeSet;
 
 use base::NodeId;
+use totem::Shortcuts;
 
 /// Name of the process group, with the final NUL that Pacemaker's group names have.
 pub const SHORT_TIMEOUTS_GROUP: &[u8] = b"relevo-short-timeouts\0";
+/// The group that a node joins instead if fencing is disabled, but more than the addresses of `relevo vip` can move.
+pub const FAST_TIMEOUTS_GROUP: &[u8] = b"relevo-fast-timeouts\0";
 
 const PACEMAKER_GROUPS: [&[u8]; 5] = [b"cib\0", b"crmd\0", b"attrd\0", b"stonith-ng\0", b"pacemakerd\0"];
 
@@ -22,6 +25,8 @@ pub enum Agreement {
     NotRequested,
     /// All members ask for them, but another program uses a process group.
     OtherClients,
+    /// All members ask for them, but some only through [`FAST_TIMEOUTS_GROUP`].
+    IfFast,
     Agreed,
 }
 
@@ -29,9 +34,11 @@ impl Agreement {
     /// `processes` has the node and the group of each process.
     pub(crate) fn of<'a>(members: &[NodeId], processes: impl Iterator<Item = (NodeId, &'a [u8])>) -> Self {
         let mut requesting = BTreeSet::new();
+        let mut is_conditional = false;
         let mut has_other_clients = false;
         for (node, group) in processes {
-            if group == SHORT_TIMEOUTS_GROUP {
+            if group == SHORT_TIMEOUTS_GROUP || group == FAST_TIMEOUTS_GROUP {
+                is_conditional |= group == FAST_TIMEOUTS_GROUP;
                 requesting.insert(node);
             } else {
                 has_other_clients |= !PACEMAKER_GROUPS.contains(&group);
@@ -41,8 +48,18 @@ impl Agreement {
             Self::NotRequested
         } else if has_other_clients {
             Self::OtherClients
+        } else if is_conditional {
+            Self::IfFast
         } else {
             Self::Agreed
+        }
+    }
+
+    pub(crate) fn shortcuts(self) -> Shortcuts {
+        match self {
+            Self::NotRequested | Self::OtherClients => Shortcuts::Forbidden,
+            Self::IfFast => Shortcuts::IfFast,
+            Self::Agreed => Shortcuts::Allowed,
         }
     }
 }
@@ -56,6 +73,7 @@ mod tests {
         let of =
             |processes: &[(NodeId, &[u8])]| Agreement::of(&[NodeId(1), NodeId(2)], processes.iter().copied());
         let (one, two) = ((NodeId(1), SHORT_TIMEOUTS_GROUP), (NodeId(2), SHORT_TIMEOUTS_GROUP));
+        assert_eq!(of(&[one, (NodeId(2), FAST_TIMEOUTS_GROUP)]), Agreement::IfFast);
         assert_eq!(of(&[]), Agreement::NotRequested);
         assert_eq!(of(&[one, (NodeId(2), b"crmd\0")]), Agreement::NotRequested);
         assert_eq!(of(&[one, two, (NodeId(2), b"crmd\0")]), Agreement::Agreed);

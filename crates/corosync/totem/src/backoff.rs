@@ -71,7 +71,7 @@ mod tests {
         let timing = Timing::derive(&TimingSettings::default(), 5).expect("the defaults are valid");
         let mut at = Instant(1_000_000_000);
         let mut ring = Totem::new(Config::new(NodeId(1), timing.clone()), 0, at);
-        ring.allow_short_timeouts(true);
+        ring.permit(crate::Shortcuts::Allowed);
         let usual = timing.shortest_token();
         assert_eq!(ring.token_timeout(), usual);
         for _ in 0..20 {

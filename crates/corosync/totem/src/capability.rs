@@ -2,7 +2,7 @@
 //!
 //! Each node's first message on a ring goes to a group that upstream Corosync does not know and therefore ignores. Once all
 //! members have announced themselves, each knows, at the same point in the total order, that the ring has only Relevo peers:
-//! more messages may then be in flight, and a silent node is declared failed sooner. With even one upstream member,
+//! more messages may then be in flight, and a silent node may be declared failed sooner. With even one upstream member,
 //! upstream's rules apply.
 //!
 //! Before a ring exists, join messages carry the same information in a header field that upstream ignores.
@@ -17,12 +17,13 @@ use crate::pack::write_group_header;
 use crate::state::Totem;
 use crate::wire::{CommitToken, Join};
 
-/// Group of the announcements. The first releases used `relevo` and the mark 0x52, and always applied the short timeouts
-/// among themselves. The new values make both sides treat each other as upstream nodes during a rolling upgrade.
-pub(crate) const GROUP: &[u8] = b"relevo2";
+/// Group of the announcements. Earlier releases used `relevo` and `relevo2` with the marks 0x52 and 0x53, and declare their
+/// peers failed sooner. Both sides of a partition must decide at the same time, so those releases and this one treat each
+/// other as upstream nodes during a rolling upgrade.
+pub(crate) const GROUP: &[u8] = b"relevo3";
 const VERSION: u8 = 2;
 /// `encapsulated` in the header of Relevo's joins. Upstream sends 0 and reads the field only in mcasts.
-pub(crate) const JOIN_MARK: u8 = 0x53;
+pub(crate) const JOIN_MARK: u8 = 0x54;
 /// Bytes that may be in flight in a ring of Relevo peers.
 const WINDOW_BYTES: usize = 256 * 1024;
 /// Share of the window that one node may fill at one visit of the token, as upstream.

@@ -70,7 +70,7 @@ pub struct Timing {
     pub join: Duration,
     pub send_join: Duration,
     pub consensus: Duration,
-    /// The configuration sets `consensus`, so the full timeout also applies among Relevo peers.
+    /// The configuration sets `consensus`, so it is never shortened.
     pub is_consensus_configured: bool,
     /// Replaces `token` while all members agree that a false failure verdict can do no damage. `None` if the
     /// configuration sets a timeout.

@@ -1,9 +1,8 @@
 //! Failure detection: which timeouts are in force, and when a silent node is declared failed.
 //!
-//! Corosync waits for the token timeout and then for the consensus timeout (1.2 × token), because it does not know how
-//! long a node has been silent. Relevo peers keep sending heartbeats while the token is late, so each node knows when it
-//! last heard from every other one. A node is declared failed once it has been silent for the whole token timeout plus a
-//! short confirmation time, whether the ring was stable or changing.
+//! As in Corosync, a silent node is given the token timeout and then the consensus timeout. Where the members permit
+//! [`Shortcuts`], a short confirmation time replaces the latter, and a closed port counts as a failure at once. Relevo peers
+//! keep sending heartbeats while the token is late, so each node knows when it last heard from every other one.
 
 use core::time::Duration;
 use std::collections::BTreeMap;
@@ -22,6 +21,19 @@ const HEARTBEATS: u32 = 2;
 /// Average time between two heartbeat packets in the whole ring. Every node sends to every other one, so without this limit
 /// a large ring on overloaded hosts would delay its token further.
 const HEARTBEAT_PAUSE: Duration = Duration::from_millis(1);
+
+/// The token timeout that `relevo vip add --fast` sets.
+const FAST_TOKEN: Duration = Duration::from_millis(150);
+
+/// How far all members permit a node to be declared failed sooner than upstream.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Shortcuts {
+    Forbidden,
+    /// Only with the token timeout of `relevo vip add --fast`, or a shorter one.
+    IfFast,
+    /// Also if corosync.conf sets no timeout. The short token timeout then applies.
+    Allowed,
+}
 
 /// Why the current token timeout applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,25 +58,26 @@ pub struct Timeouts {
 /// State of the failure detector.
 #[derive(Debug)]
 pub(crate) struct Detector {
-    allows_short: bool,
+    shortcuts: Shortcuts,
     /// When each candidate for the next ring was last known to be alive.
     heard: BTreeMap<NodeId, Instant>,
     /// When the current attempt to reach consensus began.
     round_began: Instant,
+    /// When the last pause of the local process ended.
+    resumed_at: Instant,
 }
 
 impl Detector {
     pub(crate) fn new(now: Instant) -> Self {
-        Self { allows_short: false, heard: BTreeMap::new(), round_began: now }
+        Self { shortcuts: Shortcuts::Forbidden, heard: BTreeMap::new(), round_began: now, resumed_at: now }
     }
 }
 
 impl Totem {
-    /// Permits or forbids the short timeouts. They have no effect if corosync.conf sets a timeout, or while an upstream
-    /// Corosync node takes part.
-    pub fn allow_short_timeouts(&mut self, is_allowed: bool) {
+    /// Permits or forbids the shortcuts. They have no effect while an upstream Corosync node takes part.
+    pub fn permit(&mut self, shortcuts: Shortcuts) {
         let before = self.timeouts().source;
-        self.detector.allows_short = is_allowed;
+        self.detector.shortcuts = shortcuts;
         let after = self.timeouts();
         if after.source == before {
             return;
@@ -74,9 +87,21 @@ impl Totem {
             TimeoutSource::Configured | TimeoutSource::Default => "the default",
         };
         self.note(Level::Notice, format!("Token timeout is now {} ms ({reason})", after.token.as_millis()));
-        if !is_allowed {
+        if after.source != TimeoutSource::Short {
             self.extend_token_timer();
         }
+    }
+
+    /// Whether a node may be declared failed before the token and consensus timeouts have passed.
+    pub(crate) fn takes_shortcuts(&self) -> bool {
+        let timing = &self.config.timing;
+        let is_fast = timing.token <= FAST_TOKEN && !timing.is_consensus_configured;
+        let is_permitted = match self.detector.shortcuts {
+            Shortcuts::Forbidden => false,
+            Shortcuts::IfFast => is_fast,
+            Shortcuts::Allowed => is_fast || timing.short_token.is_some(),
+        };
+        is_permitted && self.has_only_relevo_peers()
     }
 
     /// Applies a longer token timeout to the wait that is already under way.
@@ -95,11 +120,10 @@ impl Totem {
         let timing = &self.config.timing;
         let source = match timing.short_token {
             None => TimeoutSource::Configured,
-            Some(_) if self.detector.allows_short && self.has_only_relevo_peers() => TimeoutSource::Short,
+            Some(_) if self.takes_shortcuts() => TimeoutSource::Short,
             Some(_) => TimeoutSource::Default,
         };
-        let consensus =
-            if timing.is_consensus_configured { timing.consensus } else { self.confirmation_time() };
+        let consensus = if self.takes_shortcuts() { self.confirmation_time() } else { timing.consensus };
         Timeouts { token: self.token_timeout(), consensus, source }
     }
 
@@ -107,9 +131,7 @@ impl Totem {
     pub(crate) fn token_timeout(&self) -> Duration {
         let timing = &self.config.timing;
         match timing.short_token {
-            Some(short) if self.detector.allows_short && self.has_only_relevo_peers() => {
-                self.with_backoff(short, timing.token)
-            }
+            Some(short) if self.takes_shortcuts() => self.with_backoff(short, timing.token),
             _ => timing.token,
         }
     }
@@ -133,8 +155,13 @@ impl Totem {
 
     /// The local process was paused, so the silence of the other nodes proves nothing.
     pub(crate) fn excuse_silence(&mut self) {
-        self.detector.heard.values_mut().for_each(|at| *at = self.now);
-        self.detector.round_began = self.now;
+        self.detector.resumed_at = self.now;
+
+        // The full timeouts do not start over: the others rely on a node that is cut off noticing so in time for its watchdog.
+        if self.takes_shortcuts() {
+            self.detector.heard.values_mut().for_each(|at| *at = self.now);
+            self.detector.round_began = self.now;
+        }
         self.update_consensus_timer();
     }
 
@@ -161,24 +188,42 @@ impl Totem {
         }
     }
 
-    /// When the candidates that have not agreed are declared failed. Never later than in upstream Corosync, which bounds
-    /// the wait for a node that keeps sending but never agrees.
+    /// When the candidates that have not agreed are declared failed.
     pub(crate) fn verdict_at(&self) -> Instant {
-        let (timing, began) = (&self.config.timing, self.detector.round_began);
-        let latest = began.after(timing.consensus);
-        if timing.is_consensus_configured || !self.has_only_relevo_peers() {
-            return latest;
+        if self.takes_shortcuts() { self.early_verdict_at() } else { self.full_verdict_at() }
+    }
+
+    /// The candidates that have not agreed, and when each was last heard.
+    fn pending(&self) -> impl Iterator<Item = (NodeId, Instant)> {
+        let ids =
+            self.nodes.proc.difference(&self.nodes.failed).filter(|id| !self.nodes.consensus.contains(id));
+        ids.map(|id| (*id, self.detector.heard.get(id).copied().unwrap_or(self.detector.round_began)))
+    }
+
+    fn full_verdict_at(&self) -> Instant {
+        let timing = &self.config.timing;
+        let began = self.detector.round_began;
+        let verdict =
+            began.after(timing.consensus).max(self.detector.resumed_at.after(self.confirmation_time()));
+        if !self.has_only_relevo_peers() {
+            return verdict;
         }
+
+        // A round also begins when a node joins or the commit token is late. A silent member still gets both timeouts.
+        let silent = self.pending().filter(|(id, heard)| *heard < began && self.nodes.memb.contains(id));
+        silent.map(|(_, heard)| heard.after(timing.token + timing.consensus)).fold(verdict, Instant::max)
+    }
+
+    /// Never later than in upstream Corosync, which bounds the wait for a node that keeps sending but never agrees.
+    fn early_verdict_at(&self) -> Instant {
+        let timing = &self.config.timing;
+        let earliest = self.detector.round_began.after(self.confirmation_time());
+        let latest = self.detector.round_began.after(timing.consensus);
+
         // A node may have been alive for one heartbeat interval after it was last heard.
         let tolerance =
             self.token_timeout() + self.heartbeat_interval() + timing.short_consensus / HEARTBEATS;
-        let pending = self
-            .nodes
-            .proc
-            .iter()
-            .filter(|id| !self.nodes.failed.contains(id) && !self.nodes.consensus.contains(id));
-        let last_heard = pending.map(|id| self.detector.heard.get(id).copied().unwrap_or(began)).max();
-        let earliest = began.after(self.confirmation_time());
+        let last_heard = self.pending().map(|(_, heard)| heard).max();
         last_heard.map_or(earliest, |at| at.after(tolerance).clamp(earliest, latest))
     }
 

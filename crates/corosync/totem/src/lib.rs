@@ -29,7 +29,7 @@ pub mod wire;
 pub use config::{
     Config, OWN_CONSENSUS_MS, OWN_TOKEN_MS, TIMEOUT_MIN_MS, Timing, TimingError, TimingSettings,
 };
-pub use detection::{TimeoutSource, Timeouts};
+pub use detection::{Shortcuts, TimeoutSource, Timeouts};
 pub use event::{Configuration, Delivery, Destination, Event, Level, Note, SendError, Stats, Transmit};
 pub use pack::{MESSAGE_MAX, split, split_groups};
 pub use state::{State, Totem};

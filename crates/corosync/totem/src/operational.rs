@@ -80,8 +80,7 @@ impl Totem {
     /// or received nothing from them for a while. They now come from that ring, so this node leaves the old ring alone.
     fn was_passed_over(&self, left: &[NodeId]) -> bool {
         let is_smaller_side = 2 * self.nodes.trans.len() <= self.nodes.memb.len();
-        let had_own_ring =
-            |id: &NodeId| self.nodes.new_memb.contains(id) && !self.nodes.restarted.contains(id);
+        let had_own_ring = |id: &NodeId| self.nodes.new_memb.contains(id) && !self.has_exited(*id);
         let are_back = left.iter().any(had_own_ring);
         let has_paused = self.nodes.trans.len() <= 1 && self.has_just_stalled();
         !left.is_empty() && (has_paused || is_smaller_side && are_back)

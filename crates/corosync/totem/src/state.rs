@@ -274,6 +274,10 @@ impl Totem {
         if self.state != State::Operational || !matches!(packet, Packet::Mcast(_) | Packet::OrfToken(_)) {
             self.note_heard(header.nodeid);
         }
+        // The sender still runs on this ring, so it was a firewall that closed its port.
+        if matches!(&packet, Packet::MergeDetect(heartbeat) if heartbeat.ring == self.ring) {
+            self.nodes.refusing.remove(&header.nodeid);
+        }
         let stale = self.stale_at == Some(now);
         self.dispatch(header, packet, bytes, stale);
         self.assert_invariants();
@@ -371,7 +375,7 @@ impl Totem {
     }
 
     /// Reports that the port of `node` is closed (ICMP port unreachable). The first report triggers a probe; the second
-    /// changes the membership immediately.
+    /// changes the membership immediately. A firewall can cause the same reports, so they count only as a shortcut.
     pub fn peer_unreachable(&mut self, now: Instant, node: NodeId) {
         self.now = now;
         let relevant = match self.state {
@@ -383,7 +387,7 @@ impl Totem {
             State::Commit | State::Recovery => self.nodes.new_memb.contains(&node),
             State::Operational => self.nodes.memb.contains(&node),
         };
-        if !relevant || node == self.me {
+        if !relevant || node == self.me || !self.takes_shortcuts() {
             return;
         }
         match self.probe {
@@ -409,10 +413,16 @@ impl Totem {
         }
     }
 
+    /// Whether a node that has left the ring may be about to return, so that Pacemaker should wait for it.
     pub(crate) fn is_host_up(&self, node: NodeId) -> bool {
-        [&self.nodes.refusing, &self.nodes.leaving, &self.nodes.restarted]
-            .iter()
-            .any(|ids| ids.contains(&node))
+        // A node whose port stayed closed for the full timeouts has had its time to return.
+        let is_in_time = self.takes_shortcuts() || self.nodes.new_memb.contains(&node);
+        self.nodes.leaving.contains(&node) || (is_in_time && self.has_exited(node))
+    }
+
+    /// Whether the Corosync of a member of the last ring has exited since.
+    pub(crate) fn has_exited(&self, node: NodeId) -> bool {
+        self.nodes.refusing.contains(&node) || self.nodes.restarted.contains(&node)
     }
 
     /// Announces this node immediately when another node becomes reachable.

@@ -1,15 +1,16 @@
-//! A node that is silent for less than the token timeout stays a member, whatever else happens to the ring.
+//! A node that is silent for less than the token and consensus timeouts stays a member, whatever else happens to the ring.
 
 use std::time::Duration;
 
 use base::NodeId;
-use totem::{TimeoutSource, TimingSettings};
+use totem::{Shortcuts, TimeoutSource, TimingSettings};
 
 use crate::net::Net;
 
-/// Corosync's default token timeouts for two and three nodes (corosync.conf(5)), in ms.
-const PAIR_MS: u64 = 3_000;
-const TRIO_MS: u64 = 3_650;
+/// Corosync's default token plus consensus timeouts for two and three nodes (corosync.conf(5)), in ms. They count from the
+/// last token, which is up to 100 ms older than the fault.
+const PAIR_MS: u64 = 3_000 + 3_600 - 100;
+const TRIO_MS: u64 = 3_650 + 4_380 - 100;
 
 /// A stable ring of the first `running` of `listed` nodes, without permission for the short timeouts.
 fn ring(running: u32, listed: u32, timing: TimingSettings) -> Net {
@@ -43,7 +44,7 @@ fn survives(net: &mut Net, observer: NodeId, node: NodeId, ms: u64) {
 }
 
 #[test]
-fn the_default_is_upstreams_token_timeout_without_the_consensus_timeout() {
+fn the_default_is_upstreams_token_timeout_plus_the_consensus_timeout() {
     for (silent, observer) in [(1, 2), (2, 1)] {
         let mut net = ring(2, 2, TimingSettings::default());
         survives(&mut net, NodeId(observer), NodeId(silent), PAIR_MS);
@@ -56,7 +57,7 @@ fn the_default_is_upstreams_token_timeout_without_the_consensus_timeout() {
 #[test]
 fn a_node_that_joins_does_not_eject_a_stalled_member() {
     let long = TimingSettings { token_ms: Some(30_000), ..TimingSettings::default() };
-    for (timing, token_ms) in [(TimingSettings::default(), TRIO_MS), (long, 30_000)] {
+    for (timing, token_ms) in [(TimingSettings::default(), TRIO_MS - 100), (long, 66_000)] {
         let mut net = ring(2, 3, timing);
         net.cut.insert(NodeId(2));
         net.start(NodeId(3), 3, true);
@@ -67,7 +68,7 @@ fn a_node_that_joins_does_not_eject_a_stalled_member() {
 
 #[test]
 fn a_stall_while_another_node_is_being_removed_is_tolerated() {
-    for delay_ms in (1_000..4_200).step_by(130) {
+    for delay_ms in (1_000..8_600).step_by(310) {
         for (observer, stalled) in [(1, 2), (2, 1)] {
             let mut net = ring(3, 3, TimingSettings::default());
             net.cut.insert(NodeId(3));
@@ -90,19 +91,17 @@ fn a_configured_consensus_timeout_is_waited_for_in_full() {
 
 #[test]
 fn the_short_timeouts_apply_only_while_they_are_permitted() {
-    let allow = |net: &mut Net, is_allowed| {
-        net.nodes.values_mut().for_each(|node| node.allow_short_timeouts(is_allowed))
-    };
+    let allow = |net: &mut Net, shortcuts| net.nodes.values_mut().for_each(|node| node.permit(shortcuts));
     let mut net = ring(2, 2, TimingSettings::default());
-    allow(&mut net, true);
+    allow(&mut net, Shortcuts::Allowed);
     wait(&mut net, 100);
     assert_eq!(net.nodes[&NodeId(1)].timeouts().source, TimeoutSource::Short);
     // The permission is withdrawn while the token is already late.
     net.cut.insert(NodeId(2));
     wait(&mut net, 300);
-    allow(&mut net, false);
+    allow(&mut net, Shortcuts::Forbidden);
     survives(&mut net, NodeId(1), NodeId(2), PAIR_MS - 300);
-    allow(&mut net, true);
+    allow(&mut net, Shortcuts::Allowed);
     wait(&mut net, 100);
     net.cut.insert(NodeId(2));
     assert!(removed_after(&mut net, NodeId(1), NodeId(2), 800).is_some());
@@ -111,9 +110,9 @@ fn the_short_timeouts_apply_only_while_they_are_permitted() {
 #[test]
 fn a_configured_token_overrides_the_short_timeouts() {
     let mut net = ring(2, 2, TimingSettings { token_ms: Some(2_000), ..TimingSettings::default() });
-    net.nodes.values_mut().for_each(|node| node.allow_short_timeouts(true));
+    net.nodes.values_mut().for_each(|node| node.permit(Shortcuts::Allowed));
     assert_eq!(net.nodes[&NodeId(1)].timeouts().source, TimeoutSource::Configured);
-    survives(&mut net, NodeId(1), NodeId(2), 2_000);
+    survives(&mut net, NodeId(1), NodeId(2), 4_300);
 }
 
 #[test]
@@ -128,4 +127,29 @@ fn every_member_knows_the_longest_stall_of_each() {
     net.nodes.values_mut().for_each(totem::Totem::clear_stats);
     wait(&mut net, 200);
     assert_eq!(stalls(&net), [0, 0, 0]);
+}
+
+#[test]
+fn a_closed_port_shortens_nothing_without_permission() {
+    let mut net = ring(2, 2, TimingSettings::default());
+    net.cut.insert(NodeId(2));
+    for _ in 0..2 {
+        net.nodes.get_mut(&NodeId(1)).unwrap().peer_unreachable(net.now, NodeId(2));
+    }
+    survives(&mut net, NodeId(1), NodeId(2), PAIR_MS);
+}
+
+#[test]
+fn the_token_timeout_of_a_fast_virtual_ip_skips_the_consensus_timeout_only_with_permission() {
+    for (token_ms, shortcuts, expected_ms) in [
+        (Some(150), Shortcuts::IfFast, 150..=270),
+        (Some(150), Shortcuts::Forbidden, 300..=400),
+        (None, Shortcuts::IfFast, PAIR_MS..=PAIR_MS + 300),
+    ] {
+        let mut net = ring(2, 2, TimingSettings { token_ms, ..TimingSettings::default() });
+        net.nodes.values_mut().for_each(|node| node.permit(shortcuts));
+        net.cut.insert(NodeId(2));
+        let after_ms = removed_after(&mut net, NodeId(1), NodeId(2), 10_000).unwrap();
+        assert!(expected_ms.contains(&after_ms), "{shortcuts:?}: {after_ms} ms");
+    }
 }

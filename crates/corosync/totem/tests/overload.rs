@@ -55,7 +55,7 @@ impl Machine {
         let timing = Timing::derive(&TimingSettings::default(), self.size as usize).unwrap();
         let known_nodes: BTreeSet<NodeId> = (1..=self.size).map(NodeId).collect();
         let mut ring = Totem::new(Config { known_nodes, ..Config::new(id, timing) }, 0, now);
-        ring.allow_short_timeouts(true);
+        ring.permit(totem::Shortcuts::Allowed);
         self.nodes.insert(id, Node { ring, members: Vec::new(), inbox: VecDeque::new(), busy_until: now });
     }
 

@@ -68,7 +68,7 @@ impl Net {
         let stored = self.stored.get(&id).copied().unwrap_or(0);
         let config = Config { known_nodes: known.iter().copied().collect(), ..Config::new(id, timing) };
         let mut node = Totem::new(config, stored, self.now);
-        node.allow_short_timeouts(true);
+        node.permit(totem::Shortcuts::Allowed);
         self.nodes.insert(id, node);
         self.logs.insert(id, Log::default());
         self.drain(id);

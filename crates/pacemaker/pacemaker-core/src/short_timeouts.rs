@@ -2,7 +2,7 @@
 //!
 //! With the short timeouts a node that stalls for a second is declared failed. That is acceptable only while fencing is
 //! disabled and only virtual IPs can move. If the configuration stops being of that kind just after such a verdict,
-//! scheduling waits until the default token timeout has passed too, so that the node can still return unharmed.
+//! scheduling waits until the default timeouts have passed too, so that the node can still return unharmed.
 
 use controller::Env;
 
@@ -19,6 +19,7 @@ const QUORATE_DELAY_MS: u64 = 500;
 #[derive(Debug, Default)]
 pub(crate) struct ShortTimeouts {
     is_wanted: bool,
+    permits_fast: bool,
     /// See [`crate::Input::TwoNode`].
     is_two_node: bool,
     /// Until this time, a member that has not learned that we disabled the short timeouts may still use them.
@@ -41,7 +42,9 @@ impl ShortTimeouts {
     fn note_loss(&mut self, now_ms: u64, nodes: usize) {
         if self.is_wanted || now_ms < self.possible_until_ms {
             let further = u64::try_from(nodes.saturating_sub(2)).unwrap_or(0);
-            self.doubtful_until_ms = now_ms + DEFAULT_TOKEN_MS + further * TOKEN_COEFFICIENT_MS;
+            let token_ms = DEFAULT_TOKEN_MS + further * TOKEN_COEFFICIENT_MS;
+            let consensus_ms = token_ms * 6 / 5;
+            self.doubtful_until_ms = now_ms + token_ms + consensus_ms;
         }
     }
 
@@ -67,12 +70,19 @@ impl Pacemaker {
         self.short_timeouts.is_wanted
     }
 
+    /// True while fencing is disabled in a cluster of `relevo vip`. Corosync knows whether `--fast` has set the token timeout.
+    pub fn permits_fast_timeouts(&self) -> bool {
+        self.short_timeouts.permits_fast
+    }
+
     pub(crate) fn review_short_timeouts(&mut self) {
         let options = self.options();
         let is_quorate_alone = self.short_timeouts.is_two_node && self.identity.nodes.len() == 2;
         let is_harmless = is_node_loss_harmless(&options)
             && affects_only_virtual_ips(&self.cib, &options, is_quorate_alone);
         self.short_timeouts.set_wanted(self.now.ms, is_harmless);
+        self.short_timeouts.permits_fast =
+            is_harmless || (is_node_loss_harmless(&options) && !cib_model::vip::all(&self.cib).is_empty());
     }
 
     pub(crate) fn handle_two_node(&mut self, now: Now, is_two_node: bool) {
@@ -135,8 +145,8 @@ mod tests {
         assert!(!state.defer(10_000, 1, true), "virtual IPs move at once");
         state.set_wanted(10_100, false);
         assert!(state.defer(10_100, 2, true));
-        assert_eq!(state.poll_timeout(), Some(13_500));
-        assert!(!state.defer(13_500, 2, true));
+        assert_eq!(state.poll_timeout(), Some(17_100));
+        assert!(!state.defer(17_100, 2, true));
     }
 
     #[test]
@@ -148,7 +158,7 @@ mod tests {
             state.note_loss(ms, 3);
             state.defer(ms, 1, false).then(|| state.poll_timeout().unwrap() - ms)
         };
-        assert_eq!(defers_after_loss_at(10_750), Some(3_650));
+        assert_eq!(defers_after_loss_at(10_750), Some(3_650 + 4_380));
         assert_eq!(defers_after_loss_at(14_000), None);
     }
 

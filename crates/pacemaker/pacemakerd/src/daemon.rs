@@ -678,7 +678,7 @@ impl Daemon {
 
     fn poll_output(&mut self) -> Option<Output> {
         let output = self.pacemaker.poll_output();
-        self.short_timeouts.follow(self.pacemaker.wants_short_timeouts() && self.orphan.is_none());
+        self.short_timeouts.follow(&self.pacemaker, self.orphan.is_none());
         Recording::go_on(&mut self.recording, |recorder| recorder.output(output.as_ref()));
         self.log.debug(|| output.as_ref().and_then(debug::of_output));
         output

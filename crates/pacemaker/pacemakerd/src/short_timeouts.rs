@@ -3,26 +3,33 @@
 use std::time::Duration;
 
 use corosync_client::{Cpg, Error};
-use corosync_core::SHORT_TIMEOUTS_GROUP;
+use corosync_core::{FAST_TIMEOUTS_GROUP, SHORT_TIMEOUTS_GROUP};
+use pacemaker_core::Pacemaker;
 
 /// Retry interval for a join that Corosync did not accept, for example during a membership change.
 const RETRY_MS: u64 = 50;
 
 #[derive(Debug, Default)]
 pub(crate) struct ShortTimeouts {
+    group: Option<&'static [u8]>,
     /// Closing the connection leaves the group, which cannot fail.
     connection: Option<Cpg>,
     retry_at_ms: Option<u64>,
 }
 
 impl ShortTimeouts {
-    pub fn follow(&mut self, is_wanted: bool) {
-        if !is_wanted {
-            *self = Self::default();
-        } else if self.connection.is_none() {
+    pub fn follow(&mut self, pacemaker: &Pacemaker, has_corosync: bool) {
+        let group = wanted_group(pacemaker).filter(|_| has_corosync);
+        if group != self.group {
+            *self = Self { group, ..Self::default() };
+        }
+
+        if let Some(group) = group
+            && self.connection.is_none()
+        {
             let now_ms = sys::clock::monotonic_ms();
             if self.retry_at_ms.is_none_or(|at| at <= now_ms) {
-                self.connection = join().ok();
+                self.connection = join(group).ok();
                 self.retry_at_ms = self.connection.is_none().then_some(now_ms + RETRY_MS);
             }
         }
@@ -40,9 +47,16 @@ impl ShortTimeouts {
     }
 }
 
-fn join() -> Result<Cpg, Error> {
+fn wanted_group(pacemaker: &Pacemaker) -> Option<&'static [u8]> {
+    if pacemaker.wants_short_timeouts() {
+        return Some(SHORT_TIMEOUTS_GROUP);
+    }
+    pacemaker.permits_fast_timeouts().then_some(FAST_TIMEOUTS_GROUP)
+}
+
+fn join(group: &[u8]) -> Result<Cpg, Error> {
     let mut connection = Cpg::open()?;
     connection.set_retry(Duration::ZERO);
-    connection.join(SHORT_TIMEOUTS_GROUP, false)?;
+    connection.join(group, false)?;
     Ok(connection)
 }

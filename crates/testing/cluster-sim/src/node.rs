@@ -88,7 +88,9 @@ impl Node {
         rules.announce = !options.strangers.contains(&id);
         rules.known_nodes = node_ids(options.nodes).collect();
         let mut ring = Totem::new(rules, stored_ring_seq, now);
-        ring.allow_short_timeouts(options.short_timeouts);
+        if options.short_timeouts {
+            ring.permit(totem::Shortcuts::Allowed);
+        }
         let mut node = Self {
             id,
             core: corosync_core::Node::new(ring, corosync),

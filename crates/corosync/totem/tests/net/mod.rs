@@ -60,7 +60,9 @@ impl Net {
         let known_nodes: BTreeSet<NodeId> = (1..=listed).map(NodeId).collect();
         let config = Config { known_nodes, announce, ..Config::new(id, timing) };
         let mut node = Totem::new(config, 0, self.now);
-        node.allow_short_timeouts(self.allows_short);
+        if self.allows_short {
+            node.permit(totem::Shortcuts::Allowed);
+        }
         self.nodes.insert(id, node);
         self.rings.insert(id, (Vec::new(), 0));
         self.drain(id);
