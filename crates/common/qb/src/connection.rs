@@ -10,6 +10,9 @@ use std::os::fd::OwnedFd;
 use std::time::Duration;
 use sys::{Errno, Interest};
 
+/// The part of every ring that is allocated at once. Most rings never carry more.
+const RESERVED_MIN_BYTES: usize = 32 * 1024;
+
 /// A client that has read something within this time counts as actively reading.
 const READS_WITHIN_NS: u64 = 5_000_000_000;
 /// An actively reading client's queue limit is this multiple of the normal limit.
@@ -79,20 +82,23 @@ impl Connection {
         credentials: Credentials,
         id: u64,
         max_message_size: usize,
+        reserves_rings: bool,
     ) -> Result<(Connection, Reply), Errno> {
         use std::os::fd::AsRawFd;
         let prefix = format!("qb-{}-{}-{}", std::process::id(), credentials.pid, socket.as_raw_fd());
         let mut files = Files::create(&prefix)?;
         let owner = (credentials.uid, credentials.gid);
-        let mut ring = |kind: &str| -> Result<(Ring, String), Errno> {
+        let mut ring = |kind: &str, is_reserved: bool| -> Result<(Ring, String), Errno> {
             let name = format!("qb-{kind}-{service}");
             files.rings.push(name.clone());
-            let ring = Ring::create(&files.directory, &files.path, &name, max_message_size, owner)?;
+            let reserved_bytes = if is_reserved { usize::MAX } else { RESERVED_MIN_BYTES };
+            let ring =
+                Ring::create(&files.directory, &files.path, &name, max_message_size, reserved_bytes, owner)?;
             Ok((ring, format!("{}/{name}", files.path)))
         };
-        let (request, request_path) = ring("request")?;
-        let (response, response_path) = ring("response")?;
-        let (event, event_path) = ring("event")?;
+        let (request, request_path) = ring("request", reserves_rings)?;
+        let (response, response_path) = ring("response", false)?;
+        let (event, event_path) = ring("event", reserves_rings)?;
         files.give_to(owner)?;
         let reply = Reply {
             error: 0,

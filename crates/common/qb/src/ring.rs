@@ -33,6 +33,15 @@ pub(crate) fn data_bytes(max_message_size: usize) -> usize {
     (max_message_size + CHUNK_MARGIN_BYTES + 1).next_multiple_of(page)
 }
 
+/// Allocates the start of a file. A write to any other page damages the ring if the file system is full by then.
+fn reserve(file: &OwnedFd, bytes: usize) -> Result<(), sys::Errno> {
+    let allocate = || rustix::fs::fallocate(file, rustix::fs::FallocateFlags::empty(), 0, bytes as u64);
+    match rustix::io::retry_on_intr(allocate) {
+        Err(sys::Errno::OPNOTSUPP) => Ok(()),
+        result => result,
+    }
+}
+
 /// One side of a ring.
 #[derive(Debug)]
 pub(crate) struct Ring {
@@ -44,18 +53,22 @@ pub(crate) struct Ring {
 
 impl Ring {
     /// Creates the files `<name>-header` and `<name>-data` in the directory `dir`, whose path is `path`, and sets their
-    /// owner.
+    /// owner. The first `reserved_bytes` of the ring are allocated at once, and the rest on first use.
     pub(crate) fn create(
         dir: impl AsFd,
         path: &str,
         name: &str,
         max_message_size: usize,
+        reserved_bytes: usize,
         owner: (u32, u32),
     ) -> Result<Ring, sys::Errno> {
         let length = data_bytes(max_message_size);
         let (header_name, data_name) = (format!("{name}-header"), format!("{name}-data"));
         let header_file = create_file(&dir, &header_name, HEADER_BYTES as u64, 0o600)?;
         let data_file = create_file(&dir, &data_name, length as u64, 0o600)?;
+        reserve(&header_file, HEADER_BYTES)?;
+        reserve(&data_file, reserved_bytes.min(length))?;
+
         let ring = Ring::map(&header_file, &data_file, max_message_size)?;
         ring.header.store(WORDS, ring.words)?;
         ring.header.write(HEADER_PATH, format!("{path}/{header_name}\0").as_bytes())?;
@@ -231,9 +244,10 @@ mod tests {
 
     #[test]
     fn sizes_are_those_of_libqb() {
-        assert_eq!(data_bytes(8192 * 128), 8192 * 128 + 4096);
-        assert_eq!(data_bytes(4096 - 13), 4096);
-        assert_eq!(data_bytes(4096 - 12), 8192);
+        let page = rustix::param::page_size();
+        assert_eq!(data_bytes(8192 * 128), 8192 * 128 + page);
+        assert_eq!(data_bytes(page - 13), page);
+        assert_eq!(data_bytes(page - 12), 2 * page);
     }
 
     #[test]

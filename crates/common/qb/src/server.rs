@@ -61,6 +61,8 @@ pub struct ServerOptions {
     pub max_connections: usize,
     /// Bytes kept per client when its ring is full; a client that lags further is disconnected.
     pub max_queue_bytes: usize,
+    /// Allocates the whole request and event rings at once, so that a connection survives when /dev/shm fills up.
+    pub reserves_rings: bool,
 }
 
 impl ServerOptions {
@@ -70,6 +72,7 @@ impl ServerOptions {
             access: Box::new(|_| Ok(())),
             max_connections: 1024,
             max_queue_bytes: 16 * 1024 * 1024,
+            reserves_rings: false,
         }
     }
 
@@ -396,7 +399,7 @@ impl Server {
         }
         let size = self.options.max_message_size.max(hello.max_message_size as usize).min(MAX_MESSAGE_BYTES);
         let spare = rustix::io::fcntl_dupfd_cloexec(&socket, 0).ok();
-        match Connection::create(socket, &self.name, credentials, id, size) {
+        match Connection::create(socket, &self.name, credentials, id, size, self.options.reserves_rings) {
             Ok((connection, reply)) => {
                 let sent = sys::socket::send(&connection.socket, &reply.encode());
                 let watched = self.poller.add(&connection.socket, id, Interest::READ);

@@ -75,6 +75,8 @@ impl Servers {
             };
             let mut options = ServerOptions::new(MESSAGE_MAX_BYTES).access(access);
             options.max_queue_bytes = UNREAD_MAX_BYTES;
+            // A node whose Pacemaker or DLM loses this connection is fenced.
+            options.reserves_rings = *service == Service::Cpg;
             servers.push((*service, Server::bind(service.name(), options)?));
         }
         Ok(Self { servers, allowed })
