@@ -97,7 +97,9 @@ fn the_higher_version_wins_and_the_changes_of_the_other_are_saved() {
 
     let log = c.ok("nodo3", "grep 'was superseded' /var/log/pacemaker/pacemaker.log");
     assert_eq!(log.lines().count(), 1, "{log}");
-    assert!(c.ok("nodo3", "pcs status").contains("Changes made on this node during a network partition"));
+    for status in ["pcs status", "relevo status"] {
+        assert!(c.ok("nodo3", status).contains("superseded"), "{status}");
+    }
     assert!(!c.ok("nodo1", "pcs status").contains("superseded"));
     let command = |start: &str| {
         let text = &log[log.find(start).unwrap_or_else(|| panic!("no {start} in {log}"))..];

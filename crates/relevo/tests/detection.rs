@@ -58,7 +58,7 @@ fn address_resolution_starts_again_when_the_carrier_returns() {
     c.until("the lost request is no longer waited for", |c| !is_waiting(c));
 }
 
-/// A router or a firewall may answer "host unreachable" for a moment; only a closed port proves that a node is gone.
+/// A router or a firewall may answer "host unreachable" or "port unreachable" for a moment.
 #[test]
 fn an_unreachable_host_gets_the_whole_token_timeout() {
     if !test_support::has_tools(&["nft"]) {
@@ -66,10 +66,14 @@ fn an_unreachable_host_gets_the_whole_token_timeout() {
     }
     let Some(c) = cluster_over("unreachable", 2, "totem token=10000") else { return };
     let ring = c.ring("nodo1");
-    let rules = "add table inet t; add chain inet t c { type filter hook input priority 0; }; \
-                 add rule inet t c udp dport 5405 reject with icmp type host-unreachable";
-    c.ok("nodo2", &format!("nft '{rules}' && sleep 2 && nft delete table inet t"));
-    sleep(Duration::from_secs(1));
+    for answer in ["host-unreachable", "port-unreachable"] {
+        let rules = format!(
+            "add table inet t; add chain inet t c {{ type filter hook input priority 0; }}; \
+             add rule inet t c udp dport 5405 reject with icmp type {answer}"
+        );
+        c.ok("nodo2", &format!("nft '{rules}' && sleep 2 && nft delete table inet t"));
+        sleep(Duration::from_secs(1));
+    }
     assert_eq!(c.ring("nodo1"), ring);
 }
 
@@ -122,4 +126,21 @@ fn a_ring_forms_on_link_local_addresses_even_if_one_comes_late() {
     c.ok("nodo2", "ip addr add fe80::12/64 dev eth0 nodad");
     c.until("both are members", |c| c.run("nodo1", "corosync-quorumtool").0 == 0);
     assert!(c.ok("nodo1", "corosync-cfgtool -s").contains("= fe80::11%eth0"));
+}
+
+#[test]
+fn a_full_dev_shm_does_not_end_the_connection_to_corosync() {
+    let Some(c) = cluster_over("full-shm", 2, "totem token=10000") else { return };
+    c.ok("nodo2", "mount -o remount,size=32m /dev/shm && ! cat /dev/zero > /dev/shm/fill");
+    for _ in 0..8 {
+        c.ok("nodo1", "crm_attribute --name note --update $(head -c 60000 /dev/urandom | base64 -w0)");
+    }
+
+    c.ok("nodo2", "rm /dev/shm/fill");
+    c.ok("nodo2", "crm_attribute --name note --delete");
+    assert!(
+        !c.ok("nodo2", "cat /var/log/pacemaker/pacemaker.log").contains("Lost connection"),
+        "{}",
+        c.state()
+    );
 }

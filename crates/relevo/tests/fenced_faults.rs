@@ -208,6 +208,7 @@ fn all_faults(nodes: u8) {
         return;
     }
     let Some(c) = cluster_over(&format!("fenced-faults-{nodes}"), nodes, "") else { return };
+    c.shorten_detection();
     let hosts = names(&c).iter().map(|node| format!("{node}.example.com")).collect::<Vec<_>>().join(" ");
     for (level, strip) in [(1, "strip-a"), (2, "strip-b")] {
         c.lab.strip(strip, "pause=1000").unwrap();

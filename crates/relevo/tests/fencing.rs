@@ -10,6 +10,7 @@ fn log(c: &Cluster, node: &str) -> String {
 /// A two-node cluster with power fencing.
 fn fenced_cluster(name: &str) -> Option<Cluster> {
     let c = cluster(name, 2)?;
+    c.shorten_detection();
     let map = "nodo1.example.com:nodo1;nodo2.example.com:nodo2";
     c.ok("nodo1", &format!("pcs stonith create plugs fence_lab pcmk_host_map='{map}' --wait=30"));
     c.ok("nodo1", "pcs property set stonith-enabled=true");
@@ -91,6 +92,7 @@ fn a_lost_nodes_address_moves_only_once_the_node_is_off() {
 #[test]
 fn a_lost_node_counts_as_off_only_if_its_watchdog_is_fast_enough() {
     let Some(c) = cluster("fencing-watchdog", 3) else { return };
+    c.shorten_detection();
     let start_sbd = |node: &str, timeout_s: u32| {
         c.ok(
             node,

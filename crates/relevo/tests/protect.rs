@@ -51,7 +51,7 @@ fn a_pair_gets_watchdog_fencing_or_stays_as_it_was() {
         &c,
         &format!("{PROTECT} --dry-run"),
         0,
-        &["pcs quorum device add timeout=2500", "resources will move"],
+        &["pcs quorum device add timeout=5500", "resources will move"],
     );
     says(&c, PROTECT, 1, &["use --yes to override"]);
 
@@ -78,12 +78,12 @@ fn a_pair_gets_watchdog_fencing_or_stays_as_it_was() {
     assert!(!c.ok("nodo1", "relevo failover-time").contains("quorum device"));
     // A timeout with a unit counts, and the wait must be twice as long.
     for node in NODES {
-        c.ok(node, "sed -i '/^SBD_WATCHDOG_TIMEOUT/s/=.*/=15s/' /etc/default/sbd");
+        c.ok(node, "sed -i '/^SBD_WATCHDOG_TIMEOUT/s/=.*/=18s/' /etc/default/sbd");
     }
-    says(&c, "relevo doctor", 1, &["less than twice the watchdog timeout (15 s)"]);
-    says(&c, "relevo protect --yes", 0, &["stonith-watchdog-timeout=30", "Fencing is set up"]);
+    says(&c, "relevo doctor", 1, &["less than twice the watchdog timeout (18 s)"]);
+    says(&c, "relevo protect --yes", 0, &["stonith-watchdog-timeout=36", "Fencing is set up"]);
     c.until("both nodes have published the timeout", |c| {
-        c.ok("nodo1", "cibadmin -Q").matches(";timeout=15").count() == 2
+        c.ok("nodo1", "cibadmin -Q").matches(";timeout=18").count() == 2
     });
     c.ok("nodo1", "pcs quorum device update timeout=10000 sync_timeout=30000");
     c.until("the device votes again", |c| {
@@ -93,7 +93,7 @@ fn a_pair_gets_watchdog_fencing_or_stays_as_it_was() {
         &c,
         "pcs status",
         0,
-        &["sync_timeout (30 s) of the quorum device is not shorter than the watchdog timeout (15 s)"],
+        &["sync_timeout (30 s) of the quorum device is not shorter than the watchdog timeout (18 s)"],
     );
 
     c.ok("nodo2", "rm /run/watchdog");
@@ -108,6 +108,7 @@ fn a_pair_gets_watchdog_fencing_or_stays_as_it_was() {
 #[test]
 fn existing_devices_are_enabled_and_tested() {
     let Some(c) = cluster("protect-test", 2) else { return };
+    c.shorten_detection();
     let test = |node: &str| format!("relevo protect --test {node}.example.com");
     says(&c, &format!("{} --yes", test("nodo2")), 1, &["Fencing is disabled"]);
     let map = "nodo1.example.com:nodo1;nodo2.example.com:nodo2";
@@ -122,6 +123,7 @@ fn existing_devices_are_enabled_and_tested() {
     assert!(preview.contains("Recommended: the configured fence devices"), "{preview}");
     web("-d do=protect -d step=go -d 'looked=relevo protect --yes'", "manage/do");
     c.until("fencing is enabled", |c| c.ok("nodo1", "pcs property config").contains("stonith-enabled=true"));
+    says(&c, "pcs property config", 0, &["priority-fencing-delay=15s"]);
     c.ok("nodo1", "pcs constraint location CLUSTER_IP prefers nodo2.example.com");
     c.until("nodo2 has the address", |c| c.holders() == ["nodo2"]);
     says(&c, &format!("{} --yes", test("nodo1")), 1, &["run this command on another node"]);
@@ -129,6 +131,34 @@ fn existing_devices_are_enabled_and_tested() {
     assert_eq!(c.holders(), ["nodo2"]);
     let phases = ["nodo2.example.com left the cluster", "fencing was confirmed", "recovered: CLUSTER_IP"];
     says(&c, &format!("{} --yes", test("nodo2")), 0, &phases);
+}
+
+#[test]
+fn the_advised_fencing_delay_lets_the_active_node_survive_a_split() {
+    const WARNING: &str = "No fencing delay is configured";
+    let Some(c) = cluster("fence-race", 2) else { return };
+    c.shorten_detection();
+    c.ok("nodo1", "pcs constraint location CLUSTER_IP prefers nodo2.example.com");
+    c.ok("nodo1", "pcs stonith create power fence_lab --wait=30 && pcs property set stonith-enabled=true");
+    for command in
+        ["relevo status", "relevo doctor --local", "relevo doctor --resources", "relevo rolling --restart"]
+    {
+        let text = c.run("nodo1", command).1;
+        assert!(text.contains(WARNING) && text.contains("priority-fencing-delay"), "{command}: {text}");
+    }
+
+    let warning = c.ok("nodo1", &format!("pcs status | grep '{WARNING}'"));
+    c.ok("nodo1", warning.split_once("Next: ").unwrap().1.trim());
+    assert!(!c.ok("nodo1", "pcs status wait && pcs status").contains(WARNING));
+    assert_eq!(c.holders(), ["nodo2"]);
+    assert!(c.ok("nodo1", "relevo failover-time | grep delay").contains(" 20 s "));
+
+    // The tie breaker favours nodo1, so only the priority can save nodo2.
+    c.ok("nodo1", "ip route add blackhole 172.31.0.12/32");
+    c.until("nodo2 has fenced nodo1", |c| {
+        c.ok("nodo2", "pcs stonith history").contains("nodo1.example.com successful")
+    });
+    assert!(c.has_address("nodo2"));
 }
 
 /// `null` is the plugin of cluster-glue that reports success without doing anything.

@@ -122,6 +122,16 @@ pub fn find(cluster: &ClusterState, ring: Option<&RingSettings>, nodes: &[NodeSb
     found
 }
 
+/// Whether each node of a pair may fence the other when they lose contact.
+pub fn can_both_fence(cluster: &ClusterState, ring: &RingSettings) -> bool {
+    let ignores_quorum = cluster
+        .config
+        .options
+        .text("no-quorum-policy")
+        .is_some_and(|policy| policy.eq_ignore_ascii_case("ignore"));
+    ring.nodes == 2 && (ignores_quorum || (ring.is_two_node && ring.device.is_none()))
+}
+
 /// Addresses, their parts and services that run on every node lose nothing when both nodes run them.
 fn may_hold_data(resource: Resource<'_>) -> bool {
     let is_cloned_unit = resource.wrapper().is_some() && resource.agent().class == "systemd";

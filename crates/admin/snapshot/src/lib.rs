@@ -191,6 +191,8 @@ pub struct Outside {
     pub stays_off: Option<String>,
     /// This node's event log. Only for users who may read the whole CIB.
     pub log_entries: Vec<event_log::Entry>,
+    /// The discarded configuration changes that this node has saved.
+    pub lost_changes: Vec<pacemaker_client::LostChanges>,
     /// The caller does not read the health, so the scheduler need not be run for it.
     pub omits_health: bool,
 }
@@ -281,6 +283,8 @@ impl Snapshot {
         }
         snapshot.warnings = warnings::all(&snapshot, &cluster, &fencing);
         snapshot.warnings.extend(warnings::hazards(&cluster, outside.ring.as_ref()));
+        snapshot.warnings.extend(outside.ring.and_then(|ring| warnings::fence_race(&cluster, &ring)));
+        snapshot.warnings.extend(warnings::lost_changes(outside));
         snapshot.warnings.extend(of_placement);
         // Guides for replicated databases disable the start at boot: a failed primary must be rebuilt before it rejoins.
         if snapshot.resources.iter().all(|resource| resource.collection != Collection::Promotable) {

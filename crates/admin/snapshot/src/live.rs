@@ -46,9 +46,18 @@ impl Facts {
             stays_off: (self.starts_at_boot == Some(false)).then(|| self.here.clone()),
             fencing: self.fencing.clone(),
             log_entries: self.log_entries.clone(),
+            lost_changes: pacemaker_client::lost_changes(),
             omits_health: false,
         }
     }
+}
+
+/// The warning about a missing fencing delay for this CIB and the local corosync.conf, unless it is silenced.
+pub fn fence_race(cib: &xml::Document) -> Option<crate::Warning> {
+    let settings = scheduler::Settings { now_s: sys::clock::now_s(), ..Default::default() };
+    let cluster = scheduler::ClusterState::read(cib.clone(), &settings);
+    let warning = crate::warnings::fence_race(&cluster, &ring()?)?;
+    (!warning.is_silenced(&status::silenced::Silenced::of(cib))).then_some(warning)
 }
 
 /// The health of the cluster with this CIB and this end of the event log.

@@ -14,7 +14,6 @@ pub struct RingSettings {
     pub nodes: usize,
     /// The configured or default token timeout, including the share for each node beyond two.
     pub token_ms: u64,
-    /// As upstream Corosync applies it, which is never shorter than Relevo's.
     pub consensus_ms: u64,
     pub is_two_node: bool,
     /// `wait_for_all` is explicitly off.
@@ -63,11 +62,11 @@ impl Default for DeviceTimeouts {
 }
 
 impl DeviceTimeouts {
-    /// The timeouts with which qnetd gives up on a silent node no later than the ring does.
-    pub fn for_token(token_ms: u64) -> DeviceTimeouts {
+    /// The timeouts with which qnetd gives up on a silent node no later than the ring does, and at most the default.
+    pub fn deciding_within(detection_ms: u64) -> DeviceTimeouts {
         // The client does not send its heartbeat more often than once a second.
         const MIN_TIMEOUT_MS: u64 = 1_250;
-        let timeout_ms = (token_ms * 5 / 6 / 50 * 50).max(MIN_TIMEOUT_MS);
+        let timeout_ms = (detection_ms * 5 / 6 / 50 * 50).clamp(MIN_TIMEOUT_MS, DEVICE.timeout_ms);
         DeviceTimeouts { timeout_ms, sync_timeout_ms: 2 * timeout_ms }
     }
 
@@ -103,10 +102,13 @@ mod tests {
     }
 
     #[test]
-    fn the_device_decides_within_the_token_timeout() {
-        for token_ms in [1_500, 3_000, 3_650, 5_000, 30_000] {
-            let device = DeviceTimeouts::for_token(token_ms);
-            assert!(device.vote_ms() <= token_ms && device.vote_ms() < device.sync_timeout_ms, "{device:?}");
+    fn the_device_decides_no_later_than_the_ring() {
+        for detection_ms in [1_500, 3_000, 3_650, 5_000, 30_000] {
+            let device = DeviceTimeouts::deciding_within(detection_ms);
+            assert!(
+                device.vote_ms() <= detection_ms && device.vote_ms() < device.sync_timeout_ms,
+                "{device:?}"
+            );
         }
     }
 }

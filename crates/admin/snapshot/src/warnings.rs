@@ -3,10 +3,12 @@
 use std::fmt;
 
 use base::Role;
+use pacemaker_client::LostChanges;
 use scheduler::{ClusterState, Schedule, config, observed};
 use serde::{Serialize, Serializer};
 use simulate::why::{Displaced, Displacement, ReasonKind};
 use status::fencing::Known;
+use status::fencing_delay::FencingDelay;
 use status::protection::{PendingFencing, Verdict};
 use status::silenced::{Key, Silenced, Topic};
 use status::{Notice, Remedy};
@@ -82,6 +84,9 @@ pub enum WarningKind {
     },
     /// The loss of one more node would cost quorum.
     LastVote,
+    /// Two nodes that lose each other would fence each other at the same time.
+    FenceRace,
+    LostChanges(LostChanges),
     /// These resources could not fail over from this node.
     NoFailover {
         node: String,
@@ -150,6 +155,8 @@ impl Warning {
             WarningKind::NotEnabledAtBoot { .. } => "boot",
             WarningKind::ColocationLimit { .. } => "colocations",
             WarningKind::LastVote => "last-vote",
+            WarningKind::FenceRace => "fence-race",
+            WarningKind::LostChanges(_) => "lost-changes",
             WarningKind::NoFailover { .. } => "no-survivor",
             WarningKind::MissingAgent(_) => "agent-missing",
             WarningKind::ShortTimeout { .. } => "short-timeout",
@@ -157,7 +164,7 @@ impl Warning {
         }
     }
 
-    /// The resource or node concerned; empty for the whole cluster.
+    /// The resource, node or file concerned; empty for the whole cluster.
     pub fn about(&self) -> &str {
         match &self.kind {
             WarningKind::PendingFencing(PendingFencing { node, .. })
@@ -172,6 +179,7 @@ impl Warning {
             | WarningKind::Displaced(Displaced { resource, .. })
             | WarningKind::MissingAgent(MissingAgent { resource, .. })
             | WarningKind::ShortTimeout { resource, .. } => resource,
+            WarningKind::LostChanges(lost) => &lost.file,
             WarningKind::NoFailover { resources, .. } => resources.first().map_or("", String::as_str),
             _ => "",
         }
@@ -292,6 +300,10 @@ impl fmt::Display for Warning {
             WarningKind::NotEnabledAtBoot { node } => {
                 write!(f, "Cluster services are not enabled at boot on {node}")
             }
+WarningKind::FenceRace => f.write_str("No fencing delay is configured, so both nodes may be fenced if they lose contact with each other"),
+WarningKind::LostChanges(LostChanges { file, show_command, apply_command }) => write!(f,
+"Configuration changes made while the nodes were apart were discarded, superseded by another node's CIB; to view \
+                 them: {show_command}; to apply them again: {apply_command}; then delete {file}"),
             WarningKind::LastVote => {
                 write!(f, "If one more node fails, the cluster loses quorum and stops its resources")
             }
@@ -410,6 +422,19 @@ pub(crate) fn failed_notifications(snapshot: &Snapshot, outside: &Outside) -> Ve
         Some(Warning::notice(kind, Remedy::TestNotification(target.id.clone())))
     });
     failed.collect()
+}
+
+/// The warning for a pair with fencing, in which neither a quorum device nor a delay chooses the survivor of a split.
+pub(crate) fn fence_race(cluster: &ClusterState, ring: &RingSettings) -> Option<Warning> {
+    if !cluster.config.options.fencing_enabled || !hazards::can_both_fence(cluster, ring) {
+        return None;
+    }
+    let delay = FencingDelay::missing(cluster, None)?;
+    Some(Warning::notice(WarningKind::FenceRace, Remedy::DelayFencing(Box::new(delay))))
+}
+
+pub(crate) fn lost_changes(outside: &Outside) -> impl Iterator<Item = Warning> {
+    outside.lost_changes.iter().map(|lost| Warning::notice(WarningKind::LostChanges(lost.clone()), None))
 }
 
 pub(crate) fn hazards(cluster: &ClusterState, ring: Option<&RingSettings>) -> Vec<Warning> {

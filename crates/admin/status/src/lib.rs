@@ -18,6 +18,7 @@
 mod bundle;
 mod clone;
 pub mod fencing;
+pub mod fencing_delay;
 pub mod filter;
 pub mod nodes;
 pub mod protection;

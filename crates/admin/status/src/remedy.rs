@@ -4,6 +4,8 @@ use std::fmt;
 
 use fencer::lint::{Fix, Shell};
 
+use crate::fencing_delay::FencingDelay;
+
 /// A suggested next step. `Display` gives the command, followed by its note in parentheses.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Remedy {
@@ -88,6 +90,7 @@ pub enum Remedy {
         device: String,
     },
     FixFencing(Fix),
+    DelayFencing(Box<FencingDelay>),
     ShowSbd,
     ListWatchdogs,
     ShowDisk(String),
@@ -166,6 +169,7 @@ impl Remedy {
                 format!("apt install fence-agents (on that node), then pcs stonith cleanup {device}")
             }
             Self::FixFencing(fix) => fix.command(Shell::Pcs),
+            Self::DelayFencing(delay) => delay.to_string(),
             Self::ShowSbd => "pcs stonith sbd status; pcs stonith sbd config".into(),
             Self::ListWatchdogs => "pcs stonith sbd watchdog list".into(),
             Self::ShowDisk(path) => format!("ls -lL {}", path.replace(|c| !is_plain(c), "?")),

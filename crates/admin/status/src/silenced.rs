@@ -20,6 +20,7 @@ pub enum Topic {
     FenceAction,
     FenceAgents,
     FenceCycle,
+    FenceRace,
     Firewall,
     LastVote,
     LeftOver,
@@ -41,7 +42,7 @@ pub enum Scope {
 }
 
 impl Topic {
-    pub const ALL: [Topic; 18] = [
+    pub const ALL: [Topic; 19] = [
         Self::AgentMissing,
         Self::Boot,
         Self::Clocks,
@@ -50,6 +51,7 @@ impl Topic {
         Self::FenceAction,
         Self::FenceAgents,
         Self::FenceCycle,
+        Self::FenceRace,
         Self::Firewall,
         Self::LastVote,
         Self::LeftOver,
@@ -73,6 +75,7 @@ impl Topic {
             Self::FenceAction => ("fence-action", Resource, "A fence device has the 'action' option"),
             Self::FenceAgents => ("fence-agents", Node, "No fence agents are installed"),
             Self::FenceCycle => ("fence-cycle", Resource, "A fence device has method=cycle"),
+            Self::FenceRace => ("fence-race", Cluster, "Two nodes have no fencing delay"),
             Self::Firewall => ("firewall", Node, "firewalld does not allow the high-availability service"),
             Self::LastVote => ("last-vote", Cluster, "One more node failure would cost quorum"),
             Self::LeftOver => ("left-over", Resource, "A manual move or ban has left a constraint"),

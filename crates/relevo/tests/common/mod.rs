@@ -145,6 +145,11 @@ fn set_up(cluster: Cluster, transport: &str) -> Cluster {
 }
 
 impl Cluster {
+    /// Removes a silent node after 3.25 s, for tests whose subject is not failure detection.
+    pub fn shorten_detection(&self) {
+        self.ok("nodo1", "pcs cluster config update totem token=2000 token_coefficient=0 consensus=1250");
+    }
+
     pub fn run(&self, host: &str, line: &str) -> (i32, String) {
         let output = self.lab.shell(host, &format!("{line} 2>&1")).unwrap();
         (output.status.code().unwrap_or(-1), String::from_utf8_lossy(&output.stdout).into_owned())

@@ -135,6 +135,7 @@ fn primary_fails_and_promotion_is_banned(o: &OnCall) {
 #[test]
 fn failures_of_nodes() {
     let Some(o) = OnCall::new("incident-nodes", 3) else { return };
+    o.c.shorten_detection();
     o.c.lab.strip("strip-a", &format!("password={SECRET}")).unwrap();
     o.configure(&format!(
         "pcs stonith create pdu fence_lab password={SECRET}; pcs constraint location pdu prefers nodo1.example.com; \

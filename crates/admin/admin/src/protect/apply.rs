@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use cib_model::Pairs;
 use scheduler::{ClusterState, Settings};
+use status::fencing_delay::FencingDelay;
 
 use super::choices::gap_once_enabled;
 use super::step::header_options;
@@ -17,8 +18,8 @@ use crate::quorum::device::{self, DeviceOptions};
 use crate::remote::{self, Body};
 use crate::sbd::timeouts::MAX_START_DELAY_S;
 use crate::{
-    Code, Env, Error, Force, ForceFlag, Report, Severity, Wait, host, property, qdevice, reports, resource,
-    sbd,
+    Code, Env, Error, Force, ForceFlag, Report, Severity, Wait, defaults, host, property, qdevice, reports,
+    resource, sbd,
 };
 
 /// How long a node may take to join, and the cluster to settle afterwards.
@@ -94,12 +95,34 @@ fn run(env: &mut Env<'_>, plan: &Plan, step: &Step) -> Result<(), Error> {
         Step::CreateDiskDevice { id, disks, msgwait_s } => {
             sbd::fencing::create_device(env, id, disks, *msgwait_s, SETTLE)
         }
+        Step::DelayFencing(delay) => set_delay(env, delay),
         Step::SetProperties(pairs) => {
             require_working(env, plan.method)?;
             // The old names are the ones that every version of Pacemaker knows.
             without(env, |report| report.severity == Severity::Deprecation, |env| property::set(env, pairs))
         }
     }
+}
+
+fn set_delay(env: &mut Env<'_>, delay: &FencingDelay) -> Result<(), Error> {
+    if !delay.properties.is_empty() {
+        property::set(env, &delay.properties)?;
+    }
+    if !delay.resource_defaults.is_empty() {
+        defaults::update(env, defaults::Section::Resources, &delay.resource_defaults)?;
+    }
+    for id in &delay.devices {
+        let request = resource::Update {
+            id: id.clone(),
+            parameters: delay.device_parameters.clone(),
+            meta: delay.device_meta.clone(),
+            ..Default::default()
+        };
+        resource::update(env, &request)?;
+    }
+
+    // A device restarts when its parameters change.
+    env.wait(SETTLE)
 }
 
 fn set_wait_for_all(env: &mut Env<'_>, value: &str) -> Result<(), Error> {
@@ -186,6 +209,9 @@ fn undo(env: &mut Env<'_>, begun: &[Step], before: &xml::Document) -> bool {
     for step in begun.iter().rev() {
         if let Step::SetProperties(pairs) = step {
             is_undone &= attempt(env, |env| restore_properties(env, pairs, before));
+        }
+        if let Step::DelayFencing(delay) = step {
+            is_undone &= attempt(env, |env| set_delay(env, &delay.reverted()));
         }
         if let Step::CreateDiskDevice { id, .. } = step {
             let request = resource::Delete { ids: vec![id.clone()], ..Default::default() };

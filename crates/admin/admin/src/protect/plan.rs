@@ -6,6 +6,7 @@ use scheduler::{ClusterState, Settings};
 use snapshot::hazards::{self, Hazard, NodeSbd};
 use snapshot::{DeviceTimeouts, RingSettings};
 use status::Remedy;
+use status::fencing_delay::FencingDelay;
 use status::protection::{Protection, Verdict, protection};
 
 use super::choices::{Choice, Method, Obstacle, property_name};
@@ -19,7 +20,7 @@ use crate::sbd::{self, Enable};
 /// The shortest watchdog timeout that is proposed, in seconds. A node that has lost quorum may feed its watchdog for four more
 /// seconds, which must fit into the second half of `stonith-watchdog-timeout` with room to spare.
 const MIN_WATCHDOG_S: u64 = 10;
-/// How much longer than the token timeout a watchdog timeout is, so that a stall that the ring tolerates resets no node.
+/// How much longer than `token` plus `consensus` a watchdog timeout is, so that a tolerated stall resets no node.
 const STALL_MARGIN_S: u64 = 5;
 /// sbd does not accept a longer timeout for a disk.
 const MAX_MSGWAIT_S: u64 = 255;
@@ -150,6 +151,10 @@ impl Proposal {
                     .into(),
             );
         }
+        if plan.steps.iter().any(|step| matches!(step, Step::DelayFencing(_))) {
+            notes.push("The fencing delay lets the active node survive when the two nodes lose each other. If that node fails, \
+                 the recovery waits for the delay too.".into());
+        }
         if plan.timeouts.is_some() && self.nodes.iter().any(|(_, survey)| survey.is_softdog) {
             notes
                 .push("softdog does not reset a node whose kernel hangs; prefer a hardware watchdog.".into());
@@ -237,12 +242,15 @@ impl Planner<'_> {
         if !self.cluster.config.options.fencing_enabled {
             properties.set(&property_name(&self.facts.cib, "stonith-enabled"), "true");
         }
-        plan.steps.extend((!properties.is_empty()).then_some(Step::SetProperties(properties)));
-        if let Some(gap) =
-            protection(self.cluster).filter(|found| found.remedy.is_some() && plan.steps.is_empty())
+        if let Some(gap) = protection(self.cluster)
+            .filter(|found| found.remedy.is_some() && plan.steps.is_empty() && properties.is_empty())
         {
             return Err(Refusal::Unprotected(gap.verdict));
         }
+
+        plan.steps.extend(self.fencing_delay(&ring, &plan.steps));
+        plan.steps.extend((!properties.is_empty()).then_some(Step::SetProperties(properties)));
+
         // Once fencing is enabled, a node that is missing would be fenced at once.
         let is_missing = |name: &&String| !cib_model::status::is_member(&self.facts.cib, name);
         if let Some(name) = self.names().find(is_missing).filter(|_| !plan.steps.is_empty()) {
@@ -250,6 +258,18 @@ impl Planner<'_> {
         }
         let restarts = plan.steps.iter().any(|step| matches!(step, Step::Restart(_) | Step::StopAll));
         if restarts && self.has_unmanaged_resources() { Err(Refusal::Unmanaged) } else { Ok(plan) }
+    }
+
+    /// The step that gives a pair a delay, including the device that `steps` create.
+    fn fencing_delay(&self, ring: &RingSettings, steps: &[Step]) -> Option<Step> {
+        if !hazards::can_both_fence(self.cluster, ring) {
+            return None;
+        }
+        let new_device = steps.iter().find_map(|step| match step {
+            Step::CreateDiskDevice { id, .. } => Some(id.as_str()),
+            _ => None,
+        });
+        FencingDelay::missing(self.cluster, new_device).map(Step::DelayFencing)
     }
 
     fn names(&self) -> impl Iterator<Item = &String> {
@@ -293,7 +313,7 @@ impl Planner<'_> {
             (None, None) => self.new_timeouts(ring, has_disk),
         };
         if timeouts.watchdog_s.saturating_mul(1_000) <= ring.token_ms {
-            let least_s = ring.token_ms.div_ceil(1_000) + STALL_MARGIN_S;
+            let least_s = ring.membership_s() + STALL_MARGIN_S;
             return Err(Refusal::ShortWatchdog { watchdog_s: timeouts.watchdog_s, least_s });
         }
         if let Some(path) = self.request.disk.clone().filter(|_| formatted.is_none()) {
@@ -322,7 +342,7 @@ impl Planner<'_> {
     fn quorum_device(&self, ring: &mut RingSettings, steps: &mut Vec<Step>) -> Option<Step> {
         let (mut timeouts, mut options) = (DeviceTimeouts::default(), DeviceOptions::default());
         if self.allows_short_device_timeouts() {
-            timeouts = DeviceTimeouts::for_token(ring.token_ms);
+            timeouts = DeviceTimeouts::deciding_within(ring.token_ms + ring.consensus_ms);
             options.generic.set("timeout", &timeouts.timeout_ms.to_string());
             options.generic.set("sync_timeout", &timeouts.sync_timeout_ms.to_string());
         }
@@ -362,7 +382,7 @@ impl Planner<'_> {
             false => device.min_watchdog_s().max(OLD_QNETD_VOTE_S + STALL_MARGIN_S),
         });
         let prepared = self.facts.nodes.iter().filter_map(|(_, survey)| survey.prepared_sbd());
-        let least = [MIN_WATCHDOG_S, ring.token_ms.div_ceil(1_000) + STALL_MARGIN_S, for_device];
+        let least = [MIN_WATCHDOG_S, ring.membership_s() + STALL_MARGIN_S, for_device];
         let watchdog_s = prepared.map(|state| state.timeout_s).chain(least).fold(0, u64::max);
         match has_disk {
             true => {

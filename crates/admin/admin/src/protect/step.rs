@@ -4,6 +4,7 @@ use std::fmt;
 
 use cib_model::Pairs;
 use snapshot::hazards::DISK_AGENT;
+use status::fencing_delay::FencingDelay;
 
 use crate::procedure::words;
 use crate::quorum::device::DeviceOptions;
@@ -33,6 +34,7 @@ pub enum Step {
         disks: Vec<String>,
         msgwait_s: u64,
     },
+    DelayFencing(FencingDelay),
     /// Always the last step, since it enables fencing.
     SetProperties(Pairs),
 }
@@ -90,6 +92,7 @@ impl fmt::Display for Step {
             Step::WaitForAll => {
                 f.write_str("sed -i /wait_for_all:/d /etc/corosync/corosync.conf && pcs cluster sync")
             }
+            Step::DelayFencing(delay) => delay.fmt(f),
             Step::StopAll => f.write_str("pcs cluster stop --all"),
             Step::StartAll => f.write_str("pcs cluster start --all --wait"),
             Step::CreateDiskDevice { id, disks, msgwait_s } => {

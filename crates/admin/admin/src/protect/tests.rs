@@ -78,11 +78,11 @@ fn two_nodes_and_a_witness_get_watchdog_fencing() {
         commands(&facts, &witness("w")),
         [
             "pcs qdevice setup model net --enable --start   # on w",
-            "pcs quorum device add timeout=2500 sync_timeout=5000 model net host=w algorithm=ffsplit",
-            "pcs stonith sbd enable SBD_WATCHDOG_TIMEOUT=10",
+            "pcs quorum device add timeout=5500 sync_timeout=11000 model net host=w algorithm=ffsplit",
+            "pcs stonith sbd enable SBD_WATCHDOG_TIMEOUT=16",
             &restart("n1"),
             &restart("n2"),
-            "pcs property set stonith-watchdog-timeout=20 stonith-enabled=true",
+            "pcs property set stonith-watchdog-timeout=32 stonith-enabled=true",
         ]
     );
     assert!(refusal(&facts, &witness("N2")).contains("N2 is a node of this cluster"));
@@ -105,16 +105,16 @@ fn timeouts_follow_the_token_and_an_existing_device() {
     let mut slow = facts(3, &machine(), "", "fencing-enabled=false", "");
     slow.conf.ensure("totem").set("token", "30000");
     let found = commands(&slow, &Request::default());
-    assert_eq!(found[0], "pcs stonith sbd enable SBD_WATCHDOG_TIMEOUT=36");
+    assert_eq!(found[0], "pcs stonith sbd enable SBD_WATCHDOG_TIMEOUT=73");
     assert_eq!(
         found[4],
-        "pcs property set stonith-timeout=154 stonith-watchdog-timeout=72 fencing-enabled=true"
+        "pcs property set stonith-timeout=243 stonith-watchdog-timeout=146 fencing-enabled=true"
     );
     let with = |options| {
         commands(&facts(2, &machine(), &format!("device {{\n{options}\n}}"), "", ""), &Request::default())
     };
     assert_eq!(with("model: net\nsync_timeout: 20000")[0], "pcs stonith sbd enable SBD_WATCHDOG_TIMEOUT=25");
-    assert_eq!(with("model: net")[0], "pcs quorum device update timeout=2500 sync_timeout=5000");
+    assert_eq!(with("model: net")[0], "pcs quorum device update timeout=5500 sync_timeout=11000");
 }
 
 #[test]
@@ -148,12 +148,14 @@ fn a_disk_is_formatted_only_if_it_is_named_and_blank() {
     assert_eq!(
         commands(&pair(&with(DiskContent::Blank)), &disk()),
         [
-            "pcs stonith sbd device setup device=/dev/sdb watchdog-timeout=10 msgwait-timeout=20 --yes",
-            "pcs stonith sbd enable device=/dev/sdb SBD_WATCHDOG_TIMEOUT=10",
+            "pcs stonith sbd device setup device=/dev/sdb watchdog-timeout=12 msgwait-timeout=24 --yes",
+            "pcs stonith sbd enable device=/dev/sdb SBD_WATCHDOG_TIMEOUT=12",
             &restart("n1"),
             &restart("n2"),
-            "pcs stonith create sbd fence_sbd devices=/dev/sdb power_timeout=29 op start interval=0s timeout=60s \
+            "pcs stonith create sbd fence_sbd devices=/dev/sdb power_timeout=33 op start interval=0s timeout=60s \
              op monitor interval=60s timeout=60s --wait",
+            "pcs property set priority-fencing-delay=15s && pcs resource defaults update priority=1 && \
+             pcs stonith update sbd pcmk_delay_base=n1:5s meta priority=0",
             "pcs property set stonith-enabled=true",
         ]
     );
@@ -193,7 +195,7 @@ fn a_power_switch_is_preferred_and_needs_credentials() {
             .contains("fence_aws")
     );
     let kvm = Survey { platform: Platform::Kvm, ..machine() };
-    assert!(recommended(kvm.clone(), Request::default()).contains("SBD_DELAY_START=29"));
+    assert!(recommended(kvm.clone(), Request::default()).contains("SBD_DELAY_START=37"));
     assert!(recommended(Survey { watchdog: None, ..kvm }, Request::default()).contains("fence_virsh"));
     let nothing = facts(3, &Survey::default(), "", "", "");
     assert_eq!(Proposal::new(&nothing, &Request::default()).plan, Err(Refusal::NothingPossible));

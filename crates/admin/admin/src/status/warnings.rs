@@ -6,7 +6,6 @@ use base::NodeId;
 use base::iso8601::Zone;
 use cib_model::find;
 use cib_model::nvset::{self, NvPair, SetKind};
-use pacemaker_client::LostChanges;
 use scheduler::{ClusterState, Level};
 use simulate::why::ReasonKind;
 use status::protection::Verdict;
@@ -120,10 +119,17 @@ pub(super) fn of_running_cluster(
     let (votes, ring) = (snapshot::live::votes(), snapshot::live::ring());
     // A remote node has no Corosync to enable.
     let stays_off = if is_started || ring.is_none() { None } else { env.local_node().ok() };
-    let outside = snapshot::Outside { votes, ring, stays_off, log_entries, ..snapshot::Outside::default() };
+    let lost_changes = pacemaker_client::lost_changes();
+    let outside = snapshot::Outside {
+        votes,
+        ring,
+        lost_changes,
+        stays_off,
+        log_entries,
+        ..snapshot::Outside::default()
+    };
     let mut found = advice(cib, outside, notices);
     found.extend(silent_device(env));
-    found.extend(pacemaker_client::lost_changes().iter().map(lost_changes));
     found
 }
 
@@ -162,15 +168,6 @@ fn advice(cib: &Document, outside: snapshot::Outside, notices: &[Notice]) -> Vec
         .filter(is_new)
         .map(|warning| format!("{warning}{}", next(warning.remedy.as_ref())));
     stopped.chain(risks).collect()
-}
-
-fn lost_changes(lost: &LostChanges) -> String {
-    let LostChanges { file, show_command, apply_command } = lost;
-    format!(
-        "Changes made on this node during a network partition were superseded by the other nodes' \
-         configuration; to view them: {show_command}; to apply them again: {apply_command}; then \
-         delete {file}"
-    )
 }
 
 /// Warns if the quorum device is not voting for this node, which would cost quorum at the next node failure.

@@ -152,7 +152,21 @@ fn run(call: &Call) -> i32 {
     if let Some(timeouts) = &timeouts {
         print_timeouts(timeouts);
     }
+    print_fence_race(call);
     i32::from(!is_healthy)
+}
+
+/// Upstream runs such a pair in the same way, so the warning does not change the exit status.
+fn print_fence_race(call: &Call) {
+    let Some(warning) = cluster::cib().0.as_ref().and_then(snapshot::live::fence_race) else { return };
+    let Some(remedy) = &warning.remedy else { return };
+
+    // The packages run this check during an upgrade, and show its standard output only if it fails.
+    if call.has(RESOURCES) {
+        sys::errln!("Warning: {warning}. Next: {remedy}");
+    } else {
+        sys::outln!("! {warning}\n    {remedy}");
+    }
 }
 
 /// A stall lies in the past, so its warning does not change the exit status.

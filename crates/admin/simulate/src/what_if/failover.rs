@@ -9,7 +9,6 @@ use std::sync::Arc;
 
 use base::ExitCode;
 use base::iso8601::Zone;
-use cib_model::nvset::{self, NvPair};
 use corosync_client::Detection;
 use event_log::seconds;
 use scheduler::{ClusterState, Role, Settings};
@@ -31,10 +30,6 @@ const DETECTION_MS: u64 = 3_000 + 3_600;
 const FORMING_MS: u64 = 100;
 /// `stonith-timeout` when it is not set, in ms.
 const FENCING_MS: u64 = 60_000;
-/// The longest delay, in ms, with which one of two nodes avoids a fence race if no delay is configured.
-const RACE_DELAY_MS: u64 = 10_000;
-/// The same if the nodes may be fenced through separate devices.
-const SEPARATE_RACE_DELAY_MS: u64 = 21_000;
 
 /// An outage from the event log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -121,9 +116,6 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
     let vote_ms = is_live.then(|| (facts.device_vote_ms)()).flatten().unwrap_or(0);
     let before = places(&cluster);
     let all = services(&cluster, &before);
-    // A quorum device lets only one side fence, as a third node does.
-    let voters =
-        cluster.config.nodes.iter().filter(|node| node.is_cluster_node()).count() + usize::from(vote_ms > 0);
     let mut cases = Vec::new();
     for node in nodes.map_err(wrong)? {
         let is_remote = remote::is_remote(&cluster, &node);
@@ -154,8 +146,9 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
             Request { injections, zone, process: true, simulate: false, ..Request::full(now_s, None) };
         let run = run_shared(input, &request).map_err(|error| wrong(error.into()))?;
         if let Some(decided) = run.decided {
-            let wait_ms = wait_ms(&cib, voters == 2 && !is_remote);
-            follow(&decided.graph_xml(), &all, wait_ms, &mut case);
+            let graph = decided.graph_xml();
+            let wait_ms = status::fencing_delay::longest_device_delay_ms(&cib) + priority_delay_ms(&graph);
+            follow(&graph, &all, wait_ms, &mut case);
         }
         cases.push(case);
     }
@@ -205,30 +198,13 @@ struct Step<'a> {
     after: Vec<&'a str>,
 }
 
-/// The delay before fencing: as configured, or else the one that avoids a fence race between two nodes.
-fn wait_ms(cib: &Document, is_race: bool) -> u64 {
-    let longest = |names: &[&str]| {
-        let pairs = nvset::pairs_below(cib.root_element()).filter_map(NvPair::entry);
-        let values = pairs.filter(|(name, _)| names.contains(name)).map(|(_, value)| value);
-        // `5s`, or `nodo1:5s;nodo2:10s`.
-        let times = values.flat_map(|text| text.split([';', ',', ' ']));
-        times.filter_map(|time| base::configured_interval_ms(time.rsplit(':').next()?)).max().unwrap_or(0)
-    };
-
-    let resources =
-        cib.root_element().path(&["configuration", "resources"]).into_iter().flat_map(Element::descendants);
-    let devices: Vec<Element<'_>> =
-        resources.filter(|element| element.attr("class") == Some("stonith")).collect();
-    let agent_delays =
-        devices.iter().flat_map(|device| nvset::pairs_below(*device)).filter(|pair| pair.is_named("delay"));
-    let agent_ms =
-        agent_delays.filter_map(|pair| base::configured_interval_ms(pair.value()?)).max().unwrap_or(0);
-
-    match longest(&["pcmk_delay_base", "pcmk_delay_max"]) + longest(&["priority-fencing-delay"]) + agent_ms {
-        0 if is_race && devices.len() > 1 => SEPARATE_RACE_DELAY_MS,
-        0 if is_race => RACE_DELAY_MS,
-        configured_ms => configured_ms,
-    }
+/// The `priority-fencing-delay` that the scheduler has applied in a graph.
+fn priority_delay_ms(graph: &Document) -> u64 {
+    let delays = graph
+        .root_element()
+        .descendants()
+        .filter_map(|element| element.attr("CRM_meta_priority_fencing_delay"));
+    delays.filter_map(base::configured_interval_ms).max().unwrap_or(0)
 }
 
 /// Finds the critical path to the last recovered service. That includes services that must restart on other nodes.
@@ -503,21 +479,5 @@ mod tests {
         let found: Vec<_> =
             services(&cluster, &places).iter().map(|one| (one.id, one.node, one.back_by)).collect();
         assert_eq!(found, [("db", "n2", "promote")]);
-    }
-
-    #[test]
-    fn two_nodes_wait_unless_a_delay_is_configured() {
-        let cib = |pairs: &str| Document::parse(&format!("<cib>{pairs}</cib>")).unwrap();
-        assert_eq!((wait_ms(&cib(""), true), wait_ms(&cib(""), false)), (RACE_DELAY_MS, 0));
-        let base = "<nvpair name='pcmk_delay_base' value='n1:3s;n2:15s'/>";
-        let priority = "<nvpair name='priority-fencing-delay' value='5s'/>";
-        assert_eq!(wait_ms(&cib(&format!("{base}{priority}")), true), 20_000);
-
-        for (parameter, expected_ms) in [("", 21_000), ("<nvpair name='delay' value='5'/>", 5_000)] {
-            let devices =
-                format!("<primitive class='stonith'/><primitive class='stonith'>{parameter}</primitive>");
-            let text = format!("<configuration><resources>{devices}</resources></configuration>");
-            assert_eq!(wait_ms(&cib(&text), true), expected_ms);
-        }
     }
 }

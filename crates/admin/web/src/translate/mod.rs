@@ -127,6 +127,9 @@ WarningKind::InterfaceDown { node, interface } => format!("Hay una IP virtual en
             WarningKind::ColocationLimit { resource } => {
                 format!("{resource}: {}", ReasonKind::ColocationLimit.spanish())
             }
+WarningKind::FenceRace => "No hay retardo de fencing: si los dos nodos pierden el contacto, ambos pueden recibir fencing".into(),
+WarningKind::LostChanges(lost) => format!("La CIB de otro nodo ha descartado cambios de configuración hechos con los nodos separados; para verlos: {}; \
+                 para aplicarlos de nuevo: {}; después, borre {}", lost.show_command, lost.apply_command, lost.file),
             WarningKind::LastVote => {
                 "Si falla un nodo más, el clúster perderá el quórum y detendrá sus recursos".into()
             }
@@ -181,6 +184,7 @@ pub(crate) fn topic(language: Language, topic: Topic) -> &'static str {
         Topic::FenceAgents => "No hay agentes de fencing instalados",
         Topic::FenceCycle => "Un dispositivo de fencing tiene method=cycle",
         Topic::Firewall => "firewalld no permite el servicio high-availability",
+        Topic::FenceRace => "Los dos nodos no tienen retardo de fencing",
         Topic::LastVote => "Si falla un nodo más, se pierde el quórum",
         Topic::LeftOver => "Un move o ban ha dejado una restricción",
         Topic::Network => "systemd-networkd puede eliminar las IP virtuales",
@@ -251,6 +255,7 @@ pub(crate) fn note(language: Language, remedy: &Remedy) -> Option<String> {
         | R::SetTimeout { .. }
         | R::RemoveTwoNode
         | R::ResetTokenTimeout
+        | R::DelayFencing(_)
         | R::Protect
         | R::ProtectWithWitness
         | R::ShowSbd => return remedy.note(),
