@@ -43,21 +43,22 @@ fn measure(program: &Path, stack: Stack) -> Result<Vec<(&'static str, Vec<f64>)>
         kill.push(kill_ms(&cluster)?);
         cold.push(cold_ms(&cluster)?);
     }
-    let [fenced, short_token, second_level] = with_fencing(&cluster, stack)?;
+    let [fenced, short_consensus, short_token, second_level] = with_fencing(&cluster, stack)?;
     Ok(vec![
         ("planned switch-over (standby)", planned),
         ("cable of the active node cut, virtual IPs only", cut),
         ("power cut of the active node, virtual IPs only", kill),
         ("cold start of both nodes until the virtual IP is up", cold),
         ("power cut of the active node, default timeouts, the fence device takes 100 ms", fenced),
-        ("the same with token: 500", short_token),
+        ("the same with token: 3000 and consensus: 250", short_consensus),
+        ("the same with token: 500 and consensus: 250", short_token),
         ("the same, that device is dead and a second level takes over", second_level),
     ])
 }
 
-/// Power cuts with fence devices that take 100 ms: with the default timeouts, with `token: 500`, and then with a device that
-/// fails before one that works.
-fn with_fencing(cluster: &Cluster, stack: Stack) -> Result<[Vec<f64>; 3], String> {
+/// Power cuts with fence devices that take 100 ms: with the default timeouts, with two shorter ones, and then with a device
+/// that fails before one that works. With fencing, both stacks tolerate the same stall: `token` plus `consensus`.
+fn with_fencing(cluster: &Cluster, stack: Stack) -> Result<[Vec<f64>; 4], String> {
     let all = "pcmk_host_list='nodo1.example.com nodo2.example.com'";
     let strip = |name: &str, words: &str| cluster.lab.strip(name, words).map_err(|error| error.to_string());
     cluster.settle()?;
@@ -73,11 +74,9 @@ fn with_fencing(cluster: &Cluster, stack: Stack) -> Result<[Vec<f64>; 3], String
         (1..=ROUNDS).map(round).collect()
     };
     let fenced = rounds("with fencing")?;
-    cluster.settle()?;
-    for node in ["nodo1", "nodo2"] {
-        cluster.must(node, "sed -i 's/^totem {/&\\n  token: 500/' /etc/corosync/corosync.conf")?;
-    }
-    cluster.must("nodo1", "corosync-cfgtool -R")?;
+    set_timeouts(cluster, 3_000, 250)?;
+    let short_consensus = rounds("with consensus: 250")?;
+    set_timeouts(cluster, 500, 250)?;
     let short_token = rounds("with token: 500")?;
     cluster.settle()?;
     cluster.must("nodo1", &format!("pcs stonith create second fence_lab ip=strip-b {all}"))?;
@@ -87,7 +86,18 @@ fn with_fencing(cluster: &Cluster, stack: Stack) -> Result<[Vec<f64>; 3], String
         }
     }
     strip("strip-a", "jammed")?;
-    Ok([fenced, short_token, rounds("with a dead device")?])
+    Ok([fenced, short_consensus, short_token, rounds("with a dead device")?])
+}
+
+fn set_timeouts(cluster: &Cluster, token_ms: u32, consensus_ms: u32) -> Result<(), String> {
+    cluster.settle()?;
+    let script = format!(
+        "/ token:/d; / consensus:/d; s/^totem {{/&\\n  token: {token_ms}\\n  consensus: {consensus_ms}/"
+    );
+    for node in ["nodo1", "nodo2"] {
+        cluster.must(node, &format!("sed -i '{script}' /etc/corosync/corosync.conf"))?;
+    }
+    cluster.must("nodo1", "corosync-cfgtool -R").map(drop)
 }
 
 pub(super) fn active(cluster: &Cluster) -> Result<(&'static str, &'static str), String> {

@@ -10,9 +10,9 @@ use super::cluster::Cluster;
 use super::failover::{ROUNDS, active, kill_ms};
 use super::table::{Row, Table};
 
-/// What `relevo protect` sets for the default token timeout.
-const SHORT_TIMEOUTS: &str = "timeout=2500 sync_timeout=5000";
-/// Just below the default token timeout, and long enough for the device to drop the node.
+/// What `relevo protect` sets for the default timeouts.
+const SHORT_TIMEOUTS: &str = "timeout=5500 sync_timeout=11000";
+/// Just below the default token timeout, so that the ring stays the same.
 const STALL: Duration = Duration::from_millis(2_500);
 const STALLS: usize = 5;
 /// Longer than the recovery that a stall could cause.
@@ -20,7 +20,7 @@ const AFTER_STALL: Duration = Duration::from_secs(5);
 
 const ROWS: [&str; 2] = [
     "power cut of the active node, default device timeouts",
-    "the same with `timeout=2500 sync_timeout=5000`",
+    "the same with `timeout=5500 sync_timeout=11000`",
 ];
 
 /// Runs the steps on both stacks.
