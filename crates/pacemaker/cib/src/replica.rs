@@ -310,7 +310,7 @@ impl Replica {
         let id = source.and_then(|source| self.names.iter().find(|(_, name)| *name == source));
         let Some(id) = id.map(|(id, _)| *id) else { return Vec::new() };
         let takers = message::takers(request).unwrap_or_else(|| self.transfers.equal().clone());
-        self.transfers.begin(id, message::copy_request(request), takers);
+        self.transfers.begin(id, message::copy_request(request), takers, self.epochs());
         if id != self.id {
             return Vec::new();
         }
@@ -338,7 +338,14 @@ impl Replica {
         if is_for_us {
             let noted = transfer.as_ref().map_or(&[][..], |transfer| &transfer.noted);
             let cib = with_changes(copy, noted, moment);
-            events = self.adopt(from, cib, lineage.clone().unwrap_or_default());
+            let is_older = transfer.is_some_and(|transfer| Version::of(copy).epochs() < transfer.own);
+
+            // Beside upstream nodes, the DC's choice is final.
+            events = if is_older && lineage.is_some() && !self.disks.is_mixed() {
+                self.keep_ours(from)
+            } else {
+                self.adopt(from, cib, lineage.clone().unwrap_or_default())
+            };
         }
 
         // Other nodes may request copies from the same source; the controller waits for the one that it requested.
@@ -346,6 +353,15 @@ impl Replica {
             events.push(Event::Copy(from));
         }
         events
+    }
+
+    /// Rejects an older copy, which can overtake the request for ours when partitions merge. Its recipients get ours instead.
+    fn keep_ours(&mut self, from: NodeId) -> Vec<Event> {
+        let name = self.names.get(&from).map_or("", String::as_str);
+        let text =
+            format!("The CIB from {name} is older than the local one. Syncing the local CIB to all nodes");
+        let own = self.name.clone();
+        vec![Event::Log(text), Event::Send { to: None, message: self.ask_for_copy(&own, None) }]
     }
 
     /// Upstream Pacemaker sends its request only to the source node, and does not hold changes back.

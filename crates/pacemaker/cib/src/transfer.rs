@@ -11,6 +11,7 @@ use xml::Document;
 
 use crate::Outcome;
 use crate::perform::is_configuration_change;
+use crate::version::Epochs;
 
 /// Maximum changes recorded for one transfer. Beyond this the transfer is abandoned; the DC starts another when it compares
 /// the copies.
@@ -36,6 +37,8 @@ pub struct Transfer<M> {
     takers: BTreeSet<NodeId>,
     /// The changes to replay on the copy, oldest first.
     pub noted: Vec<M>,
+    /// The epochs of our own copy when the snapshot was taken.
+    pub own: Epochs,
     /// Too many changes have occurred since, so the copy will be discarded.
     is_void: bool,
 }
@@ -88,11 +91,11 @@ impl<M: Clone> Transfers<M> {
         self.equal.clone_from(&self.members);
     }
 
-    /// Records that `source` was asked for its copy.
-    pub fn begin(&mut self, source: NodeId, request: String, mut takers: BTreeSet<NodeId>) {
+    /// Records that `source` was asked for its copy; `own` has the epochs of ours.
+    pub fn begin(&mut self, source: NodeId, request: String, mut takers: BTreeSet<NodeId>, own: Epochs) {
         takers.insert(source);
         takers.retain(|node| self.members.contains(node));
-        self.open.push(Transfer { source, request, takers, noted: Vec::new(), is_void: false });
+        self.open.push(Transfer { source, request, takers, noted: Vec::new(), own, is_void: false });
     }
 
     /// Records a delivered change.
@@ -172,10 +175,10 @@ mod tests {
     fn changes_between_request_and_copy_are_made_again() {
         let mut transfers = transfers(NodeId(3).0);
         transfers.note(&"too early");
-        transfers.begin(NodeId(2), "q".into(), BTreeSet::new());
+        transfers.begin(NodeId(2), "q".into(), BTreeSet::new(), (0, 0));
         transfers.note(&"a");
-        transfers.begin(NodeId(2), "r".into(), BTreeSet::new());
-        transfers.begin(NodeId(3), "q".into(), BTreeSet::new());
+        transfers.begin(NodeId(2), "r".into(), BTreeSet::new(), (0, 0));
+        transfers.begin(NodeId(3), "q".into(), BTreeSet::new(), (0, 0));
         transfers.note(&"b");
         assert_eq!(transfers.finish(NodeId(2), "p"), None, "it was asked for before we were here");
         assert_eq!(transfers.finish(NodeId(2), "q").unwrap().noted, ["a", "b"]);
@@ -186,8 +189,8 @@ mod tests {
     #[test]
     fn changes_sent_before_a_sync_are_discarded() {
         let mut transfers = transfers::<()>(NodeId(3).0);
-        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2), NodeId(3)]));
-        transfers.begin(NodeId(2), "q".into(), BTreeSet::from([NodeId(1)]));
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2), NodeId(3)]), (0, 0));
+        transfers.begin(NodeId(2), "q".into(), BTreeSet::from([NodeId(1)]), (0, 0));
         assert!(transfers.finish(NodeId(2), "q").is_some());
         assert_eq!(transfers.finish(NodeId(1), "q"), None);
         assert!(!transfers.is_in_step() && !transfers.is_any_open());
@@ -197,9 +200,9 @@ mod tests {
     fn a_copy_syncs_the_recipients_that_stayed() {
         let mut transfers = transfers::<()>(NodeId(2).0);
         assert!(!transfers.is_in_step());
-        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2)]));
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2)]), (0, 0));
         assert!(transfers.finish(NodeId(1), "q").unwrap().is_for(NodeId(2)) && transfers.is_in_step());
-        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2)]));
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::from([NodeId(2)]), (0, 0));
         transfers.handle_members(&BTreeSet::from([NodeId(1), NodeId(3)]));
         transfers.handle_members(&BTreeSet::from([NodeId(1), NodeId(2), NodeId(3)]));
         assert!(!transfers.finish(NodeId(1), "q").unwrap().is_for(NodeId(2)), "it was away");
@@ -209,8 +212,8 @@ mod tests {
     #[test]
     fn transfers_end_with_their_source_and_do_not_grow_for_ever() {
         let mut transfers = transfers(NodeId(2).0);
-        transfers.begin(NodeId(1), "q".into(), BTreeSet::new());
-        transfers.begin(NodeId(2), "q".into(), BTreeSet::new());
+        transfers.begin(NodeId(1), "q".into(), BTreeSet::new(), (0, 0));
+        transfers.begin(NodeId(2), "q".into(), BTreeSet::new(), (0, 0));
         transfers.handle_members(&BTreeSet::from([NodeId(2)]));
         assert_eq!(transfers.finish(NodeId(1), "q"), None);
         for _ in 0..=MAX_NOTED {

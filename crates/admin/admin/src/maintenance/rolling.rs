@@ -28,7 +28,6 @@ reports! {
         Confirm = Other("This runs these steps on each node in turn"),
         Progress { number: usize, count: usize, node: String, step: String } = Other("[{number}/{count}] {node}: {step}"),
         Effect { text: String } = Other("  {text}"),
-        Risk { text: String, remedy: String } = Other("{text}. Next: {remedy}"),
         NoRun = Other("no rolling run is in progress"),
         OtherWork = Other(
             "the run was started with other options; repeat its --run, --reboot and --restart, or abandon it"
@@ -76,13 +75,6 @@ type Conclude<'a> = &'a dyn Fn(&Summary);
 /// # Errors
 /// At the first step that fails. The run can then be resumed.
 pub fn start(env: &mut Env<'_>, request: &Request, plan: &Plan, conclude: Conclude<'_>) -> Result<(), Error> {
-    // An upgrade from release 0.2.0 ends the delay that it applied without any setting.
-    if let Some(warning) = snapshot::live::fence_race(&env.load()?)
-        && let Some(remedy) = &warning.remedy
-    {
-        env.warn(RollingReport::Risk { text: warning.to_string(), remedy: remedy.to_string() });
-    }
-
     if !env.force.has(ForceFlag::Confirm) && !env.confirm(RollingReport::Confirm)? {
         return Err(Error::Reported);
     }

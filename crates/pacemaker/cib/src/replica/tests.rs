@@ -154,6 +154,20 @@ fn the_higher_version_wins_and_the_discarded_changes_are_reported() {
 }
 
 #[test]
+fn an_older_copy_never_replaces_a_newer_one() {
+    let mut cluster = Cluster::new(3);
+    cluster.split(&[&[NodeId(1), NodeId(2)], &[NodeId(3)]]);
+    cluster.set(NodeId(2), "newer");
+
+    cluster.split(&[&[NodeId(3), NodeId(1), NodeId(2)]]);
+    let takers = BTreeSet::from([1, 2, 3].map(NodeId));
+    let request = cluster.nodes.get_mut(&NodeId(3)).unwrap().ask_for_copy("n3", Some(&takers));
+    cluster.send(NodeId(3), &request);
+    cluster.check_equal();
+    assert!(cluster.has(NodeId(3), "newer"));
+}
+
+#[test]
 fn a_change_that_the_winning_copy_builds_on_is_not_reported() {
     let mut cluster = Cluster::new(3);
     cluster.join(&[&[NodeId(1), NodeId(2)]]);

@@ -108,7 +108,7 @@ impl Admission {
         }
 
         let version: Vec<(&str, &str)> = env.cib.attrs(env.cib.root()).collect();
-        let mut attributes = self.reply_attributes(env, offer);
+        let mut attributes = self.reply_attributes(offer);
         attributes.push((HAS_STATE, self.has_state.to_string()));
         attributes.extend(evidence::describe(cx));
         let route = Route { task: "join_request", to: "dc", from: "crmd", host: Some(dc) };
@@ -146,13 +146,13 @@ impl Admission {
         );
         state.import(state.root(), &local.history, local.history.root());
 
-        let mut attributes = self.reply_attributes(env, ack);
+        let mut attributes = self.reply_attributes(ack);
         attributes.extend(local.attributes());
         let route = Route { task: "join_confirm", to: "dc", from: "crmd", host: Some(dc) };
         cx.out.send(env, "do_cl_join_finalize_respond", route, Some(&state), &attributes);
     }
 
-    fn reply_attributes(&self, env: &Env<'_>, answered: Element<'_>) -> Vec<(&'static str, String)> {
+    fn reply_attributes(&self, answered: Element<'_>) -> Vec<(&'static str, String)> {
         vec![
             ("join_id", answered.attr("join_id").unwrap_or("0").to_string()),
             ("crm_feature_set", self.feature_set.clone()),

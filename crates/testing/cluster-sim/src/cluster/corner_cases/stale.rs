@@ -5,7 +5,6 @@ use controller::TOLD_AT_JOINING;
 use xml::Element;
 
 use super::*;
-use crate::node_ids;
 
 /// A node's state in this copy of the CIB.
 fn state_of(cib: &Document, id: NodeId) -> Element<'_> {
