@@ -140,9 +140,12 @@ fn the_advised_fencing_delay_lets_the_active_node_survive_a_split() {
     c.shorten_detection();
     c.ok("nodo1", "pcs constraint location CLUSTER_IP prefers nodo2.example.com");
     c.ok("nodo1", "pcs stonith create power fence_lab --wait=30 && pcs property set stonith-enabled=true");
-    for command in
-        ["relevo status", "relevo doctor --local", "relevo doctor --resources", "relevo rolling --restart"]
-    {
+    for command in [
+        "relevo status",
+        "relevo doctor --local",
+        "relevo doctor --resources",
+        "relevo rolling --restart --dry-run",
+    ] {
         let text = c.run("nodo1", command).1;
         assert!(text.contains(WARNING) && text.contains("priority-fencing-delay"), "{command}: {text}");
     }

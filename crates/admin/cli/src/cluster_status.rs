@@ -35,11 +35,21 @@ fn run(call: &Call) -> Exit {
     let is_live =
         pacemaker_client::Place::chosen(None).is_ok_and(|place| place == pacemaker_client::Place::Live);
     let log = log_files::latest();
-    if is_live && let Ok(health) = health(&log) {
+    let cib = is_live.then(|| live::connect("relevo status", "").ok()).flatten().map(|overview| overview.cib);
+    let fence_race = cib.as_ref().and_then(crate::warnings::fence_race);
+    if let Some(Ok(health)) = cib.map(|cib| live::health(cib, &log)) {
         let now_ms = incidents::now_ms();
         out(&format!("Health: {}", health.summary()));
         for line in incidents::status_lines(&incidents::current(&log, now_ms), now_ms) {
             out(&line);
+        }
+        if let Some(warning) = fence_race {
+            out(&warning);
+        }
+        for lost in pacemaker_client::lost_changes() {
+            let kind = snapshot::WarningKind::LostChanges(lost);
+            let warning = snapshot::Warning { kind, weight: snapshot::Weight::Notice, remedy: None };
+            out(&format!("Warning: {warning}"));
         }
         out("");
     }

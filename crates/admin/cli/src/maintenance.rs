@@ -159,6 +159,11 @@ fn read(call: &Call) -> Result<Request, UsageError> {
 fn start(call: &Call) -> Exit {
     let request = read(call)?;
     as_root("relevo rolling", call, |env| {
+        // An upgrade from release 0.2.0 ends the delay that it applied without any setting.
+        if let Some(warning) = env.load().ok().as_ref().and_then(crate::warnings::fence_race) {
+            sys::errln!("{warning}");
+        }
+
         let plan = maintenance::plan(env, &request)?;
         print_plan(&plan, &request);
         if call.has(DRY_RUN) { Ok(()) } else { maintenance::start(env, &request, &plan, &print_summary) }

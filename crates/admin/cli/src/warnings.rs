@@ -100,3 +100,9 @@ fn text(listing: &Listing) -> String {
     }
     out
 }
+
+/// The line that warns about a pair without a fencing delay, if this CIB needs it.
+pub(crate) fn fence_race(cib: &xml::Document) -> Option<String> {
+    let warning = snapshot::live::fence_race(cib)?;
+    Some(format!("Warning: {warning}. Next: {}", warning.remedy.as_ref()?))
+}

@@ -54,9 +54,11 @@ impl Facts {
 
 /// The warning about a missing fencing delay for this CIB and the local corosync.conf, unless it is silenced.
 pub fn fence_race(cib: &xml::Document) -> Option<crate::Warning> {
+    // Larger clusters are spared the reading of the CIB.
+    let ring = ring().filter(|ring| ring.nodes == 2)?;
     let settings = scheduler::Settings { now_s: sys::clock::now_s(), ..Default::default() };
     let cluster = scheduler::ClusterState::read(cib.clone(), &settings);
-    let warning = crate::warnings::fence_race(&cluster, &ring()?)?;
+    let warning = crate::warnings::fence_race(&cluster, &ring)?;
     (!warning.is_silenced(&status::silenced::Silenced::of(cib))).then_some(warning)
 }
 

@@ -95,7 +95,10 @@ fn run(env: &mut Env<'_>, plan: &Plan, step: &Step) -> Result<(), Error> {
         Step::CreateDiskDevice { id, disks, msgwait_s } => {
             sbd::fencing::create_device(env, id, disks, *msgwait_s, SETTLE)
         }
-        Step::DelayFencing(delay) => set_delay(env, delay),
+        Step::DelayFencing(delay) => {
+            // The general remarks about defaults and meta attributes do not concern these settings.
+            without(env, |report| report.severity != Severity::Error, |env| set_delay(env, delay))
+        }
         Step::SetProperties(pairs) => {
             require_working(env, plan.method)?;
             // The old names are the ones that every version of Pacemaker knows.

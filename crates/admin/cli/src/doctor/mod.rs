@@ -158,14 +158,13 @@ fn run(call: &Call) -> i32 {
 
 /// Upstream runs such a pair in the same way, so the warning does not change the exit status.
 fn print_fence_race(call: &Call) {
-    let Some(warning) = cluster::cib().0.as_ref().and_then(snapshot::live::fence_race) else { return };
-    let Some(remedy) = &warning.remedy else { return };
+    let Some(warning) = cluster::cib().0.as_ref().and_then(crate::warnings::fence_race) else { return };
 
     // The packages run this check during an upgrade, and show its standard output only if it fails.
     if call.has(RESOURCES) {
-        sys::errln!("Warning: {warning}. Next: {remedy}");
+        sys::errln!("{warning}");
     } else {
-        sys::outln!("! {warning}\n    {remedy}");
+        sys::outln!("! {warning}");
     }
 }
 
