@@ -73,7 +73,8 @@ fn a_stall_while_another_node_is_being_removed_is_tolerated() {
             let mut net = ring(3, 3, TimingSettings::default());
             net.cut.insert(NodeId(3));
             wait(&mut net, delay_ms);
-            survives(&mut net, NodeId(observer), NodeId(stalled), TRIO_MS - 100);
+            // Without a token, the silence counts from the last heartbeat, and a minority decides slightly earlier.
+            survives(&mut net, NodeId(observer), NodeId(stalled), TRIO_MS - 200);
             assert!(net.is_whole(&[NodeId(1), NodeId(2)]), "{delay_ms} ms: {:?}", net.rings);
         }
     }

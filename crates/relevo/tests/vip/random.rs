@@ -75,7 +75,10 @@ fn run(seed: u64) {
     for node in NODES {
         connect_uplink(&c, node);
     }
-    c.ok("nodo1", &format!("{} && pcs cluster config update totem token=10000", dice.definition()));
+    c.ok(
+        "nodo1",
+        &format!("{} && pcs cluster config update totem token=10000 consensus=250", dice.definition()),
+    );
 
     for _ in 0..ROUNDS {
         let command = dice.pick(&[
