@@ -14,6 +14,8 @@ use crate::{RingId, capability};
 
 /// The minority partition stops waiting earlier than the majority, by this fraction of the timeout.
 const EARLIER_SHARE: u32 = 4;
+/// The backoff would otherwise take seconds off a long consensus timeout.
+const FULL_TIMEOUT_LEAD_MAX: Duration = Duration::from_millis(125);
 /// For this long after GATHER begins, failure reports from non-members may be stale: a host sends its queued packets as soon
 /// as its link is back. A report that is still valid is repeated.
 const OLD_ACCUSATIONS: Duration = Duration::from_millis(20);
@@ -113,7 +115,11 @@ impl Totem {
         let candidates = self.candidates();
         let answered = candidates.intersection(&self.nodes.consensus).count();
         let is_minority = self.can_be_outvoted() && 2 * answered < candidates.len();
-        let lead = if is_minority { self.confirmation_time() / EARLIER_SHARE } else { Duration::ZERO };
+        let mut lead = if is_minority { self.confirmation_time() / EARLIER_SHARE } else { Duration::ZERO };
+        if !self.takes_shortcuts() {
+            lead = lead.min(FULL_TIMEOUT_LEAD_MAX);
+        }
+
         self.verdict_at() <= self.now.after(lead)
     }
 

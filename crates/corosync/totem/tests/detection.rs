@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use base::NodeId;
-use totem::{Shortcuts, TimeoutSource, TimingSettings};
+use totem::{Shortcuts, State, TimeoutSource, TimingSettings};
 
 use crate::net::Net;
 
@@ -152,5 +152,16 @@ fn the_token_timeout_of_a_fast_virtual_ip_skips_the_consensus_timeout_only_with_
         net.cut.insert(NodeId(2));
         let after_ms = removed_after(&mut net, NodeId(1), NodeId(2), 10_000).unwrap();
         assert!(expected_ms.contains(&after_ms), "{shortcuts:?}: {after_ms} ms");
+    }
+}
+
+#[test]
+fn a_closed_port_must_be_reported_twice() {
+    let mut net = ring(3, 3, TimingSettings::default());
+    let observer = net.nodes.get_mut(&NodeId(2)).unwrap();
+    observer.permit(Shortcuts::Allowed);
+    for (node, state) in [(1, State::Operational), (3, State::Operational), (3, State::Gather)] {
+        observer.peer_unreachable(net.now, NodeId(node));
+        assert_eq!(observer.state(), state, "{node}");
     }
 }

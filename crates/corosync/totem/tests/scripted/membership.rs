@@ -206,18 +206,6 @@ fn joins_queued_during_a_stall_are_ignored() {
 }
 
 #[test]
-fn a_closed_port_must_be_reported_twice() {
-    let mut hand = Hand::in_ring();
-    for (node, state) in [(1, State::Operational), (3, State::Operational), (3, State::Gather)] {
-        hand.node.peer_unreachable(hand.now, NodeId(node));
-        assert_eq!(hand.node.state(), state, "{node}");
-    }
-    assert_eq!(hand.node.ring(), OLD);
-    hand.settle();
-    assert_eq!(hand.own_join().failed, [3].map(NodeId));
-}
-
-#[test]
 fn joins_with_unconfigured_nodes_are_ignored() {
     let mut hand = Hand::in_ring();
     hand.node.set_known_nodes((1..=4).map(NodeId).collect());

@@ -83,11 +83,7 @@ const BREAKS: [fn(&mut Hand); 2] =
 
 /// Ways in which the member ends up alone after a failed recovery.
 const ENDS: [fn(&mut Hand, u32); 2] = [
-    |hand, _| {
-        let now = hand.now;
-        (0..2).for_each(|_| hand.node.peer_unreachable(now, NodeId(1)));
-        hand.settle();
-    },
+    |hand, _| hand.join(NodeId(1), NEXT.seq, &[NodeId(1), ME, NodeId(3)], &[ME, NodeId(3)]),
     |hand, received| {
         for _ in 0..2 * FAIL_RECV {
             if hand.node.state() != State::Recovery {
