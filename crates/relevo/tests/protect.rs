@@ -136,6 +136,9 @@ fn existing_devices_are_enabled_and_tested() {
 #[test]
 fn the_advised_fencing_delay_lets_the_active_node_survive_a_split() {
     const WARNING: &str = "No fencing delay is configured";
+    if !test_support::has_tools(&["nft"]) {
+        return;
+    }
     let Some(c) = cluster("fence-race", 2) else { return };
     c.shorten_detection();
     c.ok("nodo1", "pcs constraint location CLUSTER_IP prefers nodo2.example.com");
@@ -157,7 +160,11 @@ fn the_advised_fencing_delay_lets_the_active_node_survive_a_split() {
     assert!(c.ok("nodo1", "relevo failover-time | grep delay").contains(" 20 s "));
 
     // The tie breaker favours nodo1, so only the priority can save nodo2.
-    c.ok("nodo1", "ip route add blackhole 172.31.0.12/32");
+    let rules = "add table inet t; add chain inet t c { type filter hook input priority 0; }; \
+                 add rule inet t c udp dport 5405 drop";
+    for node in NODES {
+        c.ok(node, &format!("nft '{rules}'"));
+    }
     c.until("nodo2 has fenced nodo1", |c| {
         c.ok("nodo2", "pcs stonith history").contains("nodo1.example.com successful")
     });
