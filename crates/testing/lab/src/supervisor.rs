@@ -68,8 +68,8 @@ struct State {
 pub(crate) struct Supervisor {
     services: Vec<Service>,
     state: Mutex<State>,
-    /// Held during a start or stop, to serialise them.
-    work: Mutex<()>,
+    /// See [`Supervisor::begin_work`].
+    work: HashMap<&'static str, Mutex<()>>,
     /// Held while spawning a process, so that it is not reaped before its PID is known.
     spawning: Mutex<()>,
 }
@@ -82,7 +82,17 @@ impl Supervisor {
     pub(crate) fn new(services: Vec<Service>) -> Supervisor {
         let units = services.iter().map(|s| (s.name, Unit::default())).collect();
         let state = Mutex::new(State { units, exits: HashMap::new() });
-        Supervisor { services, state, work: Mutex::new(()), spawning: Mutex::new(()) }
+        let work = services.iter().map(|s| (s.name, Mutex::new(()))).collect();
+        Supervisor { services, state, work, spawning: Mutex::new(()) }
+    }
+
+    /// Serialises the starts and stops of a service and of those that require it. Unrelated services must not wait, because
+    /// Pacemaker stops its systemd resources during its own stop.
+    fn begin_work(&self, name: &str) -> Option<MutexGuard<'_, ()>> {
+        match self.service(name)?.requires.first() {
+            Some(required) => self.begin_work(required),
+            None => self.work.get(name).map(lock),
+        }
     }
 
     pub(crate) fn services(&self) -> &[Service] {
@@ -135,13 +145,13 @@ impl Supervisor {
 
     /// Starts a service and what it requires; returns when it is ready.
     pub(crate) fn start(&self, name: &str) -> Result<(), String> {
-        let _guard = lock(&self.work);
+        let _guard = self.begin_work(name);
         self.start_with_requirements(name)
     }
 
     /// Restarts a failed service, unless another request has changed its state meanwhile.
     pub(crate) fn start_after_failure(&self, name: &str) {
-        let _guard = lock(&self.work);
+        let _guard = self.begin_work(name);
         if self.activity(name) == Activity::Failed {
             let _ = self.start_with_requirements(name);
         }
@@ -222,13 +232,13 @@ impl Supervisor {
 
     /// Stops a service and those that require it, and waits until it has exited.
     pub(crate) fn stop(&self, name: &str) -> Result<(), String> {
-        let _guard = lock(&self.work);
+        let _guard = self.begin_work(name);
         self.stop_with_dependants(name)
     }
 
     /// Restarts a service and the running services that require it (as `Requires=` does).
     pub(crate) fn restart(&self, name: &str) -> Result<(), String> {
-        let _guard = lock(&self.work);
+        let _guard = self.begin_work(name);
         let ran: Vec<&str> = self
             .services
             .iter()
