@@ -11,8 +11,8 @@ effect='' value='' lasts=''
 F=$D/faults/$R.$N.$what
 [ -s "$F" ] && read -r effect value lasts < "$F" && [ "$lasts" = once ] && : > "$F"
 
-read -r now _ < /proc/uptime
-id=$N.$$.$now
+read -r unique < /proc/sys/kernel/random/uuid
+id=$N.$unique
 export -p > "$D/calls/$id"
 echo "begin $id $N $R $what ${effect:--}" >> "$D/log"
 end() {

@@ -16,13 +16,14 @@ impl Kinds {
     pub const IPC: Kinds = Kinds(libc::CLONE_NEWIPC);
     pub const PID: Kinds = Kinds(libc::CLONE_NEWPID);
     pub const NET: Kinds = Kinds(libc::CLONE_NEWNET);
+    pub const TIME: Kinds = Kinds(libc::CLONE_NEWTIME);
 
     pub const fn and(self, other: Kinds) -> Kinds {
         Kinds(self.0 | other.0)
     }
 }
 
-/// Moves the calling thread into new namespaces (PID: its next children). A user namespace needs a process with one
+/// Moves the calling thread into new namespaces (PID, time: its next children). A user namespace needs a process with one
 /// thread only (`INVAL` otherwise).
 pub fn unshare(kinds: Kinds) -> Result<()> {
     // SAFETY: affects only the calling thread; memory is not unshared.
@@ -30,11 +31,12 @@ pub fn unshare(kinds: Kinds) -> Result<()> {
 }
 
 /// Names of namespaces under /proc/PID/ns, in an order in which they can be entered one after the other.
-pub const ENTER_ORDER: [(&str, Kinds); 6] = [
+pub const ENTER_ORDER: [(&str, Kinds); 7] = [
     ("user", Kinds::USER),
     ("ipc", Kinds::IPC),
     ("uts", Kinds::UTS),
     ("net", Kinds::NET),
+    ("time", Kinds::TIME),
     ("pid", Kinds::PID),
     ("mnt", Kinds::MOUNT),
 ];
@@ -60,11 +62,12 @@ pub fn enter_all_of(pid: i32) -> Result<()> {
     let root = rustix::fs::open(format!("/proc/{pid}/root"), flags, Mode::empty())?;
     let mut handles = Vec::new();
     for (name, kind) in ENTER_ORDER {
-        let (theirs, ours) = (
-            identity(&format!("/proc/{pid}/ns/{name}"))?,
-            identity(&format!("/proc/thread-self/ns/{name}"))?,
-        );
-        if theirs != ours {
+        let ours = identity(&format!("/proc/thread-self/ns/{name}"));
+        // Time namespaces are optional in the kernel.
+        if kind == Kinds::TIME && ours == Err(Errno::NOENT) {
+            continue;
+        }
+        if identity(&format!("/proc/{pid}/ns/{name}"))? != ours? {
             handles.push((open(pid, name)?, kind));
         }
     }

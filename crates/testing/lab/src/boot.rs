@@ -54,6 +54,9 @@ pub(crate) fn boot(layout: &Layout, name: &str) -> Result<u32> {
     let switch = own_net_namespace()?;
     // Query this before creating the namespaces, because the first child in the new PID namespace becomes its process 1.
     let commands = if host.is_server() { crate::services::commands(&plan) } else { Vec::new() };
+    if let Err(error) = crate::clocks::restart() {
+        sys::errln!("cannot create a time namespace: {error}; {name} has the machine's uptime");
+    }
     let kinds = Kinds::NET.and(Kinds::MOUNT).and(Kinds::UTS).and(Kinds::IPC).and(Kinds::PID);
     namespace::unshare(kinds).context(|| "cannot create namespaces".into())?;
     let inside = own_net_namespace()?;

@@ -6,6 +6,7 @@
 mod api;
 mod boot;
 mod cli;
+mod clocks;
 mod control;
 mod dns;
 mod enter;

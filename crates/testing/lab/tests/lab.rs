@@ -28,6 +28,10 @@ fn main() -> ExitCode {
             println!("corosync\npcs");
             ExitCode::SUCCESS
         }
+        Some("--clocks") => {
+            println!("{} {}", sys::clock::monotonic_ns(), sys::clock::boottime_ns());
+            ExitCode::SUCCESS
+        }
         Some("--list") => {
             println!("hosts: test\nchroot: test\nordinary_user: test");
             ExitCode::SUCCESS
@@ -113,11 +117,13 @@ fn scenario(dir: &Path) {
     hosts_are_no_routers(lab);
     output_and_status_pass_through(lab);
     services_are_answered_for(lab);
+    a_stopping_service_can_stop_another(lab);
     names_resolve(lab);
     cable(lab);
     loss(lab);
     freezing(lab);
     power(lab);
+    a_boot_restarts_the_clocks(lab);
     fencing(lab);
     nothing_outlives_the_keeper(&options);
     lab.down().unwrap();
@@ -254,6 +260,38 @@ fn services_are_answered_for(lab: &Lab) {
     assert_eq!(said(lab, "nodo1", "systemctl is-enabled corosync"), "enabled");
     assert_eq!(lab.shell("nodo1", "systemctl is-enabled pcsd").unwrap().stdout, b"disabled\n");
     said(lab, "nodo1", "systemctl disable corosync");
+}
+
+/// Pacemaker does this with its systemd resources.
+fn a_stopping_service_can_stop_another(lab: &Lab) {
+    const SCRIPT: &str = r#"cat >/run/relevo/bin/sbd <<'END'
+#!/bin/sh
+trap 'systemctl stop nginx && touch /run/stopped; exit' TERM
+touch /run/started
+while :; do sleep 0.1; done
+END
+        systemctl start sbd && timeout 20 sh -c 'until [ -e /run/started ]; do sleep 0.1; done' &&
+        systemctl stop sbd && test -e /run/stopped"#;
+    said(lab, "nodo3", SCRIPT);
+}
+
+fn a_boot_restarts_the_clocks(lab: &Lab) {
+    if !Path::new("/proc/self/ns/time").exists() {
+        test_support::skip!("a host's uptime (this kernel has no time namespaces)");
+        return;
+    }
+    let clocks = |host: &str| -> [u64; 2] {
+        let text = said(lab, host, "relevo --clocks");
+        let (monotonic, boottime) = text.split_once(' ').unwrap();
+        [monotonic, boottime].map(|ns| ns.parse().unwrap())
+    };
+
+    // nodo1 has been on throughout the earlier checks. With shared clocks, the later reading would be the higher one.
+    lab.kill("nodo5").unwrap();
+    lab.boot("nodo5").unwrap();
+    let older = clocks("nodo1");
+    let rebooted = clocks("nodo5");
+    assert!(rebooted[0] < older[0] && rebooted[1] < older[1], "{rebooted:?} {older:?}");
 }
 
 fn names_resolve(lab: &Lab) {

@@ -213,7 +213,7 @@ impl Ring {
         let watcher = self.client(1, &["watch", "30000"])?;
         std::thread::sleep(Duration::from_millis(800));
         let pid = self.daemon_pid(self.nodes)?;
-        let killed_ms = sys::clock::monotonic_ms();
+        let killed_ms = sys::clock::realtime_ns() / 1_000_000;
         self.must(&host(self.nodes), &format!("kill -9 {pid}"))?;
         let rest = u64::from(self.nodes - 1);
         let (at_ms, _) =

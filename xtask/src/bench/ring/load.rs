@@ -214,14 +214,14 @@ fn ping(count: u64) -> Result<(), Error> {
     Ok(())
 }
 
-/// Prints the time of the monotonic clock in ms and the number of members at each change of the ring.
+/// Prints the time in ms of the wall clock, which all hosts share, and the number of members at each change of the ring.
 fn watch(millis: u64) -> Result<(), Error> {
     let mut cpg = open()?;
     let end = Instant::now() + Duration::from_millis(millis);
     while Instant::now() < end {
         while let Some(event) = cpg.poll_event()? {
             if let CpgEvent::Ring { members, .. } = event {
-                let line = format!("{} {}\n", sys::clock::monotonic_ms(), members.len());
+                let line = format!("{} {}\n", sys::clock::realtime_ns() / 1_000_000, members.len());
                 // The reader has closed the pipe.
                 if std::io::stdout().write_all(line.as_bytes()).is_err() {
                     return Ok(());
