@@ -313,7 +313,7 @@ fn done(resource: &str, operation: &str, node: &str, took: &str, effect: &Effect
     let away = effect.away_ms.and_then(|ms| u64::try_from(ms).ok()).map(seconds);
     match operation {
         "start" if effect.is_reload => format!("{resource} was reloaded on {node} in {took}"),
-        "start" | "migrate_from" => {
+        "start" => {
             let away = away.map(|time| format!("; downtime {time}"));
             format!("{resource} was started on {node} in {took}{}", away.unwrap_or_default())
         }
@@ -323,6 +323,7 @@ fn done(resource: &str, operation: &str, node: &str, took: &str, effect: &Effect
             format!("{resource} was promoted on {node} in {took}{}", away.unwrap_or_default())
         }
         "demote" => format!("{resource} was demoted on {node} in {took}"),
+        "migrate_from" => format!("{resource} was live-migrated to {node} in {took}"),
         "migrate_to" => format!("{resource} was live-migrated away from {node} in {took}"),
         "reload" | "reload-agent" => format!("{resource} was reloaded on {node} in {took}"),
         other => format!("{other} of {resource} on {node} took {took}"),
