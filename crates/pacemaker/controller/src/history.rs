@@ -69,6 +69,11 @@ pub fn operation_key(resource: &str, operation: &str, interval_ms: u64) -> Strin
     format!("{resource}_{operation}_{interval_ms}")
 }
 
+/// Id of the entry in which the source of a live migration records its half.
+pub fn migrate_to_key(resource: &str) -> String {
+    operation_key(resource, Task::MigrateTo.as_str(), 0)
+}
+
 impl Record {
     /// Upstream's description of the result.
     pub fn description(&self) -> &'static str {

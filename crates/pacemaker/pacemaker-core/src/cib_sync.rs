@@ -44,6 +44,7 @@ impl Pacemaker {
         self.receive_status_offer(node, &message);
         self.note_clock(from, message.root_element());
         self.restore_history(&message);
+        self.forget_completed_migrations();
     }
 
     fn cib_event(&mut self, message: &Document, event: Event) {

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use base::NodeId;
-use cib_model::status::NodeState;
+use base::{NodeId, Task};
+use cib_model::status::{NodeState, ResourceHistory};
+use controller::history::{migrate_to_key, task_of};
 use xml::{Document, Element};
 
 use crate::core::{Identity, Pacemaker};
@@ -15,6 +16,8 @@ pub(crate) struct History {
     resources: BTreeMap<String, Document>,
     /// Resources whose entries have changed since they were last saved.
     changed: BTreeSet<String>,
+    /// Resources that have a `migrate_to` entry.
+    migrations: BTreeSet<String>,
     /// Elements of the documents that results were merged into.
     #[cfg(test)]
     visited_elements: usize,
@@ -26,6 +29,7 @@ impl History {
             node,
             resources: BTreeMap::new(),
             changed: BTreeSet::new(),
+            migrations: BTreeSet::new(),
             #[cfg(test)]
             visited_elements: 0,
         }
@@ -38,6 +42,9 @@ impl History {
         }
         let id = entry.attr(entry.root(), "id").unwrap_or_default();
         self.changed.insert(id.to_string());
+        if entry.root_element().children().any(|op| task_of(op) == Some(Task::MigrateTo)) {
+            self.migrations.insert(id.to_string());
+        }
         match self.resources.get_mut(id) {
             Some(known) => {
                 #[cfg(test)]
@@ -55,6 +62,11 @@ impl History {
 
     pub fn resources(&self) -> impl Iterator<Item = &str> {
         self.resources.keys().map(String::as_str)
+    }
+
+    /// The histories that have a `migrate_to` entry.
+    pub fn migrations(&self) -> impl Iterator<Item = ResourceHistory<'_>> {
+        self.migrations.iter().filter_map(|id| Some(ResourceHistory::new(self.get(id)?.root_element())))
     }
 
     pub fn contains(&self, resource: &str) -> bool {
@@ -78,10 +90,14 @@ impl History {
 
     pub fn remove(&mut self, resource: &str) {
         self.resources.remove(resource);
+        self.migrations.remove(resource);
         self.changed.insert(resource.to_string());
     }
 
     pub fn remove_entry(&mut self, resource: &str, key: &str) {
+        if key == migrate_to_key(resource) {
+            self.migrations.remove(resource);
+        }
         if let Some(entry) = self.entry(resource, key).map(|entry| entry.id())
             && let Some(known) = self.resources.get_mut(resource)
         {
@@ -133,6 +149,17 @@ impl Pacemaker {
         let (newer, removed) = self.local.history.since(Some(told));
         newer.iter().for_each(|resource| self.add_result(None, resource));
         removed.iter().for_each(|resource| self.forget_history(None, resource));
+
+        // Writing results removes no entry, so a migration that was completed in between has to be removed again.
+        for resource in newer.iter().filter_map(|history| history.root_element().attr("id")) {
+            let key = migrate_to_key(resource);
+            let mut records = told.history(resource).into_iter().flat_map(ResourceHistory::records);
+            if records.any(|record| record.id() == Some(&key))
+                && self.local.history.entry(resource, &key).is_none()
+            {
+                self.remove_entry(None, resource, &key);
+            }
+        }
     }
 }
 

@@ -122,6 +122,8 @@ pub(crate) fn digest(patch: Element<'_>, cib: &Document, graphs: &[Graph]) -> Di
             found.reason.get_or_insert_with(|| format!("Configuration change ({operation} {path})"));
         } else if path.starts_with("/cib/status/tickets") {
             found.reason.get_or_insert_with(|| "Ticket attribute change".into());
+        } else if operation == "delete" && is_migrate_to(path) {
+            // The source removes this entry when the scheduler no longer needs it. An abort would disturb other migrations.
         } else if path.starts_with("/cib/status") {
             let removal = (operation == "delete").then(|| Removal::at(path)).flatten();
             // A cancelled monitor changes nothing for the scheduler. A deleted resource has to be probed again.
@@ -140,6 +142,11 @@ pub(crate) fn digest(patch: Element<'_>, cib: &Document, graphs: &[Graph]) -> Di
         }
     }
     found
+}
+
+fn is_migrate_to(path: &str) -> bool {
+    let ids = quoted_after(path, "lrm_resource[@id='").zip(quoted_after(path, "lrm_rsc_op[@id='"));
+    ids.is_some_and(|(resource, entry)| entry == crate::history::migrate_to_key(resource))
 }
 
 /// Of the root's attributes only quorum matters; counters and origins change all the time.
@@ -337,6 +344,7 @@ mod tests {
             digest(patch.root_element(), &cib, &graphs).reason.is_some()
         };
         assert!(!is_news("1", "a_monitor_1000"));
+        assert!(!is_news("2", "a_migrate_to_0"));
         assert!(is_news("2", "a_monitor_1000") && is_news("1", "a_last_failure_0"));
     }
 

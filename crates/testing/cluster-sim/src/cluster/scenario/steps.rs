@@ -86,6 +86,10 @@ pub(super) enum Step {
         task: Task,
     },
     Refresh(String),
+    RefreshOn {
+        resource: String,
+        node: NodeId,
+    },
     Die(String),
     Expect(Fact),
 }
@@ -104,6 +108,7 @@ impl Cluster {
             }
             Step::Await { resource, task } => self.until_call(resource, task)?,
             Step::Refresh(resource) => self.refresh_everywhere(resource),
+            Step::RefreshOn { resource, node } => self.refresh(*node, resource),
             Step::Die(resource) => self.kill_resource(resource),
             Step::After(time) => self.run(self.ring.now.after(*time))?,
             Step::Cut(nodes) => self.cut(nodes),

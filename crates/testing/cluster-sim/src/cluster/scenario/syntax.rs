@@ -441,6 +441,11 @@ fn event(first: &str, words: &mut Words<'_>) -> Result<Step, String> {
         "await" => {
             Step::Await { resource: words.resource()?.into(), task: words.one_of(&OPERATIONS)?.into() }
         }
+        "refresh" if words.rest.len() > 1 => {
+            let resource = words.resource()?.into();
+            words.one_of(&["on"])?;
+            Step::RefreshOn { resource, node: words.node()? }
+        }
         "refresh" => Step::Refresh(words.resource()?.into()),
         "die" => Step::Die(words.resource()?.into()),
         "power" => {
