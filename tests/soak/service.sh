@@ -37,18 +37,19 @@ take() {
     done
 }
 
+# release SERVICE [VERB]
 release() {
     is_held "$1" || return
     while is_held "$1"; do
         read -r pid <"$ledger/held/$1.$node" && kill -KILL "$pid" 2>/dev/null
         sleep 0.02
     done
-    note releases "$1"
+    note "${2:-releases}" "$1"
 }
 
 promotion_score() {
     if [ "$name" = db ]; then
-        crm_attribute --node "$node" --lifetime reboot --name master-db "$@" 8>&-
+        crm_attribute --node "${OCF_RESKEY_CRM_meta_on_node:-$node}" --lifetime reboot --name master-db "$@" 8>&-
     fi
 }
 
@@ -56,11 +57,11 @@ case $action in
 meta-data)
     echo '<resource-agent name="Service" version="1"><version>1.0</version><shortdesc lang="en">Ledger</shortdesc>'
     echo '<parameters><parameter name="setting"><content type="string"/></parameter></parameters><actions>'
-    printf '<action name="%s" timeout="20s"/>\n' start stop monitor promote demote notify meta-data
+    printf '<action name="%s" timeout="20s"/>\n' start stop monitor promote demote notify migrate_to migrate_from meta-data
     echo '</actions></resource-agent>'
     exit 0
     ;;
-start | stop | promote | demote)
+start | stop | promote | demote | migrate_to | migrate_from)
     note begins "$action $name"
     # Children close descriptor 8, so that this lock ends with the agent.
     exec 8>"$ledger/busy/$name.$node"
@@ -84,9 +85,12 @@ if read -r seconds status 2>/dev/null <"$ledger/orders/$node.$name.$action"; the
 fi
 
 case $action in
-start)
+start | migrate_from)
     take "$name"
     promotion_score --update 5
+    ;;
+migrate_to)
+    release "$name" migrates
     ;;
 promote)
     is_held db || exit $NOT_RUNNING

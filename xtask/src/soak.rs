@@ -15,6 +15,10 @@ const SHORT_RUN: &[&str] = &[
     "--plan=0 lasting strip dc jammed; 1 lasting host primary freeze thaw",
 ];
 
+/// The comparison with upstream that follows it. This seed restores a configuration, reinstalls a node and cuts the power
+/// in a cluster without node names.
+const SHORT_ADMINISTRATION: &[&str] = &["--administration", "--seed=24", "--steps=13"];
+
 /// The further runs of `--full`.
 const FULL_RUNS: &[&[&str]] = &[
     &["--self-test"],
@@ -25,6 +29,7 @@ const FULL_RUNS: &[&[&str]] = &[
     &["--minutes=2", "--seed=5", "--topology=qdevice"],
     &["--minutes=2", "--seed=6", "--topology=remote"],
     &["--minutes=2", "--seed=7", "--topology=mixed", "--nodes=3"],
+    &["--administration", "--seed=2", "--steps=60"],
 ];
 
 /// `cargo xtask soak`.
@@ -48,7 +53,7 @@ fn runner() -> Command {
     runner
 }
 
-/// Plays the short run with the prebuilt program.
+/// Plays the short runs with the prebuilt program.
 ///
 /// # Errors
 /// As [`soak`].
@@ -57,7 +62,11 @@ pub fn check_short(scope: Scope) -> Result<(), String> {
         skipped("a live cluster under faults (cargo xtask test --install)");
         return Ok(());
     }
-    if can_run_labs("soak") { check(SHORT_RUN) } else { Ok(()) }
+    if !can_run_labs("soak") {
+        return Ok(());
+    }
+    check(SHORT_RUN)?;
+    check(SHORT_ADMINISTRATION)
 }
 
 /// Plays the self-test and random plans with the prebuilt program.

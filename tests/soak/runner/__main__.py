@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from random import Random
 
+from . import administration
 from .cluster import Cluster
 from .configuration import Setup, Topology
 from .judge import NO_EFFECT, Judge, Outcome, Verdict
@@ -23,7 +24,7 @@ MAX_BUSY_LOOPS = 64
 
 # A plan, the seconds of patience, and the verdicts that it must get.
 SELF_TESTS = (
-    ("0 15 strip dc lies; 0.2 15 partition app both", 1, {Verdict.TWICE}),
+    ("0 20 strip dc lies; 0.2 20 partition app both", 1, {Verdict.TWICE}),
     (
         "0 3 writes dc; 0 6 slow dc db start 2; 1 0 sabotage dc overlap; "
         "6 0 sabotage dc lost; 6 0 sabotage dc growth; 8 0 sabotage member panic",
@@ -32,7 +33,7 @@ SELF_TESTS = (
     ),
     ("0 3 sabotage dc outage", 5, {Verdict.OUTAGE}),
     ("0 3 sabotage dc degraded", 5, {Verdict.DEGRADED}),
-    ("0 0 sabotage dc degraded; 5 0 crash app app", 25, {Verdict.MISREPORTED}),
+    ("0 0 sabotage dc degraded; 5 0 crash app app", 28, {Verdict.MISREPORTED}),
     ("0 lasting strip dc jammed; 1 lasting host app freeze thaw", 5, {Verdict.STALLED}),
 )
 
@@ -152,6 +153,8 @@ def argument_parser() -> argparse.ArgumentParser:
     add("--seconds", type=float)
     add("--only", metavar="KIND,...", help="the kinds of faults in random plans")
     add("--plan", action="append", default=[], help="play this plan; repeat the option for further rounds")
+    add("--administration", action="store_true", help="play an administrator's steps on Relevo and on upstream")
+    add("--steps", type=int, default=100, help="with --administration: how many random steps to compare")
     add("--minimise", action="store_true", help="drop the steps of the last plan that its verdict does not need")
     add("--self-test", action="store_true", help="show that each verdict can occur")
     add("--patience", type=float, default=150, help="seconds allowed for a recovery")
@@ -161,8 +164,7 @@ def argument_parser() -> argparse.ArgumentParser:
     return parser
 
 
-def check_options(run: Run, plans: list[Plan], allowed: list[str]) -> None:
-    setup = run.setup
+def check_options(setup: Setup, plans: list[Plan], allowed: list[str]) -> None:
     targets = [*ROLES, *setup.hosts]
     if any(step.target not in targets for plan in plans for step in plan):
         raise ValueError(f"the target of a step must be one of: {', '.join(targets)}")
@@ -170,10 +172,13 @@ def check_options(run: Run, plans: list[Plan], allowed: list[str]) -> None:
         raise ValueError(f"with this topology, --only takes: {', '.join(choices(setup))}")
     if setup.topology == Topology.QDEVICE and setup.node_count % 2:
         raise ValueError("the quorum device needs an even number of nodes")
-    if setup.upstream_nodes and not os.path.exists("/usr/sbin/pacemakerd"):
+
+
+def check_machine(program: Path, needs_upstream: bool) -> None:
+    if needs_upstream and not os.path.exists("/usr/sbin/pacemakerd"):
         raise ValueError("upstream is not installed; run 'cargo xtask test --install'")
-    if not run.program.is_file():
-        raise ValueError(f"{run.program} is not a program")
+    if not program.is_file():
+        raise ValueError(f"{program} is not a program")
     if os.geteuid() != 0:
         raise ValueError("the lab needs root")
 
@@ -186,8 +191,13 @@ def main() -> int:
     allowed = options.only.split(",") if options.only else choices(setup)
     seconds = 60 * options.minutes if options.seconds is None else options.seconds
     try:
-        plans = [parse(text) for text in options.plan]
-        check_options(run, plans, allowed)
+        if options.administration:
+            procedures = [administration.parse(text) for text in options.plan]
+            check_machine(run.program, needs_upstream=True)
+        else:
+            plans = [parse(text) for text in options.plan]
+            check_options(setup, plans, allowed)
+            check_machine(run.program, needs_upstream=bool(setup.upstream_nodes))
     except ValueError as error:
         parser.error(str(error))
 
@@ -195,7 +205,13 @@ def main() -> int:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(CANNOT_RUN))
     try:
         with busy_loops(options.load):
-            if options.self_test:
+            if options.administration:
+                comparison = administration.Run(options.program, options.out, options.keep)
+                if procedures:
+                    has_passed = comparison.replay(procedures)
+                else:
+                    has_passed = comparison.explore(options.seed, options.steps)
+            elif options.self_test:
                 has_passed = self_test(run)
             elif plans:
                 has_passed = replay(run, plans, options.minimise)

@@ -9,6 +9,10 @@ REMOTE = "remote1"
 # The lab host that runs corosync-qnetd.
 ARBITER = "host"
 
+# The first node is fenced this much later, because the nodes of a split pair would otherwise fence each other.
+FENCING_DELAY_S = 5
+
+LOGGING = ("to_logfile: yes", "logfile: /var/log/corosync/corosync.log", "to_syslog: no", "timestamp: hires")
 SERVICE_AGENT = 'class="ocf" provider="ledger" type="Service"'
 
 
@@ -47,6 +51,12 @@ class Setup:
     @property
     def has_fencing(self) -> bool:
         return self.topology != Topology.UNFENCED
+
+    @property
+    def detection_s(self) -> float:
+        """How long a node may be silent with Corosync's default timeouts: `token` plus `consensus`."""
+        token_s = 3 + 0.65 * (self.node_count - 2)
+        return token_s + 1.2 * token_s
 
     @property
     def exclusive_services(self) -> list[str]:
@@ -90,12 +100,11 @@ def corosync_conf(setup: Setup) -> str:
         section("node", f"name: {node}", f"nodeid: {number}", f"ring0_addr: {address(node)}")
         for number, node in enumerate(setup.nodes, 1)
     ]
-    logging = ["to_logfile: yes", "logfile: /var/log/corosync/corosync.log", "to_syslog: no", "timestamp: hires"]
     return (
         section("totem", *totem)
         + section("nodelist", *nodes)
         + section("quorum", "provider: corosync_votequorum", votes)
-        + section("logging", *logging)
+        + section("logging", *LOGGING)
     )
 
 
@@ -104,17 +113,25 @@ def value_set(tag: str, set_id: str, values: Mapping[str, str]) -> str:
     return f'<{tag} id="{set_id}">{pairs}</{tag}>'
 
 
-def primitive(name: str, agent: str, parameters: Mapping[str, str], interval_s: int = 3, operations: str = "") -> str:
+def primitive(
+    name: str,
+    agent: str,
+    parameters: Mapping[str, str],
+    interval_s: int = 3,
+    operations: str = "",
+    meta: Mapping[str, str] | None = None,
+) -> str:
     monitor = f'<op id="{name}-monitor" name="monitor" interval="{interval_s}s"/>'
     values = value_set("instance_attributes", f"{name}-values", parameters)
+    if meta:
+        values += value_set("meta_attributes", f"{name}-meta", meta)
     return f'<primitive id="{name}" {agent}>{values}<operations>{monitor}{operations}</operations></primitive>'
 
 
 def fence_device(setup: Setup, host: str, strip: str) -> str:
     parameters = {"ip": strip, "pcmk_host_list": host, "pcmk_reboot_timeout": "15s"}
-    if setup.upstream_nodes and setup.node_count == 2 and host == setup.nodes[0]:
-        # Without a delay, upstream lets both nodes of a pair fence each other.
-        parameters["pcmk_delay_base"] = "5s"
+    if setup.node_count == 2 and setup.topology != Topology.QDEVICE and host == setup.nodes[0]:
+        parameters["pcmk_delay_base"] = f"{FENCING_DELAY_S}s"
     return primitive(f"{strip}-{host}", 'class="stonith" type="fence_lab"', parameters, 60)
 
 

@@ -30,6 +30,7 @@ PROCESS_NAMES = {
     "remoted": "pacemaker-remot",
 }
 INSTANT = (0,)
+RAISE_ADMIN_EPOCH = """cibadmin --modify --xml-text '<cib admin_epoch="admin_epoch++"/>'"""
 
 serial = itertools.count()
 
@@ -46,7 +47,7 @@ class Kind:
 KINDS: dict[str, Kind] = {}
 
 
-def kind(weight: int, *arguments: str, lasts: tuple[float, ...] = (1, 2.5, 4, 6, 10)) -> Callable[[Act], Act]:
+def kind(weight: int, *arguments: str, lasts: tuple[float, ...] = (1, 2.5, 4, 7, 10, 14)) -> Callable[[Act], Act]:
     """Registers a function as the kind of step with its name."""
 
     def register(act: Act) -> Act:
@@ -134,7 +135,7 @@ def crashloop(cluster: Cluster, node: str, daemon: str) -> Fault:
     cluster.start(node)
 
 
-@kind(8, "kill boot", "kill boot", "cut heal", "freeze thaw", lasts=(0, 0.4, 1, 2.5, 4, 6, 10))
+@kind(8, "kill boot", "kill boot", "cut heal", "freeze thaw", lasts=(0, 0.4, 1, 4, 7, 10, 14))
 def host(cluster: Cluster, node: str, begin: str, end: str) -> Fault:
     yield cluster.lab.command(begin, node).ok
     cluster.lab.command(end, node)
@@ -169,7 +170,7 @@ def partition(cluster: Cluster, node: str, shape: str) -> Fault:
     return filter_input(cluster, rules)
 
 
-@kind(2, lasts=(1, 2.5, 6))
+@kind(2, lasts=(1, 4, 10))
 def reject(cluster: Cluster, node: str) -> Fault:
     return filter_input(cluster, {node: "udp dport 5405 reject"}, "input priority 0")
 
@@ -261,7 +262,7 @@ def crash(cluster: Cluster, _node: str, service: str) -> Fault:
     yield any(map(end, cluster.holders(service)))
 
 
-@kind(7, "jammed", "jammed", "silent", "late", "delay=3000", "pause=300", lasts=(8, 14))
+@kind(7, "jammed", "jammed", "silent", "late", "delay=3000", "pause=300", lasts=(12, 18))
 def strip(cluster: Cluster, _node: str, condition: str) -> Fault:
     """Impairs the first power strip."""
     yield cluster.lab.command("strip", "strip-a", condition).ok
@@ -334,10 +335,14 @@ def restore(cluster: Cluster, node: str) -> Fault:
 def writes(cluster: Cluster, _node: str) -> Fault:
     """Changes the configuration on all nodes. A change counts if its node was in a majority before and after it."""
     in_majority = f"[ $(corosync-quorumtool -s | awk '/^Nodes:/ {{print $2}}') -gt {cluster.setup.node_count // 2} ]"
+    # The higher version wins, even that of a minority. So a change counts only once admin_epoch has been raised more
+    # often than a minority can raise it, which is once for each node that has not yet noticed the partition.
+    raises = 0 if cluster.setup.node_count == 2 else cluster.setup.node_count // 2 + 1
+    confirm = " && ".join([in_majority, *[RAISE_ADMIN_EPOCH, in_majority] * raises])
 
     def write(node: str) -> None:
         name = f"write-{next(serial)}"
-        if cluster.on(node, f"{in_majority} && crm_attribute -t rsc_defaults -n {name} -v 1 && {in_majority}").ok:
+        if cluster.on(node, f"{in_majority} && crm_attribute -t rsc_defaults -n {name} -v 1 && {confirm}").ok:
             cluster.ledger.note(f"{node} acknowledged {name}")
             cluster.acknowledged.append(name)
 

@@ -11,6 +11,7 @@ from enum import StrEnum
 
 from . import health, reports
 from .cluster import Cluster
+from .configuration import FENCING_DELAY_S
 from .faults import KINDS
 from .lab import LabError, read_text
 from .plan import Plan, Step, show
@@ -21,8 +22,8 @@ NO_EFFECT = "without effect:"
 START_TIMEOUT_S = 180
 # How long a cluster must stay healthy. This exceeds the monitor interval, so that a failure has been noticed.
 STABLE_S = 3.5
-# The same while a fault lasts. It also covers the token timeout and the start of fencing.
-STABLE_DURING_FAULT_S = 12
+# The same while a fault lasts, in addition to the detection time. It also covers a delayed fencing.
+STABLE_DURING_FAULT_S = STABLE_S + FENCING_DELAY_S
 
 PANIC = re.compile(r"panicked at|Internal error|terminated with signal (4|6|7|11)\b|scheduler failed")
 # How far a measure may exceed its first value, by unit.
@@ -156,8 +157,9 @@ class Judge:
 
     def _await_services(self, outcome: Outcome) -> None:
         cluster = self._cluster
+        stable_s = cluster.setup.detection_s + STABLE_DURING_FAULT_S
         complaint, waited_s = self._await(
-            lambda: health.outage(cluster), cluster.setup.exclusive_services, STABLE_DURING_FAULT_S, self._patience_s
+            lambda: health.outage(cluster), cluster.setup.exclusive_services, stable_s, self._patience_s
         )
         outcome.recovery_s += waited_s
         outcome.add(Verdict.STALLED, complaint)

@@ -10,10 +10,10 @@ from .plan import Plan
 
 SERVICE = "app"
 SAMPLE_S = 0.1
-# A node must know of an outage after this time. It covers the monitor interval, and the token and consensus timeouts.
-KNOWN_AFTER_S = 15
-# The monitor interval and the token timeout, and one second.
-DOWNTIME_TOLERANCE_S = 4.7
+# A node must know of an outage this long after the detection time, which also exceeds the monitor interval.
+KNOWN_AFTER_S = 10
+# A reported downtime may be off by this and the detection time.
+DOWNTIME_TOLERANCE_S = 1
 # Faults that hide nothing from the nodes that remain. Others delay monitors, or stop the daemons that would report.
 VISIBLE_FAULTS = {"host", "blackout", "partition", "crash", "sabotage"}
 
@@ -80,7 +80,7 @@ class Client:
     def _question(self) -> None:
         while not self._ended.wait(1):
             last_good = self._last_good
-            if time.time() - last_good < KNOWN_AFTER_S:
+            if time.time() - last_good < self._cluster.setup.detection_s + KNOWN_AFTER_S:
                 continue
             for node in reporting_nodes(self._cluster):
                 health = ask(self._cluster, node, "status").get("health")
@@ -98,6 +98,7 @@ class Client:
         if not is_exact:
             return None
 
+        tolerance_s = self._cluster.setup.detection_s + DOWNTIME_TOLERANCE_S
         for node in reporting_nodes(self._cluster):
             incidents = ask(self._cluster, node, "incidents").get("incidents", [])
             incidents = [incident for incident in incidents if incident["began_ms"] >= self._began * 1000]
@@ -108,6 +109,6 @@ class Client:
 
             reported_s = sum(one["ended_ms"] - one["began_ms"] for one in outages) / 1000
             self._cluster.ledger.note(f"downtime {self._downtime_s:.1f} s; {node} reports {reported_s:.1f} s")
-            if outages and abs(reported_s - self._downtime_s) > DOWNTIME_TOLERANCE_S * len(outages):
+            if outages and abs(reported_s - self._downtime_s) > tolerance_s * len(outages):
                 return f"{node} reports a downtime of {reported_s:.1f} s instead of {self._downtime_s:.1f} s"
         return None
