@@ -6,12 +6,14 @@ use std::sync::{Arc, LazyLock};
 // p521 needs this crate without `std`, and proptest with it. Enabling it here spares the tests a rebuild of most crates.
 use num_traits::{self as _};
 use p521::ecdsa::signature::{Signer as _, Verifier as _};
+use p521::pkcs8::der::{self, AnyRef, Decode as _, Reader as _, SliceReader, Tagged as _};
 use p521::pkcs8::spki::SubjectPublicKeyInfoRef;
 use p521::pkcs8::{DecodePrivateKey as _, EncodePublicKey as _, ObjectIdentifier, PrivateKeyInfoRef};
 use rustls::crypto::{WebPkiSupportedAlgorithms, ring};
-use rustls::server::ParsedCertificate;
 use rustls::sign::{CertifiedKey, Signer, SigningKey};
-use rustls::{Error, InconsistentKeys, SignatureAlgorithm, SignatureScheme};
+use rustls::{
+    CertificateError, DigitallySignedStruct, Error, InconsistentKeys, SignatureAlgorithm, SignatureScheme,
+};
 use rustls_pki_types::{
     AlgorithmIdentifier, CertificateDer, InvalidSignature, PrivateKeyDer, SignatureVerificationAlgorithm,
     SubjectPublicKeyInfoDer, alg_id,
@@ -50,16 +52,52 @@ pub fn certified(
 ) -> Result<CertifiedKey, KeyError> {
     let known = ring::sign::any_supported_type(key).ok();
     let key = known.or_else(|| p521_key(key)).or_else(|| pss_key(key)).ok_or(KeyError::Unsupported)?;
-    let certificate = ParsedCertificate::try_from(chain.first().ok_or(Error::NoCertificatesPresented)?)?;
+    let certified_key = public_key(chain.first().ok_or(Error::NoCertificatesPresented)?)?;
     let own = key.public_key().ok_or(Error::from(InconsistentKeys::Unknown))?;
     // Without the algorithm identifier, which `ring` reports as plain RSA for an RSA-PSS key.
     let bits = |der: &[u8]| {
         Some(SubjectPublicKeyInfoRef::try_from(der).ok()?.subject_public_key.raw_bytes().to_vec())
     };
-    if bits(&own).is_none_or(|own| Some(own) != bits(&certificate.subject_public_key_info())) {
+    if bits(&own).is_none_or(|own| Some(own) != bits(&certified_key)) {
         return Err(KeyError::Mismatch);
     }
     Ok(CertifiedKey::new(chain, key))
+}
+
+/// The key in a certificate. rustls's own parser also refuses X.509 version 1 and unknown critical extensions, which matter
+/// only where a certificate is verified.
+pub(crate) fn public_key(certificate: &[u8]) -> Result<SubjectPublicKeyInfoDer<'_>, Error> {
+    let find = || -> der::Result<&[u8]> {
+        let mut parts = SliceReader::new(AnyRef::from_der(certificate)?.value())?;
+        let mut fields = SliceReader::new(AnyRef::decode(&mut parts)?.value())?;
+
+        // RFC 5280, 4.1: the optional version precedes the serial number.
+        if AnyRef::decode(&mut fields)?.tag().is_context_specific() {
+            fields.tlv_bytes()?;
+        }
+        for _field in ["signature", "issuer", "validity", "subject"] {
+            fields.tlv_bytes()?;
+        }
+        fields.tlv_bytes()
+    };
+    find().map(SubjectPublicKeyInfoDer::from).map_err(|_| CertificateError::BadEncoding.into())
+}
+
+/// Verifies a TLS 1.2 handshake with the [`public_key`] of a certificate. rustls has such a function only for TLS 1.3.
+pub(crate) fn verify_tls12(
+    message: &[u8],
+    certificate: &[u8],
+    signed: &DigitallySignedStruct,
+) -> Result<(), Error> {
+    let key = public_key(certificate)?;
+    let key = webpki::RawPublicKeyEntity::try_from(&key).map_err(|_| CertificateError::BadEncoding)?;
+
+    let of_scheme = VERIFIERS.mapping.iter().filter(|(scheme, _)| *scheme == signed.scheme);
+    let mut algorithms = of_scheme.flat_map(|(_, algorithms)| algorithms.iter());
+    if algorithms.any(|algorithm| key.verify_signature(*algorithm, message, signed.signature()).is_ok()) {
+        return Ok(());
+    }
+    Err(CertificateError::BadSignature.into())
 }
 
 fn p521_key(key: &PrivateKeyDer<'_>) -> Option<Arc<dyn SigningKey>> {

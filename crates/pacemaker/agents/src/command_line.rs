@@ -10,6 +10,9 @@ use sys::child::{ChildExit, Output, Spawn};
 /// Searched after the inherited `PATH`, which may be short in a daemon or over SSH.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
+/// A POSIX shell reads these differently. For example, `a &>/dev/null` runs `a` in the background and always succeeds.
+const BASH_SYNTAX: [&str; 6] = ["&>", "|&", "[[ ", "<(", "<<<", "/dev/tcp/"];
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CommandLine {
     program: String,
@@ -26,7 +29,7 @@ pub enum InvalidCommand {
     Unclosed,
     #[error("'{0}' is a relative path; give the absolute one")]
     Relative(String),
-    #[error("'{syntax}' is shell syntax, but no shell runs the command; write: sh -c {}", base::shell::quote(.text))]
+    #[error("'{syntax}' is shell syntax, but no shell runs the command; {}", advice(.text))]
     Shell { syntax: String, text: String },
 }
 
@@ -93,6 +96,54 @@ fn split(text: &str) -> Result<Vec<String>, InvalidCommand> {
     }
     words.extend(word);
     Ok(words)
+}
+
+/// How to write a command that has shell syntax, so that it still fails when its program fails.
+fn advice(text: &str) -> String {
+    let Some(escaped) = escape_arguments(text) else {
+        return "remove or quote the single '&', because the failure of a background command is not noticed"
+            .into();
+    };
+    if escaped.parse::<CommandLine>().is_ok() {
+        return format!("write: {escaped}");
+    }
+
+    let shell = if BASH_SYNTAX.iter().any(|syntax| escaped.contains(syntax)) { "bash" } else { "sh" };
+    format!("write: {shell} -c {}", base::shell::quote(&escaped))
+}
+
+/// Escapes the special characters that are evidently part of an argument, as in a URL or a regular expression. `None` if a
+/// shell would still run something in the background.
+fn escape_arguments(text: &str) -> Option<String> {
+    let mut escaped = String::new();
+    let mut quote = None;
+    let mut rest = text.char_indices();
+
+    while let Some((at, character)) = rest.next() {
+        let before = text[..at].rsplit([' ', '\t']).next().unwrap_or_default();
+        let after = text[at + character.len_utf8()..].split([' ', '\t']).next().unwrap_or_default();
+        let is_in_url = before.contains("://");
+        let is_inside = !before.is_empty() && !after.is_empty();
+
+        match (quote, character) {
+            (Some(open), _) if open == character => quote = None,
+            (None | Some('"'), '\\') => {
+                escaped.push(character);
+                escaped.extend(rest.next().map(|(_, next)| next));
+                continue;
+            }
+            (None, '\'' | '"') => quote = Some(character),
+            (None, '&') if before.ends_with(['&', '|', '<', '>']) || after.starts_with(['&', '>']) => {}
+            (None, '&') if is_in_url || is_inside => escaped.push('\\'),
+            (None, '&') => return None,
+            (None, ';') if is_inside && (is_in_url || after.contains('=')) => escaped.push('\\'),
+            (None, '*') if is_in_url || before.ends_with('.') && !before.contains('/') => escaped.push('\\'),
+            (None, '$') if after.is_empty() && !before.ends_with('$') => escaped.push('\\'),
+            _ => {}
+        }
+        escaped.push(character);
+    }
+    Some(escaped)
 }
 
 impl fmt::Display for CommandLine {
@@ -201,5 +252,31 @@ mod tests {
             assert_eq!(advice.parse(), CommandLine::of_words(["sh", "-c", text]));
         }
         assert_eq!("a 'b".parse::<CommandLine>(), Err(InvalidCommand::Unclosed));
+    }
+
+    #[test]
+    fn the_advised_form_passes_and_fails_with_its_program() {
+        for pattern in [
+            "PROGRAM http://h/?a=1&b=2",
+            "PROGRAM http://h/?a=1&",
+            "PROGRAM http://h/a;session=1",
+            "PROGRAM host=a;port=1",
+            "true && PROGRAM http://h/?a=1&b=2 >/dev/null 2>&1",
+            "PROGRAM &>/dev/null",
+            "PROGRAM ^a.*b$",
+            "[[ PROGRAM == t?ue ]]",
+        ] {
+            for program in ["true", "false"] {
+                let message =
+                    pattern.replace("PROGRAM", program).parse::<CommandLine>().unwrap_err().to_string();
+                let advised: CommandLine = message.split_once("write: ").unwrap().1.parse().unwrap();
+                assert_eq!(
+                    advised.run(None, Duration::from_secs(60)).is_ok(),
+                    program == "true",
+                    "{message}"
+                );
+            }
+        }
+        assert!(!"false &".parse::<CommandLine>().unwrap_err().to_string().contains("write: "));
     }
 }

@@ -212,8 +212,9 @@ mod tests {
             assert!(output.status.success(), "{name}: {}", String::from_utf8_lossy(&output.stderr));
             String::from_utf8_lossy(&output.stdout).into_owned()
         };
-        openssl(format!("req -x509 -nodes -subj /CN=n1 -keyout pcsd.key -out pcsd.crt -newkey {new_key}"))
-            .await;
+        // Without extensions, OpenSSL before 3.2 signs a certificate of X.509 version 1.
+        openssl(format!("req -nodes -subj /CN=n1 -keyout pcsd.key -out request -newkey {new_key}")).await;
+        openssl("x509 -req -in request -key pcsd.key -copy_extensions copy -out pcsd.crt".into()).await;
         let stored = std::fs::read_to_string(directory.join("pcsd.crt")).unwrap();
         let log = Log::open(Path::new("/dev/null"), false);
         let tls = TlsConfig::load(&directory, "n1", true, &log).unwrap();
@@ -237,6 +238,7 @@ mod tests {
         assert!(presents_stored_certificate("p521", "ec -pkeyopt ec_paramgen_curve:P-521").await);
         assert!(presents_stored_certificate("pss", "rsa-pss -pkeyopt rsa_keygen_bits:2048").await);
         assert!(presents_stored_certificate("rsa", "rsa:2048").await);
+        assert!(presents_stored_certificate("critical", "ed25519 -addext 1.2.3.4=critical,DER:0500").await);
     }
 
     #[tokio::test]

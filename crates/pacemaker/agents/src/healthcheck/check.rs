@@ -1,21 +1,17 @@
 //! HTTP, TCP and program checks.
 
-use std::error::Error;
 use std::str::FromStr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{fmt, io};
 
-use http_body_util::BodyExt;
 use hyper::Uri;
-use hyper::header::{CONNECTION, HOST, USER_AGENT};
-use hyper_util::rt::TokioIo;
-use tokio::io::{AsyncRead, AsyncWrite};
+use sys::child::ChildExit;
+use sys::{RunError, Spawn};
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 
+use super::response::{Response, require_success};
 use crate::command_line::{CommandLine, InvalidCommand};
-
-/// A response counts as complete after this much of its body.
-const BODY_LIMIT_BYTES: usize = 1 << 20;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Check {
@@ -25,7 +21,8 @@ pub enum Check {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Server {
-    url: Uri,
+    url: String,
+    request: String,
     protocol: Protocol,
     host: String,
     port: u16,
@@ -36,6 +33,12 @@ enum Protocol {
     Tcp,
     Http,
     Https,
+}
+
+enum Failure {
+    Final(io::Error),
+    /// The server has accepted the connection, but has not answered over TLS.
+    Tls(io::Error),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -102,87 +105,97 @@ impl Check {
             Check::Server(server) => server,
         };
 
+        let began = Instant::now();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let result = runtime.block_on(async { tokio::time::timeout(timeout, server.ask()).await });
         // A name lookup cannot be cancelled, and must not extend the timeout.
         runtime.shutdown_background();
-        result?
+
+        match result? {
+            Ok(()) => Ok(()),
+            Err(Failure::Final(error)) => Err(error),
+            Err(Failure::Tls(error)) => server.ask_with_curl(error, timeout.saturating_sub(began.elapsed())),
+        }
     }
 }
 
 impl Server {
     fn parse(text: &str) -> Option<Server> {
-        let url: Uri = text.parse().ok().filter(|_| text.is_ascii())?;
+        if !text.bytes().all(|byte| byte.is_ascii_graphic()) {
+            return None;
+        }
+
+        // The path and the query are sent as they are, because servers accept more than the syntax of a URI does.
+        let (scheme, rest) = text.split('#').next()?.split_once("://")?;
+        let (authority, target) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+        let target = target.strip_prefix('/').unwrap_or(target);
+
+        let url: Uri = format!("{scheme}://{authority}/").parse().ok()?;
         let (protocol, default_port) = match url.scheme_str()? {
-            "tcp" if url.path().len() <= 1 => (Protocol::Tcp, None),
+            "tcp" if target.is_empty() || target.starts_with('?') => (Protocol::Tcp, None),
             "http" => (Protocol::Http, Some(80)),
             "https" => (Protocol::Https, Some(443)),
             _ => return None,
         };
 
         let host = url.host().filter(|host| !host.is_empty())?;
-        let port = match url.authority()?.as_str().strip_prefix(host)? {
+        let port = match authority.strip_prefix(host)? {
             "" => default_port?,
             rest => rest.strip_prefix(':')?.parse().ok()?,
         };
-        Some(Server { host: host.trim_matches(['[', ']']).into(), url, protocol, port })
+        Some(Server {
+            url: format!("{url}{target}"),
+            request: format!(
+                "GET /{target} HTTP/1.1\r\nHost: {authority}\r\nUser-Agent: relevo-healthcheck\r\n\
+                 Accept: */*\r\nConnection: close\r\n\r\n"
+            ),
+            protocol,
+            host: host.trim_matches(['[', ']']).into(),
+            port,
+        })
     }
 
-    async fn ask(&self) -> io::Result<()> {
-        let stream = TcpStream::connect((self.host.as_str(), self.port)).await?;
-        match self.protocol {
+    async fn ask(&self) -> Result<(), Failure> {
+        let stream = TcpStream::connect((self.host.as_str(), self.port)).await.map_err(Failure::Final)?;
+        let verdict = match self.protocol {
             Protocol::Tcp => Ok(()),
-            Protocol::Http => self.get(stream).await,
-            // The certificate names the service, not the local address at which it is checked.
+            Protocol::Http => self.get(stream).await.map_err(Failure::Final)?.judge().await,
             Protocol::Https => {
-                self.get(pcsd_client::unverified_tls(&self.host, stream).await.map_err(io::Error::other)?)
-                    .await
+                // The certificate names the service, not the local address at which it is checked.
+                let stream = pcsd_client::unverified_tls(&self.host, stream).await;
+                let stream = stream.map_err(|error| Failure::Tls(io::Error::other(error)))?;
+                self.get(stream).await.map_err(Failure::Tls)?.judge().await
             }
-        }
+        };
+        verdict.map_err(Failure::Final)
     }
 
-    async fn get(&self, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> io::Result<()> {
-        let (mut sender, connection) = hyper::client::conn::http1::Builder::new()
-            .title_case_headers(true)
-            .ignore_invalid_headers_in_responses(true)
-            .handshake(TokioIo::new(stream))
-            .await
-            .map_err(bad_response)?;
-        tokio::spawn(connection);
-
-        let query = self.url.query().map(|query| format!("?{query}")).unwrap_or_default();
-        let request = hyper::Request::get(format!("{}{query}", self.url.path()))
-            .header(HOST, self.url.authority().map_or("", |authority| authority.as_str()))
-            .header(USER_AGENT, "relevo-healthcheck")
-            .header(CONNECTION, "close")
-            .body(String::new())
-            .map_err(io::Error::other)?;
-        let mut response = sender.send_request(request).await.map_err(bad_response)?;
-        let status = response.status().as_u16();
-        if !(200..400).contains(&status) {
-            return Err(io::Error::other(format!("HTTP status {status}")));
-        }
-
-        let has_length =
-            ["content-length", "transfer-encoding"].iter().any(|name| response.headers().contains_key(*name));
-        let mut received = 0;
-        while received < BODY_LIMIT_BYTES {
-            match response.frame().await {
-                Some(Ok(frame)) => received += frame.data_ref().map_or(0, |data| data.len()),
-                Some(Err(error)) if has_length => return Err(bad_response(error)),
-                // Simple servers end the body with a reset, or without closing TLS first.
-                Some(Err(_)) | None => break,
-            }
-        }
-        Ok(())
+    async fn get<S: AsyncRead + AsyncWrite + Unpin>(&self, mut stream: S) -> io::Result<Response<S>> {
+        stream.write_all(self.request.as_bytes()).await?;
+        stream.flush().await?;
+        Response::begin(stream).await
     }
-}
 
-fn bad_response(error: hyper::Error) -> io::Error {
-    if error.is_parse() {
-        return io::Error::other("the response is not HTTP");
+    /// rustls lacks CBC ciphers, RSA and DHE key exchange, renegotiation and some key types. The system's curl has them.
+    fn ask_with_curl(&self, tls_error: io::Error, timeout: Duration) -> io::Result<()> {
+        let curl = Spawn::new("curl")
+            .args(["--disable", "--silent", "--insecure", "--globoff", "--noproxy", "*"])
+            .args(["--output", "/dev/null", "--write-out", "%{http_code}", "--url", &self.url]);
+        let finished = curl.run(timeout).map_err(|error| match error {
+            RunError::TimedOut(_) => io::ErrorKind::TimedOut.into(),
+            RunError::Io(error) => io::Error::other(format!(
+                "{tls_error}; curl, which supports older servers, cannot run: {error}"
+            )),
+        })?;
+
+        let Ok(status @ 1..) = finished.stdout_text().parse::<u16>() else { return Err(tls_error) };
+        require_success(status)?;
+        if finished.exit == ChildExit::Code(0) {
+            Ok(())
+        } else {
+            Err(io::Error::other("incomplete response"))
+        }
     }
-    io::Error::other(format!("incomplete response: {}", error.source().unwrap_or(&error)))
 }
 
 #[cfg(test)]
@@ -259,5 +272,57 @@ mod tests {
         for check in ["sleep 60".into(), format!("http://{address}/"), format!("https://{address}/")] {
             assert!(run(&check, 50).unwrap_err().contains("timed out"), "{check}");
         }
+    }
+
+    #[test]
+    fn the_responses_of_simple_scripts_pass() {
+        for response in [
+            "HTTP/1.1 200 OK",
+            "HTTP/1.1 200 OK\n",
+            "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nok",
+            "HTTP/1.1 200 OK\r\nContent-Length: two\r\n\r\nok",
+            r"HTTP/1.1 200 OK\r\n\r\n",
+        ] {
+            assert_eq!(verdict_on(response, false), Ok(()), "{response}");
+        }
+        assert_eq!(verdict_on("HTTP/1.1 503 No\n", false), Err("HTTP status 503".into()));
+    }
+
+    #[test]
+    fn a_chunked_body_ends_with_its_last_chunk() {
+        let whole = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1;a=b\r\n0\r\n0\r\n\r\n";
+        assert_eq!(verdict_on(whole, true), Ok(()));
+        assert!(verdict_on(whole.strip_suffix("0\r\n\r\n").unwrap(), false).is_err());
+        assert_eq!(verdict_on("HTTP/1.1 204 No Content\r\n\r\n", true), Ok(()));
+    }
+
+    #[test]
+    fn a_stored_url_may_have_any_visible_character() {
+        let url = r#"http://[::1]:81/a<b>`?query=up{job="x"}>0"#;
+        assert_eq!(Check::of_parameters(Some(url), None).unwrap().unwrap().to_string(), url);
+    }
+
+    #[test]
+    fn servers_with_old_ciphers_pass() {
+        if !test_support::has_tools(&["openssl", "curl"]) {
+            return;
+        }
+        let key = std::env::temp_dir().join(format!("relevo-check-key-{}", std::process::id()));
+        let script = r#"[ -e "$0" ] || openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=a -keyout - >"$0" 2>/dev/null
+            exec openssl s_server -www -accept 127.0.0.1:0 -cert "$0" -tls1_2 -cipher "$1" 2>/dev/null"#;
+
+        for cipher in ["ECDHE-RSA-AES128-SHA256", "AES128-GCM-SHA256"] {
+            let mut command = std::process::Command::new("sh");
+            command.args(["-c", script]).arg(&key).arg(cipher).stdout(std::process::Stdio::piped());
+            let mut server = command.spawn().unwrap();
+            let mut lines = BufReader::new(server.stdout.take().unwrap()).lines().map(Result::unwrap);
+            let listening = lines.find(|line| line.starts_with("ACCEPT ")).unwrap();
+
+            let verdict = run(&listening.replace("ACCEPT ", "https://"), 60_000);
+            server.kill().unwrap();
+            server.wait().unwrap();
+            assert_eq!(verdict, Ok(()), "{cipher}");
+        }
+        std::fs::remove_file(key).unwrap();
     }
 }

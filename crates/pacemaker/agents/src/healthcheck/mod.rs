@@ -6,6 +6,7 @@ mod check;
 mod level;
 mod network;
 mod process;
+mod response;
 mod verdict;
 mod watcher;
 

@@ -1,0 +1,113 @@
+//! Reads the response to an HTTP check.
+//!
+//! Many health endpoints are scripts behind xinetd or netcat. They answer before the request, omit the blank line after the
+//! headers, or end with a reset. An HTTP library refuses those, so this reader looks only at the status and the body's length.
+
+use std::io;
+
+use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, BufReader, Take};
+
+/// A response counts as complete after this much of it.
+const LIMIT_BYTES: u64 = 1 << 20;
+/// No Content and Not Modified.
+const WITHOUT_BODY: [u16; 2] = [204, 304];
+
+/// How the end of the body is marked.
+enum Framing {
+    Length(u64),
+    Chunks,
+    Close,
+}
+
+pub(super) struct Response<S> {
+    stream: Take<BufReader<S>>,
+    status: u16,
+}
+
+pub(super) fn require_success(status: u16) -> io::Result<()> {
+    if (200..400).contains(&status) { Ok(()) } else { Err(io::Error::other(format!("HTTP status {status}"))) }
+}
+
+fn incomplete() -> io::Error {
+    io::Error::other("incomplete response: the server has closed the connection")
+}
+
+fn status_of(line: &str) -> Option<u16> {
+    line.strip_prefix("HTTP/")?.split_whitespace().nth(1)?.get(..3)?.parse().ok()
+}
+
+impl<S: AsyncRead + Unpin> Response<S> {
+    /// Reads up to the final status, which informational responses may precede.
+    pub async fn begin(stream: S) -> io::Result<Response<S>> {
+        let mut response = Response { stream: BufReader::new(stream).take(LIMIT_BYTES), status: 0 };
+        loop {
+            let line = response.line().await.ok_or_else(incomplete)?;
+            response.status = status_of(&line).ok_or_else(|| io::Error::other("the response is not HTTP"))?;
+            if response.status >= 200 {
+                return Ok(response);
+            }
+            response.headers().await;
+        }
+    }
+
+    /// Succeeds if the status is good and the announced body arrives.
+    pub async fn judge(mut self) -> io::Result<()> {
+        require_success(self.status)?;
+
+        let is_complete = match self.headers().await {
+            _ if WITHOUT_BODY.contains(&self.status) => true,
+            Framing::Length(length) => self.discard(length).await,
+            Framing::Chunks => self.chunks().await,
+            Framing::Close => {
+                self.discard(LIMIT_BYTES).await;
+                true
+            }
+        };
+        if is_complete || self.stream.limit() == 0 { Ok(()) } else { Err(incomplete()) }
+    }
+
+    /// `None` at the end of the connection.
+    async fn line(&mut self) -> Option<String> {
+        let mut bytes = Vec::new();
+        // A reset, or an end without closing TLS first, is an end like any other.
+        let _ = self.stream.read_until(b'\n', &mut bytes).await;
+        (!bytes.is_empty()).then(|| String::from_utf8_lossy(&bytes).trim().to_string())
+    }
+
+    async fn headers(&mut self) -> Framing {
+        let mut framing = Framing::Close;
+        while let Some(line) = self.line().await {
+            if line.is_empty() {
+                return framing;
+            }
+            match line.to_ascii_lowercase().split_once(':') {
+                Some(("transfer-encoding", value)) if value.ends_with("chunked") => framing = Framing::Chunks,
+                Some(("content-length", value)) if matches!(framing, Framing::Close) => {
+                    framing = value.trim().parse().map_or(Framing::Close, Framing::Length);
+                }
+                _ => {}
+            }
+        }
+        Framing::Close
+    }
+
+    /// Whether this many bytes have arrived.
+    async fn discard(&mut self, length: u64) -> bool {
+        let mut part = (&mut self.stream).take(length);
+        tokio::io::copy_buf(&mut part, &mut tokio::io::sink()).await.is_ok_and(|count| count == length)
+    }
+
+    /// Whether the last chunk has arrived.
+    async fn chunks(&mut self) -> bool {
+        while let Some(line) = self.line().await {
+            let digits = line.split([';', ' ']).next().unwrap_or_default();
+            let Ok(length) = u64::from_str_radix(digits, 16) else { return false };
+            if length == 0 {
+                return true;
+            }
+            self.discard(length).await;
+            self.line().await;
+        }
+        false
+    }
+}
