@@ -12,7 +12,7 @@ use sys::accounts::{group_id, user_id};
 use sys::child::ChildExit;
 use sys::{Finished, RunError, Spawn};
 
-use super::{Channel, Message, NotificationReport, Options, Target, check};
+use super::{Channel, Message, NotificationReport, Options, Target, check_stored, host};
 
 const SENDMAIL: &str = "/usr/sbin/sendmail";
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -57,7 +57,7 @@ impl DeliveryError {
 pub fn deliver(target: &Target, message: &Message) -> Result<(), DeliveryError> {
     let Target { channel, options, .. } = target;
     // The alert may have been edited with another tool.
-    check(channel, options).map_err(DeliveryError::Invalid)?;
+    check_stored(channel, options).map_err(DeliveryError::Invalid)?;
 
     match channel {
         Channel::Webhook { url } => post(url, options, &message.webhook(options)),
@@ -207,8 +207,12 @@ fn curl(url: &str, options: &Options, arguments: &[&str]) -> Result<Finished, De
         config += &line("user", &format!("{user}:{password}"));
     }
 
-    let common = ["--disable", "--silent", "--show-error", "--globoff", "--config", "-"];
-    run(Spawn::new("curl").args(common).args(arguments), config)
+    let mut curl = Spawn::new("curl").args(["--disable", "--silent", "--globoff", "--config", "-"]);
+    // curl's errors name the host, which in an ambiguous URL may be a part of the password.
+    if !host(url).is_empty() {
+        curl = curl.arg("--show-error");
+    }
+    run(curl.args(arguments), config)
 }
 
 fn run_local(spawn: Spawn, input: String) -> Result<(), DeliveryError> {

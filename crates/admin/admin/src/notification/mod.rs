@@ -31,7 +31,7 @@ reports! {
         InvalidAddress { address: String } = Other("'{address}' is not a mail address"),
         InvalidUrl { scheme: String } =
             Other("the URL must begin with {scheme}:// or {scheme}s://, name a host and contain no spaces; \
-                   a user and password in it must be percent-encoded"),
+                   a user and password in it must be percent-encoded, and so must an @ after the host (%40)"),
         InvalidScript { path: String } = Other("'{path}' is not an absolute path"),
         Exists { id: String } = Other("notification target '{id}' already has this destination"),
         NotFound { id: String } = Other("notification target '{id}' does not exist"),
@@ -53,16 +53,32 @@ reports! {
     }
 }
 
-/// Rejects whatever could be read as an option, a header or a line of curl's configuration.
+/// Validates a new target.
 fn check(channel: &Channel, options: &Options) -> Result<(), NotificationReport> {
+    check_stored(channel, options)?;
+
+    let (url, scheme) = match channel {
+        Channel::Mail { server: Some(server), .. } => (server, "smtp"),
+        Channel::Webhook { url } | Channel::Chat { url } => (url, "http"),
+        _ => return Ok(()),
+    };
+    if host(url).is_empty() { Err(NotificationReport::InvalidUrl { scheme: scheme.into() }) } else { Ok(()) }
+}
+
+/// Rejects whatever could be read as an option, a header or a line of curl's configuration. This also applies to the targets
+/// of earlier releases, so a new rule belongs in [`check`].
+fn check_stored(channel: &Channel, options: &Options) -> Result<(), NotificationReport> {
     check_options(channel, options)?;
 
     let check_url = |url: &str, scheme: &str| {
         let has_scheme =
             url.strip_prefix(scheme).is_some_and(|it| it.starts_with("://") || it.starts_with("s://"));
         let is_plain = url.chars().all(|c| c.is_ascii_graphic() && !matches!(c, '"' | '\\'));
-        let is_valid = has_scheme && is_plain && !host(url).is_empty();
-        if is_valid { Ok(()) } else { Err(NotificationReport::InvalidUrl { scheme: scheme.into() }) }
+        if has_scheme && is_plain {
+            Ok(())
+        } else {
+            Err(NotificationReport::InvalidUrl { scheme: scheme.into() })
+        }
     };
     match channel {
         Channel::Mail { to, from, server } => {

@@ -158,3 +158,23 @@ fn unsafe_settings_are_refused() {
         assert!(check(&Channel::Webhook { url: "http://h/".into() }, &options).is_err(), "{options:?}");
     }
 }
+
+#[test]
+fn a_stored_url_with_a_login_and_another_at_sign_gets_messages() {
+    if !test_support::has_tools(&["curl"]) {
+        return;
+    }
+    for path in ["/send?to=ops@example.com", "/users/@ops"] {
+        let (address, received) = http_server("HTTP/1.0 200 OK\r\n\r\n");
+        let url = format!("http://user:word@{address}{path}");
+        send(Channel::Webhook { url }, Options::default()).unwrap();
+        assert!(received.join().unwrap().contains(path));
+    }
+}
+
+#[test]
+fn an_ambiguous_url_is_accepted_in_the_advised_form() {
+    let enter = |url: &str| check(&Channel::Webhook { url: url.into() }, &Options::default());
+    assert!(enter("http://u:p@h/@ops").unwrap_err().to_string().contains("%40"));
+    assert!(enter("http://u:p@h/%40ops").is_ok());
+}

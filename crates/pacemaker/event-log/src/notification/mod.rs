@@ -103,7 +103,14 @@ pub fn host(url: &str) -> &str {
 
     let has_bad_port =
         !host.ends_with(']') && host.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_err());
-    let is_ambiguous = path.contains('@') && (scheme.starts_with("smtp") || authority.contains('@'));
+    // The value of a query parameter is often a mail address.
+    let before_values =
+        path.split_once('=').filter(|(head, _)| head.contains('?')).map_or(path, |(head, _)| head);
+    let is_ambiguous = if scheme.starts_with("smtp") {
+        path.contains('@')
+    } else {
+        authority.contains('@') && before_values.contains('@')
+    };
     if has_bad_port || is_ambiguous { "" } else { host }
 }
 
