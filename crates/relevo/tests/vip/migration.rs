@@ -28,7 +28,7 @@ vrrp_instance front {
 
 #[test]
 fn keepalived_is_replaced_and_returns_if_that_fails() {
-    if !test_support::has_upstream(&["/usr/sbin/keepalived"]) {
+    if !test_support::has_upstream(&["/usr/sbin/keepalived"]) || !test_support::has_root() {
         return;
     }
     let Some(c) = web_hosts("vip-import") else { return };
@@ -78,7 +78,7 @@ fn the_legacy_layout_is_converted_without_a_restart() {
         "nodo1",
         &format!(
             "set -e
-             pcs resource create old-link ocf:relevo:healthcheck interface=eth0 interval_ms=500 fall=2 rise=5 clone
+             pcs resource create old-link ocf:relevo:healthcheck interface=eth0 interval_ms=500 fall=20 rise=2 timeout_ms=2000 clone
              pcs resource create old-check ocf:relevo:healthcheck check='/usr/bin/test ! -e /run/a;b' interval_ms=250 fall=3 rise=3 clone
              pcs resource create old ocf:heartbeat:IPaddr2 ip={IP} cidr_netmask=16 nic=eth0 meta resource-stickiness=800
              for check in old-link old-check; do
@@ -90,7 +90,12 @@ fn the_legacy_layout_is_converted_without_a_restart() {
     c.ok("nodo1", "relevo vip move old nodo1 && pcs resource meta old resource-stickiness=999999");
 
     let before = calls(&c, "old");
-    c.ok("nodo1", "relevo vip convert --yes");
+    let parameters = || c.ok("nodo1", "cibadmin -Q -o resources | grep '<nvpair'");
+    let tuned = parameters();
+    assert!(c.ok("nodo1", "relevo vip convert --yes").contains("down for 9500ms"));
+    let converted = parameters();
+    assert!(tuned.lines().all(|line| converted.contains(line)), "{tuned}\n{converted}");
+    c.ok("nodo1", "relevo events --summary old-check | grep ^old-check");
     await_listed(&c, ": healthy", 2);
     assert_eq!(calls(&c, "old"), before);
 

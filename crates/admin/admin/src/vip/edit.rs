@@ -50,7 +50,7 @@ pub struct Primitive {
 pub enum Tie {
     Rule {
         resource: String,
-        score: &'static str,
+        score: String,
         expression: String,
     },
     Colocation {

@@ -31,6 +31,7 @@ const WITHOUT_QUORUM: (&str, &str) = ("requires", "nothing");
 const STICKINESS: (&str, &str) = ("resource-stickiness", "800");
 /// Outweighs the stickiness of many addresses, and of what is colocated with them.
 const PREFERENCE: &str = "100000";
+const LEGACY_PREFERENCE: &str = "1000";
 const HOLD_MS: u32 = 500;
 /// The agent kills a command at its timeout; the operation gets this much longer, so that the agent can name the cause.
 const HOOK_MARGIN_S: u32 = 10;
@@ -66,6 +67,8 @@ pub(super) struct Layout<'a> {
     pub is_unit_running: bool,
     /// The indexes of the required checks that pass on some nodes only.
     pub role_checks: Vec<usize>,
+    /// The legacy virtual IP that is being converted. Its resources keep their parameters, whatever `wanted` says.
+    pub converted: Option<&'a VirtualIp<'a>>,
 }
 
 /// The edits, by the stage of the plan in which they are made.
@@ -125,9 +128,48 @@ fn list(words: impl IntoIterator<Item = String>) -> String {
     Vec::from_iter(BTreeSet::from_iter(words)).join(" ")
 }
 
+fn is_link_check(check: Resource<'_>) -> bool {
+    let has = |name| check.parameter(name).is_some();
+    has("interface") && !["unit", "check", "command"].into_iter().any(has)
+}
+
 impl Layout<'_> {
+    fn converted_checks(&self) -> impl Iterator<Item = Resource<'_>> {
+        self.converted.iter().flat_map(|vip| &vip.checks).map(|check| check.resource)
+    }
+
+    /// What a legacy check lacks in the present layout.
+    fn additions_to(&self, configured: Resource<'_>) -> WantedCheck {
+        let mut wanted = self.link_check();
+        wanted.part = Part::by_agent(configured).unwrap_or(Part::Check);
+        wanted.is_required = is_link_check(configured);
+
+        let names: &[&str] = match wanted.part {
+            Part::Gateway => &[],
+            _ if wanted.is_required => &["trust_first", "configured", "network", "announce"],
+            _ => &["trust_first"],
+        };
+        wanted
+            .parameters
+            .0
+            .retain(|(name, _)| names.contains(&name.as_str()) && configured.parameter(name).is_none());
+        wanted
+    }
+
+    /// The score for the preferred node. A conversion keeps one that the administrator has set.
+    fn preference(&self) -> String {
+        let constraints = self.converted.map(VirtualIp::constraints).unwrap_or_default();
+        let legacy = constraints.into_iter().find(|one| one.id().ends_with("-prefer"));
+        let score = legacy.and_then(|one| one.rules().next()?.attr("score"));
+        score.filter(|score| *score != LEGACY_PREFERENCE).unwrap_or(PREFERENCE).into()
+    }
+
     /// How long an interface must be down before the address moves.
     pub fn hold(&self) -> Millis {
+        if let Some(link) = self.converted_checks().find(|check| is_link_check(*check)) {
+            let timing = TimedCheck::timing_of(link);
+            return Millis(timing.interval.0.saturating_mul(timing.fall.saturating_sub(1)));
+        }
         Millis(if self.wanted.request.is_fast { fast::HOLD_MS } else { HOLD_MS })
     }
 
@@ -349,6 +391,10 @@ impl Builder<'_> {
             }
             parameters.set("nic", address.interface.as_deref().unwrap_or_default());
             parameters.set("iflabel", address.label.as_deref().unwrap_or_default());
+            if layout.converted.is_some() {
+                // Even another spelling of a value would restart the address.
+                parameters.0.clear();
+            }
 
             let mut primitive = self.primitive(Part::Address, &id, parameters);
             primitive.meta.set(fast::SAVED, &layout.saved_token);
@@ -371,6 +417,11 @@ impl Builder<'_> {
         let Some(unit) = self.layout.wanted.unit else { return Ok(()) };
         let first_tie = self.ties.len();
         let found = manage::with_unit(self.before, unit);
+        if self.layout.converted.is_some() && !found.is_some_and(|found| found.outermost().is(Kind::Clone)) {
+            // The administrator runs the service in another way.
+            return Ok(());
+        }
+
         let id = found.map_or_else(|| id::unique(self.cib, &id::sanitize(unit)), |found| found.id().into());
         if found.is_some_and(|found| !found.outermost().is(Kind::Clone)) {
             return Err(Error::failed(LayoutReport::NotCloned { id }));
@@ -421,17 +472,34 @@ impl Builder<'_> {
         })
     }
 
-    fn checks(&mut self) -> Result<(), Error> {
+    /// Each check, with the id of the resource that already does its work.
+    fn wanted_checks(&mut self) -> Vec<(WantedCheck, Option<String>)> {
         let layout = self.layout;
+        if layout.converted.is_some() {
+            let mut all = Vec::new();
+            if !layout.converted_checks().any(is_link_check) {
+                all.push((layout.link_check(), None));
+            }
+            for configured in layout.converted_checks() {
+                self.spare.retain(|part| part.id() != configured.id());
+                all.push((layout.additions_to(configured), Some(configured.id().into())));
+            }
+            return all;
+        }
+
         let mut all = vec![layout.link_check()];
         all.extend(
             layout.wanted.checks.iter().enumerate().map(|(index, check)| layout.service_check(index, check)),
         );
         all.extend(layout.gateway_check());
         let equal: Vec<_> = all.iter().map(|check| self.equal_check(check)).collect();
+        all.into_iter().zip(equal).collect()
+    }
 
+    fn checks(&mut self) -> Result<(), Error> {
+        let layout = self.layout;
         let mut is_healthy = String::new();
-        for (mut check, id) in all.into_iter().zip(equal) {
+        for (mut check, id) in self.wanted_checks() {
             // The result of another program or URL must not count for this one, even for a moment.
             let has_same_subject = |one: Resource<'_>| {
                 let is_same = |name| {
@@ -467,7 +535,7 @@ impl Builder<'_> {
             let expression = format!("#uname eq {node}{is_healthy}");
             self.tie(
                 format!("{}-prefer", layout.id),
-                Tie::Rule { resource: self.leader.clone(), score: PREFERENCE, expression },
+                Tie::Rule { resource: self.leader.clone(), score: layout.preference(), expression },
             );
         }
         Ok(())
@@ -496,7 +564,7 @@ impl Builder<'_> {
         ] {
             self.tie(
                 format!("{owner}.{name}-{state}"),
-                Tie::Rule { resource: resource.clone(), score, expression },
+                Tie::Rule { resource: resource.clone(), score: score.into(), expression },
             );
         }
         Ok(())

@@ -14,7 +14,7 @@ use xml::Document;
 use super::edit::Edit;
 use super::layout::{Changes, Layout, Placed};
 use super::manage::{self, node_named};
-use super::request::{Address, TimedCheck, Wanted};
+use super::request::{Address, TimedCheck, Wanted, is_gateway};
 use super::survey::{self, Problem, Question, Survey};
 use super::{Request, Step, fast, new_cluster};
 use crate::cluster::conf::{self, Nameless};
@@ -72,11 +72,14 @@ pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
 /// As [`plan`].
 pub fn plan_conversion(env: &mut Env<'_>) -> Result<Plan, Error> {
     let mut planner = Planner::new(env, &[])?;
+    planner.is_conversion = true;
     let requests: Vec<_> =
         vip::all(&planner.cib).iter().filter(|vip| vip.is_legacy).map(Request::of).collect();
     for mut request in requests {
         // The administrator may have ended the fast token timeout by hand.
         request.is_fast &= fast::is_in_effect(planner.conf.as_ref());
+        // The gateway check stays as it is, and may have names or several hosts, which the option does not take.
+        request.gateway = request.gateway.filter(|hosts| is_gateway(hosts));
         planner.add(env, &request)?;
     }
     Ok(planner.finish())
@@ -91,6 +94,7 @@ pub(super) struct Planner {
     hosts: Vec<Host>,
     has_fencing: bool,
     is_import: bool,
+    is_conversion: bool,
     /// The addresses that keepalived holds on these nodes.
     taken_over: Vec<IpAddr>,
     first: Vec<Step>,
@@ -116,6 +120,7 @@ impl Planner {
             hosts,
             has_fencing: false,
             is_import: false,
+            is_conversion: false,
             taken_over: Vec::new(),
             first: Vec::new(),
             handover: Vec::new(),
@@ -202,6 +207,7 @@ impl Planner {
             has_fencing: self.has_fencing,
             is_unit_running: surveys.iter().all(|(_, survey)| survey.is_unit_active),
             role_checks: role_checks(&wanted, &surveys),
+            converted: existing.as_ref().filter(|_| self.is_conversion),
         };
         layout.build(&mut self.cib, &mut self.changes)?;
 
@@ -213,8 +219,8 @@ impl Planner {
             *must_pass &= starts_service && !env.force.has(ForceFlag::Force);
         }
 
-        if let Some(existing) = existing.filter(|vip| !vip.is_legacy) {
-            self.notes.push(format!("This replaces the definition: {}", Request::of(&existing).command()));
+        if let Some(existing) = existing.as_ref().filter(|vip| !vip.is_legacy) {
+            self.notes.push(format!("This replaces the definition: {}", Request::of(existing).command()));
         }
         self.notes.extend(notes(&layout));
         self.ids.push(id);
@@ -460,7 +466,7 @@ fn notes(layout: &Layout<'_>) -> Vec<String> {
             check.fall, check.interval
         ));
     }
-    if let Some(gateway) = wanted.gateway {
+    if let Some(gateway) = wanted.gateway.filter(|_| layout.converted.is_none()) {
         notes.push(format!("It moves if {gateway} does not answer for about 8 s, but answers another node."));
     }
     if let Some(unit) = wanted.unit {

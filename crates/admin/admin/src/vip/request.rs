@@ -138,6 +138,10 @@ pub(super) struct Wanted<'a> {
     pub hooks: Vec<CommandLine>,
 }
 
+pub(super) fn is_gateway(text: &str) -> bool {
+    unicast(text).is_ok()
+}
+
 fn unicast(text: &str) -> Result<IpAddr, RequestReport> {
     let is_unicast = |ip: &IpAddr| !ip.is_unspecified() && !ip.is_loopback() && !ip.is_multicast();
     text.parse().ok().filter(is_unicast).ok_or_else(|| RequestReport::Address { text: text.into() })
@@ -245,13 +249,23 @@ impl TimedCheck {
             unit: resource.parameter("unit").map(str::to_string),
             check: Check::of_parameters(resource.parameter("check"), resource.parameter("command")).ok()?,
             is_required: configured.is_required,
+            ..TimedCheck::timing_of(resource)
+        };
+        (found.unit.is_some() || found.check.is_some()).then_some(found)
+    }
+
+    /// How a configured check runs, without what it checks.
+    pub fn timing_of(resource: Resource<'_>) -> TimedCheck {
+        TimedCheck {
+            unit: None,
+            check: None,
+            is_required: false,
             interval: Millis(number(resource, "interval_ms").unwrap_or(1_000)),
             timeout: Millis(number(resource, "timeout_ms").unwrap_or(DEFAULT_TIMEOUT_MS)),
             fall: number(resource, "fall").unwrap_or(3),
             rise: number(resource, "rise").unwrap_or(3),
             user: resource.parameter("user").map(str::to_string),
-        };
-        (found.unit.is_some() || found.check.is_some()).then_some(found)
+        }
     }
 }
 
