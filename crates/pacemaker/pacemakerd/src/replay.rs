@@ -51,7 +51,8 @@ fn play(text: &str, out: &mut impl Write) -> Result<i32, String> {
     let (mut inputs, mut others) = (0, 0);
     // A loop iteration is printed only if it produces output.
     let mut unprinted_time = None;
-    let ending = loop {
+    let mut differs_from = None;
+    let remark = loop {
         let step = replay.step().map_err(|problem| problem.to_string())?;
         let told = match step {
             Some(Step::Input { line, now, text, otherwise }) => {
@@ -72,32 +73,39 @@ fn play(text: &str, out: &mut impl Write) -> Result<i32, String> {
                 let turn = unprinted_time.take().map_or(Ok(()), |time| writeln!(out, "{time} timer tick"));
                 turn.and_then(|()| writeln!(out, "                    -> {text}"))
             }
-            Some(Step::End(ending)) => break ending,
-            None => break Ending::Open,
+            Some(Step::End(Ending::Differs(difference))) => {
+                differs_from = Some(difference.line);
+                replay.continue_as_recorded(&difference);
+                print_difference(
+                    out,
+                    &format!("The replay differs from line {} on", difference.line),
+                    &difference,
+                )
+            }
+            Some(Step::End(Ending::Said(reason))) => {
+                break format!(". The recording stopped there: {reason}");
+            }
+            Some(Step::End(Ending::Cut(line))) => {
+                break format!(
+                    ". Line {line} is incomplete: Pacemaker was killed, or the file was truncated"
+                );
+            }
+            Some(Step::End(Ending::Open)) | None => break String::new(),
         };
         if told.is_err() {
             return Ok(0);
         }
     };
-    let same = match others {
-        0 => "the replay matches".to_string(),
-        _ => format!("the replay matches, except for {others} transitions (see above)"),
-    };
-    let (end, differs) = match ending {
-        Ending::Open => (same, others > 0),
-        Ending::Said(reason) => (format!("{same}. The recording stopped there: {reason}"), others > 0),
-        Ending::Cut(line) => (
-            format!("{same}. Line {line} is incomplete: Pacemaker was killed, or the file was truncated"),
-            others > 0,
-        ),
-        Ending::Differs(difference) => {
-            let head = format!("The replay differs from line {} on", difference.line);
-            let _ = print_difference(out, &head, &difference);
-            ("the rest was not replayed".to_string(), true)
+
+    let verdict = match differs_from {
+        Some(line) => {
+            format!("the replay differs from line {line} on, and the rest is shown as it was recorded")
         }
+        None if others > 0 => format!("the replay matches, except for {others} transitions (see above)"),
+        None => "the replay matches".to_string(),
     };
-    let _ = writeln!(out, "{inputs} inputs: {end}");
-    Ok(if differs { EXIT_DIFFERS } else { 0 })
+    let _ = writeln!(out, "{inputs} inputs: {verdict}{remark}");
+    Ok(if differs_from.is_some() || others > 0 { EXIT_DIFFERS } else { 0 })
 }
 
 fn print_difference(out: &mut impl Write, head: &str, difference: &Difference) -> io::Result<()> {
@@ -118,4 +126,21 @@ fn time(now: Now, utc_offset_s: i32) -> String {
     let zone = Offset::from_seconds(utc_offset_s).map_or(TimeZone::UTC, TimeZone::fixed);
     let at = Timestamp::new(now.wall_s, i32::try_from(now.wall_ns).unwrap_or(0)).unwrap_or_default();
     at.to_zoned(zone).strftime("%b %d %H:%M:%S%.3f").to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_recording_of_an_earlier_version_is_shown_whole() {
+        let recording = include_str!("../../pacemaker-core/tests/recordings/power-cut");
+        let mut shown = Vec::new();
+        assert_eq!(play(recording, &mut shown), Ok(EXIT_DIFFERS));
+
+        let shown = String::from_utf8_lossy(&shown);
+        let inputs = recording.lines().filter(|line| line.starts_with(r#"{"at":"#)).count();
+        assert!(shown.contains(&format!("\n{inputs} inputs: ")), "{shown}");
+        assert!(shown.contains("-> run start of vip"), "{shown}");
+    }
 }

@@ -50,7 +50,7 @@ pub enum Step {
     },
     /// An output that matches the recording.
     Effect(String),
-    /// A log message of the current core.
+    /// A log message.
     Log(String),
     End(Ending),
 }
@@ -78,11 +78,20 @@ pub struct Difference {
     pub now: Vec<String>,
 }
 
+/// What a replay does with the outputs of the core.
+#[derive(Debug, PartialEq, Eq)]
+enum Mode {
+    Compare,
+    IgnoreDifferences,
+    /// The core does not run, and the recorded outputs are returned.
+    AsRecorded,
+}
+
 /// A recording that is being played.
 #[derive(Debug)]
 pub struct Replay<'a> {
     lines: std::iter::Peekable<std::iter::Enumerate<std::str::Lines<'a>>>,
-    is_whole: bool,
+    text: &'a str,
     title: String,
     pacemaker: Pacemaker,
     /// Mirrors the recorder's redaction state.
@@ -93,7 +102,7 @@ pub struct Replay<'a> {
     asked: BTreeMap<u32, (Document, i64)>,
     /// Steps not yet returned.
     steps: VecDeque<Step>,
-    is_lenient: bool,
+    mode: Mode,
     is_over: bool,
 }
 
@@ -118,7 +127,7 @@ impl<'a> Replay<'a> {
             Pacemaker::as_release(&first.program, now, first.identity, config, state, first.started);
         Ok(Replay {
             lines,
-            is_whole: text.ends_with('\n'),
+            text,
             title,
             pacemaker,
             secrets: Secrets::default(),
@@ -126,7 +135,7 @@ impl<'a> Replay<'a> {
             utc_offset_s: first.utc_offset_s,
             asked: BTreeMap::new(),
             steps: VecDeque::new(),
-            is_lenient: false,
+            mode: Mode::Compare,
             is_over: false,
         })
     }
@@ -148,8 +157,17 @@ impl<'a> Replay<'a> {
 
     /// Continues with the inputs even if the current core's outputs differ. For tests that have their own expectations.
     pub fn in_spite_of_differences(mut self) -> Replay<'a> {
-        self.is_lenient = true;
+        self.mode = Mode::IgnoreDifferences;
         self
+    }
+
+    /// Continues after a difference with what was recorded. The remaining inputs answer the outputs of the recorded core, so
+    /// the reactions of the current core to them would mean nothing.
+    pub fn continue_as_recorded(&mut self, difference: &Difference) {
+        self.lines = self.text.lines().enumerate().peekable();
+        while self.lines.next_if(|(index, _)| index + 1 < difference.line).is_some() {}
+        self.mode = Mode::AsRecorded;
+        self.is_over = false;
     }
 
     /// The next step; `None` after the end.
@@ -174,15 +192,19 @@ impl<'a> Replay<'a> {
             return Ok(());
         };
         let line = at + 1;
+        let runs_core = self.mode != Mode::AsRecorded;
         match serde_json::from_str(text) {
             Ok(Line::End(reason)) => self.end(Ending::Said(reason)),
+            Ok(Line::Log(then)) if !runs_core => self.steps.push_back(Step::Log(then)),
             Ok(Line::Log(_)) => {}
+            Ok(Line::Effect(then)) if !runs_core => self.steps.push_back(Step::Effect(then)),
             Ok(Line::Effect(then)) => {
                 let now = self.effect();
                 self.compare(line, Some(then), now);
             }
             Ok(Line::At { time, amid, input }) => {
-                while !amid
+                while runs_core
+                    && !amid
                     && !self.is_over
                     && let Some(now) = self.effect()
                 {
@@ -192,11 +214,20 @@ impl<'a> Replay<'a> {
                     line,
                     cause: "its timestamp is inconsistent with the previous line".into(),
                 })?;
-                if !self.is_over {
+                if !runs_core {
+                    self.steps.push_back(Step::Input {
+                        line,
+                        now,
+                        text: text::of_input(&input),
+                        otherwise: None,
+                    });
+                } else if !self.is_over {
                     self.input(line, now, *input);
                 }
             }
-            Err(_) if !self.is_whole && self.lines.peek().is_none() => self.end(Ending::Cut(line)),
+            Err(_) if !self.text.ends_with('\n') && self.lines.peek().is_none() => {
+                self.end(Ending::Cut(line))
+            }
             Err(error) => return Err(Problem::Damaged { line, cause: error.to_string() }),
         }
         Ok(())
@@ -204,7 +235,7 @@ impl<'a> Replay<'a> {
 
     /// Compares a recorded output with the current one; a difference ends the replay.
     fn compare(&mut self, line: usize, then: Option<String>, now: Option<String>) {
-        if then == now || self.is_lenient {
+        if then == now || self.mode == Mode::IgnoreDifferences {
             return self.steps.extend(now.map(Step::Effect));
         }
         let mut told = Difference { line, then: Vec::from_iter(then), now: Vec::from_iter(now) };
