@@ -97,8 +97,11 @@ pub(crate) fn moment(text: &str, now: Timestamp, zone: &TimeZone) -> Result<i64,
 }
 
 fn show(request: &Request) -> ExitCode {
-    // Earlier releases logged exit reasons without masking them.
-    let cib = snapshot::live::connect("relevo events", "").ok().map(|overview| overview.cib);
+    // Earlier releases logged exit reasons without masking them. The secrets come from the saved CIB if possible, because
+    // the log is needed most when the daemon hangs.
+    let saved = pacemaker_client::read_document(&admin::Paths::default().cib_dir.join("cib.xml")).ok();
+    let cib =
+        saved.or_else(|| snapshot::live::connect("relevo events", "").ok().map(|overview| overview.cib));
     let mask = snapshot::secrets::mask(cib.as_ref());
 
     let mut formatter = Formatter::default();

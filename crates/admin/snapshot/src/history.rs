@@ -36,14 +36,19 @@ impl EventLog {
             events: entries.iter().map(|entry| events::of_entry(entry, &formatter.track(entry))).collect(),
             entries: entries.to_vec(),
             incidents: incident::find(entries, snapshot.is_some()),
-            history: History::new(entries, snapshot.map(current).as_ref()),
+            history: History::new(entries, snapshot.map(|it| current(it, false)).as_ref()),
         }
+    }
+
+    /// The history that also has the checks and other helpers of virtual IPs.
+    pub fn history_with_helpers(&self, snapshot: Option<&Snapshot>) -> History {
+        History::new(&self.entries, snapshot.map(|it| current(it, true)).as_ref())
     }
 }
 
-fn current(snapshot: &Snapshot) -> BTreeMap<String, Current> {
+fn current(snapshot: &Snapshot, with_helpers: bool) -> BTreeMap<String, Current> {
     let mut all = BTreeMap::new();
-    for top in snapshot.resources.iter().filter(|top| !snapshot.is_helper(top)) {
+    for top in snapshot.resources.iter().filter(|top| with_helpers || !snapshot.is_helper(top)) {
         let (mut primitives, mut parents) = (Vec::new(), Vec::new());
         crate::resources::primitives(std::slice::from_ref(top), &mut parents, &mut primitives);
         all.extend(primitives.into_iter().map(|(resource, parents)| {

@@ -26,9 +26,16 @@ pub(super) fn show(request: &Request) -> ExitCode {
     };
     let to_ms = Timestamp::now().as_millisecond();
     let period = Interval { from_ms: request.since_ms.unwrap_or(to_ms - DEFAULT_PERIOD_MS), to_ms };
+    let with_helpers;
     let mut summary = log.history.summary(period);
     if !request.words.is_empty() {
-        summary.retain(|id| request.words.iter().all(|word| id.to_lowercase().contains(word)));
+        let is_selected = |id: &str| request.words.iter().all(|word| id.to_lowercase().contains(word));
+        if !summary.resources.iter().any(|figures| is_selected(&figures.resource)) {
+            with_helpers = log.history_with_helpers(snapshot.as_ref());
+            summary = with_helpers.summary(period);
+        }
+
+        summary.retain(is_selected);
         if summary.resources.is_empty() {
             err(&format!("relevo events: no resource matches '{}'", request.words.join(" ")));
             return ExitCode::NOSUCH;
