@@ -1,4 +1,4 @@
-"""Prints the options, JSON fields and metrics of Relevo, one per line. Runs on nodo1 of a new lab cluster."""
+"""Prints the options, JSON fields, metrics and exit statuses of Relevo. Runs on nodo1 of a new lab cluster."""
 
 import json
 import re
@@ -22,6 +22,33 @@ JSON_COMMANDS = {
     "what-if": "relevo what-if --output-as=json -- pcs resource disable web",
     "failover-time": "relevo failover-time --output-as=json",
 }
+# None of these changes the cluster.
+STATUS_COMMANDS = (
+    "relevo status --check",
+    "relevo status --check --json",
+    "relevo export >/run/exported",
+    "relevo apply /run/nothing",
+    "relevo drain nothing",
+    "relevo rolling status",
+    "relevo vip",
+    "relevo vip convert --dry-run",
+    "relevo vip add 172.31.0.101/16 --dry-run",
+    "relevo vip add nothing",
+    "relevo vip remove nothing",
+    "relevo vip import /run/nothing",
+    "relevo events",
+    "relevo events --since nothing",
+    "relevo events --summary nothing",
+    "relevo incidents",
+    "relevo incidents nothing",
+    "relevo notify",
+    "relevo notify test nothing",
+    "relevo why web",
+    "relevo why nothing",
+    "relevo replay /run/nothing",
+    "relevo replay /run/exported",
+    "relevo nothing",
+)
 # The contents of these fields depend on timing or on the host.
 VARYING = {"events", "incidents", "warnings", "hazards", "stalls", "gaps", "failovers", "on_record", "key"}
 ENUMERATIONS = {"state", "kind", "change", "schema"}
@@ -71,11 +98,17 @@ def metrics() -> Iterator[str]:
             yield f"metric {name} has {label}"
 
 
+def statuses() -> Iterator[str]:
+    for command in STATUS_COMMANDS:
+        status = shell(f"({command}) </dev/null >/dev/null 2>&1; echo $?").strip()
+        yield f"status {command} = {status}"
+
+
 def main() -> None:
     for line in SETUP:
         shell(line, check=True)
 
-    found = {*options(), *metrics()}
+    found = {*options(), *metrics(), *statuses()}
     for name, command in JSON_COMMANDS.items():
         found.update(fields(f"json {name} ", json.loads(shell(command))))
     print(*sorted(found), sep="\n")

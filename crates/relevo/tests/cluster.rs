@@ -324,7 +324,7 @@ fn corosync_negotiates_shutdown_and_rejects_other_configurations() {
     );
     c.ok(
         "nodo1",
-        "sed -i 's/config_version: 5/config_version: 5\\n    token: 4321/' /etc/corosync/corosync.conf",
+        "sed -i '/token: /d; s/config_version: 5/config_version: 5\\n    token: 4321/' /etc/corosync/corosync.conf",
     );
     c.ok("nodo1", "corosync-cfgtool -R");
     assert!(c.ok("nodo1", "corosync-cmapctl -g totem.config_version").contains("= 5"));

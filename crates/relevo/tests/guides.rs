@@ -112,7 +112,7 @@ fn primeros_pasos() {
 
 #[test]
 fn web_server() {
-    if !test_support::has_upstream(&["/usr/sbin/nginx"]) {
+    if !crate::common::has_nginx() {
         return;
     }
     let Some(c) = fresh_nodes("web-server") else { return };

@@ -38,6 +38,7 @@ mod resources;
 mod ring;
 mod sbd;
 mod schema;
+mod upgrade;
 mod vip;
 mod web_actions;
 mod web_ui;

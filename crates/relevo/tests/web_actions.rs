@@ -25,7 +25,7 @@ fn new_hosts(name: &str, count: u8) -> Option<Cluster> {
 fn web_hosts(name: &str) -> Option<Cluster> {
     const CONFIGURATION: &str = "master_process off; pid /run/nginx.pid; error_log stderr; events {} \
         http { access_log off; server { listen 80; return 200; } }";
-    let c = test_support::has_upstream(&["/usr/sbin/nginx"]).then(|| new_hosts(name, 2))??;
+    let c = crate::common::has_nginx().then(|| new_hosts(name, 2))??;
     for node in ["nodo1", "nodo2"] {
         c.ok(
             node,

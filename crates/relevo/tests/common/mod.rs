@@ -5,6 +5,8 @@
 pub mod ssh;
 pub mod terminal;
 
+use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -36,7 +38,24 @@ impl Drop for Cluster {
     }
 }
 
-pub fn directory(name: &str) -> std::path::PathBuf {
+/// The program that `RELEVO_PROGRAM` names, such as a packaged one, or else the one that Cargo has built.
+pub fn chosen_program() -> PathBuf {
+    std::env::var_os("RELEVO_PROGRAM").map_or_else(|| PROGRAM.into(), PathBuf::from)
+}
+
+/// Whether nginx can run in a lab; if not, the test is reported as skipped. It gives its directories to another user.
+pub fn has_nginx() -> bool {
+    test_support::has_tools(&["/usr/sbin/nginx"]) && test_support::has_root()
+}
+
+/// The arguments of `pcs cluster setup` for a test that is not about timeouts. Without real-time priority, a busy machine
+/// can keep Corosync waiting for longer than the short token timeout.
+fn tolerant_totem() -> &'static str {
+    let real_time = Command::new("chrt").args(["--rr", "1", "true"]).output();
+    if real_time.is_ok_and(|output| output.status.success()) { "" } else { "totem token=3000" }
+}
+
+pub fn directory(name: &str) -> PathBuf {
     std::env::temp_dir().join(format!("relevo-test-{name}-{}", std::process::id()))
 }
 
@@ -47,7 +66,7 @@ pub fn lab_up(options: &LabOptions) -> Option<Lab> {
 
 /// A cluster with a virtual IP; `None` without namespaces.
 pub fn cluster(name: &str, nodes: u8) -> Option<Cluster> {
-    cluster_over(name, nodes, "transport udp")
+    cluster_over(name, nodes, &format!("transport udp {}", tolerant_totem()))
 }
 
 /// A cluster whose nodes take the agents of `ocf:heartbeat` from their empty directory `/run/ocf`.
@@ -91,7 +110,7 @@ pub fn cluster_over(name: &str, nodes: u8, transport: &str) -> Option<Cluster> {
 
 /// A two-node cluster with a virtual IP, and remote hosts that do not belong to it yet.
 pub fn cluster_with_remotes(name: &str, remotes: u8) -> Option<Cluster> {
-    Some(set_up(machines_of(name, LabOptions { remotes, ..LabOptions::new(PROGRAM) })?, ""))
+    Some(set_up(machines_of(name, LabOptions { remotes, ..LabOptions::new(PROGRAM) })?, tolerant_totem()))
 }
 
 /// Runs scenarios of the acceptance suite for remote nodes, and checks that this many pass.
@@ -103,11 +122,11 @@ pub fn remote_suite(name: &str, arguments: &[&str], count: usize) {
         return;
     }
     let _turn = turn();
-    let mut command = std::process::Command::new("python3");
+    let mut command = Command::new("python3");
     let output = command
         .arg("-B")
         .arg(test_support::suites("remotesuite.py"))
-        .arg(PROGRAM)
+        .arg(chosen_program())
         .args(arguments)
         .env("RELEVO_LAB_DIR", directory(name))
         .output()
@@ -159,6 +178,14 @@ impl Cluster {
         let (status, text) = self.run(host, line);
         assert_eq!(status, 0, "{host}: {line}\n{text}");
         text
+    }
+
+    /// Copies a program of this machine into a host. Like a package, it replaces the file and not its contents.
+    pub fn install(&self, host: &str, source: &Path, path: &str) {
+        let script = r#"mkdir -p "${0%/*}" && cat >"$0.new" && chmod 755 "$0.new" && mv "$0.new" "$0""#;
+        let mut command = self.lab.command(host, &["sh", "-c", script, path]);
+        let status = command.stdin(std::fs::File::open(source).unwrap()).status().unwrap();
+        assert!(status.success(), "{host}: cannot install {path}");
     }
 
     /// Runs a command on each node, and joins the output.

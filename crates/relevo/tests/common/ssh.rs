@@ -23,7 +23,7 @@ pub fn start_server() -> String {
 /// Hosts on which root can log in with [`ROOT_PASSWORD`]; `None` if a prerequisite is missing.
 pub fn machines_with_ssh(name: &str, nodes: u8) -> Option<Cluster> {
     let server = server();
-    if !test_support::has_upstream(&[server.to_str().unwrap(), "ssh"]) || !test_support::has_root() {
+    if !test_support::has_tools(&[server.to_str().unwrap(), "ssh"]) || !test_support::has_root() {
         return None;
     }
     let c = machines(name, nodes)?;

@@ -9,7 +9,8 @@ use std::time::{Duration, Instant};
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The words that give a command its terminal as the controlling one, which Ctrl-C and ssh's password prompt need.
-pub const IN_SESSION: [&str; 3] = ["setsid", "--wait", "--ctty"];
+/// They also restore the signals that a background job or `nohup` ignores.
+pub const IN_SESSION: [&str; 5] = ["env", "--default-signal", "setsid", "--wait", "--ctty"];
 
 pub struct Session {
     child: Child,

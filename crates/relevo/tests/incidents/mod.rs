@@ -8,7 +8,7 @@ use on_call::{OnCall, SECRET, WHY, assert_says};
 
 #[test]
 fn failures_of_resources() {
-    if !test_support::has_upstream(&["/usr/sbin/nginx"]) {
+    if !crate::common::has_nginx() {
         return;
     }
     let Some(o) = OnCall::new("incident-resources", 2) else { return };

@@ -3,6 +3,7 @@
 mod hooks;
 mod migration;
 mod random;
+mod web_server;
 
 use crate::common::ssh::{WITH_PASSWORD, machines_with_ssh};
 use crate::common::{Cluster, PASSWORD, cluster_over, machines};
@@ -50,17 +51,9 @@ fn calls(c: &Cluster, id: &str) -> String {
 
 /// Authenticated hosts on which nginx is stopped. It answers 503 while `/run/sick` exists.
 fn web_hosts(name: &str) -> Option<Cluster> {
-    // nginx gives its temporary directories to another user.
-    if !test_support::has_upstream(&["/usr/sbin/nginx", "openssl"]) || !test_support::has_root() {
-        return None;
-    }
     let c = machines(name, 2)?;
-    let script = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=web -keyout /run/web.key -out /run/web.crt &&
-        mount -t tmpfs conf /etc/nginx &&
-        echo 'master_process off; pid /run/nginx.pid; error_log stderr; events {} http { access_log off; server {
-        listen 80; listen 443 ssl; ssl_certificate /run/web.crt; ssl_certificate_key /run/web.key;
-        if (-f /run/sick) { return 503; } return 200; } }' >/etc/nginx/nginx.conf";
-    on_both(&c, &format!("echo hacluster:{PASSWORD} | chpasswd && {script}"));
+    web_server::install(&c);
+    on_both(&c, &format!("echo hacluster:{PASSWORD} | chpasswd"));
     let auth = format!(
         "pcs host auth nodo1.example.com addr=172.31.0.11 nodo2.example.com addr=172.31.0.12 -u hacluster -p {PASSWORD}"
     );
@@ -153,7 +146,7 @@ fn a_failed_step_is_undone_and_a_dead_service_fails_each_kind_of_check() {
         ),
     );
     c.ok("nodo1", "relevo vip add 172.31.0.101 --check tcp://127.0.0.1:80 --prefer nodo2 --yes");
-    c.ok("nodo1", "relevo vip add 172.31.0.102 --check https://localhost/ --prefer nodo2 --yes");
+    c.ok("nodo1", &format!("relevo vip add 172.31.0.102 --check {} --prefer nodo2 --yes", web_server::url()));
     for (event, holder) in
         [("true", "nodo2"), ("kill -9 $(cat /run/nginx.pid)", "nodo1"), ("systemctl start nginx", "nodo2")]
     {
@@ -213,7 +206,7 @@ fn the_printed_commands_make_an_address_that_follows_its_link_and_a_script() {
 
 #[test]
 fn an_ipv6_address_is_set_up_over_ssh_and_follows_its_gateway() {
-    if !test_support::has_upstream(&["/usr/lib/ocf/resource.d/pacemaker/ping", "ping"]) {
+    if !test_support::has_tools(&["/usr/lib/ocf/resource.d/pacemaker/ping", "ping"]) {
         return;
     }
     let Some(c) = machines_with_ssh("vip-ssh", 2) else { return };

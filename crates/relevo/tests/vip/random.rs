@@ -4,7 +4,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::{NEW_CLUSTER, NODES, await_listed, has, web_hosts};
+use super::{NEW_CLUSTER, NODES, await_listed, has, web_hosts, web_server};
 use crate::common::Cluster;
 
 const ADDRESSES: [&str; 2] = ["172.30.0.100", "172.31.0.100"];
@@ -21,12 +21,14 @@ impl Dice {
     }
 
     fn definition(&mut self) -> String {
+        // The lab of an ordinary user has only one user ID.
+        let user = if test_support::is_root() { "nobody" } else { "root" };
+        let required = format!("--require {} --interval 500ms", web_server::url());
+        let two_checks =
+            format!("--check tcp://127.0.0.1:80 --check 'test ! -e /run/sick' --user {user} --fall 2");
+
         let options = [
-            self.pick(&[
-                "--check http://127.0.0.1/",
-                "--require https://127.0.0.1/ --interval 500ms",
-                "--check tcp://127.0.0.1:80 --check 'test ! -e /run/sick' --user nobody --fall 2",
-            ]),
+            self.pick(&["--check http://127.0.0.1/", &required, &two_checks]),
             self.pick(&["", "--prefer nodo1", "--prefer nodo2 --prefer-delay 1s"]),
             self.pick(&["", "--on-gain true --on-loss false"]),
             self.pick(&["", "--route '198.51.100.0/24 via 172.30.0.1'"]),

@@ -1,0 +1,308 @@
+//! Upgrades a used cluster of each earlier release, node by node. `RELEVO_PROGRAM` names another new version.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::Value;
+
+use crate::common::{Cluster, PASSWORD, PROGRAM, chosen_program, machines};
+
+const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/released");
+const RELEASES: &str = include_str!("../../../tests/released/releases.txt");
+const NODES: [&str; 2] = ["nodo1", "nodo2"];
+const ADDRESSES: [&str; 2] = ["172.31.0.100", "172.31.0.101"];
+const REQUEST: &str = "curl -sf -m 20 --noproxy '*' http://172.31.0.100/";
+
+/// After the upgrade, each must have its former exit status and print at least its former lines.
+const SAME_OUTPUT: &[&str] = &[
+    "cibadmin -Q -o resources",
+    "cibadmin -Q -o constraints",
+    "cibadmin -Q -o alerts",
+    "pcs resource config",
+    "pcs stonith config",
+    "pcs constraint config --full",
+    "pcs cluster corosync",
+    "pcs status nodes",
+    "pcs resource failcount show broken",
+    "crm configure show vip vip-link vip-check power",
+    "crm_resource -r vip --locate",
+    "crm_resource -r vip-link -g fall",
+    "crm_node -l",
+    "relevo events --json | grep -o '\"at_ms\":[0-9]*'",
+    "relevo notify | grep -o -e ^pager -e ^journal -e 172.31.0.1",
+];
+
+/// These print for people, or print the time, so only their exit status must stay.
+const SAME_STATUS: &[&str] = &[
+    "pcs status",
+    "pcs resource config nothing",
+    "crm status",
+    "crm_resource -r nothing --locate",
+    "relevo status",
+    "relevo status --json",
+    "relevo vip",
+    "relevo vip move nothing",
+    "relevo why broken",
+    "relevo incidents last",
+    "relevo incidents nothing",
+    "relevo events --summary vip",
+    "relevo events --summary nothing",
+    "relevo notify test nothing",
+];
+
+struct Release {
+    program: PathBuf,
+    /// 0.1.0 has no hooks and another layout, and accepts endpoints and URLs that 0.2.0 does not.
+    is_first: bool,
+}
+
+impl Release {
+    fn build(version: &str) -> Release {
+        let commit = RELEASES.lines().find_map(|line| line.strip_prefix(version)).unwrap().trim();
+        let target = Path::new(PROGRAM).ancestors().nth(2).unwrap();
+        let status =
+            Command::new(Path::new(RELEASED).join("build.sh")).arg(target).arg(commit).status().unwrap();
+        assert!(status.success(), "cannot build {version}");
+        Release { program: target.join("released").join(commit).join("relevo"), is_first: version == "0.1.0" }
+    }
+}
+
+/// Does what the packages do. The lab's own `systemctl` and fence agent stay.
+fn install(c: &Cluster, node: &str, program: &Path) {
+    c.install(node, program, "/run/installed/relevo");
+    c.ok(
+        node,
+        "for name in relevo $(/run/installed/relevo --names); do ln -sf /run/installed/relevo /run/relevo/bin/$name; done &&
+         systemctl restart pcsd",
+    );
+}
+
+fn start_server(c: &Cluster, host: &str) {
+    c.install(host, &Path::new(RELEASED).join("server.py"), "/run/server.py");
+    c.ok(host, "setsid -f python3 /run/server.py >/dev/null");
+    c.until("the server listens", |c| c.run(host, "curl -sf --noproxy '*' http://127.0.0.1/").0 == 0);
+}
+
+fn create_cluster(c: &Cluster, old: &Release) {
+    start_server(c, "host");
+    for node in NODES {
+        install(c, node, &old.program);
+        start_server(c, node);
+        c.ok(
+            node,
+            &format!("echo hacluster:{PASSWORD} | chpasswd && echo PCMK_record=yes >>/etc/default/pacemaker"),
+        );
+    }
+
+    c.ok(
+        "nodo1",
+        &format!("pcs host auth nodo1 addr=172.31.0.11 nodo2 addr=172.31.0.12 -u hacluster -p {PASSWORD}"),
+    );
+    c.ok("nodo1", "pcs cluster setup used nodo1 nodo2 --start --wait=90");
+    c.ok("nodo1", "pcs stonith create power fence_lab pcmk_host_list=nodo1,nodo2 pcmk_delay_base=nodo1:30s");
+}
+
+fn use_cluster(c: &Cluster, old: &Release) {
+    let of_release = if old.is_first {
+        [
+            "relevo vip add 172.31.0.100/16 --yes --check https://localhost/health --fall 2 --rise 2",
+            "relevo vip add 172.31.0.101/16 --yes --id second --check http://localhost/script --rise 2",
+            "relevo notify add webhook 'http://user:word@172.31.0.1/send?to=ops@example.com' --id pager",
+        ]
+    } else {
+        [
+            "relevo vip add 172.31.0.100/16 --yes --check http://localhost/health --fall 2 --rise 2 \
+             --on-gain 'touch /run/holder' --on-loss 'rm -f /run/holder'",
+            "relevo vip add 172.31.0.101/16 --yes --id second --require \"sh -c '! test -e /run/sick'\" --rise 2 --timeout 10s",
+            "relevo notify add webhook http://user:word@172.31.0.1/send --id pager",
+        ]
+    };
+    for line in of_release {
+        c.ok("nodo1", line);
+    }
+    for line in [
+        "pcs resource update vip-link fall=20 rise=2",
+        "pcs resource update vip-check timeout_ms=9000",
+        "relevo notify add script /bin/true --id journal",
+        "pcs resource create broken ocf:pacemaker:Dummy state=/missing/state",
+    ] {
+        c.ok("nodo1", line);
+    }
+
+    settle(c);
+    fail_check(c, old, "nodo2", "nodo1");
+    c.ok("nodo1", "pcs config backup /root/backup && cp /var/log/pacemaker/recording /root/recording");
+}
+
+/// Waits until all checks pass, and the cluster has reacted.
+fn settle(c: &Cluster) {
+    c.until("both nodes pass all checks", |c| {
+        c.run("nodo1", "relevo vip").1.matches(": healthy").count() == NODES.len() * ADDRESSES.len()
+    });
+    c.ok("nodo1", "crm_resource --wait --timeout 60s");
+}
+
+fn await_service_on(c: &Cluster, old: &Release, node: &str) {
+    c.until(&format!("{node} has the addresses and serves the client"), |c| {
+        let assigned = c.ok(node, "ip -o addr");
+        ADDRESSES.iter().all(|ip| assigned.contains(ip)) && c.run("host", REQUEST).1.starts_with(node)
+    });
+    if !old.is_first {
+        c.until("the hook for the gain has run", |c| c.run(node, "test -e /run/holder").0 == 0);
+    }
+}
+
+fn fail_check(c: &Cluster, old: &Release, from: &str, to: &str) {
+    c.ok(from, "touch /run/sick");
+    await_service_on(c, old, to);
+    assert_eq!(c.holders(), [to]);
+    c.until("the hook for the loss has run", |c| c.run(from, "test ! -e /run/holder").0 == 0);
+
+    c.ok(from, "rm /run/sick");
+    settle(c);
+}
+
+fn fencings(c: &Cluster) -> Vec<String> {
+    c.lab.strips().unwrap().lines().filter(|line| line.contains(" for ")).map(str::to_string).collect()
+}
+
+/// Moves the addresses to nodo2 by a failed check, and back by a hang. nodo2 then returns with this program.
+fn fail_over_and_back(c: &Cluster, old: &Release, program: &Path) {
+    fail_check(c, old, "nodo1", "nodo2");
+
+    let earlier = fencings(c).len();
+    c.lab.freeze("nodo2").unwrap();
+    c.until("nodo1 takes over", |c| c.has_address("nodo1"));
+    assert_eq!(fencings(c)[earlier..], ["strip-a reboot nodo2 for nodo1"]);
+    await_service_on(c, old, "nodo1");
+
+    c.until("nodo2 has booted", |c| c.run("nodo2", "systemctl is-active pcsd").0 == 0);
+    install(c, "nodo2", program);
+    start_server(c, "nodo2");
+    c.ok("nodo2", "pcs cluster start --wait=90");
+    settle(c);
+}
+
+/// Follows docs/how-to/upgrade.md for one node. The client must notice nothing.
+fn upgrade_node(c: &Cluster, node: &str, program: &Path) {
+    let client = format!("while test -e /run/asking; do {REQUEST} || echo failed; sleep 0.1; done");
+    c.ok(
+        "host",
+        &format!("touch /run/asking && setsid -f flock /run/answers sh -c \"{client}\" >/run/answers"),
+    );
+
+    c.ok(node, "pcs property set maintenance-mode=true && crm_resource --wait");
+    install(c, node, program);
+    c.ok(node, "pcs cluster stop && pcs cluster start --wait=90");
+    settle(c);
+    c.ok(node, "pcs property set maintenance-mode=false");
+    settle(c);
+
+    for daemon in ["corosync", "pacemakerd", "pcsd"] {
+        c.ok(node, &format!("test /proc/$(pgrep -ox {daemon})/exe -ef /run/installed/relevo"));
+    }
+    assert_eq!(
+        c.ok("host", "rm /run/asking && flock /run/answers cut -d. -f1 /run/answers | uniq"),
+        "nodo1\n"
+    );
+}
+
+fn answers(c: &Cluster) -> Vec<(&'static str, (i32, String))> {
+    SAME_OUTPUT.iter().chain(SAME_STATUS).map(|line| (*line, c.run("nodo1", line))).collect()
+}
+
+fn assert_has_lines(what: &str, former: &str, present: &str) {
+    let lost: Vec<&str> = former.lines().filter(|line| !present.lines().any(|own| own == *line)).collect();
+    assert!(!former.is_empty() && lost.is_empty(), "{what} has lost {lost:#?}\n{present}");
+}
+
+fn assert_same_answers(c: &Cluster, former: &[(&str, (i32, String))]) {
+    for (line, (former_status, former_text)) in former {
+        let (status, text) = c.run("nodo1", line);
+        assert_eq!(status, *former_status, "{line}\n{text}");
+        if SAME_OUTPUT.contains(line) {
+            assert_eq!(status, 0, "{line}\n{text}");
+            assert_has_lines(line, former_text, &text);
+        }
+    }
+}
+
+/// The ids of the open incidents about the resource that cannot start.
+fn open_incidents(c: &Cluster) -> Vec<String> {
+    let all: Value = serde_json::from_str(&c.ok("nodo1", "relevo incidents --open --json")).unwrap();
+    let about_it = all["incidents"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|incident| incident.to_string().contains("broken"));
+    about_it.map(|incident| incident["id"].as_str().unwrap().to_string()).collect()
+}
+
+fn targets_get_messages(c: &Cluster) {
+    c.ok("host", "rm /run/posts");
+    c.ok("nodo1", "relevo notify test pager && relevo notify test journal");
+    c.ok("host", "grep ^/send /run/posts");
+}
+
+fn recording_opens_whole(c: &Cluster) {
+    // The daemon may have been writing the last line during the copy.
+    c.ok("nodo1", "sed -i '$d' /root/recording");
+    let inputs = c.ok("nodo1", r#"grep -c '^{"at":' /root/recording"#);
+    let verdict = c.ok("nodo1", "relevo replay /root/recording 2>&1 | tail -n 1");
+    assert!(verdict.starts_with(&format!("{} inputs: ", inputs.trim())), "{inputs}{verdict}");
+}
+
+fn conversion_keeps_parameters(c: &Cluster) {
+    let former = c.ok("nodo1", "cibadmin -Q -o resources");
+    c.ok("nodo1", "relevo events --summary vip-check && relevo vip convert --yes");
+    assert_has_lines("the conversion", &former, &c.ok("nodo1", "cibadmin -Q -o resources"));
+    settle(c);
+}
+
+fn backup_is_restored(c: &Cluster, resources: &str) {
+    c.ok("nodo1", "pcs resource delete broken && pcs cluster stop --all");
+    c.ok("nodo1", "pcs config restore /root/backup.tar.bz2 && pcs cluster start --all --wait=90");
+    settle(c);
+    assert_eq!(c.ok("nodo1", "cibadmin -Q -o resources"), resources);
+    c.ok("host", REQUEST);
+}
+
+fn upgrade_from(version: &str) {
+    if !test_support::has_tools(&["git", "python3", "openssl"]) {
+        return;
+    }
+    let old = Release::build(version);
+    let new = chosen_program();
+    let Some(c) = machines("upgrade", 2) else { return };
+
+    create_cluster(&c, &old);
+    assert!(c.ok("nodo1", "relevo --version").contains(version));
+    use_cluster(&c, &old);
+    let former = answers(&c);
+    let resources = c.ok("nodo1", "cibadmin -Q -o resources");
+    let incident = open_incidents(&c).remove(0);
+
+    upgrade_node(&c, "nodo1", &new);
+    fail_over_and_back(&c, &old, &old.program);
+    upgrade_node(&c, "nodo2", &new);
+
+    assert_same_answers(&c, &former);
+    assert!(open_incidents(&c).contains(&incident), "{incident}\n{}", c.ok("nodo1", "relevo incidents"));
+    targets_get_messages(&c);
+    recording_opens_whole(&c);
+    conversion_keeps_parameters(&c);
+
+    fail_over_and_back(&c, &old, &new);
+    backup_is_restored(&c, &resources);
+    assert_eq!(fencings(&c).len(), 2, "only the hangs lead to fencing");
+}
+
+#[test]
+fn from_0_1_0() {
+    upgrade_from("0.1.0");
+}
+
+#[test]
+fn from_0_2_0() {
+    upgrade_from("0.2.0");
+}
