@@ -26,11 +26,39 @@ jobs:
       - run: cargo xtask release --tag "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4
         with:
-          name: ${{ matrix.runner }}
+          name: release-${{ matrix.runner }}
           path: target/publish
 
+  gate:
+    needs: build
+    strategy:
+      fail-fast: false
+      matrix:
+        group: [packages, labs, twin, soak, vm, source]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container:
+      image: rust:bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: ./.github/actions/rust
+      - uses: ./.github/actions/upstream
+      - uses: actions/download-artifact@v4
+        with:
+          name: release-ubuntu-24.04
+          path: target/publish
+      - run: cargo xtask test --full --install --artifact target/publish ${{ matrix.group }}
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: gate-${{ matrix.group }}-${{ github.run_attempt }}
+          path: target/gate/*/results
+
   publish:
-    needs: [test, build]
+    needs: [test, gate]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
@@ -39,6 +67,7 @@ jobs:
       - uses: actions/download-artifact@v4
         with:
           path: publish
+          pattern: release-*
           merge-multiple: true
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file CHANGELOG.md publish/*
         env:

@@ -33,10 +33,10 @@ jobs:
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4
-      - uses: ./.github/actions/rust
-      - uses: actions/setup-node@v4
         with:
-          node-version: 22
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          # The upgrade test builds earlier releases.
+          fetch-depth: 0
+      - uses: ./.github/actions/rust
+      - uses: ./.github/actions/upstream
       - run: cargo install --locked cargo-audit && cargo audit
       - run: bash .ci/run

@@ -161,6 +161,9 @@ def main():
             + sys.argv,
         )
     tests = [t for t in json.load(open(a[0])) if not a[2:] or t["name"] in a[2:]]
+    if not tests:
+        print("no test is selected")
+        return 1
     daemon = "pacemaker-attrd" if tests[0]["commands"][0]["argv"][0] == "attrd_updater" else "pacemaker-fenced"
     missing = [
         p

@@ -414,7 +414,7 @@ def main(scenarios, usage=__doc__, on_request=()):
     finally:
         c.down()
     print(f"{good}/{len(wanted)}")
-    sys.exit(good != len(wanted))
+    sys.exit(good != len(wanted) or not wanted)
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ mod bench;
 mod dependencies;
 mod edges;
 mod fuzz;
+mod gate;
 mod lint;
 mod notices;
 mod package;
@@ -16,11 +17,11 @@ mod report;
 mod run;
 mod scripts;
 mod soak;
-mod split;
 mod starve;
 #[cfg(test)]
 mod status_readers;
 mod test;
+mod tier;
 mod twin;
 
 use std::process::ExitCode;
@@ -28,12 +29,13 @@ use std::process::ExitCode;
 const USAGE: &str = "\
 cargo xtask COMMAND
 
-  test [--install] [--quick | --full]
-                              the tests that need only Relevo. --install first installs upstream, a browser and the
-                              linters (root, Debian 12), and adds the comparisons; this is what CI runs.
-                              --quick omits labs and simulator; --full adds the long tests
+  test [--quick]              the shorter tests that need only Relevo; --quick omits the labs
+  test --ci | --install       what CI runs: also linters, more seeds, all labs, upgrades and comparisons with upstream.
+                              --install first installs what they need (root, Debian 12)
+  test --full [--install] [--artifact DIRECTORY] [--list] [PART…]
+                              the release gate: tests the shipped packages, and resumes where it stopped (needs root)
   lint                        check the Python, shell and JavaScript files
-  labs [NAME…]                only lab tests, several at once: corosync/votes relevo/ring packages …
+  labs [NAME…]                only lab tests, several at once: corosync/votes relevo/ring …
   twin check [--on MODE] [NAME…] | record NAME… | generate DIRECTORY SEED [COUNT]
                               play live scenarios and compare with Pacemaker's transcripts (needs root; tests/twin)
   vm [NAME…]                  SBD, DRBD and GFS2 on real kernels in virtual machines (needs root; tests/vm)
@@ -41,15 +43,13 @@ cargo xtask COMMAND
   dependencies                check for unused dependencies and unsuitable licences
   scheduler-oracle ARGS…      judge the scheduler: suite [NAME…], files FILE…, incidents FIRST [LAST] and others
   sim [--seeds N]             simulate clusters with faults, one per seed
-  package [--program PATH] [--check [--suite bookworm|trixie]]
-                              packages for Debian with an apt repository of them, and for rpm (--check: tested in a
-                              minimal Debian and on nodes with systemd)
-  release [--tag vVERSION]    packages, apt repository, tarball, checksums and licence list, in target/publish
+  package [--program PATH]    packages for Debian with an apt repository of them, and for rpm
+  release [--tag vVERSION | --program PATH]
+                              packages, apt repository, tarball, checksums and licence list, in target/publish
   fuzz [NAME…] [--seconds N]  look for inputs that crash a decoder or a core
   starve [--minutes N]        rings on a starved machine keep their members (10 minutes; needs root)
   soak [--topology T] [--nodes N] [--seed N] [--minutes N] [--plan PLAN] [--help]
                               under random faults, nothing runs twice and the cluster recovers (needs root; tests/soak)
-  split [--rounds N]          two nodes with fencing lose each other: one survives, each time (50 rounds; needs root)
   bench failover|cli|memory|page|quorum-device|remotes|ring|scheduler|vip|all [--program PATH]
                               compare with upstream, side by side (all but scheduler need root)
 ";
@@ -71,7 +71,6 @@ fn main() -> ExitCode {
         Some("package") => package::package(rest),
         Some("release") => release::release(rest),
         Some("soak") => soak::soak(rest),
-        Some("split") => split::split(rest),
         Some("starve") => starve::starve(rest),
         Some("bench") => bench::bench(rest),
         // Run by the benchmark in its hosts.

@@ -85,11 +85,11 @@ pub const FOR_FULL: &[&str] = &[
     "zypper",
 ];
 
-/// Installs everything that the tests need.
+/// Installs the Debian packages that the tests need.
 ///
 /// # Errors
 /// This is not root on Debian 12, or an installation fails.
-pub fn install(is_full: bool) -> Result<(), String> {
+pub fn install_packages(is_full: bool) -> Result<(), String> {
     let release = std::fs::read_to_string("/etc/os-release").unwrap_or_default();
     if !is_root() || !release.lines().any(|line| line == "VERSION_CODENAME=bookworm") {
         return Err("--install needs root on Debian 12, whose programs the tests compare with; \
@@ -111,6 +111,14 @@ pub fn install(is_full: bool) -> Result<(), String> {
             ["DEBIAN_FRONTEND=noninteractive", "apt-get", "install", "-y", "--no-install-recommends"];
         command("env", &[&install, packages.as_slice()].concat())?;
     }
+    Ok(())
+}
+
+/// Installs the other tools in the target directory.
+///
+/// # Errors
+/// An installation fails.
+pub fn install_tools() -> Result<(), String> {
     unpack()?;
     command("sh", &["tests/tools/unpack-pacemaker-3.sh", &target().join("pacemaker-3").to_string_lossy()])?;
     python_tools("tests/tools/requirements.txt")?;

@@ -10,12 +10,14 @@ use std::time::Instant;
 use serde_json::Value;
 
 use crate::report::{Count, SKIPPED, note};
-use crate::run::{BACKGROUND_NICENESS, root, side_by_side, target, without_package};
+use crate::run::{BACKGROUND_NICENESS, DEFAULT_SIGNALS, root, side_by_side, target, without_package};
+use crate::tier::{self, Tier};
 
 /// The longest lab programs, which start first so that none of them runs alone at the end.
 const LONGEST: &[&str] = &[
     "relevo/remote_suite",
     "relevo/web_actions",
+    "relevo/vip",
     "relevo/mixed",
     "relevo/incidents",
     "corosync/knet",
@@ -29,11 +31,9 @@ const LONGEST: &[&str] = &[
     "relevo/crm_cluster",
     "relevo/crashes",
     "relevo/resources",
+    "relevo/maintenance",
+    "relevo/upgrade",
 ];
-
-/// Long matrices for `--full`. Shorter tests in `relevo/ring`, `relevo/knet` and `relevo/remote` cover the same
-/// capabilities.
-const FULL_ONLY: &[&str] = &["corosync/knet", "corosync/hostile", "relevo/remote_suite"];
 
 /// A test program or one module of it, ready to run.
 #[derive(Clone)]
@@ -47,13 +47,6 @@ pub struct Program {
     directory: PathBuf,
     /// Its manifest says `test = false`. It has one lab at a time and mostly waits, so several can run at once.
     is_lab: bool,
-}
-
-/// Whether the tests use the upstream programs that are installed.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Scope {
-    RelevoOnly,
-    WithUpstream,
 }
 
 /// The programs that run one at a time, and the lab programs, longest first.
@@ -88,9 +81,9 @@ pub fn build() -> Result<Programs, String> {
             alone.push(program);
         }
     }
-    let mut named = LONGEST.iter().chain(FULL_ONLY);
-    if let Some(unknown) = named.find(|name| !labs.iter().any(|program| program.name == **name)) {
-        return Err(format!("there is no lab test program {unknown} (xtask/src/programs.rs)"));
+    let exists = |name: &str| labs.iter().chain(&alone).any(|program| program.name == name);
+    if let Some(unknown) = LONGEST.iter().copied().chain(tier::named()).find(|name| !exists(name)) {
+        return Err(format!("there is no test program {unknown} (xtask/src/programs.rs or tier.rs)"));
     }
     labs.sort_by_key(|program| LONGEST.iter().position(|name| *name == program.name).unwrap_or(usize::MAX));
     Ok(Programs { alone, labs })
@@ -120,11 +113,6 @@ fn program(line: &str) -> Option<Program> {
 }
 
 impl Program {
-    /// Whether only `--full` runs it.
-    pub fn is_long(&self) -> bool {
-        FULL_ONLY.contains(&self.name.as_str())
-    }
-
     /// Splits a program with the standard harness into its modules, so that each can run in a process of its own.
     fn modules(self) -> Result<Vec<Program>, String> {
         let Some(package) = self.name.strip_suffix("/labs") else { return Ok(vec![self]) };
@@ -140,14 +128,19 @@ impl Program {
         Ok(modules.into_iter().map(|(name, tests)| Program { name, tests, ..self.clone() }).collect())
     }
 
-    fn command(&self, scope: Scope) -> Command {
+    fn command(&self, tier: Tier) -> Command {
         // The daemons in a lab have real timeouts, so they take precedence over tests that only compute.
-        let mut command = Command::new("nice");
-        command.args(["-n", if self.is_lab { "0" } else { BACKGROUND_NICENESS }]).arg(&self.path);
+        let mut command = Command::new("env");
+        command
+            .args([DEFAULT_SIGNALS, "nice", "-n", if self.is_lab { "0" } else { BACKGROUND_NICENESS }])
+            .arg(&self.path);
         if !self.tests.is_empty() {
             command.arg("--exact").args(&self.tests);
         }
-        if scope == Scope::RelevoOnly {
+        for name in tier.omitted(&self.name) {
+            command.args(["--skip", name]);
+        }
+        if tier != Tier::Ci {
             command.env(test_support::RELEVO_ONLY, "1");
         }
         // The tests of an ordinary user need the system's programs too.
@@ -189,10 +182,10 @@ impl Outcome {
 }
 
 /// Runs each program once, `at_a_time` in parallel. Their output is saved in `target/tests`.
-pub fn run(programs: Vec<Program>, at_a_time: usize, scope: Scope) -> (Count, Result<(), String>) {
+pub fn run(programs: Vec<Program>, at_a_time: usize, tier: Tier) -> (Count, Result<(), String>) {
     let outcome = Mutex::new(Outcome::default());
     side_by_side(programs.into_iter().enumerate().collect(), at_a_time, |(index, program)| {
-        let command = program.command(scope);
+        let command = program.command(tier);
         // A lab has its own directories, and removes them.
         let run = if program.is_lab {
             run_one(&program.name, command)
@@ -209,6 +202,8 @@ pub fn run(programs: Vec<Program>, at_a_time: usize, scope: Scope) -> (Count, Re
 fn run_in_scratch(name: &str, mut command: Command, index: usize) -> Run {
     let scratch = std::env::temp_dir().join(format!("relevo-{}-{index}", std::process::id()));
     let describe = |error: std::io::Error| format!("{name}: {}: {error}", scratch.display());
+    // A run that was killed may have had the same process ID.
+    let _ = std::fs::remove_dir_all(&scratch);
     if let Err(error) = std::fs::create_dir(&scratch) {
         return Run { count: Count::default(), fault: Some(describe(error)) };
     }

@@ -13,22 +13,29 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 const OLDEST_GLIBC: &str = "2.28";
 
 /// The output, in the target directory.
-const DIRECTORY: &str = "publish";
+pub const DIRECTORY: &str = "publish";
+
+/// The commits of the earlier releases, oldest first.
+pub fn earlier_commits() -> impl Iterator<Item = &'static str> {
+    include_str!("../../tests/released/releases.txt").lines().filter_map(|line| line.split(' ').nth(1))
+}
 
 /// # Errors
 /// A tool is missing, the tag does not match the version, or a step fails.
 pub fn release(arguments: &[String]) -> Result<(), String> {
+    let mut prebuilt = None;
     match arguments {
         [] => {}
+        [option, path] if option == "--program" => prebuilt = Some(package::built(path)?),
         [option, tag] if option == "--tag" => {
             if *tag != format!("v{VERSION}") {
                 return Err(format!("the tag is {tag}, but Cargo.toml has the version {VERSION}"));
             }
         }
-        _ => return Err("usage: cargo xtask release [--tag vVERSION]".into()),
+        _ => return Err("usage: cargo xtask release [--tag vVERSION | --program PATH]".into()),
     }
     prerequisites::require(&["debhelper", "binutils", "apt-utils", "rpm", "python3-venv"])?;
-    package::build(&portable_program()?)?;
+    package::build(&prebuilt.map_or_else(portable_program, Ok)?)?;
 
     let output = target().join(DIRECTORY);
     let name = format!("relevo-{VERSION}-{ARCH}");

@@ -9,13 +9,21 @@ use std::time::{Duration, Instant};
 pub use test_support::SKIPPED;
 
 /// Skip reasons that installing a package cannot fix.
-const UNAVOIDABLE: &[&str] = &[
-    "this kernel does not",
-    "no right to lock memory",
-    "systemd-nspawn cannot run here",
-    test_support::SUITE_MISSING,
-    crate::dependencies::NO_ADVISORIES,
-];
+const UNAVOIDABLE: &[&str] =
+    &["this kernel does not", "no right to lock memory", crate::dependencies::NO_ADVISORIES];
+
+/// Names the suites of upstream's that a workflow cannot fetch, separated by spaces.
+const UNAVAILABLE_SUITES: &str = "RELEVO_UNAVAILABLE";
+
+/// Whether CI and the release gate tolerate a test that is skipped for this reason.
+pub fn is_excused(reason: &str) -> bool {
+    is_excused_without(&std::env::var(UNAVAILABLE_SUITES).unwrap_or_default(), reason)
+}
+
+fn is_excused_without(suites: &str, reason: &str) -> bool {
+    UNAVOIDABLE.iter().any(|limit| reason.contains(limit))
+        || suites.split_whitespace().any(|name| reason.contains(&test_support::missing_suite(name)))
+}
 
 /// What was skipped so far, by this program or by tests: the number of tests for each reason.
 static MISSED: Mutex<BTreeMap<String, u64>> = Mutex::new(BTreeMap::new());
@@ -94,7 +102,7 @@ struct Step {
 type Outcome = (Count, Result<(), String>);
 
 /// Runs a check that passes or fails as a whole, and counts it as one test.
-pub fn counted(run: impl FnOnce() -> Result<(), String>) -> Outcome {
+fn counted(run: impl FnOnce() -> Result<(), String>) -> Outcome {
     let before = SKIPPED_HERE.get();
     let result = run();
     let skipped = SKIPPED_HERE.get() - before;
@@ -139,10 +147,6 @@ impl Report {
         self.faults.append(&mut other.faults);
     }
 
-    pub fn has_passed(&self) -> bool {
-        self.faults.is_empty()
-    }
-
     fn add(&mut self, name: &str, took: Duration, (count, result): Outcome) -> bool {
         self.steps.push(Step { name: name.to_string(), seconds: took.as_secs_f64(), count });
         let is_passed = result.is_ok();
@@ -157,7 +161,7 @@ impl Report {
     pub fn finish(mut self, is_strict: bool) -> Result<(), String> {
         let missed = missed();
         if is_strict {
-            let avoidable = |reason: &&String| !UNAVOIDABLE.iter().any(|limit| reason.contains(limit));
+            let avoidable = |reason: &&String| !is_excused(reason);
             self.faults.extend(missed.keys().filter(avoidable).map(|reason| format!("skipped: {reason}")));
         }
         println!("\n{}", self.table());
@@ -193,7 +197,7 @@ impl Report {
 
 #[cfg(test)]
 mod tests {
-    use super::{Count, Report};
+    use super::{Count, Report, is_excused_without};
 
     #[test]
     fn each_step_has_a_row_and_a_result_of_its_own() {
@@ -216,5 +220,14 @@ mod tests {
             "FAILED. 3 passed; 2 failed; 0 ignored; 0 measured; 0 filtered out; finished in 1.00s",
         );
         assert_eq!((count.passed, count.failed, count.ignored), (15, 2, 1));
+    }
+
+    #[test]
+    fn a_missing_suite_is_excused_only_by_its_name() {
+        let reason = test_support::missing_suite("pcs-suite");
+        assert!(is_excused_without("crm-suite pcs-suite", &reason));
+        for suites in ["", "crm-suite", "suite"] {
+            assert!(!is_excused_without(suites, &reason), "{suites}");
+        }
     }
 }

@@ -11,6 +11,9 @@ pub use test_support::is_root;
 /// The niceness of the work that runs beside the labs.
 pub const BACKGROUND_NICENESS: &str = "10";
 
+/// The option of `env` that restores the signals which a background job or `nohup` ignores, and which tests send.
+pub const DEFAULT_SIGNALS: &str = "--default-signal";
+
 /// The workspace's directory.
 pub fn root() -> PathBuf {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));

@@ -13,12 +13,14 @@ pub fn agents() -> Outcome {
     programs::run_script("packaged agents", Command::new(root().join("packaging/check-agents")))
 }
 
-/// Moves a ticket between two clusters with booth from Debian 13.
-pub fn booth() -> Outcome {
+/// The runner of `tests/vm`, which still needs a program or packages.
+pub fn vm_runner() -> Command {
     let mut runner = Command::new("python3");
-    runner.args(["-B", "-u"]).arg(root().join("tests/booth/run.py"));
-    runner.args([target().join("debug/relevo"), target().join("booth")]);
-    programs::run_script("booth", runner)
+    runner
+        .env("PYTHONPATH", root().join("tests/vm"))
+        .args(["-B", "-u", "-m", "runner", "--work"])
+        .arg(target().join("vm"));
+    runner
 }
 
 /// Runs these scenarios of `tests/vm`, or all of them. The guests get a release build, because they may be emulated.
@@ -30,8 +32,7 @@ pub fn virtual_machines(names: &[String]) -> Outcome {
     if let Err(reason) = command("cargo", &["build", "--release", "--package", "relevo"]) {
         return (Count { failed: 1, ..Count::default() }, Err(reason));
     }
-    let mut runner = Command::new("python3");
-    runner.current_dir(root().join("tests/vm")).args(["-B", "-u", "-m", "runner", "--program"]);
-    runner.arg(target().join("release/relevo")).arg("--work").arg(target().join("vm")).args(names);
+    let mut runner = vm_runner();
+    runner.arg("--program").arg(target().join("release/relevo")).args(names);
     programs::run_script("virtual machines", runner)
 }

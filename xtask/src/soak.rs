@@ -1,11 +1,9 @@
 //! Live clusters under faults: runs the Python runner in `tests/soak`.
 
 use std::process::Command;
-use std::sync::{Mutex, PoisonError};
 
-use crate::programs::{self, Scope};
-use crate::report::skipped;
-use crate::run::{can_run_labs, command, root, side_by_side, target};
+use crate::programs;
+use crate::run::{can_run_labs, command, root, target};
 
 /// The run of `cargo xtask test --install`. Its plans are fixed, so that its length does not depend on chance.
 const SHORT_RUN: &[&str] = &[
@@ -20,7 +18,7 @@ const SHORT_RUN: &[&str] = &[
 const SHORT_ADMINISTRATION: &[&str] = &["--administration", "--seed=24", "--steps=13"];
 
 /// The further runs of `--full`.
-const FULL_RUNS: &[&[&str]] = &[
+pub const FULL_RUNS: &[&[&str]] = &[
     &["--self-test"],
     &["--minutes=1", "--seed=1", "--topology=unfenced"],
     &["--minutes=1", "--seed=2", "--topology=unfenced", "--nodes=3", "--transport=udpu"],
@@ -45,7 +43,7 @@ pub fn soak(arguments: &[String]) -> Result<(), String> {
 }
 
 /// The runner with default options, which later arguments override.
-fn runner() -> Command {
+pub fn runner() -> Command {
     let mut runner = Command::new("python3");
     runner.env("PYTHONPATH", root().join("tests/soak")).args(["-B", "-u", "-m", "runner"]);
     runner.arg("--program").arg(target().join("debug/relevo"));
@@ -57,34 +55,12 @@ fn runner() -> Command {
 ///
 /// # Errors
 /// As [`soak`].
-pub fn check_short(scope: Scope) -> Result<(), String> {
-    if scope == Scope::RelevoOnly {
-        skipped("a live cluster under faults (cargo xtask test --install)");
-        return Ok(());
-    }
+pub fn check_short() -> Result<(), String> {
     if !can_run_labs("soak") {
         return Ok(());
     }
     check(SHORT_RUN)?;
     check(SHORT_ADMINISTRATION)
-}
-
-/// Plays the self-test and random plans with the prebuilt program.
-///
-/// # Errors
-/// As [`soak`].
-pub fn check_full(labs_at_a_time: usize) -> Result<(), String> {
-    if !can_run_labs("soak") {
-        return Ok(());
-    }
-    let failures = Mutex::new(Vec::new());
-    side_by_side(FULL_RUNS.to_vec(), labs_at_a_time, |options| {
-        if let Err(failure) = check(options) {
-            failures.lock().unwrap_or_else(PoisonError::into_inner).push(failure);
-        }
-    });
-    let failures = failures.into_inner().unwrap_or_else(PoisonError::into_inner);
-    if failures.is_empty() { Ok(()) } else { Err(failures.join("; ")) }
 }
 
 fn check(options: &[&str]) -> Result<(), String> {

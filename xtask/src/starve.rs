@@ -112,7 +112,7 @@ pub fn starve(arguments: &[String]) -> Result<(), String> {
     if !is_root() {
         return Err("busy loops beside rings in a lab need root (real-time priority)".into());
     }
-    command("cargo", &["build", "--quiet", "--package", "relevo"])?;
+    command("cargo", &["build", "--quiet", "--bin", "relevo"])?;
     let program = target().join("debug/relevo");
     let mut rings = Vec::new();
     for nodes in RINGS {

@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use crate::programs::{self, Scope};
+use crate::programs;
 use crate::run::{can_run_labs, command, root, target};
 
-/// The scenarios that `cargo xtask test` runs, about two minutes in total.
+/// The scenarios that CI runs, about two minutes in total.
 const SMOKE: &[&str] = &[
     "agent-changed",
     "changed-in-maintenance",
@@ -36,7 +36,7 @@ pub fn twin(arguments: &[String]) -> Result<(), String> {
             if status.success() { Ok(()) } else { Err("twin generate failed".into()) }
         }
         Some((verb, rest)) if verb == "check" || verb == "record" => {
-            command("cargo", &["build", "--package", "relevo"])?;
+            command("cargo", &["build", "--bin", "relevo"])?;
             let status = runner(verb).args(rest).status().map_err(|error| format!("python3: {error}"))?;
             if status.success() { Ok(()) } else { Err(format!("twin {verb} failed")) }
         }
@@ -50,27 +50,24 @@ fn suite() -> PathBuf {
     root().join("tests/twin")
 }
 
-fn runner(verb: &str) -> Command {
+/// The runner with the unoptimised program, which a later `--relevo` overrides.
+pub fn runner(verb: &str) -> Command {
     let mut runner = Command::new("python3");
     runner.env("PYTHONPATH", suite()).args(["-B", "-u", "-m", "runner", verb, "--relevo"]);
     runner.arg(target().join("debug/relevo"));
     runner
 }
 
-/// Runs all scenarios, or the smoke selection, with the prebuilt program.
+/// Runs the smoke selection with the prebuilt program.
 ///
 /// # Errors
 /// As [`twin`].
-pub fn check(is_full: bool, scope: Scope) -> Result<(), String> {
-    if scope == Scope::RelevoOnly {
-        crate::report::skipped("live comparisons with Pacemaker (cargo xtask test --install)");
-        return Ok(());
-    }
+pub fn check() -> Result<(), String> {
     if !can_run_labs("twin") {
         return Ok(());
     }
 
-    play("twin", if is_full { &[] } else { SMOKE })?;
+    play("twin", SMOKE)?;
 
     let tree = target().join("pacemaker-3/root");
     if !tree.exists() {

@@ -100,7 +100,7 @@ def explore(run: Run, seed: int, seconds: float, allowed: list[str]) -> bool:
 
     clean = sum(not outcome.verdicts for outcome in outcomes)
     print(f"{clean}/{len(outcomes)} rounds clean")
-    return clean == len(outcomes)
+    return 0 < clean == len(outcomes)
 
 
 def replay(run: Run, plans: list[Plan], minimises: bool) -> bool:

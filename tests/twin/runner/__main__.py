@@ -97,7 +97,7 @@ def main() -> int:
     finally:
         lab.down()
     print(f"{passed}/{len(scenarios)}")
-    return int(passed != len(scenarios))
+    return int(passed != len(scenarios) or not scenarios)
 
 
 if __name__ == "__main__":

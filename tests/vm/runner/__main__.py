@@ -36,16 +36,19 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python3 -m runner", description="Tests Relevo in QEMU guests. Needs root.")
     what = parser.add_mutually_exclusive_group()
     what.add_argument("--program", type=Path, help="the program to package and install")
+    what.add_argument("--repository", type=Path, help="the apt repository with the packages to install")
     what.add_argument("--upstream", action="store_true", help="keep Debian's Corosync, Pacemaker and pcs")
     parser.add_argument("--work", type=Path, default=PROJECT / "target/vm", help="where images and logs are kept")
     parser.add_argument("--list", action="store_true", help="list the scenarios")
     parser.add_argument("--hold", action="store_true", help="after a failure, open a Python console on the bed")
     parser.add_argument("names", nargs="*", metavar="SCENARIO", help="default: all")
     arguments = parser.parse_args()
-    if not (arguments.program or arguments.upstream or arguments.list):
-        parser.error("--program or --upstream is required")
+    if not (arguments.program or arguments.repository or arguments.upstream or arguments.list):
+        parser.error("--program, --repository or --upstream is required")
     if arguments.program and not arguments.program.is_file():
         parser.error(f"{arguments.program} is not a file")
+    if arguments.repository and not (arguments.repository / "Packages").is_file():
+        parser.error(f"{arguments.repository} is not an apt repository")
     for name in arguments.names:
         if name not in MODULES:
             parser.error(f"there is no scenario {name}; see --list")
@@ -96,14 +99,14 @@ def main() -> int:
     work.mkdir(parents=True, exist_ok=True)
     try:
         base = base_image(work)
-        image = guest_image(base, arguments.program)
+        image = guest_image(base, arguments.program or arguments.repository)
     except BedError as error:
         print(f"cannot build the guests' image: {error}", file=sys.stderr)
         return 1
     passed = sum(play(name, base, image, arguments.hold) for name in names)
     failed = len(names) - passed
     print(f"test result: {'FAILED' if failed else 'ok'}. {passed} passed; {failed} failed; 0 ignored")
-    return int(failed > 0)
+    return int(failed > 0 or not passed)
 
 
 if __name__ == "__main__":

@@ -26,21 +26,25 @@ umount --recursive "$root"
 """
 
 
-def fingerprint(base: Path, program: Path | None) -> str:
+def fingerprint(base: Path, relevo: Path | None) -> str:
     files = sorted((SUITE / "guest").iterdir())
-    if program:
-        files += [program, *sorted((PROJECT / "packaging").rglob("*"))]
+    if relevo and relevo.is_dir():
+        files += sorted(relevo.iterdir())
+    elif relevo:
+        files += [relevo, *sorted((PROJECT / "packaging").rglob("*"))]
     digest = hashlib.sha256((base.name + hosts_file() + INSTALL).encode())
     for file in filter(Path.is_file, files):
         digest.update(file.read_bytes())
     return digest.hexdigest()[:12]
 
 
-def build(base: Path, program: Path | None, image: Path) -> None:
+def build(base: Path, relevo: Path | None, image: Path) -> None:
     with tempfile.TemporaryDirectory(dir=image.parent) as name:
         scratch = Path(name)
-        if program:
-            run("env", "QUICK=yes", PROJECT / "packaging/build", program, "/dev/null", scratch / "apt", scratch / "rpm")
+        if relevo and relevo.is_dir():
+            run("cp", "-r", relevo, scratch / "apt")
+        elif relevo:
+            run("env", "QUICK=yes", PROJECT / "packaging/build", relevo, "/dev/null", scratch / "apt", scratch / "rpm")
         (scratch / "hosts").write_text(hosts_file())
         partial = scratch / "root.img"
         run("cp", "--sparse=always", "--reflink=auto", base / "root.img", partial)
@@ -49,14 +53,14 @@ def build(base: Path, program: Path | None, image: Path) -> None:
         partial.rename(image)
 
 
-def guest_image(base: Path, program: Path | None) -> Path:
-    """The image for `program`, or for upstream if there is none. It is built once."""
+def guest_image(base: Path, relevo: Path | None) -> Path:
+    """The image for a program or an apt repository, or for upstream if there is none. It is built once."""
     work = base.parent
-    image = work / f"guest-{fingerprint(base, program)}.img"
+    image = work / f"guest-{fingerprint(base, relevo)}.img"
     with locked(work / "guest.lock"):
         if not image.exists():
             print(f"building {image}", flush=True)
-            build(base, program, image)
+            build(base, relevo, image)
         image.touch()
         for other in work.glob("guest-*.img"):
             if time.time() - other.stat().st_mtime > UNUSED_IMAGE_S:

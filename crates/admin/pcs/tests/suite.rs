@@ -75,6 +75,7 @@ fn every_difference_has_its_reason() {
 fn calls_are_answered_as_recorded() {
     let Some(suite) = suite() else { return };
     let calls = calls(&suite);
+    assert!(!calls.is_empty(), "{} has no calls", suite.display());
     let machine = Machine::new(&suite, "suite");
     let accepted = accepted();
     let next = AtomicUsize::new(0);

@@ -222,6 +222,7 @@ fn output_and_cib_match_upstream() {
     let dir = std::env::temp_dir().join(format!("relevo-pcs-reference-{}", std::process::id()));
     std::fs::create_dir_all(&dir).unwrap();
     let cases = cases(&dir);
+    assert!(!cases.is_empty());
     // Upstream takes over a second per command, so the cases run in parallel.
     let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let wrong: Vec<String> = std::thread::scope(|scope| {

@@ -290,6 +290,11 @@ fn cluster(seed: u64) -> Result<(), String> {
 
 /// Runs all seeds of a range; false if one has failed.
 fn many(what: &str, from: u64, to: u64, run: impl Fn(u64) -> Result<(), String> + Sync) -> bool {
+    if from >= to {
+        eprintln!("{what}: the range {from}..{to} is empty");
+        return false;
+    }
+
     let workers = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let (next, failures) = (AtomicU64::new(from), AtomicU64::new(0));
     std::thread::scope(|scope| {

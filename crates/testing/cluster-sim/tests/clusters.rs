@@ -1,4 +1,4 @@
-//! Runs whole clusters with their Pacemaker daemons for some seeds; `cargo xtask test` runs more. `RELEVO_SEEDS` sets the
+//! Runs whole clusters with their Pacemaker daemons for some seeds; CI runs more. `RELEVO_SEEDS` sets the
 //! number of seeds. A failure prints the seed that reproduces it.
 
 use std::sync::Mutex;

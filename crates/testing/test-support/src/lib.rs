@@ -27,8 +27,10 @@ pub fn report_skip(reason: &str) {
 /// Debian 12's versions, so `cargo xtask test` sets it unless it has installed them.
 pub const RELEVO_ONLY: &str = "RELEVO_ONLY";
 
-/// The reason for skipping a test whose data cannot be installed.
-pub const SUITE_MISSING: &str = "needs one of upstream's test suites (see CONTRIBUTING.md)";
+/// The reason for skipping a test that needs this suite of upstream's.
+pub fn missing_suite(name: &str) -> String {
+    format!("needs upstream's {name} (see CONTRIBUTING.md)")
+}
 
 /// Whether a file exists, given its absolute path or the name of a program.
 pub fn is_installed(name: &str) -> bool {
@@ -95,12 +97,19 @@ pub fn upstream_path(part: &str) -> PathBuf {
 }
 
 /// [`upstream_path`] if it exists; otherwise the test is reported as skipped.
+///
+/// # Panics
+/// If the suite is empty, because a comparison of no cases would pass.
 pub fn upstream_data(part: &str) -> Option<PathBuf> {
     let path = upstream_path(part);
     if !path.exists() {
-        skip!("{SUITE_MISSING}");
+        report_skip(&missing_suite(part.split('/').next().unwrap_or(part)));
         return None;
     }
+
+    let cases = if part == SCHEDULER_SUITE { path.join("xml") } else { path.clone() };
+    let has_cases = cases.is_file() || cases.read_dir().is_ok_and(|mut entries| entries.next().is_some());
+    assert!(has_cases, "{} has no cases", cases.display());
     Some(path)
 }
 

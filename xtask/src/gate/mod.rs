@@ -1,0 +1,143 @@
+//! The release gate, `cargo xtask test --full`: runs each part that has not yet passed on the files of a release.
+
+mod artifact;
+mod ledger;
+mod parts;
+
+use std::path::PathBuf;
+
+use artifact::Artifact;
+use ledger::{Ledger, Part};
+
+use crate::prerequisites;
+use crate::run::{can_run_labs, root, stdout};
+
+const USAGE: &str = "usage: cargo xtask test --full [--install] [--artifact DIRECTORY] [--list] [PART…]";
+
+/// Gives a part its own PID namespace, so that its labs end with it, also at its time limit or if the gate is killed. The
+/// shell stays as the first process, and reaps orphans.
+const ISOLATION: &[&str] = &[
+    "setpriv",
+    "--pdeathsig=KILL",
+    "unshare",
+    "--pid",
+    "--fork",
+    "--kill-child",
+    "--mount-proc",
+    "sh",
+    "-c",
+    r#""$@"; exit $?"#,
+    "sh",
+];
+
+#[derive(Default)]
+struct Options<'a> {
+    installs: bool,
+    only_lists: bool,
+    artifact: Option<PathBuf>,
+    /// Parts such as `vm/drbd`, or groups such as `vm`. Empty for all.
+    selection: Vec<&'a str>,
+}
+
+fn parse<'a>(words: &[&'a str]) -> Result<Options<'a>, String> {
+    let mut options = Options::default();
+    let mut rest = words.iter().copied();
+    while let Some(word) = rest.next() {
+        match word {
+            "--full" => {}
+            "--install" => options.installs = true,
+            "--list" => options.only_lists = true,
+            "--artifact" => options.artifact = Some(rest.next().ok_or(USAGE)?.into()),
+            _ if word.starts_with('-') => return Err(USAGE.into()),
+            _ => options.selection.push(word),
+        }
+    }
+    Ok(options)
+}
+
+fn select<'a>(parts: &'a [Part], selection: &[&str]) -> Result<Vec<&'a Part>, String> {
+    let is_in = |part: &Part, group: &str| std::path::Path::new(&part.name).starts_with(group);
+    if let Some(unknown) = selection.iter().find(|group| !parts.iter().any(|part| is_in(part, group))) {
+        return Err(format!("there is no part '{unknown}'; --list names them"));
+    }
+    Ok(parts
+        .iter()
+        .filter(|part| selection.is_empty() || selection.iter().any(|group| is_in(part, group)))
+        .collect())
+}
+
+/// # Errors
+/// The release cannot be built, or a selected part has not passed.
+pub fn gate(words: &[&str]) -> Result<(), String> {
+    let options = parse(words)?;
+    // The names do not depend on the artifact, so a wrong one is reported before the build.
+    let names = parts::all(&root())?;
+    let selected = select(&names, &options.selection)?;
+
+    if options.installs {
+        prerequisites::install_packages(true)?;
+        prerequisites::install_tools()?;
+    }
+    if !options.only_lists && !can_run_labs("the release gate") {
+        return Err("no part can run".into());
+    }
+
+    let artifact = match options.artifact {
+        Some(files) => Some(Artifact::open(&files)?),
+        None if options.only_lists => Artifact::of_checkout()?,
+        None => Some(Artifact::of_checkout()?.map_or_else(Artifact::build, Ok)?),
+    };
+    let Some(artifact) = artifact else {
+        for part in selected {
+            println!("{}", part.name);
+        }
+        return Ok(());
+    };
+
+    let ledger = Ledger::new(artifact.directory.join("results"));
+    if !options.only_lists {
+        let _lock = artifact.unpack()?;
+        let commit = stdout("git", &["describe", "--always", "--dirty"]).unwrap_or_default();
+        let parts = parts::all(&artifact.directory)?;
+        ledger
+            .run(select(&parts, &options.selection)?, ISOLATION, commit.trim())
+            .map_err(|error| format!("{}: {error}", artifact.directory.display()))?;
+    }
+
+    println!();
+    for part in &selected {
+        println!("{:<50}{}", part.name, ledger.history(part));
+    }
+    let passed = names.iter().filter(|part| ledger.has_passed(part)).count();
+    println!(
+        "{passed} of all {} parts have passed; see {}/results",
+        names.len(),
+        artifact.directory.display()
+    );
+
+    match selected.iter().filter(|part| !ledger.has_passed(part)).count() {
+        open if open > 0 && !options.only_lists => {
+            Err(format!("{open} of the selected parts have not passed"))
+        }
+        _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parts_are_selected_by_name_or_group() {
+        let parts = parts::all(&root()).unwrap();
+        let count = |selection: &[&str]| select(&parts, selection).map(|found| found.len());
+
+        assert_eq!(count(&[]), Ok(parts.len()));
+        assert_eq!(count(&["vm/sbd-disk", "twin/notify", "packages/trixie/upgrade"]), Ok(3));
+        assert!(count(&["vm"]).unwrap() > 1);
+        assert!(count(&["vm/sbd"]).is_err());
+        for part in &parts {
+            assert_eq!(count(&[&part.name]), Ok(1), "{}", part.name);
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! The parts of the gate. Those in the group `source` test the checkout, and all others the unpacked artifact.
+
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use super::ledger::Part;
+use crate::run::{root, stdout, target};
+use crate::{scripts, soak, twin};
+
+/// The Debian releases that the packages are made for.
+const DEBIAN_SUITES: [&str; 2] = ["bookworm", "trixie"];
+
+/// A name, a time limit in minutes, and the arguments of `cargo xtask`.
+type Task = (&'static str, u64, &'static str);
+
+const OF_PROGRAM: &[Task] =
+    &[("labs/upgrade", 40, "labs relevo/upgrade"), ("labs/remote", 90, "labs relevo/remote_suite")];
+
+const OF_SOURCE: &[Task] = &[
+    ("source/ci", 90, "test --ci"),
+    ("source/knet", 40, "labs corosync/knet"),
+    ("source/hostile", 40, "labs corosync/hostile"),
+    ("source/seeds", 60, "sim --seeds 5000"),
+    ("source/search", 120, "sim search full"),
+    ("source/histories", 30, "sim histories 0 12"),
+    ("source/fuzz", 60, "fuzz --seconds 10"),
+    ("source/starve", 20, "starve --seconds 20"),
+];
+
+/// The limits only end a part that hangs. They allow for the builds and downloads that the first part of a group needs.
+fn part(name: String, limit_minutes: u64, command: Command) -> Part {
+    Part { name, limit: Duration::from_secs(60 * limit_minutes), command }
+}
+
+fn task(&(name, limit_minutes, arguments): &Task) -> Part {
+    let mut command = Command::new("cargo");
+    command.arg("xtask").args(arguments.split(' '));
+    part(name.into(), limit_minutes, command)
+}
+
+/// The names of the scenario files in a directory, without their suffix.
+fn scenarios(directory: &str, suffix: &str) -> Result<Vec<String>, String> {
+    let entries = root().join(directory).read_dir().map_err(|error| format!("{directory}: {error}"))?;
+    let mut names: Vec<String> = entries
+        .flatten()
+        .filter_map(|entry| Some(entry.file_name().to_str()?.strip_suffix(suffix)?.into()))
+        .collect();
+    names.retain(|name| !name.starts_with('_'));
+    names.sort();
+    if names.is_empty() { Err(format!("{directory} has no scenarios")) } else { Ok(names) }
+}
+
+pub fn all(artifact: &Path) -> Result<Vec<Part>, String> {
+    let program = artifact.join("root/usr/sbin/relevo");
+    let repository = artifact.join("apt");
+    let mut parts = Vec::new();
+
+    let checks =
+        stdout("bash", &["packaging/check", "--list"]).ok_or("packaging/check cannot list its parts")?;
+    for suite in DEBIAN_SUITES {
+        for name in checks.split_whitespace() {
+            let mut check = Command::new("packaging/check");
+            check.env("SUITE", suite).arg(name).arg(&repository).arg(target());
+            parts.push(part(format!("packages/{suite}/{name}"), 45, check));
+        }
+    }
+
+    for mut part in OF_PROGRAM.iter().map(task) {
+        part.command.env("RELEVO_PROGRAM", &program);
+        parts.push(part);
+    }
+    let mut booth = Command::new("python3");
+    booth.args(["-B", "-u", "tests/booth/run.py"]).arg(&program).arg(target().join("booth"));
+    parts.push(part("labs/booth".into(), 30, booth));
+
+    for name in scenarios("tests/twin/scenarios", ".twin")? {
+        let mut runner = twin::runner("check");
+        runner.arg("--relevo").arg(&program).arg("--keep").arg(artifact.join("twin"));
+        runner.args(["--dir", &format!("/run/lab-gate-{}", std::process::id()), &name]);
+        parts.push(part(format!("twin/{name}"), 15, runner));
+    }
+
+    for options in soak::FULL_RUNS {
+        let mut runner = soak::runner();
+        runner.arg("--program").arg(&program).arg("--out").arg(artifact.join("soak")).args(*options);
+        parts.push(part(format!("soak/{}", options.join(",").replace("--", "")), 30, runner));
+    }
+
+    for module in scenarios("tests/vm/runner/scenarios", ".py")? {
+        let name = module.replace('_', "-");
+        let mut runner = scripts::vm_runner();
+        runner.arg("--repository").arg(&repository).arg(&name);
+        parts.push(part(format!("vm/{name}"), 90, runner));
+    }
+
+    parts.extend(OF_SOURCE.iter().map(task));
+    Ok(parts)
+}

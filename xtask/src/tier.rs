@@ -1,0 +1,58 @@
+//! Which tests each extent of `cargo xtask test` runs.
+
+/// The labs of the default tier. All others run in CI, so a new one does not lengthen the default.
+pub const DEFAULT_LABS: &[&str] = &[
+    "lab/lab",
+    "relevo/cluster",
+    "relevo/compatibility",
+    "relevo/crm_configure",
+    "relevo/declared",
+    "relevo/guides",
+    "relevo/moves",
+    "relevo/protect",
+    "relevo/vip",
+];
+
+/// Long matrices for the release gate. Shorter tests in `relevo/ring`, `relevo/knet` and `relevo/remote` cover the same
+/// capabilities.
+pub const GATE_LABS: &[&str] = &["corosync/knet", "corosync/hostile", "relevo/remote_suite"];
+
+/// The tests without a lab that compute for long, and so run only in CI: a program, and parts of the names of its tests.
+const LONG_TESTS: &[(&str, &[&str])] = &[
+    ("cluster-sim/integration", &["search::", "clusters::", "time_slots::", "an_hour_on_starved"]),
+    ("cluster-sim/lib", &["corner_cases::"]),
+    ("corosync-core/lib", &["vqsim::"]),
+    ("relevo/integration", &["advice::"]),
+    ("scheduler-tests/scheduler", &["extremes::", "oracle::", "robust::", "deliberate_bugs::"]),
+    ("simulate/simulate", &["properties::"]),
+];
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Tier {
+    Quick,
+    Default,
+    Ci,
+}
+
+impl Tier {
+    pub fn has_lab(self, name: &str) -> bool {
+        match self {
+            Tier::Quick => false,
+            Tier::Default => DEFAULT_LABS.contains(&name),
+            Tier::Ci => !GATE_LABS.contains(&name),
+        }
+    }
+
+    /// The tests of a program that this tier leaves to CI.
+    pub fn omitted(self, program: &str) -> &'static [&'static str] {
+        match LONG_TESTS.iter().find(|(name, _)| *name == program) {
+            Some((_, tests)) if self != Tier::Ci => tests,
+            _ => &[],
+        }
+    }
+}
+
+/// The test programs that this file names.
+pub fn named() -> impl Iterator<Item = &'static str> {
+    DEFAULT_LABS.iter().chain(GATE_LABS).chain(LONG_TESTS.iter().map(|(name, _)| name)).copied()
+}
