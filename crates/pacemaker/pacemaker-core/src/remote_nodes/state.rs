@@ -82,9 +82,12 @@ impl Remotes {
         announce(cx, node, false);
     }
 
+    fn may_be_partitioned(&self, cx: &Context<'_>) -> bool {
+        self.last_peer_loss_ms.is_some_and(|at_ms| cx.now.ms < at_ms + PARTITION_MS)
+    }
+
     pub(super) fn node_lost(&mut self, cx: &mut Context<'_>, node: &str, reason: &str, is_taken_over: bool) {
-        let is_partitioned = self.last_peer_loss_ms.is_some_and(|at_ms| cx.now.ms < at_ms + PARTITION_MS);
-        if is_taken_over && is_partitioned {
+        if is_taken_over && self.may_be_partitioned(cx) {
             // The remote node is healthy. A failure would get it fenced, even before the other partition.
             cx.log.notice(DAEMON, &format!("A node of another partition has connected to {node}"));
         } else if is_in_maintenance(cx, node) {
@@ -162,6 +165,15 @@ impl Remotes {
     /// The status section was replaced. Cluster nodes report their history when they rejoin; remote nodes do not join.
     pub fn restore_states(&mut self, cx: &mut Context<'_>) {
         for node in self.connected() {
+            // The other partition may have taken the connection over unnoticed. Either history could then be the older one,
+            // so the node is probed.
+            let has_rival =
+                cib_model::remote::connection_hosts(cx.cib, &node).any(|host| host != cx.identity.name);
+            if has_rival && self.may_be_partitioned(cx) {
+                cx.ask_for(&node, RemoteEffect::EraseHistory);
+                continue;
+            }
+
             let state = cib_model::remote::state(cx.cib, &node);
             let told = state.map(NodeState::new);
             let (newer, removed) = self.get_mut(&node).resources.history.since(told);
