@@ -19,7 +19,7 @@ pub const GATE_LABS: &[&str] = &["corosync/knet", "corosync/hostile", "relevo/re
 
 /// The tests without a lab that compute for long, and so run only in CI: a program, and parts of the names of its tests.
 const LONG_TESTS: &[(&str, &[&str])] = &[
-    ("cluster-sim/integration", &["search::", "clusters::", "time_slots::", "an_hour_on_starved"]),
+    ("cluster-sim/integration", &["search::", "clusters::", "an_hour_on_starved"]),
     ("cluster-sim/lib", &["corner_cases::"]),
     ("corosync-core/lib", &["vqsim::"]),
     ("relevo/integration", &["advice::"]),

@@ -178,8 +178,15 @@ fn suffer(c: &Cluster, fault: &Fault) {
     let name = fault.name;
     println!("{} nodes: {name}", c.nodes);
     let (active, before) = (c.holders().remove(0), fenced(c).len());
-    c.lab.strip("strip-a", &format!("delay=100 {}", fault.strip)).unwrap();
+    c.lab.strip("strip-a", "delay=100 works").unwrap();
     c.ok(&active, &format!("crm_attribute --name before-{name} --update yes"));
+    if c.nodes == 2 {
+        // Both nodes of a split pair fence. The delay lets the one without the fault win.
+        let other = others(c, &active).remove(0);
+        c.ok(&active, &format!("pcs stonith update strip-a pcmk_delay_base={other}.example.com:8s"));
+        become_whole(c);
+    }
+    c.lab.strip("strip-a", &format!("delay=100 {}", fault.strip)).unwrap();
     let holders = holders_during(c, || {
         let hit = (fault.happen)(c, &active);
         if fault.fencing == Fencing::Always {

@@ -20,6 +20,8 @@ fn fenced_cluster(name: &str) -> Option<Cluster> {
 #[test]
 fn pulling_the_cable_of_the_idle_node_does_not_get_the_active_one_fenced() {
     let Some(c) = fenced_cluster("idle-cable") else { return };
+    c.ok("nodo1", "pcs resource defaults update priority=1; pcs stonith update plugs meta priority=0");
+    c.ok("nodo1", "pcs property set priority-fencing-delay=15s");
     let (active, idle) = c.active_and_other();
     c.lab.cut(&idle).unwrap();
     c.until("a node is fenced", |c| c.lab.strips().unwrap().contains(" reboot "));

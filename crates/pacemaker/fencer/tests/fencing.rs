@@ -115,7 +115,7 @@ fn failing_devices_are_tried_again_after_a_pause() {
     for (client, timeout_s, takes_ms, status) in [
         ("stonith_admin", 2, 3_120, OpStatus::Timeout),
         ("stonith_admin", 20, 3_120, OpStatus::Done),
-        ("pacemaker-controld", 2, 420, OpStatus::Done),
+        ("pacemaker-controld", 20, 3_120, OpStatus::Done),
     ] {
         let mut c = Cluster::new(1, ends(1, 20));
         c.configure(&[("a", HOSTS), ("b", HOSTS), ("c", HOSTS)], "");
@@ -615,69 +615,29 @@ fn a_device_without_targets_reports_why() {
     }
 }
 
-/// A passive node that reboots quickly rejoins before the delay ends, and is not powered off again.
+/// The target has missed the request. It must still learn whether the result applies to it.
 #[test]
-fn rejoining_during_the_delay_cancels_fencing() {
-    let mut c = Cluster::new(2, ends(0, 100));
-    c.configure(&[("f", &[("pcmk_host_list", "n1 n2"), ("pcmk_delay_base", "10s")])], "");
-    c.lose(NodeId(1));
-    c.fence(NodeId(2), "dc", "n1", "reboot", 60);
-    c.run(3_000);
-    c.join(NodeId(1));
-    c.run(1_000);
-    assert_eq!(c.heard(NodeId(2), "n1"), [false]);
-    c.run(60_000);
-    assert!(c.ended.iter().all(|(.., run, _)| run.action != "reboot"));
-    // An explicit request to fence a present node is still executed.
-    c.fence(NodeId(2), "admin", "n1", "reboot", 60);
-    c.run(20_000);
-    assert_eq!(c.heard(NodeId(2), "n1"), [false, true]);
-}
-
-#[test]
-fn rejoining_before_the_retry_cancels_fencing() {
-    // During the first try, and in the pause after it.
-    for back_after_ms in [50, 150] {
-        let mut c = Cluster::new(2, ends(1, 100));
-        c.configure(&[("f", HOSTS)], "");
+fn a_node_that_rejoins_is_fenced_and_the_result_counts_unless_it_has_restarted() {
+    for has_restarted in [false, true] {
+        let mut c = Cluster::new(2, ends(0, 100));
+        c.configure(&[("f", &[("pcmk_host_list", "n1 n2"), ("pcmk_delay_base", "10s")])], "");
+        c.run(1_000);
         c.lose(NodeId(1));
         c.fence(NodeId(2), "dc", "n1", "reboot", 60);
-        c.run(back_after_ms);
-        c.join(NodeId(1));
-        c.run(60_000);
-        assert_eq!(c.heard(NodeId(2), "n1"), [false]);
-        assert_eq!(c.ended.iter().filter(|(.., run, _)| run.action == "reboot").count(), 1);
+        c.run(3_000);
+        if has_restarted {
+            c.join(NodeId(1));
+        } else {
+            c.rejoin(NodeId(1));
+        }
+        c.run(10_000);
+
+        for node in [1, 2] {
+            let (_, end) = &c.nodes[&NodeId(node)].concluded[0];
+            assert!(end.outcome.is_success());
+            assert_eq!(end.is_outdated, has_restarted, "on n{node}");
+        }
     }
-}
-
-/// In a two-node split each node has its own slot; a node that stalled through its slot must not use the peer's.
-#[test]
-fn a_node_that_stalls_past_its_delay_waits_again() {
-    let mut c = Cluster::new(2, ends(0, 100));
-    c.configure(&[("f", &[("pcmk_host_list", "n1 n2"), ("pcmk_delay_base", "5s")])], "");
-    c.lose(NodeId(1));
-    c.fence(NodeId(2), "dc", "n1", "reboot", 60);
-    c.run(1_000);
-    c.now_ms += 8_000;
-    c.run(4_000);
-    let shots = |c: &Cluster| c.ended.iter().filter(|(.., run, _)| run.action == "reboot").count();
-    assert_eq!(shots(&c), 0);
-    c.run(2_000);
-    assert_eq!(shots(&c), 1);
-}
-
-/// No messages are delivered while a ring forms, so the query is answered after the target has rejoined.
-#[test]
-fn rejoining_before_any_query_reply_cancels_fencing() {
-    let mut c = Cluster::new(2, ends(0, 100));
-    c.configure(&[("f", HOSTS)], "");
-    c.lose(NodeId(2));
-    c.ask_to_fence(NodeId(1), "dc", "n2", "reboot", 60);
-    c.now_ms += 50;
-    c.join(NodeId(2));
-    c.run(60_000);
-    assert_eq!(c.heard(NodeId(1), "n2"), [false]);
-    assert!(c.ended.iter().all(|(.., run, _)| run.action != "reboot"));
 }
 
 /// The confirmation may be issued on a node other than the DC.

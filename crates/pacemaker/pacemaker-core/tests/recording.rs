@@ -174,15 +174,16 @@ fn replay_finds_differences() {
 const POWER_CUT: &str = include_str!("recordings/power-cut");
 
 #[test]
-fn resources_of_a_lost_node_start_only_after_its_fencing() {
+fn a_recording_of_an_earlier_release_shows_the_whole_failover() {
     let agents = OwnAgents { is_instant: |operation| operation.agent.kind == "IPaddr2", metadata: |_| None };
-    let mut replay = Replay::new(POWER_CUT, agents).unwrap().in_spite_of_differences();
+    let mut replay = Replay::new(POWER_CUT, agents).unwrap();
     let mut told = Vec::new();
     while let Some(step) = replay.step().unwrap() {
         match step {
             Step::Input { text, .. } => told.extend(text),
             Step::Effect(text) => told.push(text),
             Step::Log(_) => {}
+            Step::End(Ending::Differs(difference)) => replay.continue_as_recorded(&difference),
             Step::End(ending) => assert_eq!(ending, Ending::Open),
         }
     }

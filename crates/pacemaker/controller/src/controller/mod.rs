@@ -252,6 +252,11 @@ impl Controller {
         self.wait.explanation(&self.cx, self.transitions.graphs()).or(held.map(str::to_string))
     }
 
+    /// Whether any node is being fenced, whoever has asked for that.
+    pub fn is_fencing_pending(&self) -> bool {
+        self.fencings.is_any_pending()
+    }
+
     pub fn role(&self) -> Role {
         self.leadership.role()
     }

@@ -179,7 +179,7 @@ impl Controller {
     }
 
     fn may_overtake(&self) -> bool {
-        self.final_stop.is_none() && !self.fencings.is_any_pending()
+        self.final_stop.is_none() && !self.is_fencing_pending()
     }
 
     /// Writes by other nodes, or an adopted copy, may show an absent node as online or the cluster as inquorate. Returns

@@ -528,7 +528,11 @@ impl Cluster {
         }
         let pacemaker = self.hosts.get(&id).and_then(|host| host.pacemaker.as_ref());
         let counts = pacemaker.is_some_and(|pacemaker| pacemaker.controller().is_quorate() && !is_unsure);
-        if counts && self.checks.probes.contains(&change) {
+        // As upstream, a full disk does not refuse a change, so a node that is alone has it only in memory.
+        let is_disk_full = self.hosts.get(&id).is_some_and(|host| host.refuses_since_ms.is_some());
+        let is_volatile =
+            is_disk_full && pacemaker.is_some_and(|pacemaker| pacemaker.copy().members().len() == 1);
+        if counts && !is_volatile && self.checks.probes.contains(&change) {
             self.tell(format!("{}: {} is acknowledged", name(id), option(change)));
             self.checks.acknowledged.push(option(change));
         }

@@ -3,6 +3,7 @@
 //! `check` has two more: a resource has no more active or promoted instances than allowed, and recovery completes.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use base::{NodeId, Task};
 use controller::TransitionKey;
@@ -16,6 +17,9 @@ use crate::cluster::promotable::notification;
 
 /// How long an action that was ordered before an event may still begin after it, in ms.
 const IN_TRANSIT_MS: u64 = 1_000;
+
+/// The time from a result to the next action of the same transition.
+const ROUND_TRIP: Duration = Duration::from_millis(5);
 
 /// A pre-notification that an instance has received.
 #[derive(Debug)]
@@ -126,6 +130,10 @@ impl Cluster {
     pub(in crate::cluster) fn judge_call(&mut self, id: NodeId, operation: &Operation) {
         let Some(judge) = &self.judge else { return };
         let (resource, task) = (&operation.resource, &operation.task);
+        let has_just_stopped = judge
+            .last
+            .get(&(id, resource.clone()))
+            .is_some_and(|(last, ended)| *last == Task::Stop && self.ring.now.since(*ended) < ROUND_TRIP);
         if changes_resource(task) {
             let objection = (self.repeats(judge, id, operation))
                 .or_else(|| self.is_being_fenced(judge, id, operation))
@@ -134,7 +142,10 @@ impl Cluster {
                 self.fail(format!("{task} of {resource} on {} {objection}", name(id)));
             }
         }
-        if *task == Task::Monitor && operation.interval_ms == 0 {
+        // A refresh waits for a stop in flight. The start that follows in the same transition can overtake the deletion, and
+        // leaves nothing to probe.
+        let is_restart = *task == Task::Start && has_just_stopped;
+        if is_restart || (*task == Task::Monitor && operation.interval_ms == 0) {
             self.judge(|judge| _ = judge.refreshed.remove(&(id, resource.clone())));
         }
         let Some((when, announced)) = notification(operation) else { return };

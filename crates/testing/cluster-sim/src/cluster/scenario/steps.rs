@@ -287,7 +287,9 @@ impl Cluster {
         let is_busy = |host: &&Host| {
             let controller = host.pacemaker.as_ref().map(pacemaker_core::Pacemaker::controller);
             host.pacemaker.as_ref().is_some_and(|pacemaker| !pacemaker.has_corosync())
-                || controller.is_some_and(|core| !core.is_idle() || core.is_shutting_down())
+                || controller.is_some_and(|core| {
+                    !core.is_idle() || core.is_shutting_down() || core.is_fencing_pending()
+                })
                 || host
                     .agents
                     .values()
