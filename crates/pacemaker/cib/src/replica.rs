@@ -233,8 +233,9 @@ impl Replica {
         for part in saved.root_element().children() {
             self.cib.import(status, saved, part.id());
         }
-        // The copy of a node that starts now has no status, and must not win.
-        self.cib.set_attr(root, "num_updates", "1");
+        // The copy of a node that starts now has no status, and must not win. The first few writes of a new DC may change
+        // only that copy, so a lead of one update is not enough.
+        self.cib.set_attr(root, "num_updates", "10");
     }
 
     /// Handles a group message.
