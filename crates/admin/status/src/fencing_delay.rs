@@ -1,22 +1,24 @@
 //! The fencing delay that lets one node of a pair survive when the two lose each other.
 
 use std::fmt;
+use std::ops::RangeInclusive;
 
 use cib_model::Pairs;
 use cib_model::nvset::{self, NvPair};
+use fencer::{DelayRange, Parameters};
 use scheduler::ClusterState;
 
 const PROPERTY: &str = "priority-fencing-delay";
 /// Pacemaker's manual asks for at least twice the delay of the devices.
 const PRIORITY_DELAY: &str = "15s";
 const TIE_DELAY: &str = "5s";
-/// The parameters that delay a device. The last one belongs to the agents.
-const DEVICE_DELAYS: [&str; 3] = ["pcmk_delay_base", "pcmk_delay_max", "delay"];
 
 /// Settings that favour the node with more resources, and a fixed node in a tie. `Display` gives the pcs commands.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct FencingDelay {
     pub resource_defaults: Pairs,
+    /// The set that takes them, if there are several.
+    pub defaults_set: Option<String>,
     pub devices: Vec<String>,
     pub device_parameters: Pairs,
     pub device_meta: Pairs,
@@ -39,10 +41,7 @@ impl FencingDelay {
         }
 
         let has_property = options.priority_fencing_delay_ms > 0;
-        if delay.devices.is_empty()
-            || (has_property && has_priority)
-            || longest_device_delay_ms(&cluster.config.cib) > 0
-        {
+        if delay.devices.is_empty() || (has_property && has_priority) || do_devices_decide(cluster) {
             return None;
         }
 
@@ -51,11 +50,15 @@ impl FencingDelay {
         }
         if !has_priority {
             delay.resource_defaults.set("priority", "1");
+            delay.defaults_set = defaults_set(&cluster.config.cib);
             // A device usually runs on the idle node, which would otherwise count as active.
             delay.device_meta.set("priority", "0");
         }
         // New parameters can make a device unfence the nodes again, which restarts their resources.
-        if !options.uses_unfencing {
+        // An existing delay may have another purpose, such as waiting for a crash dump.
+        let has_base =
+            device_parameters(&cluster.config.cib).iter().any(|it| it.contains_key("pcmk_delay_base"));
+        if !options.uses_unfencing && !has_base {
             let first = cluster.config.nodes.iter().find(|node| node.is_cluster_node())?;
             delay.device_parameters.set("pcmk_delay_base", &format!("{}:{TIE_DELAY}", first.name));
         }
@@ -72,6 +75,7 @@ impl FencingDelay {
             |pairs: &Pairs| Pairs(pairs.0.iter().map(|(name, _)| (name.clone(), String::new())).collect());
         FencingDelay {
             resource_defaults: unset(&self.resource_defaults),
+            defaults_set: self.defaults_set.clone(),
             devices: self.devices.clone(),
             device_parameters: unset(&self.device_parameters),
             device_meta: unset(&self.device_meta),
@@ -91,40 +95,76 @@ impl fmt::Display for FencingDelay {
         let meta = words(" meta", &self.device_meta).unwrap_or_default();
 
         let mut commands = Vec::from_iter(words("pcs property set", &self.properties));
-        commands.extend(words("pcs resource defaults update", &self.resource_defaults));
+        let update = match &self.defaults_set {
+            Some(id) => format!("pcs resource defaults set update {id} meta"),
+            None => "pcs resource defaults update".to_string(),
+        };
+        commands.extend(words(&update, &self.resource_defaults));
         commands.extend(self.devices.iter().map(|id| format!("pcs stonith update {id}{parameters}{meta}")));
         f.write_str(&commands.join(" && "))
     }
 }
 
-/// An upper bound for the delay of any fence device, in ms. Rules are assumed to hold.
-pub fn longest_device_delay_ms(cib: &xml::Document) -> u64 {
-    let resources = cib.root_element().path(&["configuration", "resources"]);
-    let all = || resources.into_iter().flat_map(xml::Element::descendants);
-    let is_device = |element: xml::Element<'_>| {
-        let template =
-            element.attr("template").and_then(|id| all().find(|other| other.attr("id") == Some(id)));
-        template.unwrap_or(element).attr("class") == Some("stonith")
-    };
+/// Of several sets of resource defaults, the first that applies to all resources, or else the first.
+fn defaults_set(cib: &xml::Document) -> Option<String> {
+    let defaults = cib.root_element().path(&["configuration", "rsc_defaults"])?;
+    let sets: Vec<_> = defaults.children_named(nvset::SetKind::Meta.element()).collect();
+    if sets.len() < 2 {
+        return None;
+    }
+    sets.iter().min_by_key(|set| set.child("rule").is_some())?.attr("id").map(String::from)
+}
 
-    // A device also inherits the parameters of its group or clone.
-    let mut pairs = Vec::new();
-    for device in all().filter(|element| is_device(*element)) {
-        for owner in std::iter::successors(Some(device), |element| element.parent()) {
-            let sets = nvset::sets(owner, nvset::SetKind::Instance).filter_map(nvset::NvSet::resolved);
-            pairs.extend(sets.flat_map(nvset::NvSet::resolved_pairs).filter_map(NvPair::entry));
+/// Whether the delays of the devices are random, or differ between the nodes.
+fn do_devices_decide(cluster: &ClusterState) -> bool {
+    let nodes = cluster.config.nodes.iter().filter(|node| node.is_cluster_node());
+    let delays: Vec<_> = nodes.map(|node| device_delay_ms(&cluster.config.cib, &node.name)).collect();
+    delays.iter().any(|delay| delay.start() != delay.end() || Some(delay) != delays.first())
+}
+
+/// The delay of the slowest device that may fence a node, in ms. Rules are assumed to hold.
+pub fn device_delay_ms(cib: &xml::Document, node: &str) -> RangeInclusive<u64> {
+    let mut slowest = 0..=0;
+    for parameters in device_parameters(cib).iter().filter(|parameters| may_fence(parameters, node)) {
+        let range = DelayRange::of(parameters, base::FenceAction::Reboot.as_str(), Some(node));
+        let agent_s = parameters.get("delay").and_then(|text| fencer::seconds(text)).unwrap_or(0);
+        let total_ms = |own_s: i64| own_s.saturating_add(agent_s).unsigned_abs().saturating_mul(1_000);
+        if total_ms(range.most_s) > *slowest.end() {
+            slowest = total_ms(range.least_s)..=total_ms(range.most_s);
         }
     }
+    slowest
+}
 
-    let [base_ms, max_ms, agent_ms] = DEVICE_DELAYS.map(|wanted| {
-        // `5s`, or `nodo1:5s;nodo2:10s`.
-        let times = pairs
-            .iter()
-            .filter(|(name, _)| *name == wanted)
-            .flat_map(|(_, text)| text.split([';', ',', ' ']));
-        times.filter_map(|time| base::configured_interval_ms(time.rsplit(':').next()?)).max().unwrap_or(0)
-    });
-    base_ms.max(max_ms).saturating_add(agent_ms)
+fn may_fence(parameters: &Parameters, node: &str) -> bool {
+    let mut targets = parameters.get("pcmk_host_list").map(|list| fencer::hosts(list)).unwrap_or_default();
+    if let Some(map) = parameters.get("pcmk_host_map") {
+        targets.extend(fencer::host_map(map).0.into_keys());
+    }
+    targets.is_empty() || targets.iter().any(|target| target.eq_ignore_ascii_case(node))
+}
+
+/// The parameters of each fence device, with those of its template, group and clone.
+fn device_parameters(cib: &xml::Document) -> Vec<Parameters> {
+    let Some(resources) = cib.root_element().path(&["configuration", "resources"]) else { return Vec::new() };
+    let mut devices = Vec::new();
+    for device in resources.descendants().filter(|element| element.name() == "primitive") {
+        let template = device.attr("template").and_then(|id| resources.find_id(id));
+        if template.unwrap_or(device).attr("class") != Some("stonith") {
+            continue;
+        }
+
+        let mut parameters = Parameters::new();
+        let ancestors = std::iter::successors(device.parent(), |element| element.parent());
+        for owner in [device].into_iter().chain(template).chain(ancestors) {
+            let sets = nvset::sets(owner, nvset::SetKind::Instance).filter_map(nvset::NvSet::resolved);
+            for (name, value) in sets.flat_map(nvset::NvSet::resolved_pairs).filter_map(NvPair::entry) {
+                parameters.entry(name.into()).or_insert_with(|| value.into());
+            }
+        }
+        devices.push(parameters);
+    }
+    devices
 }
 
 #[cfg(test)]
@@ -150,11 +190,20 @@ mod tests {
 
     #[test]
     fn only_a_delay_that_has_an_effect_counts() {
-        for parameter in ["pcmk_delay_base=n2:5s", "pcmk_delay_max=30", "delay=5"] {
+        for parameter in ["pcmk_delay_base=n2:5s", "pcmk_delay_max=30"] {
             assert_eq!(advice("", parameter, ""), None, "{parameter}");
         }
         assert_eq!(advice("priority-fencing-delay=9", "", "priority=5"), None);
-        assert!(advice("", "pcmk_delay_max=0", "").is_some());
+        for parameter in ["pcmk_delay_max=0", "delay=5", "pcmk_delay_base=5s", "pcmk_delay_base=other:5s"] {
+            assert!(advice("", parameter, "").is_some(), "{parameter}");
+        }
+    }
+
+    #[test]
+    fn the_priority_goes_into_a_set_without_a_rule() {
+        let cib = "<cib><configuration><rsc_defaults><meta_attributes id='some'><rule id='r'/></meta_attributes>\
+                   <meta_attributes id='all'/></rsc_defaults></configuration></cib>";
+        assert_eq!(defaults_set(&xml::Document::parse(cib).unwrap()).as_deref(), Some("all"));
     }
 
     #[test]

@@ -22,7 +22,7 @@ impl DelayRange {
         }
     }
 
-    pub fn draw_s(&self, rng: &mut Rng) -> i64 {
+    pub(crate) fn draw_s(&self, rng: &mut Rng) -> i64 {
         self.least_s + rng.up_to(self.most_s - self.least_s)
     }
 }

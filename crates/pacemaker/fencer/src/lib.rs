@@ -42,6 +42,7 @@ pub use core::{Conclusion, Config, Fencer, Level, Now, Output, PendingRequest, R
 pub use common_options::metadata;
 pub use completion::MANUAL_DELEGATE;
 pub use config::{Configuration, NO_WATCHDOG, Settings, WATCHED};
+pub use delay::DelayRange;
 pub use device::{HOST_CHECKS, Registration, WATCHDOG};
 pub use execute::{End, Ended};
 pub use history::{SURVIVED, wait};

@@ -111,7 +111,9 @@ fn set_delay(env: &mut Env<'_>, delay: &FencingDelay) -> Result<(), Error> {
     if !delay.properties.is_empty() {
         property::set(env, &delay.properties)?;
     }
-    if !delay.resource_defaults.is_empty() {
+    if let Some(id) = &delay.defaults_set {
+        defaults::update_set(env, defaults::Section::Resources, id, &delay.resource_defaults)?;
+    } else if !delay.resource_defaults.is_empty() {
         defaults::update(env, defaults::Section::Resources, &delay.resource_defaults)?;
     }
     for id in &delay.devices {

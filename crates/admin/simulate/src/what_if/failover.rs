@@ -147,7 +147,8 @@ fn run(args: &Args, facts: &Facts<'_>) -> Result<String, Failure> {
         let run = run_shared(input, &request).map_err(|error| wrong(error.into()))?;
         if let Some(decided) = run.decided {
             let graph = decided.graph_xml();
-            let wait_ms = status::fencing_delay::longest_device_delay_ms(&cib) + priority_delay_ms(&graph);
+            let wait_ms =
+                status::fencing_delay::device_delay_ms(&cib, &case.node).end() + priority_delay_ms(&graph);
             follow(&graph, &all, wait_ms, &mut case);
         }
         cases.push(case);

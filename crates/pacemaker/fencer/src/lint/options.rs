@@ -24,7 +24,16 @@ pub fn new_findings(
     agent: impl Fn(&str) -> Option<AgentMetadata>,
 ) -> Vec<Finding> {
     let old = findings(before, &nodes(before));
-    let new = findings(after, &nodes(after)).into_iter().filter(|finding| !old.contains(finding));
+
+    // The DC enters a member again if a restored configuration lacks it.
+    let mut remaining = nodes(after);
+    for node in nodes(before) {
+        if !remaining.contains(&node) && cib_model::status::is_member(before, &node) {
+            remaining.push(node);
+        }
+    }
+
+    let new = findings(after, &remaining).into_iter().filter(|finding| !old.contains(finding));
     new.chain(unknown_agent_values(before, after, agent)).collect()
 }
 
