@@ -39,6 +39,7 @@ impl Controller {
         debug_assert!(patch.is_some() || !self.reads_changes(), "Unprocessed CIB change");
         names::follow(&mut self.cx, env);
         self.exchange.follow_status(&mut self.cx, env);
+        self.transitions.unprobed.follow_roles(&self.cx, env);
         if !self.is_dc() {
             self.discarded.follow(&self.cx, env.cib);
         }

@@ -24,6 +24,7 @@ pub(crate) fn follow(cx: &mut Context, env: &Env<'_>) {
         if !is_named_by_corosync && cx.peers.namesake(*id, name).is_none() {
             suggest(cx, *id, name);
         }
+        cx.peers.note_listed(*id);
     }
 
     let is_retired = |peer: &&Peer| {

@@ -113,6 +113,8 @@ pub struct Peer {
     entered_ms: u64,
     /// Its controller has left together with its Corosync, which the membership may not show yet.
     has_left_ring: bool,
+    /// The CIB has had an entry for it.
+    was_listed: bool,
     join: Join,
     throttle: Option<Throttle>,
 }
@@ -143,6 +145,10 @@ impl Peer {
             Presence::ControllerGone { until_ms } | Presence::CorosyncGone { until_ms } => Some(until_ms),
             _ => None,
         }
+    }
+
+    pub(crate) fn was_listed(&self) -> bool {
+        self.was_listed
     }
 
     pub(crate) fn may_leave(&self) -> bool {
@@ -259,6 +265,12 @@ impl Peers {
 
     pub(super) fn set_name(&mut self, id: NodeId, name: &str) {
         self.entry(id).name = name.to_string();
+    }
+
+    pub fn note_listed(&mut self, id: NodeId) {
+        if let Some(peer) = self.nodes.get_mut(&id) {
+            peer.was_listed = true;
+        }
     }
 
     pub fn set_phase(&mut self, id: NodeId, phase: Join) {

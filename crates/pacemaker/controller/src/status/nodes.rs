@@ -67,7 +67,9 @@ pub(crate) fn reconcile(cx: &mut Context, env: &Env<'_>) -> bool {
         if !configured.contains(&(id, name)) {
             let has_entry =
                 configured.iter().any(|(old_id, old)| old_id == id || old.eq_ignore_ascii_case(name));
-            let may_run = peer.is_running() || cx.account.verdict(peer.id, &env.options()).is_none();
+            let is_pending = peer.is_member() && peer.was_listed();
+            let may_run =
+                peer.is_running() || is_pending || cx.account.verdict(peer.id, &env.options()).is_none();
             if has_entry || may_run || configured.is_empty() {
                 cx.out.write("nodes", element("node", &identity));
                 has_changed = true;

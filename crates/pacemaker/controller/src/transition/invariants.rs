@@ -90,7 +90,7 @@ fn implies_promoted(operation: &Task, status: OpStatus, rc: OcfExit) -> Option<b
     Some(Activity::after(operation, status, Some(rc)) == Some(Activity::Promoted))
 }
 
-fn is_promoted(history: ResourceHistory<'_>) -> bool {
+pub(super) fn is_promoted(history: ResourceHistory<'_>) -> bool {
     let told = history.records().filter_map(|record| {
         let told = implies_promoted(&record.task()?, record.status()?, record.exit()?)?;
         Some((record.call_id().unwrap_or(0), !told))

@@ -7,20 +7,31 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::Task;
 use cib_model::resource::Resource;
+use cib_model::status;
 use xml::{Document, Element};
 
+use super::invariants::is_promoted;
 use super::{Action, Graph};
 use crate::Level;
-use crate::active::{instance_of, runs_once};
+use crate::active::{has_one_promoted, instance_of, runs_once};
 use crate::context::{Context, Env};
 use crate::evidence::Evidence;
 use crate::membership::Peer;
 use crate::status::nodes;
 
+/// A remote node that has never been connected.
+#[derive(Debug, Default)]
+struct UnseenRemote {
+    /// The resources that the scheduler has placed there, as an earlier cluster will have done.
+    resources: BTreeSet<String>,
+    is_unclean: bool,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Unprobed {
-    /// The remote nodes that could not be reached at all, with the resources that were waiting for their fencing.
-    remote_nodes: BTreeMap<String, BTreeSet<String>>,
+    remote_nodes: BTreeMap<String, UnseenRemote>,
+    /// The resources that a member has had promoted while a node was pending. That node does not hold their role.
+    promoted_here: BTreeSet<String>,
     /// Why the latest transition has left something out.
     explanation: Option<String>,
 }
@@ -28,6 +39,16 @@ pub(crate) struct Unprobed {
 impl Unprobed {
     pub fn explanation(&self) -> Option<&str> {
         self.explanation.as_deref()
+    }
+
+    /// Call on every node after each change of the CIB, because the node of the promoted instance may be the DC.
+    pub fn follow_roles(&mut self, cx: &Context, env: &Env<'_>) {
+        if !cx.peers.all().any(|peer| is_pending(cx, env, peer)) {
+            return self.promoted_here.clear();
+        }
+        for peer in cx.peers.running() {
+            self.promoted_here.extend(promoted_on(env.cib, peer).map(str::to_string));
+        }
     }
 
     pub fn hold_actions(&mut self, cx: &mut Context, env: &Env<'_>, graph: &mut Graph) {
@@ -63,12 +84,20 @@ impl Unprobed {
         };
         self.remote_nodes.retain(|name, _| is_unknown(name));
 
-        // A resource that is active elsewhere must stay able to fail over.
-        for name in graph.fencing_targets().filter(|name| is_unknown(name)) {
-            let inactive = graph.activations().into_iter().filter(|id| !graph.holders.is_active(id));
-            self.remote_nodes
-                .entry(name.to_string())
-                .or_insert_with(|| inactive.map(str::to_string).collect());
+        for action in graph.actions().filter(|action| action.operation == Task::Start) {
+            // A resource that is active elsewhere must stay able to fail over.
+            if let Some(resource) = action.resource().map(instance_of)
+                && !graph.holders.is_active(resource)
+                && is_unknown(&action.node)
+            {
+                self.remote_nodes.entry(action.node.clone()).or_default().resources.insert(resource.into());
+            }
+        }
+
+        for name in graph.fencing_targets() {
+            if let Some(remote) = self.remote_nodes.get_mut(name) {
+                remote.is_unclean = true;
+            }
         }
     }
 
@@ -91,7 +120,24 @@ impl Unprobed {
                 && graph.holders.waits_for_fencing(env, resource)
         };
 
+        // In maintenance mode, Pacemaker stops cleanly and leaves its resources as they are.
+        let has_kept_role = |peer: &&Peer| {
+            peer.is_member() && !peer.is_running() && promoted_on(env.cib, peer).any(|id| id == resource)
+        };
+        if action.operation == Task::Promote
+            && let Some(Peer { name, .. }) = cx.peers.all().find(has_kept_role)
+            && has_one_promoted(env, resource)
+            && graph.holders.waits_for_fencing(env, resource)
+            && !graph.fencing_targets().any(|target| target == name)
+        {
+            return Some(format!(
+                "{name}, where it was promoted when Pacemaker stopped; start Pacemaker there, or run: \
+                 pcs stonith fence {name}"
+            ));
+        }
+
         if is_first_promotion
+            && !self.promoted_here.contains(resource)
             && let Some(Peer { name, .. }) =
                 cx.peers.all().find(|peer| is_pending(cx, env, peer) && is_concerned(&peer.name))
         {
@@ -103,15 +149,20 @@ impl Unprobed {
 
         let is_exclusive =
             || is_first_promotion || (action.operation == Task::Start && runs_once(env.cib, resource));
-        let (name, _) = self
-            .remote_nodes
-            .iter()
-            .find(|(name, resources)| resources.contains(resource) && is_exclusive() && is_concerned(name))?;
+        let (name, _) = self.remote_nodes.iter().find(|(name, remote)| {
+            remote.is_unclean && remote.resources.contains(resource) && is_exclusive() && is_concerned(name)
+        })?;
         Some(format!(
             "{name}, which could be neither reached nor fenced; if you have verified that it is powered off, run: \
              pcs stonith confirm {name}"
         ))
     }
+}
+
+/// The resources that a node's history shows as promoted.
+fn promoted_on<'a>(cib: &'a Document, peer: &Peer) -> impl Iterator<Item = &'a str> {
+    let histories = status::node_named(cib, &peer.name).into_iter().flat_map(|state| state.histories());
+    histories.filter(|history| is_promoted(*history)).filter_map(|history| history.id()).map(instance_of)
 }
 
 /// Whether a node is in the ring, and no member has seen its Pacemaker.
@@ -132,7 +183,11 @@ fn may_run_on(cib: &Document, resource: &str, node: &str) -> bool {
     let ids: Vec<&str> = std::iter::successors(Some(resource), |it| it.parent()).map(Resource::id).collect();
     let excludes = |location: Element<'_>| {
         let is_about_it = location.attr("rsc").map(|id| ids.contains(&id));
-        let limits_probes = location.attr("resource-discovery").is_some_and(|mode| mode != "always");
+        let limits_probes = match location.attr("resource-discovery") {
+            Some("never") => location.attr("node").is_none_or(|name| name == node),
+            Some("exclusive") => true,
+            _ => false,
+        };
         let is_ban = location.attr("node") == Some(node) && location.attr("score") == Some("-INFINITY");
         (limits_probes && is_about_it != Some(false)) || (is_ban && is_about_it == Some(true))
     };
@@ -152,6 +207,9 @@ mod tests {
         <primitive id='far' class='ocf' provider='pacemaker' type='remote'/></resources></configuration><status/></cib>";
     const FENCING: &str = "<synapse id='1'><action_set><crm_event id='2' operation='stonith' on_node='far'/>\
         </action_set><inputs/></synapse>";
+
+    const START_THERE: &str = "<synapse id='1'><action_set><rsc_op id='2' operation='start' on_node='far'>\
+        <primitive id='a'/></rsc_op></action_set><inputs/></synapse>";
 
     fn is_released(unprobed: &mut Unprobed, cx: &mut Context, task: &str, more: &str) -> bool {
         let text = format!(
@@ -175,9 +233,22 @@ mod tests {
     }
 
     #[test]
+    fn discovery_is_disabled_only_on_the_node_of_the_constraint() {
+        let constraint =
+            "<constraints><rsc_location rsc='a' node='n3' resource-discovery='never'/></constraints>";
+        let cib =
+            Document::parse(&CIB.replace("</resources>", &format!("</resources>{constraint}"))).unwrap();
+        assert_eq!(["n1", "n3"].map(|node| may_run_on(&cib, "a", node)), [true, false]);
+    }
+
+    #[test]
     fn the_failed_fencing_of_an_unseen_remote_node_is_not_forgotten() {
         let mut cx = Context::new(Config::of_pair(2));
         let mut unprobed = Unprobed::default();
+        assert!(is_released(&mut unprobed, &mut cx, "start", FENCING));
+        assert!(is_released(&mut unprobed, &mut cx, "start", ""), "it was never placed there");
+
+        assert!(is_released(&mut unprobed, &mut cx, "monitor", START_THERE));
         assert!(is_released(&mut unprobed, &mut cx, "start", FENCING));
         assert!(!is_released(&mut unprobed, &mut cx, "start", ""));
 

@@ -57,8 +57,9 @@ impl Cluster {
             Some(Broken::SkipsPostNotifications) => skip_notifications(graph, "post"),
             Some(Broken::StartsAtOnce) if !self.is_calm => start_at_once(graph),
             Some(Broken::ShootsTheWell) if !self.is_calm => {
-                let well: Vec<base::NodeId> =
-                    node_ids(self.nodes).filter(|id| self.checks.is_blameless(*id)).collect();
+                let well: Vec<base::NodeId> = node_ids(self.nodes)
+                    .filter(|id| self.checks.is_blameless(*id) && self.has_daemon(*id))
+                    .collect();
                 if let Some(target) = self.random.pick(&well).copied() {
                     self.tell(format!("the scheduler wants {} fenced, which is well", name(target)));
                     shoot(graph, target);
