@@ -191,7 +191,11 @@ impl Fencer {
         let mut order = request("st_fence", op, &op.action, timeout_s);
         let root = order.root();
         set(&mut order, root, &[("st_delay", Some(&op.delay_s.to_string())), ("st_device_id", device)]);
-        self.timers.set(Timer::Attempt(op.id.clone()), now.after_s(limit_s));
+
+        // The margin of a short timeout rounds to nothing. If this timer beat the executor's report of its agent's timeout, every
+        // node would try the same device, and no time would be left for the next level.
+        let wait_s = limit_s.max(cost_s.saturating_add(1));
+        self.timers.set(Timer::Attempt(op.id.clone()), now.after_s(wait_s));
         op.assign(executor.to_string());
         order
     }
