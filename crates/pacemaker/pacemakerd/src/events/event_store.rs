@@ -5,6 +5,7 @@ use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::time::Duration;
 
 use corosync_client::{Cmap, Map};
 use event_log::{Entry, Event, Mask, OVERFLOW_DIRECTORY};
@@ -22,6 +23,8 @@ const FILE_MODE: u32 = 0o600;
 const FILE_BYTES_MAX: u64 = 4 << 20;
 /// Maximum queued entries; further ones are dropped.
 const WAITING_MAX: usize = 10_000;
+/// How long an exit waits for a stalled disk.
+const EXIT_WAIT: Duration = Duration::from_millis(500);
 
 /// The newer of the two files.
 pub fn file() -> PathBuf {
@@ -29,19 +32,36 @@ pub fn file() -> PathBuf {
 }
 
 /// A handle for appending entries.
-pub struct EventStore(SyncSender<Entry>);
+pub struct EventStore {
+    /// Dropping this ends the thread, so it must be the first field.
+    entries: SyncSender<Entry>,
+    _writer: Writer,
+}
+
+/// Waits for the thread when it is dropped, so that a daemon's last entries are written before it exits.
+struct Writer(Receiver<()>);
+
+impl Drop for Writer {
+    fn drop(&mut self) {
+        let _ = self.0.recv_timeout(EXIT_WAIT);
+    }
+}
 
 impl EventStore {
     pub fn start(directory: &Path) -> EventStore {
         let (entries, waiting) = sync_channel(WAITING_MAX);
+        let (running, ended) = sync_channel(0);
         let directory = directory.to_path_buf();
-        std::thread::spawn(move || write(&directory, &waiting));
-        EventStore(entries)
+        std::thread::spawn(move || {
+            write(&directory, &waiting);
+            drop(running);
+        });
+        EventStore { entries, _writer: Writer(ended) }
     }
 
     pub fn note(&self, entry: Entry) {
         // A full queue means that the disk has stalled for a long time; the entry is dropped.
-        let _ = self.0.try_send(entry);
+        let _ = self.entries.try_send(entry);
     }
 }
 
