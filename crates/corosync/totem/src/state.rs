@@ -265,7 +265,7 @@ impl Totem {
         if self.probe.is_some_and(|(node, _)| node == header.nodeid) {
             self.probe = None;
         }
-        if !self.names_known_nodes(&packet) {
+        if !self.has_known_sender(&packet) {
             self.stats.rx_msg_dropped += 1;
             self.note(Level::Debug, "Received packet refers to unknown nodes, ignored.".to_owned());
             return;
@@ -283,19 +283,29 @@ impl Totem {
         self.assert_invariants();
     }
 
-    /// Garbage that happens to parse as a packet must not make this node wait for nodes that do not exist.
-    fn names_known_nodes(&self, packet: &Packet) -> bool {
+    /// Whether a configured node or a member sent the packet.
+    ///
+    /// The nodes that it lists need not be configured here: while corosync.conf is being changed, the members' lists
+    /// differ, and ignoring their joins would split the ring.
+    fn has_known_sender(&self, packet: &Packet) -> bool {
         let known = &self.config.known_nodes;
-        let is_known = |id: &NodeId| known.is_empty() || known.contains(id);
+        let is_known = |id: &NodeId| known.is_empty() || known.contains(id) || self.nodes.memb.contains(id);
         match packet {
             Packet::Mcast(mcast) => is_known(&mcast.system_from),
             Packet::MergeDetect(merge) => is_known(&merge.system_from),
-            Packet::Join(join) => {
-                is_known(&join.system_from) && join.proc.iter().chain(&join.failed).all(is_known)
+            Packet::Join(join) => is_known(&join.system_from) && self.has_room_for(join),
+            Packet::CommitToken(commit) => {
+                commit.members.iter().all(|(id, _)| is_known(id) || self.nodes.proc.contains(id))
             }
-            Packet::CommitToken(commit) => commit.members.iter().all(|(id, _)| is_known(id)),
             Packet::OrfToken(_) | Packet::HoldCancel(_) => true,
         }
+    }
+
+    /// Whether this node's own join would still fit into a packet after merging `join`.
+    fn has_room_for(&self, join: &wire::Join) -> bool {
+        let own = self.nodes.proc.iter().chain(&self.nodes.failed);
+        let all: BTreeSet<&NodeId> = own.chain(&join.proc).chain(&join.failed).collect();
+        all.len() <= wire::NODES_MAX
     }
 
     fn dispatch(&mut self, header: Header, packet: Packet, bytes: &Bytes, stale: bool) {

@@ -497,7 +497,7 @@ fn packets_of_unknown_nodes_change_nothing() {
     let node = net.nodes.get_mut(&NodeId(1)).unwrap();
     node.set_known_nodes(known.into_iter().map(NodeId).collect());
     let join = totem::wire::Join {
-        system_from: NodeId(2),
+        system_from: NodeId(77),
         ring_seq: 99,
         proc: vec![NodeId(1), NodeId(2), NodeId(77)],
         failed: vec![],

@@ -206,18 +206,22 @@ fn joins_queued_during_a_stall_are_ignored() {
 }
 
 #[test]
-fn joins_with_unconfigured_nodes_are_ignored() {
+fn a_member_may_list_nodes_that_are_not_configured_here() {
     let mut hand = Hand::in_ring();
-    hand.node.set_known_nodes((1..=4).map(NodeId).collect());
-    for (proc, failed) in [
-        (&[NodeId(1), ME, NodeId(3), NodeId(9)][..], &[][..]),
-        (&[NodeId(1), ME, NodeId(3), NodeId(4)], &[NodeId(9)]),
-    ] {
-        hand.join(NodeId(3), OLD.seq, proc, failed);
-        assert_eq!(hand.node.state(), State::Operational);
-    }
-    hand.join(NodeId(3), OLD.seq, &[NodeId(1), ME, NodeId(3), NodeId(4)], &[]);
-    assert_eq!(hand.node.state(), State::Gather);
+    hand.node.set_known_nodes((1..=3).map(NodeId).collect());
+    hand.join(NodeId(9), OLD.seq, &[NodeId(1), ME, NodeId(3), NodeId(9)], &[]);
+    assert_eq!(hand.node.state(), State::Operational);
+
+    hand.join(NodeId(3), OLD.seq, &[NodeId(1), ME, NodeId(3), NodeId(9)], &[]);
+    assert!(hand.own_join().proc.contains(&NodeId(9)));
+}
+
+#[test]
+fn the_remaining_members_agree_after_one_was_removed_from_the_configuration() {
+    let mut hand = Hand::in_ring();
+    hand.node.set_known_nodes([NodeId(1), ME].into());
+    hand.join(NodeId(1), OLD.seq, &[NodeId(1), ME, NodeId(3)], &[NodeId(3)]);
+    assert_eq!(hand.own_join().failed, [NodeId(3)]);
 }
 
 #[test]
