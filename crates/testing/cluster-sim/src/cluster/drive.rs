@@ -368,7 +368,8 @@ impl Cluster {
         // Without Corosync, a daemon may exit like upstream's: it leaves its resources running, and keeps their state.
         let keeps_state =
             !has_corosync && host.pacemaker.as_ref().is_some_and(|pacemaker| !pacemaker.has_left());
-        let left = if keeps_state { Default::default() } else { self.checks.not_warned_of(host) };
+        let may_run_on = keeps_state || self.is_in_maintenance(id);
+        let left = if may_run_on { Default::default() } else { self.checks.not_warned_of(host) };
         self.end_daemon(id);
         if !keeps_state {
             self.judge(|judge| judge.node_left(id));

@@ -255,7 +255,7 @@ impl Cluster {
         cib.attr(cib.find_id(cib.root(), pair)?, "value")
     }
 
-    pub(super) fn is_in_maintenance(&self, at: NodeId) -> bool {
+    pub(crate) fn is_in_maintenance(&self, at: NodeId) -> bool {
         self.configured(at, MAINTENANCE) == Some("true")
     }
 
