@@ -1,8 +1,8 @@
 //! The fencing history, as text and as XML.
 
+use pacemaker_wire::own::fencer::{DEVICE,LOST_SINCE,SURVIVED,WORKER};
 use base::iso8601::Zone;
 use base::{ExitCode, OpStatus};
-use fencer::wait;
 use xml::{Document, Element, NodeId};
 
 use crate::tree::Item;
@@ -86,11 +86,11 @@ impl FenceEvent {
                     Some(OpStatus::Cancelled | OpStatus::Invalid)
                 ),
             },
-            is_survived: text(fencer::SURVIVED).is_some(),
-            wait: text(wait::SINCE).and_then(|since| since.parse().ok()).map(|since_s| Wait {
+            is_survived: SURVIVED.is_in(entry),
+            wait: LOST_SINCE.read(entry).map(|since_s| Wait {
                 since_s,
-                device: text(wait::DEVICE),
-                node: text(wait::NODE),
+                device: DEVICE.read(entry),
+                node: WORKER.read(entry),
             }),
         }
     }

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pacemaker_wire::own::cib::DiskReport;
 use base::NodeId;
 
 use crate::version::Epochs;
@@ -13,19 +14,6 @@ use crate::version::Epochs;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Kept {
     pub epochs: Epochs,
-}
-
-impl Kept {
-    /// A DC of release 0.2.0 numbers its requests, and counts only reports that begin with that number twice.
-    pub(crate) fn to_text(self, request: u64) -> String {
-        let (admin_epoch, epoch) = self.epochs;
-        format!("{request} {request} {admin_epoch} {epoch}")
-    }
-
-    pub(crate) fn parse(text: &str) -> Option<Kept> {
-        let mut numbers = text.split(' ').skip(2).map(|word| word.parse().ok());
-        Some(Kept { epochs: (numbers.next()??, numbers.next()??) })
-    }
 }
 
 /// The group's phase under its current membership.
@@ -115,8 +103,8 @@ impl Disks {
     }
 
     /// The text of this node's report, if any member needs it.
-    pub fn report(&self, kept: Kept) -> Option<String> {
-        (!self.is_mixed()).then(|| kept.to_text(self.request))
+    pub fn report(&self, kept: Kept) -> Option<DiskReport> {
+(!self.is_mixed()).then_some(DiskReport { request: self.request, epochs: kept.epochs })
     }
 
     /// Records a node's report.
@@ -144,6 +132,8 @@ impl Disks {
 
 #[cfg(test)]
 mod tests {
+    use pacemaker_wire::own::Value;
+
     use super::*;
 
     #[test]
@@ -167,11 +157,11 @@ mod tests {
         let kept = Kept { epochs: (1, 9) };
         let mut disks = Disks::new(2);
         disks.begin_quorate(4);
-        assert_eq!(disks.report(kept).unwrap(), "4 4 1 9");
+        assert_eq!(disks.report(kept).unwrap().encode(), "4 4 1 9");
 
-        assert_eq!(Kept::parse("5 3 1 9"), Some(kept));
+        assert_eq!(DiskReport::decode("5 3 1 9").unwrap().epochs, kept.epochs);
         for wrong in ["", "3", "3 9 0", "3 3 0 x", "3 3 0 5000000000"] {
-            assert_eq!(Kept::parse(wrong), None, "{wrong}");
+            assert_eq!(DiskReport::decode(wrong), None, "{wrong}");
         }
     }
 }

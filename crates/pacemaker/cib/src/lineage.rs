@@ -3,43 +3,40 @@
 //! The version alone decides which copy wins. The lineage tells the losing node whether the winning copy builds on its
 //! changes or discards them.
 
+use pacemaker_wire::own::cib::Ancestors;
+use pacemaker_wire::own::Value;
 use base::CibError;
 use xml::Document;
 
 use crate::version::Version;
 
-/// How many ancestors a copy remembers. Each membership change adds at most one.
-const ANCESTORS_MAX: usize = 32;
-/// Release 0.2.0 recognises a Relevo node by these fields. With these values, it compares the copy by version.
-const LEGACY_FIELDS: &str = "known=0 term=0 promised=0 minor=0 made=0.0";
 
 /// The digests of earlier configurations that absent nodes may still have, oldest first.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Lineage(Vec<String>);
+pub struct Lineage(pub(crate) Ancestors);
 
 impl Lineage {
     /// The form used in messages and in `cib.xml`.
     pub fn to_text(&self) -> String {
-        format!("{LEGACY_FIELDS} ancestors={}", self.0.join(","))
+self.0.encode()
     }
 
     /// The text of an earlier release gives an empty lineage.
     pub fn parse(text: &str) -> Lineage {
-        let list = text.split_whitespace().find_map(|word| word.strip_prefix("ancestors="));
-        let is_digest = |word: &&str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_hexdigit());
-        let digests = list.unwrap_or_default().split(',').filter(is_digest);
-        Lineage(digests.take(ANCESTORS_MAX).map(str::to_string).collect())
+Lineage(Ancestors::decode(text).unwrap_or_default())
     }
 
     pub(crate) fn add(&mut self, ancestor: &Document) {
-        if self.0.len() == ANCESTORS_MAX {
-            self.0.remove(0);
+let Ancestors(digests) = &mut self.0;
+if digests.len() == Ancestors::MAX {
+            digests.remove(0);
         }
-        self.0.extend(digest_of(ancestor));
+        digests.extend(digest_of(ancestor));
     }
 
     pub(crate) fn includes(&self, cib: &Document) -> bool {
-        digest_of(cib).is_some_and(|digest| self.0.contains(&digest))
+let Ancestors(digests) = &self.0;
+digest_of(cib).is_some_and(|digest| digests.contains(&digest))
     }
 }
 

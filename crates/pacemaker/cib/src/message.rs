@@ -3,6 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use pacemaker_wire::own::cib::{LINEAGE,HOLD,GROUPS,TAKERS};
+use pacemaker_wire::own::{Field,Value};
 use base::{CibError, NodeId};
 use xml::{Document, Element};
 
@@ -11,22 +13,6 @@ use crate::lineage::Lineage;
 use crate::perform::{Operation, Request};
 use crate::version::Version;
 
-/// Marks the copies and join messages of Relevo nodes. Its value is [`Lineage::to_text`].
-pub const LINEAGE: &str = "relevo_standing";
-/// Marks a change that must be applied only when all members are in sync.
-pub const HOLD: &str = "relevo_hold";
-/// Marks a change that is resent because it is unknown whether all nodes applied it.
-pub const AGAIN: &str = "relevo_again";
-/// The groups of `cib_user` as resolved on the client's node, so that all nodes decide alike.
-pub const GROUPS: &str = "relevo_groups";
-/// Ids of the nodes that must adopt the requested copy.
-const TAKERS: &str = "relevo_takers";
-/// The DC's request for reports of disk writes: one of the two keywords below, or a number from release 0.2.0.
-pub(crate) const REPORTS: &str = "relevo_term";
-pub(crate) const REPORTS_WANTED: &str = "minor";
-pub(crate) const REPORTS_NONE: &str = "none";
-/// A node's on-disk state ([`crate::Kept::to_text`]).
-pub(crate) const KEPT: &str = "relevo_kept";
 /// `cib_clientid` of the CIB managers' internal changes.
 pub const INTERNAL: &str = "internal";
 /// The schema at which an upgrade ends.
@@ -89,16 +75,16 @@ pub(crate) fn ask_for_copy(
     source: &str,
     takers: &BTreeSet<NodeId>,
 ) -> Document {
-    let takers: Vec<String> = takers.iter().map(NodeId::to_string).collect();
     let attributes = [
         ("cib_op", "cib_sync"),
         ("cib_clientid", asker),
         ("cib_callid", &call.to_string()),
         ("cib_host", source),
         ("src", from),
-        (TAKERS, &takers.join(" ")),
     ];
-    message("cib_command", &attributes)
+    let mut request = message("cib_command", &attributes);
+    TAKERS.write(&mut request, takers);
+    request
 }
 
 /// The identifier of a copy request, present in both the request and the copy.
@@ -109,7 +95,7 @@ pub(crate) fn copy_request(message: Element<'_>) -> String {
 
 /// The recipients of a requested copy; `None` if upstream Pacemaker requested it.
 pub(crate) fn takers(request: Element<'_>) -> Option<BTreeSet<NodeId>> {
-    Some(request.attr(TAKERS)?.split(' ').filter_map(|id| id.parse().ok()).collect())
+    TAKERS.read(request)
 }
 
 /// The full copy of node `from`, in reply to `request` from `asker`. Upstream Pacemaker waits for this reply.
@@ -136,9 +122,9 @@ pub(crate) fn copy(
             ("cib_update", "true"),
             ("crm_feature_set", base::CRM_FEATURE_SET),
             ("digest", &cib.digest_filtered()),
-            (LINEAGE, &lineage.to_text()),
         ],
     );
+    LINEAGE.write(&mut copy, &lineage.0);
 
     // Pacemaker rejects a copy with a wrong digest, and then joins with its old configuration. It accepts one without.
     if has_ambiguous_digest(cib) {
@@ -156,8 +142,8 @@ fn has_ambiguous_digest(cib: &Document) -> bool {
 }
 
 /// A message that only Relevo peers understand.
-pub(crate) fn notice(from: &str, name: &str, value: &str) -> Document {
-    message("cib_command", &[("cib_op", "noop"), ("src", from), (name, value)])
+pub(crate) fn notice<T: Value>(from: &str, field: &Field<T>, value: &T) -> Document {
+    message("cib_command", &[("cib_op", "noop"), ("src", from), (field.name, &value.encode())])
 }
 
 /// Asks all nodes for the digests of their copies.
@@ -247,7 +233,7 @@ pub fn make_explicit(change: &mut Document) {
 /// Whether this is an upgrade that waits for the DC to choose the schema. Relevo's own requests, which are held, do not.
 pub(crate) fn asks_dc_to_upgrade(message: Element<'_>) -> bool {
     message.attr("cib_op") == Some(Operation::Upgrade.name())
-        && message.attr(SCHEMA_MAX).or(message.attr(HOLD)).is_none()
+        && message.attr(SCHEMA_MAX).is_none() && !HOLD.is_in(message)
 }
 
 /// The first operation in a message whose result Relevo cannot compute, such as an upgrade to another schema than its own.
@@ -312,7 +298,7 @@ pub fn request_of<'a>(message: &'a Document, written: &'a str) -> Option<Request
         origin: attr("src"),
         client: attr("cib_clientname"),
         user: attr("cib_user"),
-        rights_of: User { name: attr("cib_user"), groups: attr(GROUPS) },
+        rights_of: User { name: attr("cib_user"), groups: attr(GROUPS.name) },
         written,
         keep_version: is_copy(root),
     })

@@ -1,8 +1,8 @@
 //! Local clients that are waiting for their change to become durable, or for the replicas to be in sync.
 
+use pacemaker_wire::own::cib::{AGAIN,HOLD,WITH_QUORUM};
 use xml::Document;
 
-use crate::message::{AGAIN, HOLD};
 use crate::replica::Replica;
 use crate::version::Epochs;
 
@@ -19,8 +19,6 @@ const QUORUM_GRACE_MS: u64 = 1_000;
 /// Maximum number of pending replies and changes; further ones are not delayed.
 const MAX_WAITING: usize = 10_000;
 
-/// Marks a change that its node accepted while it had quorum.
-const WITH_QUORUM: &str = "relevo_quorate";
 
 /// The state that determines whether a client must keep waiting.
 #[derive(Debug, Clone, Copy)]
@@ -108,7 +106,7 @@ impl PendingReplies {
     /// Records an applied client change; `save` is the number of the write that includes it.
     pub fn made(&mut self, now_ms: u64, change: Document, epochs: Epochs, save: u64) {
         let until_ms = if self.waiting.len() < MAX_WAITING { now_ms + ANSWER_WAIT_MS } else { now_ms };
-        let had_quorum = change.root_element().attr(WITH_QUORUM).is_some();
+        let had_quorum = WITH_QUORUM.is_in(change.root_element());
         self.waiting.push(Waiting { change, epochs, save, had_quorum, until_ms });
     }
 
@@ -121,8 +119,7 @@ impl PendingReplies {
     /// Another configuration replaced the one that held the pending changes, so they are reapplied.
     pub fn overtaken(&mut self, now_ms: u64) {
         for Waiting { mut change, .. } in std::mem::take(&mut self.waiting) {
-            let root = change.root();
-            change.set_attr(root, AGAIN, "1");
+            AGAIN.set(&mut change);
             self.held(now_ms, change);
         }
     }
@@ -178,16 +175,15 @@ impl PendingReplies {
 /// Records that a client requests a change while this node reports quorum. A node that has just been cut off learns so only
 /// after the token timeout, and applies the change later still.
 pub fn require_quorum(change: &mut Document) {
-    change.set_attr(change.root(), WITH_QUORUM, "1");
+    WITH_QUORUM.set(change);
 }
 
 /// Sets whether a change is applied only when all members are in sync. Upstream Pacemaker applies it immediately.
 pub fn hold(change: &mut Document, is_held: bool) {
-    let root = change.root();
-    if is_held {
-        change.set_attr(root, HOLD, "1");
+if is_held {
+        HOLD.set(change);
     } else {
-        change.remove_attr(root, HOLD);
+        change.remove_attr(change.root(), HOLD.name);
     }
 }
 
@@ -297,7 +293,7 @@ mod tests {
         replica.handle_members(&[NodeId(1)]);
         let turn = answers.poll(&Situation { is_quorate: true, ..at(7, 1, &replica) });
         let Some(Turn::Send(change)) = turn else { panic!("it waits") };
-        assert!(change.root_element().attr(AGAIN).is_some() && change.root_element().attr(HOLD).is_some());
+        assert!(AGAIN.is_in(change.root_element()) && HOLD.is_in(change.root_element()));
     }
 
     #[test]

@@ -7,13 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 use std::sync::Arc;
 
+use pacemaker_wire::own::cib::{AGAIN,HOLD,KEPT,LINEAGE,REPORTS,Reports};
 use base::{CibError, NodeId};
 use xml::{Changes, Document, Element};
 
 use crate::disks::{Disks, Kept};
 use crate::lineage::Lineage;
 use crate::message::{
-    self, KEPT, LINEAGE, REPORTS, REPORTS_NONE, REPORTS_WANTED, calldata, is_copy, request_of,
+    self, calldata, is_copy, request_of,
 };
 use crate::perform::{Operation, Outcome, Request, is_configuration_change, patch_between, perform};
 use crate::schema::{self, Fault};
@@ -325,7 +326,7 @@ impl Replica {
         let root = message.root_element();
         let transfer = self.transfers.finish(from, &message::copy_request(root));
         let Some(copy) = calldata(root).filter(|copy| copy.name() == "cib") else { return Vec::new() };
-        let lineage = root.attr(LINEAGE).map(Lineage::parse);
+        let lineage = LINEAGE.read(root).map(Lineage);
         let is_for_us = match &transfer {
             _ if lineage.is_none() => {
                 self.takes_foreign_copy(root, copy, transfer.is_some() && moment.expects_copy)
@@ -417,7 +418,7 @@ impl Replica {
         let root = message.root_element();
         let is_ours = root.attr("cib_delegated_from") == Some(self.name.as_str());
         // Applied to copies that differ, the change would be lost with the copy that loses.
-        if root.attr(message::HOLD).is_some() && !self.is_in_step() {
+        if HOLD.is_in(root) && !self.is_in_step() {
             return if is_ours { vec![Event::Held] } else { Vec::new() };
         }
 
@@ -431,7 +432,7 @@ impl Replica {
                     (self.accept(outcome, replaces_status(&request), is_internal), None, None)
                 }
                 // The change was already applied, and arrived with another node's copy.
-                Err(failure) if failure.error == CibError::Exists && root.attr(message::AGAIN).is_some() => {
+                Err(failure) if failure.error == CibError::Exists && AGAIN.is_in(root) => {
                     (Vec::new(), None, None)
                 }
                 Err(failure) => (Vec::new(), Some(failure.error), failure.details.map(|details| *details)),
@@ -484,7 +485,8 @@ impl Replica {
             return None;
         }
         self.disks.asked();
-        Some(message::notice(&self.name, REPORTS, if is_mixed { REPORTS_NONE } else { REPORTS_WANTED }))
+        let request = if is_mixed { Reports::Unwanted } else { Reports::Wanted };
+Some(message::notice(&self.name, &REPORTS, &request))
     }
 
     fn has_one_copy(&self) -> bool {
@@ -497,33 +499,28 @@ impl Replica {
     }
 
     fn notice(&mut self, from: NodeId, notice: Element<'_>) -> Vec<Event> {
-        if let Some(kept) = notice.attr(KEPT).and_then(Kept::parse) {
-            self.disks.hear(from, kept);
+        if let Some(report) = KEPT.read(notice) {
+            self.disks.hear(from, Kept { epochs: report.epochs });
             if self.disks.is_everywhere(self.epochs()) {
                 self.base = None;
             }
             return Vec::new();
         }
 
-        let Some(request) = notice.attr(REPORTS) else { return Vec::new() };
+        let Some(request) = REPORTS.read(notice) else { return Vec::new() };
         // The epochs in the reports are comparable only if all members have the same copy.
         if !self.has_one_copy() {
             self.disks.reopen();
             return Vec::new();
         }
 
-        if request == REPORTS_NONE {
-            self.disks.begin_mixed();
-            self.base = None;
-        } else {
-            self.disks.begin_quorate(request.parse().unwrap_or(0));
-        }
+match request { Reports::Wanted => self.disks.begin_quorate(0), Reports::Numbered(number) => self.disks.begin_quorate(number), Reports::Unwanted => { self.disks.begin_mixed(); self.base = None; } }
         vec![Event::Save]
     }
 
     /// The broadcast that reports what is on our disk, if any node needs it.
     pub fn tell_kept(&self, kept: Kept) -> Option<Document> {
-        self.disks.report(kept).map(|text| message::notice(&self.name, KEPT, &text))
+        self.disks.report(kept).map(|report| message::notice(&self.name, &KEPT, &report))
     }
 
     /// Builds a request to adopt the copy of `source`, for `takers` or else for all nodes that were last in sync.

@@ -1,5 +1,6 @@
 //! Graceful shutdown: resources move away first, then the node leaves.
 
+use pacemaker_wire::own::controller::{WITNESS,WitnessCall};
 use base::NodeId;
 use xml::Element;
 
@@ -15,8 +16,6 @@ const ESCALATION_MS: u64 = 20 * 60_000;
 
 /// How long a leaving DC waits for a witness, in ms. A hung controller is restarted within that time.
 const WITNESS_WAIT_MS: u64 = 35_000;
-/// Marks a `noop` message with which a leaving DC looks for a witness, and the answer to it.
-const WITNESS: &str = "relevo_witness";
 
 /// The last step of a DC's shutdown. Only a responsive controller can record the clean stop. One that is stalled, and then
 /// killed, would miss it and fence this node.
@@ -36,13 +35,15 @@ impl Handover {
 
         self.transition = Some(transition);
         cx.timers.start_unless_set(Timer::Witness, env.now_ms, WITNESS_WAIT_MS);
-        cx.out.send(env, "find_witness", Route::to_all("noop"), None, &[(WITNESS, "wanted".into())]);
+let call = WITNESS.attribute(&WitnessCall::Wanted);
+cx.out.send(env, "find_witness", Route::to_all("noop"), None, &[call]);
     }
 
     /// Call on a member for each `noop`.
     pub fn answer(cx: &mut Context, env: &Env<'_>, message: Element<'_>) {
-        if message.attr(WITNESS) == Some("wanted") {
-            cx.out.send(env, "find_witness", Route::to_all("noop"), None, &[(WITNESS, "present".into())]);
+        if WITNESS.read(message) == Some(WitnessCall::Wanted) {
+let call = WITNESS.attribute(&WitnessCall::Present);
+cx.out.send(env, "find_witness", Route::to_all("noop"), None, &[call]);
         }
     }
 
@@ -54,7 +55,7 @@ impl Handover {
         transitions: &Transitions,
         message: Element<'_>,
     ) {
-        if message.attr(WITNESS) != Some("present") {
+        if WITNESS.read(message) != Some(WitnessCall::Present) {
             return;
         }
 

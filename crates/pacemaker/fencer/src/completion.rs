@@ -1,9 +1,9 @@
 //! Completion of a fencing operation: the coordinator broadcasts the result, and each node notifies its clients.
 
+use pacemaker_wire::own::fencer::AGE;
 use xml::{Document, Element};
 
 use crate::core::{Conclusion, Fencer, Level, Now, Output};
-use crate::incarnations::AGE;
 use crate::message::{command, number, options, reply, set, with_attr};
 use crate::operation::{Operation, Phase, State};
 use crate::outcome::Outcome;
@@ -39,7 +39,7 @@ impl Fencer {
             message.set_attr(root, name, value);
         }
         if op.created_ms > 0 {
-            message.set_attr(root, AGE, &self.now_ms.saturating_sub(op.created_ms).to_string());
+            AGE.write(&mut message, &self.now_ms.saturating_sub(op.created_ms));
         }
         let wrapper = message.append(root, "st_calldata");
         let data = describe(op);
@@ -67,7 +67,7 @@ impl Fencer {
         let Some(op) = self.operations.get_mut(&id) else { return };
         // A node that has missed the request, such as its target, must know whether the target has restarted since.
         if op.created_ms == 0
-            && let Some(age_ms) = number(message, AGE)
+            && let Some(age_ms) = AGE.read(message)
         {
             op.created_ms = now.ms.saturating_sub(age_ms);
         }

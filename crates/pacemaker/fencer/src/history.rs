@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use pacemaker_wire::own::fencer::{DEVICE,LOST_SINCE,SURVIVED,WORKER};
 use base::OpStatus;
 use xml::{Document, Element};
 
@@ -12,17 +13,7 @@ use crate::operation::{Operation, State};
 use crate::outcome::{Outcome, exit};
 use crate::request::Sender;
 
-/// Attributes of an entry whose target is lost and not fenced yet.
-pub mod wait {
-    /// When it was lost, in seconds since 1970.
-    pub const SINCE: &str = "relevo-lost-since";
-    /// The device that is in use now, and the node that uses it.
-    pub const DEVICE: &str = "relevo-device";
-    pub const NODE: &str = "relevo-worker";
-}
 
-/// Marks an entry whose target received the notification of its own fencing: the device did not power it off.
-pub const SURVIVED: &str = "relevo-survived";
 
 /// Maximum history entries; beyond this, the older half is dropped.
 const MAX_KEPT: usize = 500;
@@ -121,7 +112,7 @@ impl Fencer {
             ];
             set(&mut history, place, &values);
             if op.is_survived {
-                history.set_attr(place, SURVIVED, "1");
+                SURVIVED.set_at(&mut history, place);
             }
             self.add_progress(op, &mut history, place);
             op.outcome.write(&mut history, place);
@@ -133,20 +124,14 @@ impl Fencer {
     /// Relevo's tools read it.
     fn add_progress(&self, op: &Operation, history: &mut Document, place: xml::NodeId) {
         let Some(since_s) = self.lost_since_s(&op.target) else { return };
-        history.set_attr(place, wait::SINCE, &since_s.to_string());
+        LOST_SINCE.write_at(history, place, &since_s);
         if op.state.is_over() {
             return;
         }
         let serves = |command: &&Command| command.remote_op.as_deref() == Some(&op.id);
         let here = self.commands.values().find(serves).and_then(|command| command.device.as_ref());
-        set(
-            history,
-            place,
-            &[
-                (wait::DEVICE, here.or(op.route.device()).map(String::as_str)),
-                (wait::NODE, op.worker.as_deref().or(here.map(|_| self.config.name.as_str()))),
-            ],
-        );
+if let Some(device) = here.or(op.route.device()) { DEVICE.write_at(history, place, device); }
+if let Some(worker) = op.worker.as_ref().or(here.map(|_| &self.config.name)) { WORKER.write_at(history, place, worker); }
     }
 
     /// Merges a peer's history, and sends it the entries that it lacks.
@@ -205,7 +190,7 @@ impl Fencer {
         let age_s = u64::try_from(now.wall.0.saturating_sub(op.completed.0)).ok();
         op.ended_ms = age_s.and_then(|age_s| now.ms.checked_sub(age_s.saturating_mul(1_000)));
         op.outcome = Outcome::read(entry);
-        op.is_survived = entry.attr(SURVIVED).is_some();
+        op.is_survived = SURVIVED.is_in(entry);
         Some(op)
     }
 

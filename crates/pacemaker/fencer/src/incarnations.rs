@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use pacemaker_wire::own::fencer::AGE;
 use base::NodeId;
 use xml::{Document, Element};
 
 use crate::message::command;
 
-/// Attribute of the greeting with which a fencer joins the others: for how many ms it has run. A result has it too, with
-/// the age of its operation. Pacemaker's own fencer neither sends nor reads it.
-pub const AGE: &str = "relevo-age";
 
 /// When a node last joined, and when its fencer started, in ms.
 #[derive(Debug, Default)]
@@ -25,8 +23,7 @@ pub struct Incarnations(BTreeMap<NodeId, Life>);
 
 pub fn greeting(age_ms: u64) -> Document {
     let mut message = command("poke", 0, 0);
-    let root = message.root();
-    message.set_attr(root, AGE, &age_ms.to_string());
+    AGE.write(&mut message, &age_ms);
     message
 }
 
@@ -40,7 +37,7 @@ impl Incarnations {
     /// A delayed greeting makes a node appear younger than it is. This is safe: fencing that predates a node's start is
     /// trusted less.
     pub fn greeted(&mut self, id: NodeId, now_ms: u64, greeting: Element<'_>) {
-        let age_ms = greeting.attr(AGE).and_then(|text| text.parse::<u64>().ok());
+        let age_ms = AGE.read(greeting);
         if let Some(life) = self.0.get_mut(&id) {
             life.born_ms = age_ms.map(|age_ms| now_ms.saturating_sub(age_ms));
         }

@@ -45,7 +45,6 @@ pub use config::{Configuration, NO_WATCHDOG, Settings, WATCHED};
 pub use delay::DelayRange;
 pub use device::{HOST_CHECKS, Registration, WATCHDOG};
 pub use execute::{End, Ended};
-pub use history::{SURVIVED, wait};
 pub use message::options;
 pub use outcome::{Outcome, exit};
 pub use parameters::{Parameters, host_map, host_pairs, hosts, is_fencing, seconds, with_semicolons};

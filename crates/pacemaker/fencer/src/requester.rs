@@ -3,13 +3,11 @@
 //! Upstream's messages have no user, and name the coordinating fencer as the client of a relayed request. Relevo adds
 //! attributes for what is missing, which upstream ignores.
 
+use pacemaker_wire::own::fencer::{CLIENT,CLIENT_NODE,CLIENT_USER};
 use xml::{Document, Element};
 
-use crate::message::{owned, set};
+use crate::message::owned;
 
-const CLIENT: &str = "relevo_client";
-const NODE: &str = "relevo_client_node";
-const USER: &str = "relevo_client_user";
 
 #[derive(Debug, Clone)]
 pub struct Requester {
@@ -21,7 +19,7 @@ pub struct Requester {
 
 impl Requester {
     /// The attributes that Relevo adds to messages.
-    pub const ATTRIBUTES: [&str; 3] = [CLIENT, NODE, USER];
+    pub const ATTRIBUTES: [&str; 3] = [CLIENT.name, CLIENT_NODE.name, CLIENT_USER.name];
 
     /// Records the user in a client's request, and removes whatever the client claims about itself.
     pub fn identify(request: &mut Document, user: &str) {
@@ -29,26 +27,23 @@ impl Requester {
         for name in Requester::ATTRIBUTES {
             request.remove_attr(root, name);
         }
-        request.set_attr(root, USER, user);
+        CLIENT_USER.write(request, &user.to_string());
     }
 
     pub(crate) fn read(message: Element<'_>) -> Requester {
         let name = message.attr("st_clientname").unwrap_or_default();
         let program = name.rsplit_once('.').map_or(name, |(program, _)| program);
-        let node = [NODE, "st_clientnode", "st_origin"].into_iter().find_map(|name| owned(message, name));
+        let node = ["st_clientnode", "st_origin"].into_iter().find_map(|name| owned(message, name));
         Requester {
-            client: message.attr(CLIENT).unwrap_or(program).to_string(),
-            node: node.unwrap_or_default(),
-            user: owned(message, USER),
+            client: CLIENT.read(message).unwrap_or_else(|| program.to_string()),
+            node: CLIENT_NODE.read(message).or(node).unwrap_or_default(),
+            user: CLIENT_USER.read(message),
         }
     }
 
     pub(crate) fn write(&self, message: &mut Document) {
-        let root = message.root();
-        set(
-            message,
-            root,
-            &[(CLIENT, Some(&self.client)), (NODE, Some(&self.node)), (USER, self.user.as_deref())],
-        );
+CLIENT.write(message, &self.client);
+CLIENT_NODE.write(message, &self.node);
+if let Some(user) = &self.user { CLIENT_USER.write(message, user); }
     }
 }

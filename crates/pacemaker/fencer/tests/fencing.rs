@@ -586,7 +586,7 @@ fn history_shows_the_progress_of_pending_fencing() {
     let entry = |c: &mut Cluster| {
         let history = c.history(NodeId(2));
         let place = history.root_element().descendants().find(|entry| entry.name() == "st_execute").unwrap();
-        [fencer::wait::SINCE, fencer::wait::DEVICE, fencer::wait::NODE]
+        ["relevo-lost-since", "relevo-device", "relevo-worker"]
             .map(|name| place.attr(name).map(str::to_string))
     };
     c.run(1_000);

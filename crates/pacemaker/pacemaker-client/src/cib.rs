@@ -4,6 +4,7 @@ use std::io::Write;
 use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
+use pacemaker_wire::own::cib::WARNING;
 use base::CibError;
 use cib::Operation;
 use cib::options::SYNC_CALL;
@@ -323,7 +324,7 @@ impl LiveCib {
 
 /// Prints the daemon's warning about a successful change. Resource agents get none, since they may parse a tool's output.
 fn show_warning(reply: Element<'_>) {
-    if let Some(warning) = reply.attr("relevo_warning")
+    if let Some(warning) = WARNING.read(reply)
         && std::env::var_os("OCF_RESOURCE_INSTANCE").is_none()
     {
         // The change has been made, so a closed standard error must not fail the command.

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use pacemaker_wire::own::controller::WAIT;
 use base::NodeId;
 use xml::Document;
 
@@ -168,7 +169,7 @@ impl Controller {
             subsystem: text("crm_subsystem"),
             state: text("crmd_state"),
             result: text("result"),
-            wait: data.and_then(|data| data.attr("relevo_wait")).map(str::to_string),
+            wait: data.and_then(|data| WAIT.read(data)),
         })
     }
 

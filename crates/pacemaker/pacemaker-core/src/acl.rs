@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use pacemaker_wire::own::cib::GROUPS;
 use attributes::Update;
 use attributes::status::Status;
 use cib::acl::{Rights, User};
-use cib::message::{GROUPS, request_of};
+use cib::message::request_of;
 use cib::{Operation, Request, options};
 use xml::{Document, Element};
 
@@ -31,7 +32,7 @@ impl Pacemaker {
     pub fn asks_groups_of(&self, message: &Document) -> Option<String> {
         let root = message.root_element();
         let user = root.attr("cib_user").unwrap_or("");
-        (root.attr(GROUPS).is_none() && self.has_rules_for(user)).then(|| user.to_string())
+        (!GROUPS.is_in(root) && self.has_rules_for(user)).then(|| user.to_string())
     }
 
     pub(crate) fn has_rules_for(&self, user: &str) -> bool {
@@ -42,9 +43,9 @@ impl Pacemaker {
     pub(crate) fn name_user(&self, message: &mut Document, client: &Client, groups: Option<&str>) {
         let (top, user) = (message.root(), user_of(message, client).to_string());
         message.set_attr(top, "cib_user", &user);
-        message.remove_attr(top, GROUPS);
+        message.remove_attr(top, GROUPS.name);
         if let Some(groups) = groups {
-            message.set_attr(top, GROUPS, groups);
+            message.set_attr(top, GROUPS.name, groups);
         }
     }
 
@@ -55,7 +56,7 @@ impl Pacemaker {
         cib: &Document,
     ) -> Result<Option<Document>, base::CibError> {
         let root = message.root_element();
-        let (name, groups) = (root.attr("cib_user").unwrap_or(""), root.attr(GROUPS).unwrap_or(""));
+        let (name, groups) = (root.attr("cib_user").unwrap_or(""), root.attr(GROUPS.name).unwrap_or(""));
         Rights::of(&self.cib, User { name, groups }).map(|rights| rights.readable(cib)).transpose()
     }
 

@@ -1,6 +1,7 @@
 //! Serves local CIB clients. A change goes to the process group and is applied by all nodes in delivery order (see
 //! `cib_sync.rs`); the client's node replies.
 
+use pacemaker_wire::own::cib::WARNING;
 use base::CibError;
 use cib::{Before, Operation, options};
 use xml::{Document, Element};
@@ -12,8 +13,6 @@ use crate::output::Group;
 
 /// Call number of changes whose reply is not needed.
 const NO_CALL: u32 = 0;
-/// A text for the user. It is set on a request and copied to the reply, where upstream's clients ignore it.
-pub(crate) const WARNING: &str = "relevo_warning";
 
 impl Pacemaker {
     /// A request on one of the CIB's endpoints.
@@ -243,8 +242,8 @@ fn reply_text(message: &Document, rc: i32, data: Option<Element<'_>>) -> String 
     ] {
         reply.set_attr(top, name, value);
     }
-    if let Some(warning) = asked.attr(WARNING) {
-        reply.set_attr(top, WARNING, warning);
+    if let Some(warning) = WARNING.read(asked) {
+        WARNING.write(&mut reply, &warning);
     }
 
     let text = reply.to_text();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use pacemaker_wire::own::cib::{WARNING,CONFIGURES};
 use base::iso8601::Zone;
 use base::{CibError, NodeId};
 use cib::{Before, Event, Kept, Situation, Turn};
@@ -9,14 +10,11 @@ use controller::Env;
 use jiff::tz::{Offset, TimeZone};
 use xml::{Document, Element};
 
-use crate::cib_service::WARNING;
 use crate::core::{Now, Pacemaker, env};
 use crate::output::{Group, Output};
 use crate::results;
 
 const LOG_NAME: &str = "pacemaker-based";
-/// Marks a request that has changed the configuration, while its reply is pending.
-const CONFIGURES: &str = "relevo_configures";
 const NO_QUORUM_WARNING: &str = "This node has no quorum. The change is in effect here, but if the absent nodes \
     have changed the configuration too, only the copy with the higher version will be kept";
 
@@ -35,7 +33,7 @@ impl Pacemaker {
         let epochs = self.cib.epochs();
         let events = self.cib.deliver(node, from, &message, &moment);
         if node == self.identity.id && self.cib.epochs() != epochs {
-            message.set_attr(message.root(), CONFIGURES, "1");
+            CONFIGURES.set(&mut message);
         }
 
         for event in events {
@@ -180,8 +178,8 @@ impl Pacemaker {
                         self.log.error(LOG_NAME, text);
                     }
 
-                    if !is_quorate && change.root_element().attr(CONFIGURES).is_some() {
-                        change.set_attr(change.root(), WARNING, NO_QUORUM_WARNING);
+                    if !is_quorate && CONFIGURES.is_in(change.root_element()) {
+                        WARNING.write(&mut change, &NO_QUORUM_WARNING.into());
                     }
                     self.cib_reply(&change, 0, None);
                 }

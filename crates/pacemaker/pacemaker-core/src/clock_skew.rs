@@ -1,28 +1,26 @@
 //! Detects clock skew between nodes. Failures expire and rules are evaluated by the DC's clock, and skew makes logs hard to
 //! correlate. The DC receives every node's time when it compares the copies of the CIB.
 
+use pacemaker_wire::own::cib::TIME;
 use xml::Element;
 
 use crate::core::Pacemaker;
 
-/// A node's time in its answer, in seconds since 1970. Upstream Pacemaker nodes send none.
-const TIME: &str = "relevo_time_s";
 /// Smaller differences are ignored, in s: replies take time, and times are whole seconds.
 const DIFFERENCE_S: i64 = 3;
 
 impl Pacemaker {
     /// Adds this node's time to an outgoing reply to the CIB comparison.
     pub(crate) fn date_answer(&self, message: &mut xml::Document) {
-        let root = message.root();
         if is_answer(message.root_element()) {
-            message.set_attr(root, TIME, &self.now.wall_s.to_string());
+            TIME.write(message, &self.now.wall_s);
         }
     }
 
     /// Handles a node's reply: records its clock offset, if any, in a node attribute.
     pub(crate) fn note_clock(&mut self, from: &str, message: Element<'_>) {
-        let theirs = message.attr(TIME).filter(|_| is_answer(message) && self.controller.is_dc());
-        let Some(theirs_s) = theirs.and_then(|time| time.parse::<i64>().ok()) else { return };
+        let theirs = TIME.read(message).filter(|_| is_answer(message) && self.controller.is_dc());
+        let Some(theirs_s) = theirs else { return };
         self.set_clock(from, theirs_s.saturating_sub(self.now.wall_s));
     }
 

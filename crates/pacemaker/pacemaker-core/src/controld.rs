@@ -1,5 +1,6 @@
 //! Messages between controllers and requests of clients to the controller.
 
+use pacemaker_wire::own::controller::{SELF_FENCE,SUPERVISOR_RESTARTED,WAIT};
 use base::NodeId;
 use cib::{Operation as CibOperation, options};
 use cib_model::nvset::{NvPair, SetKind, append_pair, pairs_below};
@@ -134,11 +135,11 @@ impl Pacemaker {
             ("lrm_fail", _) => self.fail_resource(root),
             ("probe_again", _) => self.probe_again(root),
             ("remote_state", _) => self.with_remotes(|remotes, cx| remotes.handle_announcement(cx, root)),
-            (crate::remote_nodes::SELF_FENCE, _) => {
+            (SELF_FENCE, _) => {
                 self.with_remotes(|remotes, cx| remotes.self_fence(cx, root))
             }
             ("maintenance_nodes", _) => self.with_remotes(|remotes, cx| remotes.set_maintenance(cx, root)),
-            ("noop", _) if root.attr(crate::restart::SUPERVISOR_RESTARTED).is_some() => {
+            ("noop", _) if SUPERVISOR_RESTARTED.is_in(root) => {
                 self.note_supervisor_restart(from, root.attr("reference").unwrap_or_default())
             }
             ("lrm_refresh", _) => {}
@@ -203,7 +204,7 @@ impl Pacemaker {
         content.set_attr(root, "crmd_state", self.controller.state_name());
         content.set_attr(root, "result", "ok");
         if let Some(wait) = self.controller.scheduling_wait() {
-            content.set_attr(root, "relevo_wait", &wait);
+            WAIT.write(&mut content, &wait);
         }
         self.reply(request, "handle_ping", &content);
     }

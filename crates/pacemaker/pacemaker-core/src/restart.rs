@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pacemaker_wire::own::controller::SUPERVISOR_RESTARTED;
 use base::{NodeId, OpStatus, Task};
 use cib_model::status::Record;
 use controller::Env;
@@ -25,8 +26,6 @@ const DAEMON: &str = "pacemaker-execd";
 /// A driver uses saved state for this long after a daemon last ran, in ms. That covers a hang and the restart after it. Later,
 /// an administrator may have started or stopped resources by hand, and the other nodes no longer wait for this one.
 pub const SAVED_STATE_LIFETIME_MS: u64 = 60_000;
-/// Marks a `noop` message, which upstream ignores, as the news that the sender's `pacemakerd` has crashed.
-pub(crate) const SUPERVISOR_RESTARTED: &str = "relevo_supervisor_restarted";
 
 /// What is known about one resource on this node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -351,7 +350,7 @@ impl Pacemaker {
         self.begin(now);
         let route = Route { task: "noop", to: "crmd", from: "crmd", host: None };
         let mut message = Messages::new().request("supervisor_restart", route, now.wall_s, None);
-        message.set_attr(message.root(), SUPERVISOR_RESTARTED, "true");
+        SUPERVISOR_RESTARTED.set(&mut message);
         self.send_controller(None, message);
     }
 

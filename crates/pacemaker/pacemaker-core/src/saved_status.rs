@@ -7,6 +7,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pacemaker_wire::own::cib::OFFER;
+use pacemaker_wire::own::Value;
 use base::NodeId;
 use cib_model::status::{self, TicketState};
 use serde::{Deserialize, Serialize};
@@ -23,8 +25,6 @@ const WITNESSES: &str = "witnesses";
 const JOINED: &str = "joined";
 /// Marks an inherited status whose witnesses may have changed it. The mark outlasts further crashes.
 const UNCERTAIN: &str = "uncertain";
-/// Marks a `noop` message, which upstream ignores, as an offer. The value lists the members for which it was made.
-const OFFER: &str = "relevo_saved_status";
 
 /// What an earlier daemon has saved, and what has happened since.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -113,7 +113,7 @@ impl StatusKeeper {
         }
 
         nodes.retain(|id| members.contains(id));
-        status.set_attr(status.root(), WITNESSES, &id_list(&nodes));
+        status.set_attr(status.root(), WITNESSES, &nodes.encode());
         remove_node_states(status);
         true
     }
@@ -135,7 +135,7 @@ impl StatusKeeper {
         // A member may have changed the status, even if it leaves again.
         let mut nodes = witnesses(status);
         nodes.extend(members.iter().filter(|id| **id != own));
-        status.set_attr(status.root(), WITNESSES, &id_list(&nodes));
+        status.set_attr(status.root(), WITNESSES, &nodes.encode());
         if members.iter().any(|id| *id != own) {
             status.set_attr(status.root(), UNCERTAIN, "true");
         }
@@ -147,11 +147,12 @@ impl StatusKeeper {
     pub fn offer(&self, members: &BTreeSet<NodeId>, own_name: &str) -> Option<Document> {
         let status = self.inherited.as_ref()?;
         let mut message = Document::new("cib_command");
-        for (name, value) in [("t", "cib"), ("cib_op", "noop"), ("src", own_name), (OFFER, &id_list(members))]
+        for (name, value) in [("t", "cib"), ("cib_op", "noop"), ("src", own_name)]
         {
             message.set_attr(message.root(), name, value);
         }
-        message.import(message.root(), status, status.root());
+OFFER.write(&mut message, members);
+message.import(message.root(), status, status.root());
         Some(message)
     }
 
@@ -164,7 +165,7 @@ impl StatusKeeper {
     ) -> Option<Document> {
         let root = message.root_element();
         // The sender of an offer for an earlier membership may have seen a change that a new member has missed.
-        if !self.has_inherited() || root.attr(OFFER)? != id_list(members) {
+        if !self.has_inherited() || OFFER.read(root)? != *members {
             return None;
         }
         self.offers.insert(from, message.extract(root.child("status")?.id()));
@@ -191,7 +192,7 @@ impl StatusKeeper {
         }
 
         let mut status = self.inherited.clone().unwrap_or_else(|| status_to_save(cib, own));
-        status.set_attr(status.root(), JOINED, &id_list(joined));
+        status.set_attr(status.root(), JOINED, &joined.encode());
         if self.saved.as_ref().is_some_and(|saved| is_same(saved.root_element(), status.root_element())) {
             return None;
         }
@@ -204,7 +205,7 @@ fn status_to_save(cib: &cib::Replica, own: NodeId) -> Document {
     let mut status = Document::new("status");
     let mut others = cib.members().clone();
     others.remove(&own);
-    status.set_attr(status.root(), WITNESSES, &id_list(&others));
+    status.set_attr(status.root(), WITNESSES, &others.encode());
 
     // Each member saves its own state, and connections to remote nodes end with the daemons.
     let states = status::nodes(cib).filter(|node| !node.is_remote()).map(|node| node.element());
@@ -229,9 +230,6 @@ fn parse_id(text: &str) -> Option<NodeId> {
     text.parse().ok().map(NodeId)
 }
 
-fn id_list(nodes: &BTreeSet<NodeId>) -> String {
-    nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ")
-}
 
 fn witnesses(status: &Document) -> BTreeSet<NodeId> {
     listed_ids(status, WITNESSES)

@@ -1,6 +1,7 @@
 //! Frames around XML: upstream's headers for messages between nodes (592 bytes over CPG) and for messages to local clients
-//! (40 bytes over IPC). [`stream`] has the frames on TCP connections.
+//! (40 bytes over IPC). [`stream`] has the frames on TCP connections, and [`own`] what Relevo adds to the messages.
 
+pub mod own;
 pub mod stream;
 
 use std::io::{Read, Write};

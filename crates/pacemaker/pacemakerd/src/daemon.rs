@@ -6,9 +6,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use pacemaker_wire::own::cib::GROUPS;
 use base::NodeId;
 use base::iso8601::Zone;
-use cib::message::GROUPS;
 use controller::Age;
 use corosync_client::{Cfg, CfgEvent, Quorum, QuorumEvent};
 use event_log::{Entry, Event};
@@ -625,8 +625,7 @@ impl Daemon {
         if group == Group::Cib
             && let Some(user) = self.pacemaker.asks_groups_of(&content)
         {
-            let root = content.root();
-            content.set_attr(root, GROUPS, &groups_of(&user).unwrap_or_default().join(" "));
+            GROUPS.write(&mut content, &groups_of(&user).unwrap_or_default());
         }
         self.handle_input(Input::Message { group, node, from, content });
     }

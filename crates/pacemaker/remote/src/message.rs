@@ -2,6 +2,8 @@
 
 use std::str::FromStr;
 
+use pacemaker_wire::own::remote::{SBD_RUNS,SBD_NODE,SBD_TIMEOUT};
+use pacemaker_wire::own::{Field,Value};
 use base::{OpStatus, Task};
 use executor::{Agent, Finish, FinishStatus, Operation, Report, read_parameters, write_parameters};
 use xml::{Document, Element, NodeId};
@@ -23,10 +25,6 @@ pub mod op {
     pub const ALERT: &str = "lrmd_alert_exec";
     pub const RECURRING: &str = "lrmd_get_recurring";
     pub const FORWARD: &str = "ipc_fwd";
-    /// Only to Relevo's daemon: whether sbd must watch the node.
-    pub const WATCH: &str = "relevo_watch";
-    /// Only to Relevo's daemon: the cluster is waiting for the node to self-fence.
-    pub const SELF_FENCE: &str = "relevo_self_fence";
 }
 
 /// Values of `lrmd_ipc_op`.
@@ -45,19 +43,6 @@ pub mod ipc {
     pub const WANTS_RESPONSE: u32 = 0x200;
 }
 
-/// In Relevo's registration: the name of the remote node that the cluster expects to reach.
-pub const NODE: &str = "relevo_node";
-/// In Relevo's refusal of a registration: the name under which the remote node is already connected.
-pub const CONNECTED_AS: &str = "relevo_connected_as";
-/// In Relevo's answer to a registration: no other cluster node is connected, so no recurring operation is running.
-pub const IS_FIRST: &str = "relevo_first";
-/// In Relevo's registration: the link only serves IPC sessions, and must not displace another one.
-pub const IS_INTERIM: &str = "relevo_interim";
-/// In [`op::WATCH`]: whether the cluster relies on the node's watchdog. In its reply and notification: whether sbd is watching.
-pub const IS_WATCHED: &str = "relevo_watched";
-const SBD_NODE: &str = "relevo_sbd_node";
-const SBD_RUNS: &str = "relevo_sbd";
-const SBD_TIMEOUT: &str = "relevo_sbd_timeout_ms";
 
 /// SBD on a node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -78,10 +63,10 @@ pub struct RemoteSbd {
 impl RemoteSbd {
     /// `None` if the message is from upstream's daemon, which does not report it.
     pub(crate) fn read(message: Element<'_>) -> Option<RemoteSbd> {
-        let runs = base::is_true(message.attr(SBD_RUNS)?);
+        let runs = SBD_RUNS.read(message)?;
         Some(RemoteSbd {
-            daemon: Sbd { runs, timeout_ms: number(message, SBD_TIMEOUT) },
-            node: message.attr(SBD_NODE).map(str::to_string),
+            daemon: Sbd { runs, timeout_ms: SBD_TIMEOUT.read(message) },
+            node: SBD_NODE.read(message),
         })
     }
 }
@@ -156,6 +141,11 @@ impl Message {
         self
     }
 
+    /// Adds one of Relevo's own attributes, if there is a value.
+    pub fn with_own<T: Value>(self, field: &Field<T>, value: impl Into<Option<T>>) -> Message {
+        self.with_some(field.name, value.into().as_ref().map(T::encode))
+    }
+
     pub fn with_some(self, name: &str, value: Option<impl ToString>) -> Message {
         match value {
             Some(value) => self.with(name, value),
@@ -181,9 +171,9 @@ impl Message {
     }
 
     pub fn with_sbd(self, sbd: &RemoteSbd) -> Message {
-        self.with(SBD_RUNS, sbd.daemon.runs)
-            .with_some(SBD_TIMEOUT, sbd.daemon.timeout_ms)
-            .with_some(SBD_NODE, sbd.node.as_ref())
+        self.with_own(&SBD_RUNS, sbd.daemon.runs)
+            .with_own(&SBD_TIMEOUT, sbd.daemon.timeout_ms)
+            .with_own(&SBD_NODE, sbd.node.clone())
     }
 
     pub fn with_agent(self, agent: &Agent) -> Message {

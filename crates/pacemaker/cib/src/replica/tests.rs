@@ -107,7 +107,7 @@ impl Cluster {
             message::change(&name, 1, Operation::Modify, section, options::CAN_CREATE, Some(&data));
         let root = change.root();
         change.set_attr(root, "cib_clientid", "a client");
-        change.set_attr(root, message::HOLD, "1");
+        HOLD.set(&mut change);
         self.send(at, &change)
     }
 

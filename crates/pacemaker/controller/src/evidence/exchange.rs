@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pacemaker_wire::own::controller::{ACCOUNT,IDS,AccountEntry};
 use base::NodeId;
 use cib_model::status::{self, NodeState, Presence};
 use xml::{Document, Element};
@@ -15,20 +16,24 @@ use crate::context::{Context, Env};
 use crate::membership::{Join, Node, Peer, names};
 use crate::message::Route;
 
-/// The attribute that holds an account, as in `n1=joined n2=fenced?`. The question mark tells Relevo 0.2 that another node's
-/// doubt wins. A join offer has the attribute, empty, to show that the DC keeps an account.
-pub(crate) const ACCOUNT: &str = "relevo_account";
-/// The ids of the cluster nodes in an account, as in `n1=1 n2=2`.
-const IDS: &str = "relevo_ids";
 
-const WORDS: [(&str, Standing); 6] = [
-    ("seen", Standing::Seen { earlier: None }),
-    ("joined", Standing::Joined),
-    ("fenced", Standing::Down(Evidence(Cause::Fencing))),
-    ("stopped", Standing::Down(Evidence(Cause::CleanStop))),
-    ("pending", Standing::Down(Evidence(Cause::NeverJoined))),
-    ("reported", Standing::Down(Evidence(Cause::Reported))),
-];
+fn standing_of(entry: AccountEntry) -> Standing { match entry {
+AccountEntry::Seen => Standing::Seen { earlier: None },
+AccountEntry::Joined => Standing::Joined,
+AccountEntry::Fenced => Standing::Down(Evidence(Cause::Fencing)),
+AccountEntry::Stopped => Standing::Down(Evidence(Cause::CleanStop)),
+AccountEntry::NeverJoined => Standing::Down(Evidence(Cause::NeverJoined)),
+AccountEntry::ReportedDown => Standing::Down(Evidence(Cause::Reported)),
+} }
+
+fn entry_of(standing: Standing) -> AccountEntry { match standing {
+Standing::Seen { .. } => AccountEntry::Seen,
+Standing::Down(Evidence(Cause::Fencing)) => AccountEntry::Fenced,
+Standing::Down(Evidence(Cause::CleanStop)) => AccountEntry::Stopped,
+Standing::Down(Evidence(Cause::NeverJoined)) => AccountEntry::NeverJoined,
+Standing::Down(Evidence(Cause::Reported)) => AccountEntry::ReportedDown,
+_ => AccountEntry::Joined,
+} }
 
 /// How another node's account has reached this one.
 #[derive(Debug, Clone, Copy)]
@@ -81,30 +86,21 @@ pub(crate) fn describe(cx: &Context) -> [(&'static str, String); 2] {
             continue;
         }
 
-        let standing = match entry.standing {
-            Standing::Seen { .. } => Standing::Seen { earlier: None },
-            other => other,
-        };
-        let word = WORDS.iter().find(|(_, known)| *known == standing).map_or("joined", |(word, _)| word);
-        items.push(format!("{name}={word}{}", if word == "joined" { "" } else { "?" }));
+items.push((name.to_string(), entry_of(entry.standing)));
         if let Node::Cluster(id) = node {
-            ids.push(format!("{name}={id}"));
+            ids.push((name.to_string(), *id));
         }
     }
-    [(ACCOUNT, items.join(" ")), (IDS, ids.join(" "))]
+    [ACCOUNT.attribute(&items), IDS.attribute(&ids)]
 }
 
-/// Reads the account in a message, and learns the names of the nodes that have joined. A word of a later release is no
-/// evidence.
+/// Reads the account in a message, and learns the names of the nodes that have joined.
 fn read(cx: &mut Context, message: Element<'_>) -> BTreeMap<Node, Standing> {
-    let pairs = |name| {
-        message.attr(name).unwrap_or_default().split_whitespace().filter_map(|item| item.rsplit_once('='))
-    };
-    let mut account = BTreeMap::new();
-    for (name, value) in pairs(ACCOUNT) {
-        let word = value.trim_end_matches('?');
-        let standing = WORDS.iter().find(|(known, _)| *known == word).map_or(Standing::Joined, |(_, it)| *it);
-        let id = pairs(IDS).find(|(known, _)| *known == name).and_then(|(_, id)| id.parse().ok());
+let ids = IDS.read(message).unwrap_or_default();
+let mut account = BTreeMap::new();
+for (name, entry) in &ACCOUNT.read(message).unwrap_or_default() {
+let standing = standing_of(*entry);
+let id = ids.iter().find(|(known, _)| known == name).map(|(_, id)| *id);
         if let Some(id) = id
             && cx.peers.by_name(name).is_none()
             && (standing == Standing::Joined || cx.peers.name(id).is_empty())
@@ -187,7 +183,7 @@ pub(crate) struct Exchange {
 impl Exchange {
     pub fn note_offer(&mut self, cx: &Context, env: &Env<'_>, dc: NodeId, offer: Element<'_>) {
         self.dc = Some(dc);
-        self.has_dc_account = offer.attr(ACCOUNT).is_some();
+        self.has_dc_account = ACCOUNT.is_in(offer);
         self.told_ms = env.now_ms;
         // If this node takes over, the last updates of its predecessor may still arrive.
         if self.has_dc_account && dc != cx.config.id {
@@ -226,7 +222,7 @@ impl Exchange {
 
     /// Merges the account in a join request, which answers an offer of `asked_ms`.
     pub fn receive_request(&mut self, cx: &mut Context, from: NodeId, request: Element<'_>, asked_ms: u64) {
-        if request.attr(ACCOUNT).is_none() {
+        if !ACCOUNT.is_in(request) {
             self.nodes_without_account.insert(from);
             return;
         }
@@ -275,7 +271,7 @@ impl Exchange {
 
     /// Adopts the DC's account, except for what this node has seen while the message may have been under way.
     pub fn receive_broadcast(&self, cx: &mut Context, from: NodeId, message: Element<'_>) {
-        if message.attr(ACCOUNT).is_none() || self.dc != Some(from) || from == cx.config.id {
+        if !ACCOUNT.is_in(message) || self.dc != Some(from) || from == cx.config.id {
             return;
         }
 

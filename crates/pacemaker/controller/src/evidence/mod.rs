@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base::NodeId;
 use cib_model::ClusterOptions;
-pub(crate) use exchange::{ACCOUNT, Exchange, describe};
+pub(crate) use exchange::{Exchange, describe};
 
 use crate::fencing::has_fencing;
 use crate::membership::Node;

@@ -1,10 +1,11 @@
 //! A node's side of the join, and what it tells the DC.
 
+use pacemaker_wire::own::controller::{CLUSTER_FEATURE_SET,STALLED,HAS_STATE,UNFINISHED,UNFINISHED_MS};
+use pacemaker_wire::own::cib::{LINEAGE,Ancestors};
 use cib_model::status::{NodeState, ResourceHistory};
 use executor::Operation;
 use xml::{Document, Element};
 
-use super::CLUSTER_FEATURE_SET;
 use super::feature_set::{feature_set_of, newer};
 use crate::TransitionKey;
 use crate::context::{Context, Env};
@@ -15,14 +16,6 @@ use crate::output::element;
 /// `crm-debug-origin` of the node state in which a joining node reports its resources. The DC writes it to the CIB
 /// unchanged.
 pub const TOLD_AT_JOINING: &str = "controld_query_executor_state";
-/// Marks the announcement of a controller that stalled. Upstream Pacemaker treats it as an ordinary announcement.
-const STALLED_MARK: &str = "relevo-stood-still";
-/// In a join request: whether the node has its state. Upstream and older releases of Relevo do not say.
-const HAS_STATE: &str = "relevo_has_state";
-/// In a join confirmation: the transition keys of the actions that the node has accepted and not finished.
-const UNFINISHED: &str = "relevo_unfinished";
-/// In a join confirmation: how long those actions may still take, in ms.
-const UNFINISHED_MS: &str = "relevo_unfinished_ms";
 
 /// What a node tells the DC when it joins.
 #[derive(Debug)]
@@ -51,7 +44,7 @@ impl LocalState {
         if self.unfinished.is_empty() {
             return Vec::new();
         }
-        vec![(UNFINISHED, self.unfinished.join(" ")), (UNFINISHED_MS, self.unfinished_ms.to_string())]
+        vec![UNFINISHED.attribute(&self.unfinished), UNFINISHED_MS.attribute(&self.unfinished_ms)]
     }
 }
 
@@ -96,8 +89,9 @@ impl Admission {
     /// Answers an offer with the version of our CIB.
     pub fn request(&mut self, cx: &mut Context, env: &Env<'_>, dc: &str, offer: Element<'_>) {
         let ours = feature_set_of(env.cib);
-        let theirs = offer.attr(CLUSTER_FEATURE_SET).or_else(|| offer.attr("crm_feature_set")).unwrap_or("");
-        let is_upstream = offer.attr(cib::message::LINEAGE).is_none();
+        let of_cluster = CLUSTER_FEATURE_SET.read(offer);
+let theirs = of_cluster.as_deref().or_else(|| offer.attr("crm_feature_set")).unwrap_or("");
+        let is_upstream = !LINEAGE.is_in(offer);
         self.is_accepted = false;
         self.upstream_dc = is_upstream.then(|| theirs.to_string());
         self.feature_set = newer(ours, theirs).to_string();
@@ -109,7 +103,7 @@ impl Admission {
 
         let version: Vec<(&str, &str)> = env.cib.attrs(env.cib.root()).collect();
         let mut attributes = self.reply_attributes(offer);
-        attributes.push((HAS_STATE, self.has_state.to_string()));
+        attributes.push(HAS_STATE.attribute(&self.has_state));
         attributes.extend(evidence::describe(cx));
         let route = Route { task: "join_request", to: "dc", from: "crmd", host: Some(dc) };
         cx.out.send(
@@ -156,7 +150,7 @@ impl Admission {
         vec![
             ("join_id", answered.attr("join_id").unwrap_or("0").to_string()),
             ("crm_feature_set", self.feature_set.clone()),
-            (cib::message::LINEAGE, cib::Lineage::default().to_text()),
+            LINEAGE.attribute(&Ancestors::default()),
         ]
     }
 }
@@ -165,24 +159,24 @@ impl Admission {
 pub(crate) fn announce(cx: &mut Context, env: &Env<'_>, has_stalled: bool) {
     let mut attributes = Vec::new();
     if has_stalled {
-        attributes.push((STALLED_MARK, true.to_string()));
+        attributes.push(STALLED.attribute());
     }
     let route = Route { task: "join_announce", to: "dc", from: "crmd", host: None };
     cx.out.send(env, "do_cl_join_query", route, None, &attributes);
 }
 
 pub(crate) fn has_stalled(announcement: Element<'_>) -> bool {
-    announcement.attr(STALLED_MARK).is_some()
+    STALLED.is_in(announcement)
 }
 
 /// Whether a node has its history and transient attributes, if it says.
 pub(crate) fn has_state(request: Element<'_>) -> Option<bool> {
-    request.attr(HAS_STATE).map(base::is_true)
+    HAS_STATE.read(request)
 }
 
 /// How long the actions that a node is running may still take, in ms.
 pub(crate) fn busy_ms(confirmation: Element<'_>) -> Option<u64> {
-    confirmation.attr(UNFINISHED_MS)?.parse().ok()
+    UNFINISHED_MS.read(confirmation)
 }
 
 /// The actions that a node is still running, or whose results it has.
@@ -190,6 +184,6 @@ pub(crate) fn known_actions(confirmation: Element<'_>) -> impl Iterator<Item = T
     let histories = body(confirmation).map(NodeState::new).into_iter().flat_map(NodeState::histories);
     let results = histories.flat_map(ResourceHistory::records).filter(|entry| !entry.is_pending());
     let finished = results.filter_map(|entry| entry.element().attr("transition-key"));
-    let unfinished = confirmation.attr(UNFINISHED).unwrap_or_default().split_whitespace();
-    finished.chain(unfinished).filter_map(TransitionKey::parse)
+    let unfinished = UNFINISHED.read(confirmation).unwrap_or_default();
+    finished.map(str::to_string).chain(unfinished).filter_map(|key| TransitionKey::parse(&key))
 }

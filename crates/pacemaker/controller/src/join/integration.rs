@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pacemaker_wire::own::controller::{CLUSTER_FEATURE_SET,ACCOUNT};
+use pacemaker_wire::own::cib::{LINEAGE,Ancestors};
 use base::NodeId;
-use cib::{Lineage, Version};
+use cib::Version;
 use xml::Element;
 
-use super::CLUSTER_FEATURE_SET;
 use super::copies::Copies;
 use super::feature_set::{can_read, feature_set_of, major, newer};
 use crate::context::{Context, Env};
-use crate::evidence::ACCOUNT;
 use crate::membership::{Join, Peers};
 use crate::message::{Route, body};
 use crate::status::{node_states, nodes};
@@ -80,9 +80,9 @@ impl Integration {
         let attributes = [
             // An older Pacemaker that is offered a newer feature set exits immediately and leaves its resources running.
             ("crm_feature_set", base::CRM_FEATURE_SET.to_string()),
-            (CLUSTER_FEATURE_SET, feature_set_of(env.cib).to_string()),
-            (cib::message::LINEAGE, Lineage::default().to_text()),
-            (ACCOUNT, String::new()),
+            CLUSTER_FEATURE_SET.attribute(&feature_set_of(env.cib).to_string()),
+            LINEAGE.attribute(&Ancestors::default()),
+            ACCOUNT.attribute(&Vec::new()),
         ];
         self.send(cx, env, "join_offer", id, &attributes);
     }
@@ -128,7 +128,7 @@ impl Integration {
 
     pub fn accept(&mut self, cx: &mut Context, env: &Env<'_>, from: NodeId, request: Element<'_>) {
         let feature_set = request.attr("crm_feature_set").unwrap_or("0");
-        match request.attr(cib::message::LINEAGE) {
+        match LINEAGE.read(request) {
             Some(_) => self.upstream_nodes.remove(&from),
             None => self.upstream_nodes.insert(from, feature_set.to_string()),
         };
@@ -227,7 +227,7 @@ fn incompatibility(env: &Env<'_>, request: Element<'_>) -> Option<String> {
 
     // The node would keep its current configuration and wait forever.
     let schema = env.cib.attr(env.cib.root(), "validate-with").unwrap_or("");
-    if request.attr(cib::message::LINEAGE).is_none() && !can_read(feature_set, schema) {
+    if !LINEAGE.is_in(request) && !can_read(feature_set, schema) {
         return Some(format!(
             "its Pacemaker (feature set {feature_set}) does not support validate-with='{schema}'; upgrade it first"
         ));

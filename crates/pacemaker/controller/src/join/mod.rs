@@ -14,5 +14,3 @@ pub use feature_set::can_read;
 pub(crate) use feature_set::feature_set_of;
 pub(crate) use integration::Integration;
 
-/// In a join offer, for Relevo peers: the feature set of the cluster's CIB.
-const CLUSTER_FEATURE_SET: &str = "relevo_feature_set";

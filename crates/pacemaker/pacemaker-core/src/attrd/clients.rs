@@ -1,12 +1,13 @@
 //! Requests of local programs: changes go to all nodes, and queries are answered from this node's table.
 
+use pacemaker_wire::own::attributes::REFRESH;
 use attributes::message::{self, Entry};
 use attributes::{PROTOCOL_VERSION, Task, Update};
 use base::ExitCode;
 use regex_lite::Regex;
 use xml::{Document, Element};
 
-use super::{Attrd, Context, REFRESH};
+use super::{Attrd, Context};
 
 /// Lists the values that a request touches. Only a user whom ACLs restrict needs that list.
 type Affected<'a> = &'a dyn Fn() -> Vec<Update>;
@@ -68,7 +69,7 @@ impl Attrd {
             "refresh" => {
                 permit(&|| self.table.entries(|_| true))?;
                 let mut refresh = message::sync([]);
-                refresh.set_attr(refresh.root(), REFRESH, "1");
+                REFRESH.set(&mut refresh);
                 Ok(Some(refresh))
             }
             "clear-failure" => permit(&|| self.cleared_failures(root)).map(|()| Some(message.clone())),

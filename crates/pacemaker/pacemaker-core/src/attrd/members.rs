@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use pacemaker_wire::own::attributes::{OWN_VALUES,OwnValues};
 use attributes::{Definition, PROTOCOL_VERSION, Source, Update, message};
 use base::NodeId;
 use controller::message::{Messages, Route};
@@ -21,12 +22,6 @@ const PROTOCOL_ATTRIBUTE: &str = "#attrd-protocol";
 const NOT_SAVED: [&str; 6] =
     ["shutdown", "terminate", "#node-unfenced", "#digests-all", "#digests-secure", PROTOCOL_ATTRIBUTE];
 
-/// Describes the sender's own values in a table. Upstream's tables lack this attribute.
-const OWN_VALUES: &str = "relevo_own";
-/// The sender has no other values than these.
-const COMPLETE: &str = "complete";
-/// The sender saved these values before it crashed.
-const SAVED: &str = "saved";
 /// `attr_writer` in the messages of a Pacemaker that has won the writer election.
 const ELECTION_WON: &str = "3";
 
@@ -164,8 +159,8 @@ impl Attrd {
         });
 
         let mut table = message::sync(entries);
-        let kind = if self.members.is_restored { SAVED } else { COMPLETE };
-        table.set_attr(table.root(), OWN_VALUES, kind);
+        let kind = if self.members.is_restored { OwnValues::Saved } else { OwnValues::Complete };
+        OWN_VALUES.write(&mut table, &kind);
         self.unconfirmed.describe_sent(&mut table);
         self.broadcast(&table);
     }
@@ -175,8 +170,8 @@ impl Attrd {
             return;
         }
         let mut entries = self.peer_updates(context, table);
-        let kind = table.attr(OWN_VALUES);
-        if kind == Some(COMPLETE) {
+        let kind = OWN_VALUES.read(table);
+        if kind == Some(OwnValues::Complete) {
             let listed = entries.iter().filter(|entry| entry.node == from);
             let listed: BTreeSet<&str> = listed.map(|entry| entry.name.as_str()).collect();
             let mut stale = self.table.entries(|node| node == from);
@@ -189,7 +184,7 @@ impl Attrd {
         let mut corrections = Vec::new();
         for entry in entries {
             if entry.node == from {
-                let source = if kind == Some(SAVED) { Source::Saved } else { Source::Owner };
+                let source = if kind == Some(OwnValues::Saved) { Source::Saved } else { Source::Owner };
                 self.apply(context, from, &entry, source);
             } else if !context.is_own_node(&entry.node) {
                 self.apply(context, from, &entry, Source::Peer);

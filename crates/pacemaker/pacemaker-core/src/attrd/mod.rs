@@ -11,6 +11,7 @@ mod wiring;
 
 use std::collections::VecDeque;
 
+use pacemaker_wire::own::attributes::REFRESH;
 use attributes::message::{self, Entry};
 use attributes::status::Status;
 use attributes::{Attributes, Change, Definition, SetType, Source, Update};
@@ -27,8 +28,6 @@ use crate::remote_nodes::Remotes;
 
 /// Sender of the requests that the controller makes.
 const CONTROLLER: &str = "pacemaker-controld";
-/// Marks an empty table that asks all nodes to end their write delays. Pacemaker ignores it.
-const REFRESH: &str = "relevo_refresh";
 
 /// What the attribute manager reads of the rest of the daemon.
 pub(crate) struct Context<'a> {
@@ -204,7 +203,7 @@ impl Attrd {
                     self.apply(context, from, &update, Source::Update);
                 }
             }
-            message::SYNC if root.attr(REFRESH).is_some() => {
+            message::SYNC if REFRESH.is_in(root) => {
                 self.table.end_delays();
                 // Pacemaker's writer does not react to the message, so the sender does the writing.
                 if from == context.name {

@@ -10,6 +10,7 @@
 
 use std::collections::BTreeSet;
 
+use pacemaker_wire::own::attributes::SET_FOR_OTHERS;
 use attributes::{Source, Update, message};
 use xml::{Document, Element};
 
@@ -18,8 +19,6 @@ use super::{Attrd, Context};
 use crate::SAVED_STATE_LIFETIME_MS;
 
 const MARK_PREFIX: &str = "#unconfirmed-";
-/// In the saved table, and in those of a node that has just restored it: [`Unconfirmed::set_for_others`].
-const SET_FOR_OTHERS: &str = "relevo_set_for_others";
 
 /// The attribute that a mark refers to; `None` for any other name.
 pub(super) fn marked_name(name: &str) -> Option<&str> {
@@ -47,9 +46,6 @@ struct Inquiry {
     suspect: BTreeSet<String>,
 }
 
-fn names_set_for_others(table: Element<'_>) -> Option<BTreeSet<String>> {
-    serde_json::from_str(table.attr(SET_FOR_OTHERS)?).ok()
-}
 
 impl Unconfirmed {
     pub fn poll_timeout(&self) -> Option<u64> {
@@ -62,7 +58,7 @@ impl Unconfirmed {
 
     pub fn describe_saved(&self, table: &mut Document) {
         if let Some(names) = &self.set_for_others {
-            table.set_attr(table.root(), SET_FOR_OTHERS, &serde_json::to_string(names).unwrap_or_default());
+            SET_FOR_OTHERS.write(table, names);
         }
     }
 
@@ -102,7 +98,7 @@ impl Attrd {
         let names = message::Entry::all(saved).into_iter().filter_map(message::Entry::name);
         let suspect = names.filter_map(marked_name).map(str::to_string).collect();
         self.unconfirmed = Unconfirmed {
-            set_for_others: names_set_for_others(saved),
+            set_for_others: SET_FOR_OTHERS.read(saved),
             inquiry: Some(Inquiry { until_ms: context.now.ms + SAVED_STATE_LIFETIME_MS, unheard, suspect }),
         };
     }
@@ -135,7 +131,7 @@ impl Attrd {
         from: &str,
         table: Element<'_>,
     ) -> Vec<String> {
-        let Some(names) = names_set_for_others(table) else { return Vec::new() };
+        let Some(names) = SET_FOR_OTHERS.read(table) else { return Vec::new() };
         let mut marked = self.own_marked_names(context);
         let Some(inquiry) = &mut self.unconfirmed.inquiry else { return Vec::new() };
         inquiry.unheard.remove(from);

@@ -15,7 +15,7 @@ use executor::{Finish, FinishStatus, Kill, Operation};
 use remote::connection::{Connection, LinkFailure, Output as Event};
 use serde::{Deserialize, Serialize};
 pub(crate) use state::announce;
-pub(crate) use watchdog::{SELF_FENCE, request_self_fencing};
+pub(crate) use watchdog::request_self_fencing;
 use xml::Document;
 
 use crate::clients::Service;

@@ -7,6 +7,7 @@
 
 use std::collections::BTreeSet;
 
+use pacemaker_wire::own::controller::SELF_FENCE;
 use cib::acl::{Rights, User};
 use cib_model::nvset::{self, SetKind};
 use cib_model::resource::Resource;
@@ -21,8 +22,6 @@ use super::state::is_in_maintenance;
 use crate::context::Context;
 use crate::fence::{watchdog_objection, watchdog_timeout_of};
 
-/// The controller request that [`Remotes::self_fence`] handles.
-pub(crate) const SELF_FENCE: &str = "relevo_self_fence";
 /// For this long after the loss of a cluster node, a new DC makes interim links to its remote nodes, in ms.
 const RESCUE_MS: u64 = 60_000;
 

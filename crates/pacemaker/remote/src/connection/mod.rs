@@ -10,6 +10,7 @@ mod sessions;
 
 use std::collections::{BTreeMap, VecDeque};
 
+use pacemaker_wire::own::remote::{IS_INTERIM,NODE,CONNECTED_AS,IS_FIRST,WATCH,IS_WATCHED,SELF_FENCE};
 use base::{OcfExit, Task};
 use calls::Calls;
 use executor::{Agent, Finish, FinishStatus, Kill, Operation, Report};
@@ -386,8 +387,8 @@ impl Connection {
                 .with("lrmd_clientname", format!("pacemaker-remote-{server}:{port}"))
                 .with("lrmd_protocol_version", PROTOCOL_VERSION)
                 .with("lrmd_is_ipc_provider", true)
-                .with_some(message::IS_INTERIM, matches!(self.state, State::Interim(_)).then_some(true))
-                .with(message::NODE, &self.node);
+                .with_own(&IS_INTERIM, matches!(self.state, State::Interim(_)).then_some(true))
+                .with_own(&NODE, self.node.clone());
             self.send(hello);
         }
     }
@@ -468,7 +469,7 @@ impl Connection {
     fn registered(&mut self, wall_s: i64, reply: Element<'_>) {
         let State::Starting(Start { call_id, is_move, .. }) = self.state else { return };
         if number(reply, "lrmd_rc") != Some(0) || reply.attr("lrmd_op") != Some(op::REGISTER) {
-            let cause = match reply.attr(message::CONNECTED_AS) {
+            let cause = match CONNECTED_AS.read(reply) {
                 Some(other) => format!("that host is already connected as node {other}; check the address"),
                 None => format!("it refuses protocol version {PROTOCOL_VERSION}"),
             };
@@ -477,7 +478,7 @@ impl Connection {
         self.state = State::Connected;
         self.calls.note_call_id(reply);
         // If the old link is gone, the host may have rebooted, and its resources must be probed.
-        let is_first = reply.attr(message::IS_FIRST).is_some_and(base::is_true);
+        let is_first = IS_FIRST.read(reply).unwrap_or(false);
         self.outputs.push_back(match is_move && !is_first {
             true => Output::MovedHere,
             false => Output::Up(Greeting {
@@ -513,7 +514,7 @@ impl Connection {
                 self.finish(call_id, Finish::new(FinishStatus::Done, OcfExit::OK.0, ""));
             }
             // While a request is unanswered, the notification may be about an earlier watch.
-            (Some(op::WATCH), _) if self.calls.watch_request.is_none() => self.note_watch(message),
+            (Some(WATCH), _) if self.calls.watch_request.is_none() => self.note_watch(message),
             (Some(op::NEW_CLIENT), _) => {
                 let was_expected = std::mem::replace(&mut self.takeover, Takeover::Done) != Takeover::None;
                 if !was_expected && !self.is_stopping() {
@@ -579,14 +580,14 @@ impl Connection {
     /// Tells Relevo's daemon whether sbd must reset the remote node when it loses the cluster.
     pub fn set_watched(&mut self, is_watched: bool) {
         if self.calls.sbd.is_some() && self.calls.is_watched.replace(is_watched) != Some(is_watched) {
-            let request = self.send(Message::command(op::WATCH, 0).with(message::IS_WATCHED, is_watched));
+            let request = self.send(Message::command(WATCH, 0).with_own(&IS_WATCHED, is_watched));
             (self.calls.watch_request, self.calls.is_watch_confirmed) = (Some(request), false);
         }
     }
 
     /// Earlier versions of Relevo's daemon only acknowledge the request.
     fn note_watch(&mut self, message: Element<'_>) {
-        let is_watching = message.attr(message::IS_WATCHED).is_none_or(base::is_true);
+        let is_watching = IS_WATCHED.read(message).unwrap_or(true);
         self.calls.is_watch_confirmed = is_watching && self.calls.is_watched == Some(true);
         self.outputs.extend(self.calls.is_watch_confirmed.then_some(Output::SbdChanged));
     }
@@ -604,7 +605,7 @@ impl Connection {
     /// Tells Relevo's daemon to reset the remote node now.
     pub fn request_self_fencing(&mut self) {
         if self.calls.sbd.is_some() {
-            self.send(Message::command(op::SELF_FENCE, 0));
+            self.send(Message::command(SELF_FENCE, 0));
         }
     }
 

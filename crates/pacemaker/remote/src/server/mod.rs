@@ -8,6 +8,7 @@ mod watchdog;
 
 use std::collections::{BTreeMap, VecDeque};
 
+use pacemaker_wire::own::remote::{IS_INTERIM,NODE,CONNECTED_AS,IS_FIRST,WATCH,IS_WATCHED,SELF_FENCE};
 use base::is_true;
 use executor::{Agent, Executor, Finish, Kill, Operation, Report, read_parameters};
 pub use proxy::{Client, Session};
@@ -247,14 +248,14 @@ impl Server {
                 self.forwarded(now_ms, link, root);
                 status(Some(0))
             }
-            op::WATCH => {
+            WATCH => {
                 // A cluster node that was taken over no longer decides.
                 if self.proxy.provider == Some(link) {
-                    self.set_watched(root.attr(message::IS_WATCHED).is_some_and(is_true));
+                    self.set_watched(IS_WATCHED.read(root).unwrap_or(false));
                 }
-                status(Some(0)).with(message::IS_WATCHED, self.watchdog.is_watching)
+                status(Some(0)).with_own(&IS_WATCHED, self.watchdog.is_watching)
             }
-            op::SELF_FENCE => return self.outputs.push_back(Output::SelfFence),
+            SELF_FENCE => return self.outputs.push_back(Output::SelfFence),
             op::CHECK => {
                 let timeout = arguments.and_then(|arguments| arguments.attr("lrmd_watchdog"));
                 return self
@@ -278,21 +279,23 @@ impl Server {
                 .with("lrmd_protocol_version", PROTOCOL_VERSION)
         };
         let Some(Link { peer, .. }) = self.links.get(&id) else { return reply(INVALID) };
-        let (peer, node) = (peer.clone(), request.attr(message::NODE));
+        let peer = peer.clone();
+let node = NODE.read(request);
+let node = node.as_deref();
         let version = request.attr("lrmd_protocol_version").unwrap_or("");
         if version.split('.').next().and_then(|major| major.parse::<u32>().ok()).is_none_or(|major| major < 1)
         {
             self.outputs.push_back(Output::Log(Note::OldVersion { peer, version: version.to_string() }));
             return reply(PROTOCOL);
         }
-        if request.attr(message::IS_INTERIM).is_some() && (self.has_cluster() || !self.is_watched()) {
+        if IS_INTERIM.is_in(request) && (self.has_cluster() || !self.is_watched()) {
             return reply(BUSY);
         }
         // Two connection resources with one address would take the link from each other, and get this host fenced.
         let recent = self.links.values().filter(|link| now_ms < link.heard_ms + NAME_RESERVED_MS);
         let known = recent.filter_map(|link| link.node.clone()).find(|known| Some(known.as_str()) != node);
         if let Some((asked, known)) = node.zip(known) {
-            let refusal = reply(BUSY).with(message::CONNECTED_AS, &known);
+            let refusal = reply(BUSY).with_own(&CONNECTED_AS, known.clone());
             self.outputs.push_back(Output::Log(Note::OtherName { peer, asked: asked.to_string(), known }));
             return refusal;
         }
@@ -319,7 +322,7 @@ impl Server {
             .with("lrmd_clientid", format!("{}-{id}", self.config.uuid))
             .with("uptime", now_ms.saturating_sub(self.config.started_ms) / 1_000)
             .with_some("node_start_state", self.config.start_state.as_ref())
-            .with(message::IS_FIRST, is_first)
+            .with_own(&IS_FIRST, is_first)
             .with_sbd(&self.watchdog.sbd)
     }
 

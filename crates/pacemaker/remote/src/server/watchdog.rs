@@ -4,6 +4,7 @@
 //! that connection, so a remote node that is cut off keeps running. This daemon answers sbd's pings for as long as the cluster
 //! relies on the watchdog, and then reports a completed shutdown, which ends sbd's watch.
 
+use pacemaker_wire::own::remote::{WATCH,IS_WATCHED};
 use executor::{Finish, FinishStatus, Operation};
 
 use super::{Note, Output, Server};
@@ -60,7 +61,7 @@ impl Server {
             && let Some(link) = self.proxy.provider
             && !std::mem::replace(&mut self.watchdog.is_watching, true)
         {
-            self.notify(link, Message::notification(op::WATCH).with(message::IS_WATCHED, true));
+            self.notify(link, Message::notification(WATCH).with_own(&IS_WATCHED, true));
         }
         let watchdog = &mut self.watchdog;
         watchdog.is_pinged = true;

@@ -1,0 +1,108 @@
+//! Additions to the messages of the CIB managers.
+
+use std::collections::BTreeSet;
+
+use base::NodeId;
+
+use super::{Field, Flag, Value};
+
+/// Marks the copies and join messages of Relevo nodes.
+pub const LINEAGE: Field<Ancestors> = Field::new("relevo_standing");
+/// In a request for a copy: the nodes that must adopt it.
+pub const TAKERS: Field<BTreeSet<NodeId>> = Field::new("relevo_takers");
+
+/// Marks a change that must be applied only when all members are in sync.
+pub const HOLD: Flag = Flag::new("relevo_hold", "1");
+/// Marks a change that is resent because it is unknown whether all nodes applied it.
+pub const AGAIN: Flag = Flag::new("relevo_again", "1");
+/// Marks a change that its node accepted while it had quorum.
+pub const WITH_QUORUM: Flag = Flag::new("relevo_quorate", "1");
+/// Marks a request that has changed the configuration, while its reply is pending.
+pub const CONFIGURES: Flag = Flag::new("relevo_configures", "1");
+/// The groups of `cib_user` as resolved on the client's node, so that all nodes decide alike.
+pub const GROUPS: Field<Vec<String>> = Field::new("relevo_groups");
+/// A text for the user. It is set on a request and copied to the reply.
+pub const WARNING: Field<String> = Field::new("relevo_warning");
+
+/// In a `noop`: the DC's request for reports of disk writes.
+pub const REPORTS: Field<Reports> = Field::new("relevo_term");
+/// In a `noop`: such a report.
+pub const KEPT: Field<DiskReport> = Field::new("relevo_kept");
+/// In a `noop` that offers a saved status section: the members for which the offer was made.
+pub const OFFER: Field<BTreeSet<NodeId>> = Field::new("relevo_saved_status");
+/// In the answer to a comparison of digests: the node's time, in seconds since 1970.
+pub const TIME: Field<i64> = Field::new("relevo_time_s");
+
+/// The digests of the earlier configurations from which a copy derives, oldest first. Releases up to 0.2.0 send none.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Ancestors(pub Vec<String>);
+
+impl Ancestors {
+    /// How many ancestors a copy remembers. Each membership change adds at most one.
+    pub const MAX: usize = 32;
+    /// Release 0.2.0 recognises a Relevo node by these fields. With these values, it compares the copy by version.
+    const LEGACY_FIELDS: &str = "known=0 term=0 promised=0 minor=0 made=0.0";
+}
+
+impl Value for Ancestors {
+    fn encode(&self) -> String {
+        format!("{} ancestors={}", Ancestors::LEGACY_FIELDS, self.0.join(","))
+    }
+
+    fn decode(text: &str) -> Option<Ancestors> {
+        let list = text.split_whitespace().find_map(|word| word.strip_prefix("ancestors="));
+        let is_digest = |word: &&str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let digests = list.unwrap_or_default().split(',').filter(is_digest);
+        Some(Ancestors(digests.take(Ancestors::MAX).map(str::to_string).collect()))
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reports {
+    Wanted,
+    /// Releases up to 0.2.0 number their requests.
+    Numbered(u64),
+    /// A member runs upstream Pacemaker, which sends no reports.
+    Unwanted,
+}
+
+impl Value for Reports {
+    fn encode(&self) -> String {
+        match self {
+            Reports::Wanted => "minor".into(),
+            Reports::Numbered(request) => request.to_string(),
+            Reports::Unwanted => "none".into(),
+        }
+    }
+
+    fn decode(text: &str) -> Option<Reports> {
+        if text == "none" {
+            return Some(Reports::Unwanted);
+        }
+        Some(text.parse().map_or(Reports::Wanted, Reports::Numbered))
+    }
+}
+
+/// The configuration on a node's disk.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DiskReport {
+    /// The number of the last request for reports, or 0.
+    pub request: u64,
+    /// `admin_epoch` and `epoch`.
+    pub epochs: (u32, u32),
+}
+
+impl Value for DiskReport {
+    /// A DC of release 0.2.0 counts only reports that begin with the number of its request twice.
+    fn encode(&self) -> String {
+        let DiskReport { request, epochs: (admin_epoch, epoch) } = self;
+        format!("{request} {request} {admin_epoch} {epoch}")
+    }
+
+    fn decode(text: &str) -> Option<DiskReport> {
+        let mut words = text.split(' ');
+        let request = words.next()?.parse().ok()?;
+        let mut epochs = words.skip(1).map(|word| word.parse().ok());
+        Some(DiskReport { request, epochs: (epochs.next()??, epochs.next()??) })
+    }
+}

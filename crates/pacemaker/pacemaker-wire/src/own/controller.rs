@@ -1,0 +1,85 @@
+//! Additions to the messages of the controllers.
+
+use base::NodeId;
+
+use super::{Field, Flag, Value};
+
+/// Marks the join announcement of a controller that stalled.
+pub const STALLED: Flag = Flag::new("relevo-stood-still", "true");
+/// In a join offer: the feature set of the cluster's CIB.
+pub const CLUSTER_FEATURE_SET: Field<String> = Field::new("relevo_feature_set");
+/// In a join request: whether the node has its history and transient attributes.
+pub const HAS_STATE: Field<bool> = Field::new("relevo_has_state");
+/// In a join confirmation: the transition keys of the actions that the node has accepted and not finished.
+pub const UNFINISHED: Field<Vec<String>> = Field::new("relevo_unfinished");
+/// In a join confirmation: how long those actions may still take, in ms.
+pub const UNFINISHED_MS: Field<u64> = Field::new("relevo_unfinished_ms");
+
+/// In a join request or a `noop`: the sender's account, by node name. A join offer has an empty one, to show that the DC
+/// keeps an account.
+pub const ACCOUNT: Field<Vec<(String, AccountEntry)>> = Field::new("relevo_account");
+/// The ids of the cluster nodes in an account.
+pub const IDS: Field<Vec<(String, NodeId)>> = Field::new("relevo_ids");
+
+/// In a `noop`: a leaving DC looks for a witness, or a member answers.
+pub const WITNESS: Field<WitnessCall> = Field::new("relevo_witness");
+/// Marks a `noop` as the news that the sender's `pacemakerd` has crashed.
+pub const SUPERVISOR_RESTARTED: Flag = Flag::new("relevo_supervisor_restarted", "true");
+/// In the answer to a ping: a text that says why the DC does not schedule.
+pub const WAIT: Field<String> = Field::new("relevo_wait");
+/// The `crm_task` that asks the holder of a connection to have its remote node self-fence.
+pub const SELF_FENCE: &str = "relevo_self_fence";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WitnessCall {
+    Wanted,
+    Present,
+}
+
+impl Value for WitnessCall {
+    fn encode(&self) -> String {
+        match self { WitnessCall::Wanted => "wanted".into(),WitnessCall::Present => "present".into(), }
+    }
+
+    fn decode(text: &str) -> Option<WitnessCall> {
+        match text { "wanted" => Some(WitnessCall::Wanted),"present" => Some(WitnessCall::Present), _ => None }
+    }
+}
+
+/// What an account says about one node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum AccountEntry {
+    Seen,
+    Joined,
+    Fenced,
+    Stopped,
+    NeverJoined,
+    ReportedDown,
+}
+
+impl Value for AccountEntry {
+    /// The question mark tells release 0.2.0 that another node's doubt wins.
+    fn encode(&self) -> String {
+        let word = match self {
+            AccountEntry::Seen => "seen?",
+            AccountEntry::Joined => "joined",
+            AccountEntry::Fenced => "fenced?",
+            AccountEntry::Stopped => "stopped?",
+            AccountEntry::NeverJoined => "pending?",
+            AccountEntry::ReportedDown => "reported?",
+        };
+        word.into()
+    }
+
+    fn decode(text: &str) -> Option<AccountEntry> {
+        Some(match text.trim_end_matches('?') {
+            "seen" => AccountEntry::Seen,
+            "fenced" => AccountEntry::Fenced,
+            "stopped" => AccountEntry::Stopped,
+            "pending" => AccountEntry::NeverJoined,
+            "reported" => AccountEntry::ReportedDown,
+            // A word of a later release is no evidence that the node is down.
+            _ => AccountEntry::Joined,
+        })
+    }
+}
