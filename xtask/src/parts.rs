@@ -7,7 +7,7 @@ use std::path::Path;
 
 /// A crate below `crates/pacemaker`, its main type, and how many files may implement that type. Lower these where possible.
 const LIMITS: [(&str, &str, usize); 2] =
-    [("controller", "Controller", 5), ("pacemaker-core", "Pacemaker", 23)];
+    [("controller", "Controller", 5), ("pacemaker-core", "Pacemaker", 5)];
 
 fn files_with(path: &Path, text: &str) -> usize {
     if path.is_dir() {

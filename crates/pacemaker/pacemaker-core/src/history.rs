@@ -3,11 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::{NodeId, Task};
+use cib::{Operation as CibOperation, options};
 use cib_model::status::{NodeState, ResourceHistory};
 use controller::history::{migrate_to_key, task_of};
 use xml::{Document, Element};
 
-use crate::core::{Identity, Pacemaker};
+use crate::core::Identity;
+use crate::shared::Shared;
 
 /// The content of `<lrm>`. Each resource has a document of its own, so a result costs the same however many there are.
 #[derive(Debug)]
@@ -140,27 +142,44 @@ fn results_of(resource: Element<'_>) -> BTreeSet<[Option<&str>; 3]> {
     resource.children().map(|op| ["id", "call-id", "transition-magic"].map(|name| op.attr(name))).collect()
 }
 
-impl Pacemaker {
-    /// The DC has written the history that this node reported when it joined, overwriting results that arrived in between.
-    /// They are written again, or a finished operation would appear pending forever.
-    pub(crate) fn restore_history(&mut self, change: &Document) {
-        let mut steps = cib::message::changes_in(change.root_element());
-        let Some(told) = steps.find_map(|step| history_in_join(step, &self.identity)) else { return };
-        let (newer, removed) = self.local.history.since(Some(told));
-        newer.iter().for_each(|resource| self.add_result(None, resource));
-        removed.iter().for_each(|resource| self.forget_history(None, resource));
+/// The DC has written the history that this node reported when it joined, overwriting results that arrived in between.
+/// They are written again, or a finished operation would appear pending forever.
+pub(crate) fn restore_history(shared: &mut Shared, change: &Document) {
+    let mut steps = cib::message::changes_in(change.root_element());
+    let Some(told) = steps.find_map(|step| history_in_join(step, &shared.identity)) else { return };
+    let (newer, removed) = shared.local.history.since(Some(told));
+    newer.iter().for_each(|resource| shared.outbox.add_result(None, resource));
+    removed.iter().for_each(|resource| forget_history(shared, None, resource));
 
-        // Writing results removes no entry, so a migration that was completed in between has to be removed again.
-        for resource in newer.iter().filter_map(|history| history.root_element().attr("id")) {
-            let key = migrate_to_key(resource);
-            let mut records = told.history(resource).into_iter().flat_map(ResourceHistory::records);
-            if records.any(|record| record.id() == Some(&key))
-                && self.local.history.entry(resource, &key).is_none()
-            {
-                self.remove_entry(None, resource, &key);
-            }
+    // Writing results removes no entry, so a migration that was completed in between has to be removed again.
+    for resource in newer.iter().filter_map(|history| history.root_element().attr("id")) {
+        let key = migrate_to_key(resource);
+        let mut records = told.history(resource).into_iter().flat_map(ResourceHistory::records);
+        if records.any(|record| record.id() == Some(&key))
+            && shared.local.history.entry(resource, &key).is_none()
+        {
+            remove_entry(shared, None, resource, &key);
         }
     }
+}
+
+/// Removes all results of a resource, here and in the CIB.
+pub(crate) fn forget_history(shared: &mut Shared, remote: Option<&str>, resource: &str) {
+    shared.resources_of(remote).history.remove(resource);
+    let xpath = format!(
+        "//node_state[@uname='{}']//lrm_resource[@id='{resource}']",
+        remote.unwrap_or(&shared.identity.name)
+    );
+    shared.outbox.write_cib(CibOperation::Delete, &xpath, options::XPATH | options::QUORUM_OVERRIDE, None);
+}
+
+pub(crate) fn remove_entry(shared: &mut Shared, remote: Option<&str>, resource: &str, key: &str) {
+    shared.resources_of(remote).history.remove_entry(resource, key);
+    let xpath = format!(
+        "//node_state[@uname='{}']//lrm_resource[@id='{resource}']/lrm_rsc_op[@id='{key}']",
+        remote.unwrap_or(&shared.identity.name)
+    );
+    shared.outbox.write_cib(CibOperation::Delete, &xpath, options::XPATH | options::QUORUM_OVERRIDE, None);
 }
 
 /// This node's state in the change by which a DC on another node completes its join.

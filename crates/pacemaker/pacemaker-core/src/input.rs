@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 use xml::Document;
 
 use crate::clients::{Request, Service};
-use crate::core::{Now, Pacemaker};
 use crate::output::{Group, Members};
 use crate::recording::format::{KeptOnDisk, text};
 use crate::remote_nodes::LinkEvent;
@@ -151,65 +150,4 @@ pub enum Input {
     /// The daemon has left the ring for good: all local resources are stopped, then it exits.
     #[serde(rename = "engine_lost")]
     CorosyncLost,
-}
-
-impl Pacemaker {
-    /// Handles an input. Its effects are returned by [`Pacemaker::poll_output`].
-    pub fn handle(&mut self, now: Now, input: Input) {
-        match input {
-            Input::SavedStatus(saved) => self.inherit_status(now, saved),
-            Input::SavedAttributes(saved) => self.restore_attributes(now, &saved),
-            Input::Restored(restored) => self.restore(now, restored),
-            Input::Start => self.handle_start(now),
-            Input::PeerLost { .. } | Input::Ring { .. } | Input::NoCarrier => {}
-            Input::Timeout => self.handle_timeout(now),
-            Input::Collected => {
-                self.write_collected(now);
-            }
-            Input::Connected { service, conn, name, uid, user } => {
-                self.clients.add(service, conn, name, (uid, user));
-            }
-            Input::Disconnected { service, conn } => self.clients.remove(service, conn),
-            Input::Request(request) => self.handle_request(now, request),
-            Input::Nodes(nodes) => self.know_nodes(&nodes),
-            Input::Membership { members, quorate } => self.handle_membership(now, &members, quorate),
-            Input::Members { group, members } => self.handle_members(now, group, &members),
-            Input::Message { group, node, from, content } => {
-                self.handle_message(now, group, node, &from, content);
-            }
-            Input::Unreadable { group, from, is_direct, text } => {
-                self.handle_unreadable(now, group, &from, is_direct, &text);
-            }
-            Input::Decision { id, recheck_ms, graph } => {
-                self.handle_graph(now, id, Ok((&graph, recheck_ms)));
-            }
-            Input::NoDecision { id, reason } => self.handle_graph(now, id, Err(&reason)),
-            Input::OperationEnd { call_id, finish } => self.handle_operation_end(now, call_id, finish),
-            Input::AgentFile { agent, stamp } => self.handle_agent_file(now, &agent, stamp),
-            Input::FenceAgentEnd { run, ended } => {
-                self.begin(now);
-                self.with_fences(|fences, cx| fences.handle_agent_end(cx, run, ended));
-            }
-            Input::Watchdog { runs, timeout_ms } => {
-                self.begin(now);
-                self.with_fences(|fences, cx| fences.handle_watchdog(cx, remote::Sbd { runs, timeout_ms }))
-            }
-            Input::AddressesGone(gone) => self.handle_addresses_gone(now, gone.as_ref()),
-            Input::NetworkForgets(file) => self.publish(now, base::NETWORK_ATTRIBUTE, file.as_deref()),
-            Input::TwoNode(is_on) => self.handle_two_node(now, is_on),
-            Input::InterfacesDown(names) => self.handle_interfaces_down(now, names.as_deref()),
-            Input::SbdState(state) => self.publish(now, fencer::sbd::SBD_ATTRIBUTE, state.as_deref()),
-            Input::Load(load) => self.handle_load(now, load),
-            Input::Saved { number, kept } => self.handle_saved(now, number, kept),
-            Input::Link { link, event } => {
-                self.begin(now);
-                self.with_remotes(|remotes, cx| remotes.handle_link(cx, link, &event));
-            }
-            Input::SupervisorRestarted => self.announce_supervisor_restart(now),
-            Input::ShutdownRequest => self.handle_shutdown_request(now),
-            Input::CorosyncGone => self.handle_corosync_gone(now),
-            Input::CorosyncGoneEverywhere => self.handle_corosync_gone_everywhere(),
-            Input::CorosyncLost => self.handle_corosync_lost(now),
-        }
-    }
 }

@@ -13,34 +13,32 @@ use cib_model::status::{self, Activity, Record, ResourceHistory};
 use controller::history::migrate_to_key;
 use xml::Document;
 
-use crate::core::Pacemaker;
+use crate::shared::Shared;
 
-impl Pacemaker {
-    /// Call when the CIB has changed. This also covers a history that was restored, or adopted with a remote node.
-    pub(crate) fn forget_completed_migrations(&mut self) {
-        self.forget_migrations_from(None);
-        for node in self.remotes.connected() {
-            self.forget_migrations_from(Some(&node));
-        }
+/// Call when the CIB has changed. This also covers a history that was restored, or adopted with a remote node.
+pub(crate) fn forget_completed_migrations(shared: &mut Shared) {
+    forget_migrations_from(shared, None);
+    for node in shared.remotes.connected() {
+        forget_migrations_from(shared, Some(&node));
     }
+}
 
-    fn forget_migrations_from(&mut self, remote: Option<&str>) {
-        let history = match remote {
-            Some(node) => &self.remotes.resources(node).history,
-            None => &self.local.history,
-        };
-        let completed = history.migrations().filter(|source| is_complete(*source, &self.cib));
-        let resources: Vec<String> = completed.filter_map(ResourceHistory::id).map(str::to_string).collect();
+fn forget_migrations_from(shared: &mut Shared, remote: Option<&str>) {
+    let history = match remote {
+        Some(node) => &shared.remotes.resources(node).history,
+        None => &shared.local.history,
+    };
+    let completed = history.migrations().filter(|source| is_complete(*source, &shared.cib));
+    let resources: Vec<String> = completed.filter_map(ResourceHistory::id).map(str::to_string).collect();
 
-        for resource in resources {
-            let key = migrate_to_key(&resource);
-            if self.controller.is_led_by_foreign() {
-                // A deletion would abort the transition of an upstream DC, and with it other migrations. The record leaves
-                // the CIB at the next join, as that of an upstream node does.
-                self.resources_of(remote).history.remove_entry(&resource, &key);
-            } else {
-                self.remove_entry(remote, &resource, &key);
-            }
+    for resource in resources {
+        let key = migrate_to_key(&resource);
+        if shared.controller.is_led_by_foreign() {
+            // A deletion would abort the transition of an upstream DC, and with it other migrations. The record leaves
+            // the CIB at the next join, as that of an upstream node does.
+            shared.resources_of(remote).history.remove_entry(&resource, &key);
+        } else {
+            crate::history::remove_entry(shared, remote, &resource, &key);
         }
     }
 }

@@ -3,28 +3,26 @@
 
 use xml::{Document, Element};
 
-use crate::core::Pacemaker;
+use crate::shared::Shared;
 
-impl Pacemaker {
-    /// The details of the refusal, if a member could not read the result of a change.
-    pub(crate) fn unreadable_elsewhere(&self, change: &Document) -> Option<Document> {
-        let schema = cib::message::changes_in(change.root_element()).filter_map(wanted_schema).last()?;
-        if self.cib.root_element().attr("validate-with") == Some(schema) {
-            return None;
-        }
-        let members = self.controller.foreign_members(&self.cib);
-        let (node, feature_set) = members.into_iter().find(|(_, set)| !controller::can_read(set, schema))?;
-        let message = format!(
-            "validate-with='{schema}' is not supported by Pacemaker on {node} (feature set \
-             {feature_set}), which would keep its old configuration: upgrade {node} first, or use \
-             validate-with='{}'",
-            base::CURRENT_SCHEMA
-        );
-        let mut details = Document::new("failed");
-        let root = details.root();
-        details.append_with(root, "fault", &[("message", &message)]);
-        Some(details)
+/// The details of the refusal, if a member could not read the result of a change.
+pub(crate) fn unreadable_elsewhere(shared: &Shared, change: &Document) -> Option<Document> {
+    let schema = cib::message::changes_in(change.root_element()).filter_map(wanted_schema).last()?;
+    if shared.cib.root_element().attr("validate-with") == Some(schema) {
+        return None;
     }
+    let members = shared.controller.foreign_members(&shared.cib);
+    let (node, feature_set) = members.into_iter().find(|(_, set)| !controller::can_read(set, schema))?;
+    let message = format!(
+        "validate-with='{schema}' is not supported by Pacemaker on {node} (feature set \
+         {feature_set}), which would keep its old configuration: upgrade {node} first, or use \
+         validate-with='{}'",
+        base::CURRENT_SCHEMA
+    );
+    let mut details = Document::new("failed");
+    let root = details.root();
+    details.append_with(root, "fault", &[("message", &message)]);
+    Some(details)
 }
 
 /// The schema that a change names for the whole CIB, as a new root or as a step of a patch.

@@ -1,12 +1,10 @@
 //! The configuration that applies to the local daemon: the job limit and the alerts.
 
-use base::iso8601::Moment;
-use cib_model::ClusterOptions;
 use cib_model::rules::RuleInput;
 use controller::alerts::Alert;
-use controller::{Env, Load, Throttle};
+use controller::{Load, Throttle};
 
-use crate::core::{Now, Pacemaker, env};
+use crate::shared::{Shared, env};
 
 /// Default number of concurrent agents per processor.
 const AGENTS_PER_PROCESSOR: usize = 2;
@@ -16,59 +14,61 @@ const OVERLOAD_FACTOR: usize = 4;
 /// Default of `load-threshold`, in percent.
 const LOAD_THRESHOLD: f64 = 80.0;
 
-impl Pacemaker {
-    /// Call often: does nothing unless the configuration has changed.
-    pub(crate) fn follow_configuration(&mut self) {
-        let epochs = self.cib.epochs();
-        if self.options_read == Some(epochs) {
-            return;
-        }
-        self.options_read = Some(epochs);
-        self.review_short_timeouts();
-        let places = self.agents_at_once().saturating_mul(OVERLOAD_FACTOR);
-        self.executor.set_places(places, self.now.ms, self.now.wall_s);
-        self.update_throttle();
-        self.alerts.configured = Alert::all(&self.cib, &RuleInput::at(self.moment()));
-    }
+#[derive(Debug, Default)]
+pub(crate) struct LocalOptions {
+    /// The configuration version from which the options were read.
+    read: Option<cib::Epochs>,
+    /// The host's one-minute load average, in hundredths.
+    load: u32,
+}
 
-    pub(crate) fn handle_load(&mut self, now: Now, load: u32) {
-        self.begin(now);
+impl LocalOptions {
+    pub fn handle_load(&mut self, shared: &mut Shared, load: u32) {
         self.load = load;
-        self.update_throttle();
+        self.update_throttle(shared);
     }
 
-    fn update_throttle(&mut self) {
-        let options = self.options();
+    fn update_throttle(&mut self, shared: &mut Shared) {
+        let options = shared.options();
         let percent =
             options.get("load-threshold").and_then(|text| text.trim().trim_end_matches('%').parse().ok());
         let average = f64::from(self.load) / 100.0;
-        let load = Load::of(average, percent.unwrap_or(LOAD_THRESHOLD) / 100.0, self.config.processors);
-        let throttle = Throttle { load, maximum: self.agents_at_once() };
-        if self.controller.throttle().is_some_and(|old| old.load != load) {
+        let load = Load::of(average, percent.unwrap_or(LOAD_THRESHOLD) / 100.0, shared.config.processors);
+        let throttle = Throttle { load, maximum: agents_at_once(shared) };
+        if shared.controller.throttle().is_some_and(|old| old.load != load) {
             let (jobs, maximum) = (throttle.job_limit(), throttle.maximum);
             let lead = if load == Load::High { "High CPU load detected:" } else { "Load average is" };
             let text = format!(
                 "{lead} {average:.2}; running up to {jobs} of {maximum} actions at a time (load-threshold)"
             );
-            self.log.notice("pacemaker-controld", &text);
+            shared.log.notice("pacemaker-controld", &text);
         }
-        self.controller.set_throttle(&env!(self), throttle);
+        shared.controller.set_throttle(&env!(shared), throttle);
     }
 
-    /// The time at which rules are evaluated.
-    pub(crate) fn moment(&self) -> Moment {
-        Moment { epoch_s: self.now.wall_s, zone: self.config.zone }
+    /// Returns whether the configuration has changed since the last call.
+    pub fn read_changes(&mut self, shared: &mut Shared) -> bool {
+        let epochs = shared.cib.epochs();
+        if self.read.replace(epochs) == Some(epochs) {
+            return false;
+        }
+
+        let places = agents_at_once(shared).saturating_mul(OVERLOAD_FACTOR);
+        shared.executor.set_places(places, shared.now.ms, shared.now.wall_s);
+        self.update_throttle(shared);
+        shared.alerts.configure(Alert::all(&shared.cib, &RuleInput::at(shared.moment())));
+        true
     }
 
-    pub(crate) fn options(&self) -> ClusterOptions {
-        ClusterOptions::of(&self.cib, self.moment())
+    pub fn read_again(&mut self) {
+        self.read = None;
     }
+}
 
-    /// As in upstream: this node's own setting, else that of the cluster, else twice the number of processors.
-    fn agents_at_once(&self) -> usize {
-        let options = self.options();
-        let limit = self.config.action_limit.as_deref().or_else(|| options.get("node-action-limit"));
-        let limit = limit.and_then(|text| text.trim().parse().ok()).filter(|limit| *limit > 0);
-        limit.unwrap_or_else(|| self.config.processors.saturating_mul(AGENTS_PER_PROCESSOR))
-    }
+/// As in upstream: this node's own setting, else that of the cluster, else twice the number of processors.
+fn agents_at_once(shared: &Shared) -> usize {
+    let options = shared.options();
+    let limit = shared.config.action_limit.as_deref().or_else(|| options.get("node-action-limit"));
+    let limit = limit.and_then(|text| text.trim().parse().ok()).filter(|limit| *limit > 0);
+    limit.unwrap_or_else(|| shared.config.processors.saturating_mul(AGENTS_PER_PROCESSOR))
 }

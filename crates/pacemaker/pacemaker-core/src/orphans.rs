@@ -1,12 +1,13 @@
 //! Orphans that run here without the cluster's knowledge: they were deleted while the daemon was down, or their history was
 //! removed after their deletion. Each is probed once. If it is running, it is recorded again and the DC stops it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use executor::Operation;
 use xml::{Document, Element};
 
-use crate::core::Pacemaker;
+use crate::shared::Shared;
+use crate::start_params::Start;
 
 /// Transition key of an unscheduled probe; 7 is "not running".
 const UNSCHEDULED_PROBE_KEY: &str = "-1:-1:7:00000000-0000-0000-0000-000000000000";
@@ -27,30 +28,46 @@ fn is_in_bundle(resources: Element<'_>, id: &str) -> bool {
     parts.any(|part| ["-podman-", "-docker-", "-rkt-", "-ip-"].iter().any(|kind| part.starts_with(kind)))
 }
 
-impl Pacemaker {
-    /// Call often: does nothing unless the configuration has changed.
-    pub(crate) fn probe_orphans(&mut self) {
-        if self.controller.dc_name().is_none() {
-            return;
+#[derive(Debug, Default)]
+pub(crate) struct Orphans {
+    /// Configuration version at the last check.
+    checked: Option<[String; 2]>,
+    /// Orphans whose probe was inconclusive, with the configuration version at that time.
+    unresolved: BTreeMap<String, [String; 2]>,
+}
+
+impl Orphans {
+    /// An agent that cannot tell whether the resource runs is asked again when the configuration has changed.
+    pub fn note_orphan_probe(&mut self, operation: &Operation, is_clear: bool) {
+        let says_nothing = operation.transition_key == UNSCHEDULED_PROBE_KEY && !is_clear;
+        if let Some(version) = self.checked.clone().filter(|_| says_nothing) {
+            self.unresolved.insert(operation.resource.clone(), version);
         }
-        let root = self.cib.root();
+    }
+
+    /// The orphans to probe now. There are none unless the configuration has changed.
+    pub fn find_unprobed(&mut self, shared: &Shared) -> Vec<String> {
+        if shared.controller.dc_name().is_none() {
+            return Vec::new();
+        }
+        let root = shared.cib.root();
         let version =
-            ["admin_epoch", "epoch"].map(|name| self.cib.attr(root, name).unwrap_or("").to_string());
-        if self.orphans_probed.as_ref() == Some(&version) {
-            return;
+            ["admin_epoch", "epoch"].map(|name| shared.cib.attr(root, name).unwrap_or("").to_string());
+        if self.checked.as_ref() == Some(&version) {
+            return Vec::new();
         }
-        self.orphans_probed = Some(version.clone());
-        let unknown: Vec<&str> = self
+        self.checked = Some(version.clone());
+        let unknown: Vec<&str> = shared
             .local
             .started
             .resources()
             .map(|(id, _)| id)
-            .filter(|id| !self.local.history.contains(id))
+            .filter(|id| !shared.local.history.contains(id))
             .collect();
         if unknown.is_empty() {
-            return;
+            return Vec::new();
         }
-        let resources = self.cib.root_element().path(&["configuration", "resources"]);
+        let resources = shared.cib.root_element().path(&["configuration", "resources"]);
         let configured: BTreeSet<&str> = resources
             .into_iter()
             .flat_map(|all| all.descendants())
@@ -61,41 +78,30 @@ impl Pacemaker {
                 && !resources.is_some_and(|all| is_in_bundle(all, id))
         };
         // Probing again immediately would give the same result and loop forever.
-        let is_unclear = |id: &str| self.unresolved_orphans.get(id) == Some(&version);
+        let is_unclear = |id: &str| self.unresolved.get(id) == Some(&version);
         let strays = unknown.into_iter().filter(|id| is_orphan(id) && !is_unclear(id));
-        let strays: Vec<String> = strays.map(str::to_string).collect();
-        for id in strays {
-            let text =
-                format!("{id} was started on this node but is no longer configured: probing the orphan");
-            self.log.notice("pacemaker-controld", &text);
-            self.look_at(&id);
-        }
+        strays.map(str::to_string).collect()
     }
 
-    /// An agent that cannot tell whether the resource runs is asked again when the configuration has changed.
-    pub(crate) fn note_orphan_probe(&mut self, operation: &Operation, is_clear: bool) {
-        let says_nothing = operation.transition_key == UNSCHEDULED_PROBE_KEY && !is_clear;
-        if let Some(version) = self.orphans_probed.clone().filter(|_| says_nothing) {
-            self.unresolved_orphans.insert(operation.resource.clone(), version);
-        }
+    pub fn check_again(&mut self) {
+        self.checked = None;
     }
+}
 
-    fn look_at(&mut self, resource: &str) {
-        let Some(start) = self.local.started.get(resource) else { return };
-        let mut parameters = start.parameters.clone();
-        parameters.push(("crm_feature_set".into(), base::CRM_FEATURE_SET.into()));
-        self.order(Operation {
-            resource: resource.to_string(),
-            agent: start.agent.clone(),
-            task: "monitor".into(),
-            interval_ms: 0,
-            timeout_ms: TIMEOUT_MS,
-            start_delay_ms: 0,
-            parameters,
-            transition_key: UNSCHEDULED_PROBE_KEY.into(),
-            target_rc: 7,
-            is_instant: false,
-            remote_node: None,
-        });
+pub(crate) fn probe(resource: &str, start: &Start) -> Operation {
+    let mut parameters = start.parameters.clone();
+    parameters.push(("crm_feature_set".into(), base::CRM_FEATURE_SET.into()));
+    Operation {
+        resource: resource.to_string(),
+        agent: start.agent.clone(),
+        task: "monitor".into(),
+        interval_ms: 0,
+        timeout_ms: TIMEOUT_MS,
+        start_delay_ms: 0,
+        parameters,
+        transition_key: UNSCHEDULED_PROBE_KEY.into(),
+        target_rc: 7,
+        is_instant: false,
+        remote_node: None,
     }
 }

@@ -10,8 +10,8 @@ use controller::message::response;
 use xml::{Document, Element};
 
 use crate::clients::{Answer, Clients, Request, Service};
-use crate::core::Pacemaker;
 use crate::input::Input;
+use crate::shared::Shared;
 
 const INDETERMINATE: i32 = 112;
 
@@ -49,31 +49,32 @@ enum Asked {
 pub(crate) struct Shutdown {
     has_sbd_pinged: bool,
     /// A resource could not be stopped.
-    pub has_failed: bool,
+    has_failed: bool,
 }
 
-impl Pacemaker {
-    pub(crate) fn manager_request(&mut self, request: Request) {
-        let state = match self.controller.role() {
-            _ if self.controller.is_shutting_down() => State::ShuttingDown,
+impl Shutdown {
+    pub fn has_sbd_pinged(&self) -> bool {
+        self.has_sbd_pinged
+    }
+
+    pub fn has_failed(&self) -> bool {
+        self.has_failed
+    }
+
+    pub fn note_failure(&mut self) {
+        self.has_failed = true;
+    }
+
+    /// Answers a request, and returns whether it asks for a shutdown.
+    pub fn manager_request(&mut self, shared: &mut Shared, request: Request) -> bool {
+        let state = match shared.controller.role() {
+            _ if shared.controller.is_shutting_down() => State::ShuttingDown,
             Role::Starting => State::StartingDaemons,
             _ => State::Running,
         };
-        match answer(&mut self.clients, &request, state, &self.identity.name, self.now.wall_s) {
-            Some(Asked::PingFromSbd) => self.shutdown.has_sbd_pinged = true,
-            Some(Asked::Shutdown) => self.handle_shutdown_request(self.now),
-            None => {}
-        }
-    }
-
-    /// Whether an sbd that knows the handshake is watching this daemon.
-    pub fn has_sbd_pinged(&self) -> bool {
-        self.shutdown.has_sbd_pinged
-    }
-
-    /// Whether the daemon exited on request and stopped all its resources.
-    pub fn has_shut_down_cleanly(&self) -> bool {
-        self.controller.is_shutting_down() && !self.shutdown.has_failed
+        let asked = answer(&mut shared.clients, &request, state, &shared.identity.name, shared.now.wall_s);
+        self.has_sbd_pinged |= asked == Some(Asked::PingFromSbd);
+        asked == Some(Asked::Shutdown)
     }
 }
 

@@ -6,21 +6,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pacemaker_wire::own::controller::SUPERVISOR_RESTARTED;
 use base::{NodeId, OpStatus, Task};
 use cib_model::status::Record;
-use controller::Env;
 use controller::history::status_of;
 use controller::message::{Messages, Route};
 use executor::{Agent, FinishStatus, InheritedAgent, Operation, Recurrence, Report};
+use pacemaker_wire::own::controller::SUPERVISOR_RESTARTED;
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
 
-use crate::attrd::Attrd;
-use crate::core::{Now, Pacemaker, env};
 use crate::output::{Group, Output};
 use crate::recording::format::text;
 use crate::saved_status::{SavedStatus, StatusKeeper};
+use crate::shared::{Shared, env};
 
 const DAEMON: &str = "pacemaker-execd";
 /// A driver uses saved state for this long after a daemon last ran, in ms. That covers a hang and the restart after it. Later,
@@ -57,7 +55,9 @@ pub(crate) struct Restart {
     /// The daemon has left the cluster, and its successor must probe.
     has_left: bool,
     /// A shutdown was requested before the controller had joined its process group.
-    pub wants_shutdown: bool,
+    wants_shutdown: bool,
+    /// This node has joined since its cluster services were started.
+    has_joined: bool,
 }
 
 impl Restart {
@@ -86,6 +86,171 @@ impl Restart {
     pub fn note_result(&mut self, resource: &str, call_id: i32) {
         if self.changing.get(resource) == Some(&call_id) {
             self.changing.remove(resource);
+        }
+    }
+
+    /// Ends holding results back; `None` if none were to be held.
+    pub fn take_held(&mut self) -> Option<Vec<Report>> {
+        self.held.take()
+    }
+
+    /// Returns whether this is the first join since the cluster services were started.
+    pub fn note_join(&mut self) -> bool {
+        !std::mem::replace(&mut self.has_joined, true)
+    }
+
+    pub fn has_joined(&self) -> bool {
+        self.has_joined
+    }
+
+    pub fn has_left(&self) -> bool {
+        self.has_left
+    }
+
+    pub fn was_alone(&self) -> bool {
+        self.status.was_alone()
+    }
+
+    pub fn defer_shutdown(&mut self) {
+        self.wants_shutdown = true;
+    }
+
+    pub fn wants_shutdown(&self) -> bool {
+        self.wants_shutdown
+    }
+
+    pub fn take_deferred_shutdown(&mut self) -> bool {
+        std::mem::take(&mut self.wants_shutdown)
+    }
+
+    pub fn inherit_status(&mut self, shared: &mut Shared, saved: SavedStatus) {
+        shared.controller.note_former_members(&saved.joined_nodes());
+        if !self.status.inherit(saved, shared.now.wall_s) {
+            let text = "Discarding the saved tickets and node states: another node may have run meanwhile";
+            shared.log.warning("pacemaker-based", text);
+            self.save_status(shared);
+        }
+    }
+
+    pub fn forget_lost_witnesses(&mut self, shared: &mut Shared, ring: &[NodeId]) {
+        if self.status.handle_ring(ring) && shared.cib.members().contains(&shared.identity.id) {
+            self.offer_status(shared);
+        }
+    }
+
+    /// Call when the members of the CIB's group have changed.
+    pub fn offer_status(&mut self, shared: &mut Shared) {
+        if let Some(status) = self.status.handle_members(shared.cib.members(), shared.identity.id) {
+            restore_status(shared, &status);
+        }
+        self.save_status(shared);
+
+        if let Some(offer) = self.status.offer(shared.cib.members(), &shared.identity.name) {
+            shared.outbox.send(Group::Cib, None, offer.to_text());
+        }
+    }
+
+    pub fn receive_status_offer(&mut self, shared: &mut Shared, from: NodeId, message: &Document) {
+        if let Some(status) = self.status.handle_message(shared.cib.members(), from, message) {
+            restore_status(shared, &status);
+            self.save_status(shared);
+        }
+    }
+
+    /// Most changes are operation results, which concern neither tickets nor absent nodes.
+    pub fn save_status_after(&mut self, shared: &mut Shared, change: Element<'_>) {
+        let is_result = change.attr("cib_clientid") == Some(cib::message::INTERNAL)
+            && number(change, "cib_callid") == Some(crate::results::CALL.into());
+        if !is_result || self.status.has_inherited() {
+            self.save_status(shared);
+        }
+    }
+
+    fn save_status(&mut self, shared: &mut Shared) {
+        if !self.has_left {
+            let joined = shared.controller.joined_peers();
+            shared.outbox.extend(self.status.follow(&shared.cib, shared.identity.id, &joined));
+        }
+    }
+
+    /// Takes over from an earlier daemon. The history counts only together with the transient attributes, which hold the
+    /// fail counts and promotion scores that belong to it. Returns the resources whose history was kept.
+    pub fn restore(&mut self, shared: &mut Shared, restored: Restored, has_state: bool) -> Vec<String> {
+        self.hold_results();
+        // A clean stop leaves no resources behind.
+        if !has_state && !restored.resources.is_empty() {
+            shared.controller.note_lost_state();
+        }
+
+        let mut agents: BTreeMap<String, InheritedAgent> =
+            restored.agents.into_iter().map(|agent| (agent.operation.resource.clone(), agent)).collect();
+        let mut kept = Vec::new();
+        for saved in restored.resources {
+            let id = saved.id().to_string();
+            let history = saved.history.root_element();
+            // The daemon recorded this result, but crashed before it had removed the agent's files.
+            if agents.get(&id).is_some_and(|agent| result_of(history, agent.call_id).is_some()) {
+                agents.remove(&id);
+            }
+            for call_id in history.children().filter_map(|entry| entry.attr("call-id")?.parse().ok()) {
+                shared.executor.continue_after(call_id);
+            }
+            if has_state && saved.is_conclusive(agents.get(&id)) {
+                restore_resource(shared, saved);
+                kept.push(id);
+            } else {
+                shared.local.history.remove(&id);
+            }
+        }
+        for (resource, agent) in agents {
+            let Operation { task, .. } = &agent.operation;
+            shared
+                .log
+                .notice(DAEMON, &format!("Adopting the {task} of {resource}, begun before the restart"));
+            if agent.operation.is_change() {
+                self.changing.insert(resource, agent.call_id);
+            }
+            shared.executor.adopt(shared.now.ms, shared.now.wall_s, agent);
+        }
+        kept
+    }
+
+    /// Call before an operation begins: if it changes its resource, the saved state must say so first.
+    pub fn save_before(&mut self, shared: &mut Shared, call_id: i32, operation: &Operation) {
+        if operation.is_change() && operation.interval_ms == 0 {
+            self.changing.insert(operation.resource.clone(), call_id);
+            self.save_resource(shared, operation.resource.clone());
+        }
+    }
+
+    /// Saves the resources whose history has changed; returns whether there were any.
+    pub fn save_changed_resources(&mut self, shared: &mut Shared) -> bool {
+        let changed: BTreeSet<String> = shared.local.history.take_changes();
+        let has_any = !changed.is_empty();
+        for resource in changed {
+            self.save_resource(shared, resource);
+        }
+        has_any
+    }
+
+    fn save_resource(&mut self, shared: &mut Shared, resource: String) {
+        let history = shared.local.history.get(&resource).filter(|_| !self.has_left);
+        let saved = history.map(|history| SavedResource {
+            history: history.clone(),
+            recurring: shared.executor.recurrences(&resource),
+            changing: self.changing.get(&resource).copied(),
+        });
+        shared.outbox.push(Output::SaveResource { resource, saved });
+    }
+
+    /// This node leaves the cluster. Anything may happen to its resources before it returns, so it then starts afresh.
+    pub fn discard_saved_state(&mut self, shared: &mut Shared) {
+        self.has_left = true;
+        shared.outbox.push(Output::SaveAttributes(None));
+        shared.outbox.push(Output::SaveStatus(None));
+        let resources: Vec<String> = shared.local.history.resources().map(str::to_string).collect();
+        for resource in resources {
+            self.save_resource(shared, resource);
         }
     }
 }
@@ -151,224 +316,42 @@ impl SavedResource {
     }
 }
 
-impl Pacemaker {
-    pub(crate) fn inherit_status(&mut self, now: Now, saved: SavedStatus) {
-        self.begin(now);
-        self.controller.note_former_members(&saved.joined_nodes());
-        if !self.restart.status.inherit(saved, now.wall_s) {
-            let text = "Discarding the saved tickets and node states: another node may have run meanwhile";
-            self.log.warning("pacemaker-based", text);
-            self.save_status();
-        }
+fn restore_status(shared: &mut Shared, status: &Document) {
+    shared.log.notice("pacemaker-based", "Restoring the tickets and node states after a crash");
+    shared.cib.restore_status(status);
+    shared.controller.handle_saved_status(&env!(shared));
+}
+
+fn restore_resource(shared: &mut Shared, mut saved: SavedResource) {
+    saved.forget_ended_recurrences();
+    let history = saved.history.root_element();
+    for recurrence in saved.recurring {
+        let Some(last) = result_of(history, recurrence.call_id) else { continue };
+        let rc = Record::new(last).exit().map_or(0, |exit| exit.0);
+        let status = FinishStatus::of(status_of(last).unwrap_or(OpStatus::Error));
+        shared.virtual_ips.note(&recurrence.operation, rc);
+        shared.executor.restore(recurrence, (status, rc), number(last, "last-rc-change").unwrap_or(0));
     }
+    shared.local.history.keep(saved.history);
+}
 
-    pub(crate) fn forget_lost_witnesses(&mut self, ring: &[NodeId]) {
-        if self.restart.status.handle_ring(ring) && self.cib.members().contains(&self.identity.id) {
-            self.offer_status();
-        }
-    }
+/// No other node can see a crash of the supervisor, and it belongs in every event log.
+pub(crate) fn announce_supervisor_restart(shared: &mut Shared) {
+    let route = Route { task: "noop", to: "crmd", from: "crmd", host: None };
+    let mut message = Messages::new().request("supervisor_restart", route, shared.now.wall_s, None);
+    SUPERVISOR_RESTARTED.set(&mut message);
+    shared.outbox.send_controller(None, message);
+}
 
-    /// Call when the members of the CIB's group have changed.
-    pub(crate) fn offer_status(&mut self) {
-        if let Some(status) = self.restart.status.handle_members(self.cib.members(), self.identity.id) {
-            self.restore_status(&status);
-        }
-        self.save_status();
-
-        if let Some(offer) = self.restart.status.offer(self.cib.members(), &self.identity.name) {
-            self.send(Group::Cib, None, offer.to_text());
-        }
-    }
-
-    pub(crate) fn receive_status_offer(&mut self, from: NodeId, message: &Document) {
-        if let Some(status) = self.restart.status.handle_message(self.cib.members(), from, message) {
-            self.restore_status(&status);
-            self.save_status();
-        }
-    }
-
-    fn restore_status(&mut self, status: &Document) {
-        self.log.notice("pacemaker-based", "Restoring the tickets and node states after a crash");
-        self.cib.restore_status(status);
-        self.controller.handle_saved_status(&env!(self));
-    }
-
-    /// Most changes are operation results, which concern neither tickets nor absent nodes.
-    pub(crate) fn save_status_after(&mut self, change: Element<'_>) {
-        let is_result = change.attr("cib_clientid") == Some(cib::message::INTERNAL)
-            && number(change, "cib_callid") == Some(crate::results::CALL.into());
-        if !is_result || self.restart.status.has_inherited() {
-            self.save_status();
-        }
-    }
-
-    fn save_status(&mut self) {
-        if !self.has_left() {
-            let joined = self.controller.joined_peers();
-            self.outputs.extend(self.restart.status.follow(&self.cib, self.identity.id, &joined));
-        }
-    }
-
-    pub(crate) fn restore_attributes(&mut self, now: Now, saved: &Document) {
-        self.begin(now);
-        let was_alone = self.restart.status.was_alone();
-        self.with_attrd(|attrd, context| attrd.restore(context, saved, was_alone));
-        self.controller.note_restored_state();
-        // The node has not been started again, so `PCMK_node_start_state` must not put it in standby.
-        self.has_joined = true;
-    }
-
-    pub(crate) fn handle_start(&mut self, now: Now) {
-        self.begin(now);
-        self.note(event_log::Event::Started { node: self.identity.name.clone() });
-        self.with_attrd(Attrd::start);
-    }
-
-    /// The output that saves this node's attributes if they have changed.
-    pub(crate) fn poll_saved_attributes(&mut self) -> Option<Output> {
-        // The file stands for the whole state. A node that has lost its state must not gain one by crashing again.
-        if !self.has_joined || self.has_left() {
-            return None;
-        }
-        let values = self.with_attrd(Attrd::poll_unsaved)?;
-        Some(Output::SaveAttributes(Some(values)))
-    }
-
-    /// Takes over from an earlier daemon. The history counts only together with the transient attributes, which hold the
-    /// fail counts and promotion scores that belong to it.
-    pub(crate) fn restore(&mut self, now: Now, restored: Restored) {
-        self.begin(now);
-        self.restart.hold_results();
-        let has_state = self.attrd.is_restored();
-        // A clean stop leaves no resources behind.
-        if !has_state && !restored.resources.is_empty() {
-            self.controller.note_lost_state();
-        }
-
-        let mut agents: BTreeMap<String, InheritedAgent> =
-            restored.agents.into_iter().map(|agent| (agent.operation.resource.clone(), agent)).collect();
-        for saved in restored.resources {
-            let id = saved.id().to_string();
-            let history = saved.history.root_element();
-            // The daemon recorded this result, but crashed before it had removed the agent's files.
-            if agents.get(&id).is_some_and(|agent| result_of(history, agent.call_id).is_some()) {
-                agents.remove(&id);
-            }
-            for call_id in history.children().filter_map(|entry| entry.attr("call-id")?.parse().ok()) {
-                self.executor.continue_after(call_id);
-            }
-            if has_state && saved.is_conclusive(agents.get(&id)) {
-                self.restore_resource(saved);
-            } else {
-                self.local.history.remove(&id);
-            }
-        }
-        for (resource, agent) in agents {
-            let Operation { task, .. } = &agent.operation;
-            self.log.notice(DAEMON, &format!("Adopting the {task} of {resource}, begun before the restart"));
-            if agent.operation.is_change() {
-                self.restart.changing.insert(resource, agent.call_id);
-            }
-            self.executor.adopt(now.ms, now.wall_s, agent);
-        }
-    }
-
-    fn restore_resource(&mut self, mut saved: SavedResource) {
-        saved.forget_ended_recurrences();
-        let (id, history) = (saved.id().to_string(), saved.history.root_element());
-        for recurrence in saved.recurring {
-            let Some(last) = result_of(history, recurrence.call_id) else { continue };
-            let rc = Record::new(last).exit().map_or(0, |exit| exit.0);
-            let status = FinishStatus::of(status_of(last).unwrap_or(OpStatus::Error));
-            self.virtual_ips.note(&recurrence.operation, rc);
-            self.executor.restore(recurrence, (status, rc), number(last, "last-rc-change").unwrap_or(0));
-        }
-        if let Some(start) = self.local.started.get(&id).filter(|start| start.agent.class == "stonith") {
-            let start = start.clone();
-            self.with_fences(|fences, cx| fences.register_device(cx, &id, &start.agent, &start.parameters));
-        }
-        self.local.history.keep(saved.history);
-    }
-
-    /// Records the results that were held back, and resumes the restored monitors. Agents read the CIB and the attributes,
-    /// so a monitor must not run before this node has the cluster's copies.
-    pub(crate) fn release_results(&mut self) {
-        let Some(held) = self.restart.held.take() else { return };
-        for report in held {
-            self.record(&report);
-        }
-        self.write_results();
-        self.executor.resume(self.now.ms);
-    }
-
-    /// Whether the results of all agents that have exited are in the saved history, once the outputs are performed.
-    pub fn has_recorded_all_results(&self) -> bool {
-        !self.restart.holds_results()
-    }
-
-    /// Call before an operation begins: if it changes its resource, the saved state must say so first.
-    pub(crate) fn save_before(&mut self, call_id: i32, operation: &Operation) {
-        if operation.is_change() && operation.interval_ms == 0 {
-            self.restart.changing.insert(operation.resource.clone(), call_id);
-            self.save_resource(operation.resource.clone());
-        }
-    }
-
-    /// Saves the resources whose history has changed; returns whether there were any.
-    pub(crate) fn save_changed_resources(&mut self) -> bool {
-        let changed: BTreeSet<String> = self.local.history.take_changes();
-        let has_any = !changed.is_empty();
-        for resource in changed {
-            self.save_resource(resource);
-        }
-        has_any
-    }
-
-    fn save_resource(&mut self, resource: String) {
-        let history = self.local.history.get(&resource).filter(|_| !self.restart.has_left);
-        let saved = history.map(|history| SavedResource {
-            history: history.clone(),
-            recurring: self.executor.recurrences(&resource),
-            changing: self.restart.changing.get(&resource).copied(),
-        });
-        self.outputs.push_back(Output::SaveResource { resource, saved });
-    }
-
-    /// This node leaves the cluster. Anything may happen to its resources before it returns, so it then starts afresh.
-    pub(crate) fn discard_saved_state(&mut self) {
-        self.restart.has_left = true;
-        self.outputs.push_back(Output::SaveAttributes(None));
-        self.outputs.push_back(Output::SaveStatus(None));
-        let resources: Vec<String> = self.local.history.resources().map(str::to_string).collect();
-        for resource in resources {
-            self.save_resource(resource);
-        }
-    }
-
-    /// No other node can see a crash of the supervisor, and it belongs in every event log.
-    pub(crate) fn announce_supervisor_restart(&mut self, now: Now) {
-        self.begin(now);
-        let route = Route { task: "noop", to: "crmd", from: "crmd", host: None };
-        let mut message = Messages::new().request("supervisor_restart", route, now.wall_s, None);
-        SUPERVISOR_RESTARTED.set(&mut message);
-        self.send_controller(None, message);
-    }
-
-    /// An idle DC rechecks the cluster, so that its log shows the outcome. A running transition is not disturbed.
-    pub(crate) fn note_supervisor_restart(&mut self, node: &str, reference: &str) {
-        self.note_with_id(
-            event_log::short_id(&format!("{node} {reference}")),
-            event_log::Event::Crashed { node: node.to_string() },
-        );
-        self.note(event_log::Event::Joined { node: node.to_string() });
-        if self.controller.is_dc() && self.controller.is_idle() {
-            self.controller.request_transition(&format!("pacemakerd was restarted on {node}"));
-            self.controller.handle_timeout(&env!(self));
-        }
-    }
-
-    /// Whether this node has left the cluster and discarded its saved state.
-    pub fn has_left(&self) -> bool {
-        self.restart.has_left
+/// An idle DC rechecks the cluster, so that its log shows the outcome. A running transition is not disturbed.
+pub(crate) fn note_supervisor_restart(shared: &mut Shared, node: &str, reference: &str) {
+    shared.outbox.note_with_id(
+        event_log::short_id(&format!("{node} {reference}")),
+        event_log::Event::Crashed { node: node.to_string() },
+    );
+    shared.outbox.note(event_log::Event::Joined { node: node.to_string() });
+    if shared.controller.is_dc() && shared.controller.is_idle() {
+        shared.controller.request_transition(&format!("pacemakerd was restarted on {node}"));
+        shared.controller.handle_timeout(&env!(shared));
     }
 }

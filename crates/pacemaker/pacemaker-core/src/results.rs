@@ -7,11 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use base::OpStatus;
-use cib::{Operation, options};
 use controller::history::status_of;
 use xml::{Document, Element, NodeId};
-
-use crate::core::{Now, Pacemaker};
 
 /// Call number of these changes: the last one that upstream Pacemaker reads.
 pub(crate) const CALL: u32 = i32::MAX.unsigned_abs();
@@ -46,7 +43,7 @@ pub(crate) struct StateUpdate {
 }
 
 impl StateUpdate {
-    fn new(id: &str, name: &str) -> StateUpdate {
+    pub fn new(id: &str, name: &str) -> StateUpdate {
         let mut state = Document::new("node_state");
         for (name, value) in [("id", id), ("uname", name), ("crm-debug-origin", "do_update_resource")] {
             state.set_attr(state.root(), name, value);
@@ -54,7 +51,7 @@ impl StateUpdate {
         StateUpdate { state, place: None, resources: HashMap::new() }
     }
 
-    fn of_remote_node(node: &str) -> StateUpdate {
+    pub fn of_remote_node(node: &str) -> StateUpdate {
         let mut update = StateUpdate::new(node, node);
         update.state.set_attr(update.state.root(), "remote_node", "true");
         update
@@ -102,12 +99,12 @@ impl Results {
         self.batch.is_empty() && self.erasures.is_empty()
     }
 
-    fn is_due(&self, now_ms: u64) -> bool {
+    pub fn is_due(&self, now_ms: u64) -> bool {
         !self.is_empty() && self.poll_timeout().is_none_or(|at| at <= now_ms)
     }
 
     /// Takes the batch for sending.
-    fn take(&mut self, now_ms: u64) -> Option<Document> {
+    pub fn take(&mut self, now_ms: u64) -> Option<Document> {
         let mut states = std::mem::take(&mut self.batch).into_values().map(StateUpdate::into_document);
         let mut state = states.next()?;
         if states.len() > 0 {
@@ -125,7 +122,7 @@ impl Results {
 
     /// Adds an `<lrm_resource>` if there is room; `empty` is the node's state without any. A final result keeps its history
     /// entry until it has been sent to the DC, because the next operation with the same entry would overwrite it.
-    fn add(&mut self, node: &str, entry: &Document, empty: impl FnOnce() -> StateUpdate) -> bool {
+    pub fn add(&mut self, node: &str, entry: &Document, empty: impl FnOnce() -> StateUpdate) -> bool {
         let entry = entry.root_element();
         let hides = |op: Element<'_>| place_of(node, op).is_some_and(|place| self.ended.contains(&place));
         if self.operations >= OPERATIONS_MAX || entry.children().any(hides) {
@@ -151,6 +148,10 @@ impl Results {
         attributes.iter().for_each(|(name, value)| state.set_attr(state.root(), name, value));
     }
 
+    pub fn take_erasures(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.erasures)
+    }
+
     pub fn erase(&mut self, xpath: String) {
         self.erasures.push(xpath);
     }
@@ -165,63 +166,6 @@ impl Results {
 /// Node, resource and name of an entry of the history.
 fn place_of(node: &str, op: Element<'_>) -> Option<String> {
     Some(format!("{node} {} {}", op.parent()?.attr("id")?, op.attr("id")?))
-}
-
-impl Pacemaker {
-    /// An update without results for a remote node, or else for this one.
-    pub(crate) fn state_update(&self, remote: Option<&str>) -> StateUpdate {
-        remote.map_or_else(
-            || StateUpdate::new(&self.identity.id.to_string(), &self.identity.name),
-            StateUpdate::of_remote_node,
-        )
-    }
-
-    /// Takes an `<lrm_resource>` with new results; [`Pacemaker::write_results`] writes it.
-    pub(crate) fn add_result(&mut self, remote: Option<&str>, entry: &Document) {
-        let node = remote.unwrap_or("");
-        let mut results = std::mem::take(&mut self.results);
-        if !results.add(node, entry, || self.state_update(remote)) {
-            self.results = results;
-            self.write_results();
-            results = std::mem::take(&mut self.results);
-            results.add(node, entry, || self.state_update(remote));
-        }
-        self.results = results;
-    }
-
-    /// Writes the batch, unless an update with results is in flight. Returns false if there was nothing to write.
-    pub fn write_collected(&mut self, now: Now) -> bool {
-        let attributes = self.attrd.poll_write();
-        let saved = self.poll_saved_attributes();
-        let is_due = self.results.is_due(now.ms);
-        let has_saved_resources = self.save_changed_resources();
-        if attributes.is_none() && saved.is_none() && !is_due && !has_saved_resources {
-            return false;
-        }
-        self.begin(now);
-        if is_due {
-            self.write_results();
-        }
-        self.outputs.extend(saved);
-        if let Some(status) = attributes {
-            self.write_attributes(status);
-        }
-        true
-    }
-
-    /// Writes the batched results immediately.
-    pub(crate) fn write_results(&mut self) {
-        // Both are taken first, because sending any change writes the batch.
-        let (erasures, state) = (std::mem::take(&mut self.results.erasures), self.results.take(self.now.ms));
-        if !erasures.is_empty() {
-            let bits = options::XPATH | options::MULTIPLE | options::QUORUM_OVERRIDE;
-            self.write_cib(Operation::Delete, &erasures.join("|"), bits, None);
-        }
-        if let Some(state) = state {
-            let bits = options::CAN_CREATE | options::QUORUM_OVERRIDE;
-            self.internal_cib(CALL, Operation::Modify, Some("status"), bits, Some(&state));
-        }
-    }
 }
 
 #[cfg(test)]

@@ -7,10 +7,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pacemaker_wire::own::cib::OFFER;
-use pacemaker_wire::own::Value;
 use base::NodeId;
 use cib_model::status::{self, TicketState};
+use pacemaker_wire::own::Value;
+use pacemaker_wire::own::cib::OFFER;
 use serde::{Deserialize, Serialize};
 use xml::{Document, Element};
 
@@ -147,12 +147,11 @@ impl StatusKeeper {
     pub fn offer(&self, members: &BTreeSet<NodeId>, own_name: &str) -> Option<Document> {
         let status = self.inherited.as_ref()?;
         let mut message = Document::new("cib_command");
-        for (name, value) in [("t", "cib"), ("cib_op", "noop"), ("src", own_name)]
-        {
+        for (name, value) in [("t", "cib"), ("cib_op", "noop"), ("src", own_name)] {
             message.set_attr(message.root(), name, value);
         }
-OFFER.write(&mut message, members);
-message.import(message.root(), status, status.root());
+        OFFER.write(&mut message, members);
+        message.import(message.root(), status, status.root());
         Some(message)
     }
 
@@ -229,7 +228,6 @@ fn remove_node_states(status: &mut Document) {
 fn parse_id(text: &str) -> Option<NodeId> {
     text.parse().ok().map(NodeId)
 }
-
 
 fn witnesses(status: &Document) -> BTreeSet<NodeId> {
     listed_ids(status, WITNESSES)

@@ -4,11 +4,9 @@
 //! disabled and only virtual IPs can move. If the configuration stops being of that kind just after such a verdict,
 //! scheduling waits until the default timeouts have passed too, so that the node can still return unharmed.
 
-use controller::Env;
-
-use crate::core::{Now, Pacemaker, env};
 use crate::node_loss::affects_only_virtual_ips;
 use crate::output::Output;
+use crate::shared::{Shared, env};
 
 /// Corosync's default `token` and `token_coefficient`. The short timeouts apply only if neither is configured.
 const DEFAULT_TOKEN_MS: u64 = 3_000;
@@ -61,68 +59,62 @@ impl ShortTimeouts {
     pub fn poll_timeout(&self) -> Option<u64> {
         self.release_ms
     }
-}
 
-impl Pacemaker {
-    /// True while a falsely detected node failure is harmless in this cluster. The driver informs Corosync before it
-    /// performs the next output.
-    pub fn wants_short_timeouts(&self) -> bool {
-        self.short_timeouts.is_wanted
+    pub fn is_wanted(&self) -> bool {
+        self.is_wanted
     }
 
-    /// True while fencing is disabled in a cluster of `relevo vip`. Corosync knows whether `--fast` has set the token timeout.
-    pub fn permits_fast_timeouts(&self) -> bool {
-        self.short_timeouts.permits_fast
+    pub fn permits_fast(&self) -> bool {
+        self.permits_fast
     }
 
-    pub(crate) fn review_short_timeouts(&mut self) {
-        let options = self.options();
-        let is_quorate_alone = self.short_timeouts.is_two_node && self.identity.nodes.len() == 2;
+    pub fn review_short_timeouts(&mut self, shared: &Shared) {
+        let options = shared.options();
+        let is_quorate_alone = self.is_two_node && shared.identity.nodes.len() == 2;
         let is_harmless = is_node_loss_harmless(&options)
-            && affects_only_virtual_ips(&self.cib, &options, is_quorate_alone);
-        self.short_timeouts.set_wanted(self.now.ms, is_harmless);
-        self.short_timeouts.permits_fast =
-            is_harmless || (is_node_loss_harmless(&options) && !cib_model::vip::all(&self.cib).is_empty());
+            && affects_only_virtual_ips(&shared.cib, &options, is_quorate_alone);
+        self.set_wanted(shared.now.ms, is_harmless);
+        self.permits_fast =
+            is_harmless || (is_node_loss_harmless(&options) && !cib_model::vip::all(&shared.cib).is_empty());
     }
 
-    pub(crate) fn handle_two_node(&mut self, now: Now, is_two_node: bool) {
-        self.now = now;
-        self.short_timeouts.is_two_node = is_two_node;
-        self.review_short_timeouts();
+    pub fn handle_two_node(&mut self, shared: &Shared, is_two_node: bool) {
+        self.is_two_node = is_two_node;
+        self.review_short_timeouts(shared);
     }
 
     /// Nodes have left the ring without a clean shutdown.
-    pub(crate) fn note_node_loss(&mut self) {
-        self.short_timeouts.note_loss(self.now.ms, self.identity.nodes.len());
+    pub fn note_node_loss(&mut self, shared: &Shared) {
+        self.note_loss(shared.now.ms, shared.identity.nodes.len());
     }
 
     /// Runs the scheduler, immediately unless a recent failure verdict is still in doubt.
-    pub(crate) fn schedule(&mut self, id: u32) {
+    pub fn schedule(&mut self, shared: &mut Shared, id: u32) {
         // A rule can enable fencing without a change of the configuration.
-        self.review_short_timeouts();
-        if self.short_timeouts.defer(self.now.ms, id, self.controller.is_quorate()) {
+        self.review_short_timeouts(shared);
+        if self.defer(shared.now.ms, id, shared.controller.is_quorate()) {
             let text = "A node was lost under the short token timeout; waiting for the default timeout before scheduling";
-            return self.log.notice("pacemaker-controld", text);
+            return shared.log.notice("pacemaker-controld", text);
         }
-        let mut cib = self.controller.scheduler_input(&env!(self), id);
+        let mut cib = shared.controller.scheduler_input(&env!(shared), id);
         for text in crate::attrd::bar_unconfirmed(&mut cib) {
-            self.log.warning("pacemaker-controld", &text);
+            shared.log.warning("pacemaker-controld", &text);
         }
-        let faults = self.cib.faults();
+        let faults = shared.cib.faults();
         if !faults.is_empty() {
             for resource in crate::invalid_cib::unmanage_affected(&mut cib, &faults) {
                 let text =
                     format!("Not managing {resource}: one of its constraints is invalid (crm_verify -LV)");
-                self.log.error("pacemaker-controld", &text);
+                shared.log.error("pacemaker-controld", &text);
             }
         }
-        self.outputs.push_back(Output::Schedule { id, cib, now_s: self.now.wall_s });
+        shared.outbox.push(Output::Schedule { id, cib, now_s: shared.now.wall_s });
     }
 
-    pub(crate) fn schedule_deferred(&mut self) {
-        self.short_timeouts.release_ms = None;
-        for id in std::mem::take(&mut self.short_timeouts.deferred) {
-            self.schedule(id);
+    pub fn schedule_deferred(&mut self, shared: &mut Shared) {
+        self.release_ms = None;
+        for id in std::mem::take(&mut self.deferred) {
+            self.schedule(shared, id);
         }
     }
 }

@@ -12,10 +12,10 @@ use executor::{Agent, Operation, is_meta};
 use serde::{Deserialize, Serialize};
 use xml::Document;
 
-use crate::core::Pacemaker;
 use crate::lrm::is_probe;
 use crate::orphans::is_configured;
 use crate::output::Output;
+use crate::shared::Shared;
 
 /// The start parameters of one resource.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -97,46 +97,44 @@ impl Started {
     }
 }
 
-impl Pacemaker {
-    pub(crate) fn remember_start(&mut self, operation: &Operation, source: Source) {
-        // A connection ends with the daemon, and its stop needs no parameters.
-        if operation.agent.is_remote_connection() {
-            return;
-        }
-        let remote = operation.remote_node.as_deref();
-        if let Some(start) =
-            self.resources_of(remote).started.remember(operation, source).filter(|_| remote.is_none())
-        {
-            let resource = operation.resource.clone();
-            self.outputs.push_back(Output::Remember { resource, start: Some(start) });
-        }
+pub(crate) fn remember_start(shared: &mut Shared, operation: &Operation, source: Source) {
+    // A connection ends with the daemon, and its stop needs no parameters.
+    if operation.agent.is_remote_connection() {
+        return;
     }
-
-    pub(crate) fn forget_start(&mut self, remote: Option<&str>, resource: &str) {
-        if self.resources_of(remote).started.forget(resource) && remote.is_none() {
-            self.outputs.push_back(Output::Remember { resource: resource.to_string(), start: None });
-        }
+    let remote = operation.remote_node.as_deref();
+    if let Some(start) =
+        shared.resources_of(remote).started.remember(operation, source).filter(|_| remote.is_none())
+    {
+        let resource = operation.resource.clone();
+        shared.outbox.push(Output::Remember { resource, start: Some(start) });
     }
+}
 
-    /// Updates the record after an operation. `rc` is `None` if the agent gave no result.
-    pub(crate) fn note_running(&mut self, operation: &Operation, rc: Option<OcfExit>) {
-        let (resource, remote) = (&operation.resource, operation.remote_node.as_deref());
-        let is_stale =
-            self.resources_of(remote).started.get(resource).is_some_and(|start| !start.is_in(operation));
-        match (operation.task.as_str(), rc) {
-            ("stop", Some(OcfExit::OK)) => self.forget_start(remote, resource),
-            ("start" | "migrate_from" | "reload" | "reload-agent", Some(OcfExit::OK)) => {
-                self.remember_start(operation, Source::Start);
-            }
-            _ if !is_probe(operation) => {}
-            (_, Some(OcfExit::OK | OcfExit::RUNNING_PROMOTED)) => {
-                self.remember_start(operation, Source::Probe)
-            }
-            (_, Some(OcfExit::NOT_RUNNING)) => self.forget_start(remote, resource),
-            // A record from before a restart of the daemon must not outrank a parameter that was corrected since.
-            _ if is_stale => self.forget_start(remote, resource),
-            _ => {}
+pub(crate) fn forget_start(shared: &mut Shared, remote: Option<&str>, resource: &str) {
+    if shared.resources_of(remote).started.forget(resource) && remote.is_none() {
+        shared.outbox.push(Output::Remember { resource: resource.to_string(), start: None });
+    }
+}
+
+/// Updates the record after an operation. `rc` is `None` if the agent gave no result.
+pub(crate) fn note_running(shared: &mut Shared, operation: &Operation, rc: Option<OcfExit>) {
+    let (resource, remote) = (&operation.resource, operation.remote_node.as_deref());
+    let is_stale =
+        shared.resources_of(remote).started.get(resource).is_some_and(|start| !start.is_in(operation));
+    match (operation.task.as_str(), rc) {
+        ("stop", Some(OcfExit::OK)) => forget_start(shared, remote, resource),
+        ("start" | "migrate_from" | "reload" | "reload-agent", Some(OcfExit::OK)) => {
+            remember_start(shared, operation, Source::Start);
         }
+        _ if !is_probe(operation) => {}
+        (_, Some(OcfExit::OK | OcfExit::RUNNING_PROMOTED)) => {
+            remember_start(shared, operation, Source::Probe)
+        }
+        (_, Some(OcfExit::NOT_RUNNING)) => forget_start(shared, remote, resource),
+        // A record from before a restart of the daemon must not outrank a parameter that was corrected since.
+        _ if is_stale => forget_start(shared, remote, resource),
+        _ => {}
     }
 }
 

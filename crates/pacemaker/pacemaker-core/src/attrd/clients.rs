@@ -1,9 +1,9 @@
 //! Requests of local programs: changes go to all nodes, and queries are answered from this node's table.
 
-use pacemaker_wire::own::attributes::REFRESH;
 use attributes::message::{self, Entry};
 use attributes::{PROTOCOL_VERSION, Task, Update};
 use base::ExitCode;
+use pacemaker_wire::own::attributes::REFRESH;
 use regex_lite::Regex;
 use xml::{Document, Element};
 

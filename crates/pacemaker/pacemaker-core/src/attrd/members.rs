@@ -6,10 +6,10 @@
 
 use std::collections::BTreeSet;
 
-use pacemaker_wire::own::attributes::{OWN_VALUES,OwnValues};
 use attributes::{Definition, PROTOCOL_VERSION, Source, Update, message};
 use base::NodeId;
 use controller::message::{Messages, Route};
+use pacemaker_wire::own::attributes::{OWN_VALUES, OwnValues};
 use xml::{Document, Element};
 
 use super::unconfirmed::marked_name;

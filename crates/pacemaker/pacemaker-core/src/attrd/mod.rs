@@ -7,11 +7,10 @@ mod clients;
 mod members;
 mod promotion;
 mod unconfirmed;
-mod wiring;
+pub(crate) mod wiring;
 
 use std::collections::VecDeque;
 
-use pacemaker_wire::own::attributes::REFRESH;
 use attributes::message::{self, Entry};
 use attributes::status::Status;
 use attributes::{Attributes, Change, Definition, SetType, Source, Update};
@@ -19,6 +18,7 @@ use base::NodeId;
 use controller::Controller;
 use controller::alerts::Event;
 use members::Membership;
+use pacemaker_wire::own::attributes::REFRESH;
 pub(crate) use promotion::bar_unconfirmed;
 use unconfirmed::Unconfirmed;
 use xml::{Document, Element};
@@ -104,6 +104,10 @@ impl Attrd {
     /// The values to write to the CIB, if this node is the writer.
     pub fn poll_write(&mut self) -> Option<Status> {
         self.table.poll_write()
+    }
+
+    pub fn value(&self, name: &str, node: &str) -> Option<&str> {
+        self.table.value(name, node)
     }
 
     pub fn set_writer(&mut self, is_writer: bool) {

@@ -10,8 +10,8 @@
 
 use std::collections::BTreeSet;
 
-use pacemaker_wire::own::attributes::SET_FOR_OTHERS;
 use attributes::{Source, Update, message};
+use pacemaker_wire::own::attributes::SET_FOR_OTHERS;
 use xml::{Document, Element};
 
 use super::promotion::{self, BARRED, SCORE_PREFIX};
@@ -45,7 +45,6 @@ struct Inquiry {
     /// What the nodes that were heard have set for others.
     suspect: BTreeSet<String>,
 }
-
 
 impl Unconfirmed {
     pub fn poll_timeout(&self) -> Option<u64> {

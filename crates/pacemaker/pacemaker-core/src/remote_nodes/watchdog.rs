@@ -7,12 +7,12 @@
 
 use std::collections::BTreeSet;
 
-use pacemaker_wire::own::controller::SELF_FENCE;
 use cib::acl::{Rights, User};
 use cib_model::nvset::{self, SetKind};
 use cib_model::resource::Resource;
 use controller::message::{Messages, Route};
 use fencer::{NO_WATCHDOG, WATCHED};
+use pacemaker_wire::own::controller::SELF_FENCE;
 use remote::RemoteSbd;
 use xml::{Document, Element};
 
