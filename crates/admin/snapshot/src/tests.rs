@@ -305,6 +305,21 @@ fn a_node_in_wait_for_all_gets_advice() {
 }
 
 #[test]
+fn only_the_present_dc_reports_a_held_action() {
+    let is_reported_by = |node: &str| {
+        let mut cib = Document::parse(CIB).unwrap();
+        let state = cib_model::status::node_named(&cib, node).unwrap().element().id();
+        let owner = cib.append_with(state, "transient_attributes", &[("id", "o")]);
+        let set = cib.append_with(owner, "instance_attributes", &[("id", "s")]);
+        cib.append_with(set, "nvpair", &[("id", "p"), ("name", "#held-action"), ("value", "db waits")]);
+
+        let warnings = Snapshot::new(&Arc::new(cib), &Outside::default()).unwrap().warnings;
+        warnings.iter().any(|warning| warning.is_for_status() && warning.to_string() == "db waits")
+    };
+    assert_eq!(["n1", "n2"].map(is_reported_by), [true, false]);
+}
+
+#[test]
 fn clock_skew_and_service_problems_are_reported() {
     let attribute = "<transient_attributes id='2'><instance_attributes id='t'><nvpair id='t1' name='#clock-ahead' value='-35'/>\
         </instance_attributes></transient_attributes>";

@@ -4,6 +4,7 @@ use std::fmt;
 
 use base::Role;
 use pacemaker_client::LostChanges;
+use pacemaker_wire::own::attributes::HELD_ACTION;
 use scheduler::{ClusterState, Schedule, config, observed};
 use serde::{Serialize, Serializer};
 use simulate::why::{Displaced, Displacement, ReasonKind};
@@ -87,6 +88,8 @@ pub enum WarningKind {
     /// Two nodes that lose each other would fence each other at the same time.
     FenceRace,
     LostChanges(LostChanges),
+    /// The DC's explanation, which includes the next step.
+    HeldAction(String),
     /// These resources could not fail over from this node.
     NoFailover {
         node: String,
@@ -157,6 +160,7 @@ impl Warning {
             WarningKind::LastVote => "last-vote",
             WarningKind::FenceRace => "fence-race",
             WarningKind::LostChanges(_) => "lost-changes",
+            WarningKind::HeldAction(_) => "held-action",
             WarningKind::NoFailover { .. } => "no-survivor",
             WarningKind::MissingAgent(_) => "agent-missing",
             WarningKind::ShortTimeout { .. } => "short-timeout",
@@ -301,7 +305,9 @@ impl fmt::Display for Warning {
                 write!(f, "Cluster services are not enabled at boot on {node}")
             }
 WarningKind::FenceRace => f.write_str("No fencing delay is configured, so both nodes may be fenced if they lose contact with each other"),
-WarningKind::LostChanges(LostChanges { file, show_command, apply_command }) => write!(f,
+            WarningKind::HeldAction(explanation) => f.write_str(explanation),
+            WarningKind::LostChanges(LostChanges { file, show_command, apply_command }) => write!(
+                f,
 "Configuration changes made while the nodes were apart were discarded, superseded by another node's CIB; to view \
                  them: {show_command}; to apply them again: {apply_command}; then delete {file}"),
             WarningKind::LastVote => {
@@ -366,6 +372,7 @@ pub(crate) fn all(snapshot: &Snapshot, cluster: &ClusterState, fencing: &Known) 
         found.push(Warning::serious(WarningKind::StopAllResources, switch_off("stop-all-resources")));
     }
     found.extend(cluster.nodes().filter_map(|node| clock(cluster, node)));
+    found.extend(held_action(cluster));
     for (node, state) in cluster.nodes().filter(|(_, state)| state.online) {
         for name in state.attribute(base::INTERFACES_DOWN_ATTRIBUTE).unwrap_or_default().split_whitespace() {
             let kind = WarningKind::InterfaceDown { node: node.name.to_string(), interface: name.into() };
@@ -519,6 +526,12 @@ pub(crate) fn drop_consequences(warnings: &mut Vec<Warning>) {
 /// The cluster would not start on this node after a power cut.
 pub(crate) fn boot(node: &str) -> Warning {
     Warning::notice(WarningKind::NotEnabledAtBoot { node: node.into() }, Remedy::EnableAtBoot)
+}
+
+/// Warns if the DC holds back an action because a node that it could not probe may be running the resource.
+fn held_action(cluster: &ClusterState) -> Option<Warning> {
+    let explanation = cluster.node_state(cluster.config.dc?).attribute(HELD_ACTION)?;
+    Some(Warning::serious(WarningKind::HeldAction(explanation.to_string()), None))
 }
 
 /// Warns if a node's clock differs from the DC's.

@@ -127,9 +127,15 @@ WarningKind::InterfaceDown { node, interface } => format!("Hay una IP virtual en
             WarningKind::ColocationLimit { resource } => {
                 format!("{resource}: {}", ReasonKind::ColocationLimit.spanish())
             }
-WarningKind::FenceRace => "No hay retardo de fencing: si los dos nodos pierden el contacto, ambos pueden recibir fencing".into(),
-WarningKind::LostChanges(lost) => format!("La CIB de otro nodo ha descartado cambios de configuración hechos con los nodos separados; para verlos: {}; \
-                 para aplicarlos de nuevo: {}; después, borre {}", lost.show_command, lost.apply_command, lost.file),
+            WarningKind::FenceRace => {
+                "No hay retardo de fencing: si los dos nodos pierden el contacto, ambos pueden recibir fencing".into()
+            }
+            WarningKind::HeldAction(explanation) => format!("El DC retiene una acción: {explanation}"),
+            WarningKind::LostChanges(lost) => format!(
+                "La CIB de otro nodo ha descartado cambios de configuración hechos con los nodos separados; para \
+                 verlos: {}; para aplicarlos de nuevo: {}; después, borre {}",
+                lost.show_command, lost.apply_command, lost.file
+            ),
             WarningKind::LastVote => {
                 "Si falla un nodo más, el clúster perderá el quórum y detendrá sus recursos".into()
             }

@@ -8,16 +8,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use base::Task;
 use cib_model::resource::Resource;
 use cib_model::status;
+use pacemaker_wire::own::attributes::HELD_ACTION;
 use xml::{Document, Element};
 
 use super::invariants::is_promoted;
 use super::{Action, Graph};
-use crate::Level;
 use crate::active::{has_one_promoted, instance_of, runs_once};
 use crate::context::{Context, Env};
 use crate::evidence::Evidence;
 use crate::membership::Peer;
 use crate::status::nodes;
+use crate::{Level, Output};
 
 /// A remote node that has never been connected.
 #[derive(Debug, Default)]
@@ -72,6 +73,17 @@ impl Unprobed {
             let text = format!("The {task} operation of {resource} waits for {reason}");
             cx.out.log_at(Level::Warning, &text);
             self.explanation.get_or_insert(text);
+        }
+
+        // The scheduler plans the action, so the status would not otherwise show why it does not happen.
+        let node = cx.config.name.clone();
+        let published = status::node_named(env.cib, &node).and_then(|state| state.attribute(HELD_ACTION));
+        if published != self.explanation() {
+            cx.out.push(Output::Attribute {
+                node,
+                name: HELD_ACTION.into(),
+                value: self.explanation.clone(),
+            });
         }
     }
 

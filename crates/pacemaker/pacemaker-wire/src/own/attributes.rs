@@ -11,6 +11,9 @@ pub const REFRESH: Flag = Flag::new("relevo_refresh", "1");
 /// In the saved table, and in those of a node that has just restored it: the attributes that it has set for other nodes.
 pub const SET_FOR_OTHERS: Field<BTreeSet<String>> = Field::new("relevo_set_for_others");
 
+/// A transient attribute of the DC: a text that says which action it holds back, and what ends the wait.
+pub const HELD_ACTION: &str = "#held-action";
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OwnValues {
     /// The sender has no other values than these.
@@ -21,11 +24,18 @@ pub enum OwnValues {
 
 impl Value for OwnValues {
     fn encode(&self) -> String {
-        match self { OwnValues::Complete => "complete".into(),OwnValues::Saved => "saved".into(), }
+        match self {
+            OwnValues::Complete => "complete".into(),
+            OwnValues::Saved => "saved".into(),
+        }
     }
 
     fn decode(text: &str) -> Option<OwnValues> {
-        match text { "complete" => Some(OwnValues::Complete),"saved" => Some(OwnValues::Saved), _ => None }
+        match text {
+            "complete" => Some(OwnValues::Complete),
+            "saved" => Some(OwnValues::Saved),
+            _ => None,
+        }
     }
 }
 
