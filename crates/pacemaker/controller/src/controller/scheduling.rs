@@ -293,7 +293,10 @@ impl Controller {
                 self.cx.out.log(format!(
                     "Transition {id} only probes: the state of resources on {nodes} is unknown"
                 ));
-                self.transitions.request_next(&format!("Probed {nodes}"));
+                // A deferred graph is calculated again by its timer. Asking now would keep the scheduler spinning.
+                if self.fencing_deferral_ms(env, &probes).is_none() {
+                    self.transitions.request_next(&format!("Probed {nodes}"));
+                }
                 probes
             }
             // An isolated node has no peers to fence or shut down.
@@ -315,10 +318,7 @@ impl Controller {
             }
         }
 
-        if let Some(left_ms) = self.cx.quorum.grace_left_ms(env.now_ms)
-            && !self.cx.are_all_nodes_running()
-            && graph.fences()
-        {
+        if let Some(left_ms) = self.fencing_deferral_ms(env, &graph) {
             let id = graph.id;
             self.cx
                 .out
@@ -327,6 +327,12 @@ impl Controller {
         } else if graph.len() > 0 {
             self.begin_graph(graph);
         }
+    }
+
+    /// How long a graph must wait because it would fence nodes that may be about to join.
+    fn fencing_deferral_ms(&self, env: &Env<'_>, graph: &Graph) -> Option<u64> {
+        let left_ms = self.cx.quorum.grace_left_ms(env.now_ms)?;
+        (!self.cx.are_all_nodes_running() && graph.fences()).then_some(left_ms)
     }
 
     fn begin_graph(&mut self, mut graph: Graph) {
