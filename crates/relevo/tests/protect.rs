@@ -157,7 +157,7 @@ fn the_advised_fencing_delay_lets_the_active_node_survive_a_split() {
     c.ok("nodo1", warning.split_once("Next: ").unwrap().1.trim());
     assert!(!c.ok("nodo1", "pcs status wait && pcs status").contains(WARNING));
     assert_eq!(c.holders(), ["nodo2"]);
-    assert!(c.ok("nodo1", "relevo failover-time | grep delay").contains(" 20 s "));
+    assert!(c.ok("nodo1", "relevo failover-time | grep delay").contains(" 15 s "));
 
     // The tie breaker favours nodo1, so only the priority can save nodo2.
     let rules = "add table inet t; add chain inet t c { type filter hook input priority 0; }; \

@@ -214,7 +214,7 @@ fn follow(graph: &Document, all: &[Service<'_>], wait_ms: u64, case: &mut Case) 
     let timeout = ["fencing-timeout", "stonith-timeout"].iter().find_map(|name| root.attr(name));
     let fencing_ms = timeout.and_then(base::configured_interval_ms).unwrap_or(FENCING_MS);
     let steps: BTreeMap<&str, Step<'_>> =
-        root.children_named("synapse").filter_map(|synapse| step(synapse, fencing_ms)).collect();
+        root.children_named("synapse").filter_map(|synapse| step(synapse, wait_ms + fencing_ms)).collect();
     let back_by: BTreeMap<&str, &str> = all.iter().map(|service| (service.id, service.back_by)).collect();
     let service = |step: &Step<'_>| {
         let id = step.action.child("primitive").and_then(|primitive| primitive.attr("id"))?;
@@ -234,14 +234,14 @@ fn follow(graph: &Document, all: &[Service<'_>], wait_ms: u64, case: &mut Case) 
     let mut way = Vec::new();
     let mut at = last.map(|(_, id)| id);
     while let Some(step) = at.and_then(|id| steps.get(id)) {
-        if step.limit_ms > 0 {
-            way.push(Part { text: words(step.action), limit_ms: step.limit_ms });
+        let is_fencing =
+            step.action.name() == "crm_event" && step.action.attr("operation") == Some("stonith");
+        let delay_ms = if is_fencing { wait_ms } else { 0 };
+        if step.limit_ms > delay_ms {
+            way.push(Part { text: words(step.action), limit_ms: step.limit_ms - delay_ms });
         }
-        if step.action.name() == "crm_event"
-            && step.action.attr("operation") == Some("stonith")
-            && wait_ms > 0
-        {
-            way.push(Part { text: "fencing delay".into(), limit_ms: wait_ms });
+        if delay_ms > 0 {
+            way.push(Part { text: "fencing delay".into(), limit_ms: delay_ms });
         }
         at = step.after.iter().copied().max_by_key(|id| known.get(id).copied().unwrap_or(0));
     }
