@@ -25,10 +25,11 @@ pub fn new_findings(
 ) -> Vec<Finding> {
     let old = findings(before, &nodes(before));
 
-    // The DC enters a member again if a restored configuration lacks it.
+    // The DC enters a member of the ring again if a restored configuration lacks it.
     let mut remaining = nodes(after);
     for node in nodes(before) {
-        if !remaining.contains(&node) && cib_model::status::is_member(before, &node) {
+        let state = cib_model::status::node_named(before, &node);
+        if !remaining.contains(&node) && state.is_some_and(|state| state.membership().is_present()) {
             remaining.push(node);
         }
     }
