@@ -16,6 +16,15 @@ fn faults_that_overlap_with_slow_actions_do_no_harm() {
     assert!(reports.iter().any(|report| report.shots > 0), "no node was fenced");
 }
 
+/// In these, a second node fails during the fencing of the promoted instance's node, or the only survivor is in standby.
+#[test]
+fn faults_during_a_fencing_do_no_harm() {
+    let seeds = [99, 119, 129, 141];
+    let run =
+        |index| cluster_sim::run_overlaps(seeds[usize::try_from(index).unwrap()], &cluster_sim::Fault::ALL);
+    assert!(run_all(0, 4, run).iter().any(|report| report.shots > 0), "no node was fenced");
+}
+
 #[test]
 fn each_fault_is_one_incident_with_the_right_trigger() {
     let reports = run_all(0, SEEDS / 2, cluster_sim::run_incidents);

@@ -178,6 +178,10 @@ impl Cluster {
         if !self.has_fencing {
             self.fail(format!("{} shoots {} without fencing", name(by), name(target)));
         }
+        // As upstream, a remote node is fenced if its connection is lost and can be recovered nowhere.
+        if self.remotes.nodes.contains_key(&target) && !self.can_host_connections(by) {
+            self.blame(target);
+        }
         // A node without Pacemaker may run anything, even after a clean shutdown if no remaining node knows of it.
         let is_managed = self.has_daemon(target) && !self.is_hung(target);
         if is_managed && self.checks.reasons.get(&target).is_none_or(|until_ms| *until_ms < self.now_ms()) {

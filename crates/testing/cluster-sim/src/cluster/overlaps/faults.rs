@@ -259,11 +259,21 @@ impl Cluster {
         self.configured(at, MAINTENANCE) == Some("true")
     }
 
+    fn is_in_standby(&self, at: NodeId, id: NodeId) -> bool {
+        self.configured(at, &format!("nodes-{id}-standby")) == Some("on")
+    }
+
+    /// Whether any node in the partition of `at` may run a connection to a remote node.
+    pub(crate) fn can_host_connections(&self, at: NodeId) -> bool {
+        let mut members = self.ring.nodes.get(&at).into_iter().flat_map(|node| node.core.engine.members());
+        members.any(|id| !self.is_in_standby(at, *id))
+    }
+
     /// Ends standby and maintenance mode. Returns whether there was anything to end.
     pub(super) fn undo_changes(&mut self) -> bool {
         let Some(dc) = self.dc() else { return true };
-        let is_standby = |id: &NodeId| self.configured(dc, &format!("nodes-{id}-standby")) == Some("on");
-        let standby: Vec<NodeId> = self.hosts.keys().copied().filter(is_standby).collect();
+        let standby: Vec<NodeId> =
+            self.hosts.keys().copied().filter(|id| self.is_in_standby(dc, *id)).collect();
         let is_in_maintenance = self.is_in_maintenance(dc);
         if is_in_maintenance {
             self.set_maintenance(dc, false);

@@ -63,9 +63,14 @@ impl Judge {
         self.refreshed.retain(|(node, _)| *node != id);
     }
 
-    /// What was sent to a hung daemon is lost when it is killed, as upstream.
+    /// What was sent to a hung daemon is lost when it is killed, as upstream. The transition then ends before a demotion by
+    /// fencing is confirmed to the others (twin scenario `notify-recipient-hangs`).
     pub fn daemon_hung(&mut self, id: NodeId) {
-        self.announcements.retain(|(node, ..), _| *node != id);
+        self.announcements.retain(|(node, _, operation), announcement| {
+            let is_by_fencing = operation == Task::Demote.as_str()
+                && announcement.awaited.iter().all(|target| self.fencings.contains_key(target));
+            *node != id && !is_by_fencing
+        });
     }
 
     /// A node has left the cluster with its history.
