@@ -1,8 +1,8 @@
 //! The fencing history, as text and as XML.
 
-use pacemaker_wire::own::fencer::{DEVICE,LOST_SINCE,SURVIVED,WORKER};
 use base::iso8601::Zone;
 use base::{ExitCode, OpStatus};
+use pacemaker_wire::own::fencer::{DEVICE, LOST_SINCE, SURVIVED, WORKER};
 use xml::{Document, Element, NodeId};
 
 use crate::tree::Item;

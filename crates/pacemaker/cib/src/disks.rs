@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pacemaker_wire::own::cib::DiskReport;
 use base::NodeId;
+use pacemaker_wire::own::cib::DiskReport;
 
 use crate::version::Epochs;
 
@@ -104,7 +104,7 @@ impl Disks {
 
     /// The text of this node's report, if any member needs it.
     pub fn report(&self, kept: Kept) -> Option<DiskReport> {
-(!self.is_mixed()).then_some(DiskReport { request: self.request, epochs: kept.epochs })
+        (!self.is_mixed()).then_some(DiskReport { request: self.request, epochs: kept.epochs })
     }
 
     /// Records a node's report.

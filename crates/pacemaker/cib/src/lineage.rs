@@ -3,13 +3,12 @@
 //! The version alone decides which copy wins. The lineage tells the losing node whether the winning copy builds on its
 //! changes or discards them.
 
-use pacemaker_wire::own::cib::Ancestors;
-use pacemaker_wire::own::Value;
 use base::CibError;
+use pacemaker_wire::own::Value;
+use pacemaker_wire::own::cib::Ancestors;
 use xml::Document;
 
 use crate::version::Version;
-
 
 /// The digests of earlier configurations that absent nodes may still have, oldest first.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -18,25 +17,25 @@ pub struct Lineage(pub(crate) Ancestors);
 impl Lineage {
     /// The form used in messages and in `cib.xml`.
     pub fn to_text(&self) -> String {
-self.0.encode()
+        self.0.encode()
     }
 
     /// The text of an earlier release gives an empty lineage.
     pub fn parse(text: &str) -> Lineage {
-Lineage(Ancestors::decode(text).unwrap_or_default())
+        Lineage(Ancestors::decode(text).unwrap_or_default())
     }
 
     pub(crate) fn add(&mut self, ancestor: &Document) {
-let Ancestors(digests) = &mut self.0;
-if digests.len() == Ancestors::MAX {
+        let Ancestors(digests) = &mut self.0;
+        if digests.len() == Ancestors::MAX {
             digests.remove(0);
         }
         digests.extend(digest_of(ancestor));
     }
 
     pub(crate) fn includes(&self, cib: &Document) -> bool {
-let Ancestors(digests) = &self.0;
-digest_of(cib).is_some_and(|digest| digests.contains(&digest))
+        let Ancestors(digests) = &self.0;
+        digest_of(cib).is_some_and(|digest| digests.contains(&digest))
     }
 }
 

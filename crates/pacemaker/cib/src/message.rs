@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use pacemaker_wire::own::cib::{LINEAGE,HOLD,GROUPS,TAKERS};
-use pacemaker_wire::own::{Field,Value};
 use base::{CibError, NodeId};
+use pacemaker_wire::own::cib::{GROUPS, HOLD, LINEAGE, TAKERS};
+use pacemaker_wire::own::{Field, Value};
 use xml::{Document, Element};
 
 use crate::acl::User;
@@ -233,7 +233,8 @@ pub fn make_explicit(change: &mut Document) {
 /// Whether this is an upgrade that waits for the DC to choose the schema. Relevo's own requests, which are held, do not.
 pub(crate) fn asks_dc_to_upgrade(message: Element<'_>) -> bool {
     message.attr("cib_op") == Some(Operation::Upgrade.name())
-        && message.attr(SCHEMA_MAX).is_none() && !HOLD.is_in(message)
+        && message.attr(SCHEMA_MAX).is_none()
+        && !HOLD.is_in(message)
 }
 
 /// The first operation in a message whose result Relevo cannot compute, such as an upgrade to another schema than its own.

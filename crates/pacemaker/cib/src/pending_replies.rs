@@ -1,6 +1,6 @@
 //! Local clients that are waiting for their change to become durable, or for the replicas to be in sync.
 
-use pacemaker_wire::own::cib::{AGAIN,HOLD,WITH_QUORUM};
+use pacemaker_wire::own::cib::{AGAIN, HOLD, WITH_QUORUM};
 use xml::Document;
 
 use crate::replica::Replica;
@@ -18,7 +18,6 @@ const COMPARE_AFTER_MS: u64 = 5_000;
 const QUORUM_GRACE_MS: u64 = 1_000;
 /// Maximum number of pending replies and changes; further ones are not delayed.
 const MAX_WAITING: usize = 10_000;
-
 
 /// The state that determines whether a client must keep waiting.
 #[derive(Debug, Clone, Copy)]
@@ -180,7 +179,7 @@ pub fn require_quorum(change: &mut Document) {
 
 /// Sets whether a change is applied only when all members are in sync. Upstream Pacemaker applies it immediately.
 pub fn hold(change: &mut Document, is_held: bool) {
-if is_held {
+    if is_held {
         HOLD.set(change);
     } else {
         change.remove_attr(change.root(), HOLD.name);

@@ -7,15 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 use std::sync::Arc;
 
-use pacemaker_wire::own::cib::{AGAIN,HOLD,KEPT,LINEAGE,REPORTS,Reports};
 use base::{CibError, NodeId};
+use pacemaker_wire::own::cib::{AGAIN, HOLD, KEPT, LINEAGE, REPORTS, Reports};
 use xml::{Changes, Document, Element};
 
 use crate::disks::{Disks, Kept};
 use crate::lineage::Lineage;
-use crate::message::{
-    self, calldata, is_copy, request_of,
-};
+use crate::message::{self, calldata, is_copy, request_of};
 use crate::perform::{Operation, Outcome, Request, is_configuration_change, patch_between, perform};
 use crate::schema::{self, Fault};
 use crate::split_merge::meet;
@@ -486,7 +484,7 @@ impl Replica {
         }
         self.disks.asked();
         let request = if is_mixed { Reports::Unwanted } else { Reports::Wanted };
-Some(message::notice(&self.name, &REPORTS, &request))
+        Some(message::notice(&self.name, &REPORTS, &request))
     }
 
     fn has_one_copy(&self) -> bool {
@@ -514,7 +512,14 @@ Some(message::notice(&self.name, &REPORTS, &request))
             return Vec::new();
         }
 
-match request { Reports::Wanted => self.disks.begin_quorate(0), Reports::Numbered(number) => self.disks.begin_quorate(number), Reports::Unwanted => { self.disks.begin_mixed(); self.base = None; } }
+        match request {
+            Reports::Wanted => self.disks.begin_quorate(0),
+            Reports::Numbered(number) => self.disks.begin_quorate(number),
+            Reports::Unwanted => {
+                self.disks.begin_mixed();
+                self.base = None;
+            }
+        }
         vec![Event::Save]
     }
 

@@ -1,7 +1,7 @@
 //! Graceful shutdown: resources move away first, then the node leaves.
 
-use pacemaker_wire::own::controller::{WITNESS,WitnessCall};
 use base::NodeId;
+use pacemaker_wire::own::controller::{WITNESS, WitnessCall};
 use xml::Element;
 
 use crate::context::{Context, Env};
@@ -35,15 +35,15 @@ impl Handover {
 
         self.transition = Some(transition);
         cx.timers.start_unless_set(Timer::Witness, env.now_ms, WITNESS_WAIT_MS);
-let call = WITNESS.attribute(&WitnessCall::Wanted);
-cx.out.send(env, "find_witness", Route::to_all("noop"), None, &[call]);
+        let call = WITNESS.attribute(&WitnessCall::Wanted);
+        cx.out.send(env, "find_witness", Route::to_all("noop"), None, &[call]);
     }
 
     /// Call on a member for each `noop`.
     pub fn answer(cx: &mut Context, env: &Env<'_>, message: Element<'_>) {
         if WITNESS.read(message) == Some(WitnessCall::Wanted) {
-let call = WITNESS.attribute(&WitnessCall::Present);
-cx.out.send(env, "find_witness", Route::to_all("noop"), None, &[call]);
+            let call = WITNESS.attribute(&WitnessCall::Present);
+            cx.out.send(env, "find_witness", Route::to_all("noop"), None, &[call]);
         }
     }
 

@@ -4,7 +4,7 @@ use pacemaker_wire::own::fencer::AGE;
 use xml::{Document, Element};
 
 use crate::core::{Conclusion, Fencer, Level, Now, Output};
-use crate::message::{command, number, options, reply, set, with_attr};
+use crate::message::{command, options, reply, set, with_attr};
 use crate::operation::{Operation, Phase, State};
 use crate::outcome::Outcome;
 use crate::timer::Timer;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use pacemaker_wire::own::fencer::{DEVICE,LOST_SINCE,SURVIVED,WORKER};
 use base::OpStatus;
+use pacemaker_wire::own::fencer::{DEVICE, LOST_SINCE, SURVIVED, WORKER};
 use xml::{Document, Element};
 
 use crate::core::{Fencer, Now};
@@ -12,8 +12,6 @@ use crate::message::{call_options, command, copied, named, number, options, owne
 use crate::operation::{Operation, State};
 use crate::outcome::{Outcome, exit};
 use crate::request::Sender;
-
-
 
 /// Maximum history entries; beyond this, the older half is dropped.
 const MAX_KEPT: usize = 500;
@@ -130,8 +128,12 @@ impl Fencer {
         }
         let serves = |command: &&Command| command.remote_op.as_deref() == Some(&op.id);
         let here = self.commands.values().find(serves).and_then(|command| command.device.as_ref());
-if let Some(device) = here.or(op.route.device()) { DEVICE.write_at(history, place, device); }
-if let Some(worker) = op.worker.as_ref().or(here.map(|_| &self.config.name)) { WORKER.write_at(history, place, worker); }
+        if let Some(device) = here.or(op.route.device()) {
+            DEVICE.write_at(history, place, device);
+        }
+        if let Some(worker) = op.worker.as_ref().or(here.map(|_| &self.config.name)) {
+            WORKER.write_at(history, place, worker);
+        }
     }
 
     /// Merges a peer's history, and sends it the entries that it lacks.

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use pacemaker_wire::own::fencer::AGE;
 use base::NodeId;
+use pacemaker_wire::own::fencer::AGE;
 use xml::{Document, Element};
 
 use crate::message::command;
-
 
 /// When a node last joined, and when its fencer started, in ms.
 #[derive(Debug, Default)]

@@ -3,11 +3,10 @@
 //! Upstream's messages have no user, and name the coordinating fencer as the client of a relayed request. Relevo adds
 //! attributes for what is missing, which upstream ignores.
 
-use pacemaker_wire::own::fencer::{CLIENT,CLIENT_NODE,CLIENT_USER};
+use pacemaker_wire::own::fencer::{CLIENT, CLIENT_NODE, CLIENT_USER};
 use xml::{Document, Element};
 
 use crate::message::owned;
-
 
 #[derive(Debug, Clone)]
 pub struct Requester {
@@ -42,8 +41,10 @@ impl Requester {
     }
 
     pub(crate) fn write(&self, message: &mut Document) {
-CLIENT.write(message, &self.client);
-CLIENT_NODE.write(message, &self.node);
-if let Some(user) = &self.user { CLIENT_USER.write(message, user); }
+        CLIENT.write(message, &self.client);
+        CLIENT_NODE.write(message, &self.node);
+        if let Some(user) = &self.user {
+            CLIENT_USER.write(message, user);
+        }
     }
 }

@@ -4,10 +4,10 @@ use std::io::Write;
 use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
-use pacemaker_wire::own::cib::WARNING;
 use base::CibError;
 use cib::Operation;
 use cib::options::SYNC_CALL;
+use pacemaker_wire::own::cib::WARNING;
 use xml::{Document, Element};
 
 use crate::connection::Connection;

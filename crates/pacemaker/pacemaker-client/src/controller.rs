@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use pacemaker_wire::own::controller::WAIT;
 use base::NodeId;
+use pacemaker_wire::own::controller::WAIT;
 use xml::Document;
 
 use crate::cib::Cib;

@@ -6,7 +6,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use pacemaker_wire::own::cib::GROUPS;
 use base::NodeId;
 use base::iso8601::Zone;
 use controller::Age;
@@ -14,6 +13,7 @@ use corosync_client::{Cfg, CfgEvent, Quorum, QuorumEvent};
 use event_log::{Entry, Event};
 use pacemaker_core::recording::Origin;
 use pacemaker_core::{Group, Identity, Input, Level, Now, Output, Pacemaker, Request, Restored, SavedStatus};
+use pacemaker_wire::own::cib::GROUPS;
 use remote_transport::Links;
 use runner::{Ended, Runner, own_agents};
 use sys::background::{JobEnd, Jobs};

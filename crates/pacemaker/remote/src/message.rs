@@ -2,10 +2,10 @@
 
 use std::str::FromStr;
 
-use pacemaker_wire::own::remote::{SBD_RUNS,SBD_NODE,SBD_TIMEOUT};
-use pacemaker_wire::own::{Field,Value};
 use base::{OpStatus, Task};
 use executor::{Agent, Finish, FinishStatus, Operation, Report, read_parameters, write_parameters};
+use pacemaker_wire::own::remote::{SBD_NODE, SBD_RUNS, SBD_TIMEOUT};
+use pacemaker_wire::own::{Field, Value};
 use xml::{Document, Element, NodeId};
 
 /// Version 1.2 only adds the transfer of schemas, which are built into Relevo.
@@ -42,7 +42,6 @@ pub mod ipc {
     pub const PROXIED: u32 = 0x100;
     pub const WANTS_RESPONSE: u32 = 0x200;
 }
-
 
 /// SBD on a node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

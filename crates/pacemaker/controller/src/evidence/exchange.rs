@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pacemaker_wire::own::controller::{ACCOUNT,IDS,AccountEntry};
 use base::NodeId;
 use cib_model::status::{self, NodeState, Presence};
+use pacemaker_wire::own::controller::{ACCOUNT, AccountEntry, IDS};
 use xml::{Document, Element};
 
 use super::{Account, Cause, Evidence, Standing};
@@ -16,24 +16,27 @@ use crate::context::{Context, Env};
 use crate::membership::{Join, Node, Peer, names};
 use crate::message::Route;
 
+fn standing_of(entry: AccountEntry) -> Standing {
+    match entry {
+        AccountEntry::Seen => Standing::Seen { earlier: None },
+        AccountEntry::Joined => Standing::Joined,
+        AccountEntry::Fenced => Standing::Down(Evidence(Cause::Fencing)),
+        AccountEntry::Stopped => Standing::Down(Evidence(Cause::CleanStop)),
+        AccountEntry::NeverJoined => Standing::Down(Evidence(Cause::NeverJoined)),
+        AccountEntry::ReportedDown => Standing::Down(Evidence(Cause::Reported)),
+    }
+}
 
-fn standing_of(entry: AccountEntry) -> Standing { match entry {
-AccountEntry::Seen => Standing::Seen { earlier: None },
-AccountEntry::Joined => Standing::Joined,
-AccountEntry::Fenced => Standing::Down(Evidence(Cause::Fencing)),
-AccountEntry::Stopped => Standing::Down(Evidence(Cause::CleanStop)),
-AccountEntry::NeverJoined => Standing::Down(Evidence(Cause::NeverJoined)),
-AccountEntry::ReportedDown => Standing::Down(Evidence(Cause::Reported)),
-} }
-
-fn entry_of(standing: Standing) -> AccountEntry { match standing {
-Standing::Seen { .. } => AccountEntry::Seen,
-Standing::Down(Evidence(Cause::Fencing)) => AccountEntry::Fenced,
-Standing::Down(Evidence(Cause::CleanStop)) => AccountEntry::Stopped,
-Standing::Down(Evidence(Cause::NeverJoined)) => AccountEntry::NeverJoined,
-Standing::Down(Evidence(Cause::Reported)) => AccountEntry::ReportedDown,
-_ => AccountEntry::Joined,
-} }
+fn entry_of(standing: Standing) -> AccountEntry {
+    match standing {
+        Standing::Seen { .. } => AccountEntry::Seen,
+        Standing::Down(Evidence(Cause::Fencing)) => AccountEntry::Fenced,
+        Standing::Down(Evidence(Cause::CleanStop)) => AccountEntry::Stopped,
+        Standing::Down(Evidence(Cause::NeverJoined)) => AccountEntry::NeverJoined,
+        Standing::Down(Evidence(Cause::Reported)) => AccountEntry::ReportedDown,
+        _ => AccountEntry::Joined,
+    }
+}
 
 /// How another node's account has reached this one.
 #[derive(Debug, Clone, Copy)]
@@ -86,7 +89,7 @@ pub(crate) fn describe(cx: &Context) -> [(&'static str, String); 2] {
             continue;
         }
 
-items.push((name.to_string(), entry_of(entry.standing)));
+        items.push((name.to_string(), entry_of(entry.standing)));
         if let Node::Cluster(id) = node {
             ids.push((name.to_string(), *id));
         }
@@ -96,11 +99,11 @@ items.push((name.to_string(), entry_of(entry.standing)));
 
 /// Reads the account in a message, and learns the names of the nodes that have joined.
 fn read(cx: &mut Context, message: Element<'_>) -> BTreeMap<Node, Standing> {
-let ids = IDS.read(message).unwrap_or_default();
-let mut account = BTreeMap::new();
-for (name, entry) in &ACCOUNT.read(message).unwrap_or_default() {
-let standing = standing_of(*entry);
-let id = ids.iter().find(|(known, _)| known == name).map(|(_, id)| *id);
+    let ids = IDS.read(message).unwrap_or_default();
+    let mut account = BTreeMap::new();
+    for (name, entry) in &ACCOUNT.read(message).unwrap_or_default() {
+        let standing = standing_of(*entry);
+        let id = ids.iter().find(|(known, _)| known == name).map(|(_, id)| *id);
         if let Some(id) = id
             && cx.peers.by_name(name).is_none()
             && (standing == Standing::Joined || cx.peers.name(id).is_empty())

@@ -1,9 +1,9 @@
 //! A node's side of the join, and what it tells the DC.
 
-use pacemaker_wire::own::controller::{CLUSTER_FEATURE_SET,STALLED,HAS_STATE,UNFINISHED,UNFINISHED_MS};
-use pacemaker_wire::own::cib::{LINEAGE,Ancestors};
 use cib_model::status::{NodeState, ResourceHistory};
 use executor::Operation;
+use pacemaker_wire::own::cib::{Ancestors, LINEAGE};
+use pacemaker_wire::own::controller::{CLUSTER_FEATURE_SET, HAS_STATE, STALLED, UNFINISHED, UNFINISHED_MS};
 use xml::{Document, Element};
 
 use super::feature_set::{feature_set_of, newer};
@@ -90,7 +90,7 @@ impl Admission {
     pub fn request(&mut self, cx: &mut Context, env: &Env<'_>, dc: &str, offer: Element<'_>) {
         let ours = feature_set_of(env.cib);
         let of_cluster = CLUSTER_FEATURE_SET.read(offer);
-let theirs = of_cluster.as_deref().or_else(|| offer.attr("crm_feature_set")).unwrap_or("");
+        let theirs = of_cluster.as_deref().or_else(|| offer.attr("crm_feature_set")).unwrap_or("");
         let is_upstream = !LINEAGE.is_in(offer);
         self.is_accepted = false;
         self.upstream_dc = is_upstream.then(|| theirs.to_string());

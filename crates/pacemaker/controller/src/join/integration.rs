@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pacemaker_wire::own::controller::{CLUSTER_FEATURE_SET,ACCOUNT};
-use pacemaker_wire::own::cib::{LINEAGE,Ancestors};
 use base::NodeId;
 use cib::Version;
+use pacemaker_wire::own::cib::{Ancestors, LINEAGE};
+use pacemaker_wire::own::controller::{ACCOUNT, CLUSTER_FEATURE_SET};
 use xml::Element;
 
 use super::copies::Copies;

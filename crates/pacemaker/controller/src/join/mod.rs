@@ -13,4 +13,3 @@ pub use admission::{LocalState, TOLD_AT_JOINING};
 pub use feature_set::can_read;
 pub(crate) use feature_set::feature_set_of;
 pub(crate) use integration::Integration;
-

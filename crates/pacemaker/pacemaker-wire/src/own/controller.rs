@@ -38,11 +38,18 @@ pub enum WitnessCall {
 
 impl Value for WitnessCall {
     fn encode(&self) -> String {
-        match self { WitnessCall::Wanted => "wanted".into(),WitnessCall::Present => "present".into(), }
+        match self {
+            WitnessCall::Wanted => "wanted".into(),
+            WitnessCall::Present => "present".into(),
+        }
     }
 
     fn decode(text: &str) -> Option<WitnessCall> {
-        match text { "wanted" => Some(WitnessCall::Wanted),"present" => Some(WitnessCall::Present), _ => None }
+        match text {
+            "wanted" => Some(WitnessCall::Wanted),
+            "present" => Some(WitnessCall::Present),
+            _ => None,
+        }
     }
 }
 

@@ -10,5 +10,7 @@ pub mod controller;
 pub mod fencer;
 mod field;
 pub mod remote;
+#[cfg(test)]
+mod tests;
 
 pub use field::{Field, Flag, Value};

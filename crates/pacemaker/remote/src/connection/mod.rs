@@ -10,11 +10,11 @@ mod sessions;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use pacemaker_wire::own::remote::{IS_INTERIM,NODE,CONNECTED_AS,IS_FIRST,WATCH,IS_WATCHED,SELF_FENCE};
 use base::{OcfExit, Task};
 use calls::Calls;
 use executor::{Agent, Finish, FinishStatus, Kill, Operation, Report};
 use interim::Interim;
+use pacemaker_wire::own::remote::{CONNECTED_AS, IS_FIRST, IS_INTERIM, IS_WATCHED, NODE, SELF_FENCE, WATCH};
 use serde::{Deserialize, Serialize};
 use sessions::Sessions;
 use xml::{Document, Element};

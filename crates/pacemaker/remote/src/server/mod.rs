@@ -8,9 +8,9 @@ mod watchdog;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use pacemaker_wire::own::remote::{IS_INTERIM,NODE,CONNECTED_AS,IS_FIRST,WATCH,IS_WATCHED,SELF_FENCE};
 use base::is_true;
 use executor::{Agent, Executor, Finish, Kill, Operation, Report, read_parameters};
+use pacemaker_wire::own::remote::{CONNECTED_AS, IS_FIRST, IS_INTERIM, IS_WATCHED, NODE, SELF_FENCE, WATCH};
 pub use proxy::{Client, Session};
 use xml::{Document, Element};
 
@@ -280,8 +280,8 @@ impl Server {
         };
         let Some(Link { peer, .. }) = self.links.get(&id) else { return reply(INVALID) };
         let peer = peer.clone();
-let node = NODE.read(request);
-let node = node.as_deref();
+        let node = NODE.read(request);
+        let node = node.as_deref();
         let version = request.attr("lrmd_protocol_version").unwrap_or("");
         if version.split('.').next().and_then(|major| major.parse::<u32>().ok()).is_none_or(|major| major < 1)
         {

@@ -4,11 +4,11 @@
 //! that connection, so a remote node that is cut off keeps running. This daemon answers sbd's pings for as long as the cluster
 //! relies on the watchdog, and then reports a completed shutdown, which ends sbd's watch.
 
-use pacemaker_wire::own::remote::{WATCH,IS_WATCHED};
 use executor::{Finish, FinishStatus, Operation};
+use pacemaker_wire::own::remote::{IS_WATCHED, WATCH};
 
 use super::{Note, Output, Server};
-use crate::message::{self, Message, RemoteSbd, op};
+use crate::message::{Message, RemoteSbd};
 
 /// sbd's watch begins when it has seen this node online in the CIB. That is so before the cluster requests an operation, and sbd
 /// reads the CIB between two pings.
