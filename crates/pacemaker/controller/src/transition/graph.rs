@@ -1,5 +1,7 @@
 //! Executes a transition graph: which actions may run now, and when the transition is complete.
 
+mod probes;
+
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use base::Task;
@@ -279,8 +281,7 @@ impl Graph {
             actions.insert(action.id, action);
         }
 
-        shut_down_after_probes(&actions, &mut inputs);
-        promote_after_probes(&actions, &mut inputs);
+        probes::add_waits(&actions, &mut inputs);
         mark_survivors(&mut actions);
 
         let mut placements: BTreeMap<String, usize> = BTreeMap::new();
@@ -713,35 +714,6 @@ fn mark_survivors(actions: &mut BTreeMap<i32, Action>) {
         let is_notified = action.resource().is_some_and(|id| notified.contains(instance_of(id)));
         action.survives_abort =
             action.is_promised || action.kind == Kind::Pseudo || action.is_probe() && is_notified;
-    }
-}
-
-/// An instance whose state is unknown, as after a refresh, may be promoted. The scheduler orders only starts after probes. A
-/// probe that has inputs is not waited for, because it may itself wait for the promotion.
-fn promote_after_probes(actions: &BTreeMap<i32, Action>, inputs: &mut [(i32, BTreeSet<i32>)]) {
-    let mut probes: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-    for (id, _) in inputs.iter().filter(|(_, inputs)| inputs.is_empty()) {
-        if let Some(resource) = actions.get(id).filter(|action| action.is_probe()).and_then(Action::resource)
-        {
-            probes.entry(instance_of(resource)).or_default().push(*id);
-        }
-    }
-    for (id, inputs) in inputs {
-        let promoted =
-            actions.get(id).filter(|action| action.operation == Task::Promote).and_then(Action::resource);
-        inputs.extend(promoted.and_then(|resource| probes.get(instance_of(resource))).into_iter().flatten());
-    }
-}
-
-/// A node may shut down only after its probes finish, because resources that they find must be stopped first. The scheduler
-/// orders a shutdown only after the stops that it knows of, and a probe means that the state is unknown.
-fn shut_down_after_probes(actions: &BTreeMap<i32, Action>, inputs: &mut [(i32, BTreeSet<i32>)]) {
-    for (id, inputs) in inputs {
-        let Some(shutdown) = actions.get(id).filter(|action| action.operation == Task::Shutdown) else {
-            continue;
-        };
-        let probes = actions.values().filter(|action| action.is_probe() && action.host() == shutdown.node);
-        inputs.extend(probes.map(|action| action.id));
     }
 }
 

@@ -221,6 +221,31 @@ fn a_promotion_waits_for_the_probes_of_its_clone() {
     assert_eq!(graph.fire(0), [1]);
 }
 
+#[test]
+fn a_restart_that_follows_a_promotion_waits_for_the_same_probes() {
+    let actions = [
+        (1, "monitor", "db:0", None),
+        (2, "promote", "db:0", None),
+        (3, "start", "vip", Some(2)),
+        (4, "start", "app", Some(3)),
+        (5, "stop", "app", None),
+        (6, "stop", "unrelated", None),
+    ];
+    let synapses = actions.map(|(id, operation, resource, input)| {
+        let trigger = input.map(|id| format!("<trigger><rsc_op id='{id}'/></trigger>")).unwrap_or_default();
+        format!(
+            "<synapse><action_set><rsc_op id='{id}' operation='{operation}' on_node='n1'>\
+             <primitive id='{resource}'/></rsc_op></action_set><inputs>{trigger}</inputs></synapse>"
+        )
+    });
+    let text = format!("<transition_graph>{}</transition_graph>", synapses.concat());
+    let mut graph = Graph::read_some(&Document::parse(&text).unwrap(), 1, |_| true);
+
+    assert_eq!(graph.fire(0), [1, 6]);
+    graph.confirm(1, false);
+    assert_eq!(graph.fire(0), [2, 5]);
+}
+
 /// The next transition would initiate it again.
 #[test]
 fn an_aborted_graph_waits_for_the_first_result_of_a_monitor() {
