@@ -193,18 +193,25 @@ fn may_run_on(cib: &Document, resource: &str, node: &str) -> bool {
     }
 
     let ids: Vec<&str> = std::iter::successors(Some(resource), |it| it.parent()).map(Resource::id).collect();
+    let constraints = cib.root_element().path(&["configuration", "constraints"]);
+    let locations = || constraints.into_iter().flat_map(|all| all.children_named("rsc_location"));
+    let is_among_exclusive_nodes = locations().any(|location| {
+        location.attr("resource-discovery") == Some("exclusive")
+            && location.attr("node") == Some(node)
+            && location.attr("rsc").is_some_and(|id| ids.contains(&id))
+    });
+
     let excludes = |location: Element<'_>| {
         let is_about_it = location.attr("rsc").map(|id| ids.contains(&id));
         let limits_probes = match location.attr("resource-discovery") {
             Some("never") => location.attr("node").is_none_or(|name| name == node),
-            Some("exclusive") => true,
+            Some("exclusive") => !is_among_exclusive_nodes,
             _ => false,
         };
         let is_ban = location.attr("node") == Some(node) && location.attr("score") == Some("-INFINITY");
         (limits_probes && is_about_it != Some(false)) || (is_ban && is_about_it == Some(true))
     };
-    let constraints = cib.root_element().path(&["configuration", "constraints"]);
-    !constraints.into_iter().flat_map(|all| all.children_named("rsc_location")).any(excludes)
+    !locations().any(excludes)
 }
 
 #[cfg(test)]
@@ -251,6 +258,9 @@ mod tests {
         let cib =
             Document::parse(&CIB.replace("</resources>", &format!("</resources>{constraint}"))).unwrap();
         assert_eq!(["n1", "n3"].map(|node| may_run_on(&cib, "a", node)), [true, false]);
+
+        let cib = Document::parse(&cib.to_text().replace("never", "exclusive")).unwrap();
+        assert_eq!(["n1", "n3"].map(|node| may_run_on(&cib, "a", node)), [false, true]);
     }
 
     #[test]
