@@ -31,9 +31,8 @@ impl FencingDelay {
         let options = &cluster.config.options;
         let mut delay =
             FencingDelay { devices: Vec::from_iter(new_device.map(String::from)), ..Self::default() };
-        let mut has_priority = false;
+        let has_priority = has_deciding_priority(cluster);
         for (resource, _) in cluster.resources().filter(|(resource, _)| !resource.is_orphan) {
-            has_priority |= resource.priority != base::Score::ZERO;
             let id = resource.id.split(':').next().unwrap_or_default().to_string();
             if resource.is_fence_device && !delay.devices.contains(&id) {
                 delay.devices.push(id);
@@ -167,6 +166,26 @@ fn device_parameters(cib: &xml::Document) -> Vec<Parameters> {
     devices
 }
 
+/// Whether a service that runs on one node only has a priority. That of a device or a plain clone gives both nodes the same
+/// sum, so it counts only where there is nothing else.
+fn has_deciding_priority(cluster: &ClusterState) -> bool {
+    let mut has_single_service = false;
+    let mut has_any_priority = false;
+    for (resource, _) in cluster.resources().filter(|(it, _)| it.is_primitive() && !it.is_orphan) {
+        let mut lineage = std::iter::successors(Some(resource), |it| Some(cluster.resource(it.parent?)));
+        let runs_on_both = lineage.any(|it| it.as_clone().is_some() && !it.is_promotable);
+        let is_single_service = !runs_on_both && !resource.is_fence_device;
+        let has_priority = resource.priority != base::Score::ZERO;
+        if is_single_service && has_priority {
+            return true;
+        }
+
+        has_single_service |= is_single_service;
+        has_any_priority |= has_priority;
+    }
+    has_any_priority && !has_single_service
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -186,6 +205,24 @@ mod tests {
         );
         let cluster = ClusterState::read(xml::Document::parse(&cib).unwrap(), &Default::default());
         FencingDelay::missing(&cluster, None).map(|delay| delay.to_string())
+    }
+
+    #[test]
+    fn a_priority_that_both_nodes_share_decides_nothing() {
+        let decides = |promotable: bool| {
+            let cib = format!(
+                "<cib><configuration><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>\
+                 <clone id='c'><meta_attributes id='m'><nvpair id='p' name='priority' value='5'/>\
+                 <nvpair id='q' name='promotable' value='{promotable}'/></meta_attributes>\
+                 <primitive id='db' class='ocf' provider='p' type='db'/></clone>\
+                 <primitive id='app' class='lsb' type='app'/></resources></configuration><status/></cib>"
+            );
+            has_deciding_priority(&ClusterState::read(
+                xml::Document::parse(&cib).unwrap(),
+                &Default::default(),
+            ))
+        };
+        assert_eq!([false, true].map(decides), [false, true]);
     }
 
     #[test]
