@@ -304,12 +304,15 @@ impl fmt::Display for Warning {
             WarningKind::NotEnabledAtBoot { node } => {
                 write!(f, "Cluster services are not enabled at boot on {node}")
             }
-WarningKind::FenceRace => f.write_str("No fencing delay is configured, so both nodes may be fenced if they lose contact with each other"),
+            WarningKind::FenceRace => f.write_str(
+                "No fencing delay is configured, so both nodes may be fenced if they lose contact with each other",
+            ),
             WarningKind::HeldAction(explanation) => f.write_str(explanation),
             WarningKind::LostChanges(LostChanges { file, show_command, apply_command }) => write!(
                 f,
-"Configuration changes made while the nodes were apart were discarded, superseded by another node's CIB; to view \
-                 them: {show_command}; to apply them again: {apply_command}; then delete {file}"),
+                "Configuration changes made while the nodes were apart were discarded, superseded by another \
+                 node's CIB; to view them: {show_command}; to apply them again: {apply_command}; then delete {file}"
+            ),
             WarningKind::LastVote => {
                 write!(f, "If one more node fails, the cluster loses quorum and stops its resources")
             }

@@ -91,7 +91,9 @@ impl Translate for Warning {
                 ahead_s.unsigned_abs(),
                 if *ahead_s > 0 { "adelantado" } else { "atrasado" }
             ),
-WarningKind::InterfaceDown { node, interface } => format!("Hay una IP virtual en la interfaz {interface} de {node}, que está caída: repare el enlace o mueva la dirección"),
+            WarningKind::InterfaceDown { node, interface } => format!(
+                "Hay una IP virtual en la interfaz {interface} de {node}, que está caída: repare el enlace o mueva la dirección"
+            ),
             WarningKind::NetworkdRemovesAddresses { node } => {
                 format!(
                     "En {node}, systemd-networkd elimina las IP virtuales cada vez que reconfigura la interfaz"
