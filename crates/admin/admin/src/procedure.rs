@@ -1,15 +1,105 @@
 //! What the guided operations share: inspecting the nodes, running the steps of a plan, and undoing them.
+//!
+//! A procedure states what will be true afterwards as a [`Goal`], and calls [`verify`]. If that fails, the procedure fails, and
+//! undoes what can be undone safely.
+
+use std::time::{Duration, Instant};
 
 use cib_model::Pairs;
 
 use crate::remote::{self, Body, Host, ReplyError};
 use crate::{Env, Error, Report, Reports, Severity, reports};
 
+const POLL: Duration = Duration::from_millis(250);
+/// How often a wait says what it is waiting for.
+const PROGRESS: Duration = Duration::from_secs(10);
+
 reports! {
     pub(crate) enum ProcedureReport {
         Running { command: String } = Other("+ {command}"),
         Undoing = Other("Undoing the changes, because a step has failed"),
         Unsupported { node: String } = Other("{node} cannot be inspected, because it runs another pcsd or an older Relevo"),
+        Verifying { statement: String } = Other("Verifying that {statement}"),
+        Waiting { reason: String } = Other("  waiting: {reason}"),
+        TimedOut { timeout_s: u64, reason: String } = Other("timed out after {timeout_s} s: {reason}"),
+    }
+}
+
+/// What will be true when a procedure has succeeded.
+pub(crate) struct Goal {
+    /// It completes the sentence "Verifying that".
+    pub statement: String,
+    pub timeout_s: u64,
+    /// How long the statement must hold without interruption.
+    pub settle_s: u64,
+}
+
+/// Why a goal is not reached. The `?` operator turns an [`Error`] into `NotYet`.
+pub(crate) enum Unmet {
+    NotYet(Error),
+    /// Waiting would not help, and might prolong an outage.
+    Failed(Error),
+}
+
+impl From<Error> for Unmet {
+    fn from(error: Error) -> Unmet {
+        Unmet::NotYet(error)
+    }
+}
+
+/// Announces a goal, and repeats `observe` until the goal is reached, has failed or has timed out.
+pub(crate) fn verify<T>(
+    env: &mut Env<'_>,
+    goal: &Goal,
+    observe: impl FnMut(&mut Env<'_>) -> Result<T, Unmet>,
+) -> Result<T, Error> {
+    env.info(ProcedureReport::Verifying { statement: goal.statement.clone() });
+    poll(env, goal.timeout_s, goal.settle_s, observe)
+}
+
+/// Waits until `condition` has held for `settle_s` without interruption. Its error says what is still missing.
+pub(crate) fn wait<T>(
+    env: &mut Env<'_>,
+    timeout_s: u64,
+    settle_s: u64,
+    mut condition: impl FnMut(&mut Env<'_>) -> Result<T, Error>,
+) -> Result<T, Error> {
+    poll(env, timeout_s, settle_s, |env| Ok(condition(env)?))
+}
+
+fn poll<T>(
+    env: &mut Env<'_>,
+    timeout_s: u64,
+    settle_s: u64,
+    mut observe: impl FnMut(&mut Env<'_>) -> Result<T, Unmet>,
+) -> Result<T, Error> {
+    let began = Instant::now();
+    let mut reported = began;
+    let mut holds_since = None;
+
+    loop {
+        match observe(env) {
+            Ok(value) if holds_since.get_or_insert_with(Instant::now).elapsed().as_secs() >= settle_s => {
+                return Ok(value);
+            }
+            Ok(_) => {}
+            Err(Unmet::Failed(error)) => return Err(error),
+            Err(Unmet::NotYet(missing)) => {
+                holds_since = None;
+                // The local daemons may have restarted.
+                env.store.disconnect();
+
+                let reason = missing.to_string();
+                if began.elapsed().as_secs() >= timeout_s {
+                    return Err(Error::failed(ProcedureReport::TimedOut { timeout_s, reason }));
+                }
+                if reported.elapsed() >= PROGRESS {
+                    reported = Instant::now();
+                    env.info(ProcedureReport::Waiting { reason });
+                }
+            }
+        }
+        std::thread::sleep(POLL);
     }
 }
 

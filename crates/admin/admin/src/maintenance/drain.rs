@@ -9,8 +9,9 @@ use xml::Document;
 
 use super::Obstacle;
 use super::lock::Lock;
-use super::view::{View, wait};
+use super::view::View;
 use crate::node::{self, Mode, Nodes, SetMode};
+use crate::procedure::{self, Goal, Unmet, wait};
 use crate::resource::forecast;
 use crate::store::MemoryStore;
 use crate::{Env, Error, Paths, Report, Wait, reports};
@@ -81,14 +82,12 @@ pub(super) fn await_drained(
     excused: &BTreeSet<String>,
     timeout_s: u64,
 ) -> Result<(), Error> {
-    let view = wait(env, timeout_s, 0, |env| {
+    let goal = Goal { statement: format!("the services work without {node}"), timeout_s, settle_s: 0 };
+    procedure::verify(env, &goal, |env| {
         let view = View::when_idle(env)?;
-        if view.require_no_failed_start(excused).is_ok() {
-            view.require_drained(node, excused)?;
-        }
-        Ok(view)
-    })?;
-    view.require_no_failed_start(excused)
+        view.require_no_failed_start(excused).map_err(Unmet::Failed)?;
+        Ok(view.require_drained(node, excused)?)
+    })
 }
 
 /// Ends the standby of a node, and waits until the cluster has reacted.

@@ -46,7 +46,6 @@ reports! {
              --allow-unpromotable {resource} if that score is normal"
         ),
         Busy = Other("the cluster is still running actions"),
-        TimedOut { timeout_s: u64, reason: String } = Other("timed out after {timeout_s} s: {reason}"),
     }
 }
 

@@ -13,8 +13,9 @@ use snapshot::{Outside, Snapshot};
 use super::hosts::Hosts;
 use super::lock::Lock;
 use super::replicas::{self, Replicas};
-use super::view::{View, wait};
+use super::view::View;
 use super::{Obstacle, Plan, Record, Request, Restart, Step, drain};
+use crate::procedure::wait;
 use crate::{Env, Error, ForceFlag, Report, procedure, reports};
 
 const RESTART_SERVICES: &str = "relevo pcs cluster stop && relevo pcs cluster start";

@@ -1,7 +1,6 @@
-//! The conditions of maintenance, on the present or a predicted state of the cluster, and waiting for them.
+//! The conditions of maintenance, on the present or a predicted state of the cluster.
 
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
 
 use cib_model::resource::Resource;
 use cib_model::vip::Part;
@@ -14,17 +13,7 @@ use super::Obstacle;
 use crate::report::common;
 use crate::resource::forecast;
 use crate::store::StoreError;
-use crate::{Env, Error, reports, verify};
-
-const POLL: Duration = Duration::from_millis(250);
-/// How often a wait says what it is waiting for.
-const PROGRESS: Duration = Duration::from_secs(10);
-
-reports! {
-    enum WaitReport {
-        Waiting { reason: String } = Other("  waiting: {reason}"),
-    }
-}
+use crate::{Env, Error, verify};
 
 pub(super) struct View {
     pub cib: Document,
@@ -156,41 +145,5 @@ impl View {
             return Err(Obstacle::QuorumLoss { node: node.into() }.into());
         }
         Ok(())
-    }
-}
-
-/// Waits until `condition` has held for `settle_s` without interruption. Its error says what is still missing.
-pub(super) fn wait<T>(
-    env: &mut Env<'_>,
-    timeout_s: u64,
-    settle_s: u64,
-    mut condition: impl FnMut(&mut Env<'_>) -> Result<T, Error>,
-) -> Result<T, Error> {
-    let began = Instant::now();
-    let mut reported = began;
-    let mut holds_since = None;
-
-    loop {
-        match condition(env) {
-            Ok(value) if holds_since.get_or_insert_with(Instant::now).elapsed().as_secs() >= settle_s => {
-                return Ok(value);
-            }
-            Ok(_) => {}
-            Err(missing) => {
-                holds_since = None;
-                // The local daemons may have restarted.
-                env.store.disconnect();
-
-                let reason = missing.to_string();
-                if began.elapsed().as_secs() >= timeout_s {
-                    return Err(Obstacle::TimedOut { timeout_s, reason }.into());
-                }
-                if reported.elapsed() >= PROGRESS {
-                    reported = Instant::now();
-                    env.info(WaitReport::Waiting { reason });
-                }
-            }
-        }
-        std::thread::sleep(POLL);
     }
 }
