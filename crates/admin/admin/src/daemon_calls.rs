@@ -152,6 +152,17 @@ pub fn change_stored(cib: &mut Cib, before: &Document, after: &Document) -> Resu
     cib.apply(before, after)
 }
 
+/// The numbers of Corosync's links to another node that are configured but do not work.
+pub(crate) fn failed_links(node: NodeId) -> Result<Vec<u8>, corosync_client::Error> {
+    let mut corosync = Cfg::open()?;
+    if corosync.local_node()? == node {
+        return Ok(Vec::new());
+    }
+
+    let links = corosync.node_status(node)?.links;
+    Ok(links.iter().filter(|link| link.enabled && !link.connected).map(|link| link.link).collect())
+}
+
 pub fn reload_corosync() -> Result<(), corosync_client::Error> {
     let mut corosync = Cfg::open()?;
     if instead(|| "corosync.conf is reloaded on all nodes.".into()) {

@@ -42,6 +42,21 @@ impl Call {
         self.given.iter().filter(|(given, _)| *given == option).map(|(_, value)| value.clone()).collect()
     }
 
+    /// Splits the options before each of `leaders`. The first part has those that precede all leaders.
+    pub fn split_before(&self, leaders: &[Opt]) -> Vec<Call> {
+        let mut parts = Vec::new();
+        let mut part = Call::default();
+        for (option, value) in &self.given {
+            if leaders.contains(option) {
+                parts.push(std::mem::take(&mut part));
+            }
+            part.given.push((*option, value.clone()));
+        }
+
+        parts.push(part);
+        parts
+    }
+
     /// The last value that was given.
     pub fn value(&self, option: Opt) -> Option<String> {
         self.values(option).pop()

@@ -5,7 +5,7 @@ use std::path::Path;
 use admin::cluster::conf;
 use admin::remote::ssh::Ssh;
 use admin::vip::keepalived::{self, Takeover};
-use admin::vip::{self, Plan, Request};
+use admin::vip::{self, CheckOptions, Plan, Request, Role};
 use admin::{ForceFlag, host, reports};
 use base::ExitCode;
 use pcs::context::Context;
@@ -37,10 +37,21 @@ const TRACK: Opt = Opt::value("track-interface", "NAME", "A further interface th
 const ROUTE: Opt = Opt::value("route", "ROUTE", "A route that moves with the address: 'NETWORK via ADDRESS'");
 const ON_GAIN: Opt = Opt::single("on-gain", "COMMAND", "Run this on a node that has gained the address");
 const ON_LOSS: Opt = Opt::single("on-loss", "COMMAND", "Run this on a node that has lost the address");
-const HOOK_TIMEOUT: Opt =
-    Opt::single("hook-timeout", "TIME", "The timeout of those two commands (default: 20s)");
+const NOTIFY_MASTER: Opt =
+    Opt::single("notify-master", "COMMAND", "Run this on a node that becomes the holder");
+const NOTIFY_BACKUP: Opt =
+    Opt::single("notify-backup", "COMMAND", "Run this on a node that starts as, or becomes, a backup");
+const NOTIFY_FAULT: Opt =
+    Opt::single("notify-fault", "COMMAND", "Run this on a node whose interface or required check fails");
+const NOTIFY_STOP: Opt =
+    Opt::single("notify-stop", "COMMAND", "Run this on a node that stops or goes into standby");
+const HOOK_TIMEOUT: Opt = Opt::single(
+    "hook-timeout",
+    "TIME",
+    "The timeout of those commands (default: 20s; none for --notify options)",
+);
 const HOOK_USER: Opt =
-    Opt::single("hook-user", "USER[:GROUP]", "Run those two commands as this user (default: root)");
+    Opt::single("hook-user", "USER[:GROUP]", "Run those commands as this user (default: root)");
 const PREFER_DELAY: Opt =
     Opt::single("prefer-delay", "TIME", "Return only after it has been healthy for this long");
 const APPLY: Opt = Opt::flag("apply", "Run the imported commands, and take over from keepalived");
@@ -54,6 +65,14 @@ const FAST: Opt =
 const FORCE: Opt =
     Opt::flag("force", "Continue despite a failing check, an address in use, or a refused directive");
 const DRY_RUN: Opt = Opt::flag("dry-run", "Only run the checks and print the commands");
+
+const PER_CHECK: [Opt; 5] = [INTERVAL, TIMEOUT, FALL, RISE, USER];
+const NOTIFY: [(Role, Opt); 4] = [
+    (Role::Master, NOTIFY_MASTER),
+    (Role::Backup, NOTIFY_BACKUP),
+    (Role::Fault, NOTIFY_FAULT),
+    (Role::Stop, NOTIFY_STOP),
+];
 
 pub(crate) const COMMAND: Command = Command {
     name: "vip",
@@ -78,6 +97,10 @@ pub(crate) const COMMAND: Command = Command {
                 ROUTE,
                 ON_GAIN,
                 ON_LOSS,
+                NOTIFY_MASTER,
+                NOTIFY_BACKUP,
+                NOTIFY_FAULT,
+                NOTIFY_STOP,
                 HOOK_TIMEOUT,
                 HOOK_USER,
                 PREFER,
@@ -136,11 +159,16 @@ An ADDRESS is IP[/PREFIX][@INTERFACE[:LABEL]]. It leaves a node whose interface,
 'add' inspects all nodes, prints the pcs commands and runs them after confirmation. If a step fails,
 the earlier ones are undone. To change a virtual IP, repeat the whole command with other options.
 
---check, --require, --track-interface and --route may be repeated. Give --interval, --timeout, --fall,
---rise and --user once for all checks, or once for each: first for --check, then for --require.";
+--check, --require, --track-interface and --route may be repeated. --interval, --timeout, --fall, --rise
+and --user apply to the check that they follow, or before the first check to all. If none of them
+precedes the last check, they apply to all checks too.";
 
 reports! {
     enum VipReport {
+        SharedOptions = Other(
+            "No option precedes the last check, so a single value applies to all checks, and several go first to each --check and \
+             then to each --require. To give the last check its own options, give an earlier check one too"
+        ),
         Confirm = Other("These commands change the configuration of all nodes"),
     }
 }
@@ -162,8 +190,64 @@ fn nodes(call: &Call) -> Result<Vec<String>, UsageError> {
     Ok(nodes)
 }
 
+fn has_check_options(part: &Call) -> bool {
+    PER_CHECK.into_iter().any(|option| part.has(option))
+}
+
+/// The options of these parts of the command line, of which the later ones win.
+fn check_options<'a>(parts: impl IntoIterator<Item = &'a Call>) -> Result<CheckOptions, UsageError> {
+    let mut options = CheckOptions::default();
+    for part in parts {
+        if let Some(option) = PER_CHECK.into_iter().find(|option| part.values(*option).len() > 1) {
+            return Err(format!(
+                "--{} is given twice for one check; give each value after its check",
+                option.long
+            )
+            .into());
+        }
+
+        options.interval = part.parsed(INTERVAL)?.or(options.interval);
+        options.timeout = part.parsed(TIMEOUT)?.or(options.timeout);
+        options.fall = part.parsed(FALL)?.or(options.fall);
+        options.rise = part.parsed(RISE)?.or(options.rise);
+        options.user = part.value(USER).or(options.user);
+    }
+    Ok(options)
+}
+
+/// How the options of a command line belong to its checks.
+enum Binding {
+    /// There is at most one check, or all options precede the checks.
+    Common,
+    /// All options follow the last of several checks. Scripts have this form from `relevo vip config` of release 0.2.
+    Trailing,
+    /// In the order of [`Request::interval`].
+    Own(Vec<CheckOptions>),
+}
+
+fn binding(call: &Call) -> Result<Binding, UsageError> {
+    // The service is part of the first --check, if there is one.
+    let optional = if call.has(CHECK) { CHECK } else { SERVICE };
+    let mut checks = call.split_before(&[optional, REQUIRE]);
+    let common = checks.remove(0);
+
+    if checks.len() < 2 || !checks.iter().any(has_check_options) {
+        return Ok(Binding::Common);
+    }
+    if !has_check_options(&common) && !checks.iter().rev().skip(1).any(has_check_options) {
+        return Ok(Binding::Trailing);
+    }
+
+    checks.sort_by_key(|part| part.has(REQUIRE));
+    checks.iter().map(|part| check_options([&common, part])).collect::<Result<_, _>>().map(Binding::Own)
+}
+
 fn run_add(call: &Call) -> Exit {
-    let request = Request {
+    let binding = binding(call)?;
+    let none = Call::default();
+    let shared = if matches!(binding, Binding::Own(_)) { &none } else { call };
+
+    let mut request = Request {
         addresses: call.operands.clone(),
         id: call.value(ID),
         nodes: nodes(call)?,
@@ -172,15 +256,16 @@ fn run_add(call: &Call) -> Exit {
         service: call.value(SERVICE),
         checks: call.values(CHECK),
         required: call.values(REQUIRE),
-        interval: call.all_parsed(INTERVAL)?,
-        timeout: call.all_parsed(TIMEOUT)?,
-        fall: call.all_parsed(FALL)?,
-        rise: call.all_parsed(RISE)?,
-        user: call.values(USER),
+        interval: shared.all_parsed(INTERVAL)?,
+        timeout: shared.all_parsed(TIMEOUT)?,
+        fall: shared.all_parsed(FALL)?,
+        rise: shared.all_parsed(RISE)?,
+        user: shared.values(USER),
         gateway: call.value(GATEWAY),
         routes: call.values(ROUTE),
         on_gain: call.value(ON_GAIN),
         on_loss: call.value(ON_LOSS),
+        notify: NOTIFY.into_iter().filter_map(|(role, option)| Some((role, call.value(option)?))).collect(),
         hook_timeout: call.parsed(HOOK_TIMEOUT)?,
         hook_user: call.value(HOOK_USER),
         prefer: call.value(PREFER),
@@ -188,6 +273,11 @@ fn run_add(call: &Call) -> Exit {
         is_fast: call.has(FAST),
     };
     run(|context| {
+        match binding {
+            Binding::Common => {}
+            Binding::Trailing => context.env().warn(VipReport::SharedOptions),
+            Binding::Own(options) => request.set_check_options(options)?,
+        }
         request.validate()?;
         connect(context, &request.nodes, !call.has(DRY_RUN))?;
         let plan = vip::plan(&mut forced_env(context, call), &request)?;
@@ -243,7 +333,11 @@ fn import(context: &mut Context<'_>, call: &Call, nodes: &[String]) -> Outcome {
     if !call.has(APPLY) {
         return Ok(());
     }
-    let plan = takeover.plan(&mut forced_env(context, call))?;
+
+    let mut plan = takeover.plan(&mut forced_env(context, call))?;
+    let advice =
+        translation.findings.iter().find(|one| matches!(one.outcome, keepalived::Outcome::Advice(_)));
+    plan.notes.extend(advice.map(ToString::to_string));
     execute(context, call, &plan)
 }
 

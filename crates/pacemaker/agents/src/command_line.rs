@@ -5,7 +5,9 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use nix::unistd::User;
-use sys::child::{ChildExit, Output, Spawn};
+use sys::child::Spawn;
+
+use crate::script::Script;
 
 /// Searched after the inherited `PATH`, which may be short in a daemon or over SSH.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -196,18 +198,19 @@ impl CommandLine {
     /// # Errors
     /// Unless it exits with 0.
     pub fn run(&self, user: Option<&str>, timeout: Duration) -> io::Result<()> {
-        let cause = match self.spawn(user)?.run(timeout).map(|finished| finished.exit) {
-            Ok(ChildExit::Code(0)) => return Ok(()),
-            Ok(ChildExit::Code(code)) => format!("exit status {code}"),
-            Ok(ChildExit::Signal(signal)) => format!("killed by signal {signal}"),
-            Err(error) => error.to_string(),
-        };
-        Err(io::Error::other(format!("{}: {cause}", self.program)))
+        Script::start(self, user, timeout)?.finish()
     }
 
-    fn spawn(&self, user: Option<&str>) -> io::Result<Spawn> {
+    pub fn program(&self) -> &str {
+        &self.program
+    }
+
+    pub fn words(&self) -> impl Iterator<Item = &str> {
+        std::iter::once(&self.program).chain(&self.arguments).map(String::as_str)
+    }
+
+    pub(crate) fn spawn(&self, user: Option<&str>) -> io::Result<Spawn> {
         let mut spawn = Spawn::new(&self.program).args(&self.arguments).env("PATH", search_path());
-        spawn.output = Output::Discard;
         spawn.directory = Some("/".into());
         let Some(user) = user else { return Ok(spawn) };
 

@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use std::fmt::Write as _;
 
 use base::{OcfExit, Task};
+use serde::{Deserialize, Serialize};
 
 use crate::{Agent, Outcome};
 
@@ -15,11 +16,16 @@ const REASON: &str = "ocf-exit-reason:";
 pub(crate) const CHECK_LEVEL: &str = "OCF_CHECK_LEVEL";
 
 /// Parameters of a resource by name, `CRM_meta_*` included, the name of the instance, and that of the agent's provider.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Parameters {
     values: BTreeMap<String, String>,
     pub instance: String,
     pub provider: String,
+}
+
+/// The id without the number of a clone instance.
+pub(crate) fn resource_id(instance: &str) -> &str {
+    instance.split(':').next().unwrap_or_default()
 }
 
 impl Parameters {
@@ -34,6 +40,25 @@ impl Parameters {
     pub fn of_provider(mut self, provider: &str) -> Parameters {
         self.provider = provider.to_string();
         self
+    }
+
+    pub(crate) fn with(&self, name: &str, value: &str) -> Parameters {
+        let mut changed = self.clone();
+        changed.values.insert(name.into(), value.into());
+        changed
+    }
+
+    pub(crate) fn id(&self) -> &str {
+        resource_id(&self.instance)
+    }
+
+    pub(crate) fn node(&self) -> &str {
+        self.text("CRM_meta_on_node").unwrap_or("localhost")
+    }
+
+    /// Whether a monitor with these parameters is a probe.
+    pub(crate) fn is_probe(&self) -> bool {
+        self.number("CRM_meta_interval", 0) == Some(0)
     }
 
     fn from_environment() -> Parameters {

@@ -12,10 +12,14 @@ pub mod glue;
 pub mod healthcheck;
 pub mod installed;
 pub mod ipaddr2;
+mod log;
+mod network_watcher;
 mod remote;
+mod script;
 mod stateful;
 pub mod systemd;
 pub mod vip_hook;
+pub mod vip_notify;
 pub mod vip_route;
 
 use std::ffi::OsString;
@@ -82,12 +86,22 @@ pub const AGENTS: &[Agent] = &[
     remote::AGENT,
     healthcheck::AGENT,
     vip_hook::AGENT,
+    vip_notify::AGENT,
     vip_route::AGENT,
 ];
 
 /// The built-in agent for `ocf:provider:name`.
 pub fn find(provider: &str, name: &str) -> Option<&'static Agent> {
     AGENTS.iter().find(|agent| agent.name == name && agent.providers.contains(&provider))
+}
+
+/// Whether a recurring monitor would succeed and have nothing to repair, so that it needs no process. This never blocks.
+pub fn is_known_to_run(agent: &Agent, instance: &str) -> bool {
+    let id = environment::resource_id(instance);
+    if agent.name == healthcheck::AGENT.name {
+        return healthcheck::is_known_to_run(id);
+    }
+    agent.name == vip_notify::AGENT.name && network_watcher::is_doing(network_watcher::Duty::Notify, id)
 }
 
 /// A program's entry point: takes the arguments after its name and returns an exit status.
@@ -101,6 +115,7 @@ pub const ENTRIES: &[(&str, Entry)] = &[
     ("remote", |arguments| run_as_program(&remote::AGENT, &arguments)),
     ("healthcheck", |arguments| run_as_program(&healthcheck::AGENT, &arguments)),
     ("vip-hook", |arguments| run_as_program(&vip_hook::AGENT, &arguments)),
+    ("vip-notify", |arguments| run_as_program(&vip_notify::AGENT, &arguments)),
     ("vip-route", |arguments| run_as_program(&vip_route::AGENT, &arguments)),
     ("systemd-unit", |arguments| systemd::main(&arguments)),
 ];

@@ -3,13 +3,14 @@
 //! Each part has the meta attribute [`OWNER`]. In the legacy layout, which has no such attribute, the checks of the address
 //! `ID` are named `ID-link`, `ID-check` and `ID-gateway`.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use xml::Document;
 
 use crate::constraint::{self, Constraint};
 use crate::resource::{Kind, Resource};
-use crate::status;
+use crate::{nodes, status};
 
 /// The meta attribute with the id of the virtual IP for which a primitive was created.
 pub const OWNER: &str = "relevo-vip";
@@ -29,6 +30,8 @@ pub enum Part {
     Route,
     /// Runs commands when a node gains or loses the address.
     Hook,
+    /// Cloned; runs the command for each node's present role.
+    Notify,
     /// Cloned; publishes a [`Level`] in the node attribute with its own id.
     Check,
     /// Like [`Part::Check`], but publishes no reason.
@@ -42,6 +45,7 @@ impl Part {
             Part::Marker => "ocf:pacemaker:Dummy",
             Part::Route => "ocf:relevo:vip-route",
             Part::Hook => "ocf:relevo:vip-hook",
+            Part::Notify => "ocf:relevo:vip-notify",
             Part::Check => "ocf:relevo:healthcheck",
             Part::Gateway => "ocf:pacemaker:ping",
         }
@@ -50,7 +54,7 @@ impl Part {
     /// The part that has this resource's agent, whoever created the resource.
     pub fn by_agent(resource: Resource<'_>) -> Option<Part> {
         let agent = resource.agent().to_string();
-        [Part::Address, Part::Marker, Part::Route, Part::Hook, Part::Check, Part::Gateway]
+        [Part::Address, Part::Marker, Part::Route, Part::Hook, Part::Notify, Part::Check, Part::Gateway]
             .into_iter()
             .find(|part| part.agent() == agent)
     }
@@ -100,6 +104,11 @@ pub fn since_attribute(check: &str) -> String {
     format!("{check}-since")
 }
 
+/// The node attribute that describes a fault which does not lower the level, such as a second holder of the address.
+pub fn warning_attribute(check: &str) -> String {
+    format!("{check}-warning")
+}
+
 /// What a check has published on one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CheckResult<'a> {
@@ -108,6 +117,7 @@ pub struct CheckResult<'a> {
     pub level: Option<Level>,
     pub reason: Option<&'a str>,
     pub failing_since_ms: Option<u64>,
+    pub warning: Option<&'a str>,
 }
 
 impl<'a> CheckResult<'a> {
@@ -118,6 +128,7 @@ impl<'a> CheckResult<'a> {
             check,
             level: attribute(check).and_then(Level::of_attribute),
             reason: attribute(&reason_attribute(check)),
+            warning: attribute(&warning_attribute(check)),
             failing_since_ms: attribute(&since_attribute(check)).and_then(|text| text.parse().ok()),
         }
     }
@@ -155,7 +166,7 @@ pub struct VirtualIp<'a> {
     pub id: &'a str,
     /// The address with which all other members are colocated.
     pub leader: Resource<'a>,
-    /// The primitives that move together: addresses, markers, routes and the hook.
+    /// The primitives that move together: addresses, markers, routes and the hook. Also [`Part::Notify`].
     pub members: Vec<(Part, Resource<'a>)>,
     pub checks: Vec<Check<'a>>,
     pub is_legacy: bool,
@@ -171,22 +182,45 @@ pub fn all(cib: &Document) -> Vec<VirtualIp<'_>> {
         .collect();
     let checks: Vec<_> = primitives.iter().filter(|(part, _)| part.is_check()).map(|(_, one)| *one).collect();
 
+    if checks.is_empty() && primitives.iter().all(|(_, resource)| resource.meta(OWNER).is_none()) {
+        return found;
+    }
+
+    // The DC calls this after each change, so the cost must not grow with the square of the number of virtual IPs.
+    let bans = banning_attributes(cib);
+    let mut owned: BTreeMap<&str, Vec<_>> = BTreeMap::new();
+    for &(part, resource) in primitives.iter().filter(|(part, _)| !part.is_check()) {
+        if let Some(owner) = resource.meta(OWNER) {
+            owned.entry(owner).or_default().push((part, resource));
+        }
+    }
+
     for &(_, leader) in primitives.iter().filter(|(part, _)| *part == Part::Address) {
         let Some(id) = leader.meta(OWNER) else {
             found.extend(VirtualIp::legacy(cib, leader, &checks));
             continue;
         };
-        if found.iter().any(|known| known.id == id) {
-            continue;
-        }
+        let Some(members) = owned.remove(id) else { continue };
 
-        let mut members = primitives.clone();
-        members.retain(|(part, resource)| !part.is_check() && resource.meta(OWNER) == Some(id));
         let mut vip = VirtualIp { id, leader, members, checks: Vec::new(), is_legacy: false, cib };
-        vip.checks = vip.followed(&checks);
+        vip.checks = vip.followed(&checks, &bans);
         found.push(vip);
     }
     found
+}
+
+/// For each resource, the node attributes on which the bans of `relevo vip` depend.
+fn banning_attributes(cib: &Document) -> BTreeMap<&str, Vec<&str>> {
+    let mut all: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for one in constraint::all(cib).filter(|one| one.id().starts_with(CONSTRAINT_PREFIX)) {
+        if one.rules().any(|rule| rule.attr("score") == Some("-INFINITY")) {
+            for resource in one.resources() {
+                let names = one.element().descendants().filter_map(|part| part.attr("attribute"));
+                all.entry(resource).or_default().extend(names);
+            }
+        }
+    }
+    all
 }
 
 /// Whether a rule of the constraint reads this node attribute.
@@ -210,14 +244,17 @@ impl<'a> VirtualIp<'a> {
     }
 
     /// Those of `checks` whose failure bans a member.
-    fn followed(&self, checks: &[Resource<'a>]) -> Vec<Check<'a>> {
-        let mut bans = self.constraints();
-        bans.retain(|one| one.rules().any(|rule| rule.attr("score") == Some("-INFINITY")));
+    fn followed(&self, checks: &[Resource<'a>], bans: &BTreeMap<&str, Vec<&str>>) -> Vec<Check<'a>> {
+        let mut required: BTreeMap<&str, bool> = BTreeMap::new();
+        for (part, member) in &self.members {
+            for &name in bans.get(member.id()).into_iter().flatten() {
+                *required.entry(name).or_default() |= *part == Part::Address;
+            }
+        }
 
         let mut found = Vec::new();
         for &resource in checks {
-            if let Some(ban) = bans.iter().find(|ban| reads_attribute(**ban, resource.id())) {
-                let is_required = self.parts(Part::Address).any(|address| ban.mentions(address.id()));
+            if let Some(&is_required) = required.get(resource.id()) {
                 found.push(Check { resource, is_required });
             }
         }
@@ -247,10 +284,15 @@ impl<'a> VirtualIp<'a> {
             .collect()
     }
 
-    /// The node to which the address returns whenever that node is healthy.
+    /// The node to which the address returns whenever that node is healthy, unless it has been removed from the cluster.
     pub fn preferred_node(&self) -> Option<&'a str> {
         let mut expressions = self.constraints().into_iter().flat_map(|one| one.element().descendants());
-        expressions.find(|part| part.attr("attribute") == Some("#uname"))?.attr("value")
+        let name = expressions
+            .find(|part| part.attr("attribute") == Some("#uname") && part.attr("operation") == Some("eq"))?
+            .attr("value")?;
+
+        let known = nodes::names(self.cib);
+        (known.is_empty() || known.iter().any(|node| node == name)).then_some(name)
     }
 
     /// The systemd unit that must be active.

@@ -59,6 +59,14 @@ impl Checks {
                 let failed =
                     results.iter().filter(|it| it.level == Some(vip::Level::Failed) && !is_normal(it.check));
                 let Some(first) = failed.min_by_key(|it| it.failing_since_ms.unwrap_or(u64::MAX)) else {
+                    if let Some(warning) = results.iter().find_map(|it| it.warning) {
+                        checks.failed.push(Problem {
+                            resource: Some(vip.leader.id().into()),
+                            detail: Some(warning.into()),
+                            ..Problem::new(Level::Degraded, Reason::CheckFailed { since_ms: None })
+                                .on(&node.name)
+                        });
+                    }
                     continue;
                 };
                 let since_ms = first.failing_since_ms.and_then(|ms| i64::try_from(ms).ok());

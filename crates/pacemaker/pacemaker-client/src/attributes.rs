@@ -79,6 +79,25 @@ impl Attributes {
         .map(|_| ())
     }
 
+    /// Sets or removes attributes of the local node in one request, which Pacemaker accepts from release 2.1.5.
+    ///
+    /// # Errors
+    /// On a connection error.
+    pub fn update_all(&mut self, values: &[(String, Option<String>)]) -> Result<(), Error> {
+        self.place.must_be_live("this command would change the attributes in the live cluster")?;
+
+        let mut message = self.message(&[("task", Some("update"))]);
+        for (name, value) in values {
+            let entry = message.append(message.root(), "op");
+            message.set_attr(entry, "task", "update");
+            message.set_attr(entry, "attr_name", name);
+            if let Some(value) = value {
+                message.set_attr(entry, "attr_value", value);
+            }
+        }
+        self.request(&message).map(|_| ())
+    }
+
     /// Clears failures, optionally limited to a resource, an operation and a node.
     ///
     /// # Errors
@@ -148,6 +167,10 @@ impl Attributes {
     }
 
     fn send(&mut self, attributes: &[(&str, Option<&str>)]) -> Result<Document, Error> {
+        self.request(&self.message(attributes))
+    }
+
+    fn message(&self, attributes: &[(&str, Option<&str>)]) -> Document {
         let mut message = Document::new("create_attrd_op");
         let root = message.root();
         message.set_attr(root, "t", "attrd");
@@ -157,7 +180,11 @@ impl Attributes {
                 message.set_attr(root, name, value);
             }
         }
-        let reply = self.connection.request(&message, CALL_TIMEOUT)?;
+        message
+    }
+
+    fn request(&mut self, message: &Document) -> Result<Document, Error> {
+        let reply = self.connection.request(message, CALL_TIMEOUT)?;
         if is_denied(&reply) {
             return Err(Error::Refused { error: CibError::Denied, details: None });
         }

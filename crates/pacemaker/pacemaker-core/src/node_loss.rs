@@ -32,7 +32,10 @@ pub(crate) fn affects_only_virtual_ips(
                 .all(|one| is_virtual_ip(one.element(), resources) || is_passive_part(one))
         {
             addresses.extend(resource.subtree().map(Resource::id));
-        } else if resource.is(Kind::Clone) && !resource.is_legacy_master() {
+        } else if resource.is(Kind::Clone)
+            && !resource.is_legacy_master()
+            && resource.primitives().all(|one| Part::by_agent(one) != Some(Part::Notify))
+        {
             clones.push(resource);
         } else {
             return false;
@@ -160,6 +163,10 @@ mod tests {
         assert!(with("provider='pacemaker' type='Dummy'", "relevo-vip=vip"));
         assert!(!with("provider='pacemaker' type='Dummy'", "priority=0"));
         assert!(!with("provider='relevo' type='vip-hook'", "relevo-vip=vip"));
+
+        let notify =
+            "<clone id='c'><primitive id='n' class='ocf' provider='relevo' type='vip-notify'/></clone>";
+        assert!(!is_harmless(&format!("{VIP}{notify}"), "", true));
     }
 
     #[test]

@@ -459,6 +459,15 @@ fn run_instant(operation: &Operation) -> Option<Finish> {
     if prefers_packaged() {
         return None;
     }
+
+    let is_recurring_monitor = operation.task == Task::Monitor && operation.interval_ms > 0;
+    if is_recurring_monitor
+        && own_agent(&operation.agent)
+            .is_some_and(|agent| agents::is_known_to_run(agent, &operation.resource))
+    {
+        return Some(Finish::new(FinishStatus::Done, 0, String::new()));
+    }
+
     let (agent, parameters) = instant(operation)?;
     let outcome = (agent.run)(&operation.task, &parameters);
     Some(Finish::new(FinishStatus::Done, outcome.exit.0, outcome.reason))

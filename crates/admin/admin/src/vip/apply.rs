@@ -13,7 +13,7 @@ use super::plan::failure_on_all;
 use super::survey::{self, Question};
 use super::{Plan, Request, SETTLE, Step, new_cluster, pairs};
 use crate::cluster::{self, ConfigUpdate, Setup, Startup, Target};
-use crate::procedure::{ProcedureReport, attempt, without};
+use crate::procedure::{self, ProcedureReport, attempt, without};
 use crate::resource::{self, Delete, State};
 use crate::{Env, Error, Force, ForceFlag, Report, Severity, host, property, reports};
 
@@ -25,7 +25,7 @@ reports! {
     enum ApplyReport {
         Unhealthy { node: String, problem: String } = Other("{node}: {problem}"),
         NotStarted { id: String, reason: String } = Other("{id} has not started: {reason}"),
-        NeedsKeepalived { problem: String } = Other("Without keepalived, no node may hold the address: {problem}. Change or remove that script"),
+        NeedsKeepalived { problem: String } = Other("Without keepalived, this happens on all nodes: {problem}. Change or remove that script"),
         WasStopped = Other("The cluster was stopped, and already has a configuration. It is running now; repeat the command"),
         ServiceStopped { agent: String } = Other("{agent} is now stopped on all nodes; start it with systemctl where it ran before"),
         Undone = Other("The virtual IP was not set up, and the changes were undone"),
@@ -48,8 +48,9 @@ pub fn apply(env: &mut Env<'_>, plan: &Plan) -> Result<(), Error> {
     }
     env.force = Force::default();
 
-    let verified =
-        plan.steps.iter().rposition(|step| matches!(step, Step::AwaitStart(_) | Step::Recheck { .. }));
+    let verified = plan.steps.iter().rposition(|step| {
+        matches!(step, Step::AwaitStart(_) | Step::Recheck { .. } | Step::VerifyHolders { .. })
+    });
     let (reversible, rest) = plan.steps.split_at(verified.map_or(0, |index| index + 1));
     let mut begun = Vec::new();
     if let Err(error) = run_all(env, reversible, &mut begun) {
@@ -117,11 +118,13 @@ fn run(env: &mut Env<'_>, step: &Step) -> Result<(), Error> {
     match step {
         Step::SetUpCluster(plan) => {
             let startup = Startup { enable: true, start: true, wait: SETTLE };
-            cluster::setup(env, &Setup { plan: (**plan).clone(), startup, ..Setup::default() })
+            cluster::setup(env, &Setup { plan: (**plan).clone(), startup, ..Setup::default() })?;
+            new_cluster::verify(env)
         }
         Step::StartCluster => {
             cluster::enable(env, &Target::All)?;
-            cluster::start(env, &Target::All, SETTLE)
+            cluster::start(env, &Target::All, SETTLE)?;
+            new_cluster::verify(env)
         }
         Step::DisableFencing => {
             if !new_cluster::is_untouched(&env.load()?) {
@@ -138,14 +141,16 @@ fn run(env: &mut Env<'_>, step: &Step) -> Result<(), Error> {
         Step::Edit(edit) => save(env, &[edit]).map(drop),
         Step::AwaitChecks(checks) => {
             env.wait(SETTLE)?;
-            checks.iter().try_for_each(|(id, must_pass)| await_check(env, id, *must_pass))
+            await_checks(env, checks)
         }
         Step::AwaitStart(ids) => await_start(env, ids),
         Step::Recheck { request, indexes, nodes } => recheck(env, request, indexes, nodes),
         Step::Delete(ids) => resource::delete(env, &Delete { ids: ids.clone(), ..Delete::default() }),
-        Step::StopKeepalived { nodes, addresses } => {
+        Step::StopKeepalived { nodes, addresses, .. } => {
             keepalived::control(env, nodes, Control::Stop(addresses.clone()))
         }
+        Step::AwaitKeepalivedExit(nodes) => keepalived::control(env, nodes, Control::AwaitExit),
+        Step::VerifyHolders { nodes, holders } => keepalived::verify_holders(env, nodes, holders),
         Step::DisableKeepalived(nodes) => keepalived::control(env, nodes, Control::Disable),
     }
 }
@@ -163,33 +168,50 @@ fn not_started(cib: &Document, id: &str) -> ApplyReport {
     ApplyReport::NotStarted { id: id.into(), reason: reason.into() }
 }
 
-fn await_check(env: &mut Env<'_>, id: &str, must_pass: bool) -> Result<(), Error> {
+fn await_checks(env: &mut Env<'_>, checks: &[(String, bool)]) -> Result<(), Error> {
     let began = Instant::now();
     loop {
         let cib = env.load()?;
-        let nodes = State::of(&cib).active(id).started;
-        if nodes.is_empty() {
-            return Err(Error::failed(not_started(&cib, id)));
+        let state = State::of(&cib);
+        let mut are_final = true;
+        for (id, must_pass) in checks {
+            are_final &= has_final_results(&cib, &state, id, *must_pass, began)?;
         }
 
-        let mut results = nodes.iter().map(|node| (node, CheckResult::read(&cib, node, id)));
-        let is_final = |level| level == Level::Healthy || level == Level::Failed && !must_pass;
-        let Some((node, result)) = results.find(|(_, result)| !result.level.is_some_and(is_final)) else {
+        if are_final {
             return Ok(());
-        };
-
-        let number = |name| {
-            Resource::find(&cib, id).and_then(|check| check.parameter(name)?.parse::<u64>().ok()).unwrap_or(0)
-        };
-        let counting = Duration::from_millis(number("rise") * number("interval_ms") + number("timeout_ms"));
-        if began.elapsed() > HEALTH_TIMEOUT + counting {
-            return Err(Error::failed(ApplyReport::Unhealthy {
-                node: node.clone(),
-                problem: result.problem().unwrap_or_default(),
-            }));
         }
         std::thread::sleep(POLL_INTERVAL);
     }
+}
+
+fn has_final_results(
+    cib: &Document,
+    state: &State,
+    id: &str,
+    must_pass: bool,
+    began: Instant,
+) -> Result<bool, Error> {
+    let nodes = state.active(id).started;
+    if nodes.is_empty() {
+        return Err(Error::failed(not_started(cib, id)));
+    }
+
+    let mut results = nodes.iter().map(|node| (node, CheckResult::read(cib, node, id)));
+    let is_final = |level| level == Level::Healthy || level == Level::Failed && !must_pass;
+    let Some((node, result)) = results.find(|(_, result)| !result.level.is_some_and(is_final)) else {
+        return Ok(true);
+    };
+
+    let number = |name| {
+        Resource::find(cib, id).and_then(|check| check.parameter(name)?.parse::<u64>().ok()).unwrap_or(0)
+    };
+    let counting = Duration::from_millis(number("rise") * number("interval_ms") + number("timeout_ms"));
+    if began.elapsed() > HEALTH_TIMEOUT + counting {
+        let problem = result.problem().unwrap_or_default();
+        return Err(Error::failed(ApplyReport::Unhealthy { node: node.clone(), problem }));
+    }
+    Ok(false)
 }
 
 fn await_start(env: &mut Env<'_>, ids: &[String]) -> Result<(), Error> {
@@ -222,14 +244,23 @@ fn await_start(env: &mut Env<'_>, ids: &[String]) -> Result<(), Error> {
 }
 
 fn recheck(env: &mut Env<'_>, request: &Request, indexes: &[usize], nodes: &[String]) -> Result<(), Error> {
-    keepalived::control(env, nodes, Control::AwaitExit)?;
-
     let hosts = host::find_all(env.paths, nodes)?;
-    let surveys = survey::ask(env, &hosts, &Question::Survey(Box::new(request.clone())))?;
 
-    match indexes.iter().find_map(|index| failure_on_all(&surveys, *index)) {
-        Some(problem) => Err(Error::failed(ApplyReport::NeedsKeepalived { problem: problem.to_string() })),
-        None => Ok(()),
+    let passes = |env: &mut Env<'_>| {
+        let surveys = survey::ask(env, &hosts, &Question::Survey(Box::new(request.clone())))?;
+        match indexes.iter().find_map(|index| failure_on_all(&surveys, *index)) {
+            Some(problem) => {
+                Err(Error::failed(ApplyReport::NeedsKeepalived { problem: problem.to_string() }))
+            }
+            None => Ok(()),
+        }
+    };
+
+    // A notify script may still be starting the service.
+    if request.notify.is_empty() {
+        passes(env)
+    } else {
+        procedure::wait(env, HEALTH_TIMEOUT.as_secs(), 0, passes)
     }
 }
 
@@ -237,7 +268,11 @@ fn undo(env: &mut Env<'_>, begun: &Begun<'_>) -> Result<(), Error> {
     match begun {
         Begun::Step(Step::SetUpCluster(_)) if env.paths.corosync_conf.exists() => cluster::destroy_all(env),
         Begun::Step(Step::SetTotem { previous, .. }) => set_totem(env, previous),
-        Begun::Step(Step::StopKeepalived { nodes, .. }) => keepalived::control(env, nodes, Control::Start),
+        Begun::Step(Step::StopKeepalived { nodes, addresses, are_masters }) => {
+            keepalived::control(env, nodes, Control::Start)?;
+            // A backup that started now could win the election.
+            if *are_masters { keepalived::await_master(env, nodes, addresses) } else { Ok(()) }
+        }
         Begun::Step(_) => Ok(()),
         Begun::Edits(edits, before) => undo_edits(env, edits, before),
     }

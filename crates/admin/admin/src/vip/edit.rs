@@ -16,6 +16,8 @@ use crate::report::common;
 use crate::rule::{self, Allowed};
 use crate::{Error, Reports, reports};
 
+const PIN_SECONDS: i64 = 180;
+
 reports! {
     pub(super) enum EditReport {
         Outdated = Other("The configuration has changed since the plan was made; try again"),
@@ -52,6 +54,11 @@ pub enum Tie {
         resource: String,
         score: String,
         expression: String,
+    },
+    /// Keeps a resource off all other nodes. It expires, so that an interrupted command cannot prevent a failover for long.
+    Pin {
+        resource: String,
+        node: String,
     },
     Colocation {
         resource: String,
@@ -171,8 +178,15 @@ fn operation<'a>(resource: Resource<'a>, action: &str) -> Option<Element<'a>> {
 }
 
 impl Tie {
+    fn pin_rule(resource: &str, node: &str) -> Tie {
+        let end = jiff::Timestamp::now() + jiff::SignedDuration::from_secs(PIN_SECONDS);
+        let expression = format!("#uname ne {node} and date lt {end:.0}");
+        Tie::Rule { resource: resource.into(), score: "-INFINITY".into(), expression }
+    }
+
     fn append(&self, cib: &mut Document, id: &str) -> Result<(), Error> {
         let (kind, attributes) = match self {
+            Tie::Pin { resource, node } => return Tie::pin_rule(resource, node).append(cib, id),
             Tie::Rule { resource, .. } => (Kind::Location, vec![("rsc", resource.as_str())]),
             Tie::Colocation { resource, with } => (
                 Kind::Colocation,
@@ -239,7 +253,15 @@ impl fmt::Display for Edit {
         };
 
         f.write_str("pcs constraint ")?;
-        match tie {
+        tie.write(f, id)
+    }
+}
+
+impl Tie {
+    /// The arguments of `pcs constraint`.
+    fn write(&self, f: &mut fmt::Formatter<'_>, id: &str) -> fmt::Result {
+        match self {
+            Tie::Pin { resource, node } => Tie::pin_rule(resource, node).write(f, id),
             Tie::Rule { resource, score, expression } => {
                 write!(f, "location {resource} rule constraint-id={id} score={score} {}", word(expression))
             }

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use agents::healthcheck::{DEFAULT_TIMEOUT_MS, stable_attribute};
 use agents::vip_hook;
+use agents::vip_notify::{self, Role};
 use cib_model::resource::{Kind, Resource};
 use cib_model::vip::{self, CONSTRAINT_PREFIX, Level, OWNER, Part, VirtualIp};
 use cib_model::{Pairs, constraint, id};
@@ -81,6 +82,8 @@ pub(super) struct Changes {
     /// Those of them that are marked with [`vip::ROLE_CHECK`].
     pub role_checks: Vec<String>,
     pub main: Vec<Edit>,
+    /// New commands for the roles. They begin when the addresses are in place, and keepalived's own scripts have ended.
+    pub roles: Vec<Edit>,
     pub obsolete: Vec<String>,
     /// Taking over a running service. It is last, because undoing it would stop the service.
     pub adoption: Vec<Edit>,
@@ -185,6 +188,7 @@ impl Layout<'_> {
             changes,
             addresses: Vec::new(),
             leader: String::new(),
+            required: Vec::new(),
             ties: Vec::new(),
         };
 
@@ -193,6 +197,7 @@ impl Layout<'_> {
         builder.checks()?;
         builder.routes()?;
         builder.hook()?;
+        builder.notify()?;
         builder.finish(existing.as_ref())
     }
 
@@ -274,6 +279,8 @@ struct Builder<'a> {
     changes: &'a mut Changes,
     addresses: Vec<String>,
     leader: String,
+    /// The clones of the required checks.
+    required: Vec<String>,
     ties: Vec<(String, Tie)>,
 }
 
@@ -308,7 +315,7 @@ impl Builder<'_> {
         let interval = if part == Part::Gateway { "1s" } else { "10s" };
         let mut meta = vec![(OWNER, self.layout.id)];
         match part {
-            Part::Check | Part::Gateway => meta.extend([RETRY, WITHOUT_QUORUM]),
+            Part::Check | Part::Gateway | Part::Notify => meta.extend([RETRY, WITHOUT_QUORUM]),
             Part::Address | Part::Marker => meta.extend([QUICK_RETRY, STICKINESS]),
             Part::Route => meta.extend([QUICK_RETRY, NOT_CRITICAL]),
             Part::Hook => meta.extend([RETRY, NOT_CRITICAL]),
@@ -320,7 +327,7 @@ impl Builder<'_> {
             parameters,
             meta: pairs(&meta),
             operations: vec![("monitor", pairs(&[("interval", interval)]))],
-            is_cloned: part.is_check(),
+            is_cloned: part.is_check() || part == Part::Notify,
         }
     }
 
@@ -436,23 +443,20 @@ impl Builder<'_> {
         }
 
         let operation = |action, interval| (action, pairs(&[("interval", interval), ("timeout", "100s")]));
-        let create = Edit::Create(Primitive {
+        let primitive = Primitive {
             id,
             agent: format!("systemd:{unit}"),
             parameters: Pairs::default(),
             meta: if self.layout.has_fencing { pairs(&[RETRY]) } else { pairs(&[RETRY, WITHOUT_QUORUM]) },
             operations: vec![operation("monitor", "10s"), operation("start", "0s"), operation("stop", "0s")],
             is_cloned: true,
-        });
+        };
         if !self.layout.is_unit_running {
-            return self.edit(create);
+            return self.edit(Edit::Create(primitive));
         }
 
-        let orders = self.ties.drain(first_tie..).map(|(id, tie)| Edit::Constrain { id, tie });
-        for edit in [create].into_iter().chain(orders) {
-            edit.apply(self.cib)?;
-            self.changes.adoption.push(edit);
-        }
+        let edits = self.create_later(primitive, first_tie)?;
+        self.changes.adoption.extend(edits);
         Ok(())
     }
 
@@ -549,6 +553,7 @@ impl Builder<'_> {
         if is_required {
             // Any preference of the administrator's outweighs the score of a missing result, so the first result is awaited.
             self.sequence(Action::Start, &self.outermost(check), &resource);
+            self.required.push(self.outermost(check));
         } else {
             let suffix = format!("follows-{name}");
             resource = self
@@ -592,7 +597,7 @@ impl Builder<'_> {
 
     fn hook(&mut self) -> Result<(), Error> {
         let request = self.layout.wanted.request;
-        if self.layout.wanted.hooks.is_empty() {
+        if request.on_gain.is_none() && request.on_loss.is_none() {
             // The node keeps the address, so deleting the hook must not run the command for its loss.
             let obsolete = self.spare.iter().find(|one| Part::by_agent(**one) == Some(Part::Hook));
             let Some(id) = obsolete.map(|hook| hook.id().to_string()) else { return Ok(()) };
@@ -625,6 +630,62 @@ impl Builder<'_> {
             self.sequence(Action::Stop, &address, &id);
         }
         Ok(())
+    }
+
+    fn notify(&mut self) -> Result<(), Error> {
+        let request = self.layout.wanted.request;
+        let mut parameters = Pairs::default();
+        for role in Role::ALL {
+            parameters.set(role.name(), request.notify.get(&role).map_or("", String::as_str));
+        }
+        if request.notify.is_empty() {
+            // No role changes, so deleting the resource must not run the command for its stop.
+            let obsolete = self.spare.iter().find(|one| Part::by_agent(**one) == Some(Part::Notify));
+            let Some(id) = obsolete.map(|notify| notify.id().to_string()) else { return Ok(()) };
+            return self.ensure(self.primitive(Part::Notify, &id, parameters));
+        }
+
+        parameters
+            .set("addresses", &list(self.layout.places.iter().map(|place| place.address.ip.to_string())));
+        parameters.set("user", request.hook_user.as_deref().unwrap_or_default());
+        parameters
+            .set("timeout_ms", &request.hook_timeout.map(|time| time.0.to_string()).unwrap_or_default());
+
+        let existing = self.reuse(Part::Notify, |_| true);
+        let id = existing.clone().unwrap_or_else(|| self.new_id("notify"));
+        let clone = existing.as_ref().map_or_else(|| format!("{id}-clone"), |id| self.outermost(id));
+        let mut primitive = self.primitive(Part::Notify, &id, parameters);
+        primitive
+            .operations
+            .push(("stop", pairs(&[("interval", "0s"), ("timeout", vip_notify::STOP_TIMEOUT)])));
+
+        // A node's first role depends on its checks and on the addresses, and its last command follows their removal.
+        let first_tie = self.ties.len();
+        for check in self.required.clone() {
+            self.sequence(Action::Start, &check, &clone);
+        }
+        for address in self.addresses.clone() {
+            self.sequence(Action::Start, &address, &clone);
+            self.sequence(Action::Stop, &address, &clone);
+        }
+        if existing.is_some() {
+            return self.ensure(primitive);
+        }
+
+        primitive.parameters.0.retain(|(_, value)| !value.is_empty());
+        let edits = self.create_later(primitive, first_tie)?;
+        self.changes.roles.extend(edits);
+        Ok(())
+    }
+
+    /// The edits for a resource of a later stage, and for the ties from this index on.
+    fn create_later(&mut self, primitive: Primitive, first_tie: usize) -> Result<Vec<Edit>, Error> {
+        let mut edits = vec![Edit::Create(primitive)];
+        edits.extend(self.ties.drain(first_tie..).map(|(id, tie)| Edit::Constrain { id, tie }));
+        for edit in &edits {
+            edit.apply(self.cib)?;
+        }
+        Ok(edits)
     }
 
     fn finish(mut self, existing: Option<&VirtualIp<'_>>) -> Result<(), Error> {

@@ -140,6 +140,11 @@ fn warnings(cib: &Document, state: &State, vip: &vip::VirtualIp<'_>) -> Vec<Stri
             _ => {}
         }
     }
+    for node in nodes::members(cib).iter().filter(|node| status::is_member(cib, node)) {
+        all.extend(
+            vip.results(node).iter().filter_map(|result| Some(format!("{node}: {}", result.warning?))),
+        );
+    }
     if vip.is_legacy {
         all.push(
             "stickiness can outweigh its checks; once all nodes are upgraded, run 'relevo vip convert'"

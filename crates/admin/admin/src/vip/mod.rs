@@ -19,10 +19,11 @@ pub mod survey;
 #[cfg(test)]
 mod tests;
 
+pub use agents::vip_notify::Role;
 pub use apply::apply;
 pub use manage::{VirtualIp, list, move_to, remove};
 pub use plan::{Plan, plan, plan_conversion};
-pub use request::{Millis, Request};
+pub use request::{CheckOptions, Millis, Request};
 pub use step::Step;
 
 /// How long the cluster may take to settle after a step. A systemd unit has 100 s to start.

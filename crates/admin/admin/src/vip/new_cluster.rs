@@ -2,18 +2,77 @@
 
 use std::net::IpAddr;
 
-use cib_model::properties;
 use cib_model::resource::Resource;
+use cib_model::{properties, status};
 use xml::Document;
 
 use super::plan::PlanReport;
 use super::survey::Survey;
 use super::{Step, pairs};
-use crate::cluster::{self, NewNode};
+use crate::cluster::{self, NewNode, conf};
+use crate::procedure::{self, Goal};
 use crate::remote::{self, Host};
-use crate::{Env, Error, Report};
+use crate::{Env, Error, Report, daemon_calls, reports};
 
 pub(super) const NAME: &str = "relevo";
+/// The UDP port of the first link. Each further link has the next one.
+const FIRST_PORT: usize = 5405;
+/// The start of the cluster has waited for the nodes already.
+const MEMBERSHIP_TIMEOUT_S: u64 = 10;
+const LINK_TIMEOUT_S: u64 = 8;
+
+reports! {
+    enum FormationReport {
+        Missing { node: String, ports: String } = Other(
+            "{node} has not joined this node's cluster. Allow {ports} between the nodes, in their firewalls and in the network"
+        ),
+        LinkDown { link: u8, node: String } = Other(
+            "Corosync's link {link} to {node} does not work, so the cluster depends on the other one. Allow UDP port {} between the nodes",
+            FIRST_PORT + usize::from(*link)
+        ),
+    }
+}
+
+/// With `wait_for_all: 0`, a node that is alone also starts, and would serve without the others.
+pub(super) fn verify(env: &mut Env<'_>) -> Result<(), Error> {
+    let conf = conf::read(env.paths)?;
+    let has_one_link = conf.nodes().all(|node| node.addresses().count() < 2);
+    let ports = if has_one_link {
+        format!("UDP port {FIRST_PORT}")
+    } else {
+        format!("UDP ports {FIRST_PORT} and {}", FIRST_PORT + 1)
+    };
+
+    let goal = Goal {
+        statement: "all nodes have formed one cluster".into(),
+        timeout_s: MEMBERSHIP_TIMEOUT_S,
+        settle_s: 0,
+    };
+    procedure::verify(env, &goal, |env| {
+        let cib = env.load()?;
+        match conf.node_labels().into_iter().find(|node| !status::is_member(&cib, node)) {
+            Some(node) => Err(Error::failed(FormationReport::Missing { node, ports: ports.clone() }).into()),
+            None => Ok(()),
+        }
+    })?;
+
+    let links_work = |_: &mut Env<'_>| {
+        for node in conf.nodes() {
+            let failed = node.id().and_then(|id| daemon_calls::failed_links(id.parse().ok()?).ok());
+            if let Some(&link) = failed.unwrap_or_default().first() {
+                return Err(Error::failed(FormationReport::LinkDown {
+                    link,
+                    node: node.name().unwrap_or_default().into(),
+                }));
+            }
+        }
+        Ok(())
+    };
+    if !has_one_link {
+        procedure::attempt(env, |env| procedure::wait(env, LINK_TIMEOUT_S, 0, links_work));
+    }
+    Ok(())
+}
 
 /// Whether nobody has configured a resource, or decided about fencing.
 pub(super) fn is_untouched(cib: &Document) -> bool {

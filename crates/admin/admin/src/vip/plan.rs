@@ -11,7 +11,8 @@ use snapshot::hazards::FAST_TOKEN_MS;
 use status::protection::Verdict;
 use xml::Document;
 
-use super::edit::Edit;
+use super::edit::{Edit, Tie};
+use super::keepalived::Holder;
 use super::layout::{Changes, Layout, Placed};
 use super::manage::{self, node_named};
 use super::request::{Address, TimedCheck, Wanted, is_gateway};
@@ -26,6 +27,8 @@ const NO_FENCING: &str = "This cluster has no fencing. If the nodes lose contact
     hold the address until contact returns. Do not add shared storage or a database before you have run 'relevo protect'.";
 const STARTS_ALONE: &str = "With wait_for_all=0, a node that boots while its peer is down takes the address after at most \
     dc-deadtime (20 s). 'relevo protect' reverts this.";
+const WAITS_FOR_ALL: &str = "wait_for_all stays on, so a node that boots while its peer is down does not take the address. To \
+    change that, stop the cluster and run: pcs quorum update wait_for_all=0";
 
 reports! {
     pub(super) enum PlanReport {
@@ -39,6 +42,16 @@ reports! {
              accept the risk with 'pcs property set stonith-enabled=false'"
         ),
         FastWithFencing = Other("The fast timeouts would get a node fenced for a stall of {} ms, so they are only for clusters without fencing", FAST_TOKEN_MS),
+        NotMember { node: String } = Other("{node} is not in the running cluster, so it could not take over from keepalived. Start it with 'pcs cluster start {node}'"),
+        Outdated { node: String } = Other("{node} runs an earlier release of Relevo, which cannot do this. Upgrade it first"),
+        Circular { check: String, ip: String } = Other(
+            "The check '{check}' uses the virtual IP {ip}, so all nodes test its holder, and none passes once it has stopped. \
+             Check the node itself, as with localhost"
+        ),
+        WouldMove { id: String, holder: String, node: String } = Other(
+            "keepalived holds {id} on {holder}, but the cluster would move it to {node}, which has a higher priority or passes more \
+             checks. Let keepalived move it first"
+        ),
         Taken { ip: String, id: String } = Other("'{id}' already exists and has the address {ip}. Change it, or first run 'relevo vip remove {id}'"),
     }
 }
@@ -82,6 +95,8 @@ pub fn plan_conversion(env: &mut Env<'_>) -> Result<Plan, Error> {
         request.gateway = request.gateway.filter(|hosts| is_gateway(hosts));
         planner.add(env, &request)?;
     }
+
+    planner.note_unconverted();
     Ok(planner.finish())
 }
 
@@ -95,8 +110,9 @@ pub(super) struct Planner {
     has_fencing: bool,
     is_import: bool,
     is_conversion: bool,
-    /// The addresses that keepalived holds on these nodes.
-    taken_over: Vec<IpAddr>,
+    /// The addresses that keepalived holds, each with its node.
+    taken_over: Vec<(IpAddr, String)>,
+    holders: Vec<Holder>,
     first: Vec<Step>,
     handover: Vec<Step>,
     rechecks: Vec<Step>,
@@ -122,6 +138,7 @@ impl Planner {
             is_import: false,
             is_conversion: false,
             taken_over: Vec::new(),
+            holders: Vec::new(),
             first: Vec::new(),
             handover: Vec::new(),
             rechecks: Vec::new(),
@@ -162,11 +179,21 @@ impl Planner {
     }
 
     /// Makes this an import: `handover` runs just before the addresses start, and `cleanup` after they have.
-    pub fn take_over(&mut self, held: Vec<IpAddr>, handover: Vec<Step>, cleanup: Option<Step>) {
+    pub fn take_over(
+        &mut self,
+        held: Vec<(IpAddr, String)>,
+        handover: Vec<Step>,
+        cleanup: Option<Step>,
+    ) -> Result<(), Error> {
+        if let Some(node) = self.nodes.iter().find(|node| self.hosts.iter().all(|host| host.name != **node)) {
+            return Err(Error::failed(PlanReport::NotMember { node: node.clone() }));
+        }
+
         self.is_import = true;
         self.taken_over = held;
         self.handover = handover;
         self.last.extend(cleanup);
+        Ok(())
     }
 
     pub fn add(&mut self, env: &mut Env<'_>, request: &Request) -> Result<(), Error> {
@@ -178,6 +205,10 @@ impl Planner {
         let before = self.cib.clone();
         let (id, existing) = identify(&before, &wanted)?;
 
+        if !self.is_conversion {
+            env.settle(circular_checks(&wanted))?;
+        }
+
         let surveys: Surveys = survey::ask(env, &self.hosts, &Question::Survey(Box::new(request.clone())))?;
         env.settle(self.judge(&surveys, &wanted, existing.as_ref()))?;
         if self.conf.is_none() && self.first.is_empty() {
@@ -185,6 +216,9 @@ impl Planner {
         }
 
         self.plan_recheck(&wanted, &surveys);
+        if existing.is_none() {
+            self.keep_holder(env, &id, &wanted, preferred.as_ref(), &surveys)?;
+        }
 
         let conf = self.conf.as_ref();
         let mut saved_token = String::new();
@@ -227,10 +261,67 @@ impl Planner {
         Ok(())
     }
 
+    /// Plans to start a virtual IP where keepalived has it, or refuses if it would not stay there.
+    fn keep_holder(
+        &mut self,
+        env: &mut Env<'_>,
+        id: &str,
+        wanted: &Wanted<'_>,
+        preferred: Option<&String>,
+        surveys: &Surveys,
+    ) -> Result<(), Error> {
+        let addresses: Vec<IpAddr> = wanted.addresses.iter().map(|address| address.ip).collect();
+        let Some((_, holder)) = self.taken_over.iter().find(|(ip, _)| addresses.contains(ip)) else {
+            return Ok(());
+        };
+
+        let faults = |survey: &Survey| {
+            let all = survey.problems.iter();
+            all.filter(|problem| matches!(problem, Problem::Check { .. } | Problem::InterfaceDown(_))).count()
+        };
+        let own = surveys.iter().find(|(node, _)| node == holder).map_or(0, |(_, survey)| faults(survey));
+        let preferred = preferred.filter(|node| *node != holder && wanted.request.prefer_delay.is_none());
+        let better = surveys
+            .iter()
+            .find(|(node, survey)| faults(survey) < own || faults(survey) == 0 && preferred == Some(node));
+        if let Some((node, _)) = better {
+            let report = PlanReport::WouldMove { id: id.into(), holder: holder.clone(), node: node.clone() };
+            return env.settle(Reports(vec![Report::forceable(report)]));
+        }
+
+        self.notes.push(format!("{id} stays on {holder}, where keepalived has it."));
+        self.holders.push(Holder { id: id.into(), node: holder.clone(), addresses });
+        Ok(())
+    }
+
+    /// Names what a new virtual IP would get, but a conversion leaves alone because it restarts nothing.
+    fn note_unconverted(&mut self) {
+        for vip in vip::all(&self.cib).iter().filter(|vip| self.ids.iter().any(|id| id == vip.id)) {
+            for (resource, ip) in vip.addresses() {
+                if ip.is_ipv6() && resource.parameter("preferred_lft").is_none() {
+                    self.notes.push(format!(
+                        "Outgoing connections may still use {ip} as their source. This ends that, and restarts the address: \
+                         pcs resource update {} preferred_lft=0", resource.id()));
+                }
+            }
+        }
+
+        let waits = self.conf.as_ref().is_some_and(|conf| {
+            conf.value_in("quorum", "wait_for_all").or(conf.value_in("quorum", "two_node")) == Some("1")
+        });
+        if waits && !self.has_fencing {
+            self.notes.push(WAITS_FOR_ALL.into());
+        }
+    }
+
     fn plan_recheck(&mut self, wanted: &Wanted<'_>, surveys: &Surveys) {
-        let is_vital =
-            |index: &usize| wanted.checks[*index].is_required && failure_on_all(surveys, *index).is_none();
-        let indexes: Vec<usize> = (0..wanted.checks.len()).filter(is_vital).collect();
+        let is_planned = |step: &Step| matches!(step, Step::Recheck { request, .. } if request.checks == wanted.request.checks && request.required == wanted.request.required);
+        if self.rechecks.iter().any(is_planned) {
+            return;
+        }
+
+        let passes = |index: &usize| failure_on_all(surveys, *index).is_none();
+        let indexes: Vec<usize> = (0..wanted.checks.len()).filter(passes).collect();
         if !self.handover.is_empty() && !indexes.is_empty() {
             let request = Box::new(wanted.request.clone());
             self.rechecks.push(Step::Recheck { request, indexes, nodes: remote::names(&self.hosts) });
@@ -240,7 +331,7 @@ impl Planner {
     /// A fault of something that is in use already is the cluster's business, and must not prevent a change.
     fn judge(&self, surveys: &Surveys, wanted: &Wanted<'_>, existing: Option<&VirtualIp<'_>>) -> Reports {
         let is_held = |ip| {
-            self.taken_over.contains(&ip)
+            self.taken_over.iter().any(|(held, _)| *held == ip)
                 || existing.is_some_and(|vip| vip.addresses().any(|(_, own)| own == ip))
         };
         let known_checks: Vec<_> =
@@ -259,6 +350,9 @@ impl Planner {
 
         let mut issues = Reports::default();
         for (node, survey) in surveys {
+            if !survey.has_notify_agent && (!wanted.request.notify.is_empty() || !self.handover.is_empty()) {
+                issues.push(Report::new(PlanReport::Outdated { node: node.clone() }));
+            }
             for problem in &survey.problems {
                 let report = PlanReport::OnNode { node: node.clone(), problem: problem.to_string() };
                 issues.push(match problem {
@@ -350,26 +444,31 @@ impl Planner {
     }
 
     pub fn finish(mut self) -> Plan {
-        let Changes { preparation, new_checks, role_checks, main, obsolete, adoption } = self.changes;
+        let Changes { preparation, new_checks, role_checks, mut main, roles, obsolete, adoption } =
+            self.changes;
         let mut steps = self.first;
         if !preparation.is_empty() {
             steps.extend(preparation.into_iter().map(Step::Edit));
             steps.push(Step::AwaitChecks(new_checks));
         }
 
-        steps.extend(self.handover);
-        if !main.is_empty() {
-            let changed = main.iter().filter_map(|edit| match edit {
-                Edit::Create(primitive) | Edit::Update(primitive) if !primitive.parameters.is_empty() => {
-                    Some(primitive.id.clone())
-                }
-                _ => None,
-            });
-            let verification = Step::AwaitStart(changed.collect());
-            steps.extend(main.into_iter().map(Step::Edit));
-            steps.push(verification);
-            steps.extend(self.rechecks);
+        let pin_id = |holder: &Holder| format!("{}{}-takeover", vip::CONSTRAINT_PREFIX, holder.id);
+        for holder in &self.holders {
+            let tie = Tie::Pin { resource: holder.id.clone(), node: holder.node.clone() };
+            main.push(Edit::Constrain { id: pin_id(holder), tie });
         }
+
+        let is_takeover = !self.handover.is_empty();
+        let verification = is_takeover
+            .then(|| Step::VerifyHolders { nodes: self.nodes.clone(), holders: self.holders.clone() });
+        steps.extend(verification.clone());
+        steps.extend(self.handover);
+        steps.extend(started(main));
+        steps.extend(is_takeover.then(|| Step::AwaitKeepalivedExit(self.nodes.clone())));
+        steps.extend(started(roles));
+        steps.extend(self.rechecks);
+        steps.extend(verification);
+        steps.extend(self.holders.iter().map(|holder| Step::Edit(Edit::Unconstrain(pin_id(holder)))));
 
         if !obsolete.is_empty() {
             steps.push(Step::Delete(obsolete));
@@ -390,6 +489,44 @@ impl Planner {
         }
         Plan { ids: self.ids, steps, notes: self.notes }
     }
+}
+
+/// The steps that make these edits, and wait for the resources that they start.
+fn started(edits: Vec<Edit>) -> Vec<Step> {
+    let changed = edits.iter().filter_map(|edit| match edit {
+        Edit::Create(primitive) | Edit::Update(primitive) if !primitive.parameters.is_empty() => {
+            Some(primitive.id.clone())
+        }
+        _ => None,
+    });
+    let verification = (!edits.is_empty()).then(|| Step::AwaitStart(changed.collect()));
+    edits.into_iter().map(Step::Edit).chain(verification).collect()
+}
+
+/// The checks that name one of the addresses. A required one would keep the address from ever starting again.
+fn circular_checks(wanted: &Wanted<'_>) -> Reports {
+    let mut issues = Reports::default();
+    for timed in &wanted.checks {
+        let Some(check) = &timed.check else { continue };
+        let text = check.to_string();
+        let named: Vec<IpAddr> = match check.host() {
+            Some(host) => sys::names::address(host).unwrap_or_default(),
+            None => {
+                let words = text
+                    .split(|character: char| !character.is_ascii_alphanumeric() && !".:".contains(character));
+                words
+                    .flat_map(|word| word.split(':').chain([word]))
+                    .filter_map(|word| word.parse().ok())
+                    .collect()
+            }
+        };
+
+        if let Some(address) = wanted.addresses.iter().find(|address| named.contains(&address.ip)) {
+            let report = PlanReport::Circular { check: text, ip: address.ip.to_string() };
+            issues.push(if timed.is_required { Report::forceable(report) } else { Report::warning(report) });
+        }
+    }
+    issues
 }
 
 fn failures(surveys: &Surveys, check: usize) -> Vec<&Problem> {

@@ -1,11 +1,13 @@
 //! What the user asks for, and the validation that needs no node.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::net::IpAddr;
 use std::str::FromStr;
 
 use agents::command_line::CommandLine;
 use agents::healthcheck::{COUNTS, Check, DEFAULT_TIMEOUT_MS, TIMES_MS};
+use agents::vip_notify::Role;
 use agents::vip_route;
 use base::shell::word;
 use cib_model::resource::Resource;
@@ -37,7 +39,7 @@ reports! {
             "{text:?} is not a route such as '203.0.113.0/24 via 192.0.2.1'; its options are {}", vip_route::OPTIONS.join(", ")
         ),
         Count = Other("fall and rise are numbers from {} to {}", COUNTS.start(), COUNTS.end()),
-        PerCheck { option: &'static str } = Other("--{option} needs a service or a check; give it once, or once for each check"),
+        PerCheck { option: &'static str } = Other("--{option} needs a service or a check; give it after the check to which it applies"),
         Needs { option: &'static str, other: &'static str } = Other("{option} needs {other}"),
     }
 }
@@ -97,6 +99,9 @@ pub struct Request {
     pub routes: Vec<String>,
     pub on_gain: Option<String>,
     pub on_loss: Option<String>,
+    /// The command that a node runs when it enters each role.
+    #[serde(default)]
+    pub notify: BTreeMap<Role, String>,
     pub hook_timeout: Option<Millis>,
     pub hook_user: Option<String>,
     /// The node to which the address returns whenever that node is healthy.
@@ -104,6 +109,16 @@ pub struct Request {
     pub prefer_delay: Option<Millis>,
     /// Set explicit timeouts for the fastest failover.
     pub is_fast: bool,
+}
+
+/// The options of one check; `None` stands for the default.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct CheckOptions {
+    pub interval: Option<Millis>,
+    pub timeout: Option<Millis>,
+    pub fall: Option<u32>,
+    pub rise: Option<u32>,
+    pub user: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -273,7 +288,8 @@ impl Request {
     /// The request that defines a virtual IP as it is configured.
     pub fn of(vip: &VirtualIp<'_>) -> Request {
         let of_checks = |name| vip.checks.iter().find_map(|check| check.resource.parameter(name));
-        let hook = vip.parts(Part::Hook).next();
+        let notify = vip.parts(Part::Notify).next();
+        let hook = vip.parts(Part::Hook).next().or(notify);
         let of_hook = |name| hook?.parameter(name).map(str::to_string);
         let has_address =
             |name: &str| vip.parts(Part::Address).any(|address| address.parameter("nic") == Some(name));
@@ -292,6 +308,10 @@ impl Request {
             routes: texts(vip.parts(Part::Route).filter_map(|route| route.parameter("route"))),
             on_gain: of_hook("on_gain"),
             on_loss: of_hook("on_loss"),
+            notify: Role::ALL
+                .into_iter()
+                .filter_map(|role| Some((role, notify?.parameter(role.name())?.into())))
+                .collect(),
             hook_timeout: hook.and_then(|hook| number(hook, "timeout_ms")).map(Millis),
             hook_user: of_hook("user"),
             prefer: vip.preferred_node().map(str::to_string),
@@ -311,6 +331,28 @@ impl Request {
             list.extend(one.check.as_ref().map(ToString::to_string));
         }
 
+        self.set_timing(&all);
+    }
+
+    /// Gives a request without options for its checks one entry for each, in the order of [`Request::interval`].
+    ///
+    /// # Errors
+    /// As [`Request::validate`].
+    pub fn set_check_options(&mut self, options: Vec<CheckOptions>) -> Result<(), Error> {
+        let mut all = self.wanted()?.checks;
+        for (check, own) in all.iter_mut().zip(options) {
+            check.interval = own.interval.unwrap_or(check.interval);
+            check.timeout = own.timeout.unwrap_or(check.timeout);
+            check.fall = own.fall.unwrap_or(check.fall);
+            check.rise = own.rise.unwrap_or(default_rise(check.interval));
+            check.user = own.user;
+        }
+
+        self.set_timing(&all);
+        Ok(())
+    }
+
+    fn set_timing(&mut self, all: &[TimedCheck]) {
         if all.iter().any(|one| one.interval != self.default_interval(one.check.as_ref())) {
             self.interval = all.iter().map(|one| one.interval).collect();
         }
@@ -344,6 +386,25 @@ impl Request {
         ]
     }
 
+    /// The service and the checks, each followed by its options.
+    fn check_words(&self) -> Vec<(&'static str, Vec<String>)> {
+        let mut words = Vec::new();
+        let mut checks: Vec<_> = self.checks.iter().map(|text| ("check", text)).collect();
+        match &self.service {
+            Some(unit) if checks.is_empty() => checks.push(("service", unit)),
+            unit => words.push(("service", texts(unit))),
+        }
+        checks.extend(self.required.iter().map(|text| ("require", text)));
+
+        for (index, (name, text)) in checks.into_iter().enumerate() {
+            words.push((name, vec![text.clone()]));
+            for (option, values) in self.per_check_options() {
+                words.push((option, texts(value_for(&values, index))));
+            }
+        }
+        words
+    }
+
     /// The equivalent command line.
     pub fn command(&self) -> String {
         let mut options = vec![
@@ -351,16 +412,17 @@ impl Request {
             ("nodes", texts((!self.nodes.is_empty()).then(|| self.nodes.join(",")))),
             ("interface", texts(&self.interface)),
             ("track-interface", texts(&self.tracked)),
-            ("service", texts(&self.service)),
-            ("check", texts(&self.checks)),
-            ("require", texts(&self.required)),
         ];
-        options.extend(self.per_check_options());
+        options.extend(self.check_words());
         options.extend([
             ("gateway", texts(&self.gateway)),
             ("route", texts(&self.routes)),
             ("on-gain", texts(&self.on_gain)),
             ("on-loss", texts(&self.on_loss)),
+            ("notify-master", texts(self.notify.get(&Role::Master))),
+            ("notify-backup", texts(self.notify.get(&Role::Backup))),
+            ("notify-fault", texts(self.notify.get(&Role::Fault))),
+            ("notify-stop", texts(self.notify.get(&Role::Stop))),
             ("hook-timeout", texts(self.hook_timeout)),
             ("hook-user", texts(&self.hook_user)),
             ("prefer", texts(&self.prefer)),
@@ -415,9 +477,9 @@ impl Request {
         if self.prefer_delay.is_some() && self.prefer.is_none() {
             return needs("--prefer-delay", "--prefer");
         }
-        let has_hook = self.on_gain.is_some() || self.on_loss.is_some();
+        let has_hook = self.on_gain.is_some() || self.on_loss.is_some() || !self.notify.is_empty();
         if !has_hook && (self.hook_timeout.is_some() || self.hook_user.is_some()) {
-            return needs("--hook-timeout or --hook-user", "--on-gain or --on-loss");
+            return needs("--hook-timeout or --hook-user", "--on-gain, --on-loss or a --notify option");
         }
         Ok(())
     }
@@ -450,6 +512,7 @@ impl Request {
                 .on_gain
                 .iter()
                 .chain(&self.on_loss)
+                .chain(self.notify.values())
                 .map(|text| parsed(text))
                 .collect::<Result<_, _>>()?,
         })

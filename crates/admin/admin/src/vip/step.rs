@@ -8,6 +8,7 @@ use cib_model::Pairs;
 
 use super::Request;
 use super::edit::Edit;
+use super::keepalived::Holder;
 use crate::cluster;
 use crate::procedure::words;
 
@@ -29,7 +30,7 @@ pub enum Step {
     AwaitChecks(Vec<(String, bool)>),
     /// Waits until these new resources run. A later failure undoes nothing, because the address works.
     AwaitStart(Vec<String>),
-    /// Runs the required checks with these indexes again, because they may have passed only while keepalived ran.
+    /// Runs the checks with these indexes again, because they may have passed only while keepalived ran.
     Recheck {
         request: Box<Request>,
         indexes: Vec<usize>,
@@ -39,6 +40,14 @@ pub enum Step {
     StopKeepalived {
         nodes: Vec<String>,
         addresses: Vec<IpAddr>,
+        are_masters: bool,
+    },
+    /// Waits until keepalived and its scripts have ended on these nodes.
+    AwaitKeepalivedExit(Vec<String>),
+    /// Verifies that these nodes form one cluster, and that only its holder has each address.
+    VerifyHolders {
+        nodes: Vec<String>,
+        holders: Vec<Holder>,
     },
     DisableKeepalived(Vec<String>),
 }
@@ -77,6 +86,12 @@ impl fmt::Display for Step {
             Step::Delete(ids) => write!(f, "pcs resource delete {}", ids.join(" ")),
             Step::StopKeepalived { nodes, .. } => {
                 write!(f, "systemctl stop keepalived   # on {}", nodes.join(", "))
+            }
+            Step::AwaitKeepalivedExit(_) => {
+                f.write_str("systemctl status keepalived   # until it and its scripts have ended")
+            }
+            Step::VerifyHolders { .. } => {
+                f.write_str("ip address   # only the present holder may have each address")
             }
             Step::DisableKeepalived(nodes) => {
                 write!(f, "systemctl disable keepalived   # on {}", nodes.join(", "))

@@ -88,6 +88,9 @@ pub(super) struct Survey {
     /// In the order of the request's addresses.
     pub places: Vec<Option<Place>>,
     pub is_unit_active: bool,
+    /// Earlier releases have no `vip-notify` agent.
+    #[serde(default)]
+    pub has_notify_agent: bool,
     pub problems: Vec<Problem>,
 }
 
@@ -174,7 +177,11 @@ fn require_free(link: &Link, ip: IpAddr, assigned: &[rtnl::Address]) -> Result<(
 
 impl Survey {
     pub fn of_this_host(paths: &Paths, wanted: &Wanted<'_>) -> Survey {
-        let mut survey = Survey { host_name: crate::remote::ssh::host_name(), ..Survey::default() };
+        let mut survey = Survey {
+            host_name: crate::remote::ssh::host_name(),
+            has_notify_agent: true,
+            ..Survey::default()
+        };
         if let Err(problem) = survey.inspect_network(wanted) {
             survey.problems.push(problem);
         }

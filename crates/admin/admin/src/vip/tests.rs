@@ -4,7 +4,7 @@ use cib_model::vip;
 use xml::Document;
 
 use super::layout::{Changes, Layout, Placed, exclusive_parts};
-use super::{Millis, Request};
+use super::{Millis, Request, Role};
 
 fn request(id: &str, addresses: &[&str], checks: &[&str]) -> Request {
     let owned = |all: &[&str]| all.iter().map(ToString::to_string).collect();
@@ -45,6 +45,7 @@ fn every_option_is_read_back_and_repeating_it_changes_nothing() {
         routes: vec!["default via 192.0.2.1".into()],
         on_gain: Some("claim it".into()),
         on_loss: Some("release it".into()),
+        notify: Role::ALL.map(|role| (role, format!("become {}", role.name()))).into(),
         hook_timeout: Some(Millis(90_000)),
         hook_user: Some("api".into()),
         prefer: Some("a".into()),

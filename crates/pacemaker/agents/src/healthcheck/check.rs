@@ -1,6 +1,8 @@
 //! HTTP, TCP and program checks.
 
+use std::net::{IpAddr, SocketAddr};
 use std::str::FromStr;
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 use std::{fmt, io};
 
@@ -9,6 +11,7 @@ use sys::child::ChildExit;
 use sys::{RunError, Spawn};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
+use tokio::runtime::Runtime;
 
 use super::response::{Response, require_success};
 use crate::command_line::{CommandLine, InvalidCommand};
@@ -95,6 +98,14 @@ impl Check {
         !matches!(self, Check::Server(Server { protocol: Protocol::Tcp | Protocol::Http, .. }))
     }
 
+    /// The name or address of the server, unless the check is a program.
+    pub fn host(&self) -> Option<&str> {
+        match self {
+            Check::Server(server) => Some(&server.host),
+            Check::Program(_) => None,
+        }
+    }
+
     /// Runs the check once. `user` applies to a program.
     ///
     /// # Errors
@@ -106,10 +117,7 @@ impl Check {
         };
 
         let began = Instant::now();
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let result = runtime.block_on(async { tokio::time::timeout(timeout, server.ask()).await });
-        // A name lookup cannot be cancelled, and must not extend the timeout.
-        runtime.shutdown_background();
+        let result = runtime()?.block_on(async { tokio::time::timeout(timeout, server.ask()).await });
 
         match result? {
             Ok(()) => Ok(()),
@@ -117,6 +125,17 @@ impl Check {
             Err(Failure::Tls(error)) => server.ask_with_curl(error, timeout.saturating_sub(began.elapsed())),
         }
     }
+}
+
+/// It is never dropped, because that would wait for a name lookup, which cannot be cancelled.
+fn runtime() -> io::Result<&'static Runtime> {
+    static RUNTIME: OnceLock<Runtime> = OnceLock::new();
+    if let Some(runtime) = RUNTIME.get() {
+        return Ok(runtime);
+    }
+
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    Ok(RUNTIME.get_or_init(|| runtime))
 }
 
 impl Server {
@@ -155,8 +174,25 @@ impl Server {
         })
     }
 
+    /// `localhost` is resolved only once, because a lookup costs more than the rest of a check.
+    async fn connect(&self) -> io::Result<TcpStream> {
+        static LOCALHOST: OnceLock<Vec<IpAddr>> = OnceLock::new();
+        let target = (self.host.as_str(), self.port);
+        if self.host != "localhost" {
+            return TcpStream::connect(target).await;
+        }
+
+        if LOCALHOST.get().is_none() {
+            let found = tokio::net::lookup_host(target).await?;
+            LOCALHOST.get_or_init(|| found.map(|address| address.ip()).collect());
+        }
+        let addresses: Vec<_> =
+            LOCALHOST.get().into_iter().flatten().map(|ip| SocketAddr::new(*ip, self.port)).collect();
+        TcpStream::connect(addresses.as_slice()).await
+    }
+
     async fn ask(&self) -> Result<(), Failure> {
-        let stream = TcpStream::connect((self.host.as_str(), self.port)).await.map_err(Failure::Final)?;
+        let stream = self.connect().await.map_err(Failure::Final)?;
         let verdict = match self.protocol {
             Protocol::Tcp => Ok(()),
             Protocol::Http => self.get(stream).await.map_err(Failure::Final)?.judge().await,

@@ -1,13 +1,15 @@
 //! `healthcheck`: publishes the health of an interface, a systemd unit or a service as a node attribute, for location rules.
 //!
-//! The resource is a [`watcher`] process. A failed check lowers the attribute; it is not a failure of the resource.
+//! The resource is a [`watcher`] process, or a duty of the [`network_watcher`] if it checks only interfaces. A failed
+//! check lowers the attribute; it is not a failure of the resource.
 
 mod check;
 mod level;
-mod network;
-mod process;
+pub(crate) mod network;
+pub(crate) mod process;
 mod response;
-mod verdict;
+pub(crate) mod tracker;
+pub(crate) mod verdict;
 mod watcher;
 
 use std::io;
@@ -20,10 +22,11 @@ use cib_model::vip::Level;
 use network::Network;
 pub use network::own_addresses;
 use process::Process;
-use verdict::Verdict;
 pub use verdict::stable_attribute;
+use verdict::{Manager, Verdict};
 
 use crate::environment::{Described, metadata};
+use crate::network_watcher::{self, Duty};
 use crate::systemd::ShutdownOrder;
 use crate::{Agent, Outcome, Parameters};
 
@@ -42,14 +45,16 @@ pub const DEFAULT_TIMEOUT_MS: u32 = 2_000;
 pub const COUNTS: RangeInclusive<u32> = 1..=100;
 /// The valid values of `interval_ms` and `timeout_ms`.
 pub const TIMES_MS: RangeInclusive<u32> = 10..=3_600_000;
+/// The action with which `start` runs the watcher.
+const WATCH: &str = "watch";
 const WITHDRAW_TIMEOUT: Duration = Duration::from_secs(5);
 const HUNG: &str = "the process that runs the checks does not respond";
 
-struct Config {
-    id: String,
+pub(crate) struct Config {
+    pub id: String,
     node: String,
-    trusts_first: bool,
-    network: Option<Network>,
+    pub trusts_first: bool,
+    pub network: Option<Network>,
     unit: Option<String>,
     check: Option<Check>,
     user: Option<String>,
@@ -61,7 +66,19 @@ struct Config {
 }
 
 impl Config {
-    fn read(parameters: &Parameters) -> Result<Config, String> {
+    pub fn announced(&self) -> &[std::net::IpAddr] {
+        self.network.as_ref().map_or(&[], |network| &network.announced)
+    }
+
+    fn is_link_check(&self) -> bool {
+        self.unit.is_none() && self.check.is_none()
+    }
+
+    fn is_published(&self) -> bool {
+        Manager::default().level(&self.id, &self.node).is_some()
+    }
+
+    pub fn read(parameters: &Parameters) -> Result<Config, String> {
         let number = |name: &str, default: u32, range: RangeInclusive<u32>| {
             let value = parameters.text(name).map_or(Some(default), |text| text.parse().ok());
             value
@@ -74,8 +91,8 @@ impl Config {
         }
 
         let config = Config {
-            id: resource_id(parameters).into(),
-            node: parameters.text("CRM_meta_on_node").unwrap_or("localhost").into(),
+            id: parameters.id().into(),
+            node: parameters.node().into(),
             trusts_first: parameters.is_true("trust_first", false),
             network: Network::read(parameters)?,
             unit: parameters.text("unit").map(str::to_string),
@@ -103,42 +120,53 @@ pub(crate) fn is_watched(ip: std::net::IpAddr) -> bool {
     process::announced_addresses().contains(&ip)
 }
 
-/// The id without the number of a clone instance.
-fn resource_id(parameters: &Parameters) -> &str {
-    parameters.instance.split(':').next().unwrap_or_default()
+pub(crate) fn is_known_to_run(id: &str) -> bool {
+    network_watcher::is_doing(Duty::Link, id) || Process::of(id).is_working()
 }
 
 fn run(action: &Task, parameters: &Parameters) -> Outcome {
-    let id = resource_id(parameters);
+    let id = parameters.id();
     let process = Process::of(id);
     let result = match (action, Config::read(parameters)) {
+        _ if action.as_str() == network_watcher::ACTION => network_watcher::run(parameters),
         (Task::Stop, _) => stop(&process, parameters),
         (Task::Monitor | Task::Status, config) => match (process.is_running(), config) {
-            (Ok(false), _) => return Outcome::of(OcfExit::NOT_RUNNING),
-            (Ok(true), Ok(config)) => {
-                monitor(&process, &config, parameters.number("CRM_meta_interval", 0) == Some(0))
-            }
+            (Ok(false), _) if !Duty::Link.is_assigned(id) => return Outcome::of(OcfExit::NOT_RUNNING),
+            (Ok(_), Ok(config)) if config.is_link_check() => monitor_link(&process, &config, parameters),
+            (Ok(true), Ok(config)) => monitor(&process, &config, parameters.is_probe()),
             (other, _) => other.map(drop),
         },
         (_, Err(reason)) => return Outcome::because(OcfExit::NOT_CONFIGURED, reason),
         (Task::ValidateAll, _) => Ok(()),
+        (Task::Start, Ok(config)) if config.is_link_check() => {
+            network_watcher::assign(Duty::Link, parameters)
+        }
         (Task::Start, Ok(config)) => start(&process, &config, false),
-        (_, Ok(config)) if action.as_str() == process::WATCH => watcher::run(&config),
+        (_, Ok(config)) if action.as_str() == WATCH => watcher::run(config),
         _ => return Outcome::because(OcfExit::UNIMPLEMENTED, format!("unsupported action '{action}'")),
     };
     Outcome::of_result(result)
+}
+
+fn monitor_link(process: &Process, config: &Config, parameters: &Parameters) -> io::Result<()> {
+    // Earlier releases ran a process for each link check.
+    if process.is_running()? || parameters.is_probe() && !config.is_published() {
+        network_watcher::assign(Duty::Link, &parameters.with("trust_first", "true"))?;
+        return process.stop();
+    }
+    network_watcher::repair()
 }
 
 fn start(process: &Process, config: &Config, is_replacement: bool) -> io::Result<()> {
     if let Some(unit) = &config.unit {
         ShutdownOrder::new(unit, &config.id).install();
     }
-    process.start(is_replacement)
+    process.start(WATCH, is_replacement)
 }
 
 fn monitor(process: &Process, config: &Config, is_probe: bool) -> io::Result<()> {
     // A probe may follow a restart of the cluster, which loses the attributes. A new watcher publishes them at once.
-    if is_probe && !verdict::is_published(&config.id, &config.node) || process.is_outdated() {
+    if is_probe && !config.is_published() || process.is_outdated() {
         process.stop()?;
         return start(process, config, true);
     }
@@ -149,13 +177,14 @@ fn monitor(process: &Process, config: &Config, is_probe: bool) -> io::Result<()>
     let mut verdict = Verdict::default();
     verdict.record(Level::Failed, Some(HUNG.into()), SystemTime::now());
     // The failure of the monitor replaces the watcher in any case.
-    let _ = verdict.publish(&config.id, None);
+    let _ = Manager::default().send(&verdict.changes(&config.id, None));
     Err(io::Error::other(HUNG))
 }
 
 fn stop(process: &Process, parameters: &Parameters) -> io::Result<()> {
-    let id = resource_id(parameters);
+    let id = parameters.id();
     process.stop()?;
+    network_watcher::release(Duty::Link, id)?;
     if let Some(unit) = parameters.text("unit") {
         ShutdownOrder::new(unit, id).remove();
     }
@@ -164,7 +193,9 @@ fn stop(process: &Process, parameters: &Parameters) -> io::Result<()> {
     // attribute manager may fail it.
     let (done, finished) = std::sync::mpsc::channel();
     let id = id.to_string();
-    std::thread::spawn(move || done.send(Verdict::default().publish(&id, None).is_ok()));
+    std::thread::spawn(move || {
+        done.send(Manager::default().send(&Verdict::default().changes(&id, None)).is_ok())
+    });
     let _ = finished.recv_timeout(WITHDRAW_TIMEOUT);
     Ok(())
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use sys::rtnl::{Address, Change, Rtnl};
+use sys::rtnl::{Address, Change, Link, Rtnl};
 
 use super::process;
 use crate::Parameters;
@@ -17,7 +17,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 
 /// The parameters of the same names.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Network {
+pub(crate) struct Network {
     interfaces: Vec<String>,
     configured: Vec<String>,
     networks: Vec<IpAddr>,
@@ -29,6 +29,54 @@ pub fn own_addresses(all: &[Address]) -> Vec<&Address> {
     let virtual_ips = process::announced_addresses();
     let is_automatic = |ip| matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local());
     all.iter().filter(|address| !virtual_ips.contains(&address.ip) && !is_automatic(address.ip)).collect()
+}
+
+/// The state of the node's interfaces at one moment.
+pub(crate) struct Interfaces {
+    links: Vec<Link>,
+    addresses: Vec<Address>,
+    own: Vec<Address>,
+}
+
+impl Interfaces {
+    pub fn read() -> sys::Result<Interfaces> {
+        let mut kernel = Rtnl::open()?;
+        let addresses = kernel.addresses()?;
+        let own = own_addresses(&addresses).into_iter().cloned().collect();
+        Ok(Interfaces { links: kernel.links()?, addresses, own })
+    }
+
+    /// The interfaces that have this address.
+    pub fn with_address(&self, ip: IpAddr) -> impl Iterator<Item = &Link> {
+        let found = self.addresses.iter().filter(move |address| address.ip == ip);
+        found.filter_map(|address| self.links.iter().find(|link| link.index == address.index))
+    }
+
+    fn named(&self, name: &str) -> Option<&Link> {
+        self.links.iter().find(|link| link.name == name)
+    }
+
+    /// The best interface on which the node has an address of its own in the network of this one.
+    fn in_network_of(&self, ip: IpAddr) -> Option<&Link> {
+        let is_inside =
+            |index| self.own.iter().any(|own| own.index == index && contains(own.ip, own.prefix, ip));
+        self.links.iter().filter(|link| is_inside(link.index)).max_by_key(|link| link.is_running())
+    }
+}
+
+/// A fault despite which a virtual IP may be of use, from the least serious one. The nodes exchange the numbers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Impairment {
+    NoOwnAddress = 1,
+    InterfaceDown = 2,
+    GainFails = 3,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Fault {
+    pub cause: String,
+    /// `None` if no address of the virtual IP can work on this node.
+    pub impairment: Option<Impairment>,
 }
 
 impl Network {
@@ -47,35 +95,45 @@ impl Network {
         Ok((network != Network::default()).then_some(network))
     }
 
-    pub fn verify(&self) -> Result<(), String> {
-        let state = Rtnl::open().and_then(|mut kernel| Ok((kernel.links()?, kernel.addresses()?)));
-        let (links, addresses) =
-            state.map_err(|error| format!("the network cannot be inspected: {error}"))?;
-        let own = own_addresses(&addresses);
-
-        for name in self.interfaces.iter().chain(&self.configured) {
-            let link = links
-                .iter()
-                .find(|link| link.name == *name)
-                .ok_or_else(|| format!("{name} does not exist"))?;
-            if !link.is_running() {
-                return Err(format!("{name} is down"));
-            }
-            if self.configured.contains(name) && !own.iter().any(|address| address.index == link.index) {
-                return Err(format!("{name} has no address of its own"));
-            }
+    pub fn verify(&self, state: &Interfaces) -> Result<(), Fault> {
+        if let Some(cause) = self.failed_interface(state) {
+            let impairment = self.has_working_carrier(state).then_some(Impairment::InterfaceDown);
+            return Err(Fault { cause, impairment });
         }
 
-        for ip in &self.networks {
-            let is_inside =
-                |index| own.iter().any(|own| own.index == index && contains(own.ip, own.prefix, *ip));
-            match links.iter().filter(|link| is_inside(link.index)).max_by_key(|link| link.is_running()) {
-                None => return Err(format!("the node has no address of its own in the network of {ip}")),
-                Some(link) if !link.is_running() => return Err(format!("{} is down", link.name)),
+        let Some(cause) = self.missing_address(state) else { return Ok(()) };
+        Err(Fault { cause, impairment: self.has_working_carrier(state).then_some(Impairment::NoOwnAddress) })
+    }
+
+    fn failed_interface(&self, state: &Interfaces) -> Option<String> {
+        for name in self.interfaces.iter().chain(&self.configured) {
+            match state.named(name) {
+                None => return Some(format!("{name} does not exist")),
+                Some(link) if !link.is_running() => return Some(format!("{name} is down")),
                 Some(_) => {}
             }
         }
-        Ok(())
+
+        let mut links = self.networks.iter().filter_map(|ip| state.in_network_of(*ip));
+        links.find(|link| !link.is_running()).map(|link| format!("{} is down", link.name))
+    }
+
+    fn missing_address(&self, state: &Interfaces) -> Option<String> {
+        let mut links = self.configured.iter().filter_map(|name| state.named(name));
+        if let Some(link) = links.find(|link| state.own.iter().all(|own| own.index != link.index)) {
+            return Some(format!("{} has no address of its own", link.name));
+        }
+
+        let ip = self.networks.iter().find(|ip| state.in_network_of(**ip).is_none())?;
+        Some(format!("the node has no address of its own in the network of {ip}"))
+    }
+
+    /// Whether one of the interfaces that carry the addresses works, as opposed to those that are only tracked.
+    fn has_working_carrier(&self, state: &Interfaces) -> bool {
+        let named = self.configured.iter().filter_map(|name| state.named(name));
+        let matching = self.networks.iter().filter_map(|ip| state.in_network_of(*ip));
+        let holding = self.announced.iter().flat_map(|ip| state.with_address(*ip));
+        named.chain(matching).chain(holding).any(|link| link.is_running() && !link.is_loopback())
     }
 }
 
@@ -87,7 +145,7 @@ struct Schedule {
 
 /// The next announcement of each address that this node holds, by interface and address.
 #[derive(Debug, Default)]
-pub(super) struct Announcer(BTreeMap<(u32, IpAddr), Schedule>);
+pub(crate) struct Announcer(BTreeMap<(u32, IpAddr), Schedule>);
 
 impl Announcer {
     /// A new MAC address or another active port of a bond makes the neighbours' tables wrong.
@@ -100,24 +158,32 @@ impl Announcer {
     }
 
     /// Sends what is due, and returns when to call again.
-    pub fn announce(&mut self, wanted: &[IpAddr]) -> Option<Instant> {
-        let mut kernel = Rtnl::open().ok()?;
-        let links = kernel.links().ok()?;
-        let mut held = kernel.addresses().ok()?;
-        held.retain(|address| wanted.contains(&address.ip));
-        self.0.retain(|key, _| held.iter().any(|address| (address.index, address.ip) == *key));
-
+    pub fn announce(&mut self, state: &Interfaces, wanted: &[IpAddr]) -> Option<Instant> {
         let now = Instant::now();
-        for address in held {
-            let Some(link) = links.iter().find(|link| link.index == address.index) else { continue };
-            let schedule =
-                self.0.entry((link.index, address.ip)).or_insert(Schedule { due: now, pause: FIRST_PAUSE });
-            if schedule.due <= now {
-                announce_once(link, address.ip);
-                schedule.due = now + schedule.pause;
-                schedule.pause = LONGEST_PAUSE.min(schedule.pause * 2);
+        let held = state.addresses.iter().filter(|address| wanted.contains(&address.ip));
+        let mut previous = std::mem::take(&mut self.0);
+        for key in held.map(|address| (address.index, address.ip)) {
+            self.0.insert(key, previous.remove(&key).unwrap_or(Schedule { due: now, pause: Duration::ZERO }));
+        }
+
+        if self.0.values().any(|schedule| schedule.due <= now) {
+            for link in &state.links {
+                announce_once(link, &self.take_due(link, now));
             }
         }
         self.0.values().map(|schedule| schedule.due).filter(|due| *due > now).min()
+    }
+
+    /// Includes the addresses that are due soon, so that many of them come to share one socket and one wakeup.
+    fn take_due(&mut self, link: &Link, now: Instant) -> Vec<IpAddr> {
+        let mut due = Vec::new();
+        for ((index, ip), schedule) in &mut self.0 {
+            if *index == link.index && schedule.due <= now + schedule.pause / 2 {
+                schedule.pause = (schedule.pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE);
+                schedule.due = now + schedule.pause;
+                due.push(*ip);
+            }
+        }
+        due
     }
 }

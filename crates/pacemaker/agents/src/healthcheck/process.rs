@@ -1,4 +1,4 @@
-//! Starts, inspects and ends the watcher of a resource.
+//! Starts, inspects and ends the watcher of a resource, or that of the network.
 //!
 //! The watcher holds a lock on its PID file. As a heartbeat it sets the file's modification time to the monotonic time by
 //! which it will do so again; unlike the content of a file, that is never seen half written.
@@ -17,8 +17,6 @@ use sys::signal::{SIGKILL, SIGTERM};
 
 const DIRECTORY: &str = "/run/relevo-healthcheck";
 const ADDRESSES_EXTENSION: &str = "addresses";
-/// The action with which `start` runs the watcher.
-pub(super) const WATCH: &str = "watch";
 /// A start does not wait longer for the first result.
 const FIRST_RESULT_WAIT: Duration = Duration::from_secs(10);
 /// The time that a watcher gets to react, to SIGTERM or after the whole node has stalled.
@@ -45,7 +43,14 @@ pub(super) fn announced_addresses() -> Vec<IpAddr> {
     all
 }
 
-pub(super) struct Heartbeat(File);
+/// Ends the wait of [`Process::start`].
+pub(crate) fn report_ready() {
+    // After a slow first check, the start no longer waits for this.
+    sys::signal::ignore_sigpipe();
+    let _ = io::stdout().write_all(b"\n");
+}
+
+pub(crate) struct Heartbeat(File);
 
 impl Heartbeat {
     pub fn promise_next_within(&self, time: Duration) -> io::Result<()> {
@@ -53,7 +58,7 @@ impl Heartbeat {
     }
 }
 
-pub(super) struct Process {
+pub(crate) struct Process {
     pid_file: PathBuf,
 }
 
@@ -63,16 +68,20 @@ impl Process {
     }
 
     /// Makes the calling process the watcher.
-    pub fn register(&self, announced: &[IpAddr]) -> io::Result<Heartbeat> {
+    pub fn register(&self) -> io::Result<Heartbeat> {
         let mut file = File::options().write(true).open(&self.pid_file)?;
         file.lock()?;
         file.write_all(std::process::id().to_string().as_bytes())?;
-
-        if !announced.is_empty() {
-            let lines: Vec<String> = announced.iter().map(ToString::to_string).collect();
-            fs::write(self.pid_file.with_extension(ADDRESSES_EXTENSION), lines.join("\n"))?;
-        }
         Ok(Heartbeat(file))
+    }
+
+    pub fn set_announced(&self, addresses: &[IpAddr]) -> io::Result<()> {
+        let lines: Vec<String> = addresses.iter().map(ToString::to_string).collect();
+        sys::file::replace(
+            &self.pid_file.with_extension(ADDRESSES_EXTENSION),
+            lines.join("\n").as_bytes(),
+            0o644,
+        )
     }
 
     fn pid(&self) -> Option<i32> {
@@ -91,15 +100,21 @@ impl Process {
         }
     }
 
+    fn is_overdue(&self) -> bool {
+        self.pid_file.metadata().and_then(|file| file.modified()).is_ok_and(|due| due < monotonic_time())
+    }
+
     pub fn is_hung(&self) -> bool {
-        let is_overdue = || {
-            self.pid_file.metadata().and_then(|file| file.modified()).is_ok_and(|due| due < monotonic_time())
-        };
-        if !is_overdue() {
+        if !self.is_overdue() {
             return false;
         }
         std::thread::sleep(GRACE);
-        is_overdue()
+        self.is_overdue()
+    }
+
+    /// Whether it runs and certainly needs no replacement.
+    pub fn is_working(&self) -> bool {
+        self.is_running().unwrap_or(false) && !self.is_overdue() && !self.is_outdated()
     }
 
     /// Whether an upgrade has replaced the program that the watcher runs.
@@ -108,9 +123,11 @@ impl Process {
         program.is_some_and(|path| path != sys::child::own_program())
     }
 
+    /// Runs this action of the agent as the watcher.
+    ///
     /// With `is_replacement`, the first passed check counts at once. Otherwise a node that was healthy all along would be
     /// uncertain for a while, and an address of the legacy layout could move.
-    pub fn start(&self, is_replacement: bool) -> io::Result<()> {
+    pub fn start(&self, action: &str, is_replacement: bool) -> io::Result<()> {
         if self.is_running()? {
             return Ok(());
         }
@@ -119,7 +136,7 @@ impl Process {
 
         let (mut ready, output) = io::pipe()?;
         Command::new(sys::child::own_program())
-            .args([super::AGENT.name, WATCH])
+            .args([super::AGENT.name, action])
             .envs(is_replacement.then_some(("OCF_RESKEY_trust_first", "true")))
             .process_group(0)
             .current_dir("/")
@@ -150,7 +167,7 @@ impl Process {
             std::thread::sleep(POLL);
         }
 
-        // Only a watcher that announces addresses has this file.
+        // The watcher may never have run.
         let _ = fs::remove_file(self.pid_file.with_extension(ADDRESSES_EXTENSION));
         Ok(())
     }

@@ -2,25 +2,64 @@
 
 use std::time::SystemTime;
 
-use cib_model::vip::{Level, reason_attribute, since_attribute};
+use cib_model::vip::{Level, reason_attribute, since_attribute, warning_attribute};
 use pacemaker_client::{Attributes, Error, Place, Update};
+
+/// The attributes of one check.
+const ATTRIBUTE_COUNT: usize = 6;
+/// So many fit into one message.
+const MAX_BATCH: usize = 200;
 
 /// The node attribute that is set while the node has been healthy for at least `stable_ms`.
 pub fn stable_attribute(check: &str) -> String {
     format!("{check}-stable")
 }
 
-pub(super) fn is_published(check: &str, node: &str) -> bool {
-    let found = Attributes::open(super::AGENT.name, &Place::Live)
-        .and_then(|mut manager| manager.query(check, Some(node)));
-    found.is_ok_and(|all| all.iter().any(|one| one.value.as_deref().and_then(Level::of_attribute).is_some()))
+/// The node attribute with the rank of a fault despite which the node can hold the address. A higher rank is worse.
+pub(crate) fn impairment_attribute(check: &str) -> String {
+    format!("{check}-impairment")
+}
+
+/// A connection to the attribute manager, which is opened when it is first needed.
+#[derive(Default)]
+pub(crate) struct Manager(Option<Attributes>);
+
+impl Manager {
+    fn connection(&mut self) -> Result<&mut Attributes, Error> {
+        match &mut self.0 {
+            Some(connection) => Ok(connection),
+            closed => Ok(closed.insert(Attributes::open(super::AGENT.name, &Place::Live)?)),
+        }
+    }
+
+    /// The changes of many checks are sent together, because each request makes the scheduler run. Those of one check are
+    /// sent singly, which all releases of Pacemaker accept.
+    pub fn send(&mut self, changes: &[(String, Option<String>)]) -> Result<(), Error> {
+        let connection = self.connection()?;
+        if changes.len() > ATTRIBUTE_COUNT {
+            return changes.chunks(MAX_BATCH).try_for_each(|batch| connection.update_all(batch));
+        }
+
+        for (name, value) in changes {
+            connection.update(&Update { name, value: value.as_deref(), ..Update::default() })?;
+        }
+        Ok(())
+    }
+
+    /// The level that the cluster has for a check. The query causes no traffic between the nodes.
+    pub fn level(&mut self, check: &str, node: &str) -> Option<Level> {
+        let values = self.connection().ok()?.query(check, Some(node)).ok()?;
+        values.iter().find_map(|one| Level::of_attribute(one.value.as_deref()?))
+    }
 }
 
 /// The default has no attributes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Verdict {
+pub(crate) struct Verdict {
     pub level: Option<Level>,
     pub is_stable: bool,
+    pub warning: Option<String>,
+    pub impairment: Option<u8>,
     reason: Option<String>,
     since_ms: Option<u128>,
 }
@@ -34,8 +73,10 @@ impl Verdict {
     }
 
     /// The level is last, so that whoever reacts to it finds its reason.
-    fn attributes(&self, check: &str) -> [(String, Option<String>); 4] {
+    fn attributes(&self, check: &str) -> [(String, Option<String>); ATTRIBUTE_COUNT] {
         [
+            (warning_attribute(check), self.warning.clone()),
+            (impairment_attribute(check), self.impairment.map(|rank| rank.to_string())),
             (stable_attribute(check), self.is_stable.then(|| "1".into())),
             (since_attribute(check), self.since_ms.map(|ms| ms.to_string())),
             (reason_attribute(check), self.reason.clone()),
@@ -43,18 +84,10 @@ impl Verdict {
         ]
     }
 
-    /// Sends the attributes that differ from those of `known`, or all of them.
-    pub fn publish(&self, check: &str, known: Option<&Verdict>) -> Result<(), Error> {
+    /// The attributes that differ from those of `known`, or all of them.
+    pub fn changes(&self, check: &str, known: Option<&Verdict>) -> Vec<(String, Option<String>)> {
         let mut changed = self.attributes(check).to_vec();
         changed.retain(|entry| known.is_none_or(|known| !known.attributes(check).contains(entry)));
-        if changed.is_empty() {
-            return Ok(());
-        }
-
-        let mut manager = Attributes::open(super::AGENT.name, &Place::Live)?;
-        for (name, value) in &changed {
-            manager.update(&Update { name, value: value.as_deref(), ..Update::default() })?;
-        }
-        Ok(())
+        changed
     }
 }

@@ -18,44 +18,52 @@ const MAC_BYTES: usize = 6;
 /// Sends `count` announcements, one per `interval`. The first is sent immediately and the rest from a background thread, so
 /// that the caller can report the address as up without waiting.
 pub fn announce_in_background(link: &Link, ip: IpAddr, count: u32, interval: Duration) {
-    send(link, ip, count.min(1), Duration::ZERO);
-    if count > 1 {
-        let link = link.clone();
-        std::thread::spawn(move || {
-            std::thread::sleep(interval);
-            if is_here(&link, ip) {
-                send(&link, ip, count - 1, interval);
-            }
-        });
+    let Some(sender) = Sender::open(link, ip.is_ipv4()).filter(|_| count > 0) else { return };
+    sender.send(ip);
+    // Closing a packet socket blocks for many milliseconds, so the thread does that too.
+    std::thread::spawn(move || sender.repeat(ip, count - 1, interval));
+}
+
+pub(crate) fn announce_once(link: &Link, addresses: &[IpAddr]) {
+    for family in addresses.chunk_by(|one, next| one.is_ipv4() == next.is_ipv4()) {
+        let Some(sender) = Sender::open(link, family[0].is_ipv4()) else { continue };
+        for ip in family {
+            sender.send(*ip);
+        }
     }
 }
 
-pub(crate) fn announce_once(link: &Link, ip: IpAddr) {
-    send(link, ip, 1, Duration::ZERO);
+struct Sender {
+    link: Link,
+    mac: [u8; MAC_BYTES],
+    socket: FrameSocket,
 }
 
-/// Sends announcements now. It is not an error if the interface cannot send them (loopback, missing privilege), because the
-/// address itself is up.
-pub(super) fn send(link: &Link, ip: IpAddr, count: u32, interval: Duration) {
-    let Ok(mac) = <[u8; MAC_BYTES]>::try_from(link.mac.as_slice()) else {
-        return;
-    };
-    if link.is_loopback() {
-        return;
+impl Sender {
+    /// It is not an error if the interface cannot send announcements (loopback, missing privilege), because the address
+    /// itself is up.
+    fn open(link: &Link, is_ipv4: bool) -> Option<Sender> {
+        let mac = link.mac.as_slice().try_into().ok().filter(|_| !link.is_loopback())?;
+        let socket =
+            FrameSocket::open(link.index, if is_ipv4 { ETHERTYPE_ARP } else { ETHERTYPE_IPV6 }).ok()?;
+        Some(Sender { link: link.clone(), mac, socket })
     }
-    let kind = if ip.is_ipv4() { ETHERTYPE_ARP } else { ETHERTYPE_IPV6 };
-    let Ok(socket) = FrameSocket::open(link.index, kind) else { return };
-    for round in 0..count {
-        if round > 0 {
+
+    fn send(&self, ip: IpAddr) {
+        for frame in frames(&self.link, self.mac, ip) {
+            // The queue may be full or the link down; the next round may succeed.
+            let _ = self.socket.send(&frame);
+        }
+    }
+
+    fn repeat(&self, ip: IpAddr, count: u32, interval: Duration) {
+        for _ in 0..count {
             std::thread::sleep(interval);
             // The address may have moved to another node, in which case announcing it here would misdirect traffic.
-            if !is_here(link, ip) {
+            if !is_here(&self.link, ip) {
                 return;
             }
-        }
-        for frame in frames(link, mac, ip) {
-            // The queue may be full or the link down; the next round may succeed.
-            let _ = socket.send(&frame);
+            self.send(ip);
         }
     }
 }
@@ -152,7 +160,13 @@ pub(super) fn rest(kernel: &mut Rtnl, config: &Config) -> Outcome {
         Err(unplaced) => return unplaced.outcome(false),
     };
     match served(kernel, config, &place) {
-        Ok(Some(_)) => send(&place.link, config.ip, config.count, config.interval),
+        Ok(Some(_)) => {
+            if let Some(sender) = Sender::open(&place.link, config.ip.is_ipv4()).filter(|_| config.count > 0)
+            {
+                sender.send(config.ip);
+                sender.repeat(config.ip, config.count - 1, config.interval);
+            }
+        }
         Ok(None) => return Outcome::of(OcfExit::NOT_RUNNING),
         Err(outcome) => return outcome,
     }

@@ -1,14 +1,16 @@
 //! Finds out whether another host uses an address (RFC 5227 section 2.1, RFC 4862 section 5.4). The probes have no source
 //! address, so they change no neighbour's cache.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv6Addr};
 use std::time::{Duration, Instant};
 
 use sys::packet::{ETHERTYPE_ARP, ETHERTYPE_IPV6, FrameSocket};
 use sys::poll::{Interest, wait_one};
-use sys::rtnl::{Link, Rtnl};
+use sys::rtnl::{Address, Link, Rtnl};
 
 use super::announce::{BROADCAST, ethernet, icmpv6};
+use crate::healthcheck::own_addresses;
 
 const PROBES: u32 = 3;
 const PROBE_WAIT: Duration = Duration::from_millis(100);
@@ -18,25 +20,72 @@ const PROBE_WAIT: Duration = Duration::from_millis(100);
 /// # Errors
 /// If the probes cannot be sent, for example without root privileges.
 pub fn other_owner(link: &Link, ip: IpAddr) -> sys::Result<Option<String>> {
-    let Ok(mac) = <[u8; 6]>::try_from(link.mac.as_slice()) else { return Ok(None) };
-    let own = Rtnl::open()?.links()?;
-    let socket = FrameSocket::open(link.index, if ip.is_ipv4() { ETHERTYPE_ARP } else { ETHERTYPE_IPV6 })?;
     for _ in 0..PROBES {
-        socket.send(&probe(mac, ip))?;
-        let deadline = Instant::now() + PROBE_WAIT;
-        while let Some(left) = deadline.checked_duration_since(Instant::now()) {
-            wait_one(&socket, Interest::READ, Some(left))?;
-            let mut frame = [0; 128];
-            socket.receive(&mut frame)?;
-            let sender = &frame[6..12];
-            if claims(&frame, ip) && own.iter().all(|link| link.mac != sender) {
-                return Ok(Some(
-                    sender.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(":"),
-                ));
-            }
+        if let Some((_, mac)) = answers(link, &[ip])?.pop_first() {
+            return Ok(Some(mac));
         }
     }
     Ok(None)
+}
+
+/// The hardware address of another host for each of these addresses that this node has too. Each is probed once.
+///
+/// # Errors
+/// As [`other_owner`].
+pub fn rivals(addresses: &[IpAddr]) -> sys::Result<BTreeMap<IpAddr, String>> {
+    let mut kernel = Rtnl::open()?;
+    let assigned = kernel.addresses()?;
+    let own = own_addresses(&assigned);
+
+    let mut found = BTreeMap::new();
+    for link in kernel.links()?.iter().filter(|link| link.is_running()) {
+        for is_ipv4 in [true, false] {
+            let fits = |address: &&Address| address.index == link.index && address.ip.is_ipv4() == is_ipv4;
+            let mut held: Vec<IpAddr> = assigned.iter().filter(fits).map(|address| address.ip).collect();
+            held.retain(|ip| addresses.contains(ip));
+            let mut claims = answers(link, &held)?;
+
+            // A proxy, as in the network of a cloud, answers for the node's own address as well.
+            if !claims.is_empty()
+                && let Some(control) =
+                    own.iter().copied().filter(fits).find(|own| !addresses.contains(&own.ip))
+            {
+                let proxies = answers(link, &[control.ip])?;
+                claims.retain(|(_, mac)| proxies.iter().all(|(_, proxy)| proxy != mac));
+            }
+            found.extend(claims);
+        }
+    }
+    Ok(found)
+}
+
+/// Probes addresses of one family, and returns those that another host claims, with its hardware address.
+fn answers(link: &Link, addresses: &[IpAddr]) -> sys::Result<BTreeSet<(IpAddr, String)>> {
+    let mut found = BTreeSet::new();
+    let Ok(mac) = <[u8; 6]>::try_from(link.mac.as_slice()) else { return Ok(found) };
+    let Some(first) = addresses.first().filter(|_| !link.is_loopback()) else { return Ok(found) };
+
+    let own = Rtnl::open()?.links()?;
+    let socket = FrameSocket::open(link.index, if first.is_ipv4() { ETHERTYPE_ARP } else { ETHERTYPE_IPV6 })?;
+    for ip in addresses {
+        socket.send(&probe(mac, *ip))?;
+    }
+
+    let deadline = Instant::now() + PROBE_WAIT;
+    while let Some(left) = deadline.checked_duration_since(Instant::now()) {
+        wait_one(&socket, Interest::READ, Some(left))?;
+        let mut frame = [0; 128];
+        socket.receive(&mut frame)?;
+
+        let sender = &frame[6..12];
+        if let Some(ip) = addresses.iter().find(|ip| claims(&frame, **ip))
+            && own.iter().all(|link| link.mac != sender)
+        {
+            found
+                .insert((*ip, sender.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(":")));
+        }
+    }
+    Ok(found)
 }
 
 fn probe(mac: [u8; 6], ip: IpAddr) -> Vec<u8> {

@@ -16,7 +16,7 @@ pub use announce::announce_in_background;
 pub(crate) use announce::announce_once;
 use base::{OcfExit, Task};
 use config::Config;
-pub use conflict::other_owner;
+pub use conflict::{other_owner, rivals};
 use place::Place;
 pub use place::contains;
 use sys::rtnl::{Address, AddressOptions, Link, Rtnl};

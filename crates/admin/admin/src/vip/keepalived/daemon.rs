@@ -1,6 +1,7 @@
 //! The keepalived that runs on this host, under systemd or without it.
 
 use std::net::IpAddr;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use std::{fs, io};
@@ -16,6 +17,12 @@ const NAME: &str = "keepalived";
 const DEFAULT_FILE: &str = "/etc/keepalived/keepalived.conf";
 /// How a stopped keepalived had been started, if not by systemd.
 const SAVED_PROCESS: &str = "/run/relevo-keepalived.json";
+/// The [`Scripts`] of a keepalived that is stopping.
+const SAVED_SCRIPTS: &str = "/run/relevo-keepalived-scripts.json";
+/// The file in /tmp to which keepalived writes its state on SIGUSR1.
+const STATE_FILE: &str = "keepalived.data";
+/// Together with [`TIMEOUT`], it is shorter than the timeout of a request to a node.
+const SCRIPT_TIMEOUT: Duration = Duration::from_secs(40);
 const TIMEOUT: Duration = Duration::from_secs(15);
 const POLL: Duration = Duration::from_millis(10);
 
@@ -23,8 +30,10 @@ const POLL: Duration = Duration::from_millis(10);
 pub enum Control {
     /// Returns as soon as the host has released these addresses, since keepalived takes another second to exit.
     Stop(Vec<IpAddr>),
-    /// A master exits about a second after it has released its addresses.
+    /// A master exits about a second after it has released its addresses, and its stop scripts may run longer.
     AwaitExit,
+    /// Fails if another host answers for one of these addresses that this one has.
+    RequireSoleHolder(Vec<IpAddr>),
     Start,
     Disable,
 }
@@ -34,6 +43,7 @@ pub(in crate::vip) struct Inspection {
     pub host_name: String,
     pub is_running: bool,
     pub is_enabled: bool,
+    /// With the placeholder of each instance without an address of which keepalived is the master.
     pub addresses: Vec<IpAddr>,
     pub services: Vec<Service>,
     pub refusals: Vec<String>,
@@ -110,6 +120,103 @@ impl Process {
     }
 }
 
+/// Some fields of /proc/PID/stat.
+struct Stat {
+    pid: u64,
+    parent: u64,
+    group: u64,
+    session: u64,
+}
+
+impl Stat {
+    fn read(process: &Path) -> Option<Stat> {
+        let text = fs::read_to_string(process.join("stat")).ok()?;
+        let mut fields = text.rsplit_once(") ")?.1.split(' ');
+        fields.next().filter(|state| *state != "Z")?;
+
+        let mut number = || fields.next()?.parse().ok();
+        let pid = process.file_name()?.to_str()?.parse().ok()?;
+        Some(Stat { pid, parent: number()?, group: number()?, session: number()? })
+    }
+}
+
+/// Identifies the scripts that keepalived leaves running. Each leads a process group in keepalived's session, which a program
+/// that a script starts in the background does not.
+#[derive(Serialize, Deserialize)]
+struct Scripts {
+    session: u64,
+    /// The leaders that were no children of keepalived when it was stopped.
+    unrelated: Vec<u64>,
+}
+
+impl Scripts {
+    fn of(process: &Process) -> io::Result<Scripts> {
+        let own = Stat::read(&Path::new("/proc").join(process.pid.to_string()));
+        let session = own.ok_or_else(|| io::Error::other("keepalived has just exited"))?.session;
+
+        let mut leaders = Scripts { session, unrelated: Vec::new() }.running()?;
+        leaders.retain(|one| !is_keepalived(&Path::new("/proc").join(one.parent.to_string())));
+        Ok(Scripts { session, unrelated: leaders.iter().map(|one| one.pid).collect() })
+    }
+
+    fn running(&self) -> io::Result<Vec<Stat>> {
+        let all = fs::read_dir("/proc")?.flatten().filter_map(|entry| Stat::read(&entry.path()));
+        Ok(all
+            .filter(|one| {
+                one.session == self.session && one.group == one.pid && !self.unrelated.contains(&one.pid)
+            })
+            .collect())
+    }
+}
+
+fn await_scripts() -> io::Result<()> {
+    let Ok(saved) = fs::read(SAVED_SCRIPTS) else { return Ok(()) };
+    let scripts: Scripts = serde_json::from_slice(&saved)?;
+    files::remove(Path::new(SAVED_SCRIPTS))?;
+
+    let began = Instant::now();
+    while let Some(Stat { pid, .. }) = scripts.running()?.pop() {
+        if began.elapsed() > SCRIPT_TIMEOUT {
+            return Err(io::Error::other(format!("a script of keepalived (process {pid}) does not end")));
+        }
+        std::thread::sleep(POLL);
+    }
+    Ok(())
+}
+
+/// Asks keepalived whether it is the master of an instance.
+fn is_master(process: &Process, instance: &str) -> io::Result<bool> {
+    // systemd may have given it a /tmp of its own.
+    let directory = PathBuf::from(format!("/proc/{}/root/tmp", process.pid));
+    let path = directory.join(STATE_FILE);
+    let state = || {
+        // Any user can create the file.
+        path.symlink_metadata().ok().filter(|file| file.uid() == 0)?;
+        let text = fs::read_to_string(&path).ok()?;
+        let (_, section) = text.split_once(&format!("VRRP Instance = {instance}\n"))?;
+        let (state, _) = section.split_once(" State = ")?.1.split_once('\n')?;
+        Some(state == "MASTER")
+    };
+
+    // Hosts in namespaces may share the directory, and are asked at the same time.
+    let lock = fs::File::open(&directory)?;
+    wait_until("another program has locked /tmp", || Ok(lock.try_lock().is_ok()))?;
+    // The file exists only after an earlier request.
+    let _ = files::remove(&path);
+
+    sys::signal::kill(process.pid, rustix::process::Signal::USR1.as_raw())?;
+    let failure = format!("keepalived does not write the state of {instance} to /tmp/{STATE_FILE}");
+    wait_until(&failure, || Ok(state().is_some()))?;
+    state().ok_or_else(|| io::Error::other(failure))
+}
+
+fn require_sole_holder(addresses: &[IpAddr]) -> io::Result<()> {
+    let Some((ip, mac)) = agents::ipaddr2::rivals(addresses)?.pop_first() else { return Ok(()) };
+    Err(io::Error::other(format!(
+        "another host ({mac}) also answers for {ip}. If it runs keepalived, stop that, or add the host to --nodes"
+    )))
+}
+
 /// The name that keepalived compares with `@NAME` lines, if it was started with one.
 pub(super) fn config_id() -> Option<String> {
     Process::find().ok()??.option('i', "config-id").map(str::to_string)
@@ -140,7 +247,7 @@ pub(in crate::vip) fn inspect(fallback: &Path) -> io::Result<Inspection> {
         ..Inspection::default()
     };
 
-    let file = match process {
+    let file = match &process {
         Some(process) => process.file(),
         None if fallback.exists() => fallback.into(),
         None => return Ok(found),
@@ -151,6 +258,14 @@ pub(in crate::vip) fn inspect(fallback: &Path) -> io::Result<Inspection> {
             found.services = translation.services;
         }
         Err(error) => found.refusals = error.into_reports().iter().map(ToString::to_string).collect(),
+    }
+
+    for service in &found.services {
+        if let Some((process, instance)) = process.as_ref().zip(service.without_address.as_ref())
+            && is_master(process, instance)?
+        {
+            found.addresses.extend(super::takeover::ips(&service.request));
+        }
     }
     Ok(found)
 }
@@ -179,6 +294,7 @@ fn stop(virtual_ips: &[IpAddr]) -> io::Result<()> {
     let Some(process) = Process::find()? else { return Ok(()) };
     let is_released = || Ok(addresses()?.iter().all(|ip| !virtual_ips.contains(ip)));
     let is_backup = is_released()?;
+    files::replace(Path::new(SAVED_SCRIPTS), &serde_json::to_vec(&Scripts::of(&process)?)?, 0o600)?;
 
     if service::any(State::Active, &[NAME]) {
         // The file exists only after an earlier import.
@@ -213,8 +329,13 @@ impl Control {
     pub(in crate::vip) fn run(&self) -> io::Result<()> {
         match self {
             Control::Stop(addresses) => stop(addresses),
-            Control::AwaitExit => await_exit(),
-            Control::Start => start(),
+            Control::AwaitExit => await_exit().and_then(|()| await_scripts()),
+            Control::RequireSoleHolder(addresses) => require_sole_holder(addresses),
+            Control::Start => {
+                // A stop script must not overtake those of the start, but one that hangs must not prevent it.
+                let _ = await_scripts();
+                start()
+            }
             Control::Disable => systemctl(&["disable"]),
         }
     }

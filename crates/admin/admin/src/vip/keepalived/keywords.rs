@@ -31,8 +31,8 @@ const UNNECESSARY: &[(&str, &str)] = &[
         "enable_script_security",
     ),
     (
-        "it has no effect without smtp_alert; 'relevo notify' sends mail",
-        "notification_email* smtp_server smtp_connect_timeout smtp_helo_name no_email_faults no_checker_emails",
+        "it only configures smtp_alert; 'relevo notify' sends mail",
+        "notification_email* smtp_server smtp_connect_timeout smtp_helo_name no_email_faults no_checker_emails smtp_alert_checker",
     ),
     (
         "it concerns only keepalived's own processes",
@@ -40,6 +40,9 @@ const UNNECESSARY: &[(&str, &str)] = &[
          vrrp_cpu_affinity vrrp_rlimit_* checker_* vrrp_netlink_* process_monitor_* vrrp_rx_bufs_* kernel_rx_buf_size reload_* \
          tmp_config_directory config_save_dir include_check use_pid_dir child_wait_time instance data_use_instance random_seed",
     ),
+    ("keepalived 2 ignores it", "script_security vrrp_unicast_bind vrrp_unicast_peer no_preempt ha_suspend"),
+    ("it has no effect without a virtual_server", "lvs_sync_daemon* lvs_flush* lvs_timeouts"),
+    ("it applies only to static addresses", "default_interface"),
     ("it matches no file", "include"),
 ];
 
@@ -51,7 +54,6 @@ const REFUSED: &[(&str, &str)] = &[
         "Relevo has neither SNMP nor D-Bus; it has metrics and 'relevo notify'",
         "enable_snmp* enable_traps snmp_socket enable_dbus dbus_*",
     ),
-    ("set up mail with 'relevo notify'", "smtp_alert*"),
     ("move it to the host's network configuration", "static_*"),
     ("replace it with a vrrp_script that reads the file", "track_file vrrp_track_file"),
     ("replace it with notify_master and notify_backup", "virtual_rules notify_* vrrp_notify_*"),

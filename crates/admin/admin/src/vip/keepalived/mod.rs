@@ -1,22 +1,27 @@
 //! `relevo vip import`: [`read`] translates keepalived.conf, and [`Takeover`] replaces the running keepalived with the result.
 
 pub(super) mod daemon;
+mod handover;
 mod keywords;
+mod scripts;
 mod syntax;
 mod takeover;
 #[cfg(test)]
 mod tests;
 mod translate;
+mod weights;
 
 use std::io::Read;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::{fmt, fs};
 
 pub use daemon::Control;
+pub use handover::Holder;
+pub(super) use handover::{await_master, control, verify_holders};
 use serde::{Deserialize, Serialize};
 pub use syntax::{Files, Location, SyntaxError};
 pub use takeover::Takeover;
-pub(super) use takeover::control;
 
 use super::{Millis, Request};
 use crate::{Error, reports};
@@ -44,6 +49,8 @@ pub struct Host {
 pub enum Outcome {
     Translated(String),
     Unnecessary(&'static str),
+    /// It does not affect the addresses, and the user can set it up in this way.
+    Advice(String),
     Refused(String),
 }
 
@@ -67,6 +74,7 @@ impl fmt::Display for Finding {
         match &self.outcome {
             Outcome::Translated(how) => write!(f, "translated: {how}"),
             Outcome::Unnecessary(reason) => write!(f, "unnecessary: {reason}"),
+            Outcome::Advice(how) => write!(f, "advice: {how}"),
             Outcome::Refused(reason) => write!(f, "refused: {reason}"),
         }
     }
@@ -79,6 +87,15 @@ pub struct Service {
     pub preempts: bool,
     priority: u8,
     preempt_delay: Option<Millis>,
+    /// The entries of `unicast_peer`.
+    #[serde(default)]
+    peers: Vec<IpAddr>,
+    /// How much a failed check lowers the priority, if any check has a weight.
+    #[serde(default)]
+    weight: Option<u16>,
+    /// The name of an instance, if the service has only a placeholder for an address.
+    #[serde(default)]
+    without_address: Option<String>,
 }
 
 #[derive(Debug, Clone)]
@@ -92,7 +109,7 @@ impl Translation {
     /// # Errors
     /// If the structure of the text, or of a file that it includes, cannot be read.
     pub fn of(path: &Path, text: &str, host: &Host, files: Files<'_>) -> Result<Translation, SyntaxError> {
-        syntax::parse(path, text, &host.config_id, files).map(|top| translate::translate(&top, host))
+        syntax::parse(path, text, &host.config_id, files).map(|top| translate::translate(&top, host, files))
     }
 
     pub fn refusals(&self) -> impl Iterator<Item = &Finding> {

@@ -5,18 +5,31 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use super::daemon::Inspection;
-use super::{Control, Service, Translation};
+use super::{Service, Translation, weights};
 use crate::cluster::conf;
 use crate::vip::plan::{self, Planner};
 use crate::vip::request::Address;
 use crate::vip::survey::{self, Question};
-use crate::vip::{Plan, Request, Step};
-use crate::{Env, Error, Report, Reports, host, reports};
+use crate::vip::{Plan, Request, Role, Step};
+use crate::{Env, Error, Report, Reports, reports};
 
 reports! {
     enum TakeoverReport {
         Refused { node: String, finding: String } = Other("{node}: {finding}"),
         Lost { node: String, ip: String } = Other("keepalived on {node} also manages {ip}, which this import would not keep"),
+        CommandsDiffer { own: String, node: String, other: String } = Other(
+            "All nodes run the same commands, but this node has '{own}' where {node} has '{other}'. Give all files the same \
+             command: use localhost, or move what differs into a script that has the same path on each node"
+        ),
+        UnknownPeer { node: String, ip: String } = Other(
+            "keepalived on {node} has the unicast_peer {ip}, which is none of the nodes and would take the addresses too. Add that \
+             host to --nodes, or stop its keepalived and remove it from the files"
+        ),
+        IneffectiveWeight { id: String, reason: String } = Other(
+            "The cluster would move {id} when a check fails, but keepalived does not: {reason}. Change or remove the weight, or \
+             accept the failover"
+        ),
+        TwoMasters { id: String, nodes: String } = Other("keepalived holds addresses of {id} on {nodes} at once. Stop it where it should not be the master"),
         Differs { node: String, command: String } = Other("All nodes get the same settings, but the file on {node} amounts to: {command}"),
     }
 }
@@ -49,18 +62,69 @@ fn common_part(request: &Request, other: &Request) -> Request {
     common
 }
 
+fn commands(request: &Request) -> BTreeSet<&String> {
+    request.checks.iter().chain(&request.required).chain(request.notify.values()).collect()
+}
+
+fn is_local(inspection: &Inspection) -> bool {
+    inspection.host_name == crate::remote::ssh::host_name()
+}
+
+fn counterpart<'a>(inspection: &'a Inspection, request: &Request) -> Option<&'a Service> {
+    let wanted = ips(request);
+    inspection.services.iter().find(|service| !ips(&service.request).is_disjoint(&wanted))
+}
+
+/// An imported command that this node has in place of one of the peer's. It may name this node or its partner, so it must not
+/// run on the peer.
+fn specific_command(imported: &Request, local: &Request, peer: &Request) -> Option<(String, String)> {
+    let local = commands(local);
+    let peer = commands(peer);
+    let own =
+        commands(imported).into_iter().find(|command| local.contains(command) && !peer.contains(command))?;
+    let other = peer.difference(&local).next()?;
+    Some((own.clone(), other.to_string()))
+}
+
+/// Refuses hosts outside the cluster that take part in an election, and elections that have no single winner.
+fn check_participants(requests: &[Request], found: &[(String, Inspection)], issues: &mut Reports) {
+    let running = || found.iter().filter(|(_, inspection)| inspection.is_running);
+    let mut known: BTreeSet<IpAddr> =
+        found.iter().flat_map(|(_, inspection)| inspection.addresses.clone()).collect();
+    for (node, inspection) in running() {
+        for ip in inspection.services.iter().flat_map(|service| &service.peers) {
+            if known.insert(*ip) {
+                issues.push(Report::forceable(TakeoverReport::UnknownPeer {
+                    node: node.clone(),
+                    ip: ip.to_string(),
+                }));
+            }
+        }
+    }
+
+    for request in requests {
+        let wanted = ips(request);
+        let masters =
+            running().filter(|(_, inspection)| inspection.addresses.iter().any(|ip| wanted.contains(ip)));
+        let masters: Vec<&str> = masters.map(|(node, _)| node.as_str()).collect();
+        if masters.len() > 1 {
+            let id = request.id.clone().unwrap_or_default();
+            issues.push(Report::new(TakeoverReport::TwoMasters { id, nodes: masters.join(" and ") }));
+        }
+    }
+}
+
 fn merge(service: &Service, found: &[(String, Inspection)], issues: &mut Reports) -> Request {
     let mut request = service.request.clone();
     let mut ranking = Vec::new();
+    let local = found.iter().find(|(_, one)| is_local(one)).and_then(|(_, one)| counterpart(one, &request));
     for (node, inspection) in found {
         // The imported file may be an edited copy of this host's.
-        if inspection.host_name == crate::remote::ssh::host_name() {
+        if is_local(inspection) {
             ranking.push((node, service));
             continue;
         }
-        let Some(peer) =
-            inspection.services.iter().find(|peer| !ips(&peer.request).is_disjoint(&ips(&request)))
-        else {
+        let Some(peer) = counterpart(inspection, &request) else {
             continue;
         };
         ranking.push((node, peer));
@@ -70,7 +134,11 @@ fn merge(service: &Service, found: &[(String, Inspection)], issues: &mut Reports
         request.addresses.clone_from(&own.addresses);
         own.addresses.sort();
         other.addresses.sort();
-        if own != other {
+        if let Some((own, other)) =
+            specific_command(&request, &local.unwrap_or(service).request, &peer.request)
+        {
+            issues.push(Report::new(TakeoverReport::CommandsDiffer { own, node: node.clone(), other }));
+        } else if own != other {
             issues.push(Report::forceable(TakeoverReport::Differs {
                 node: node.clone(),
                 command: other.command(),
@@ -79,6 +147,13 @@ fn merge(service: &Service, found: &[(String, Inspection)], issues: &mut Reports
     }
 
     ranking.sort_by_key(|(_, service)| service.priority);
+    if let [.., (_, second), (_, first)] = ranking[..]
+        && let Some(reason) = service.weight.and_then(|_| weights::why_ineffective(first, second))
+    {
+        let id = request.id.clone().unwrap_or_default();
+        issues.push(Report::forceable(TakeoverReport::IneffectiveWeight { id, reason }));
+    }
+
     match ranking[..] {
         [.., (_, second), (node, first)] if first.preempts && first.priority > second.priority => {
             request.prefer = Some(node.clone());
@@ -130,6 +205,7 @@ impl Takeover {
             }
         }
 
+        check_participants(&requests, &found, &mut issues);
         env.settle(issues)?;
         Ok(Takeover { requests, nodes: nodes.to_vec(), found })
     }
@@ -147,30 +223,37 @@ impl Takeover {
     pub fn plan(&self, env: &mut Env<'_>) -> Result<Plan, Error> {
         let addresses: Vec<IpAddr> = self.requests.iter().flat_map(ips).collect();
         let is_master = |found: &Inspection| found.addresses.iter().any(|ip| addresses.contains(ip));
-        let backups = self.nodes_where(|found| found.is_running && !is_master(found));
-        let masters = self.nodes_where(|found| found.is_running && is_master(found));
-        let stops = backups
-            .into_iter()
-            .chain(masters)
-            .map(|nodes| Step::StopKeepalived { nodes, addresses: addresses.clone() });
+        let mut stops = Vec::new();
+        for are_masters in [false, true] {
+            if let Some(nodes) = self.nodes_where(|found| found.is_running && is_master(found) == are_masters)
+            {
+                stops.push(Step::StopKeepalived { nodes, addresses: addresses.clone(), are_masters });
+            }
+        }
+        let runs_stop_script =
+            !stops.is_empty() && self.requests.iter().any(|request| request.notify.contains_key(&Role::Stop));
 
-        let running = self.found.iter().filter(|(_, found)| found.is_running);
-        let held = running.flat_map(|(_, found)| &found.addresses).filter(|ip| addresses.contains(ip));
+        let mut held = Vec::new();
+        for (node, found) in self.found.iter().filter(|(_, found)| found.is_running) {
+            held.extend(
+                found.addresses.iter().filter(|ip| addresses.contains(ip)).map(|ip| (*ip, node.clone())),
+            );
+        }
 
         let mut planner = Planner::new(env, &self.nodes)?;
         planner.take_over(
-            held.copied().collect(),
-            stops.collect(),
+            held,
+            stops,
             self.nodes_where(|found| found.is_enabled).map(Step::DisableKeepalived),
-        );
+        )?;
         for request in &self.requests {
             planner.add(env, request)?;
         }
-        Ok(planner.finish())
-    }
-}
 
-pub(in crate::vip) fn control(env: &mut Env<'_>, nodes: &[String], control: Control) -> Result<(), Error> {
-    let hosts = host::find_all(env.paths, nodes)?;
-    survey::ask::<()>(env, &hosts, &Question::ControlKeepalived(control)).map(drop)
+        let mut plan = planner.finish();
+        if runs_stop_script {
+            plan.notes.push("keepalived runs its stop scripts when it ends. After them, each node runs the script for its role.".into());
+        }
+        Ok(plan)
+    }
 }

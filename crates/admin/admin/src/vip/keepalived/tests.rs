@@ -1,11 +1,13 @@
 //! The expected values follow from keepalived.conf(5).
 
-use super::{Host, Translation};
+use super::{Host, Translation, weights};
 
 fn translate(text: &str, included: &str) -> Result<Translation, String> {
     let host = Host { name: "a".into(), config_id: "a".into(), script_user: None };
     let files = |pattern: &str| {
-        Ok(Vec::from_iter((pattern == "/k/*.inc").then(|| ("/k/1.inc".into(), included.into()))))
+        Ok(Vec::from_iter(
+            ["/k/*.inc", "/k/check"].contains(&pattern).then(|| ("/k/1.inc".into(), included.into())),
+        ))
     };
     Translation::of("/k/main".as_ref(), text, &host, &files).map_err(|error| error.to_string())
 }
@@ -47,7 +49,10 @@ fn a_sync_group_is_one_virtual_ip() {
     assert_eq!(
         commands(&(instance("state MASTER") + rest), ""),
         [
-            "relevo vip add 192.0.2.10/32@eth0 2001:db8::1/128@eth2 --id g --track-interface eth1 --on-gain '/n GROUP g MASTER 0' --on-loss '/n GROUP g BACKUP 0' --prefer a"
+            "relevo vip add 192.0.2.10/32@eth0 2001:db8::1/128@eth2 --id g --track-interface eth1 --notify-master '/n GROUP g MASTER 0' \
+             --notify-backup '/n GROUP g BACKUP 0' \
+             --notify-fault '/n GROUP g FAULT 0' \
+             --notify-stop '/n GROUP g STOP 0' --prefer a"
         ]
     );
 }
@@ -80,4 +85,62 @@ fn a_broken_structure_is_an_error() {
     ] {
         assert_eq!(translate(text, "include *.inc").unwrap_err(), expected);
     }
+}
+
+#[test]
+fn a_script_is_refused_only_if_it_controls_keepalived() {
+    let text = instance("track_script { s }") + "vrrp_script s {\n script /k/check\n}\n";
+    let is_refused = |script: &str| {
+        let translation = translate(&text, &format!("#!/bin/sh\n{script}")).unwrap();
+        translation.refusals().any(|finding| finding.to_string().contains("line 2 of /k/check"))
+    };
+
+    for script in [
+        "pidof nginx || systemctl stop keepalived.service",
+        "if ! pidof nginx; then echo dead; /etc/init.d/keepalived stop; fi",
+        "/usr/bin/killall -9 keepalived",
+        "pid=$(cat /run/keepalived.pid); kill $pid",
+        "UNIT=keepalived; service ${UNIT} restart",
+        "ps ax | grep keepalived | cut -c1-6 | xargs kill",
+        "subprocess.run(['systemctl', 'stop', 'keepalived'])",
+    ] {
+        assert!(is_refused(script), "{script}");
+    }
+    for script in [
+        "# systemctl stop keepalived",
+        "logger -t keepalived 'cannot start nginx'",
+        "systemctl start nginx >>/var/log/keepalived.log",
+        "systemctl start nginx 2>&1 | logger -t keepalived",
+        "/etc/keepalived/nginx.sh restart",
+    ] {
+        assert!(!is_refused(script), "{script}");
+    }
+}
+
+#[test]
+fn weights_must_be_equal_and_decide_the_election() {
+    let with =
+        |entries: &str| translate(&instance(&format!("track_interface {{\n{entries}\n}}")), "").unwrap();
+    assert_eq!(with("eth1 weight 5\neth2 weight -5").refusals().count(), 0);
+    assert_eq!(with("eth1 weight 5\neth2 weight 15").refusals().count(), 1);
+
+    let master = &with("eth1 weight -5").services[0];
+    for (backup, takes_over) in
+        [("priority 96", true), ("priority 95", false), ("priority 96\nnopreempt", false)]
+    {
+        let other = &translate(&instance(backup), "").unwrap().services[0];
+        assert_eq!(weights::why_ineffective(master, other).is_none(), takes_over, "{backup}");
+    }
+}
+
+#[test]
+fn what_does_not_affect_the_addresses_is_accepted() {
+    let text = "global_defs {\n default_interface eth0\n smtp_server 192.0.2.25 587\n notification_email { a@example.com }\n}\n"
+        .to_string()
+        + &instance("smtp_alert false\nsmtp_alert\nlvs_sync_daemon_interface eth0\nvirtual_ipaddress { 192.0.2.11 scope link }");
+    assert_eq!(commands(&text, ""), ["relevo vip add 192.0.2.10/32@eth0 192.0.2.11/32@eth0 --id v"]);
+
+    let advice = "relevo notify add mail a@example.com --server smtp://192.0.2.25:587";
+    let findings = translate(&text, "").unwrap().findings;
+    assert_eq!(findings.iter().filter(|finding| finding.to_string().ends_with(advice)).count(), 1);
 }

@@ -1,6 +1,7 @@
 //! Turns the directives of keepalived.conf into requests, and accounts for each directive.
 
 use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr};
 
 use agents::command_line::CommandLine;
 use agents::healthcheck::{COUNTS, Check};
@@ -8,17 +9,15 @@ use agents::vip_route;
 use cib_model::id;
 
 use super::syntax::{self, Directive};
-use super::{Finding, Host, Outcome, Service, Translation, keywords};
+use super::{Files, Finding, Host, Outcome, Service, Translation, keywords, scripts};
 use crate::Error;
 use crate::vip::request::{Address, TimedCheck};
-use crate::vip::{Millis, Request};
+use crate::vip::{Millis, Request, Role};
 
 const DEFAULT_PRIORITY: u8 = 100;
 const DEFAULT_INTERVAL: Millis = Millis(1_000);
 /// The kernel keeps this much of the name of a process.
 const PROCESS_NAME_BYTES: usize = 15;
-/// In the order in which they are chosen as the one command for losing the address.
-const LOSS_SCRIPTS: [&str; 3] = ["notify_backup", "notify_fault", "notify_stop"];
 
 /// An error is the reason for refusing the directive.
 type Handled = Result<Outcome, String>;
@@ -36,9 +35,16 @@ fn reason(error: Error) -> String {
 struct Draft {
     request: Request,
     addresses: Vec<Address>,
+    /// Also if it was refused.
+    has_address_entry: bool,
     checks: Vec<TimedCheck>,
-    on_gain: Vec<CommandLine>,
-    on_loss: Vec<CommandLine>,
+    notify: BTreeMap<Role, Vec<CommandLine>>,
+    peers: Vec<IpAddr>,
+    weight: Option<u16>,
+    /// In a sync group of several instances, keepalived ignores whatever has a weight, unless it is told otherwise.
+    ignores_weights: bool,
+    /// The name and the `virtual_router_id` of the first instance.
+    instance: Option<(String, u8)>,
     priority: Option<u8>,
     is_master: bool,
     is_nopreempt: bool,
@@ -46,12 +52,14 @@ struct Draft {
 
 struct Translator<'a> {
     top: &'a Directive,
+    files: Files<'a>,
     script_user: Option<String>,
     findings: BTreeMap<usize, Finding>,
 }
 
-pub(super) fn translate(top: &Directive, host: &Host) -> Translation {
-    let mut translator = Translator { top, script_user: host.script_user.clone(), findings: BTreeMap::new() };
+pub(super) fn translate(top: &Directive, host: &Host, files: Files<'_>) -> Translation {
+    let mut translator =
+        Translator { top, files, script_user: host.script_user.clone(), findings: BTreeMap::new() };
     let named = |keyword| top.children.iter().filter(move |one| one.keyword == keyword);
 
     for block in named("global_defs") {
@@ -75,7 +83,15 @@ pub(super) fn translate(top: &Directive, host: &Host) -> Translation {
             services.iter().any(|one| one.request.id.as_deref() == Some(id))
         }));
         match draft.finish(host) {
-            Ok(service) => services.push(service),
+            Ok(service) => {
+                if service.without_address.is_some() {
+                    translator.record(
+                        block,
+                        translated("relevo vip add, with a placeholder on lo, since it has no address"),
+                    );
+                }
+                services.push(service);
+            }
             Err(reason) => translator.record(block, Err(reason)),
         }
     }
@@ -102,12 +118,39 @@ impl<'a> Translator<'a> {
             let is_definition = ["vrrp_script", "vrrp_track_process"].contains(&directive.keyword.as_str());
             if self.findings.contains_key(&directive.serial) {
                 self.account_for_rest(directive);
+            } else if ["smtp_alert", "smtp_alert_vrrp"].contains(&directive.keyword.as_str()) {
+                self.record(directive, Ok(self.mail_advice(directive)));
             } else if is_definition {
                 self.record(directive, Ok(Outcome::Unnecessary("no instance tracks it")));
             } else {
                 self.record(directive, Ok(keywords::outcome(&directive.keyword)));
             }
         }
+    }
+
+    fn mail_advice(&self, alert: &Directive) -> Outcome {
+        if ["false", "no", "off"].contains(&alert.value()) {
+            return Outcome::Unnecessary("it turns mail off");
+        }
+
+        let global = |keyword| self.top.child("global_defs")?.child(keyword);
+        let shown = |text: &str| base::shell::word(&text.replace(char::is_control, ""));
+        let mut options = String::new();
+        if let Some(server) = global("smtp_server") {
+            options += &format!(" --server {}", shown(&format!("smtp://{}", server.arguments.join(":"))));
+        }
+        if let Some(sender) = global("notification_email_from") {
+            options += &format!(" --from {}", shown(sender.value()));
+        }
+
+        let entries = global("notification_email").into_iter().flat_map(|list| &list.children);
+        let mut recipients: Vec<String> = entries.flat_map(Directive::words).map(shown).collect();
+        if recipients.is_empty() {
+            recipients.push("ADDRESS".into());
+        }
+        let commands: Vec<String> =
+            recipients.iter().map(|to| format!("relevo notify add mail {to}{options}")).collect();
+        Outcome::Advice(format!("mail is not imported; afterwards, run: {}", commands.join("; ")))
     }
 
     fn definition(&self, keyword: &str, name: &str) -> Result<&'a Directive, String> {
@@ -118,12 +161,23 @@ impl<'a> Translator<'a> {
     /// Reads an instance or a sync group.
     fn block(&mut self, block: &Directive, draft: &mut Draft) {
         self.record(block, translated("relevo vip add"));
+        if let Some(group) = block.child("group") {
+            let has_weights =
+                block.child("sync_group_tracking_weight").or(block.child("global_tracking")).is_some();
+            draft.ignores_weights =
+                !has_weights && group.children.iter().flat_map(Directive::words).count() > 1;
+        }
+        if let Some(number) = block.child("virtual_router_id").and_then(|one| one.value().parse().ok()) {
+            draft.instance.get_or_insert((block.value().into(), number));
+        }
+
         for directive in &block.children {
             let handled = match directive.keyword.as_str() {
                 "group"
                 | "virtual_ipaddress"
                 | "virtual_ipaddress_excluded"
                 | "virtual_routes"
+                | "unicast_peer"
                 | "track_interface"
                 | "track_script"
                 | "track_process" => self.list(block, directive, draft),
@@ -150,9 +204,10 @@ impl<'a> Translator<'a> {
                 }
                 "group" => self.members(entry, draft),
                 "virtual_routes" => draft.route(entry),
-                "track_interface" => draft.track_interface(entry),
-                "track_script" => self.track(entry, "vrrp_script", draft),
-                "track_process" => self.track(entry, "vrrp_track_process", draft),
+                "unicast_peer" => draft.peer(entry),
+                "track_interface" => draft.track_interface(block, entry),
+                "track_script" => self.track(block, entry, "vrrp_script", draft),
+                "track_process" => self.track(block, entry, "vrrp_track_process", draft),
                 _ => draft.address(entry, block.child("interface").map(Directive::value)),
             };
             self.record(entry, handled);
@@ -171,20 +226,21 @@ impl<'a> Translator<'a> {
         translated("its addresses move with those of the group")
     }
 
-    fn track(&mut self, entry: &Directive, kind: &str, draft: &mut Draft) -> Handled {
+    fn track(&mut self, block: &Directive, entry: &Directive, kind: &str, draft: &mut Draft) -> Handled {
         let definition = self.definition(kind, &entry.keyword)?;
         let mut check = new_check();
         if kind == "vrrp_script" {
             check.user.clone_from(&self.script_user);
         }
 
+        let mut weight = 0;
         for directive in &definition.children {
             let handled = match (kind, directive.keyword.as_str()) {
-                (_, "weight") => has_weight(directive.words()).and_then(|has_weight| {
-                    check.is_required = !has_weight;
+                (_, "weight") => weight_of(directive.words()).and_then(|number| {
+                    weight = number;
                     translated("a weight other than 0 gives --check: a node that passes is preferred, whatever its priority")
                 }),
-                ("vrrp_script", _) => script_setting(directive, &mut check),
+                ("vrrp_script", _) => script_setting(directive, &mut check, self.files),
                 _ => process_setting(definition, directive, &mut check),
             };
             self.record(directive, handled);
@@ -195,56 +251,44 @@ impl<'a> Translator<'a> {
             check.timeout = check.interval;
         }
         if !entry.arguments.is_empty() {
-            check.is_required = !has_weight(entry.words().skip(1))?;
+            weight = weight_of(entry.words().skip(1))?;
         }
         if check.check.is_none() {
             return Err("its definition has no usable command".into());
         }
-        draft.add_check(check)
+        draft.add_check(block, check, weight)
     }
 
     fn notify(&self, block: &Directive, directive: &Directive, draft: &mut Draft) -> Handled {
         let keyword = directive.keyword.as_str();
         let command = syntax::script(directive.value())?;
-        let chosen = LOSS_SCRIPTS.iter().find_map(|keyword| block.child(keyword));
-        if let Some(chosen) =
-            chosen.filter(|chosen| LOSS_SCRIPTS.contains(&keyword) && chosen.serial != directive.serial)
-        {
-            return translated(&format!(
-                "--on-loss, but with the command of {}: one command runs for every cause",
-                chosen.keyword
-            ));
-        }
+        scripts::require_independent(&command, self.files)?;
 
         let user = match directive.arguments.get(1..).unwrap_or_default() {
             [] => self.script_user.clone(),
             names @ ([_] | [_, _]) => user(names),
             _ => return Err("put the command and its arguments in double quotes".into()),
         };
-        let is_first = draft.on_gain.is_empty() && draft.on_loss.is_empty();
-        if !is_first && draft.request.hook_user != user {
+        if !draft.notify.is_empty() && draft.request.hook_user != user {
             return Err("all commands of a virtual IP must run as the same user".into());
         }
         draft.request.hook_user = user;
 
-        match keyword {
-            "notify" => {
-                let kind = if block.keyword == "vrrp_sync_group" { "GROUP" } else { "INSTANCE" };
-                for (list, state) in [(&mut draft.on_gain, "MASTER"), (&mut draft.on_loss, "BACKUP")] {
-                    let line = format!("{command} {kind} {} {state} 0", base::shell::word(block.value()));
-                    list.push(line.parse::<CommandLine>().map_err(|error| error.to_string())?);
-                }
-                translated("--on-gain with MASTER and --on-loss with BACKUP; the priority argument is 0")
-            }
-            "notify_master" => {
-                draft.on_gain.push(command);
-                translated("--on-gain")
-            }
-            _ => {
-                draft.on_loss.push(command);
-                translated("--on-loss, which runs only on a node that had the address")
-            }
+        if let Some(role) =
+            Role::ALL.into_iter().find(|role| keyword.strip_prefix("notify_") == Some(role.name()))
+        {
+            // keepalived starts it before the script for all roles.
+            draft.notify.entry(role).or_default().insert(0, command);
+            return translated(&format!("--notify-{}", role.name()));
         }
+
+        let kind = if block.keyword == "vrrp_sync_group" { "GROUP" } else { "INSTANCE" };
+        for role in Role::ALL {
+            let state = role.name().to_uppercase();
+            let line = CommandLine::of_words(command.words().chain([kind, block.value(), &state, "0"]));
+            draft.notify.entry(role).or_default().push(line.map_err(|error| error.to_string())?);
+        }
+        translated("a --notify option for each role; the priority argument is 0")
     }
 }
 
@@ -277,6 +321,7 @@ impl Draft {
     }
 
     fn address(&mut self, entry: &Directive, default_interface: Option<&str>) -> Handled {
+        self.has_address_entry = true;
         let mut interface = default_interface;
         let mut label = None;
         let mut remark = "an address";
@@ -286,6 +331,7 @@ impl Draft {
                 ("dev", Some(name)) => interface = Some(name),
                 ("label", Some(name)) => label = Some(name),
                 ("scope", Some("global")) | ("preferred_lft", Some("0")) => {}
+                ("scope", Some("link" | "site")) => remark = "an address, with global scope",
                 ("brd" | "broadcast", Some(_)) => {
                     remark = "an address, with the broadcast address of its interface"
                 }
@@ -323,25 +369,52 @@ impl Draft {
         translated("--route")
     }
 
-    fn track_interface(&mut self, entry: &Directive) -> Handled {
-        if !has_weight(entry.words().skip(1))? {
+    fn peer(&mut self, entry: &Directive) -> Handled {
+        let addresses: Vec<IpAddr> = entry.words().filter_map(|word| word.parse().ok()).collect();
+        if addresses.is_empty() {
+            return Err("expected an IP address".into());
+        }
+        self.peers.extend(addresses);
+        translated("its host must be one of --nodes")
+    }
+
+    fn track_interface(&mut self, block: &Directive, entry: &Directive) -> Handled {
+        let weight = weight_of(entry.words().skip(1))?;
+        if weight == 0 {
             self.request.tracked.push(entry.keyword.clone());
             return translated("--track-interface, unless an address is on it");
         }
         let check = program(&["grep", "-qx", "1", &format!("/sys/class/net/{}/carrier", entry.keyword)])?;
-        self.add_check(TimedCheck { check: Some(check), is_required: false, ..new_check() })
+        self.add_check(block, TimedCheck { check: Some(check), ..new_check() }, weight)
     }
 
-    fn add_check(&mut self, check: TimedCheck) -> Handled {
+    fn add_check(&mut self, block: &Directive, mut check: TimedCheck, weight: u16) -> Handled {
+        if weight != 0 && self.ignores_weights && block.keyword == "vrrp_instance" {
+            return Err("keepalived ignores a check with a weight in a member of a sync group; remove the weight or the check".into());
+        }
+
+        check.is_required = weight == 0;
         let option = if check.is_required { "--require" } else { "--check" };
         match self.checks.iter_mut().find(|known| known.check == check.check) {
             Some(known) => known.is_required |= check.is_required,
             None => self.checks.push(check),
         }
+
+        if weight != 0 && *self.weight.get_or_insert(weight) != weight {
+            return Err("its weight differs from that of another check, but the cluster does not rank checks. Give them the same \
+                        weight, remove the weight of one that must pass, or combine them in one script".into());
+        }
         translated(option)
     }
 
-    fn finish(self, host: &Host) -> Result<Service, String> {
+    fn finish(mut self, host: &Host) -> Result<Service, String> {
+        // In a cloud, the scripts move the provider's address. The cluster needs one to place, and RFC 3927 reserves these.
+        let without_address = self.instance.filter(|_| !self.has_address_entry && !self.notify.is_empty());
+        if let Some((_, number)) = without_address {
+            let ip = Ipv4Addr::new(169, 254, 255, number).into();
+            self.addresses.push(Address { ip, prefix: Some(32), interface: Some("lo".into()), label: None });
+        }
+
         let mut request = self.request;
         request.addresses = self.addresses.iter().map(ToString::to_string).collect();
         request
@@ -350,13 +423,16 @@ impl Draft {
         request.tracked.sort();
         request.tracked.dedup();
         request.add_checks(self.checks);
-        request.on_gain = in_sequence(&self.on_gain);
-        request.on_loss = in_sequence(&self.on_loss);
+        request.notify =
+            self.notify.iter().filter_map(|(role, all)| Some((*role, in_sequence(all)?))).collect();
 
         let mut service = Service {
             priority: self.priority.unwrap_or(DEFAULT_PRIORITY),
             preempts: self.is_master || !self.is_nopreempt,
             preempt_delay: request.prefer_delay.take().filter(|_| !self.is_master),
+            peers: self.peers,
+            weight: self.weight,
+            without_address: without_address.map(|(name, _)| name),
             request,
         };
         // Without the other nodes' files, only the state tells which node has the highest priority.
@@ -403,18 +479,19 @@ fn seconds(directive: &Directive) -> Result<Millis, String> {
     time.ok_or_else(|| "expected a number of seconds from 0.01 to 3600".into())
 }
 
-fn has_weight<'a>(words: impl Iterator<Item = &'a str>) -> Result<bool, String> {
+/// How much lower the priority is while a check fails than while it passes.
+fn weight_of<'a>(words: impl Iterator<Item = &'a str>) -> Result<u16, String> {
     match words.collect::<Vec<_>>()[..] {
-        [] => Ok(false),
+        [] => Ok(0),
         ["weight", number] | ["weight", number, "noreverse"] => {
-            Ok(number.parse::<i16>().map_err(|_| "the weight is not a number")? != 0)
+            Ok(number.parse::<i16>().map_err(|_| "the weight is not a number")?.unsigned_abs())
         }
         [.., "reverse"] => Err("a reversed weight is not supported; negate the check instead".into()),
         _ => Err("expected one name on each line, and perhaps 'weight NUMBER'".into()),
     }
 }
 
-fn script_setting(directive: &Directive, check: &mut TimedCheck) -> Handled {
+fn script_setting(directive: &Directive, check: &mut TimedCheck, files: Files<'_>) -> Handled {
     let count = || {
         directive
             .value()
@@ -428,7 +505,9 @@ fn script_setting(directive: &Directive, check: &mut TimedCheck) -> Handled {
             return Err("put the command and its arguments in double quotes".into());
         }
         "script" => {
-            check.check = Some(Check::Program(syntax::script(directive.value())?));
+            let command = syntax::script(directive.value())?;
+            scripts::require_independent(&command, files)?;
+            check.check = Some(Check::Program(command));
             return translated("the command of the check");
         }
         "user" => check.user = user(&directive.arguments),

@@ -1,0 +1,185 @@
+//! What the network watcher needs to know of the cluster. It reads the CIB only while a decision depends on it.
+
+use std::net::IpAddr;
+use std::time::{Duration, Instant};
+
+use cib_model::resource::Resource;
+use cib_model::status::{self, Activity};
+use cib_model::vip::{self, CheckResult, Level, Part, VirtualIp};
+use cib_model::{constraint, nodes};
+use pacemaker_client::{Cib, Place};
+use xml::Document;
+
+use crate::healthcheck::verdict::impairment_attribute;
+
+/// The CIB shows the consequences of an event a little later, so it is read after pauses that double from this one.
+const FIRST_PAUSE: Duration = Duration::from_millis(40);
+/// A pause is at least this many times as long as the last reading, so that the watcher does not slow a failover down.
+const COST_FACTOR: u32 = 5;
+const QUERY_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Another node on which the cluster may place a virtual IP.
+pub(super) struct Peer {
+    /// The worst result of its link check and of its required checks.
+    pub required: Level,
+    /// It fails a check that this node does not fail.
+    pub fails_more: bool,
+    /// The rank of its impairment; 0 for none.
+    pub impairment: u8,
+}
+
+/// A virtual IP, as seen from this node.
+pub(super) struct Service {
+    /// The ids of its members and checks.
+    pub parts: Vec<String>,
+    /// Each with its state on this node, if that is known.
+    pub addresses: Vec<(IpAddr, Option<Activity>)>,
+    /// All addresses and routes have started here.
+    pub is_complete: bool,
+    pub is_elsewhere: bool,
+    /// As [`Peer::required`].
+    pub required: Level,
+    pub peers: Vec<Peer>,
+    pub has_offline_node: bool,
+}
+
+fn required_level(vip: &VirtualIp<'_>, results: &[CheckResult<'_>]) -> Level {
+    let all = vip.checks.iter().zip(results);
+    all.filter(|(check, _)| check.is_required || check.resource.parameter("interface").is_some())
+        .map(|(_, result)| result.level.unwrap_or(Level::Uncertain))
+        .min_by_key(|level| level.score())
+        .unwrap_or(Level::Healthy)
+}
+
+impl Peer {
+    fn read(cib: &Document, vip: &VirtualIp<'_>, node: &str, own: &[CheckResult<'_>]) -> Peer {
+        let results = vip.results(node);
+        let has_failed = |result: &CheckResult<'_>| result.level == Some(Level::Failed);
+        let rank = |result: &CheckResult<'_>| {
+            status::node_named(cib, node)?.attribute(&impairment_attribute(result.check))?.parse().ok()
+        };
+
+        Peer {
+            required: required_level(vip, &results),
+            fails_more: results.iter().zip(own).any(|(other, own)| has_failed(other) && !has_failed(own)),
+            impairment: results.iter().find_map(rank).unwrap_or(0),
+        }
+    }
+}
+
+fn services(cib: &Document, own_node: &str) -> Vec<Service> {
+    let mut others: Vec<_> =
+        nodes::all(cib).filter(|node| !node.is_remote() && node.name() != Some(own_node)).collect();
+    let count = others.len();
+    others.retain(|node| node.name().is_some_and(|name| status::is_member(cib, name)));
+    let has_offline_node = others.len() < count;
+    others.retain(|node| !node.flag("standby") && !node.flag("maintenance"));
+    let others: Vec<&str> = others.iter().filter_map(|node| node.name()).collect();
+
+    let bans: Vec<_> = constraint::all(cib)
+        .filter(|one| one.attr("score") == Some("-INFINITY"))
+        .filter_map(|one| one.attr("rsc").zip(one.attr("node")))
+        .collect();
+    let activity = |node: &str, resource: Resource<'_>| {
+        status::node_named(cib, node)?.history(resource.id())?.activity()
+    };
+
+    let mut all = Vec::new();
+    for vip in vip::all(cib) {
+        let results = vip.results(own_node);
+        let parts = vip
+            .members
+            .iter()
+            .map(|(_, member)| *member)
+            .chain(vip.checks.iter().map(|check| check.resource));
+        let mut network = vip.parts(Part::Address).chain(vip.parts(Part::Route));
+        let allowed = others.iter().filter(|node| !bans.contains(&(vip.leader.id(), **node)));
+
+        all.push(Service {
+            parts: parts.map(|part| part.id().to_string()).collect(),
+            addresses: vip.addresses().map(|(resource, ip)| (ip, activity(own_node, resource))).collect(),
+            is_complete: network.all(|part| activity(own_node, part) == Some(Activity::Started)),
+            is_elsewhere: others.iter().any(|node| activity(node, vip.leader) == Some(Activity::Started)),
+            required: required_level(&vip, &results),
+            peers: allowed.map(|node| Peer::read(cib, &vip, node, &results)).collect(),
+            has_offline_node,
+        });
+    }
+    all
+}
+
+fn query() -> Option<Document> {
+    let mut cib = Cib::open(crate::healthcheck::AGENT.name, &Place::Live).ok()?;
+    cib.limit(QUERY_TIMEOUT);
+    cib.query(None, 0).ok()
+}
+
+pub(super) struct Observer {
+    node: String,
+    services: Vec<Service>,
+    /// `services` was read after the last event.
+    pub is_current: bool,
+    /// `None` while nothing depends on the cluster.
+    due: Option<Instant>,
+    earliest: Instant,
+    pause: Duration,
+}
+
+impl Observer {
+    pub fn new(node: &str) -> Observer {
+        Observer {
+            node: node.into(),
+            services: Vec::new(),
+            is_current: false,
+            due: None,
+            earliest: Instant::now(),
+            pause: FIRST_PAUSE,
+        }
+    }
+
+    pub fn due(&self) -> Option<Instant> {
+        self.due
+    }
+
+    pub fn expect_change(&mut self) {
+        self.is_current = false;
+        self.pause = FIRST_PAUSE;
+        self.due = self.due.map(|_| self.earliest);
+    }
+
+    /// Reads the CIB if that is due. Without a `longest_pause`, it forgets what it has read.
+    pub fn refresh(&mut self, longest_pause: Option<Duration>) {
+        let began = Instant::now();
+        let Some(longest_pause) = longest_pause else {
+            self.services.clear();
+            self.is_current = false;
+            self.due = None;
+            return;
+        };
+        if began < *self.due.get_or_insert(self.earliest) {
+            return;
+        }
+
+        let cib = query();
+        self.is_current = cib.is_some();
+        if let Some(cib) = cib {
+            self.services = services(&cib, &self.node);
+        }
+
+        let now = Instant::now();
+        self.earliest = now + ((now - began) * COST_FACTOR).clamp(FIRST_PAUSE, Duration::from_secs(1));
+        self.pause = self.pause.min(longest_pause);
+        self.due = Some(self.earliest.max(now + self.pause));
+        self.pause *= 2;
+    }
+
+    /// The virtual IP with this member or check.
+    pub fn service_of(&self, id: &str) -> Option<&Service> {
+        self.services.iter().find(|service| service.parts.iter().any(|part| part == id))
+    }
+
+    /// The addresses of all virtual IPs, with their states on this node.
+    pub fn addresses(&self) -> impl Iterator<Item = &(IpAddr, Option<Activity>)> {
+        self.services.iter().flat_map(|service| &service.addresses)
+    }
+}

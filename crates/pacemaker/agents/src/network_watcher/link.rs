@@ -1,0 +1,104 @@
+//! The verdict of a link check.
+//!
+//! Its failure bans the addresses from the node. So a fault that leaves an address working fails the check only while another
+//! node is better, and is a warning otherwise.
+
+use std::net::IpAddr;
+use std::time::Instant;
+
+use cib_model::vip::Level;
+use corosync_conf::{Section, Syntax};
+use sys::rtnl::Link;
+
+use super::cluster::{Observer, Peer, Service};
+use super::gains::Gains;
+use super::holdings::Holdings;
+use crate::healthcheck::Config;
+use crate::healthcheck::network::{Fault, Impairment, Interfaces};
+use crate::healthcheck::tracker::Tracker;
+use crate::{Parameters, log};
+
+pub(super) struct LinkCheck {
+    pub parameters: Parameters,
+    pub tracker: Tracker,
+}
+
+/// Whether a working interface has one of Corosync's addresses; `None` if corosync.conf has names instead.
+fn can_reach_cluster(interfaces: &Interfaces) -> Option<bool> {
+    let conf =
+        Section::parse_as(&std::fs::read_to_string(corosync_conf::PATH).ok()?, Syntax::Corosync).ok()?;
+    let texts = conf.nodes().flat_map(|node| node.addresses());
+    let addresses: Vec<IpAddr> = texts.map(|(_, text)| text.parse().ok()).collect::<Option<_>>()?;
+    Some(addresses.iter().flat_map(|ip| interfaces.with_address(*ip)).any(Link::is_running))
+}
+
+impl LinkCheck {
+    pub fn new(parameters: Parameters, trusts_first: bool) -> Option<LinkCheck> {
+        let mut config = Config::read(&parameters).ok()?;
+        config.trusts_first |= trusts_first;
+        Some(LinkCheck { parameters, tracker: Tracker::new(config) })
+    }
+
+    fn fault(&self, interfaces: &Interfaces) -> Option<Fault> {
+        self.tracker.config.network.as_ref()?.verify(interfaces).err()
+    }
+
+    pub fn is_impaired(&self, interfaces: &Interfaces) -> bool {
+        self.fault(interfaces).is_some_and(|fault| fault.impairment.is_some())
+    }
+
+    fn must_yield(&self, impairment: Impairment, service: &Service, interfaces: &Interfaces) -> bool {
+        let has_yielded = self.tracker.verdict.level == Some(Level::Failed);
+        let is_better = |peer: &Peer| {
+            // One failed attempt on the new holder must not bring the address back.
+            let is_able = peer.required == Level::Healthy || has_yielded && peer.required == Level::Uncertain;
+            is_able
+                && peer.impairment < impairment as u8
+                && (!peer.fails_more || impairment == Impairment::InterfaceDown)
+        };
+        if service.peers.iter().any(is_better) {
+            return true;
+        }
+
+        // If the fault has cut this node off, a node that seems offline holds the address.
+        let was_tolerated =
+            self.tracker.verdict.impairment.is_some() && self.tracker.has_passed == Some(true);
+        service.has_offline_node
+            && self.fault(interfaces).is_some()
+            && !can_reach_cluster(interfaces).unwrap_or(was_tolerated)
+    }
+
+    /// Returns when to call again, unless only an event can change the level.
+    pub fn judge(
+        &mut self,
+        interfaces: &Interfaces,
+        cluster: &Observer,
+        holdings: &Holdings,
+        gains: &Gains,
+        now: Instant,
+    ) -> Option<Instant> {
+        let service = cluster.service_of(&self.tracker.config.id);
+        let faults =
+            self.fault(interfaces).into_iter().chain(service.and_then(|service| gains.fault(service)));
+        let worst = faults.max_by_key(|fault| (fault.impairment.is_none(), fault.impairment));
+        let impairment = worst.as_ref().and_then(|fault| fault.impairment);
+
+        let mut failure = worst.map(|fault| fault.cause);
+        let mut warning = self.tracker.config.announced().iter().find_map(|ip| holdings.warning(*ip));
+        if impairment.zip(service).is_some_and(|(kind, service)| !self.must_yield(kind, service, interfaces))
+        {
+            // No other node can serve, so counting to `rise` would prolong an outage.
+            self.tracker.assume_healthy();
+            warning = warning.or(failure.take());
+        }
+        warning = warning.or_else(|| gains.warning(service?));
+
+        if let Some(text) = warning.as_ref().filter(|_| warning != self.tracker.verdict.warning) {
+            log::warning(&self.tracker.config.id, text);
+        }
+        self.tracker.verdict.warning = warning;
+        self.tracker.verdict.impairment = impairment.map(|kind| kind as u8);
+        self.tracker.count(failure, now);
+        (self.tracker.verdict.level == Some(Level::Uncertain)).then_some(self.tracker.due)
+    }
+}

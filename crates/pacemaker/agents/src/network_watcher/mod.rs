@@ -1,0 +1,105 @@
+//! The one process of a node that follows the kernel's network events for all virtual IPs.
+//!
+//! An agent gives it a [`Duty`] and connects to its socket. The watcher answers once it has acted on all duties. It runs as
+//! long as a link check or a `vip-notify` resource does, and their monitors replace it if it dies or hangs.
+
+mod cluster;
+pub(crate) mod duty;
+mod event_loop;
+mod gains;
+mod holdings;
+mod link;
+mod role;
+mod routes;
+
+use std::io::{self, Read};
+use std::os::unix::net::UnixStream;
+use std::path::PathBuf;
+use std::time::Duration;
+
+pub(crate) use duty::Duty;
+pub(crate) use event_loop::run;
+use rustix::net::{AddressFamily, SocketAddrUnix, SocketFlags, SocketType};
+
+use crate::healthcheck::process::Process;
+use crate::{Parameters, log};
+
+/// The action of the `healthcheck` agent that runs the watcher.
+pub(crate) const ACTION: &str = "watch-network";
+/// It names the watcher's own files, and cannot be the id of a resource.
+const NAME: &str = "@network";
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
+
+fn socket_path() -> PathBuf {
+    duty::path(NAME, "socket")
+}
+
+/// It does not block if the queue of a hung watcher is full.
+fn connect() -> io::Result<UnixStream> {
+    let flags = SocketFlags::CLOEXEC | SocketFlags::NONBLOCK;
+    let socket = rustix::net::socket_with(AddressFamily::UNIX, SocketType::STREAM, flags, None)?;
+    rustix::net::connect(&socket, &SocketAddrUnix::new(socket_path())?)?;
+    Ok(socket.into())
+}
+
+/// Makes the watcher, if there is one, read its duties and the state of the cluster again.
+pub(crate) fn wake() {
+    let _ = connect();
+}
+
+/// Like [`wake`], and waits for the answer. A slow watcher fails no action, because it acts on its duties later.
+fn synchronize() {
+    let _ = connect().and_then(|mut stream| {
+        stream.set_nonblocking(false)?;
+        stream.set_read_timeout(Some(ANSWER_TIMEOUT))?;
+        stream.read_to_end(&mut Vec::new())
+    });
+}
+
+pub(crate) fn is_needed() -> bool {
+    !Duty::Link.all().is_empty() || !Duty::Notify.all().is_empty()
+}
+
+pub(crate) fn is_doing(duty: Duty, id: &str) -> bool {
+    duty.is_assigned(id) && Process::of(NAME).is_working()
+}
+
+fn ensure_running(is_replacement: bool) -> io::Result<()> {
+    let _lock = duty::lock(NAME)?;
+    let process = Process::of(NAME);
+    if process.is_running()? && !process.is_outdated() && !process.is_hung() {
+        return Ok(());
+    }
+
+    if is_replacement {
+        log::notice(
+            "network watcher",
+            "replacing the process, which has exited, hangs or is of another release",
+        );
+    }
+    process.stop()?;
+    process.start(ACTION, is_replacement)
+}
+
+/// Replaces a watcher that has died, hangs or is outdated.
+pub(crate) fn repair() -> io::Result<()> {
+    ensure_running(true)
+}
+
+pub(crate) fn assign(duty: Duty, parameters: &Parameters) -> io::Result<()> {
+    duty.save(parameters)?;
+    ensure_running(false)?;
+    synchronize();
+    Ok(())
+}
+
+pub(crate) fn release(duty: Duty, id: &str) -> io::Result<()> {
+    if !duty.is_assigned(id) {
+        return Ok(());
+    }
+    duty.remove(id)?;
+    synchronize();
+
+    let _lock = duty::lock_for_stop(NAME);
+    if is_needed() { Ok(()) } else { Process::of(NAME).stop() }
+}
