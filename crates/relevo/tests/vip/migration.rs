@@ -1,6 +1,6 @@
 //! Taking over addresses from keepalived and from the legacy layout.
 
-use super::{NEW_CLUSTER, PATIENT, await_listed, await_on, calls, has, on_both, web_hosts};
+use super::{NEW_CLUSTER, PATIENT, await_listed, await_on, calls, has, has_keepalived, on_both, web_hosts};
 use crate::common::cluster_over;
 
 const IP: &str = "172.31.0.101";
@@ -24,11 +24,12 @@ vrrp_instance front {
     }
     notify_master "/usr/bin/touch /run/master"
     notify_backup "/bin/rm -f /run/master"
+    notify_fault "/bin/rm -f /run/master"
 }"#;
 
 #[test]
 fn keepalived_is_replaced_and_returns_if_that_fails() {
-    if !test_support::has_upstream(&["/usr/sbin/keepalived"]) || !test_support::has_root() {
+    if !has_keepalived() {
         return;
     }
     let Some(c) = web_hosts("vip-import") else { return };
@@ -69,6 +70,67 @@ fn keepalived_is_replaced_and_returns_if_that_fails() {
     });
     c.ok("nodo1", "touch /run/sick");
     c.until("the address is released", |c| !has(c, "nodo1", IP) && !has(c, "nodo2", IP));
+}
+
+/// The node with the lower priority is the master. The second instance has only scripts, as in a cloud.
+const WITHOUT_PREEMPTION: &str = r#"global_defs {
+    script_user root
+}
+vrrp_instance front {
+    interface eth0
+    virtual_router_id 5
+    nopreempt
+    @nodo1 priority 110
+    virtual_ipaddress {
+        172.31.0.101
+    }
+    notify_master "/bin/sh -c 'echo master >>/run/calls'"
+    notify_backup "/bin/sh -c 'echo backup >>/run/calls'"
+    notify_stop "/bin/sh -c 'sleep 4; echo stop >>/run/calls'"
+}
+vrrp_instance cloud {
+    interface eth0
+    virtual_router_id 6
+    nopreempt
+    @nodo1 priority 110
+    notify_master "/usr/bin/touch /run/claimed"
+}"#;
+
+#[test]
+fn the_takeover_needs_one_cluster_and_keeps_the_holder_and_its_role() {
+    if !has_keepalived() || !test_support::has_tools(&["nft"]) {
+        return;
+    }
+    let Some(c) = web_hosts("vip-holder") else { return };
+    for node in ["nodo2", "nodo1"] {
+        c.ok(node, &format!("cat >/run/k.conf <<'END'\n{WITHOUT_PREEMPTION}\nEND\n/usr/sbin/keepalived --vrrp -f /run/k.conf"));
+        await_on(&c, IP, "nodo2");
+    }
+    let import = format!("relevo vip import /run/k.conf {NEW_CLUSTER} --apply --yes");
+
+    for (edit, option, words) in [
+        ("/nopreempt/a unicast_peer { 172.31.0.13 }", "", "unicast_peer 172.31.0.13"),
+        ("s,/run/claimed,/run/other,", "--force", "All nodes run the same commands"),
+    ] {
+        c.ok("nodo2", &format!("sed -i.old '{edit}' /run/k.conf"));
+        let (status, text) = c.run("nodo1", &format!("{import} {option}"));
+        assert!(status != 0 && text.contains(words), "{text}");
+        c.ok("nodo2", "mv /run/k.conf.old /run/k.conf");
+    }
+
+    c.ok("nodo2", "nft 'add table inet f; add chain inet f i { type filter hook input priority 0; }; add rule inet f i udp dport 5405 drop'");
+    let (status, text) = c.run("nodo1", &import);
+    assert!(status != 0 && text.contains("Allow UDP port 5405") && text.contains("were undone"), "{text}");
+    c.ok("nodo2", "nft delete table inet f && rm /run/claimed");
+
+    c.ok("nodo1", &import);
+    await_on(&c, IP, "nodo2");
+    for (node, calls) in [("nodo1", "backup stop backup\n"), ("nodo2", "backup master stop master\n")] {
+        c.until(&format!("{node} has run: {calls}"), |c| c.ok(node, "xargs </run/calls") == calls);
+    }
+    c.until("the holder claims the provider's address", |c| c.run("nodo2", "test -e /run/claimed").0 == 0);
+    c.ok("nodo1", "test ! -e /run/claimed && relevo vip move cloud nodo1");
+    c.until("the other node claims it", |c| c.run("nodo1", "test -e /run/claimed").0 == 0);
 }
 
 #[test]

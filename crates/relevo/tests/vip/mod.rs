@@ -1,7 +1,9 @@
 //! `relevo vip`: setting up, each kind of check, each fault, and bad input.
 
+mod beside_keepalived;
 mod hooks;
 mod migration;
+mod network;
 mod random;
 mod web_server;
 
@@ -15,6 +17,23 @@ const PATIENT: &str = "totem token=10000";
 /// A second interface, which loses its carrier when `far` goes down.
 const UPLINK: &str = "ip link add eth1 type veth peer name far && ip link set eth1 up && ip link set far up && \
                       ip addr add 10.1.0.1/24 dev eth1";
+
+struct Dice(u64);
+
+impl Dice {
+    fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
+        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        choices[(self.0 >> 33) as usize % choices.len()]
+    }
+}
+
+fn seeds() -> std::ops::RangeInclusive<u64> {
+    1..=std::env::var("RELEVO_SEEDS").map_or(1, |count| count.parse().unwrap())
+}
+
+fn has_keepalived() -> bool {
+    test_support::has_upstream(&["/usr/sbin/keepalived"]) && test_support::has_root()
+}
 
 fn on_both(c: &Cluster, line: &str) {
     for node in NODES {
@@ -241,9 +260,22 @@ fn bad_input_is_named_before_anything_changes() {
     refused("172.31.0.101 --service systemd:nothing", "nothing is not installed");
     refused("172.31.0.101 --check tcp://127.0.0.1:81", "the check fails: Connection refused");
     refused("172.31.0.101 --check 'pidof nginx && true'", "sh -c 'pidof nginx && true'");
+    refused("172.31.0.101 --require http://172.31.0.101/", "uses the virtual IP");
     refused("172.31.0.101 --on-gain no-such-program", "is not installed");
     refused("172.31.0.101 --nodes nodo1,nodo3", "already in a cluster");
     refused("172.31.0.101 --prefer nodo3", "not one of the nodes");
+
+    let plan = |options: &str| c.ok("nodo1", &format!("relevo vip add 172.31.0.101 --dry-run {options}"));
+    for (options, required, other) in [
+        ("--require 'test a' --interval 10s --check 'test b' --interval 2s", "10s", "2s"),
+        ("--require 'test a' --interval 10s --check 'test b'", "10s", "1s"),
+        ("--interval 5s --require 'test a' --check 'test b' --interval 2s", "5s", "2s"),
+        ("--check 'test b' --require 'test a' --interval 2s --interval 10s", "10s", "2s"),
+    ] {
+        let text = plan(options);
+        assert!(text.contains(&format!("test a in a row, {required} apart")), "{options}: {text}");
+        assert!(text.contains(&format!("test b in a row, {other} apart")), "{options}: {text}");
+    }
 
     let conflict = || c.run("nodo1", "relevo doctor").1.contains("also answers for 172.31.0.100");
     assert!(!conflict());

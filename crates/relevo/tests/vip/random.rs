@@ -4,7 +4,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::{NEW_CLUSTER, NODES, await_listed, has, web_hosts, web_server};
+use super::{Dice, NEW_CLUSTER, NODES, await_listed, has, seeds, web_hosts, web_server};
 use crate::common::Cluster;
 
 const ADDRESSES: [&str; 2] = ["172.30.0.100", "172.31.0.100"];
@@ -12,14 +12,7 @@ const ROUNDS: usize = 4;
 /// The time that the client's own commands may take.
 const CLIENT_MARGIN: Duration = Duration::from_secs(1);
 
-struct Dice(u64);
-
 impl Dice {
-    fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        choices[(self.0 >> 33) as usize % choices.len()]
-    }
-
     fn definition(&mut self) -> String {
         // The lab of an ordinary user has only one user ID.
         let user = if test_support::is_root() { "nobody" } else { "root" };
@@ -117,8 +110,7 @@ fn run(seed: u64) {
 
 #[test]
 fn a_client_is_served_while_a_node_is_healthy() {
-    let seeds = std::env::var("RELEVO_SEEDS").map_or(1, |count| count.parse().unwrap());
-    for seed in 1..=seeds {
+    for seed in seeds() {
         println!("seed {seed}");
         run(seed);
     }

@@ -1,0 +1,76 @@
+//! The network watcher: faults that all nodes share, second holders, routes, and its own failure.
+
+use super::{NODES, PATIENT, UPLINK, await_listed, await_on, has, on_both};
+use crate::common::{Cluster, cluster_over};
+
+const IP: &str = "172.31.0.101";
+const WATCHERS: &str = "pgrep -f 'healthcheck [w]atch'";
+
+#[test]
+fn a_fault_moves_the_addresses_only_to_a_better_node() {
+    let Some(c) = cluster_over("vip-shared", 2, PATIENT) else { return };
+    let own_address = |verb: &str, node: &str| {
+        c.ok(node, &format!("ip addr {verb} fd00::{}/64 dev eth0 nodad", node.trim_start_matches("nodo")))
+    };
+    on_both(&c, UPLINK);
+    for node in NODES {
+        own_address("add", node);
+    }
+    c.ok(
+        "nodo1",
+        &format!("relevo vip add {IP} fd00::100 --track-interface eth1 --yes && relevo vip move vip nodo1"),
+    );
+
+    own_address("del", "nodo1");
+    await_on(&c, IP, "nodo2");
+    own_address("del", "nodo2");
+    await_listed(&c, "Warning: nodo", 2);
+    assert!(has(&c, "nodo2", IP));
+    assert_ne!(c.run("nodo1", "relevo status --check").0, 0);
+
+    c.ok("nodo2", "ip link set far down");
+    await_on(&c, IP, "nodo1");
+    c.ok("nodo1", "ip link set far down");
+    await_listed(&c, "eth1 is down", 2);
+    await_listed(&c, "Warning: nodo", 2);
+    assert!(has(&c, "nodo1", IP));
+
+    c.ok("nodo1", "pcs node standby");
+    await_on(&c, IP, "nodo2");
+}
+
+#[test]
+fn one_watcher_restores_routes_and_reports_second_holders() {
+    let Some(c) = cluster_over("vip-watcher", 2, PATIENT) else { return };
+    on_both(&c, UPLINK);
+    c.ok("nodo1", &format!("relevo vip add {IP} --prefer nodo1 --yes"));
+    c.ok(
+        "nodo1",
+        "relevo vip add 10.1.0.100 --id far --route '198.51.100.0/24 via 10.1.0.9' --prefer nodo1 --yes",
+    );
+    await_on(&c, "10.1.0.100", "nodo1");
+    assert_eq!(c.ok("nodo1", WATCHERS).lines().count(), 1);
+
+    c.ok("nodo1", "pcs resource op remove far-route monitor && crm_resource --wait");
+    for fault in
+        ["ip route del 198.51.100.0/24", r"printf 'link set eth1 down\nlink set eth1 up\n' | ip -batch -"]
+    {
+        c.ok("nodo1", fault);
+        c.until("the route is back without a monitor", |c| {
+            c.ok("nodo1", "ip route").contains("198.51.100.0")
+        });
+    }
+
+    c.ok("nodo1", &format!("kill -9 $({WATCHERS})"));
+    c.ok("nodo2", &format!("attrd_updater -D -n far-link && ip addr add {IP}/16 dev eth0"));
+    await_listed(&c, "although the cluster has not started it here", 1);
+    await_listed(&c, "also answers for", 1);
+    await_listed(&c, ": healthy", 4);
+    let is_ok = |c: &Cluster| c.run("nodo1", "relevo status --check").0 == 0;
+    assert!(!is_ok(&c));
+    c.ok("nodo2", &format!("ip addr del {IP}/16 dev eth0"));
+    c.until("the warnings end", is_ok);
+
+    c.ok("nodo1", "relevo vip remove vip && relevo vip remove far");
+    on_both(&c, &format!("! {WATCHERS}"));
+}
