@@ -11,6 +11,7 @@ pub mod ring;
 mod scheduler;
 mod table;
 mod vip;
+mod vip_instances;
 
 use std::path::{Path, PathBuf};
 
@@ -58,6 +59,15 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         table::write_section(&root().join(PAGE), "page", &text)
             .map_err(|error| format!("{PAGE}: {error}"))?;
     }
+    if matches!(wanted, "vip" | "vip-instances" | "all") {
+        eprintln!(
+            "\n▸ bench vip-instances: one and fifty instances of keepalived.conf (about eight minutes)"
+        );
+        let text = vip_instances::run(&program)?;
+        println!("{text}");
+        table::write_section(&root().join(PAGE), "vip-instances", &text)
+            .map_err(|error| format!("{PAGE}: {error}"))?;
+    }
     if matches!(wanted, "vip" | "all") {
         eprintln!("\n▸ bench vip: Relevo and keepalived (about six minutes)");
         let text = vip::run(&program)?;
@@ -73,9 +83,9 @@ pub fn bench(arguments: &[String]) -> Result<(), String> {
         ("remotes", remotes::run),
     ];
     let chosen: Vec<_> = all.iter().filter(|(name, _)| wanted == "all" || wanted == *name).collect();
-    if chosen.is_empty() && !matches!(wanted, "scheduler" | "ring" | "page" | "vip") {
+    if chosen.is_empty() && !matches!(wanted, "scheduler" | "ring" | "page" | "vip" | "vip-instances") {
         return Err(
-            "bench failover, cli, memory, page, quorum-device, remotes, ring, scheduler, vip or all".into()
+            "bench failover, cli, memory, page, quorum-device, remotes, ring, scheduler, vip, vip-instances or all".into()
         );
     }
     for (name, bench) in chosen {

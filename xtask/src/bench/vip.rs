@@ -69,7 +69,7 @@ const FAULTS: [(&str, Fault); 4] = [
 ];
 const ROUNDS: u32 = 5;
 /// Each round waits this much longer before its faults, which spreads them evenly over timers of 1 s, 100 ms and 50 ms.
-const PHASE_STEP: Duration = Duration::from_millis(220);
+pub(super) const PHASE_STEP: Duration = Duration::from_millis(220);
 
 /// Prints the rows of [`IDLE_COSTS`] for one host over 20 s. The processor time includes children that have exited.
 const IDLE_METER: &str = r#"
@@ -97,9 +97,10 @@ for index in range(3):
     print(f"{(after[index] - before[index]) / 20:.1f}")
 print(f"{after[3] / 1024:.1f}")
 "#;
-const IDLE_COSTS: [&str; 4] = ["processor, % of a core", "wakeups/s", "packets sent/s", "memory (PSS), MB"];
+pub(super) const IDLE_COSTS: [&str; 4] =
+    ["processor, % of a core", "wakeups/s", "packets sent/s", "memory (PSS), MB"];
 
-fn add_idle_costs(cluster: &Cluster, rows: &mut [String]) -> Result<(), String> {
+pub(super) fn add_idle_costs(cluster: &Cluster, rows: &mut [String]) -> Result<(), String> {
     let values = cluster.must("nodo1", &format!("python3 - <<'END'{IDLE_METER}END"))?;
     for (row, value) in rows.iter_mut().zip(values.lines()) {
         row.push_str(&format!(" {value} |"));
@@ -109,9 +110,6 @@ fn add_idle_costs(cluster: &Cluster, rows: &mut [String]) -> Result<(), String> 
 
 /// Returns the tables as Markdown.
 pub fn run(program: &Path) -> Result<String, String> {
-    if let Some(missing) = [KEEPALIVED, "/usr/sbin/nginx"].iter().find(|path| !Path::new(path).exists()) {
-        return Err(format!("{missing} is not installed"));
-    }
     let mut rows = FAULTS.map(|(name, ..)| format!("| {name} |"));
     let mut idle_rows = IDLE_COSTS.map(|name| format!("| {name} |"));
     for (_, product) in PRODUCTS {
@@ -141,14 +139,19 @@ pub fn run(program: &Path) -> Result<String, String> {
     ))
 }
 
-fn start_keepalived() -> String {
+pub(super) fn start_keepalived() -> String {
     format!("test -e /run/k.pid || {KEEPALIVED} -f /run/k.conf -p /run/k.pid -r /run/v.pid --vrrp")
 }
 
-fn set_up(program: &Path, product: Product) -> Result<Cluster, String> {
+/// Two hosts with nginx, and the second interface `up0`.
+pub(super) fn hosts(program: &Path) -> Result<Cluster, String> {
+    if let Some(missing) = [KEEPALIVED, "/usr/sbin/nginx"].iter().find(|path| !Path::new(path).exists()) {
+        return Err(format!("{missing} is not installed"));
+    }
+
     let (cluster, _) = Cluster::authenticated(LabOptions::new(program), 2)?;
     cluster.must("host", "ip addr add 172.30.0.1/24 dev eth0")?;
-    for (node, last, priority) in [("nodo1", 21, 150), ("nodo2", 22, 100)] {
+    for (node, last) in [("nodo1", 21), ("nodo2", 22)] {
         let script = format!(
             "set -e; ip link add up0 link eth0 type macvlan mode bridge
              sysctl -qw net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.rp_filter=0
@@ -157,6 +160,13 @@ fn set_up(program: &Path, product: Product) -> Result<Cluster, String> {
         );
         cluster.must(node, &script)?;
         cluster.until("nginx answers", |c| c.must(node, "curl -sf http://127.0.0.1/").is_ok())?;
+    }
+    Ok(cluster)
+}
+
+fn set_up(program: &Path, product: Product) -> Result<Cluster, String> {
+    let cluster = hosts(program)?;
+    for (node, priority) in [("nodo1", 150), ("nodo2", 100)] {
         if let Product::Keepalived { interval_s } = product {
             let conf = format!(
                 "global_defs {{\n vrrp_version 3\n script_user root\n}}\n\
