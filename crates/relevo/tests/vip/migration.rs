@@ -73,6 +73,7 @@ fn keepalived_is_replaced_and_returns_if_that_fails() {
 }
 
 /// The node with the lower priority is the master. The second instance has only scripts, as in a cloud.
+/// The stop script ends with keepalived, but its subshell continues.
 const WITHOUT_PREEMPTION: &str = r#"global_defs {
     script_user root
 }
@@ -86,7 +87,7 @@ vrrp_instance front {
     }
     notify_master "/bin/sh -c 'echo master >>/run/calls'"
     notify_backup "/bin/sh -c 'echo backup >>/run/calls'"
-    notify_stop "/bin/sh -c 'sleep 4; echo stop >>/run/calls'"
+    notify_stop "/bin/sh -c '(sleep 4; echo stop >>/run/calls); true'"
 }
 vrrp_instance cloud {
     interface eth0

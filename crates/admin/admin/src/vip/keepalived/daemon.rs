@@ -140,12 +140,12 @@ impl Stat {
     }
 }
 
-/// Identifies the scripts that keepalived leaves running. Each leads a process group in keepalived's session, which a program
-/// that a script starts in the background does not.
+/// Identifies what keepalived's scripts leave running. Each script has a process group in keepalived's session. The script
+/// itself ends with keepalived, but the command that it is running continues.
 #[derive(Serialize, Deserialize)]
 struct Scripts {
     session: u64,
-    /// The leaders that were no children of keepalived when it was stopped.
+    /// The groups that had no running script when keepalived was stopped, such as a service that an earlier one has started.
     unrelated: Vec<u64>,
 }
 
@@ -154,18 +154,19 @@ impl Scripts {
         let own = Stat::read(&Path::new("/proc").join(process.pid.to_string()));
         let session = own.ok_or_else(|| io::Error::other("keepalived has just exited"))?.session;
 
-        let mut leaders = Scripts { session, unrelated: Vec::new() }.running()?;
-        leaders.retain(|one| !is_keepalived(&Path::new("/proc").join(one.parent.to_string())));
-        Ok(Scripts { session, unrelated: leaders.iter().map(|one| one.pid).collect() })
+        let all = Scripts { session, unrelated: Vec::new() }.running()?;
+        let mut unrelated: Vec<u64> = all.iter().map(|one| one.group).collect();
+        for leader in all.iter().filter(|one| one.group == one.pid) {
+            if is_keepalived(&Path::new("/proc").join(leader.parent.to_string())) {
+                unrelated.retain(|group| *group != leader.group);
+            }
+        }
+        Ok(Scripts { session, unrelated })
     }
 
     fn running(&self) -> io::Result<Vec<Stat>> {
         let all = fs::read_dir("/proc")?.flatten().filter_map(|entry| Stat::read(&entry.path()));
-        Ok(all
-            .filter(|one| {
-                one.session == self.session && one.group == one.pid && !self.unrelated.contains(&one.pid)
-            })
-            .collect())
+        Ok(all.filter(|one| one.session == self.session && !self.unrelated.contains(&one.group)).collect())
     }
 }
 
