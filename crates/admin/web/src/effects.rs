@@ -103,6 +103,7 @@ impl Translate for Change {
             Kind::Stop => format!("{id} se detiene en {from}"),
             Kind::Move => format!("{id} se mueve de {from} a {to}"),
             Kind::Restart => format!("{id} se reinicia en {to}"),
+            Kind::Reload => format!("{id} recarga sus parámetros en {to}"),
             Kind::Promote => format!("{id} se promueve en {to}"),
             Kind::Demote => format!("{id} se degrada en {to}"),
             Kind::Nowhere => format!("{id} no puede iniciarse en ningún nodo"),

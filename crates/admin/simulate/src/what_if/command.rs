@@ -93,6 +93,7 @@ fn name(kind: Kind) -> &'static str {
         Kind::Stop => "stop",
         Kind::Move => "move",
         Kind::Restart => "restart",
+        Kind::Reload => "reload",
         Kind::Promote => "promote",
         Kind::Demote => "demote",
         Kind::Nowhere => "nowhere",

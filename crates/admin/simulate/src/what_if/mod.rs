@@ -8,6 +8,7 @@ pub mod detection;
 mod error;
 pub mod failover;
 mod history;
+mod passing;
 mod pcs_command;
 mod quorum;
 mod remote;
@@ -21,10 +22,11 @@ use base::iso8601::Zone;
 use cib_model::text::op_key;
 pub use command::{Args, Programs, main};
 pub use error::Error;
+use passing::Passing;
 pub use quorum::{LiveQuorum, keeps_quorum, live_quorum};
 use scheduler::actions::Operation;
 use scheduler::config::{QuorumPolicy, Resource};
-use scheduler::graph::{self, Subject};
+use scheduler::graph::Subject;
 use scheduler::observed::ResourceState;
 use scheduler::{ClusterState, ResourceIdx, Role, Schedule, Settings, schedule};
 pub use text::list;
@@ -79,6 +81,8 @@ pub enum Kind {
     Move,
     /// Stopped and started again on the same node.
     Restart,
+    /// It gets its new parameters while it keeps running.
+    Reload,
     Promote,
     Demote,
     /// It is new and does not start.
@@ -103,6 +107,18 @@ pub fn at_rest(cib: Document, now_s: i64, zone: Zone) -> Result<Document, Error>
 /// If the input is not a CIB, or a node or resource does not exist.
 pub fn predict(
     before: &Document,
+    cib: Document,
+    scenario: &Scenario,
+    now_s: i64,
+    zone: Zone,
+) -> Result<Prediction, Error> {
+    predict_after(Passing::default(), before, cib, scenario, now_s, zone)
+}
+
+/// As [`predict`], when `earlier` actions have led from `before` to `cib`.
+fn predict_after(
+    earlier: Passing,
+    before: &Document,
     mut cib: Document,
     scenario: &Scenario,
     now_s: i64,
@@ -122,7 +138,8 @@ pub fn predict(
     remote::keep_down(&mut cib, &cluster, &scenario.lost);
     let cib = Arc::new(cib);
     let injections = injections(&ClusterState::read(cib.clone(), &options), scenario)?;
-    let played = play(cib, injections, now_s, zone)?;
+    let mut played = play(cib, injections, now_s, zone)?;
+    played.passing.extend(earlier);
     let decision = schedule(played.state, &options)?;
     let mut places_after = places(&decision.state);
     // Resources on a lost node are down, even if that node cannot be fenced.
@@ -141,11 +158,7 @@ pub fn predict(
         let was = places_before.get(resource).unwrap_or(&none);
         let is = places_after.get(resource).unwrap_or(&none);
         let mut changes = differences(resource, was, is);
-        let again = played.restarted.get(resource).into_iter().flatten();
-        let again: Vec<String> = again.filter(|node| is.contains_key(*node)).cloned().collect();
-        if changes.is_empty() && !again.is_empty() {
-            changes.push(change(resource, Kind::Restart, Vec::new(), again));
-        }
+        changes.extend(played.passing.changes(resource, was, is));
         if !places_before.contains_key(resource) && is.is_empty() {
             changes.push(change(resource, Kind::Nowhere, Vec::new(), Vec::new()));
         }
@@ -183,13 +196,14 @@ fn stop_without_quorum(schedule: &Schedule, places: &mut Places) {
 struct Played {
     state: Arc<Document>,
     fenced: Vec<String>,
-    restarted: Restarts,
+    passing: Passing,
     is_settled: bool,
 }
 
 fn play(cib: Arc<Document>, injections: Injections, now_s: i64, zone: Zone) -> Result<Played, Error> {
     let mut request = Request { injections, zone, ..Request::full(now_s, None) };
-    let mut played = Played { state: cib, fenced: Vec::new(), restarted: Restarts::new(), is_settled: false };
+    let mut played =
+        Played { state: cib, fenced: Vec::new(), passing: Passing::default(), is_settled: false };
     let mut was_incomplete = false;
     for _ in 0..TRANSITIONS_MAX {
         let run = run_shared(played.state.clone(), &request)?;
@@ -199,7 +213,7 @@ fn play(cib: Arc<Document>, injections: Injections, now_s: i64, zone: Zone) -> R
         }
         request.injections = Injections::default();
         let (Some(schedule), Some(output)) = (run.decided, run.output) else { break };
-        let did = note_actions(&schedule, &mut played.fenced, &mut played.restarted);
+        let did = note_actions(&schedule, &mut played.fenced, &mut played.passing);
         played.state = output;
         history::renew(&schedule, &mut played.state);
         // Actions that wait for a node which cannot be fenced will wait forever.
@@ -306,12 +320,10 @@ fn places(cluster: &ClusterState) -> Places {
     found
 }
 
-/// The nodes on which each resource is restarted.
-type Restarts = BTreeMap<String, BTreeSet<String>>;
-
-/// Records the fenced nodes and restarted resources. Returns false if the transition is empty.
-fn note_actions(schedule: &Schedule, fenced: &mut Vec<String>, restarted: &mut Restarts) -> bool {
+/// Records the fenced nodes and the passing actions. Returns false if the transition is empty.
+fn note_actions(schedule: &Schedule, fenced: &mut Vec<String>, passing: &mut Passing) -> bool {
     let (cluster, mut any) = (&schedule.state, false);
+    passing.note_stops(schedule);
     for line in schedule.summary() {
         match line.subject {
             Subject::Fencing(action) => {
@@ -324,11 +336,9 @@ fn note_actions(schedule: &Schedule, fenced: &mut Vec<String>, restarted: &mut R
             }
             Subject::Resource(change) if !schedule.actions()[change.action].is_runnable() => continue,
             Subject::Resource(change) => {
-                if let (graph::Change::Restart | graph::Change::Recover, Some(node)) =
-                    (change.change, change.source)
-                {
-                    let id = cluster.resource(change.resource).configured_id();
-                    restarted.entry(id.to_string()).or_default().insert(cluster.node_name(node).to_string());
+                let id = cluster.resource(change.resource).configured_id();
+                if let Some(node) = change.source {
+                    passing.note(id, change.change, cluster.node_name(node));
                 }
             }
         }

@@ -25,6 +25,7 @@ impl fmt::Display for Change {
             Kind::Stop => write!(f, "{id} stops on {from}"),
             Kind::Move => write!(f, "{id} moves from {from} to {to}"),
             Kind::Restart => write!(f, "{id} restarts on {to}"),
+            Kind::Reload => write!(f, "{id} reloads its parameters on {to}"),
             Kind::Promote => write!(f, "{id} is promoted on {to}"),
             Kind::Demote => write!(f, "{id} is demoted on {to}"),
             Kind::Nowhere => write!(f, "{id} cannot start on any node"),

@@ -10,19 +10,17 @@ use scheduler::{ClusterState, Settings};
 use xml::Document;
 
 use super::{
-    Error, Injections, Kind, LiveQuorum, Places, Prediction, Restarts, Scenario, at_rest, change,
-    keeps_quorum, node_named, places, play, predict, primitive_states, resource_named, text,
+    Error, Injections, Kind, LiveQuorum, Passing, Prediction, Scenario, at_rest, keeps_quorum, node_named,
+    places, play, predict_after, primitive_states, resource_named, text,
 };
 
 #[derive(Debug)]
 pub struct Trial {
     /// The state in which the cluster settles without any change.
     before: Document,
-    places_before: Places,
     state: Document,
     options: Settings,
-    /// Resources that stopped along the way, which the final state does not show.
-    interrupted: Restarts,
+    passing: Passing,
     fenced: Vec<String>,
     left_running: Vec<(String, String)>,
 }
@@ -53,14 +51,12 @@ impl Trial {
     pub fn new(cib: Document, now_s: i64, zone: Zone) -> Result<Trial, Error> {
         let before = at_rest(cib, now_s, zone)?;
         let options = Settings { now_s, zone, ..Settings::default() };
-        let places_before = places(&ClusterState::read(before.clone(), &options));
-        let (state, interrupted) = (before.clone(), Restarts::new());
+        let state = before.clone();
         Ok(Trial {
             before,
-            places_before,
             state,
             options,
-            interrupted,
+            passing: Passing::default(),
             fenced: Vec::new(),
             left_running: Vec::new(),
         })
@@ -85,21 +81,31 @@ impl Trial {
     /// Also if an event names something that does not exist.
     pub fn settle(&mut self, injections: Injections) -> Result<bool, Error> {
         let was = places(&self.cluster());
-        let played = play(Arc::new(self.state.clone()), injections, self.options.now_s, self.options.zone)?;
+        let mut played =
+            play(Arc::new(self.state.clone()), injections, self.options.now_s, self.options.zone)?;
         self.state = Arc::unwrap_or_clone(played.state);
         self.fenced.extend(played.fenced);
         let is = places(&self.cluster());
-        let stopped = was.into_iter().map(|(resource, nodes)| {
+        for (resource, nodes) in was {
             let is_gone = |node: &String| is.get(&resource).is_none_or(|nodes| !nodes.contains_key(node));
-            let nodes: BTreeSet<String> = nodes.into_keys().filter(is_gone).collect();
-            (resource, nodes)
-        });
-        let mut has_stopped = false;
-        for (resource, nodes) in stopped.chain(played.restarted) {
-            has_stopped |= !nodes.is_empty();
-            self.interrupted.entry(resource).or_default().extend(nodes);
+            played
+                .passing
+                .stopped
+                .extend(nodes.into_keys().filter(is_gone).map(|node| (resource.clone(), node)));
         }
+
+        let has_stopped = !played.passing.stopped.is_empty();
+        self.passing.extend(played.passing);
         Ok(has_stopped)
+    }
+
+    /// Each resource with each node on which it did not run at first, and has been started and stopped since.
+    pub fn detours(&self) -> Vec<(String, String)> {
+        let was = places(&ClusterState::read(self.before.clone(), &self.options));
+        let is_new = |(resource, node): &&(String, String)| {
+            was.get(resource).is_none_or(|nodes| !nodes.contains_key(node))
+        };
+        self.passing.stopped.iter().filter(is_new).cloned().collect()
     }
 
     /// Shuts these nodes down cleanly: their resources move away first.
@@ -250,23 +256,15 @@ impl Trial {
         // A fencing problem is relevant if a node is lost, or if the change has introduced it.
         let protection = lacking(&self.cluster())
             .filter(|lacks| !scenario.lost.is_empty() || was_lacking.as_ref() != Some(lacks));
-        let mut found = predict(&self.before, self.state, &scenario, self.options.now_s, self.options.zone)?;
+        let mut found = predict_after(
+            self.passing,
+            &self.before,
+            self.state,
+            &scenario,
+            self.options.now_s,
+            self.options.zone,
+        )?;
         found.fenced.splice(0..0, self.fenced);
-        for (resource, mut nodes) in self.interrupted {
-            let told = || found.changes.iter().filter(|change| change.resource == resource);
-            let ran = self.places_before.get(&resource);
-            nodes.retain(|node| {
-                let is_told = told().any(|change| match change.kind {
-                    Kind::Restart => change.to.contains(node),
-                    Kind::Stop | Kind::Move => change.from.contains(node),
-                    _ => false,
-                });
-                !is_told && ran.is_some_and(|ran| ran.contains_key(node))
-            });
-            if !nodes.is_empty() {
-                found.changes.push(change(&resource, Kind::Restart, Vec::new(), nodes.into_iter().collect()));
-            }
-        }
         let is_left = |resource: &String| self.left_running.iter().any(|(left, _)| left == resource);
         found.changes.retain(|change| !(change.kind == Kind::Stop && is_left(&change.resource)));
         Ok(Outlook { scenario, found, protection, left_running: self.left_running })
