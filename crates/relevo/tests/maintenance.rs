@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use crate::common::ssh::{WITH_PASSWORD, machines_with_ssh, start_server};
-use crate::common::{Cluster, cluster};
+use crate::common::{Cluster, cluster, cluster_with_recorder};
 
 const NODES: [&str; 2] = ["nodo1", "nodo2"];
 const ROLLING: &str = "env PATH=/root/bin:$PATH relevo rolling --yes --settle 0";
@@ -53,6 +53,7 @@ fn serve_reboots(c: &Cluster) {
         c.ok("host", "ping -c 1 -W 10 172.31.0.100");
 
         c.lab.boot(node).unwrap();
+        c.ok(node, "test ! -e /root/at-boot || sh /root/at-boot");
         c.ok(node, &start_server());
         c.ok(node, "test ! -e /root/unit || PATH=/root/bin:$PATH $(sed -n s/^ExecStart=//p /root/unit)");
     }
@@ -153,7 +154,11 @@ fn a_run_stops_at_a_failure_and_a_restart_moves_nothing() {
     {
         assert!(output.contains(part), "{output}");
     }
-    c.refused(&format!("{ROLLING} resume --run true"), "other options");
+    c.refused(&format!("{ROLLING} resume"), "other options");
+    c.refused(&format!("{ROLLING} resume --run true --reboot"), "other options");
+    c.refused("relevo rolling resume --run true </dev/null", "replaces the command");
+    assert!(progress(&c)["stopped"].as_str().unwrap().contains("exit status 1"));
+    assert!(!c.ok("nodo1", "cibadmin -Q").contains("repaired"), "the output is in the CIB");
 
     c.ok("nodo2", "touch /root/repaired; relevo drain nodo2.example.com --undo");
     c.ok("nodo2", &format!("{ROLLING} resume {work} --timeout 60"));
@@ -166,7 +171,7 @@ fn a_run_stops_at_a_failure_and_a_restart_moves_nothing() {
     c.until("the lock is free", |c| !c.everywhere("corosync-cpgtool").contains("relevo-maintenance"));
     let output = c.ok("nodo2", "relevo rolling abandon");
     assert!(output.contains("stays drained") && output.contains("may still be running"), "{output}");
-    c.refused(ROLLING, "degraded");
+    c.refused(ROLLING, "still running");
     c.ok("nodo1", "pcs node unstandby --all --wait");
     c.refused(ROLLING, "still running");
     c.everywhere("touch /root/end; flock /run/relevo-rolling/lock true");
@@ -228,8 +233,9 @@ fn a_drain_is_refused_unless_services_can_move() {
         "mkdir /run/here; pcs resource create local ocf:pacemaker:Dummy state=/run/here/state --wait",
     );
     let (status, output) = c.run("nodo1", &drain);
-    assert!(status == 1 && output.contains("local is down, because it has failed to start"), "{output}");
-    c.ok("nodo1", &format!("{drain} --undo && pcs resource delete local"));
+    assert!(status == 1 && output.contains("was undone") && output.contains("start failed"), "{output}");
+    c.ok(&active, "test -e /run/here/state && pcs resource failcount show local | grep INFINITY");
+    c.ok("nodo1", "pcs resource delete local");
 
     c.ok("nodo1", "pcs resource create db ocf:pacemaker:Stateful promotable --wait");
     // A demotion would reset the score.
@@ -248,4 +254,136 @@ fn a_drain_is_refused_unless_services_can_move() {
     c.until("nodo1 is indispensable", |c| {
         c.run("nodo1", "relevo rolling --dry-run").1.contains("no quorum without nodo1")
     });
+    assert!(c.ok("nodo1", &format!("{drain} --dry-run")).contains("no quorum without"));
+}
+
+/// Runs a command on nodo1 that must fail with these words.
+fn fails(c: &Cluster, line: &str, words: &str) {
+    let (status, output) = c.run("nodo1", line);
+    assert!(status == 1 && output.contains(words), "{line}: {status}\n{output}");
+}
+
+/// Starts `app` on nodo1, with a state file that a restart would empty.
+fn add_app(c: &Cluster) {
+    c.everywhere("mkdir /run/app");
+    c.ok(
+        "nodo1",
+        "printf '%s\\n' 'primitive app ocf:pacemaker:Dummy state=/run/app/state' 'location home app 50: nodo1.example.com' | \
+         relevo apply - --yes && test -e /run/app/state && echo original >/run/app/state",
+    );
+    c.ok("nodo1", "pcs resource move db-clone nodo1.example.com --promoted; crm_resource --wait");
+}
+
+#[test]
+fn a_rebooted_node_is_probed_and_returns_without_the_run() {
+    let Some(c) = pair("rolling-alone") else { return };
+    add_app(&c);
+    c.ok(
+        "nodo2",
+        "systemctl enable corosync pacemaker; echo 'mkdir /run/app; touch /run/app/state' >/root/at-boot",
+    );
+
+    c.ok("nodo1", &format!("{ROLLING} --reboot >/dev/null 2>&1 </dev/null & echo $! >/root/pid"));
+    c.until("nodo2 reboots", |c| c.run("nodo2", "test -e /run/reboot-requested").0 == 0);
+    c.ok("nodo1", "kill -KILL $(cat /root/pid)");
+    serve_reboots(&c);
+
+    c.all_online();
+    c.ok("nodo1", "grep original /run/app/state");
+    c.ok(
+        "nodo2",
+        "test ! -e /run/app/state && systemctl is-enabled corosync && systemctl is-enabled pacemaker",
+    );
+    assert_eq!(progress(&c)["done"][0], "nodo2.example.com");
+    assert!(progress(&c)["stopped"].is_string());
+}
+
+#[test]
+fn a_bad_update_spares_the_intact_node_and_can_be_corrected() {
+    let Some(c) = pair("rolling-update") else { return };
+    add_app(&c);
+
+    fails(&c, &format!("{ROLLING} --run 'touch /run/app/state; false'"), "and was stopped there");
+    c.ok("nodo1", "grep original /run/app/state");
+    fails(
+        &c,
+        &format!("{ROLLING} resume --run 'rm -r /run/app'"),
+        "the drain of nodo1.example.com was undone",
+    );
+    c.ok("nodo1", "test -e /run/app/state");
+
+    c.ok("nodo1", "relevo rolling abandon && relevo drain nodo2.example.com && pcs resource cleanup && crm_resource --wait");
+    let output = c.ok(
+        "nodo1",
+        &format!("MINE=1 {ROLLING} --run 'test -z \"$MINE\" && mkdir -p /run/app && touch /run/app/state'"),
+    );
+    assert_eq!(output.matches("and was stopped there").count(), 2, "{output}");
+    assert_eq!(c.everywhere("ls /run/app"), "state\n");
+    assert_finished(&c);
+
+    c.ok("nodo1", "rm /root/.ssh/known_hosts; echo StrictHostKeyChecking yes >/root/.ssh/config");
+    c.refused("relevo rolling --dry-run", "Host key verification failed");
+}
+
+#[test]
+fn a_restart_moves_nothing_until_that_is_accepted() {
+    const MOVE: &str = "app moves from nodo1.example.com to nodo2.example.com";
+    let Some(c) = pair("rolling-accept") else { return };
+    add_app(&c);
+    assert!(c.ok("nodo1", "relevo doctor --resources").contains("would leave all services"));
+
+    // The constraint stands for a scheduler that decides differently.
+    let work = "--restart --run 'crm_resource --move -r app -N nodo2.example.com'";
+    fails(&c, &format!("{ROLLING} {work}"), MOVE);
+    assert!(c.ok("nodo2", "relevo doctor --resources").contains(MOVE));
+    c.ok("nodo1", "grep original /run/app/state && crm_attribute -q -n maintenance-mode | grep true");
+
+    c.ok("nodo1", &format!("{ROLLING} resume --restart --run true --accept-changes"));
+    c.ok("nodo2", "test -e /run/app/state");
+    assert_finished(&c);
+}
+
+#[test]
+fn a_node_returns_only_when_that_disturbs_nothing() {
+    const DRAIN: &str = "relevo drain nodo2.example.com";
+    let Some(c) = cluster_with_recorder("undo") else { return };
+    let define = |text: &str| c.ok("nodo1", &format!("echo '{text}' | relevo apply - --yes"));
+    define(
+        "primitive vm Recorder meta allow-migrate=true op migrate_from timeout=120\nlocation home vm 50: nodo2.example.com\n\
+         primitive web Recorder hard=web\nclone webs web",
+    );
+
+    c.ok("nodo1", "touch /run/hold-migrate_from");
+    fails(&c, &format!("{DRAIN} --timeout 2"), "stays in standby");
+    c.refused(&format!("{DRAIN} --undo --timeout 2"), "vm may be migrating");
+    c.ok("nodo1", &format!("rm /run/hold-migrate_from; {DRAIN} --undo && {DRAIN}"));
+    assert_eq!(c.everywhere("cat /run/actions").matches("vm start").count(), 1);
+
+    c.everywhere(": >/run/actions");
+    c.ok("nodo2", "echo 0 | tee /run/recorder-vm /run/recorder-web");
+    c.refused(&format!("{DRAIN} --undo"), "its stop might affect");
+    c.ok(
+        "nodo2",
+        "rm /run/recorder-vm && pcs constraint delete home && pcs resource meta vm resource-stickiness=9",
+    );
+    c.ok("nodo1", &format!("{DRAIN} --undo"));
+    assert_eq!(c.everywhere("cat /run/actions"), "web stop\nweb start\n");
+
+    // The cluster repeats a failed promotion for ever, so it never becomes idle.
+    define(
+        "node nodo1.example.com attributes master-db=5\nnode nodo2.example.com attributes master-db=10\n\
+         primitive db Recorder hard=db\nclone dbs db meta promotable=true",
+    );
+    c.ok("nodo1", "touch /run/fail-promote");
+    fails(&c, DRAIN, "was undone");
+    c.ok("nodo2", "grep 8 /run/recorder-db && pcs resource failcount show db | grep nodo1");
+}
+
+#[test]
+fn enabled_units_are_named() {
+    let Some(c) = cluster("units", 2) else { return };
+    c.ok("nodo1", "pcs resource create daemon systemd:pcsd meta is-managed=false --force --disabled");
+    c.ok("nodo2", "systemctl enable pcsd");
+    let output = c.run("nodo1", "relevo doctor").1;
+    assert!(output.contains("! the unit pcsd is enabled on nodo2.example.com"), "{output}");
 }

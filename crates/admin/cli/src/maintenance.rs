@@ -25,6 +25,8 @@ const RUN: Opt = Opt::single("run", "COMMAND", "Run this shell command as root o
 const REBOOT: Opt = Opt::flag("reboot", "Reboot each node, after the command");
 const RESTART: Opt =
     Opt::flag("restart", "Restart Corosync and Pacemaker in maintenance mode; nothing moves");
+const ACCEPT_CHANGES: Opt =
+    Opt::flag("accept-changes", "End maintenance mode despite the changes that the run has shown");
 const SSH_USER: Opt = Opt::single("ssh-user", "USER", "Log in as this user and use sudo (default: root)");
 const TIMEOUT: Opt = Opt::single("timeout", "TIME", "The limit of each step (default: 30min)");
 const SETTLE: Opt =
@@ -41,7 +43,8 @@ pub(crate) const DRAIN: Command = Command {
     }],
     notes: || {
         "Puts the node into standby, and returns when its services work on other nodes. It changes nothing\n\
-         if a service would have nowhere healthy to run."
+         if a service would have nowhere healthy to run, and undoes a drain that takes a service down.\n\
+         --undo first probes the node for services that were started outside the cluster."
             .into()
     },
 };
@@ -75,8 +78,19 @@ pub(crate) const ROLLING: Command = Command {
         },
         Form {
             usage: "resume",
-            about: Some("Continue it; repeat its --run, --reboot and --restart"),
-            options: &[RUN, REBOOT, RESTART, ALLOW_STOP, ALLOW_UNPROMOTABLE, SSH_USER, TIMEOUT, SETTLE, YES],
+            about: Some("Continue it; repeat its --reboot or --restart, and repeat or correct its --run"),
+            options: &[
+                RUN,
+                REBOOT,
+                RESTART,
+                ACCEPT_CHANGES,
+                ALLOW_STOP,
+                ALLOW_UNPROMOTABLE,
+                SSH_USER,
+                TIMEOUT,
+                SETTLE,
+                YES,
+            ],
             run: resume,
         },
         Form {
@@ -86,11 +100,12 @@ pub(crate) const ROLLING: Command = Command {
             run: abandon,
         },
         Form { usage: "after-boot ID", about: None, options: &[TIMEOUT, SETTLE], run: after_boot },
+        Form { usage: "answer QUESTION", about: None, options: &[], run: answer },
     ],
     notes: || {
         "Drains each node, runs the command, returns the node to service, and waits until the cluster is\n\
          healthy. It stops at the first failure. Other nodes are reached with your SSH login. This node\n\
-         reboots last, and returns to service by itself."
+         reboots last. A rebooted node returns to service by itself."
             .into()
     },
 };
@@ -153,6 +168,7 @@ fn read(call: &Call) -> Result<Request, UsageError> {
         ssh_user: call.value(SSH_USER),
         timeout_s: timeout(call, TIMEOUT, STEP_TIMEOUT_S)?,
         settle_s: call.seconds(SETTLE)?.unwrap_or(SETTLE_S),
+        accepts_changes: call.has(ACCEPT_CHANGES),
     })
 }
 
@@ -185,11 +201,33 @@ fn after_boot(call: &Call) -> Exit {
     as_root("relevo rolling", call, |env| maintenance::after_boot(env, &request, run_id, &print_summary))
 }
 
+fn answer(call: &Call) -> Exit {
+    let question = serde_json::from_str(call.operand())?;
+    as_root("relevo rolling", call, |env| {
+        sys::outln!("{}", json!(maintenance::inquiry::answer(env, &question)?));
+        Ok(())
+    })
+}
+
+/// Why no process is carrying out the run, if none is.
+fn stop_reason(record: &Record) -> Option<&str> {
+    let is_interrupted = maintenance::is_active() == Some(false);
+    record.failure.as_deref().or(is_interrupted.then_some("its process has ended or its node is rebooting"))
+}
+
 fn status(call: &Call) -> Exit {
     Ok(crate::operation::run("relevo rolling", |env| {
         let record = Record::read(&env.load()?)?;
         if call.is_json() {
-            let run = record.map(|it| json!({ "started_ms": it.started_ms, "done": it.done, "pending": it.pending, "step": it.step }));
+            let run = record.map(|it| {
+                json!({
+                    "started_ms": it.started_ms,
+                    "done": it.done,
+                    "pending": it.pending,
+                    "step": it.step,
+                    "stopped": stop_reason(&it),
+                })
+            });
             out_json(json!({ "run": run }));
         } else if let Some(record) = record {
             print_progress(&record);
@@ -201,15 +239,24 @@ fn status(call: &Call) -> Exit {
 }
 
 fn print_progress(record: &Record) {
+    let reason = stop_reason(record);
     sys::outln!("A rolling run began at {} and has not finished.", crate::events::time(record.started_ms));
     for node in &record.done {
         sys::outln!("  {node}: done");
     }
     if let Some((current, waiting)) = record.pending.split_first() {
-        sys::outln!("  {current}: {}", record.step);
+        let mark = if reason.is_some() { " (stopped)" } else { "" };
+        sys::outln!("  {current}: {}{mark}", record.step);
         for node in waiting {
             sys::outln!("  {node}: not begun");
         }
+    }
+
+    if let Some(reason) = reason {
+        sys::outln!("It has stopped: {reason}");
+        sys::outln!(
+            "'relevo rolling resume' with the run's options continues it, and 'relevo rolling abandon' forgets it."
+        );
     }
 }
 
@@ -228,8 +275,13 @@ fn print_plan(plan: &Plan, request: &Request) {
     };
     sys::outln!("For each node: {steps}.");
 
-    for (index, (node, changes)) in plan.0.iter().enumerate() {
+    for (index, (node, changes)) in plan.nodes.iter().enumerate() {
         sys::outln!("{}. {node}", index + 1);
+        if plan.returning.as_ref() == Some(node) {
+            sys::outln!("     is in standby, and returns to service because the services have no other node");
+        } else if plan.drained.contains(node) {
+            sys::outln!("     is in standby, and stays so");
+        }
         for change in changes {
             sys::outln!("     {change}");
         }

@@ -179,7 +179,7 @@ pub static TABLE: &[Rule] = &[
     Rule {
         commands: "cluster destroy, cluster destroy ..., cluster node, cluster node ..., cluster sync, cluster sync ...",
         remote: "cluster_add_nodes cluster_destroy relevo_qnetd_ensure relevo_survey relevo_vip_node relevo_vip_survey
-            set_corosync_conf",
+            relevo_maintenance set_corosync_conf",
         files: "corosync_conf",
         api: "cluster.add_nodes cluster.remove_nodes cluster.rename",
         actions: "destroy node-add node-remove protect setup vip vip-update",

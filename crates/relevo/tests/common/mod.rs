@@ -2,6 +2,7 @@
 
 #![allow(dead_code, reason = "each test program uses only some helpers")]
 
+pub mod dice;
 pub mod ssh;
 pub mod terminal;
 
@@ -84,6 +85,21 @@ pub fn cluster_with_own_agents(name: &str, nodes: u8) -> Option<Cluster> {
         }
         c.ok(&node, &format!("mkdir /run/ocf && mount --bind /run/ocf {AGENTS}"));
     }
+    Some(c)
+}
+
+/// Two nodes without resources, and with `recorder.sh` as the agent `ocf:heartbeat:Recorder`.
+pub fn cluster_with_recorder(name: &str) -> Option<Cluster> {
+    let c = cluster_with_own_agents(name, 2)?;
+    for node in ["nodo1", "nodo2"] {
+        c.install(
+            node,
+            &Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/common/recorder.sh"),
+            "/run/ocf/Recorder",
+        );
+        c.ok(node, "touch /run/actions");
+    }
+    c.ok("nodo1", "pcs resource delete CLUSTER_IP");
     Some(c)
 }
 

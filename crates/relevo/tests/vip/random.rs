@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use super::{Dice, NEW_CLUSTER, NODES, await_listed, has, seeds, web_hosts, web_server};
 use crate::common::Cluster;
+use crate::common::dice::Dice;
 
 const ADDRESSES: [&str; 2] = ["172.30.0.100", "172.31.0.100"];
 const ROUNDS: usize = 4;

@@ -7,14 +7,20 @@ use simulate::what_if::{self, Outlook, Scenario};
 use snapshot::health::Origin;
 use xml::Document;
 
-use super::Obstacle;
+use super::inquiry::{self, Topic};
 use super::lock::Lock;
 use super::view::View;
+use super::watch::Watch;
+use super::{Obstacle, strays};
 use crate::node::{self, Mode, Nodes, SetMode};
-use crate::procedure::{self, Goal, Unmet, wait};
+use crate::procedure::{self, Goal, wait};
 use crate::resource::forecast;
 use crate::store::MemoryStore;
 use crate::{Env, Error, Paths, Report, Wait, reports};
+
+/// The limits of the wait for the services after a failed drain, whose own timeout may be much shorter or longer.
+const RECOVERY_MIN_S: u64 = 60;
+const RECOVERY_MAX_S: u64 = 300;
 
 reports! {
     enum DrainReport {
@@ -24,6 +30,13 @@ reports! {
         AlreadyDown { problem: String } = Other("{problem}; this does not prevent the drain"),
         Drained { node: String } = Other("{node} is drained. To return it to service: relevo drain {node} --undo"),
         StaysInStandby { node: String } = Other("{node} stays in standby. To return it to service: relevo drain {node} --undo"),
+        LastVote { node: String } = Other(
+            "The cluster would have no quorum without {node}. A drained node keeps its vote, but do not stop or reboot it"
+        ),
+        Undoing { node: String } = Other("The drain has taken a service down, so {node} returns to service"),
+        Undone { node: String, reason: String } = Other(
+            "the drain of {node} was undone: {reason}. Repair the cause, and clear the failure with 'pcs resource cleanup'"
+        ),
         Returned { node: String, health: String } = Other("{node} is in service. The cluster is {health}."),
     }
 }
@@ -40,7 +53,8 @@ pub struct Drain {
 /// Puts a node into standby, and returns when its services work elsewhere.
 ///
 /// # Errors
-/// Before any change, if a service would stop or stay. After the timeout, with the node left in standby.
+/// Before any change, if a service would stop or stay. If the services do not work afterwards, in which case the
+/// standby is undone where that is safe.
 pub fn drain(env: &mut Env<'_>, request: &Drain) -> Result<(), Error> {
     let _lock = if request.is_dry_run { None } else { Some(lock(env)?) };
     let view = View::load(env)?;
@@ -61,46 +75,122 @@ pub fn drain(env: &mut Env<'_>, request: &Drain) -> Result<(), Error> {
     for text in predict(&view, &node, &excused)?.lines() {
         env.info(DrainReport::Effect { text });
     }
+    if view.keeps_quorum_without(&node) == Some(false) {
+        env.warn(DrainReport::LastVote { node: node.clone() });
+    }
+    if view.require_online(&node).is_ok() && !strays::units(&view.cib).is_empty() {
+        inquiry::ask_anyhow(env, &node, Topic::EnabledUnits).unwrap_or_default().report(env);
+    }
     if request.is_dry_run {
         return Ok(());
     }
 
-    set_standby(env, &node, true)?;
-    let outcome = await_drained(env, &node, &excused, request.timeout_s);
-    env.info(if outcome.is_ok() {
-        DrainReport::Drained { node }
-    } else {
-        DrainReport::StaysInStandby { node }
-    });
+    let is_untouched = !view.is_in_standby(&node);
+    let withdrawal = Withdrawal {
+        node: &node,
+        excused: &excused,
+        timeout_s: request.timeout_s,
+        settle_s: 0,
+        is_untouched,
+    };
+    let outcome = withdrawal.run(env);
+    if outcome.is_ok() {
+        env.info(DrainReport::Drained { node });
+    } else if View::load(env).is_ok_and(|view| view.is_in_standby(&node)) {
+        env.info(DrainReport::StaysInStandby { node });
+    }
     outcome
 }
 
-/// Waits until the services of a node in standby work elsewhere, or one of them has failed to start.
-pub(super) fn await_drained(
-    env: &mut Env<'_>,
-    node: &str,
-    excused: &BTreeSet<String>,
-    timeout_s: u64,
-) -> Result<(), Error> {
-    let goal = Goal { statement: format!("the services work without {node}"), timeout_s, settle_s: 0 };
-    procedure::verify(env, &goal, |env| {
-        let view = View::when_idle(env)?;
-        view.require_no_failed_start(excused).map_err(Unmet::Failed)?;
-        Ok(view.require_drained(node, excused)?)
+/// The standby of a node, which ends again if it takes a service down.
+pub(super) struct Withdrawal<'a> {
+    pub node: &'a str,
+    pub excused: &'a BTreeSet<String>,
+    pub timeout_s: u64,
+    pub settle_s: u64,
+    /// No work has begun on the node. Otherwise it stays in standby, because it may be unfit for service.
+    pub is_untouched: bool,
+}
+
+impl Withdrawal<'_> {
+    pub fn run(&self, env: &mut Env<'_>) -> Result<(), Error> {
+        let node = self.node;
+        let mut watch = Watch::begin(env, self.excused)?;
+        set_standby(env, node, true)?;
+
+        let statement = format!("the services work without {node}");
+        let goal = Goal { statement, timeout_s: self.timeout_s, settle_s: self.settle_s };
+        match procedure::verify(env, &goal, |env| {
+            Ok(watch.observe(env)?.require_drained(node, self.excused)?)
+        }) {
+            Err(error)
+                if self.is_untouched
+                    && watch.has_outage()
+                    && procedure::attempt(env, |env| self.undo(env)) =>
+            {
+                Err(Error::failed(DrainReport::Undone { node: node.into(), reason: error.to_string() }))
+            }
+            outcome => outcome,
+        }
+    }
+
+    /// Failures and promotion scores stay, because they may be all that keeps outdated data from being promoted.
+    fn undo(&self, env: &mut Env<'_>) -> Result<(), Error> {
+        await_migrations(env, self.node, self.timeout_s)?;
+        env.info(DrainReport::Undoing { node: self.node.into() });
+        set_standby(env, self.node, false)?;
+
+        let timeout_s = self.timeout_s.clamp(RECOVERY_MIN_S, RECOVERY_MAX_S);
+        let goal = Goal { statement: "the services work again".into(), timeout_s, settle_s: 0 };
+        procedure::attempt(env, |env| {
+            let health = procedure::verify(env, &goal, |env| {
+                let view = View::when_idle(env)?;
+                view.require_no_outage(self.excused)?;
+                Ok(view.health.summary())
+            })?;
+            env.info(DrainReport::Returned { node: self.node.into(), health });
+            Ok(())
+        });
+        Ok(())
+    }
+}
+
+/// The cluster restarts a resource whose live migration loses its purpose halfway. Other actions are not awaited, because a
+/// cluster in which a service keeps failing is never idle.
+fn await_migrations(env: &mut Env<'_>, node: &str, timeout_s: u64) -> Result<View, Error> {
+    wait(env, timeout_s, 0, |env| {
+        let view = View::load(env)?;
+        match view.migrating_from(node) {
+            Some(resource) => View::when_idle(env).map_err(|_| Obstacle::Migrating { resource }.into()),
+            None => Ok(view),
+        }
     })
 }
 
-/// Ends the standby of a node, and waits until the cluster has reacted.
+/// Probes a node, ends its standby, and waits until the cluster has reacted.
 ///
 /// # Errors
-/// If the node is not in service after the timeout.
+/// If a stray copy of a resource cannot be stopped safely, the node is not in service after the timeout, or its return takes a
+/// service down.
 pub fn undo_drain(env: &mut Env<'_>, node: &str, timeout_s: u64) -> Result<(), Error> {
     let _lock = lock(env)?;
     let node = node_name(&View::load(env)?, node)?;
+    let view = await_migrations(env, &node, timeout_s)?;
+
+    // The cluster probes an offline node when it joins.
+    if view.is_in_standby(&node) && view.require_online(&node).is_ok() {
+        let answer = inquiry::ask_anyhow(env, &node, Topic::Strays);
+        strays::require_none(env, &node, answer.map_err(|error| error.to_string()))?;
+        strays::probe_clones(env, &view, &node)?;
+    }
+
+    let excused = view.unavailable();
+    let mut watch = Watch::begin(env, &excused)?;
     set_standby(env, &node, false)?;
 
-    let health = wait(env, timeout_s, 0, |env| {
-        let view = View::when_idle(env)?;
+    let goal = Goal { statement: format!("the services work with {node}"), timeout_s, settle_s: 0 };
+    let health = procedure::verify(env, &goal, |env| {
+        let view = watch.observe(env)?;
         view.require_in_service(&node)?;
         Ok(view.health.summary())
     })?;

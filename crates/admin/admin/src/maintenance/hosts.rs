@@ -8,6 +8,7 @@ use std::time::Duration;
 use base::shell::quote;
 use sys::child::Spawn;
 
+use super::inquiry::{self, Answer, Question, Topic};
 use crate::cluster::conf;
 use crate::remote::ssh::{Prompts, Ssh};
 use crate::{Env, Error, reports};
@@ -17,8 +18,14 @@ const LOG: &str = "/var/log/relevo-rolling.log";
 const UNIT: &str = "relevo-rolling.service";
 /// Only root can write there, and systemd can read it before other file systems are mounted.
 const UNIT_DIRECTORY: &str = "/etc/corosync";
+/// The start of the unit's line that enables the cluster's services again.
+const ENABLE: &str = "ExecStartPre=-/usr/bin/env systemctl enable --no-reload";
 /// The time limit of a script that does not wait for anything.
 const SHORT_TIMEOUT_S: u64 = 60;
+/// How long a node may take to start its enabled units after it accepts logins.
+const BOOT_TIMEOUT_S: u64 = 50;
+/// The variables that the local node takes from the caller.
+const LOGIN_VARIABLES: [&str; 6] = ["PATH", "HOME", "USER", "LOGNAME", "SHELL", "LANG"];
 /// The exit status of ssh when it has lost the connection.
 const DISCONNECTED: i32 = 255;
 
@@ -27,7 +34,8 @@ reports! {
         NotMember { node: String } = Other("{node} is not listed in corosync.conf under this name"),
         Failed { node: String, reason: String } = Other("{node}: {reason}"),
         NoLogin { reason: String } = Other(
-            "{reason}\nEach node needs an SSH login without a password: as root, or as --ssh-user with sudo"
+            "{reason}\nEach node needs an SSH login without a password: as root, or as --ssh-user with sudo. If your SSH \
+             configuration checks host keys, they must be known. To keep your SSH agent, use 'sudo --preserve-env=SSH_AUTH_SOCK'"
         ),
         WrongHost { node: String, actual: String } = Other("the SSH login for {node} leads to the node '{actual}'"),
         StillRunning { node: String, timeout_s: u64 } =
@@ -64,8 +72,43 @@ impl Hosts {
         if !self.members.iter().any(|member| member == node) {
             return Err(Error::failed(HostReport::NotMember { node: node.into() }));
         }
-        let command = self.ssh.command(node, script, Prompts::Never);
+
+        let mut ssh = self.ssh.clone();
+        if node != self.local() {
+            ssh.options = vec!["-o".into(), format!("StrictHostKeyChecking={}", self.host_key_policy(node)?)];
+        }
+        let command = ssh.command(node, script, Prompts::Never);
         Ok(Spawn::new(command.get_program()).args(command.get_args()).in_foreground())
+    }
+
+    /// The administrator's `StrictHostKeyChecking`. Its default would ask, which a run cannot do, so that accepts a new key.
+    fn host_key_policy(&self, node: &str) -> Result<String, Error> {
+        let address = self.ssh.addresses.get(node).map_or(node, String::as_str);
+        let query = Spawn::new("ssh").args(["-G", "-l", self.ssh.user(node), "--", address]).in_foreground();
+        let settings = query
+            .run(Duration::from_secs(SHORT_TIMEOUT_S))
+            .map_err(|error| {
+                Error::failed(HostReport::Failed { node: node.into(), reason: error.to_string() })
+            })?
+            .stdout_text();
+
+        Ok(match settings.lines().find_map(|line| line.strip_prefix("stricthostkeychecking ")) {
+            Some("ask") => "accept-new".into(),
+            configured => configured.unwrap_or("yes").into(),
+        })
+    }
+
+    /// `None` if the node has an older release.
+    pub fn inquire(&self, node: &str, topic: Topic) -> Result<Option<Answer>, Error> {
+        let question = serde_json::json!(Question { node: node.into(), topic }).to_string();
+        let script = format!("exec relevo rolling answer {}", quote(&question));
+        let line = match self.spawn(node, &script)?.run(Duration::from_secs(inquiry::TIMEOUT_S)) {
+            Ok(finished) if finished.code() == Some(base::ExitCode::USAGE.0) => return Ok(None),
+            result => checked(node, result)?,
+        };
+        serde_json::from_str(&line).map_err(|error| {
+            Error::failed(HostReport::Failed { node: node.into(), reason: error.to_string() })
+        })
     }
 
     /// The last line that a script prints. A login script may print others before it.
@@ -114,7 +157,12 @@ impl Hosts {
         );
 
         let detached = format!("exec setsid --fork --wait /bin/sh -c {}", quote(&script));
-        match self.spawn(node, &detached)?.run(Duration::from_secs(timeout_s)) {
+        let mut spawn = self.spawn(node, &detached)?;
+        if node == self.local() {
+            spawn = with_login_environment(spawn);
+        }
+
+        match spawn.run(Duration::from_secs(timeout_s)) {
             Err(sys::RunError::TimedOut(_)) => {
                 Err(Error::failed(HostReport::StillRunning { node: node.into(), timeout_s }))
             }
@@ -151,8 +199,27 @@ impl Hosts {
         }
     }
 
-    pub fn reboot(&self, node: &str) -> Result<(), Error> {
-        let script = format!("if [ -e {} ]; then exec systemctl reboot; fi", self.boot_marker());
+    /// Reboots a node, whose next boot then continues this run.
+    ///
+    /// The cluster is disabled for that boot, so that the node is probed before it joins. If the reboot is refused, the unit is
+    /// removed, because it would start the cluster at a later boot, such as one after fencing.
+    pub fn reboot(&self, node: &str, timeout_s: u64, settle_s: u64) -> Result<(), Error> {
+        let script = format!(
+            "test -e {marker} || exit 0
+            restore() {{ {restore}; }}
+            restore || exit
+            enabled=$(for name in corosync pacemaker; do systemctl --quiet is-enabled $name && printf ' %s' $name; done)
+            umask 022
+            printf %s {unit} \"${{enabled:+{ENABLE}$enabled}}\" '\n' >{UNIT_DIRECTORY}/{UNIT} &&
+                systemctl enable {UNIT_DIRECTORY}/{UNIT} &&
+                {{ test -z \"$enabled\" || systemctl disable $enabled; }} &&
+                systemctl reboot
+            status=$?
+            if [ $status -gt 0 ] && [ $status -lt 128 ]; then restore; exit 1; fi",
+            marker = self.boot_marker(),
+            restore = restore_script(),
+            unit = quote(&self.unit(timeout_s, settle_s)),
+        );
         match self.spawn(node, &script)?.run(Duration::from_secs(SHORT_TIMEOUT_S)) {
             // The shutdown may end the connection or the program before it has answered.
             Ok(finished) if matches!(finished.code(), None | Some(DISCONNECTED)) => Ok(()),
@@ -171,34 +238,58 @@ impl Hosts {
         self.ask(node, "relevo attrd_updater --refresh").map(drop)
     }
 
-    /// Makes the next boot of the local node continue this run.
-    pub fn install_unit(&self, timeout_s: u64, settle_s: u64) -> Result<(), Error> {
-        let unit = format!(
+    fn unit(&self, timeout_s: u64, settle_s: u64) -> String {
+        format!(
             "[Unit]\n\
              Description=Return this node to service after 'relevo rolling --reboot'\n\
              Wants=network-online.target\n\
              After=network-online.target pacemaker.service\n\
-             [Service]\n\
-             ExecStart=/usr/bin/env relevo rolling after-boot {} --timeout {timeout_s} --settle {settle_s}\n\
              [Install]\n\
-             WantedBy=multi-user.target\n",
+             WantedBy=multi-user.target\n\
+             [Service]\n\
+             ExecStart=/usr/bin/env relevo rolling after-boot {} --timeout {timeout_s} --settle {settle_s}\n",
             self.run_id
-        );
-        let path = format!("{UNIT_DIRECTORY}/{UNIT}");
-        self.ask(
-            self.local(),
-            &format!("umask 022 && printf %s {} >{path} && systemctl enable {path}", quote(&unit)),
         )
-        .map(drop)
     }
 
-    pub fn remove_unit(&self) -> Result<(), Error> {
-        self.ask(
-            self.local(),
-            &format!("systemctl disable --no-reload {UNIT}; rm -f {UNIT_DIRECTORY}/{UNIT}"),
-        )
-        .map(drop)
+    /// Undoes what [`Hosts::reboot`] has prepared, when the node has started its enabled units.
+    pub fn finish_boot(&self, node: &str) -> Result<(), Error> {
+        let script =
+            format!("timeout {BOOT_TIMEOUT_S} systemctl is-system-running --wait; {}", restore_script());
+        self.ask(node, &script).map(drop)
     }
+}
+
+/// Enables the cluster's services if they were enabled, and removes the unit.
+fn restore_script() -> String {
+    format!(
+        "if enabled=$(sed -n 's|^{ENABLE}||p' {UNIT_DIRECTORY}/{UNIT} 2>/dev/null); then
+            test -z \"$enabled\" || systemctl enable --no-reload $enabled || exit
+            systemctl disable --no-reload {UNIT}
+            rm -f {UNIT_DIRECTORY}/{UNIT}
+        fi"
+    )
+}
+
+/// A command must behave alike on all nodes, and an SSH login passes none of the caller's variables on.
+fn with_login_environment(mut spawn: Spawn) -> Spawn {
+    let text = std::fs::read_to_string("/etc/environment").unwrap_or_default();
+    let lines = text
+        .lines()
+        .map(|line| line.trim().trim_start_matches("export "))
+        .filter(|line| !line.starts_with('#'));
+    let configured: Vec<_> =
+        lines.filter_map(|line| line.split_once('=')).filter(|(name, _)| *name != "PATH").collect();
+
+    for (name, _) in std::env::vars_os() {
+        if LOGIN_VARIABLES.iter().chain(configured.iter().map(|(own, _)| own)).all(|kept| name != *kept) {
+            spawn = spawn.without_env(name);
+        }
+    }
+    for (name, value) in configured {
+        spawn = spawn.env(name, value.trim_matches(['"', '\'']));
+    }
+    spawn
 }
 
 fn checked(node: &str, result: Result<sys::Finished, sys::RunError>) -> Result<String, Error> {

@@ -20,6 +20,11 @@ reports! {
     }
 }
 
+/// Whether a process in the cluster is draining a node or carrying out a run; `None` if Corosync cannot be asked.
+pub fn is_active() -> Option<bool> {
+    Some(!Cpg::open().ok()?.members(GROUP).ok()?.is_empty())
+}
+
 pub(super) struct Lock {
     _membership: Cpg,
 }

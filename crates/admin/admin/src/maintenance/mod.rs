@@ -3,18 +3,29 @@
 mod drain;
 #[allow(clippy::disallowed_methods, reason = "a dry run ends with the plan")]
 mod hosts;
+pub mod inquiry;
 #[allow(clippy::disallowed_methods, reason = "membership in a process group changes nothing")]
 mod lock;
 mod plan;
+mod preview;
 mod record;
 mod replicas;
 mod rolling;
+mod run;
+mod strays;
 mod view;
+mod watch;
 
 pub use drain::{Drain, drain, undo_drain};
+pub use lock::is_active;
 pub use plan::{Plan, Request, Restart, plan};
+pub use preview::pending_changes;
 pub use record::{Record, Step};
-pub use rolling::{Summary, abandon, after_boot, resume, start};
+pub use rolling::{abandon, after_boot, resume, start};
+pub use run::Summary;
+pub use strays::enabled_units;
+pub(crate) use view::View;
+pub(crate) use watch::Watch;
 
 use crate::reports;
 
@@ -29,9 +40,10 @@ reports! {
             "{} would stay on {node}; the cluster does not move what is unmanaged, in maintenance mode or blocked",
             resources.join(", ")
         ),
-        WouldChange { changes: Vec<String> } = Other("the end of maintenance mode would move or stop services, possibly because they have failed: {}", changes.join("; ")),
-        StartFailed { resource: String } =
-            Other("{resource} is down, because it has failed to start elsewhere; see 'relevo why {resource}', or undo the drain"),
+        WouldChange { changes: Vec<String> } = Other("the end of maintenance mode would change services: {}", changes.join("; ")),
+        KeepsFailing { resource: String, node: String, operation: String } =
+            Other("the {operation} operation of {resource} keeps failing on {node}"),
+        Migrating { resource: String } = Other("{resource} may be migrating, and would be restarted if the standby ended now"),
         Unstable = Other("the cluster would fence a node or keep moving resources"),
         StillActive { node: String, resources: Vec<String> } = Other("{node} still runs {}", resources.join(", ")),
         Offline { node: String } = Other("{node} is not online"),

@@ -1,17 +1,28 @@
 //! Whether a rolling run can begin, and the order of its nodes.
 
+use serde::{Deserialize, Serialize};
 use simulate::what_if::{Change, Kind};
 
 use super::hosts::Hosts;
+use super::inquiry::Topic;
 use super::record::Record;
 use super::view::View;
-use super::{drain, replicas};
+use super::{drain, preview, replicas, strays};
 use crate::{Env, Error, reports};
 
 reports! {
     enum PlanReport {
         Unfinished = Other(
             "a rolling run is already in progress; see 'relevo rolling status', and resume or abandon it if it has stopped"
+        ),
+        SeveralDrained { nodes: Vec<String> } = Other(
+            "the run needs a second node in service, and cannot tell which of {} may return; run 'relevo drain NODE --undo' for one",
+            nodes.join(", ")
+        ),
+        Undecided { reason: String } = Other("This is checked again when the drained node has returned: {reason}"),
+        WouldChange { changes: Vec<String> } = Other(
+            "This version's scheduler would change services, so the run will stop in maintenance mode until you accept that: {}",
+            changes.join("; ")
         ),
         NeedsDaemons { resource: String } = Other(
             "{resource} cannot keep running while the cluster's services restart; to move the resources instead, \
@@ -21,7 +32,8 @@ reports! {
 }
 
 /// What is restarted on each node after the command.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Restart {
     Nothing,
     Host,
@@ -42,6 +54,8 @@ pub struct Request {
     pub timeout_s: u64,
     /// How long the cluster must stay healthy after a node has returned.
     pub settle_s: u64,
+    /// Accept the changes at the end of maintenance mode at which the run has stopped.
+    pub accepts_changes: bool,
 }
 
 impl Request {
@@ -62,7 +76,7 @@ impl Request {
         format!("{}{user} --timeout {} --settle {}", self.work(), self.timeout_s, self.settle_s)
     }
 
-    /// It only detects a mistyped resumption, and need not resist an attacker.
+    /// It only detects that a resumption has other work, and need not resist an attacker.
     pub(super) fn work_digest(&self) -> String {
         xml::md5_hex(self.work().as_bytes())
     }
@@ -72,9 +86,15 @@ impl Request {
     }
 }
 
-/// The nodes in their order, each with what its drain would change in the present state.
 #[derive(Debug)]
-pub struct Plan(pub Vec<(String, Vec<Change>)>);
+pub struct Plan {
+    /// The nodes in their order, each with what its drain would change in the present state.
+    pub nodes: Vec<(String, Vec<Change>)>,
+    /// The nodes that are in standby already. They stay so, except for `returning`.
+    pub drained: Vec<String>,
+    /// The drained node that goes first and returns to service, because the services have no other node.
+    pub returning: Option<String>,
+}
 
 /// # Errors
 /// If the cluster is not healthy, another run is unfinished, or a node cannot be reached or spared.
@@ -91,24 +111,55 @@ pub fn plan(env: &mut Env<'_>, request: &Request) -> Result<Plan, Error> {
     } else {
         require_independence(&view)?;
     }
-    view.require_healthy()?;
+    let (drained, serving): (Vec<_>, Vec<_>) =
+        view.members().into_iter().partition(|node| view.is_in_standby(node));
+    view.require_healthy(&drained)?;
+
+    let returning = drained.first().filter(|_| request.drains() && serving.len() < 2).cloned();
+    let view = match &returning {
+        Some(_) if drained.len() > 1 => {
+            return Err(Error::failed(PlanReport::SeveralDrained { nodes: drained }));
+        }
+        Some(node) => drain::simulate(&view, |env| drain::set_standby(env, node, false))?.1,
+        None => view,
+    };
 
     let hosts = Hosts::new(env, request.ssh_user.as_deref(), 0)?;
     let mut nodes = Vec::new();
     for node in view.members() {
         view.require_quorum_without(&node)?;
-        let changes =
-            if request.drains() { drain::predict(&view, &node, &excused)?.found.changes } else { Vec::new() };
+        let mut changes = Vec::new();
+        if request.drains() && !drained.contains(&node) {
+            match drain::predict(&view, &node, &excused) {
+                Ok(outlook) => changes = outlook.found.changes,
+                // The agents on the returning node have not yet written their scores and attributes.
+                Err(error) if returning.is_some() => {
+                    env.warn(PlanReport::Undecided { reason: error.to_string() })
+                }
+                Err(error) => return Err(error),
+            }
+        }
+
         hosts.check(&node)?;
+        if !strays::units(&view.cib).is_empty() {
+            hosts.inquire(&node, Topic::EnabledUnits)?.unwrap_or_default().report(env);
+        }
         nodes.push((node, changes));
     }
 
     if !request.drains() {
+        let changes = preview::pending_changes(&view.cib)?;
+        if !changes.is_empty() {
+            env.warn(PlanReport::WouldChange { changes });
+        }
+
         // Nothing moves, but a harmful command should fail on an idle node.
         nodes.sort_by_key(|(node, _)| view.active_on(node).iter().filter(|id| view.is_service(id)).count());
     }
     let last = (request.restart == Restart::Host).then_some(hosts.local());
-    Ok(Plan(ordered(nodes, last)))
+    let mut nodes = ordered(nodes, last);
+    nodes.sort_by_key(|(node, _)| returning.as_ref() != Some(node));
+    Ok(Plan { nodes, drained, returning })
 }
 
 /// DLM has a node fenced whose Corosync stops, and a connection to a remote node ends with its Pacemaker. So does the

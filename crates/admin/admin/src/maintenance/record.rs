@@ -7,6 +7,7 @@ use cib_model::nvset::{self, NvSet};
 use serde::{Deserialize, Serialize};
 use xml::Document;
 
+use super::Restart;
 use super::replicas::Replicas;
 use crate::{Env, Error, reports};
 
@@ -61,6 +62,25 @@ pub struct Record {
     pub(super) may_stop: Vec<String>,
     /// As they were before the run.
     pub(super) replicas: Replicas,
+    /// Why the run has stopped. Release 0.2.0 has neither this field nor the following ones.
+    pub failure: Option<String>,
+    /// The command of the current node has failed, and is known not to run any more.
+    #[serde(default)]
+    pub(super) has_command_ended: bool,
+    pub(super) restart: Option<Restart>,
+    /// How often the command has been replaced.
+    #[serde(default)]
+    pub(super) corrections: u32,
+    /// The nodes that were in standby before the run.
+    #[serde(default)]
+    pub(super) drained: Vec<String>,
+    /// The one among them that returns to service, if any.
+    pub(super) returning: Option<String>,
+    /// The changes at the end of maintenance mode that the administrator has been shown, and has yet to accept.
+    #[serde(default)]
+    pub(super) unaccepted: Vec<String>,
+    #[serde(default)]
+    pub(super) accepted: Vec<String>,
 }
 
 fn set(cib: &Document) -> Option<NvSet<'_>> {
@@ -68,6 +88,10 @@ fn set(cib: &Document) -> Option<NvSet<'_>> {
 }
 
 impl Record {
+    pub(super) fn stays_drained(&self, node: &str) -> bool {
+        self.drained.iter().any(|it| it == node) && self.returning.as_deref() != Some(node)
+    }
+
     /// The record of the unfinished run, if there is one.
     ///
     /// # Errors

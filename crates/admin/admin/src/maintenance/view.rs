@@ -6,7 +6,7 @@ use cib_model::resource::Resource;
 use cib_model::vip::Part;
 use scheduler::ClusterState;
 use scheduler::observed::NodeState;
-use snapshot::health::{Health, Level, Problem};
+use snapshot::health::{Health, Level, Origin, Problem};
 use xml::Document;
 
 use super::Obstacle;
@@ -15,7 +15,7 @@ use crate::resource::forecast;
 use crate::store::StoreError;
 use crate::{Env, Error, verify};
 
-pub(super) struct View {
+pub(crate) struct View {
     pub cib: Document,
     pub state: ClusterState,
     pub health: Health,
@@ -77,6 +77,11 @@ impl View {
         self.health.problems.iter().filter(|problem| problem.level > Level::Degraded)
     }
 
+    /// The resources that have an outage.
+    pub fn unavailable(&self) -> BTreeSet<String> {
+        self.outages().filter_map(|problem| problem.resource.clone()).collect()
+    }
+
     pub fn outages_except(&self, excused: &BTreeSet<String>) -> Vec<String> {
         let counts = |problem: &&Problem| problem.resource.as_ref().is_none_or(|id| !excused.contains(id));
         self.outages().filter(counts).map(ToString::to_string).collect()
@@ -99,14 +104,30 @@ impl View {
         Ok(())
     }
 
-    pub fn require_healthy(&self) -> Result<(), Error> {
+    pub fn is_in_standby(&self, node: &str) -> bool {
+        self.node(node).is_ok_and(|own| own.standby)
+    }
+
+    /// The `drained` nodes may be in standby, with the loss of redundancy that follows from it.
+    pub fn require_healthy(&self, drained: &[String]) -> Result<(), Error> {
         if self.state.config.options.maintenance_mode {
             return Err(Obstacle::InMaintenance.into());
         }
-        if self.health.level > Level::Ok {
+
+        let has_standby = drained.iter().any(|node| self.is_in_standby(node));
+        let is_excused =
+            |it: &Problem| has_standby && it.level == Level::Degraded && it.origin == Origin::Expected;
+        if self.health.problems.iter().any(|it| it.level > Level::Ok && !is_excused(it)) {
             return Err(Obstacle::Unhealthy { summary: self.health.summary() }.into());
         }
-        self.members().iter().try_for_each(|node| self.require_in_service(node))
+
+        for node in self.members() {
+            self.require_online(&node)?;
+            if !drained.contains(&node) || self.node(&node)?.maintenance {
+                self.require_in_service(&node)?;
+            }
+        }
+        Ok(())
     }
 
     /// The node runs nothing, and all services but the `excused` ones work elsewhere.
@@ -120,28 +141,34 @@ impl View {
             return Err(Obstacle::StillActive { node: node.into(), resources }.into());
         }
 
+        self.require_no_outage(excused)
+    }
+
+    pub fn require_no_outage(&self, excused: &BTreeSet<String>) -> Result<(), Error> {
         let problems = self.outages_except(excused);
         if problems.is_empty() { Ok(()) } else { Err(Obstacle::Outage { problems }.into()) }
     }
 
-    /// Fails if a service is down after failed starts. In an idle cluster, waiting would only prolong the outage.
-    pub fn require_no_failed_start(&self, excused: &BTreeSet<String>) -> Result<(), Error> {
-        let members = self.members();
-        for problem in self.outages() {
-            let Some(id) = problem.resource.as_ref().filter(|id| !excused.contains(*id)) else { continue };
-            let count = format!("fail-count-{id}#start_0");
-            let has_failed =
-                members.iter().any(|name| self.node(name).is_ok_and(|own| own.attribute(&count).is_some()));
-            if has_failed && !members.iter().any(|name| self.active_on(name).contains(id)) {
-                return Err(Obstacle::StartFailed { resource: id.clone() }.into());
-            }
-        }
-        Ok(())
+    /// A resource whose live migration away from a node may be under way or about to begin.
+    pub fn migrating_from(&self, name: &str) -> Option<String> {
+        let node = self.state.config.node_named(name)?;
+        let mut able = self.state.resources().filter(|(it, own)| it.is_primitive() && own.allow_migrate);
+        let (resource, _) = able.find(|(_, own)| {
+            own.active_on.contains(&node)
+                || own.partial_migration.is_some()
+                || own.pending.as_ref().is_some_and(|it| it.node == node)
+        })?;
+        Some(resource.configured_id().to_string())
+    }
+
+    /// `None` for a remote node, or if Corosync cannot be asked.
+    pub fn keeps_quorum_without(&self, node: &str) -> Option<bool> {
+        let id = self.state.node(self.state.config.node_named(node)?).id.parse().ok()?;
+        simulate::what_if::live_quorum(&[id])
     }
 
     pub fn require_quorum_without(&self, node: &str) -> Result<(), Error> {
-        let id = self.state.config.node_named(node).and_then(|index| self.state.node(index).id.parse().ok());
-        if id.and_then(|id| simulate::what_if::live_quorum(&[id])) != Some(true) {
+        if self.keeps_quorum_without(node) != Some(true) {
             return Err(Obstacle::QuorumLoss { node: node.into() }.into());
         }
         Ok(())

@@ -30,8 +30,10 @@ type Finding = Result<String, (String, String)>;
 const LOCAL: Opt = Opt::flag("local", "Check this host only");
 const NO_PCS: Opt =
     Opt::flag("no-pcs", "Skip the checks that matter only to pcs and pcsd, for a cluster managed with crm");
-const RESOURCES: Opt =
-    Opt::flag("resources", "Check only whether Relevo supports everything in the configuration");
+const RESOURCES: Opt = Opt::flag(
+    "resources",
+    "Check only whether Relevo supports the configuration, and show what it would move",
+);
 
 pub(crate) const COMMAND: definition::Command = definition::Command {
     name: "doctor",
@@ -65,6 +67,9 @@ struct Report {
     /// Problems of the fencing setup. They concern the whole cluster, so a peer determines them itself.
     #[serde(default)]
     hazards: Vec<Found>,
+    /// What deserves attention, but does not change the exit status.
+    #[serde(default)]
+    warnings: Vec<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -115,8 +120,14 @@ fn run(call: &Call) -> i32 {
     let (cib, is_live) = if call.has(RESOURCES) { (None, false) } else { cluster::cib() };
     let silenced = cib.as_ref().map(Silenced::of).unwrap_or_default();
     let is_corosync_only = cib.is_none() && has_only_corosync();
+    let mut warnings =
+        cib.as_ref().map(|cib| admin::maintenance::enabled_units(cib, &here())).unwrap_or_default();
     let mut findings: Vec<Found> = match call.has(RESOURCES) {
-        true => resources::before_migration().into_iter().map(Found::from).collect(),
+        true => {
+            let (findings, changes) = resources::before_migration();
+            warnings.extend(changes);
+            findings.into_iter().map(Found::from).collect()
+        }
         false if snapshot::live::is_remote_host() => {
             remote_host(is_live).into_iter().map(Found::from).collect()
         }
@@ -137,11 +148,16 @@ fn run(call: &Call) -> i32 {
         found.into_iter().map(Found::from).collect()
     };
     if call.is_json() {
-        return print_json(findings, hazards(sbd), own_sbd.flatten(), timeouts.as_ref());
+        return print_json(findings, hazards(sbd), warnings, own_sbd.flatten(), timeouts.as_ref());
     }
     let is_for_cluster = !call.has(LOCAL) && !call.has(RESOURCES) && !is_corosync_only;
     if is_for_cluster && !call.has(NO_PCS) {
-        findings.extend(others::look(&others::nodes(&snapshot::live::host_name()), &silenced, &mut sbd));
+        findings.extend(others::look(
+            &others::nodes(&snapshot::live::host_name()),
+            &silenced,
+            &mut sbd,
+            &mut warnings,
+        ));
     }
     findings.extend(hazards(sbd));
     if is_for_cluster {
@@ -151,6 +167,9 @@ fn run(call: &Call) -> i32 {
     let is_healthy = findings.iter().all(|found| found.remedy.is_none());
     if let Some(timeouts) = &timeouts {
         print_timeouts(timeouts);
+    }
+    for warning in warnings {
+        sys::outln!("! {warning}");
     }
     print_fence_race(call);
     i32::from(!is_healthy)
@@ -193,7 +212,7 @@ fn machine(cib: Option<&Document>, silenced: &Silenced, call: &Call) -> Vec<Foun
     findings.extend(uses_pcs.then(|| log_in().into()));
     findings.extend(directories().into_iter().chain(configuration()).map(Found::from));
     if resources::is_pacemaker_ours() {
-        findings.extend(resources::look(false).into_iter().map(Found::from));
+        findings.extend(resources::look().into_iter().map(Found::from));
     }
     findings.extend(services(cib.is_some_and(cluster::has_promotable_clone), uses_pcs, silenceable));
     findings.extend(firewall().map(|finding| silenceable(Topic::Firewall, finding)));
@@ -273,6 +292,7 @@ fn remote_host(is_connected: bool) -> Vec<Finding> {
 fn print_json(
     findings: Vec<Found>,
     hazards: Vec<Found>,
+    warnings: Vec<String>,
     sbd: Option<SbdState>,
     timeouts: Option<&Detection>,
 ) -> i32 {
@@ -280,8 +300,15 @@ fn print_json(
     let is_healthy = findings.iter().chain(&hazards).all(|found| found.remedy.is_none());
     let sbd = Some(sbd.as_ref().map(SbdState::to_string).unwrap_or_default());
     let detection = timeouts.map(detection::json);
-    let report =
-        Report { version: env!("CARGO_PKG_VERSION").into(), now_ms, findings, detection, sbd, hazards };
+    let report = Report {
+        version: env!("CARGO_PKG_VERSION").into(),
+        now_ms,
+        findings,
+        detection,
+        sbd,
+        hazards,
+        warnings,
+    };
     // Serialization fails only for maps with non-string keys, and there are none.
     sys::outln!("{}", serde_json::to_string(&report).unwrap_or_default());
     i32::from(!is_healthy)

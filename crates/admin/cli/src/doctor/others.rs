@@ -38,7 +38,12 @@ pub(super) fn nodes(here: &str) -> Vec<Node> {
 }
 
 /// The findings for each of these nodes. Their SBD settings are added to `sbd`.
-pub(super) fn look(nodes: &[Node], silenced: &Silenced, sbd: &mut Vec<NodeSbd>) -> Vec<Found> {
+pub(super) fn look(
+    nodes: &[Node],
+    silenced: &Silenced,
+    sbd: &mut Vec<NodeSbd>,
+    warnings: &mut Vec<String>,
+) -> Vec<Found> {
     let known = KnownHosts::load(Path::new(KNOWN_HOSTS)).unwrap_or_default().hosts;
     let (mut told, ours) =
         (BTreeMap::<String, Vec<Found>>::new(), std::fs::read_to_string(CONFIGURATION).unwrap_or_default());
@@ -76,8 +81,11 @@ pub(super) fn look(nodes: &[Node], silenced: &Silenced, sbd: &mut Vec<NodeSbd>) 
         if matches!(reply, Err(ReplyError::Unreachable { .. })) {
             hosts.retain(|other| other.name != host.name);
         }
-        let settings = reply.as_deref().ok().and_then(|text| serde_json::from_str::<Report>(text).ok()?.sbd);
-        sbd.extend(settings.map(|text| (host.name.clone(), SbdState::parse(&text))));
+        if let Some(report) = reply.as_deref().ok().and_then(|text| serde_json::from_str::<Report>(text).ok())
+        {
+            sbd.extend(report.sbd.map(|text| (host.name.clone(), SbdState::parse(&text))));
+            warnings.extend(report.warnings);
+        }
         told.entry(host.name.clone()).or_default().extend(match reply {
             Ok(text) => of_report(&host.name, &text, [begun_ms, now_ms()], silenced),
             Err(error) => {

@@ -1,5 +1,6 @@
 //! Finds what a configuration needs that Relevo's Pacemaker does not provide. It reads the CIB file, so the result is the
-//! same before switching packages, while the cluster is stopped, and under upstream Pacemaker.
+//! same before switching packages, while the cluster is stopped, and under upstream Pacemaker. Only the preview of the
+//! scheduler needs the status of a running cluster.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -22,9 +23,18 @@ pub(super) fn is_pacemaker_ours() -> bool {
 }
 
 /// The findings of `--resources`. They include corosync.conf, unless another cluster's CIB is being checked.
-pub(super) fn before_migration() -> Vec<Finding> {
-    let mut findings = look(true);
+/// The second result is what this program's scheduler would do.
+pub(super) fn before_migration() -> (Vec<Finding>, Vec<String>) {
     let is_local = std::env::var_os("CIB_file").is_none_or(|name| name.is_empty());
+    let (mut findings, mut cib) = match read() {
+        Ok(cib) => (of_configuration(&cib, true), Some(cib)),
+        Err(finding) => (vec![finding], None),
+    };
+    if is_local {
+        cib = super::cluster::cib().0;
+    }
+    let changes = cib.map(|cib| preview(&cib, &mut findings)).unwrap_or_default();
+
     if is_local
         && Path::new(CONFIGURATION).exists()
         && let Err(cause) = check_corosync()
@@ -34,7 +44,27 @@ pub(super) fn before_migration() -> Vec<Finding> {
             format!("change {CONFIGURATION} on all nodes first, or keep the distribution's packages");
         findings.push(Err((format!("Relevo's Corosync would not start: {cause}"), remedy)));
     }
-    findings
+    (findings, changes)
+}
+
+/// Returns a warning for each change. They fail no check, because the rpm packages would then refuse an installation whose
+/// effects the administrator accepts.
+fn preview(cib: &Document, findings: &mut Vec<Finding>) -> Vec<String> {
+    if !cib_model::status::nodes(cib).any(|node| node.is_online()) {
+        return Vec::new();
+    }
+
+    let changes = match admin::maintenance::pending_changes(cib) {
+        Ok(changes) => changes,
+        Err(error) => return vec![format!("it is unknown what this version's scheduler would do: {error}")],
+    };
+    if changes.is_empty() {
+        findings.push(Ok("this version's scheduler would leave all services as they are".into()));
+    }
+    changes
+        .iter()
+        .map(|change| format!("with this version's scheduler and without maintenance mode, {change}"))
+        .collect()
 }
 
 fn check_corosync() -> Result<(), String> {
@@ -42,18 +72,22 @@ fn check_corosync() -> Result<(), String> {
     corosync::daemon::check_content(&map).map_err(|error| error.to_string())
 }
 
-/// `is_alone`: no other check runs. The others report renamed properties themselves.
-pub(super) fn look(is_alone: bool) -> Vec<Finding> {
+/// The findings beside the other checks, which report renamed properties themselves.
+pub(super) fn look() -> Vec<Finding> {
+    read().map_or_else(|finding| vec![finding], |cib| of_configuration(&cib, false))
+}
+
+fn read() -> Result<Document, Finding> {
     let named = std::env::var_os("CIB_file").filter(|name| !name.is_empty()).map(PathBuf::from);
     let path = named.as_deref().unwrap_or(Path::new(CIB));
     let unread = |cause: String, remedy: String| {
-        vec![Err((format!("{} cannot be read: {cause}", path.display()), remedy))]
+        Err(Err((format!("{} cannot be read: {cause}", path.display()), remedy)))
     };
     match std::fs::read(path).map(|bytes| Document::parse_bytes(&bytes)) {
-        Ok(Ok(cib)) => of_configuration(&cib, is_alone),
+        Ok(Ok(cib)) => Ok(cib),
         Ok(Err(error)) => unread(error.to_string(), format!("crm_verify -V -x {}", path.display())),
         Err(error) if error.kind() == ErrorKind::NotFound && named.is_none() => {
-            vec![Ok("no resources are configured on this host".into())]
+            Err(Ok("no resources are configured on this host".into()))
         }
         Err(error) if error.kind() == ErrorKind::PermissionDenied => {
             unread(error.to_string(), "sudo relevo doctor".into())

@@ -17,6 +17,7 @@ fn remote_calls() -> Vec<&'static str> {
     let names = patterns.flat_map(|pattern| pattern.split(" | \"")).filter_map(|name| name.split('"').next());
     let constants = [
         crate::node::logs::CALL,
+        admin::maintenance::inquiry::CALL,
         admin::protect::survey::CALL,
         admin::vip::survey::CALL,
         admin::vip::legacy_survey::CALL,

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::path::Path;
 use std::time::Duration;
 
+use admin::maintenance::inquiry;
 use admin::{Code, Force, ForceFlag};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -121,6 +122,7 @@ async fn states(name: &str, form: &HashMap<String, String>, context: &CallContex
         "check_host" => Answer::ok(check_host().await.to_string()),
         // The doctor exits with 1 when it finds a problem.
         "relevo_doctor" => Answer::ok(programs::run("doctor", &["--json"], SHORT).await.stdout),
+        inquiry::CALL => maintenance(form).await,
         logs::CALL => log(form, context.user).await,
         "get_sw_versions" => Answer::ok(software().to_string()),
         "capabilities" => Answer::ok(capabilities()),
@@ -177,6 +179,16 @@ async fn states(name: &str, form: &HashMap<String, String>, context: &CallContex
         "get_avail_resource_agents" => agents(context).await,
         _ => return None,
     })
+}
+
+/// A process of its own answers, because it runs resource agents.
+async fn maintenance(form: &HashMap<String, String>) -> Answer {
+    let text = form.get(inquiry::FIELD).map(String::as_str).unwrap_or_default();
+    let Ok(question) = serde_json::from_str::<inquiry::Question>(text) else {
+        return Answer { code: 400, text: "invalid question".into() };
+    };
+    let limit = Duration::from_secs(inquiry::TIMEOUT_S);
+    Answer::ok(programs::run("rolling", &["answer", &json!(question).to_string()], limit).await.stdout)
 }
 
 /// The end of a log of this node. Logs are not filtered by ACLs.
