@@ -1,7 +1,9 @@
 //! `relevo export` and `relevo apply` on a running cluster.
 
+mod random;
+
 use crate::common::terminal::{IN_SESSION, Session};
-use crate::common::{Cluster, cluster};
+use crate::common::{Cluster, cluster, cluster_with_recorder};
 
 const EXTRA: &str = "primitive extra ocf:pacemaker:Dummy params state=/run/extra passwd=@env:WORD
 order first Mandatory: extra CLUSTER_IP";
@@ -125,4 +127,50 @@ fn a_primitive_runs_after_its_bundle_is_pruned() {
 
     shows(&c, "relevo apply /root/base --prune --yes", 0, &["inner starts", "Stopping", "was applied"]);
     c.ok("nodo1", "crm_resource --wait && test -e /run/inner");
+}
+
+#[test]
+fn the_result_is_verified() {
+    let Some(c) = cluster_with_recorder("verified") else { return };
+    let apply =
+        |value: &str| format!("echo primitive app Recorder hard={value} | WORD=badhush relevo apply - --yes");
+    shows(
+        &c,
+        &apply("1"),
+        0,
+        &["app starts", "The cluster is ok", "does not define them: property stonith-enabled"],
+    );
+    shows(
+        &c,
+        &apply("@env:WORD"),
+        1,
+        &["line 1: app: Validation", "The cluster is down", "not reached the planned state"],
+    );
+    shows(&c, "relevo export", 0, &["@env:RELEVO_SECRET_APP_HARD"]);
+    shows(&c, &apply("2"), 0, &["app starts", "The cluster is ok"]);
+}
+
+#[test]
+fn a_plan_follows_the_attributes_of_agents() {
+    const RULE: &str = "location connected app rule -inf: not_defined pingd";
+    const PING: &str = "primitive gateway ocf:pacemaker:ping host_list=127.0.0.1 attempts=1 dampen=0\nclone gateways gateway";
+    if !test_support::has_upstream(&["/usr/lib/ocf/resource.d/pacemaker/ping"]) {
+        return;
+    }
+    let Some(c) = cluster("attributes", 1) else { return };
+    c.ok("nodo1", "{ relevo export; echo primitive app ocf:pacemaker:Dummy state=/run/app; } >/root/base");
+    let apply = |more: &str| format!("echo '{more}' | cat /root/base - | relevo apply - --prune --yes");
+
+    let slow = "primitive slow ocf:pacemaker:Dummy op_sleep=2";
+    shows(
+        &c,
+        &apply(&format!("{PING}\n{RULE}\n{slow}")),
+        0,
+        &["app starts", "which gateway has yet to write"],
+    );
+    shows(&c, &(apply(RULE) + " --check"), 2, &["app stops"]);
+
+    c.ok("nodo1", "test -e /run/app && echo original >/run/app");
+    shows(&c, &apply(""), 0, &["gateway stops", "Stopping slow\n"]);
+    c.ok("nodo1", "grep original /run/app && ! crm_mon -1A | grep -e pingd -e gateway");
 }

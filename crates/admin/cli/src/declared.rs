@@ -4,7 +4,7 @@ use std::env::VarError;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use admin::declared::{self, Plan};
+use admin::declared::{self, Committed, Plan};
 use admin::files;
 use base::ExitCode;
 use crm_lang::declared::{Reference, Source};
@@ -18,7 +18,7 @@ use crate::{Call, Exit, out_json};
 
 /// The exit status of `--check` if the cluster differs from the file.
 const DRIFT: i32 = 2;
-const STOP_TIMEOUT_S: u64 = 600;
+const TIMEOUT_S: u64 = 600;
 
 const SECRETS: Opt =
     Opt::single("secrets", "DIRECTORY", "Write each secret to a file there, and refer to the files");
@@ -28,8 +28,11 @@ const FORCE: Opt = Opt::flag(
     "force",
     "Accept unknown agents and parameters, and invalid or duplicate values; requires --yes or --check",
 );
-const TIMEOUT: Opt =
-    Opt::single("timeout", "TIME", "How long deleted resources may take to stop (default: 10min)");
+const TIMEOUT: Opt = Opt::single(
+    "timeout",
+    "TIME",
+    "How long to wait for deleted resources, and for the result (default: 10min)",
+);
 
 pub(crate) const EXPORT: Command = Command {
     name: "export",
@@ -94,7 +97,7 @@ fn start_apply(call: &Call) -> Exit {
     if (call.is_json() || call.has(FORCE)) && !call.has(YES) && !call.has(CHECK) {
         return Err("--json and --force require --yes or --check".into());
     }
-    let timeout_s = call.seconds(TIMEOUT)?.unwrap_or(STOP_TIMEOUT_S);
+    let timeout_s = call.seconds(TIMEOUT)?.unwrap_or(TIMEOUT_S);
     Ok(ExitCode(standalone::run("relevo apply", call.has(YES), |context| apply(context, call, timeout_s))))
 }
 
@@ -146,13 +149,20 @@ fn apply(context: &mut Context<'_>, call: &Call, timeout_s: u64) -> Outcome {
         print_plan(context, &plan);
     }
 
-    let is_applied = !call.has(CHECK) && declared::commit(&mut context.env(), source, &plan, timeout_s)?;
+    let committed =
+        if call.has(CHECK) { None } else { declared::commit(&mut context.env(), source, &plan, timeout_s)? };
     if call.is_json() {
-        print_json(&plan, is_applied);
-    } else if is_applied {
+        print_json(&plan, committed.as_ref());
+    } else if let Some(committed) = &committed {
         context.output("The file was applied.");
+        if let Some((_, summary)) = &committed.health {
+            context.output(format!("The cluster is {summary}."));
+        }
     }
 
+    if let Some(error) = committed.and_then(|it| it.failure) {
+        return Err(error.into());
+    }
     if call.has(CHECK) && !plan.differences.is_empty() { Err(Failure::Exit(DRIFT)) } else { Ok(()) }
 }
 
@@ -160,20 +170,28 @@ fn print_plan(context: &mut Context<'_>, plan: &Plan) {
     for it in &plan.differences {
         context.output(format!("{} {} {}\n{}\n", it.action.name(), it.kind, it.name, it.text));
     }
-    match &plan.outlook {
-        Some(outlook) => context.lines(&outlook.lines()),
+    if !plan.staying.is_empty() {
+        context.output(format!(
+            "These stay, although the file does not define them: {}",
+            plan.staying.join(", ")
+        ));
+    }
+    match &plan.effects {
+        Some(effects) => context.lines(&effects.lines()),
         None => context.output("The configuration matches the file."),
     }
 }
 
-fn print_json(plan: &Plan, is_applied: bool) {
+fn print_json(plan: &Plan, committed: Option<&Committed>) {
     let objects = plan.differences.iter().map(|it| {
         json!({ "action": it.action.name(), "kind": it.kind.keyword(), "id": it.name, "difference": it.text })
     });
     out_json(json!({
         "changed": !plan.differences.is_empty(),
-        "applied": is_applied,
+        "applied": committed.is_some(),
         "objects": objects.collect::<Vec<_>>(),
-        "effects": plan.outlook.iter().flat_map(|outlook| outlook.lines()).collect::<Vec<_>>(),
+        "effects": plan.effects.iter().flat_map(|effects| effects.lines()).collect::<Vec<_>>(),
+        "staying": plan.staying,
+        "health": committed.and_then(|it| it.health.as_ref()).map(|(level, _)| level),
     }));
 }

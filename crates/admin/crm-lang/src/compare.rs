@@ -88,7 +88,7 @@ pub(crate) fn level_target(level: Element<'_>) -> [Option<&str>; 4] {
     ["target", "target-pattern", "target-attribute", "target-value"].map(|name| level.attr(name))
 }
 
-fn by_key(doc: &Document) -> HashMap<Key<'_>, Object<'_>> {
+pub(crate) fn by_key(doc: &Document) -> HashMap<Key<'_>, Object<'_>> {
     objects(doc).into_iter().map(|object| (object.key(), object)).collect()
 }
 

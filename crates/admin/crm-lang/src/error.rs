@@ -20,6 +20,25 @@ pub enum Error {
     NothingDefined,
     #[error("this change would delete {0}, which requires --prune")]
     NeedsPrune(String),
+    #[error(
+        "{member} would stay and run outside {container}, although the file does not define it; define it to keep it, or \
+         delete it with --prune"
+    )]
+    Stranded { member: String, container: String },
+    #[error(
+        "{new} would run beside {old}, which controls the same service and which the file does not define; a rename requires \
+         --prune. To keep both, define both"
+    )]
+    Duplicate { new: String, old: String },
+    #[error(
+        "{0} names a resource that joins a new group or clone; define that constraint in the file, or delete it first"
+    )]
+    Redirected(String),
+    #[error(
+        "{constraint} would not apply to {resource} after this change; define that constraint in the file as it should be, or \
+         wait until the ban or move has been cleared"
+    )]
+    LostBan { constraint: String, resource: String },
     #[error("cannot use {reference}: {reason}")]
     Secret { reference: String, reason: String },
     #[error("the text contains the control character U+{:04X}; save it as plain UTF-8 text", u32::from(*.0))]

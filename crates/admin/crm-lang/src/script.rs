@@ -1,6 +1,6 @@
 //! From bytes to text, from text to statements, and from a statement to words.
 
-use crate::Error;
+use crate::{Error, Kind};
 
 /// Decodes a file as an editor may have saved it: UTF-8 with or without a byte-order mark, or UTF-16 with one. All line ends
 /// become line feeds.
@@ -116,16 +116,24 @@ impl Statement {
     }
 }
 
+fn begins_statement(line: &str) -> bool {
+    line.split_whitespace().next().is_some_and(|word| word == "xml" || Kind::from_keyword(word).is_some())
+}
+
 pub(crate) fn statements(text: &str) -> Result<Vec<Statement>, Error> {
     let (mut all, mut comments) = (Vec::new(), Vec::new());
-    let mut lines = text.split('\n').zip(1..);
+    let mut lines = text.split('\n').zip(1..).peekable();
     while let Some((first, number)) = lines.next() {
         let mut line = LogicalLine::default();
         let mut is_continued = line.push(first);
-        while is_continued && let Some((next, _)) = lines.next() {
+        // A comment takes the continuation lines of its statement with it, but never the next statement.
+        let is_comment = line.text.starts_with('#');
+        while is_continued
+            && let Some((next, _)) = lines.next_if(|(next, _)| !(is_comment && begins_statement(next)))
+        {
             is_continued = line.push(next);
         }
-        if line.text.starts_with('#') {
+        if is_comment {
             comments.push(line.text);
             continue;
         }

@@ -148,3 +148,76 @@ fn mistakes_have_their_line() {
         assert!(error.starts_with("line 3: "), "{mistake}: {error}");
     }
 }
+
+fn configured(text: &str) -> Document {
+    apply(&cib::empty_cib(), text, false).unwrap().doc
+}
+
+#[test]
+fn what_the_file_does_not_define_keeps_its_meaning() {
+    let doc = configured(
+        "primitive a Dummy\nprimitive b Dummy\ngroup g a b\nprimitive fs Filesystem device=/dev/x directory=/x\n\
+         primitive web systemd:nginx\nlocation l web 5: n1\nproperty batch-limit=5",
+    );
+    for (file, refusal) in [
+        ("primitive c Dummy\ngroup g c b", "a would stay and run outside g"),
+        ("primitive data Filesystem device=/dev/x directory=/y", "data would run beside fs"),
+        ("primitive www systemd:nginx", "www would run beside web"),
+        ("clone webs web", "l names a resource"),
+    ] {
+        let error = apply(&doc, file, false).unwrap_err();
+        assert!(error.contains(refusal), "{file}: {error}");
+    }
+
+    let mut staying = apply(&doc, "primitive a Dummy\ngroup g fs b", false).unwrap().staying;
+    staying.sort();
+    assert_eq!(
+        staying,
+        ["location l", "primitive b", "primitive fs", "primitive web", "property batch-limit"]
+    );
+}
+
+#[test]
+fn a_ban_is_never_lost() {
+    const FILE: &str =
+        "primitive one Dummy\nprimitive two Dummy\ngroup pair one two\nprimitive lone Stateful";
+    for (banned, from, to, is_refused) in [
+        ("pair", "pair", "both", true),
+        ("pair", "one two", "one", true),
+        ("lone", "lone", "single", true),
+        ("pair", "two", "second", false),
+        ("lone", "primitive lone Stateful", "", false),
+        ("pair", "pair one two", "both one two\nlocation cli-ban-x both -inf: n1", false),
+    ] {
+        let doc = configured(&format!("{FILE}\nlocation cli-ban-x {banned} -inf: n1"));
+        let error = apply(&doc, &FILE.replace(from, to), true).err();
+        assert_eq!(
+            error.map(|it| it.contains("cli-ban-x would not apply")),
+            is_refused.then_some(true),
+            "{to}"
+        );
+    }
+}
+
+#[test]
+fn a_value_given_as_a_secret_is_never_exported() {
+    let file =
+        "# primitive old Dummy password=hush\nprimitive a Dummy fake=@env:NEW\nrsc_defaults note=@env:NEW";
+    let doc = configured(file);
+    assert_eq!(cib::schema::validate(&doc), Ok(()));
+    assert!(!export(&doc).contains("whisper") && !doc.to_text().contains("hush"), "{}", export(&doc));
+
+    for same in [file, &export(&doc)] {
+        assert_eq!(apply(&doc, same, true).unwrap().differences, []);
+    }
+    let pruned = apply(&doc, "primitive b Dummy", true).unwrap();
+    assert!(pruned.differences.iter().all(|it| !it.text.contains("whisper")));
+}
+
+#[test]
+fn a_comment_does_not_swallow_the_next_statement() {
+    let doc = configured(
+        "# primitive old Dummy \\\n  params fake=1\n# C:\\\nprimitive a Dummy op monitor start_delay=0s",
+    );
+    assert_eq!(Resource::all(&doc).map(Resource::id).collect::<Vec<_>>(), ["a"]);
+}

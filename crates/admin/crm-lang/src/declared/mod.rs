@@ -5,6 +5,7 @@
 mod inherited;
 pub(crate) mod operational;
 pub(crate) mod references;
+mod unmentioned;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
@@ -17,7 +18,8 @@ use crate::render::{self, Format};
 use crate::{Environment, Error, Key, Kind, Object, compare, objects, script};
 use operational::Operational;
 use references::Resolver;
-pub use references::{Lookup, Reference};
+pub use references::{Lookup, Reference, without_secrets};
+use unmentioned::Unmentioned;
 
 /// The order of resources decides ties in their placement, so it is kept.
 const FORMAT: Format = Format { layout: render::Layout::Indented, sorted: false };
@@ -89,6 +91,8 @@ pub struct Applied {
     pub lines: HashMap<String, usize>,
     /// The variables that are not set. Their secrets keep the stored values.
     pub unset: BTreeSet<String>,
+    /// What stays although the file does not define it, such as `primitive web`.
+    pub staying: Vec<String>,
 }
 
 /// The configuration that results from a file.
@@ -114,8 +118,9 @@ pub fn apply(doc: &Document, source: Source<'_>) -> Result<Applied, Error> {
     }
 
     let method = Method::Declare { prunes: source.prunes };
-    let mut after = change::define(doc, definitions, method, source.environment)?.doc;
+    let mut after = change::define(doc, definitions.clone(), method, source.environment)?.doc;
     inherited::keep_holds(doc, &mut after);
+    resolver.mark(&mut after)?;
     let differences = differences([doc, &after], &resolver, source.environment);
 
     // An empty file more probably results from a failed export than from the wish to delete everything.
@@ -127,7 +132,11 @@ pub fn apply(doc: &Document, source: Source<'_>) -> Result<Applied, Error> {
     {
         return Err(Error::NeedsPrune(deleted.name.clone()));
     }
-    Ok(Applied { doc: after, differences, lines, unset: resolver.into_unset() })
+
+    let unmentioned = Unmentioned::new(doc, &after, &definitions);
+    unmentioned.check()?;
+    let staying = unmentioned.staying();
+    Ok(Applied { doc: after, differences, lines, staying, unset: resolver.into_unset() })
 }
 
 fn differences(docs: [&Document; 2], resolver: &Resolver<'_>, environment: &Environment) -> Vec<Difference> {

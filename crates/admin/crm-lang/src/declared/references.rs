@@ -3,14 +3,20 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use cib_model::secrets::{FREE_TEXT_ATTRIBUTES, Secrets};
-use xml::{Document, Element, NodeId};
+use xml::{Document, Element, NodeId, NodeKind};
 
+use crate::object::elements;
 use crate::parse::Definition;
 use crate::{Error, Object, objects};
 
 const PREFIX: &str = "RELEVO_SECRET_";
 /// The value of a parameter that `cibsecret` keeps outside the CIB.
 const EXTERNAL: &str = "lrm://";
+/// The end of the id of an element whose value was given by reference, and has nothing else that shows it to be secret. All
+/// tools and releases keep an id when they change the value.
+const MARK: &str = ".relevo-secret";
+/// A shorter secret cannot be told from the other parts of a message.
+const HIDDEN_LENGTH_MIN: usize = 3;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reference<'a> {
@@ -59,8 +65,13 @@ impl<'d> Slot<'d> {
         let is_webhook = self.element.name() == "recipient" && self.value.contains("://");
         // A stored value that looks like a reference could not be written literally.
         let is_ambiguous = resembles_reference(self.value);
+        let is_marked =
+            self.element.attr("id").is_some_and(|id| id.ends_with(MARK)) && !self.value.is_empty();
         self.value != EXTERNAL
-            && (is_webhook || is_ambiguous || secrets.shown(self.name(), self.value) != self.value)
+            && (is_marked
+                || is_webhook
+                || is_ambiguous
+                || secrets.shown(self.name(), self.value) != self.value)
     }
 }
 
@@ -86,8 +97,32 @@ fn named_secrets(doc: &Document) -> Vec<(String, Slot<'_>)> {
     found
 }
 
+/// A message about a configuration, as it may be shown.
+pub fn without_secrets(doc: &Document, text: &str) -> String {
+    let mut text = text.to_string();
+    for (_, slot) in named_secrets(doc).iter().filter(|(_, slot)| slot.value.len() >= HIDDEN_LENGTH_MIN) {
+        text = text.replace(slot.value, base::HIDDEN_VALUE);
+    }
+    text
+}
+
+/// A statement that is commented out may still have its password.
+fn hide_in_comments(doc: &mut Document) {
+    let mut comments = Vec::new();
+    for element in doc.root_element().descendants() {
+        let children = std::iter::successors(doc.first_child(element.id()), |child| doc.next_sibling(*child));
+        comments.extend(children.filter(|child| doc.kind(*child) == NodeKind::Comment));
+    }
+
+    for comment in comments {
+        let text = base::hide_embedded_secrets(doc.text(comment), base::HIDDEN_VALUE).into_owned();
+        doc.set_text(comment, &text);
+    }
+}
+
 /// Replaces each secret with a reference, and returns the names and values.
 pub(super) fn replace_secrets(doc: &mut Document, directory: Option<&str>) -> Vec<(String, String)> {
+    hide_in_comments(doc);
     let original = doc.clone();
     let mut values = Vec::new();
     for (name, slot) in named_secrets(&original) {
@@ -113,21 +148,30 @@ pub(crate) fn refuse_unresolved(definition: &Definition) -> Result<(), Error> {
     }
 }
 
+/// Properties and defaults get the id of their set only when they are stored.
+fn owner(object: Object<'_>) -> &str {
+    object.kind.default_set().unwrap_or(object.name())
+}
+
 pub(super) struct Resolver<'a> {
     lookup: Lookup<'a>,
     stored: HashMap<String, Slot<'a>>,
     /// The names of the parameters that were given by reference, and so are secret.
     referred: HashSet<String>,
+    /// The owner, name and value of each of them.
+    given: HashSet<[String; 3]>,
     unset: BTreeSet<String>,
 }
 
 impl<'a> Resolver<'a> {
     pub fn new(doc: &'a Document, lookup: Lookup<'a>) -> Resolver<'a> {
         let stored = named_secrets(doc).into_iter().collect();
-        Resolver { lookup, stored, referred: HashSet::new(), unset: BTreeSet::new() }
+        Resolver { lookup, stored, referred: HashSet::new(), given: HashSet::new(), unset: BTreeSet::new() }
     }
 
     pub fn resolve(&mut self, definition: &mut Definition) -> Result<(), Error> {
+        hide_in_comments(&mut definition.xml);
+
         let mut values: Vec<(NodeId, &str, String)> = Vec::new();
         for slot in slots(definition.object()).filter(|slot| resembles_reference(slot.value)) {
             let value = Reference::parse(slot.value)
@@ -135,11 +179,41 @@ impl<'a> Resolver<'a> {
                 .and_then(|reference| self.value(reference))
                 .map_err(|reason| Error::Secret { reference: slot.value.into(), reason })?;
             self.referred.insert(slot.name().into());
+            self.given.insert([owner(definition.object()), slot.name(), &value].map(str::to_string));
             values.push((slot.element.id(), slot.attribute, value));
         }
 
         for (element, attribute, value) in values {
             definition.xml.set_attr(element, attribute, &value);
+        }
+        Ok(())
+    }
+
+    /// Marks the values that were given by reference, so that no export prints them.
+    pub fn mark(&self, doc: &mut Document) -> Result<(), Error> {
+        let secrets = Secrets::of(doc);
+        let mut ids = HashSet::new();
+        for object in objects(doc) {
+            let is_given = |slot: &Slot<'_>| {
+                self.given.contains(&[owner(object), slot.name(), slot.value].map(str::to_string))
+            };
+            for slot in
+                slots(object).filter(is_given).filter(|it| !it.is_secret(&secrets) && it.value != EXTERNAL)
+            {
+                let id = slot.element.attr("id").ok_or_else(|| Error::Secret {
+                    reference: format!("a reference for {} of {}", slot.attribute, object.name()),
+                    reason: "an export could not tell that the value is secret".into(),
+                })?;
+                ids.insert(id.to_string());
+            }
+        }
+
+        for element in elements(doc).map(Element::id).collect::<Vec<_>>() {
+            for name in ["id", "id-ref", "reference"] {
+                if let Some(id) = doc.attr(element, name).and_then(|id| ids.get(id)) {
+                    doc.set_attr(element, name, &format!("{id}{MARK}"));
+                }
+            }
         }
         Ok(())
     }
@@ -172,6 +246,7 @@ impl<'a> Resolver<'a> {
     /// A copy of a configuration that may be shown.
     pub fn masked(&self, doc: &Document, secrets: &Secrets) -> Document {
         let mut masked = doc.clone();
+        hide_in_comments(&mut masked);
         for slot in objects(doc).into_iter().flat_map(slots) {
             if slot.is_secret(secrets) || self.referred.contains(slot.name()) {
                 masked.set_attr(slot.element.id(), slot.attribute, base::HIDDEN_VALUE);

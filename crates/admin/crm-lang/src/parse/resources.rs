@@ -97,6 +97,8 @@ fn operation(words: &mut Words<'_>, xml: &mut Document, list: NodeId) -> Parsed 
         } else if words.peek().is_some_and(|word| OPERATION_ATTRIBUTES.contains(&word)) {
             return Err(words.error(Problem::Expected("<name>=<value>")));
         } else if let Some((key, _)) = words.peek().and_then(|word| word.split_once('='))
+            // Old configurations have this spelling, which has never had an effect.
+            && key != "start_delay"
             && let Some(near) = base::nearest(key, TYPO_PRONE.iter().copied())
         {
             return Err(words.error(Problem::MisspeltOption(near)));

@@ -272,6 +272,12 @@ impl<'a, 'd> Checker<'a, 'd> {
             {
                 self.problems.push(Problem::Recurring(action.into()));
             }
+            if nvset::value(op, SetKind::Instance, "start_delay").is_some() {
+                self.problems.push(Problem::UnknownOption {
+                    name: "start_delay".into(),
+                    near: Some("start-delay".into()),
+                });
+            }
             if !seen.insert((action, interval)) {
                 self.problems.push(Problem::SameInterval(action.into()));
             }

@@ -1,17 +1,24 @@
 //! Applies a configuration file: the plan, its checks, and the commit. [`crm_lang::declared`] has the meaning of the file.
 
+mod attributes;
+mod effects;
+
 use std::collections::{HashMap, HashSet};
 use std::time::Instant;
 
+use attributes::Writer;
 use cib_model::nvset;
 use cib_model::resource::Resource;
 use crm_lang::Kind;
 use crm_lang::declared::{self, Action, Applied, Difference, Source};
-use simulate::what_if::{Outlook, Scenario};
+pub use effects::Effects;
+use snapshot::health::Level;
 use sys::signal::{SIGHUP, SIGINT, SIGTERM, SignalFd};
 use xml::Document;
 
-use crate::resource::{State, fencing_left, forecast};
+use crate::agent::Library;
+use crate::maintenance::View;
+use crate::resource::{SelfValidationReport, State, fencing_left, self_validation};
 use crate::store::StoreError;
 use crate::{Env, Error, Report, Reports, reports, verify};
 
@@ -34,6 +41,11 @@ reports! {
         StillActive { resources: Vec<String> } =
             Other("the file was not applied, because these resources have not stopped: {}", resources.join(", ")),
         Interrupted = Other("the file was not applied, because the command was interrupted"),
+        WaitInterrupted = Other("the wait was interrupted"),
+        Unverified { reason: String } = Other(
+            "the file was applied, but the cluster has not reached the planned state: {reason}. See 'relevo why', and apply \
+             a corrected file or the former one"
+        ),
         Restored = Other("The resources to be deleted have their former target roles again."),
         LeftDisabled { resources: Vec<String> } =
             Other("The resources to be deleted stay disabled. To start them: pcs resource enable {}", resources.join(" ")),
@@ -52,9 +64,20 @@ pub struct Finding {
 pub struct Plan {
     pub differences: Vec<Difference>,
     /// What the cluster would do; `None` without differences.
-    pub outlook: Option<Outlook>,
+    pub effects: Option<Effects>,
+    /// What stays although the file does not define it.
+    pub staying: Vec<String>,
     /// The resources that are disabled before the commit.
     to_stop: Vec<String>,
+}
+
+/// The result of a commit.
+#[derive(Debug, Default)]
+pub struct Committed {
+    /// The level and its summary; `None` for a CIB file.
+    pub health: Option<(Level, String)>,
+    /// Why the cluster is not as planned, although the file was applied.
+    pub failure: Option<Error>,
 }
 
 /// Compares a file with the configuration. `inspect` gives the findings that its second CIB has and its first has not.
@@ -72,14 +95,25 @@ pub fn plan(
         env.warn(ApplyReport::Unset { variables: applied.unset.iter().cloned().collect() });
     }
     if applied.differences.is_empty() {
-        return Ok(Plan { differences: Vec::new(), outlook: None, to_stop: Vec::new() });
+        return Ok(Plan {
+            differences: Vec::new(),
+            effects: None,
+            staying: applied.staying,
+            to_stop: Vec::new(),
+        });
     }
 
     env.settle(schema_faults(&applied))?;
     let mut reports = Reports::default();
-    for finding in inspect(&before, &applied.doc) {
-        let mistake =
-            ApplyReport::Mistake { line: applied.lines.get(&finding.object).copied(), reason: finding.text };
+    let mut findings = inspect(&before, &applied.doc);
+    if env.force.has(crate::ForceFlag::Force) || findings.iter().all(|it| !it.is_error) {
+        findings.extend(agent_findings(env, &before, &applied.doc));
+    }
+    for finding in findings {
+        let mistake = ApplyReport::Mistake {
+            line: applied.lines.get(&finding.object).copied(),
+            reason: declared::without_secrets(&applied.doc, &finding.text),
+        };
         reports.push(if finding.is_error { Report::forceable(mistake) } else { Report::warning(mistake) });
     }
     reports.0.extend(scheduler_messages(&before, &applied.doc));
@@ -92,12 +126,35 @@ pub fn plan(
     let mut to_stop = Vec::new();
     if env.store.is_live() {
         reports.0.extend(unknown_nodes(&before, &applied));
-        to_stop = stops(&before, &deleted, &mut reports);
+        to_stop = stops(&before, &applied, &mut reports);
     }
     env.settle(reports)?;
 
-    let outlook = predict(before, &applied.doc, &to_stop).map_err(|error| forecast::failed(&error))?;
-    Ok(Plan { differences: applied.differences, outlook: Some(outlook), to_stop })
+    let effects = Some(Effects::predict(&before, &applied.doc, &to_stop)?);
+    Ok(Plan { differences: applied.differences, effects, staying: applied.staying, to_stop })
+}
+
+/// What the agents say about their new parameters. As in pcs, these are warnings, because an agent may look for something that
+/// exists only where the resource runs.
+fn agent_findings(env: &Env<'_>, before: &Document, after: &Document) -> Vec<Finding> {
+    let library = Library::new(&env.paths.agents);
+    let mut known = HashMap::new();
+    let mut findings = Vec::new();
+    for (id, (agent, parameters)) in effects::redefined(before, after) {
+        let Ok(metadata) = known.entry(agent.to_string()).or_insert_with(|| library.metadata(&agent)) else {
+            continue;
+        };
+        for report in self_validation::validate(env, metadata, &id, None, &parameters, false).0 {
+            if let Some(SelfValidationReport::Output { .. }) = report.kind() {
+                findings.push(Finding {
+                    object: id.clone(),
+                    text: format!("{id}: {report}"),
+                    is_error: false,
+                });
+            }
+        }
+    }
+    findings
 }
 
 fn evaluate(cib: &Document, source: Source<'_>) -> Result<Applied, Error> {
@@ -167,25 +224,38 @@ fn stoppable(resources: &[Resource<'_>]) -> Vec<String> {
     resources.iter().filter(|it| !it.is_fence_device()).map(|it| it.id().to_string()).collect()
 }
 
-fn active(state: &State, resources: &[Resource<'_>]) -> Vec<String> {
-    stoppable(resources)
-        .into_iter()
-        .filter(|id| !state.active(id).is_empty() || state.is_stopping(id))
-        .collect()
+/// The resources that must have stopped before the commit.
+///
+/// The cluster stops the writer of an attribute after the commit instead, as a removed resource. Otherwise the rules that the
+/// file deletes with it would still apply when the attribute disappears, and would stop their services.
+fn stopped_first(cib: &Document, after: &Document, differences: &[Difference]) -> Vec<String> {
+    let mut resources = deleted(cib, differences);
+    let stops_removed = || {
+        scheduler::ClusterState::read(after.clone(), &verify::scheduler_options())
+            .config
+            .options
+            .stop_removed_resources
+    };
+    if resources.iter().any(|it| Writer::of(*it).is_some()) && stops_removed() {
+        resources.retain(|it| Writer::of(*it).is_none());
+    }
+    stoppable(&resources)
 }
 
-fn stops(cib: &Document, deleted: &[Resource<'_>], reports: &mut Reports) -> Vec<String> {
-    let state = State::of(cib);
-    let active = active(&state, deleted);
-    if active.is_empty() {
-        return Vec::new();
-    }
+fn active(state: &State, ids: &[String]) -> Vec<String> {
+    ids.iter().filter(|id| !state.active(id).is_empty() || state.is_stopping(id)).cloned().collect()
+}
 
-    for resource_id in active.into_iter().filter(|id| !state.is_managed(id)) {
+fn stops(cib: &Document, applied: &Applied, reports: &mut Reports) -> Vec<String> {
+    let state = State::of(cib);
+    let all = stoppable(&deleted(cib, &applied.differences));
+    for resource_id in active(&state, &all).into_iter().filter(|id| !state.is_managed(id)) {
         reports.push(Report::new(ApplyReport::Unmanaged { resource_id }));
     }
+
     // Inactive resources are disabled too, because one of them might start when another has stopped.
-    stoppable(deleted)
+    let ids = stopped_first(cib, &applied.doc, &applied.differences);
+    if active(&state, &ids).is_empty() { Vec::new() } else { ids }
 }
 
 fn disable(cib: &mut Document, ids: &[String]) {
@@ -194,48 +264,57 @@ fn disable(cib: &mut Document, ids: &[String]) {
     nvset::set_meta_of_all(cib, nodes, "target-role", "Stopped");
 }
 
-/// Includes the stops before the commit, which interrupt whatever depends on a deleted resource.
-fn predict(
-    before: Document,
-    after: &Document,
-    to_stop: &[String],
-) -> Result<Outlook, simulate::what_if::Error> {
-    let mut trial = forecast::trial(before)?;
-    if !to_stop.is_empty() {
-        let mut disabled = trial.cib().clone();
-        disable(&mut disabled, to_stop);
-        trial.replace(disabled);
-        trial.settle(Default::default())?;
-    }
-
-    let mut changed = trial.cib().clone();
-    if let [Some(old), Some(new)] = [&changed, after].map(|doc| doc.child(doc.root(), "configuration")) {
-        changed.overwrite(old, after, new);
-    }
-    trial.replace(changed);
-    trial.finish(Scenario::default())
-}
-
-/// Asks for confirmation, stops the resources to be deleted, and commits the file. Returns whether it has done so.
+/// Asks for confirmation, stops the resources to be deleted, commits the file, and verifies the result. Returns `None` if
+/// there is nothing to change.
 ///
 /// # Errors
 /// If an affected object has changed since the plan, or a resource does not stop within `timeout_s`.
-pub fn commit(env: &mut Env<'_>, source: Source<'_>, plan: &Plan, timeout_s: u64) -> Result<bool, Error> {
-    if plan.differences.is_empty() {
-        return Ok(false);
-    }
+pub fn commit(
+    env: &mut Env<'_>,
+    source: Source<'_>,
+    plan: &Plan,
+    timeout_s: u64,
+) -> Result<Option<Committed>, Error> {
+    let Some(effects) = &plan.effects else { return Ok(None) };
     if !env.force.has(crate::ForceFlag::Confirm) {
         if !env.confirm(ApplyReport::Confirm)? {
             return Err(Error::Reported);
         }
-        require_planned_effects(env.load()?, source, plan)?;
-    }
-    if plan.to_stop.is_empty() {
-        return write(env, source, &plan.differences, &FormerRoles::default()).map(|()| true);
+        require_planned_effects(&env.load()?, source, plan)?;
     }
 
-    // From here on, an abrupt end would leave services down that only depend on a deleted resource.
-    let signals = SignalFd::unless_ignored(&[SIGINT, SIGHUP, SIGTERM]).ok();
+    let mut signals = None;
+    if plan.to_stop.is_empty() {
+        write(env, source, &plan.differences, &FormerRoles::default())?;
+    } else {
+        // From here on, an abrupt end would leave services down that only depend on a deleted resource.
+        signals = SignalFd::unless_ignored(&[SIGINT, SIGHUP, SIGTERM]).ok();
+        stop_and_write(env, source, plan, timeout_s, signals.as_ref())?;
+    }
+    if !env.store.is_live() {
+        return Ok(Some(Committed::default()));
+    }
+
+    // The exit reason of an agent may quote a secret.
+    let cib = env.load()?;
+    let shown = |text: String| declared::without_secrets(&cib, &text);
+
+    let outcome = effects.verify(env, timeout_s, signals.as_ref());
+    let failure = outcome
+        .as_ref()
+        .err()
+        .map(|error| Error::failed(ApplyReport::Unverified { reason: shown(error.to_string()) }));
+    let health = outcome.or_else(|_| View::load(env).map(|view| view.health)).ok();
+    Ok(Some(Committed { health: health.map(|it| (it.level, shown(it.summary()))), failure }))
+}
+
+fn stop_and_write(
+    env: &mut Env<'_>,
+    source: Source<'_>,
+    plan: &Plan,
+    timeout_s: u64,
+    signals: Option<&SignalFd>,
+) -> Result<(), Error> {
     let (roles, expected) = env.change(|env, cib| {
         as_planned(cib, source, &plan.differences)?;
         env.info(ApplyReport::Stopping { resources: plan.to_stop.clone() });
@@ -245,8 +324,7 @@ pub fn commit(env: &mut Env<'_>, source: Source<'_>, plan: &Plan, timeout_s: u64
         Ok((roles, expected))
     })?;
 
-    let outcome =
-        await_stops(env, timeout_s, signals.as_ref()).and_then(|()| write(env, source, &expected, &roles));
+    let outcome = await_stops(env, timeout_s, signals).and_then(|()| write(env, source, &expected, &roles));
     if outcome.is_err() {
         let restored = env.change(|_, cib| {
             *cib = roles.restored_in(cib);
@@ -257,15 +335,15 @@ pub fn commit(env: &mut Env<'_>, source: Source<'_>, plan: &Plan, timeout_s: u64
             Err(_) => env.warn(ApplyReport::LeftDisabled { resources: plan.to_stop.clone() }),
         }
     }
-    outcome.map(|()| true)
+    outcome
 }
 
 /// While the question was open, a new constraint or a failover may have made the same changes affect other services.
-fn require_planned_effects(cib: Document, source: Source<'_>, plan: &Plan) -> Result<(), Error> {
-    let after = as_planned(&cib, source, &plan.differences)?;
-    let outlook = predict(cib, &after, &plan.to_stop).map_err(|error| forecast::failed(&error))?;
+fn require_planned_effects(cib: &Document, source: Source<'_>, plan: &Plan) -> Result<(), Error> {
+    let after = as_planned(cib, source, &plan.differences)?;
+    let outlook = Effects::predict(cib, &after, &plan.to_stop)?.outlook;
 
-    let is_planned = |change| plan.outlook.iter().any(|shown| shown.found.changes.contains(change));
+    let is_planned = |change| plan.effects.iter().any(|shown| shown.outlook.found.changes.contains(change));
     let effects: Vec<String> =
         outlook.found.changes.iter().filter(|it| !is_planned(it)).map(ToString::to_string).collect();
     if effects.is_empty() { Ok(()) } else { Err(Error::failed(ApplyReport::OtherEffects { effects })) }
@@ -323,7 +401,7 @@ fn write(
         // A primitive that outlives its bundle would otherwise inherit this command's stop, as if an operator had ordered it.
         let after = as_planned(&roles.restored_in(cib), source, expected)?;
 
-        let deleted = deleted(cib, expected);
+        let deleted = stopped_first(cib, &after, expected);
         if env.store.is_live() && !deleted.is_empty() {
             let resources = active(&State::of(cib), &deleted);
             if !resources.is_empty() {

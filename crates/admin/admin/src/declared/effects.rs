@@ -1,0 +1,146 @@
+//! What the cluster will do with a new configuration, and the verification that it has done so.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use cib_model::resource::AgentName;
+use scheduler::ClusterState;
+use simulate::what_if::{self, Outlook, Scenario, Trial};
+use snapshot::health::Health;
+use sys::signal::SignalFd;
+use xml::Document;
+
+use super::attributes::{self, ActiveWriters};
+use super::{ApplyReport, disable};
+use crate::maintenance::{View, Watch};
+use crate::procedure::{self, Goal, Unmet};
+use crate::resource::forecast;
+use crate::{Env, Error, verify};
+
+/// The longest chain of resources that each wait for the attribute of the previous one.
+const ROUNDS_MAX: usize = 5;
+/// Agents publish their attributes with a delay, which is 5 s for `ping` by default.
+const ATTRIBUTE_DELAY_S: u64 = 6;
+
+#[derive(Debug)]
+pub struct Effects {
+    pub(super) outlook: Outlook,
+    detours: Vec<(String, String)>,
+    conditions: Vec<String>,
+    /// The resources that are expected to be down afterwards.
+    unavailable: BTreeSet<String>,
+}
+
+impl Effects {
+    /// Includes the stops before the commit, which interrupt whatever depends on a deleted resource.
+    pub(super) fn predict(before: &Document, after: &Document, to_stop: &[String]) -> Result<Effects, Error> {
+        let failed = |error: what_if::Error| forecast::failed(&error);
+        let trial = simulate(before, after, to_stop).map_err(failed)?;
+
+        let unavailable = View::new(trial.cib().clone(), &[])?.unavailable();
+        let detours = trial.detours();
+        let outlook = trial.finish(Scenario::default()).map_err(failed)?;
+        let conditions = attributes::conditions(before, after, &outlook.found.changes);
+        Ok(Effects { outlook, detours, conditions, unavailable })
+    }
+
+    pub fn lines(&self) -> Vec<String> {
+        let mut lines = self.outlook.lines();
+        lines.extend(
+            self.detours
+                .iter()
+                .map(|(id, node)| format!("{id} runs on {node} for a moment, and is stopped there.")),
+        );
+        lines.extend_from_slice(&self.conditions);
+        lines
+    }
+
+    /// The former configuration is not restored after a failure, because new resources may have changed data by then.
+    pub(super) fn verify(
+        &self,
+        env: &mut Env<'_>,
+        timeout_s: u64,
+        signals: Option<&SignalFd>,
+    ) -> Result<Health, Error> {
+        let settle_s = if self.conditions.is_empty() { 0 } else { ATTRIBUTE_DELAY_S };
+        let goal = Goal { statement: "the services work as planned".into(), timeout_s, settle_s };
+
+        let mut watch = Watch::begin(env, &self.unavailable)?;
+        procedure::verify(env, &goal, |env| {
+            if signals.and_then(SignalFd::next_signal).is_some() {
+                return Err(Unmet::Failed(Error::failed(ApplyReport::WaitInterrupted)));
+            }
+            Ok(watch.observe(env)?.health)
+        })
+    }
+}
+
+fn simulate(before: &Document, after: &Document, to_stop: &[String]) -> Result<Trial, what_if::Error> {
+    let mut trial = forecast::trial(before.clone())?;
+    let mut writers = ActiveWriters::of(trial.cib());
+    if !to_stop.is_empty() {
+        let mut disabled = trial.cib().clone();
+        disable(&mut disabled, to_stop);
+        trial.replace(disabled);
+        settle(&mut trial, &mut writers)?;
+    }
+
+    let mut changed = trial.cib().clone();
+    if let [Some(old), Some(new)] = [&changed, after].map(|doc| doc.child(doc.root(), "configuration")) {
+        changed.overwrite(old, after, new);
+    }
+    trial.replace(changed);
+
+    // The cluster forgets the failures of a resource whose definition has changed, and the simulation does not.
+    let redefined = redefined(before, after);
+    let has_failed = |id: &str, node: &str| {
+        let history = cib_model::status::node_named(before, node).and_then(|state| state.history(id));
+        let mut failures = history.into_iter().flat_map(|it| it.records()).filter(|it| it.is_last_failure());
+        failures.any(|it| matches!(it.task(), Some(base::Task::Start | base::Task::Monitor)))
+    };
+    trial.clear_failures(|id, node| redefined.contains_key(id) && has_failed(id, node));
+
+    settle(&mut trial, &mut writers)?;
+    Ok(trial)
+}
+
+fn settle(trial: &mut Trial, writers: &mut ActiveWriters) -> Result<(), what_if::Error> {
+    for _ in 0..ROUNDS_MAX {
+        trial.settle(Default::default())?;
+        let Some(cib) = writers.follow(trial.cib()) else { break };
+        trial.replace(cib);
+    }
+    Ok(())
+}
+
+/// The agent and the parameters of primitives, by id, including what they get from templates and containers.
+type Definitions = BTreeMap<String, (AgentName, BTreeMap<String, String>)>;
+
+fn definitions(cib: &Document) -> Definitions {
+    let state = ClusterState::read(cib::without_status(cib.clone()), &verify::scheduler_options());
+    let node = state.config.nodes.indices().next();
+
+    let mut all = Definitions::new();
+    for (index, resource) in state.config.resources.enumerate() {
+        if !resource.is_primitive() || resource.definition.element.is_none() {
+            continue;
+        }
+        let agent = resource.agent();
+        let name = AgentName {
+            class: agent.class.as_deref().unwrap_or_default().into(),
+            provider: agent.provider.as_deref().map(str::to_string),
+            kind: agent.kind.as_deref().unwrap_or_default().into(),
+        };
+        let parameters = state.parameters_on(index, node);
+        let parameters = parameters.iter().map(|(name, value)| (name.to_string(), value.to_string()));
+        all.insert(resource.configured_id().to_string(), (name, parameters.collect()));
+    }
+    all
+}
+
+/// The primitives that are new, or have another agent or other parameters.
+pub(super) fn redefined(before: &Document, after: &Document) -> Definitions {
+    let former = definitions(before);
+    let mut all = definitions(after);
+    all.retain(|id, definition| former.get(id) != Some(definition));
+    all
+}
